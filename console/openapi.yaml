@@ -606,7 +606,7 @@ components:
       properties:
         action: { $ref: "#/components/schemas/ActionType" }
         sagaId: { type: string }
-        destination: { type: string }
+        destination: { type: string, description: "Without it, retry and skip apply to all of the saga's parked steps." }
         direction: { enum: [do, undo, ""] }
         reference: { type: string, description: "A reference to the manual work, such as a ticket number" }
         response: { type: string, description: "The destination's response body, if known. It is used to build the undo request." }

@@ -29,7 +29,7 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 
 	c.call("crm", saga.Do, undoableSuccess)
 	c.cancel("1", 3)
-	c.requireWhy("order/1", "Cancel waiting for capture. capture is next. A cancel is waiting for the result of the pivot.$", "")
+	c.requireWhy("order/1", "Cancel waiting for capture. capture is next. capture is a pivot, ", "")
 
 	c.claim("capture", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "erased", Code: saga.ReasonMissingResponse})
 	c.requireWhy("order/1", "Call blocked. capture needs an earlier response", "ebb saga resolve "+shipped.String()+" capture --manual")
@@ -39,7 +39,7 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 		require.Contains(t, stdout, "the OrderCreated saga of order 1")
 	}
 	resolve := "ebb saga resolve " + created.String()
-	c.requireWhy("order/1", "after the pivot\\.$",
+	c.requireWhy("order/1", "Decision needed. The cancel came after the pivot.",
 		resolve+" --keep --reason TEXT # to undo nothing; to undo the completed steps: `"+resolve+" --compensate")
 	c.requireWhy("order/1", "^order 1: Kept despite a cancel", "")
 }
@@ -99,6 +99,11 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	require.Equal(t, []bulk.Total{{Aggregates: 1, Currency: "EUR", Amount: "3"}}, retry.Totals, "the amount is that of the repeat")
 	c.apply("audit", schemas.EventOrderCreated, "", saga.Rules{})
 	require.Len(t, preview(bulk.Replay, inspect.Filter{ID: "order/1", Destination: "audit"}).Steps, 1, "a backfill omits repeats")
+
+	causes, err := inspect.StoppedCauses(t.Context(), cfg)
+	require.NoError(t, err)
+	require.Len(t, causes, 1, "a repeat is one problem, however many destinations it has")
+	require.Equal(t, "Created twice", causes[0].Headline.Title)
 
 	c.requireWhy("order/1", "^order 1: Created twice",
 		"ebb saga resolve "+parked.String()+" --skip --reason TEXT # to dismiss the repeat; to send it as a change: `ebb saga retry ")

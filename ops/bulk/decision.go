@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -34,6 +35,9 @@ func (d Decision) Target() string {
 func (d Decision) Preview(ctx context.Context, cfg inspect.StatusConfig) (Plan, error) {
 	if err := d.Validate(); err != nil {
 		return Plan{}, err
+	}
+	if d.skipsSaga() {
+		return d.previewSkip(ctx, cfg)
 	}
 	newPlan := d.newPlan
 	if d.Action == inspect.Retry {
@@ -106,11 +110,44 @@ func (d Decision) newRetryPlan(ctx context.Context, cfg inspect.StatusConfig) (P
 	return plan, plan.Require()
 }
 
-// Apply executes the plan that Preview returned for the same decision. A retry starts an operation.
+// skipsSaga reports whether the decision skips all parked steps of its saga, as for a repeated create.
+func (d Decision) skipsSaga() bool { return d.Action == inspect.Skip && d.Destination == "" }
+
+func (d Decision) skipSelection() Selection {
+	return Selection{Action: Resolve, Resolution: resolve.Request{Action: inspect.Skip}, Filter: inspect.Filter{ID: d.Saga.String()}}
+}
+
+func (d Decision) previewSkip(ctx context.Context, cfg inspect.StatusConfig) (Plan, error) {
+	plan, err := Preview(ctx, cfg, d.skipSelection(), 0, nil)
+	if err != nil {
+		return Plan{}, err
+	}
+	return plan, plan.Require()
+}
+
+// startSkip starts the operation of a plan from previewSkip. Every skip has the same target, so the items tell
+// whether the plan is for this saga alone.
+func (d Decision) startSkip(ctx context.Context, cfg inspect.StatusConfig, plan string, by sagastore.Action) error {
+	_, items, err := loadFor[planItem](ctx, cfg.Pool, plan, Resolve, d.skipSelection().Target())
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(items, func(item planItem) bool { return item.Saga != d.Saga.String() }) {
+		return fmt.Errorf("%w: the plan is not for saga %s alone", ErrInvalid, d.Saga)
+	}
+	_, err = Start(ctx, cfg.Pool, plan, by)
+	return err
+}
+
+// Apply executes the plan that Preview returned for the same decision. A retry, or a skip without a
+// destination, starts an operation.
 // Apply may return ErrChanged, or an error of Start or resolve.Apply.
 func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan string, by sagastore.Action) error {
 	if err := d.Validate(); err != nil {
 		return err
+	}
+	if d.skipsSaga() {
+		return d.startSkip(ctx, cfg, plan, by)
 	}
 	if d.Action == inspect.Retry {
 		if _, err := Saved(ctx, cfg.Pool, plan, Retry, d.Target()); err != nil {

@@ -14,7 +14,8 @@ import (
 // Action is the kind of an AvailableAction. It is spelled like the command or flag that performs it.
 type Action string
 
-// Action values. Those before Keep apply to a step, and the rest to a saga.
+// Action values. Those before Keep apply to a step, and the rest to a saga. Retry and Skip also apply to the
+// whole saga of a repeated create.
 const (
 	Retry           Action = "retry"
 	Happened        Action = "happened"
@@ -133,7 +134,20 @@ func allowedActions(
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, conflicts, parked, others), nil
 	}
-	return slices.Concat(conflicts, parked, others, undo), nil
+	return slices.Concat(conflicts, repeatActions(s), parked, others, undo), nil
+}
+
+// repeatActions returns the actions on all parked steps of a repeated create, most useful first.
+func repeatActions(s *saga.Saga) []AvailableAction {
+	parked := slices.DeleteFunc(slices.Clone(s.Steps), func(t *saga.Step) bool { return t.State != saga.Parked })
+	if len(parked) == 0 || slices.ContainsFunc(parked, func(t *saga.Step) bool { return t.Code != saga.ReasonRepeated }) {
+		return nil
+	}
+	id := s.ID.String()
+	if parked[0].Superseded {
+		return []AvailableAction{skipRepeatAction(id), sendRepeatAction(id)}
+	}
+	return []AvailableAction{sendRepeatAction(id), skipRepeatAction(id)} // it follows a cancel, so it is probably a new order
 }
 
 // stepActions returns the actions that a step allows, most useful first.

@@ -28,6 +28,7 @@ const doubtStepsSQL = `SELECT * FROM (
 
 // groupsSQL groups the steps that require operator action or stay in doubt, and the cancels that await a
 // decision. Each group has an example: its oldest saga, preferring one in doubt, whose advice is more cautious.
+// A repeated create stops at all destinations for one reason, so its group has no destination.
 const groupsSQL = `WITH problems AS ( -- one branch per partial index
 	SELECT '` + string(Decision) + `' AS kind, t.updated_at AS since, t.* FROM ebb.steps t WHERE state = 'PARKED'
 	UNION ALL
@@ -36,7 +37,8 @@ const groupsSQL = `WITH problems AS ( -- one branch per partial index
 	UNION ALL
 	SELECT '` + string(InDoubt) + `', t.first_attempt_at, t.* FROM (` + doubtStepsSQL + `) t
 )
-SELECT t.kind, s.aggregate_type, t.destination, t.direction, ` + codeSQL + `, ` + errorSQL + `, min(t.since),
+SELECT t.kind, s.aggregate_type, CASE t.reason_code WHEN '` + string(saga.ReasonRepeated) + `' THEN '' ELSE t.destination END,
+	t.direction, ` + codeSQL + `, ` + errorSQL + `, min(t.since),
 	(array_agg(t.saga_id ORDER BY t.in_doubt DESC, t.since))[1], min(t.next_attempt_at) FILTER (WHERE t.state IN ('READY', 'RESOLVING'))
 FROM problems t JOIN ebb.sagas s ON s.id = t.saga_id GROUP BY 1, 2, 3, 4, 5, 6
 UNION ALL
@@ -161,6 +163,9 @@ func distinct(ids []saga.ID) []saga.ID {
 func (c *Cause) describeLike(v sagastore.SagaView) {
 	dir, _ := saga.ParseDirection(c.Filter.Direction)
 	t := findStep(v.Steps, c.Destination, dir)
+	if c.Filter.Code == saga.ReasonRepeated {
+		t = decidingStep(v.Steps)
+	}
 	if t == nil {
 		c.Headline = afterPivotHeadline
 		c.Next = v.Next

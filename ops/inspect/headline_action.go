@@ -18,14 +18,28 @@ func CancelAction(key sagastore.Key) AvailableAction {
 func keepAction(sagaID string) AvailableAction {
 	return AvailableAction{
 		Action: Keep, Saga: sagaID, Title: "Keep completed steps", Command: suggest.Keep(sagaID).String(),
-		Description: "If you keep them, Ebb dismisses the cancel or rejection and undoes nothing.",
+		Description: "Keeping the completed steps dismisses the cancel.",
 	}
 }
 
 func compensateAction(sagaID string) AvailableAction {
 	return AvailableAction{
 		Action: Compensate, Saga: sagaID, Title: "Undo completed steps", Command: suggest.Compensate(sagaID).String(),
-		Description: "Ebb undoes them in reverse order. This cannot be reversed.",
+		Description: "Ebb undoes the completed steps in reverse order. This cannot be reversed.",
+	}
+}
+
+func skipRepeatAction(sagaID string) AvailableAction {
+	return AvailableAction{
+		Action: Skip, Saga: sagaID, Title: "Skip the second event", Command: suggest.SkipSaga(sagaID).String(),
+		Description: "Compare the two events first. If you skip the second, Ebb makes no calls for it.",
+	}
+}
+
+func sendRepeatAction(sagaID string) AvailableAction {
+	return AvailableAction{
+		Action: Retry, Saga: sagaID, Title: "Send the second event", Command: suggest.RetrySaga(sagaID).String(),
+		Description: "Compare the two events first. If you send the second, each destination may act a second time.",
 	}
 }
 

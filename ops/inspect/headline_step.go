@@ -144,7 +144,7 @@ func (f stepFacts) stopped() wording.Headline {
 	case saga.ReasonCanceledFirst:
 		return say("Canceled before it was created", name+" has not been called, because the cancel may be meant for it")
 	case saga.ReasonRepeated:
-		return say("Created twice", name+" has not been called for the second event")
+		return say("Created twice", "The second event has not been sent")
 	case saga.ReasonMissingResponse:
 		return say(blocked, name+" needs an earlier response that Ebb does not have")
 	case saga.ReasonNoRequest:

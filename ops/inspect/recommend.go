@@ -21,11 +21,15 @@ func (a AvailableAction) AppliesTo(v sagastore.SagaView, t sagastore.StepView) b
 	return a.Saga == v.ID && a.Destination == t.Destination && a.Direction == t.Direction
 }
 
+func (a AvailableAction) isOnSaga(v sagastore.SagaView) bool {
+	return a.Saga == v.ID && a.Destination == ""
+}
+
 // Recommend returns the index of the action that answers the headline of an explained saga, or -1 if it needs
 // none. Happened stands for the question whether a call in doubt was processed, and not for its answer.
 func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 	onSaga := func(action Action) int {
-		return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.Saga == v.ID && a.Action == action })
+		return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.isOnSaga(v) && a.Action == action })
 	}
 	if v.AwaitsDecision {
 		return onSaga(Keep)
@@ -44,10 +48,22 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return onSaga(Compensate)
 	case t.Code == saga.ReasonCanceledFirst:
 		return onStep(Skip)
+	case t.Code == saga.ReasonRepeated && onSaga(Skip) >= 0:
+		return min(onSaga(Skip), onSaga(Retry))
 	case t.Code == saga.ReasonMissingResponse:
 		return onStep(Manual)
 	}
 	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) })
+}
+
+// Alternative returns the index of the other answer if an explained saga asks for a choice between two, or -1.
+// The actions must not include the recommended one.
+func Alternative(v sagastore.SagaView, actions []AvailableAction) int {
+	t := DecidingStep(v)
+	if !v.AwaitsDecision && (t == nil || !withholdsUndo(*t) && t.Code != saga.ReasonRepeated) {
+		return -1
+	}
+	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.isOnSaga(v) })
 }
 
 // SameError returns the filter for the unfinished steps that share the error of the deciding step of an explained
