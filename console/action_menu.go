@@ -49,9 +49,11 @@ func (q question) SentAt() *sagastore.AttemptView {
 
 // actionMenu holds what an operator can do to an aggregate. At most one of Primary and Question is set.
 type actionMenu struct {
-	Primary  *actionForm
-	Question *question
-	Others   []actionForm
+	Primary *actionForm
+	// Alternative is the other answer, if Primary is one of two.
+	Alternative *actionForm
+	Question    *question
+	Others      []actionForm
 	// Cancelable reports whether the aggregate can be canceled. CancelRejection explains why one that is not
 	// being compensated cannot.
 	Cancelable      bool
@@ -60,10 +62,13 @@ type actionMenu struct {
 
 // Forms returns the actions that have a form of their own.
 func (m actionMenu) Forms() []actionForm {
-	if m.Primary == nil {
-		return m.Others
+	var forms []actionForm
+	for _, form := range []*actionForm{m.Primary, m.Alternative} {
+		if form != nil {
+			forms = append(forms, *form)
+		}
 	}
-	return append([]actionForm{*m.Primary}, m.Others...)
+	return append(forms, m.Others...)
 }
 
 // newActionMenu returns the actions on an aggregate and its explained sagas.
@@ -99,6 +104,9 @@ func (c *Console) newActionMenu(ctx context.Context, order inspect.Summary, saga
 	if recommended >= 0 {
 		m.promote(recommended, deciding)
 	}
+	if m.Primary != nil {
+		m.promoteAlternative(deciding)
+	}
 	m.addHeadings(deciding, sagas)
 	return m, nil
 }
@@ -132,6 +140,17 @@ func (m *actionMenu) promote(index int, deciding sagastore.SagaView) {
 	no := slices.IndexFunc(m.Others, func(f actionForm) bool { return f.AppliesTo(deciding, step) && f.Action == inspect.NotHappened })
 	if no >= 0 {
 		m.Question.No = m.take(no)
+	}
+}
+
+// promoteAlternative sets Alternative, if the primary action has one.
+func (m *actionMenu) promoteAlternative(deciding sagastore.SagaView) {
+	others := make([]inspect.AvailableAction, len(m.Others))
+	for i, form := range m.Others {
+		others[i] = form.AvailableAction
+	}
+	if i := inspect.Alternative(deciding, others); i >= 0 {
+		m.Alternative = m.take(i)
 	}
 }
 

@@ -33,6 +33,8 @@ type aggregateView struct {
 	Events    []eventView
 	Omitted   int // events that are not in Events
 	Activity  []inspect.OperatorAction
+
+	changeUndone bool // the headline is about an event that was compensated
 }
 
 // Noun returns what to call the aggregate, such as "booking".
@@ -44,6 +46,20 @@ func (v aggregateView) CustomerPath() string { return listPath(v.Aggregate, v.Cu
 
 // Ref returns the aggregate as TYPE/ID.
 func (v aggregateView) Ref() string { return v.Explanation.Ref() }
+
+// Look returns the status whose color and icon the headline has. A completed aggregate does not look healthy
+// if one of its events has failed, or has not been delivered.
+func (v aggregateView) Look() wording.Status {
+	switch {
+	case v.Status != wording.Completed:
+		return v.Status
+	case v.Explanation.Next != "":
+		return wording.Waiting
+	case v.changeUndone:
+		return wording.Undone
+	}
+	return v.Status
+}
 
 // Held reports whether a compensation hold has stopped the aggregate.
 func (v aggregateView) Held() bool { return v.Step != nil && v.Step.Code == saga.ReasonHeld }
@@ -106,6 +122,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	v.Effects = inspect.EffectsOf(all)
 	deciding := *inspect.DecidingSaga(all)
 	v.Step = inspect.DecidingStep(deciding)
+	v.changeUndone = deciding.State == saga.Compensated.String()
 	v.Labels, err = inspect.LabelsOf(ctx, c.Store)
 	if err != nil {
 		return v, err

@@ -3,6 +3,7 @@ package console_test
 import (
 	"fmt"
 	"html"
+	"maps"
 	"regexp"
 	"strings"
 	"testing"
@@ -131,8 +132,56 @@ func TestAggregatePage_AwaitsCallbackWithoutDoubt(t *testing.T) {
 	b := setup(t)
 	b.pendingPayment()
 	page := b.get(firstBooking).text
-	require.Regexp(t, `Booking 1 Waiting .* Waiting for a callback pay has .* left\. The deadline is `, between(t, page, "<h1", "<details"))
+	require.Regexp(t, `Booking 1 Waiting .* Waiting for a callback pay has .* left\. .* asks an operator\. The deadline is `,
+		between(t, page, "<h1", "<details"))
 	require.NotRegexp(t, `in doubt|Did pay process|id="primary"`, page)
+}
+
+func TestAggregatePage_OffersBothAnswersAfterPivot(t *testing.T) {
+	t.Parallel()
+	b := withoutSources(t, keyring.Keyring{})
+	b.registerSource("booking", guestFacts+"canceled_by: canceled\n")
+	b.charge(b.registerFile(labeledPay+"pivot: true\n"), paidEvent, 200, `{"id":"ch_209","token":"t"}`)
+	b.cancelBooking("2", `{}`)
+
+	page := b.get(firstBooking).text
+	require.Regexp(t, `^Decision needed .* 1,612.50 CHF is still charged\. pay is a pivot, .* Keep completed steps… Undo completed steps…$`,
+		between(t, page, `id="why"`, "<details"))
+	require.Equal(t, 303, b.act(actionFields(t, page, "keep")).status)
+	require.Regexp(t, `^Kept despite a cancel .* 1,612.50 CHF is still charged\.`, between(t, b.get(firstBooking).text, `id="why"`, "</section>"))
+
+	confirmation := between(t, b.get(firstBooking+"/cancel").text, `id="plan"`, "</main>")
+	require.Contains(t, confirmation, "Ebb undoes nothing yet")
+	require.Equal(t, 1, strings.Count(confirmation, "its pivot"), confirmation)
+}
+
+func TestAggregatePage_DecidesWholeRepeat(t *testing.T) {
+	t.Parallel()
+	b := withoutSources(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	b.consume("booking/1", 1, `{"n":1}`, saga.OutcomeSucceeded)
+	b.consume("booking/2", 1, `{}`, saga.OutcomeParked)
+	b.exec("UPDATE ebb.events SET digest = NULL") // so that the bodies are compared
+	repeat := &sagastore.Event{
+		ID: inbox.EventID(names.Default, "booking", "2"), Type: "placed", Aggregate: sagastore.Key{Type: "booking", ID: "1"},
+		Version: 2, Body: []byte(`{"n":2}`), CreatedAt: time.Now(),
+	}
+	_, err := b.sagas.Ingest(t.Context(), sagastore.Poll{
+		Reader: sagastore.Reader{Name: "booking", Destination: "to-booking"}, Records: []sagastore.Record{{Event: repeat}},
+	})
+	require.NoError(t, err)
+
+	page := b.get(firstBooking).text
+	require.Regexp(t, `^Created twice .* Skip the second event… Send the second event…$`, between(t, page, `id="why"`, "<details"))
+	skip := actionFields(t, page, "skip")
+	require.Empty(t, skip.Get("destination"))
+
+	forAll := maps.Clone(skip)
+	forAll.Set("plan", planIn(t, b.get("/operations/new?action=resolve&resolution=skip&destination=to-booking").text))
+	require.Contains(t, b.post("/api/actions", forAll).text, "alone", "only an admin may start a plan for other bookings")
+
+	require.Equal(t, firstBooking, b.act(skip).header.Get("Location"))
+	require.Contains(t, b.get(firstBooking).text, "It is queued in operation")
 }
 
 func TestAggregatePage_LimitsLongHistory(t *testing.T) {

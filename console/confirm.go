@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -97,9 +98,17 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 		return v, err
 	}
 	v.Action = inspect.CancelAction(v.Key)
+	if asksForDecision(plan) {
+		v.Action.Description = "Ebb undoes nothing yet. You then choose whether to keep or undo the completed steps."
+	}
 	v.Submit = "/api" + aggregatePath(v.Type, v.ID) + "/cancel"
 	v.Table, err = c.newPlanTable(ctx, plan)
 	return v, err
+}
+
+// asksForDecision reports whether the cancel in a plan meets a pivot.
+func asksForDecision(plan bulk.Plan) bool {
+	return slices.ContainsFunc(plan.Steps, func(s bulk.PlannedSteps) bool { return s.Reason == saga.ReasonDecisionRequired })
 }
 
 // cancel executes the previewed cancel of an aggregate.

@@ -264,5 +264,13 @@ func (c *Console) planHold(r *http.Request) (bulk.Plan, error) {
 func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	name := r.PathValue("name")
 	result, err := bulk.ReleaseHold(r.Context(), c.Pool, c.Store, name, in.Plan, by)
-	return actionResult{Result: result, Page: destinationPath(name)}, err
+	if err != nil {
+		return actionResult{}, err
+	}
+	if result.Released == 0 || result.Held > 0 { // the destination's page shows what is left of the hold
+		return actionResult{Result: result, Page: destinationPath(name)}, nil
+	}
+	var released listFilter
+	released.Filter = inspect.Filter{Destination: name, Step: inspect.StepRejected}
+	return actionResult{Result: result, Page: released.path()}, nil
 }

@@ -66,6 +66,9 @@ func TestHeadlines_RejectedChangeLeavesAggregateInEffect(t *testing.T) {
 	b := withOutcomes(t)
 	page := b.consume("booking/done", 2, `{}`, saga.OutcomeRejected)
 	require.Contains(t, b.get(page).text, "Only the changed event is affected")
+	_, err := b.sagas.Sweep(t.Context(), 0, 10)
+	require.NoError(t, err)
+	require.Contains(t, b.get(page).text, `class="card verdict idle"`, "a rejection is not shown as a success")
 	var id string
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT id::text FROM ebb.sagas WHERE aggregate_version = 2").Scan(&id))
 	require.Contains(t, b.get("/api/why/"+id).text, "Only the changed event is affected")

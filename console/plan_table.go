@@ -114,10 +114,7 @@ func whyLeftOut(action bulk.Action, order inspect.Summary) string {
 func (t *planTable) affectedRow(order bulk.PlannedAggregate) planRow {
 	row := planRow{PlannedAggregate: order}
 	if !slices.ContainsFunc(order.Steps, func(s bulk.PlannedStep) bool { return s.Destination != "" }) {
-		row.Remark = "No calls"
-		if len(order.Steps) > 0 {
-			row.Remark += ": " + order.Steps[0].Reason
-		}
+		row.Remark = "No calls" // a note has the reason
 		return row
 	}
 	for _, column := range t.Columns {

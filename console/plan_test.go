@@ -142,6 +142,21 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 	}
 }
 
+func TestHoldRelease_ListsReleasedOrders(t *testing.T) {
+	t.Parallel()
+	b := withoutSources(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	b.consume("booking/1", 1, `{}`, saga.OutcomeSucceeded)
+	b.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('to-booking', true, 'too many failures')")
+	b.consume("booking/2", 1, `{}`, saga.OutcomeRejected)
+
+	const path = "/destinations/to-booking/compensate"
+	released := b.post("/api"+path, url.Values{"plan": {planIn(t, b.get(path).text)}, "reason": {"the rejections are valid"}})
+	rows := b.rows(released.header.Get("Location"))
+	require.Len(t, rows, 1)
+	require.Regexp(t, "^booking/2 (In progress|Undone)", rows[0])
+}
+
 func TestHoldRelease_RequiresPreview(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -43,11 +43,16 @@ type lane struct {
 
 // Open reports whether the step's details start expanded, because they explain a failure.
 func (l lane) Open() bool {
-	return l.Status == wording.NeedsAction || l.Rejected() || l.Outage
+	return l.Status == wording.NeedsAction && l.Code != saga.ReasonRepeated || l.Rejected() || l.Outage
 }
 
 // Rejected reports whether the destination rejected the step.
 func (l lane) Rejected() bool { return l.State == saga.Rejected.String() }
+
+// Explained reports whether the step's row says why it has made no call. The headline does so for a repeat.
+func (l lane) Explained() bool {
+	return l.Waits != "" && len(l.Calls) == 0 && l.Headline.Detail != "" && l.Code != saga.ReasonRepeated
+}
 
 // HasDetails reports whether there is anything to expand.
 func (l lane) HasDetails() bool { return l.Request != nil || len(l.Calls) > 0 || l.Reason != "" }
@@ -56,6 +61,17 @@ func (l lane) HasDetails() bool { return l.Request != nil || len(l.Calls) > 0 ||
 type callView struct {
 	sagastore.AttemptView
 	Repeated bool // the response equals the one before
+}
+
+// Title says what the response answers.
+func (c callView) Title() string {
+	switch {
+	case c.Outcome == saga.OutcomeAbort.String():
+		return "Abort"
+	case c.Queried:
+		return "Check"
+	}
+	return "Response"
 }
 
 // Summary describes the response, such as "409 Conflict".
