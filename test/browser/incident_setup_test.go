@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -25,8 +25,8 @@ const (
 	incidentSource = `aggregate: %[1]s
 outbox: { table: public.%[1]s_outbox }
 fields: { key: ref, type: type, time: created_at }
-created_by: placed
-canceled_by: canceled
+created_by: %[1]s.placed
+canceled_by: %[1]s.canceled
 amount: $.price
 currency: $.currency
 customer: $.guest
@@ -34,12 +34,12 @@ customer: $.guest
 	// %[2]s is the destination, and %[3]s holds its other keys.
 	incidentDestination = `destination: %[2]s
 aggregate: %[1]s
-on: placed
+on: %[1]s.placed
 base_url: "${env:API}/%[2]s"
 %[3]s
 request:
-  url: /do
-  body: { ref: "{{ event.ref }}", script: "{{ event.script }}", amount: "{{ event.price }}" }
+  url: /orders
+  body: { ref: "{{ event.ref }}", amount: "{{ event.price }}", currency: "{{ event.currency }}" }
 result:
   - pending: status == 202
   - rejected: status == 402 || status == 422
@@ -50,8 +50,8 @@ callback:
   result: [{ succeeded: response.status == "ok" }, { rejected: response.status == "no" }]
 undo:
   method: POST
-  url: /undo
-  body: { id: "{{ response.id }}", script: "{{ request.script }}" }
+  url: /reversals
+  body: { id: "{{ response.id }}", ref: "{{ request.ref }}", amount: "{{ request.amount }}", currency: "{{ request.currency }}" }
   result:
     - rejected: status == 409
     - succeeded: response.status == "ok"
@@ -72,28 +72,41 @@ var incidentDestinations = map[string]map[string]string{
 	},
 }
 
-// scriptedAPI stands for all destinations. An order's script, such as "/payments/do 402 card_declined", names a
-// path, and the status and error code with which it answers. The status 0 closes the connection.
-type scriptedAPI struct{ calls atomic.Int64 }
+// A reply is how one path answers the requests for an order. The status 0 closes the connection.
+type reply struct {
+	path   string
+	status int
+	code   string // of the error, or ""
+}
 
-func (a *scriptedAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var order struct{ Script string }
+// fakeAPI stands for all destinations. It accepts every request for which it has no reply.
+type fakeAPI struct {
+	calls   atomic.Int64
+	replies sync.Map // by order ID
+}
+
+func (a *fakeAPI) replyTo(path, orderID string) reply {
+	stored, _ := a.replies.Load(orderID)
+	if r, ok := stored.(reply); ok && r.path == path {
+		return r
+	}
+	return reply{status: http.StatusOK}
+}
+
+func (a *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var order struct{ Ref string }
 	if err := json.NewDecoder(r.Body).Decode(&order); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	status := http.StatusOK
-	var code string
-	if answer, ok := strings.CutPrefix(order.Script, r.URL.Path); ok {
-		_, _ = fmt.Sscan(answer, &status, &code) // the code is optional
-	}
-	if status == 0 {
+	answer := a.replyTo(r.URL.Path, order.Ref)
+	if answer.status == 0 {
 		panic(http.ErrAbortHandler)
 	}
 	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	if code != "" {
-		fmt.Fprintf(w, `{"error":{"code":%q}}`, code)
+	w.WriteHeader(answer.status)
+	if answer.code != "" {
+		fmt.Fprintf(w, `{"error":{"code":%q}}`, answer.code)
 		return
 	}
 	fmt.Fprintf(w, `{"id":"%s_%d","status":"ok"}`, r.URL.Path[1:4], 1000+a.calls.Add(1))
@@ -102,6 +115,7 @@ func (a *scriptedAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // incident is an installation with two sources and nine problems, six of which need action.
 type incident struct {
 	hotel
+	api    fakeAPI
 	orders int
 	// The IDs of one booking of each kind.
 	refundBlocked, inDoubt, awaitingCallback string
@@ -109,9 +123,9 @@ type incident struct {
 
 func startIncident(t *testing.T) *incident {
 	t.Helper()
-	api := httptest.NewServer(&scriptedAPI{})
-	t.Cleanup(api.Close)
 	s := &incident{hotel: hotel{t: t, sources: t.TempDir()}}
+	api := httptest.NewServer(&s.api)
+	t.Cleanup(api.Close)
 	dsn := testkit.DB(t, sagastore.Migrate)
 	pool := testkit.Pool(t, dsn)
 	destinations := t.TempDir()
@@ -135,35 +149,36 @@ func startIncident(t *testing.T) *incident {
 // blockOrders causes the problems that need action. Outages would hold these orders up, so it runs first.
 func (s *incident) blockOrders() {
 	s.t.Helper()
-	completed := s.place("booking", 12, "EUR", "")
-	charged := s.place("booking", 5, "EUR", "/payments/undo 409 balance_insufficient")
-	s.awaitSettled(completed, charged, s.place("booking", 2, "EUR", "/payments/do 402 card_declined"))
+	completed := s.place("booking", 12, "EUR", reply{})
+	charged := s.place("booking", 5, "EUR", reply{"/payments/reversals", 409, "balance_insufficient"})
+	s.awaitSettled(completed, charged, s.place("booking", 2, "EUR", reply{"/payments/orders", 402, "card_declined"}))
 
-	s.exec("INSERT INTO public.booking_outbox (ref, type, payload) SELECT unnest($1::text[]), 'canceled', '{}'",
+	s.exec("INSERT INTO public.booking_outbox (ref, type, payload) SELECT unnest($1::text[]), 'booking.canceled', '{}'",
 		append(charged, completed[0]))
-	s.exec("INSERT INTO public.booking_outbox (ref, type, payload) VALUES (NULL, 'placed', '{}'), (NULL, 'placed', '{}')")
-	s.exec(`INSERT INTO public.booking_outbox (ref, type, payload) VALUES ('BK-999', 'placed', '{"ref":"BK-999","script":""}')`) // no price
+	s.exec("INSERT INTO public.booking_outbox (ref, type, payload) VALUES (NULL, 'booking.placed', '{}'), (NULL, 'booking.placed', '{}')")
+	s.exec(`INSERT INTO public.booking_outbox (ref, type, payload) VALUES ('BK-999', 'booking.placed', $1)`,
+		`{"ref":"BK-999","currency":"EUR"}`) // no price
 	s.refundBlocked = charged[0]
-	s.awaitingCallback = s.place("booking", 1, "EUR", "/insurance/do 202")[0]
-	dropped := s.place("booking", 3, "EUR", "/loyalty/do 0")
+	s.awaitingCallback = s.place("booking", 1, "EUR", reply{"/insurance/orders", 202, ""})[0]
+	dropped := s.place("booking", 3, "EUR", reply{"/loyalty/orders", 0, ""})
 	s.inDoubt = dropped[0]
-	s.awaitSettled(dropped, s.place("booking", 8, "GBP", "/payments/do 400 currency_not_enabled"))
+	s.awaitSettled(dropped, s.place("booking", 8, "GBP", reply{"/payments/orders", 400, "currency_not_enabled"}))
 	s.await("ebb.steps WHERE response_kind = 'awaited'")
 	s.await("ebb.steps WHERE direction = 'undo' AND state = 'PARKED' HAVING count(*) = $1", len(charged))
 
-	s.awaitSettled(s.place("booking", 12, "EUR", "/insurance/do 422 plan_retired"))
+	s.awaitSettled(s.place("booking", 12, "EUR", reply{"/insurance/orders", 422, "plan_retired"}))
 }
 
 // delayOrders causes two outages and a pause.
 func (s *incident) delayOrders() {
 	s.t.Helper()
-	s.place("booking", 12, "EUR", "/rooms/do 503 upstream_unavailable")
-	s.place("booking", 4, "GBP", "/rooms/do 503 upstream_unavailable")
-	limited := s.place("voucher", 7, "EUR", "/email/do 429 rate_limited")
+	s.place("booking", 12, "EUR", reply{"/rooms/orders", 503, "upstream_unavailable"})
+	s.place("booking", 4, "GBP", reply{"/rooms/orders", 503, "upstream_unavailable"})
+	limited := s.place("voucher", 7, "EUR", reply{"/email/orders", 429, "rate_limited"})
 	s.await("ebb.steps WHERE destination = 'giftpay' AND state = 'SUCCEEDED' HAVING count(*) = $1", len(limited))
 	out, code := s.CLI("destination", "pause", "giftpay", "--reason", "vendor maintenance")
 	require.Zero(s.t, code, out)
-	s.place("voucher", 4, "EUR", "")
+	s.place("voucher", 4, "EUR", reply{})
 }
 
 func (s *incident) exec(sql string, args ...any) {
@@ -172,15 +187,16 @@ func (s *incident) exec(sql string, args ...any) {
 	require.NoError(s.t, err)
 }
 
-// place creates n orders with a script for scriptedAPI, and returns their IDs.
-func (s *incident) place(source string, n int, currency, script string) (ids []string) {
+// place creates n orders that get the given reply, and returns their IDs.
+func (s *incident) place(source string, n int, currency string, r reply) (ids []string) {
 	s.t.Helper()
 	prefix := map[string]string{"booking": "BK", "voucher": "GC"}[source]
 	for range n {
 		s.orders++
 		id := fmt.Sprintf("%s-%d", prefix, 1000+s.orders)
-		s.exec("INSERT INTO public."+source+"_outbox (ref, type, payload) VALUES ($1, 'placed', $2)", id, map[string]string{
-			"ref": id, "script": script, "guest": fmt.Sprintf("guest-%d", s.orders%40),
+		s.api.replies.Store(id, r)
+		s.exec("INSERT INTO public."+source+"_outbox (ref, type, payload) VALUES ($1, $2, $3)", id, source+".placed", map[string]string{
+			"ref": id, "guest": fmt.Sprintf("guest-%d", s.orders%40),
 			"price": fmt.Sprintf("%d.50", 120+s.orders*137%1100), "currency": currency,
 		})
 		ids = append(ids, id)

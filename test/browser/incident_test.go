@@ -65,6 +65,11 @@ func TestIncident_IsUnderstoodAtAGlance(t *testing.T) {
 	b.waitText("h1", "8 bookings")
 	b.checkHeadlines("h1")
 	b.checkPage("incident-plan")
+
+	b.open("/")
+	b.click(problemRow("plan_retired") + " a.button")
+	b.waitText("h1", "Release the hold")
+	b.checkPage("incident-hold")
 }
 
 func checkIncidentStatus(b *tab) {
@@ -99,7 +104,7 @@ func checkProblemMenu(b *tab, s *incident) {
 	row := problemRow("balance_insufficient")
 	click := func(selector string) { b.script(fmt.Sprintf("document.querySelector(%q).click()", selector)) }
 	click(row + " summary")
-	s.place("voucher", 1, "EUR", "")
+	s.place("voucher", 1, "EUR", reply{})
 	b.waitText("#paused", "5 vouchers")
 	b.waitText(row+" details[open]", "Open the oldest")
 	b.script(`Object.defineProperty(navigator, "clipboard", {value: {writeText: async text => { window.copied = text }}})`)
