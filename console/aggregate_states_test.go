@@ -110,12 +110,14 @@ func TestAggregatePage_AsksAboutStepInDoubt(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	file := b.registerFile(strings.Replace(labeledPay, "idempotent: true", "idempotent: false", 1))
-	id := b.charge(file, paidEvent, 500, `{}`)
-	b.charge(file, paidEvent, 500, `{}`)
+	const unmatched = `{"code":"receipt_failed"}` // some APIs do the work and then report an error
+	id := b.charge(file, paidEvent, 400, unmatched)
+	b.charge(file, paidEvent, 400, unmatched)
 	v, err := b.sagas.SagaOf(t.Context(), id)
 	require.NoError(t, err)
 	key := v.Steps[0].Key
 
+	require.Contains(t, textOf(b.get("/").text), "Outcome unknown pay returned 400 receipt_failed")
 	page := b.get(firstBooking).text
 	require.Regexp(t, `^Did pay process this request\? .* Idempotency key `+key+` .* Yes, it was processed .* No, it was not `,
 		between(t, page, `id="why"`, "</section>"))

@@ -102,14 +102,25 @@ const (
 	titleRepeatIgnored = "Repeat ignored"
 )
 
-// stopped describes a parked step.
+// stopped describes a parked step. Whatever has stopped a step in doubt, its title says that the call may have
+// taken effect. The title of an overdue result already does.
 func (f stepFacts) stopped() wording.Headline {
-	name := f.Destination
-	blocked := f.title("blocked")
-	title := blocked
-	if f.InDoubt {
-		title = titleUnknown
+	overdue := f.Pending != "" && (f.Code == saga.ReasonPendingTimeout || f.Code == saga.ReasonHeld)
+	if !f.InDoubt || overdue {
+		return f.obstacle()
 	}
+	if f.Code == saga.ReasonCanceledFirst || f.Code == saga.ReasonRepeated { // only a restore puts an unsent step in doubt
+		f.Code = saga.ReasonHistoryLost
+	}
+	h := f.obstacle()
+	h.Title = titleUnknown
+	return h
+}
+
+// obstacle says what has stopped a parked step.
+func (f stepFacts) obstacle() wording.Headline {
+	name := f.Destination
+	title := f.title("blocked")
 	say := func(title, detail string) wording.Headline { return wording.Headline{Title: title, Detail: detail} }
 	switch f.Code {
 	case saga.ReasonHeld:
@@ -118,15 +129,11 @@ func (f stepFacts) stopped() wording.Headline {
 		}
 		return f.rejection(titleHeld)
 	case saga.ReasonRejected:
-		return f.rejection(blocked)
+		return f.rejection(title)
 	case saga.ReasonRejectedResend:
-		h := f.rejection(titleUnknown)
+		h := f.rejection(title)
 		h.Detail = "When the request was sent again, " + h.Detail
 		return h
-	case saga.ReasonUnmatched:
-		if f.Failure.Status/100 == 4 { // it needs a rule or a corrected request, rather than a search for its effect
-			title = blocked
-		}
 	case saga.ReasonRetriesExhausted:
 		title = f.title("out of retries")
 	case saga.ReasonPendingTimeout:
@@ -134,7 +141,7 @@ func (f stepFacts) stopped() wording.Headline {
 	case saga.ReasonKeyExpired:
 		return say(title, name+" no longer remembers the idempotency key")
 	case saga.ReasonCredentialChanged:
-		return say(blocked, name+" would not recognize the request, because the credential has changed")
+		return say(title, name+" would not recognize the request, because the credential has changed")
 	case saga.ReasonWorkerCrashed:
 		return say(title, "Ebb crashed or froze "+strconv.Itoa(saga.MaxExpiredLeases)+" times while calling "+name)
 	case saga.ReasonHistoryLost:
@@ -146,11 +153,11 @@ func (f stepFacts) stopped() wording.Headline {
 	case saga.ReasonRepeated:
 		return say("Created twice", "The second event has not been sent")
 	case saga.ReasonMissingResponse:
-		return say(blocked, name+" needs an earlier response that Ebb does not have")
+		return say(title, name+" needs an earlier response that Ebb does not have")
 	case saga.ReasonNoRequest:
-		return say(blocked, "Ebb has no request to send to "+name)
+		return say(title, "Ebb has no request to send to "+name)
 	case saga.ReasonErased:
-		return say(blocked, "The request for "+name+" was erased")
+		return say(title, "The request for "+name+" was erased")
 	case saga.ReasonUnreadableEvent, saga.ReasonEventTooLarge:
 		title = "Event unreadable"
 	}

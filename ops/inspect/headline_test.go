@@ -73,6 +73,27 @@ func TestHeadlines_HaveNoJargon(t *testing.T) {
 	}
 }
 
+func TestStepHeadline_ParkedStepInDoubtSaysSo(t *testing.T) {
+	t.Parallel()
+	for _, s := range everyStep() {
+		if !isParked(s) {
+			continue
+		}
+		v := explainViews(payLabels, sagastore.SagaView{ID: "s", State: "RUNNING", Steps: []sagastore.StepView{s}})[0]
+		h := v.Steps[0].Headline
+		require.Equal(t, s.InDoubt, h.Title == titleUnknown, "%q for %+v", h, s)
+		if !s.InDoubt {
+			continue
+		}
+		require.NotContains(t, h.Detail, "has not been")
+		actions := []AvailableAction{
+			{Action: Retry, Saga: v.ID, Destination: s.Destination, Direction: s.Direction},
+			{Action: Happened, Saga: v.ID, Destination: s.Destination, Direction: s.Direction},
+		}
+		require.Equal(t, 1, Recommend(v, actions), "no question for %+v", s)
+	}
+}
+
 func TestStepHeadline_DescribesEveryCode(t *testing.T) {
 	t.Parallel()
 	describe := func(code saga.ReasonCode) wording.Headline {
