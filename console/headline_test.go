@@ -49,6 +49,23 @@ func TestHeadlines_MaskAPIError(t *testing.T) {
 	}
 }
 
+func TestHeadlines_NeverQuoteTheOrder(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	file := b.registerFile(payHead + `request: { url: /pay, body: { name: "{{ event.payer }}" } }
+result: [{ succeeded: status == 200 }]
+undo: none`)
+	for _, name := range []string{"Zelda Quirke", "Yusuf Vance"} {
+		b.charge(file, `{"payer":"`+name+`"}`, 400, `{"message":"Consignee `+name+` not found"}`)
+	}
+	require.Contains(t, textOf(b.get("/").text), "pay returned 400 Bad Request 2 bookings")
+	for _, path := range []string{"/", "/aggregates", "/aggregates.csv", "/destinations/pay"} {
+		page := b.get(path).text
+		require.Contains(t, page, "Bad Request", path)
+		require.NotContains(t, page, "Consignee", path)
+	}
+}
+
 func TestAggregatePage_ShowsMaskedEvent(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

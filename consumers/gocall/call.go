@@ -110,7 +110,7 @@ func failure(result saga.Outcome, code saga.ReasonCode, reason string) Result {
 func handlerError(result saga.Outcome, call Call, err error) Result {
 	r := failure(result, saga.ReasonHandlerError, call.describe(err))
 	if !call.Sensitive {
-		r.CodeArg = apierror.InMessage(r.Reason)
+		r.CodeArg = apierror.InMessage(r.Reason, call.Input, call.Output)
 	}
 	return r
 }

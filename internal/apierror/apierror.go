@@ -1,7 +1,8 @@
 // Package apierror finds the name that an API gives to an error, such as "card_declined".
 //
 // Steps are grouped by that name and headlines show it, so it must be the same for every order with the
-// same problem. Text that is likely to contain a value of one order is never a name.
+// same problem, and must not disclose personal data. Text that quotes a value of the order is never a name.
+// Nor is text that looks like it has a value from elsewhere, such as an ID that the API has generated.
 package apierror
 
 import (
@@ -32,11 +33,19 @@ var (
 	message = regexp.MustCompile(`^\pL[\pL _,.'-]{0,79}$`)
 )
 
-// InResponse returns the name of the error in a response: a code, or else a message in plain words, or else
-// the standard text of the status. The result is never empty. The body must already be masked.
-func InResponse(status int, body []byte) string {
+// InResponse returns the name of the error in a JSON or XML response: a code, or else a message in plain words,
+// or else the standard text of the status. The result is never empty. The body must already be masked.
+// orderData holds the documents whose values the API may quote, such as the event and the request.
+func InResponse(status int, body []byte, orderData ...[]byte) string {
 	document := decode(body)
-	isNumber := func(value any) string {
+	if document == nil {
+		return Unnamed(status)
+	}
+	values := valuesOf(orderData)
+	search := func(fields []string, accept func(any) string) string {
+		return find(document, fields, func(value any) string { return values.unlessQuoted(accept(value)) })
+	}
+	asNumber := func(value any) string {
 		number, _ := value.(json.Number)
 		if number.String() == strconv.Itoa(status) {
 			return ""
@@ -44,32 +53,41 @@ func InResponse(status int, body []byte) string {
 		return asCode(number.String())
 	}
 	return cmp.Or(
-		find(document, codeFields, asCode), find(document, messageFields, asMessage), find(document, codeFields, isNumber),
-		find(document, statusFields, asCode), Unnamed(status))
+		search(codeFields, asCode), search(messageFields, asMessage), search(codeFields, asNumber),
+		search(statusFields, asCode), Unnamed(status))
 }
 
 // Unnamed returns the result of InResponse for a response that names no error.
 func Unnamed(status int) string { return cmp.Or(http.StatusText(status), "Error") }
 
 // InMessage returns the name of the error in the message of a Go error, or "". That is the last part of a
-// chain such as "charge order 7: card declined".
-func InMessage(text string) string {
+// chain such as "charge order 7: card declined". orderData is as for InResponse.
+func InMessage(text string, orderData ...[]byte) string {
 	parts := strings.Split(text, ": ")
-	return asMessage(parts[len(parts)-1])
+	return valuesOf(orderData).unlessQuoted(asMessage(parts[len(parts)-1]))
 }
 
-// decode returns a JSON object or array, or nil.
+// decode returns a body as a JSON object or array, or nil.
 func decode(body []byte) any {
 	if len(body) > maxBodySize {
 		return nil
 	}
-	decoder := json.NewDecoder(bytes.NewReader(body))
+	document := decodeJSON(body)
+	if document == nil {
+		document = decodeXML(body)
+	}
+	if _, isText := document.(string); isText { // only a field says that its value is an error
+		return nil
+	}
+	return document
+}
+
+// decodeJSON returns a JSON value with exact numbers, or nil.
+func decodeJSON(text []byte) any {
+	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	var document any
 	if err := decoder.Decode(&document); err != nil {
-		return nil
-	}
-	if _, isText := document.(string); isText { // only a field says that its value is an error
 		return nil
 	}
 	return document

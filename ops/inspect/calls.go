@@ -194,8 +194,19 @@ func (c RecentCall) errorIn(v sagastore.SagaView, destination string) string {
 			if a.Status == 0 {
 				return truncate(a.Error, maxErrorLength)
 			}
-			return apierror.InResponse(a.Status, []byte(a.Response))
+			return apierror.InResponse(a.Status, []byte(a.Response), requestsOf(v)...)
 		}
 	}
 	return ""
+}
+
+// requestsOf returns the URLs and bodies of the requests of a saga that has been passed to Details.
+func requestsOf(v sagastore.SagaView) [][]byte {
+	var parts [][]byte
+	for _, t := range v.Steps {
+		if t.StepDetails != nil && t.Request != nil {
+			parts = append(parts, []byte(t.Request.URL), []byte(t.Request.Body))
+		}
+	}
+	return parts
 }

@@ -147,7 +147,7 @@ func (m *AttemptResult) describedResult() saga.Result {
 		return r
 	}
 	r.Status = m.Exchange.Status
-	r.CodeArg = apierror.InResponse(m.Exchange.Status, m.Exchange.Body)
+	r.CodeArg = apierror.InResponse(m.Exchange.Status, m.Exchange.Body, m.EventBody, m.Content)
 	return r
 }
 

@@ -107,7 +107,7 @@ func (u *unitOfWork) restore(history saga.PublishedHistory, l *Lost, cancels []C
 	}
 	for _, p := range l.Steps {
 		if p.Kind == saga.StepFailed && p.Response != nil && p.Response.Status != 0 {
-			name := apierror.InResponse(p.Response.Status, p.Response.Body)
+			name := apierror.InResponse(p.Response.Status, p.Response.Body, p.Request)
 			p.Failure = saga.Failure{Code: saga.ReasonHTTPStatus, Status: p.Response.Status, Name: name}
 		}
 		history.Steps = append(history.Steps, p.PublishedStep)
