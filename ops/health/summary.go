@@ -52,7 +52,7 @@ func (s Status) Summary() Summary {
 	clauses := slices.Concat(s.urgentClauses(), s.destinationClauses())
 	if undecided := s.Backlog.NeedsAction; undecided.Aggregates > 0 {
 		summary.Tone = Bad
-		summary.AtStake = inspect.DescribeTotals(s.Backlog.AtStake)
+		summary.AtStake = summarizeTotals(s.Backlog.AtStake)
 		clauses = slices.Insert(clauses, 0, undecided.String()+wording.Agree(undecided.Aggregates, " needs action", " need action"))
 	}
 	if len(clauses) == 0 {
@@ -60,7 +60,7 @@ func (s Status) Summary() Summary {
 	}
 	summary.Title = clauses[0]
 	var sentences []string
-	for _, clause := range slices.Concat(clauses[1:], []string{s.waitingClause(), s.warningsClause()}) {
+	for _, clause := range slices.Concat(clauses[1:], []string{s.retryingClause(), s.warningsClause()}) {
 		if clause != "" {
 			sentences = append(sentences, clause+".")
 		}
@@ -71,7 +71,7 @@ func (s Status) Summary() Summary {
 
 const (
 	nothingNeedsAction = "Nothing needs action"
-	// maxNamed is the number of problems or destinations that a summary names.
+	// maxNamed is the number of problems, destinations or currencies that a summary names.
 	maxNamed = 3
 )
 
@@ -123,19 +123,21 @@ func (s Status) fallbackTitle() string {
 	return nothingNeedsAction
 }
 
-func (s Status) waitingClause() string {
+// retryingClause counts the orders of the group Retrying. It avoids the word "waiting", because that status also covers
+// paused destinations, callbacks and failures that are no problem.
+func (s Status) retryingClause() string {
 	waiting := s.Backlog.Retrying
 	if waiting.Aggregates == 0 {
 		return ""
 	}
-	clause := waiting.String() + wording.Agree(waiting.Aggregates, " is waiting", " are waiting")
+	clause := waiting.String() + wording.Agree(waiting.Aggregates, " is", " are")
 	if s.Backlog.NeedsAction.Aggregates > 0 {
 		clause = "Another " + clause
 	}
 	if slices.ContainsFunc(s.Findings, func(f Finding) bool { return f.Severity == Error && f.Impact == nil }) {
-		return clause // a broken pipeline may keep them from continuing
+		return clause + " delayed" // a broken pipeline may keep them from continuing
 	}
-	return clause + " and will continue on " + wording.Agree(waiting.Aggregates, "its", "their") + " own"
+	return clause + " retrying automatically"
 }
 
 func (s Status) warningsClause() string {
@@ -144,4 +146,19 @@ func (s Status) warningsClause() string {
 		return ""
 	}
 	return wording.Agree(n, "There is ", "There are ") + wording.Quantity(n, "warning")
+}
+
+// summarizeTotals is like inspect.DescribeTotals, but only counts the currencies if they do not fit on a line. Each
+// problem has its own totals.
+func summarizeTotals(totals []inspect.Total) string {
+	currencies := 0
+	for _, t := range totals {
+		if t.Currency != "" {
+			currencies++
+		}
+	}
+	if currencies > maxNamed {
+		return fmt.Sprintf("amounts in %d currencies", currencies)
+	}
+	return inspect.DescribeTotals(totals)
 }

@@ -35,22 +35,28 @@ func TestSummary(t *testing.T) {
 		"an incident": {
 			Status{Findings: []Finding{parked, failing}, Destinations: down, Backlog: incident}, Bad,
 			"30 bookings need action, with 11,615.00 EUR and 3,748.50 GBP at stake",
-			"rooms is down. Another 1,257 orders are waiting and will continue on their own.",
+			"rooms is down. Another 1,257 orders are retrying automatically.",
 		},
 		"a gap during an incident": {
 			Status{Findings: []Finding{gap, parked, failing}, Destinations: down, Backlog: incident}, Bad,
 			"30 bookings need action, with 11,615.00 EUR and 3,748.50 GBP at stake",
-			"Events missing. rooms is down. Another 1,257 orders are waiting.",
+			"Events missing. rooms is down. Another 1,257 orders are delayed.",
 		},
 		"only a gap": {Status{Findings: []Finding{gap, gap}}, Bad, "Events missing", ""},
 		"only an outage": {
 			Status{Findings: []Finding{failing}, Destinations: down, Backlog: inspect.Backlog{Retrying: one}}, Warn,
-			"rooms is down", "1 booking is waiting and will continue on its own.",
+			"rooms is down", "1 booking is retrying automatically.",
 		},
 		"a call in doubt": {Status{Findings: []Finding{blocked(inspect.InDoubt, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
 		"no known amount": {
 			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{NeedsAction: one, AtStake: []inspect.Total{{}}}}, Bad,
 			"1 booking needs action", "",
+		},
+		"many currencies": {
+			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{
+				NeedsAction: incident.NeedsAction,
+				AtStake:     []inspect.Total{{Currency: "CHF"}, {Currency: "EUR"}, {Currency: "GBP"}, {Currency: "JPY"}, {}},
+			}}, Bad, "30 bookings need action, with amounts in 4 currencies at stake", "",
 		},
 		"some unknown amounts": {
 			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{
