@@ -15,7 +15,7 @@ import (
 // wholeAmountsSQL selects those of the calls, given as sagas $1 and destinations $2, whose effect label applies to the
 // whole amount of their event. $3 maps destinations to their effect labels. The amount is not certain if:
 //
-//   - a later event has caused a call, which may have been a partial refund or an additional charge;
+//   - a later event of the same lifecycle has caused a call, which may have been a partial refund or an additional charge;
 //   - another destination with the same label takes part, as when a gift card pays a share; or
 //   - a later step has taken over the amount, as a capture does from an authorization.
 const wholeAmountsSQL = `SELECT s.id::text, c.destination, coalesce(e.amount::text, ''), coalesce(e.currency, '')
@@ -26,6 +26,8 @@ WHERE s.kind = 'create' AND NOT EXISTS (
 	SELECT FROM ebb.sagas o JOIN ebb.steps t ON t.saga_id = o.id
 	WHERE ` + sameAggregate + ` AND o.aggregate_version > s.aggregate_version
 		AND (t.state IN ('SUCCEEDED', 'CALLING') OR t.in_doubt OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `')
+		AND NOT EXISTS (SELECT FROM ebb.sagas n WHERE (n.aggregate_type, n.aggregate_id) = (s.aggregate_type, s.aggregate_id)
+			AND n.kind = 'create' AND n.aggregate_version > s.aggregate_version AND n.aggregate_version <= o.aggregate_version)
 ) AND NOT EXISTS (
 	SELECT FROM ebb.steps t
 	WHERE t.saga_id = s.id AND t.direction = 'do' AND t.destination <> c.destination AND $3::jsonb ->> t.destination <> '' AND (

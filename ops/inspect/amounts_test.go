@@ -45,3 +45,20 @@ func TestAmounts_SameInEffectsAndPlans(t *testing.T) {
 		}
 	}
 }
+
+func TestAmounts_RemainAfterAnotherCreate(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	const undo = `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, reason_code, reason_arg)
+		VALUES ($1, 'pay', 'undo', 1, $2, 1, $3, $4)`
+	first := in.saga("a", 1, "state = 'SUCCEEDED', undo_mode = 'pinned', seq = 1")
+	in.exec(undo, first, "SKIPPED", string(saga.ReasonEffectRemains), saga.EffectCertain)
+	second := in.saga("a", 3, "state = 'SUCCEEDED', undo_mode = 'pinned', seq = 2")
+	in.exec(undo, second, "SUCCEEDED", "", "")
+	in.exec("UPDATE ebb.events SET amount = 8000, is_create = true WHERE id = $1", second)
+	in.exec("UPDATE ebb.sagas SET kind = 'create', state = 'COMPENSATED'")
+
+	order := in.list(inspect.Filter{})[0]
+	require.Equal(t, "8000", order.Amount)
+	require.Equal(t, "1,250.50 EUR is still charged for an earlier order with this ID", order.Headline.Effect)
+}

@@ -17,13 +17,13 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 		return wording.Headline{}
 	}
 	v := DecidingSaga(sagas)
-	h := v.Headline
+	h := headlineAmong(*v, sagas)
 	create := createOf(*v, sagas)
 	remaining := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return len(s.RemainingEffects) > 0 })
 	kept := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Kept })
 	switch {
 	case v.Waits == "" && remaining >= 0:
-		return sagas[remaining].Headline
+		return headlineAmong(sagas[remaining], sagas)
 	case isUndoing(*v) && create != nil && create.State == saga.Completed.String():
 		if v.Waits == "" {
 			h.Title = undoneChangeTitle(*v)
@@ -34,6 +34,17 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
 	case v.AwaitsDecision:
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
+	}
+	return h
+}
+
+// headlineAmong returns the headline of v, and says whose effect it names if the aggregate has been created again
+// since. The amount shown beside a headline is that of the latest create.
+func headlineAmong(v sagastore.SagaView, sagas []sagastore.SagaView) wording.Headline {
+	h := v.Headline
+	latest := createOf(sagas[len(sagas)-1], sagas)
+	if h.Effect != "" && latest != nil && latest.Version > v.Version {
+		h.Effect += " for an earlier " + Noun([]string{v.Aggregate}) + " with this ID"
 	}
 	return h
 }
