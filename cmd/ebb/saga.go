@@ -106,14 +106,21 @@ func (c *sagaShowCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	sagas, err := inspect.Sagas(e.ctx, inspectConfig(r.Env, r.Store), c.ID)
+	target, err := inspect.Resolve(e.ctx, inspectConfig(r.Env, r.Store), c.ID)
+	if err != nil {
+		return err
+	}
+	sagas, err := target.Sagas(e.ctx, r.Store)
 	if err != nil {
 		return err
 	}
 	if err := annotateSagas(e.ctx, r, sagas, !c.Calls && !e.json); err != nil {
 		return err
 	}
-	return printList(e, sagas, printSagas)
+	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
+		printMatch(w, c.ID, target)
+		printSagas(w, sagas)
+	})
 }
 
 // annotateSagas adds wait reasons and step attempts to sagas.

@@ -14,6 +14,15 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
+// printMatch says what a reference matched, unless it is the target's own ID. An event ID can look like an aggregate's.
+func printMatch(w io.Writer, ref string, t inspect.Target) {
+	if t.Match == "" {
+		return
+	}
+	location := inspect.Match{Kind: t.Match}.Location()
+	fmt.Fprintf(w, "%s matched an %s in %s %s\n\n", escape(ref), location, t.Key.Type, escape(t.Key.ID))
+}
+
 // printSagas prints sagas with their steps, attempts and wait reasons.
 func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 	for i, s := range sagas {
@@ -56,9 +65,17 @@ func printStep(w io.Writer, s sagastore.SagaView, t sagastore.StepView) {
 	case t.Deadline != nil:
 		printLine(w, indent, "deadline", formatTime(*t.Deadline))
 	case t.NextTry != nil:
-		printLine(w, indent, "next try", formatTime(*t.NextTry))
+		printLine(w, indent, "next try", formatNextTry(*t.NextTry, time.Now()))
 	}
 	printLine(w, indent, "next", t.Next)
+}
+
+// formatNextTry formats when a call is due. That time passes during an outage, because only a few calls probe the API.
+func formatNextTry(due, now time.Time) string {
+	if due.After(now) {
+		return formatTime(due)
+	}
+	return "as soon as it is this call's turn"
 }
 
 // printLine prints a labeled line unless text is empty.

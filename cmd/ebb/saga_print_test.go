@@ -3,9 +3,11 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -26,4 +28,23 @@ func TestPrintSagas_ShowsResponses(t *testing.T) {
 	require.Contains(t, out.String(), "      request: POST /vouchers {\"order\":7}\n        X-Card: ***\n")
 	require.Contains(t, out.String(), `response: {"id":"v-1"}`)
 	require.Contains(t, out.String(), "response: "+long+"\n")
+}
+
+func TestFormatNextTry_IsNeverInThePast(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 3, 1, 9, 30, 0, 0, time.UTC)
+	require.Equal(t, "2026-03-01 09:32:00Z", formatNextTry(now.Add(2*time.Minute), now))
+	require.NotContains(t, formatNextTry(now.Add(-2*time.Minute), now), "2026")
+}
+
+func TestPrintMatch_NamesAnEventID(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	target := inspect.Target{Key: sagastore.Key{Type: "order", ID: "7"}}
+	printMatch(&out, "7", target)
+	require.Empty(t, out.String())
+
+	target.Match = inspect.MatchEventID
+	printMatch(&out, "26", target)
+	require.Equal(t, "26 matched an event ID in order 7\n\n", out.String())
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/suggest"
@@ -44,7 +45,7 @@ func (c *whyCmd) Run(e *env) error {
 			printLine(w, "  ", "deadline", formatTime(*a.Deadline))
 		}
 		if a.NextTry != nil {
-			printLine(w, "  ", "next try", formatTime(*a.NextTry))
+			printLine(w, "  ", "next try", formatNextTry(*a.NextTry, time.Now()))
 		}
 		printLine(w, "  ", "next", a.Next)
 		printLine(w, "  ", "event", a.Event)

@@ -22,6 +22,8 @@ type Target struct {
 	Key sagastore.Key
 	// Saga is zero if the reference identifies the whole aggregate.
 	Saga saga.ID
+	// Match is MatchEventID or MatchKey if Resolve found the target by an ID other than its own. Otherwise it is empty.
+	Match MatchKind
 }
 
 // AmbiguousError is returned for an ID that matches several aggregates.
@@ -49,10 +51,19 @@ var errNoTarget = fmt.Errorf("%w for this saga or aggregate ID; use `ebb why` to
 // A reference that starts with a known aggregate type and a slash is never a bare ID. Resolve may
 // return sagastore.ErrNoSaga or an *AmbiguousError.
 func Resolve(ctx context.Context, cfg StatusConfig, ref string) (Target, error) {
-	for _, find := range []finder{bySagaID, byAggregate, byEventID, byCallKey} {
-		if t, err := resolve(ctx, cfg, ref, find); !errors.Is(err, sagastore.ErrNoSaga) {
-			return t, err
+	for _, lookup := range []struct {
+		find  finder
+		match MatchKind
+	}{{bySagaID, ""}, {byAggregate, ""}, {byEventID, MatchEventID}, {byCallKey, MatchKey}} {
+		t, err := resolve(ctx, cfg, ref, lookup.find)
+		if errors.Is(err, sagastore.ErrNoSaga) {
+			continue
 		}
+		if err != nil {
+			return Target{}, err
+		}
+		t.Match = lookup.match
+		return t, nil
 	}
 	return Target{}, errNoTarget
 }

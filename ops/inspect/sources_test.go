@@ -127,6 +127,7 @@ func TestResolve_FindsCloudEventByID(t *testing.T) {
 	found, err := inspect.Resolve(t.Context(), s.StatusConfig, "e-1")
 	require.NoError(t, err)
 	require.Equal(t, e.ID, found.Saga)
+	require.Equal(t, inspect.MatchEventID, found.Match)
 }
 
 func TestList_SortsByTime(t *testing.T) {
