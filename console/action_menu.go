@@ -39,6 +39,9 @@ type question struct {
 	Yes, No *actionForm
 }
 
+// Unmatched reports whether the doubt comes from a response that a new result rule could explain.
+func (q question) Unmatched() bool { return q.Step.Code == saga.ReasonUnmatched }
+
 // SentAt returns the first attempt, or nil if its record is lost.
 func (q question) SentAt() *sagastore.AttemptView {
 	if len(q.Step.Attempts) == 0 {

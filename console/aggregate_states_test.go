@@ -119,7 +119,7 @@ func TestAggregatePage_AsksAboutStepInDoubt(t *testing.T) {
 
 	require.Contains(t, textOf(b.get("/").text), "Outcome unknown pay returned 400 receipt_failed")
 	page := b.get(firstBooking).text
-	require.Regexp(t, `^Did pay process this request\? .* Idempotency key `+key+` .* Yes, it was processed .* No, it was not `,
+	require.Regexp(t, `^Did pay process this request\? .* add a rule .* Idempotency key `+key+` .* Yes, it was processed .* No, it was not `,
 		between(t, page, `id="why"`, "</section>"))
 	require.Contains(t, between(t, page, `id="effects"`, "</section>"), "In effect pay Not confirmed")
 	require.Equal(t, "1 other booking has this error", between(t, page, `id="same-error"`, "</a>"))
