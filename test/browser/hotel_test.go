@@ -53,7 +53,7 @@ undo:
   method: POST
   url: /api/billing/{{ response.transaction.id }}/refund
   body: { amount: "{{ request.amount }}", currency: CHF }
-  result: [{ succeeded: response.status == "undone" }]
+  result: [{ rejected: status == 422 }, { succeeded: response.status == "undone" }]
 `
 )
 

@@ -164,7 +164,7 @@ func TestPlan_SkippedRefundsLeaveAnEffect(t *testing.T) {
 	b.waitText("#why", "Partly undone")
 	b.checkPage("effect-remains")
 	b.open("/aggregates?status=partly-undone")
-	b.waitText("tbody", "payment may still be in effect") // no rule matched the refund's response
+	b.waitText("tbody", "payment is still in effect")
 	b.checkPage("list-effect-remains")
 	require.NotContains(t, s.undos(ids[0]), simulator.Billing)
 }

@@ -73,7 +73,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.clicks++ // to open the menu
 		b.click(".problem .oldest")
 		b.waitText("details[open] pre", "the account is closed")
-		b.waitText("details[open] .exchange > p", "no result rule matches")
+		b.waitText("details[open] .exchange > p", "matched: status == 422")
 		b.waitText("#same-error", "1 other booking has this error")
 		b.waitText("#effects", "Still in effect")
 		b.checkPage("order")
