@@ -594,6 +594,7 @@ components:
           properties:
             destination: { type: string }
             aggregates: { type: integer }
+            approximate: { type: boolean, description: "True if more than 2,000 steps are waiting. aggregates is then their number, and the amounts and the oldest are omitted." }
             amounts: { type: object, description: "Total value by currency", additionalProperties: { type: string } }
             unknownAmounts: { type: integer, description: The number of aggregates that amounts omits }
             oldestSource: { type: string, description: The type of the longest-waiting aggregate }

@@ -68,7 +68,7 @@ func problemRowOf(f health.Finding, now time.Time, operator bool) problemRow {
 		row.Remedy = remedyOf(row.Cause, operator)
 	}
 	if c := row.Cause; c.Aggregates > 0 {
-		row.Affected = figure{Text: inspect.Count(int(c.Aggregates), []string{c.Source}), Path: affectedPath(c)}
+		row.Affected = figure{Text: c.Affected(), Path: affectedPath(c)}
 	}
 	hash := fnv.New32a()
 	fmt.Fprint(hash, f.Code, f.Subject, row.Affected.Path)

@@ -70,7 +70,7 @@ func findingLines(f health.Finding, now time.Time) []string {
 
 // describeImpact returns phrases such as "5 bookings" and "612.50 EUR at stake".
 func describeImpact(impact *health.Impact) []string {
-	phrases := []string{inspect.Count(int(impact.Aggregates), []string{impact.OldestSource})}
+	phrases := []string{impact.Cause.Affected()}
 	var amounts []string
 	for _, currency := range slices.Sorted(maps.Keys(impact.Amounts)) {
 		amounts = append(amounts, wording.Money(impact.Amounts[currency], currency))

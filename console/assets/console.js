@@ -203,7 +203,7 @@
   }
 
   // In milliseconds. TIMEOUT is longer than the server's liveTimeout.
-  const INTERVAL = 1000, HIDDEN_INTERVAL = 5000, TIMEOUT = 10000, MAX_AGE = 10000;
+  const INTERVAL = 1000, HIDDEN_INTERVAL = 5000, TIMEOUT = 10000, MAX_AGE = 10000, MAX_REST = 3000;
   // The monotonic clock may stop while the computer sleeps, and the wall clock may be set back.
   const now = () => ({ monotonic: performance.now(), wall: Date.now() });
   const elapsed = (t) => Math.max(performance.now() - t.monotonic, Date.now() - t.wall);
@@ -212,7 +212,7 @@
   function setText(element, text) {
     if (element.textContent !== text) element.textContent = text;
   }
-  let updated = now(), polled = now();
+  let updated = now(), polled = now(), rest = 0;
   let failure = "", paused = "", polling = false, signedOut = false;
 
   function showFreshness() {
@@ -259,11 +259,14 @@
 
   async function tick() {
     showFreshness();
-    if (polling || signedOut || (document.hidden && elapsed(polled) < HIDDEN_INTERVAL)) return;
+    if (polling || signedOut || elapsed(polled) < (document.hidden ? HIDDEN_INTERVAL : rest)) return;
     polling = true;
+    const started = now();
     failure = await refresh().catch(() => "The console is unreachable or not responding");
     polling = false;
     polled = now();
+    // A page that is slow to read asks less often, so that open tabs do not add to an overload.
+    rest = Math.min(2 * elapsed(started), MAX_REST);
     showFreshness();
   }
   setInterval(tick, INTERVAL);

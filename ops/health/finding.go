@@ -49,6 +49,8 @@ type Finding struct {
 type Impact struct {
 	Destination string `json:"destination,omitempty"`
 	Aggregates  int64  `json:"aggregates"`
+	// Approximate reports that there are too many aggregates to count exactly. The amounts and the oldest are then not set.
+	Approximate bool `json:"approximate,omitempty"`
 	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they omit.
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`

@@ -53,8 +53,8 @@ func checkSteps(_ context.Context, p *probe) error {
 			f.Subject = "destination " + c.Destination
 		}
 		f.Impact = &Impact{
-			Destination: c.Destination, Aggregates: c.Aggregates, Amounts: c.Amounts, UnknownAmounts: c.UnknownAmounts,
-			OldestSource: c.OldestAggregate, OldestID: c.Oldest, Cause: c,
+			Destination: c.Destination, Aggregates: c.Aggregates, Approximate: c.Approximate,
+			Amounts: c.Amounts, UnknownAmounts: c.UnknownAmounts, OldestSource: c.OldestAggregate, OldestID: c.Oldest, Cause: c,
 		}
 		p.report(f)
 	}

@@ -50,10 +50,10 @@ func (s Status) Summary() Summary {
 		summary.Tone = Bad
 	}
 	clauses := slices.Concat(s.urgentClauses(), s.destinationClauses())
-	if undecided := s.Backlog.NeedsAction; undecided.Aggregates > 0 {
+	if undecided := s.Backlog.NeedsAction; undecided.Number > 0 {
 		summary.Tone = Bad
 		summary.AtStake = summarizeTotals(s.Backlog.AtStake)
-		clauses = slices.Insert(clauses, 0, undecided.String()+wording.Agree(undecided.Aggregates, " needs action", " need action"))
+		clauses = slices.Insert(clauses, 0, undecided.String()+wording.Agree(undecided.Number, " needs action", " need action"))
 	}
 	if len(clauses) == 0 {
 		clauses = []string{s.fallbackTitle()}
@@ -80,7 +80,7 @@ const (
 func (s Status) urgentClauses() []string {
 	var titles []string
 	for _, f := range s.Findings {
-		counted := s.Backlog.NeedsAction.Aggregates > 0 && (f.Code == SagaParked || f.Code == DestinationHeld)
+		counted := s.Backlog.NeedsAction.Number > 0 && (f.Code == SagaParked || f.Code == DestinationHeld)
 		title := f.Headline.Title
 		if f.Code == DeadLetters { // its title is only a name
 			title = f.Headline.Detail
@@ -127,11 +127,11 @@ func (s Status) fallbackTitle() string {
 // paused destinations, callbacks and failures that are no problem.
 func (s Status) retryingClause() string {
 	waiting := s.Backlog.Retrying
-	if waiting.Aggregates == 0 {
+	if waiting.Number == 0 {
 		return ""
 	}
-	clause := waiting.String() + wording.Agree(waiting.Aggregates, " is", " are")
-	if s.Backlog.NeedsAction.Aggregates > 0 {
+	clause := waiting.String() + wording.Agree(waiting.Number, " is", " are")
+	if s.Backlog.NeedsAction.Number > 0 {
 		clause = "Another " + clause
 	}
 	if slices.ContainsFunc(s.Findings, func(f Finding) bool { return f.Severity == Error && f.Impact == nil }) {

@@ -20,11 +20,11 @@ func TestSummary(t *testing.T) {
 	warning := Finding{Code: DatabaseVacuum, Severity: Warning}.withHeadline()
 	down := []inspect.DestinationState{{Name: "fraud", Health: wording.Up}, {Name: "rooms", Health: wording.Down}}
 	incident := inspect.Backlog{
-		NeedsAction: inspect.Population{Aggregates: 30, Sources: []string{"booking"}},
-		Retrying:    inspect.Population{Aggregates: 1257, Sources: []string{"booking", "voucher"}},
+		NeedsAction: inspect.Population{Tally: inspect.Tally{Number: 30}, Sources: []string{"booking"}},
+		Retrying:    inspect.Population{Tally: inspect.Tally{Number: 1257}, Sources: []string{"booking", "voucher"}},
 		AtStake:     []inspect.Total{{Currency: "EUR", Amount: "11615.00"}, {Currency: "GBP", Amount: "3748.50"}},
 	}
-	one := inspect.Population{Aggregates: 1, Sources: []string{"booking"}}
+	one := inspect.Population{Tally: inspect.Tally{Number: 1}, Sources: []string{"booking"}}
 	for name, test := range map[string]struct {
 		status       Status
 		tone         Tone

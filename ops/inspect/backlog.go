@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
@@ -20,12 +22,17 @@ type Backlog struct {
 
 // Population is a number of aggregates, and their types.
 type Population struct {
-	Aggregates int
-	Sources    []string
+	Tally
+	Sources []string
 }
 
 // String returns the number with its noun, such as "30 bookings".
-func (p Population) String() string { return Count(p.Aggregates, p.Sources) }
+func (p Population) String() string {
+	if p.Precision == Exact {
+		return Count(int(p.Number), p.Sources)
+	}
+	return p.Tally.String() + " " + Nouns(p.Sources)
+}
 
 // Retrying reports whether Ebb keeps trying, so that the cause can end without an operator.
 func (c Cause) Retrying() bool {
@@ -56,20 +63,29 @@ func ReadBacklog(ctx context.Context, db pgsession.Database, blocked []Cause) (b
 		return b, nil
 	}
 	var delayed, inDoubt []string
+	largest := Population{Tally: Tally{Precision: AtLeast}} // of the causes that are too large to read
 	for _, c := range blocked {
-		switch c.Kind {
-		case Failing, Busy:
+		switch {
+		case c.Approximate && c.Retrying():
+			largest.Number = max(largest.Number, c.Aggregates)
+			largest.Sources = append(largest.Sources, c.Source)
+		case c.Kind == Failing || c.Kind == Busy:
 			delayed = append(delayed, c.Destination)
-		case InDoubt:
+		case c.Kind == InDoubt:
 			inDoubt = append(inDoubt, c.Destination)
 		}
 	}
-	err = db.QueryRow(ctx, backlogSQL, delayed, inDoubt).
-		Scan(&b.NeedsAction.Aggregates, &b.NeedsAction.Sources, &b.Retrying.Aggregates, &b.Retrying.Sources)
+	// The best plan depends on the destinations, so the statement is not prepared.
+	err = db.QueryRow(ctx, backlogSQL, pgx.QueryExecModeExec, delayed, inDoubt).
+		Scan(&b.NeedsAction.Number, &b.NeedsAction.Sources, &b.Retrying.Number, &b.Retrying.Sources)
 	if err != nil {
 		return b, fmt.Errorf("count blocked aggregates: %w", err)
 	}
-	if b.NeedsAction.Aggregates > 0 {
+	if largest.Number > 0 {
+		largest.Sources = slices.Compact(slices.Sorted(slices.Values(append(largest.Sources, b.Retrying.Sources...))))
+		b.Retrying = largest
+	}
+	if b.NeedsAction.Number > 0 {
 		b.AtStake, err = Totals(ctx, db, undecidedSQL)
 	}
 	return b, err

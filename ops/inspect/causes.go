@@ -42,6 +42,9 @@ type Cause struct {
 	Destination string    `json:"destination,omitempty"`
 	Since       time.Time `json:"since,omitzero"` // by the database's clock
 	Aggregates  int64     `json:"aggregates"`
+	// Approximate reports that too many steps are waiting to read their aggregates. Aggregates is then the number of
+	// steps, and the amounts and Oldest are not set.
+	Approximate bool `json:"approximate,omitempty"`
 	// NextTry is when the first of the failed calls is due again. It is zero if that is unknown, and may have passed.
 	NextTry time.Time `json:"nextTryAt,omitzero"`
 	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they
@@ -79,6 +82,15 @@ type Cause struct {
 // Why returns the text of the headline.
 func (c Cause) Why() string { return c.Headline.String() }
 
+// Affected returns the number of aggregates with its noun, such as "5 bookings" or "~49,000 bookings".
+func (c Cause) Affected() string {
+	affected := Population{Tally: Tally{Number: c.Aggregates}, Sources: []string{c.Source}}
+	if c.Approximate {
+		affected.Precision = Estimated
+	}
+	return affected.String()
+}
+
 // isProblem reports whether the cause of a destination is more than a normal wait, which is brief or caused by load.
 func (c Cause) isProblem() bool { return c.Late || c.Kind != Busy && c.Kind != Unattended }
 
@@ -92,20 +104,15 @@ const awaitsEbb = "(response_kind NOT IN ('polled', 'awaited') OR next_attempt_a
 
 // causesSQL returns a row for each destination that is paused, has a compensation hold or has
 // waiting steps. $1 is how long a step may be due before it is late, $2 is the heartbeat timeout,
-// and $3 is systemicThreshold.
-const causesSQL = `WITH waiting AS MATERIALIZED ( -- one branch per partial index
-	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, next_attempt_at AS due, outage, reason,
-		reason_code, failure_code, failure_status, failure_name, spec_version
-	FROM ebb.steps WHERE state IN ('READY', 'RESOLVING')
-		AND ` + awaitsEbb + `
-	UNION ALL
-	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, lease_until,
-		outage, reason, reason_code, failure_code, failure_status, failure_name, spec_version
-	FROM ebb.steps WHERE state = 'CALLING'
-	UNION ALL
-	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, created_at,
-		outage, reason, reason_code, failure_code, failure_status, failure_name, spec_version
-	FROM ebb.steps WHERE state = 'EXPECTED'
+// and $3 is systemicThreshold. A long backlog is summed in one pass, and read again only to find one step.
+const causesSQL = `WITH waiting AS NOT MATERIALIZED ( -- one branch per partial index
+	SELECT *, next_attempt_at AS due FROM ebb.steps WHERE state IN ('READY', 'RESOLVING') AND ` + awaitsEbb + `
+	UNION ALL SELECT *, lease_until FROM ebb.steps WHERE state = 'CALLING'
+	UNION ALL SELECT *, created_at FROM ebb.steps WHERE state = 'EXPECTED'
+), queues AS MATERIALIZED (
+	SELECT destination, direction, state, outage, failure_status = 429 AS limited, count(*) AS steps, min(created_at) AS since,
+		min(due) AS due, min(coalesce(first_attempt_at, created_at)) AS began, max(updated_at) AS updated
+	FROM waiting GROUP BY 1, 2, 3, 4, 5
 )
 SELECT n.name, p.paused_at, coalesce(p.who, ''), p.until,
 	coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''),
@@ -115,7 +122,7 @@ SELECT n.name, p.paused_at, coalesce(p.who, ''), p.until,
 	w.due, statement_timestamp(), coalesce(failed.failure_code, ''), coalesce(failed.failure_status, 0), coalesce(failed.failure_name, ''),
 	coalesce(failed.spec_version, 0), failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
 	coalesce(failed.reason_code, ''), coalesce(failed.throttled, false),
-	coalesce(failed.began < statement_timestamp() - $1::interval, false)
+	failed.since IS NOT NULL AND w.began < statement_timestamp() - $1::interval
 FROM (SELECT DISTINCT ON (name) name, spec, aggregate FROM ebb.destinations ORDER BY name, version DESC) n
 LEFT JOIN ebb.paused_destinations p ON p.name = n.name
 LEFT JOIN ebb.compensation_holds h ON h.destination = n.name AND h.active
@@ -124,29 +131,30 @@ LEFT JOIN LATERAL ( -- the most common failure
 	FROM ebb.steps t WHERE h.active AND t.destination = n.name AND ` + heldStep + ` GROUP BY 2, 3, 4 ORDER BY count(*) DESC, 3, 4 LIMIT 1
 ) held ON true
 CROSS JOIN LATERAL (
-	SELECT count(*) AS steps, count(*) FILTER (WHERE state = 'CALLING') AS calling, min(created_at) AS since,
-		min(due) FILTER (WHERE state IN ('READY', 'RESOLVING')) AS due,
+	SELECT coalesce(sum(steps), 0)::bigint AS steps, coalesce(sum(steps) FILTER (WHERE state = 'CALLING'), 0)::bigint AS calling,
+		min(since) AS since, min(due) FILTER (WHERE state IN ('READY', 'RESOLVING')) AS due,
 		coalesce(min(due) < statement_timestamp() - $1::interval, false) AS late,
-		coalesce((array_agg(DISTINCT direction) FILTER (WHERE NOT EXISTS (
+		min(began) FILTER (WHERE outage) AS began, max(updated) FILTER (WHERE outage) AS failure,
+		bool_and(limited) FILTER (WHERE outage) AS limited,
+		coalesce(min(direction) FILTER (WHERE NOT EXISTS (
 			SELECT FROM ebb.workers WHERE worker_group = direction || ' ' || n.name
-				AND seen_at > statement_timestamp() - $2::interval)))[1], '') AS idle
-	FROM waiting WHERE destination = n.name
+				AND seen_at > statement_timestamp() - $2::interval)), '') AS idle
+	FROM queues WHERE destination = n.name
 ) w
-LEFT JOIN LATERAL (
-	SELECT greatest(f.began, f.success) AS since, f.*, (
-		SELECT bool_and(failure_status = 429) AND count(*) FILTER (
-			WHERE f.success IS NULL OR f.success < statement_timestamp() - $1::interval OR created_at > f.success) < $3
-		FROM waiting WHERE destination = n.name AND outage
-	) AS throttled FROM (
-		SELECT coalesce(t.first_attempt_at, t.created_at) AS began, t.reason, t.reason_code,
-			t.failure_code, t.failure_status, t.failure_name, t.spec_version,
-			(SELECT max(updated_at) FROM waiting WHERE destination = n.name AND outage) AS failure,
-			(SELECT recorded_at FROM ebb.calls WHERE destination = n.name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
-				ORDER BY recorded_at DESC LIMIT 1) AS success,
-			(SELECT outcome FROM ebb.calls c WHERE c.saga_id = t.saga_id AND c.destination = t.destination AND c.direction = t.direction
-				ORDER BY epoch DESC, recorded_at DESC LIMIT 1) AS outcome
-		FROM waiting t WHERE t.destination = n.name AND t.outage ORDER BY 1 LIMIT 1
-	) f WHERE f.success IS NULL OR f.failure > f.success
+CROSS JOIN LATERAL (
+	SELECT max(recorded_at) AS success FROM ebb.calls
+	WHERE w.failure IS NOT NULL AND destination = n.name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
+) latest
+LEFT JOIN LATERAL ( -- the step that has been failing for the longest time, unless a call has succeeded since the latest failure
+	SELECT greatest(w.began, latest.success) AS since, t.*,
+		(SELECT outcome FROM ebb.calls c WHERE c.saga_id = t.saga_id AND c.destination = t.destination AND c.direction = t.direction
+			ORDER BY epoch DESC, recorded_at DESC LIMIT 1) AS outcome,
+		w.limited AND NOT EXISTS (
+			SELECT FROM waiting WHERE destination = n.name AND outage
+				AND (latest.success IS NULL OR latest.success < statement_timestamp() - $1::interval OR created_at > latest.success)
+			OFFSET $3::int - 1) AS throttled
+	FROM waiting t WHERE w.failure > coalesce(latest.success, '-infinity')
+		AND t.destination = n.name AND t.outage AND coalesce(t.first_attempt_at, t.created_at) = w.began LIMIT 1
 ) failed ON true
 WHERE p.name IS NOT NULL OR h.active OR w.steps > 0 ORDER BY n.name`
 
@@ -173,6 +181,9 @@ const (
 	// systemicThreshold is the number of consecutive sagas that must be rejected or rate limited
 	// before the destination is a more likely cause than the individual aggregates.
 	systemicThreshold = 5
+	// maxMeasured is the number of steps that may wait for a destination before their aggregates are no longer
+	// counted and totaled. That takes three lookups each, on every refresh of the Status page.
+	maxMeasured = 2000
 	// lateThreshold is how long a step may stay due. A process with spare capacity claims it
 	// immediately.
 	lateThreshold = 5 * time.Minute
@@ -296,6 +307,7 @@ func (w *backlogRow) cause() Cause {
 	c := Cause{
 		Kind: kind, Source: w.aggregate, Destination: w.name, Since: since.UTC(), Aggregates: w.aggregates, Late: w.late, Next: next,
 		Headline: w.headline(kind), Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepActive},
+		Approximate: w.aggregates > maxMeasured,
 	}
 	switch {
 	case kind == Unattended:

@@ -98,15 +98,15 @@ func skippedCancelsHeadline(operation int64) wording.Headline {
 
 // describe sets What from the headline, the number of aggregates and the time.
 func (c *Cause) describe() {
-	c.What = c.Headline.String() + " " + countAffected(c.Aggregates, c.Source) + " since " + formatTime(&c.Since)
+	c.What = c.Headline.String() + " " + c.countAffected() + " since " + formatTime(&c.Since)
 	if c.Diagnosis != "" {
 		c.What += " (" + c.Diagnosis + ")"
 	}
 }
 
-func countAffected(n int64, source string) string {
-	if n == 0 {
-		return "No " + Nouns([]string{source}) + " affected"
+func (c Cause) countAffected() string {
+	if c.Aggregates == 0 {
+		return "No " + Nouns([]string{c.Source}) + " affected"
 	}
-	return Count(int(n), []string{source}) + " affected"
+	return c.Affected() + " affected"
 }

@@ -146,10 +146,14 @@ func failingSagas(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, error) {
 	causes = slices.DeleteFunc(slices.Clone(causes), func(c Cause) bool { return !c.isProblem() })
 	for i := range causes {
-		if err := causes[i].measure(ctx, cfg, vocabulary{}); err != nil {
+		c := &causes[i]
+		if c.Approximate {
+			continue
+		}
+		if err := c.measure(ctx, cfg, vocabulary{}); err != nil {
 			return nil, err
 		}
-		causes[i].describe()
+		c.describe()
 	}
 	return causes, nil
 }
@@ -215,6 +219,14 @@ FROM (SELECT id, created_at FROM ebb.events WHERE created_at > statement_timesta
 	ORDER BY created_at DESC LIMIT 2000) e
 JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED') AND NOT ` + sagastore.IgnoredRepeatSQL
 
+// openStatsSQL counts the open sagas, and finds the oldest among the oldest of each state.
+const openStatsSQL = `SELECT open.count, oldest.created_at, coalesce(oldest.aggregate_type, ''), coalesce(oldest.aggregate_id, '')
+FROM (SELECT count(*) FROM ebb.sagas WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING')) open LEFT JOIN (
+	SELECT s.* FROM unnest('{RUNNING,FAILING,COMPENSATING}'::text[]) AS wanted, LATERAL (
+		SELECT * FROM ebb.sagas WHERE state = wanted AND state <> 'COMPLETED' ORDER BY created_at, id LIMIT 1) s
+	ORDER BY created_at, id LIMIT 1
+) oldest ON true`
+
 func readSagaStats(ctx context.Context, pool *pgxpool.Pool) (o SagaStats, err error) {
 	var latency [2]float64
 	if err := pool.QueryRow(ctx, sagaStatsSQL).Scan(&o.Finished, &o.Compensated, &o.Since, &o.PerSecond, &latency); err != nil {
@@ -224,9 +236,7 @@ func readSagaStats(ctx context.Context, pool *pgxpool.Pool) (o SagaStats, err er
 	o.Median = latency[0]
 	o.P99 = latency[1]
 	var since pgtype.Timestamptz
-	err = pool.QueryRow(ctx, `SELECT count(*), min(created_at), coalesce((array_agg(aggregate_type ORDER BY created_at, id))[1], ''),
-		coalesce((array_agg(aggregate_id ORDER BY created_at, id))[1], '') FROM ebb.sagas
-		WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING')`).Scan(&o.Open, &since, &o.OldestAggregate, &o.Oldest)
+	err = pool.QueryRow(ctx, openStatsSQL).Scan(&o.Open, &since, &o.OldestAggregate, &o.Oldest)
 	if err != nil {
 		return o, fmt.Errorf("read open sagas: %w", err)
 	}

@@ -110,3 +110,37 @@ func TestReadBacklog_CountsEachAggregateOnce(t *testing.T) {
 	require.Equal(t, "1 order", backlog.NeedsAction.String())
 	require.Equal(t, "1 order", backlog.Retrying.String())
 }
+
+func TestReadWork_EstimatesALongBacklog(t *testing.T) {
+	t.Parallel()
+	cfg := emptyStore(t)
+	addWaiting := func(n int) inspect.Work {
+		t.Helper()
+		_, err := cfg.Pool.Exec(t.Context(), `WITH added AS (
+			INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision,
+				lock_key, topic, partition, record_offset)
+			SELECT gen_random_uuid(), 'OrderCreated', 'create', 'order', gen_random_uuid(), 1, 'RUNNING', 1, 1, 't', 0, 0
+			FROM generate_series(1, $1::int) RETURNING id
+		) INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, outage, failure_status, next_attempt_at)
+		SELECT id, 'mail', 'do', 0, 'READY', 1, true, 503, now() FROM added`, n)
+		require.NoError(t, err)
+		work, err := inspect.ReadWork(t.Context(), cfg)
+		require.NoError(t, err)
+		require.Len(t, work.Blocked, 1)
+		return work
+	}
+	_, err := cfg.Pool.Exec(t.Context(), `INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
+		VALUES ('mail', 1, 'x', '', 'order', '{OrderCreated}', '{}')`)
+	require.NoError(t, err)
+
+	work := addWaiting(2000)
+	require.Equal(t, "2,000 orders", work.Blocked[0].Affected())
+	require.Equal(t, "2,000 orders", work.Backlog.Retrying.String())
+	require.NotEmpty(t, work.Blocked[0].Oldest)
+
+	work = addWaiting(345)
+	require.Contains(t, work.Blocked[0].What, "~2,300 orders affected")
+	require.Empty(t, work.Blocked[0].Amounts, "a partial total would understate what is at stake")
+	require.Equal(t, "2,300+ orders", work.Backlog.Retrying.String())
+	require.EqualValues(t, 2345, work.Sagas.Open)
+}

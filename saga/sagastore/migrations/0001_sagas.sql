@@ -529,6 +529,7 @@ CREATE TABLE ebb.operator_actions (
 	after  jsonb       NOT NULL DEFAULT '{}'
 );
 CREATE INDEX operator_actions_target ON ebb.operator_actions (target);
+CREATE INDEX operator_actions_time ON ebb.operator_actions (at, id);
 
 -- Bulk operations, executed by package ops/bulk.
 CREATE TABLE ebb.operations (
