@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -36,12 +38,21 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 	if err != nil {
 		return v, err
 	}
-	list, err := c.aggregates(r, inspect.ListFilter{Filter: filter, After: after, Limit: pageSize + 1})
-	if err != nil {
-		return v, err
-	}
-	v.counts, err = inspect.CountByStatus(r.Context(), c.configFor(r), filter)
-	if err != nil {
+	var list []inspect.Summary
+	var reads errgroup.Group
+	reads.Go(func() (err error) {
+		list, err = c.aggregates(r, inspect.ListFilter{Filter: filter, After: after, Limit: pageSize + 1})
+		return err
+	})
+	reads.Go(func() (err error) {
+		v.counts, err = inspect.CountByStatus(r.Context(), c.configFor(r), filter)
+		return err
+	})
+	reads.Go(func() (err error) {
+		v.Problems, err = c.problemChips(r, v.listFilter)
+		return err
+	})
+	if err := reads.Wait(); err != nil {
 		return v, err
 	}
 	v.Sources, v.Destinations, err = c.filterChoices(r)
@@ -52,15 +63,11 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 	if err != nil {
 		return v, err
 	}
-	v.Problems, err = c.problemChips(r, v.listFilter)
-	if err != nil {
-		return v, err
-	}
 	if len(v.Problems) == 0 {
 		v.Chips = chipsOf(r.URL, "source", "status")
 	}
 	list, v.Pager = paginate(r.URL, list, func(s inspect.Summary) any { return s.Cursor })
-	if v.Pager == (pager{}) { // the count was read later, and may not be exact
+	if v.Pager == (pager{}) { // the count was read separately, and may not be exact
 		v.counts[v.Status] = inspect.Tally{Number: int64(len(list))}
 	}
 	for _, s := range list {

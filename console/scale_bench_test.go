@@ -200,7 +200,7 @@ func benchmarkPages(b *testing.B, status inspect.StatusConfig, n int) {
 			for b.Loop() {
 				w := httptest.NewRecorder()
 				handler.ServeHTTP(w, httptest.NewRequestWithContext(viewer, http.MethodGet, paths[name], nil))
-				require.Equal(b, http.StatusOK, w.Code, w.Body)
+				require.Equal(b, http.StatusOK, w.Code)
 			}
 		})
 	}

@@ -2,9 +2,11 @@ package inspect
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
 )
 
 // Statuses lists the values of Filter.Status, those of unfinished aggregates first.
@@ -60,6 +62,11 @@ var (
 		parts:      []string{"state = 'RUNNING'", "state = 'FAILING'", "state = 'COMPENSATING'", "state = 'COMPLETED' AND reopened"},
 		unfinished: true,
 	}
+	// troubledSagas includes every saga with a step that has failed, and was not followed by a success.
+	troubledSagas = &sagaSet{
+		parts: slices.Concat(openSagas.parts, undoneSagas.parts, []string{"state = 'COMPLETED' AND NOT reopened AND attention <> ''"}),
+		large: true,
+	}
 )
 
 // setOf returns the set in which to look for the aggregates with a status, or with any if it is empty.
@@ -77,17 +84,52 @@ func setOf(status wording.Status) *sagaSet {
 	return allSagas
 }
 
+// candidates returns the smallest set that has a saga of every aggregate that matches. Normalize must have been applied.
+func (f Filter) candidates() *sagaSet {
+	byStatus := setOf(f.Status)
+	switch {
+	case !byStatus.large || f.hasOwnIndex():
+		return byStatus
+	case f.Step == StepParked || f.Step == StepHeld:
+		return stoppedSagas
+	case f.requiresRemainingEffect():
+		return remainingSagas
+	case f.Step == StepActive || f.requiresOpenSaga():
+		return openSagas
+	case f.State == saga.Compensated.String() || f.Status == wording.Undone:
+		return undoneSagas
+	case f.Step == StepRejected || f.selectsFailure():
+		return troubledSagas
+	}
+	return allSagas
+}
+
 // query returns a query for the set's sagas. Its column "at" is the time by which an index sorts them.
 func (set *sagaSet) query() string {
 	const columns = "SELECT id, sagas.aggregate_type, sagas.aggregate_id, sagas.aggregate_version, state, "
 	if set == allSagas {
 		return columns + "events.created_at AS at FROM ebb.events JOIN ebb.sagas USING (id)"
 	}
-	var queries []string
-	for _, part := range set.parts {
-		queries = append(queries, columns+"created_at AS at FROM ebb.sagas WHERE "+part)
+	// The planner merges sorted index ranges only if the branches of a union have no conditions of their own.
+	// It reduces the outer condition to that of each branch.
+	var branches, conditions []string
+	for i, part := range set.parts {
+		branches = append(branches, fmt.Sprintf("SELECT *, %d AS part FROM ebb.sagas", i))
+		conditions = append(conditions, fmt.Sprintf("part = %d AND %s", i, part))
 	}
-	return strings.Join(queries, " UNION ALL ")
+	return columns + "created_at AS at FROM (" + strings.Join(branches, " UNION ALL ") + ") AS sagas WHERE " + strings.Join(conditions, " OR ")
+}
+
+// scan returns a query for the sagas s of the set that meet both conditions, each of which starts with AND. The
+// planner may use an index for the first. It must test the second on one saga after the other, in the
+// order that the caller asks for.
+func (set *sagaSet) scan(indexed, tested string) string {
+	return "SELECT s.* FROM (" + set.query() + ") AS s, LATERAL (SELECT WHERE true" + tested + " OFFSET 0) AS matching WHERE true" + indexed
+}
+
+// excludes reports whether no aggregate with a saga in the set can have the status.
+func (set *sagaSet) excludes(status wording.Status) bool {
+	return status != "" && (set.unfinished && !setOf(status).unfinished || set == stoppedSagas && status != wording.NeedsAction)
 }
 
 // isFirst returns the condition that no earlier saga of the aggregate of s is in the set.

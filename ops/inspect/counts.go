@@ -44,7 +44,7 @@ func (t Tally) String() string {
 }
 
 const (
-	// maxCounted is the number of aggregates per sagaSet above which counting stops.
+	// maxCounted is the number of aggregates above which counting stops.
 	maxCounted = 1000
 	// countSampleSize is the least number of events from which larger counts are estimated.
 	countSampleSize = 750
@@ -69,24 +69,31 @@ func CountByStatus(ctx context.Context, cfg StatusConfig, f Filter) (map[wording
 	if err != nil {
 		return nil, err
 	}
-	counts := map[wording.Status]Tally{}
-	for _, set := range []*sagaSet{allSagas, stoppedSagas, openSagas, undoneSagas, remainingSagas} {
-		found := sample
-		if !sample.supports(set) {
-			found, err = p.countSet(ctx, cfg.Pool, set)
+	total := sample
+	if !sample.supports(allSagas) {
+		total, err = p.countMatches(ctx, cfg.Pool)
+		if err != nil {
+			return nil, err
+		}
+	}
+	counts := map[wording.Status]Tally{"": total.tally("")}
+	bySet := map[*sagaSet]census{allSagas: total}
+	for _, status := range Statuses {
+		set := setOf(status)
+		found, counted := bySet[set]
+		switch {
+		case p.candidates().excludes(status):
+			found = census{}
+		case total.precision == Exact:
+			found = total
+		case !counted:
+			found, err = p.countSet(ctx, cfg.Pool, set, sample)
 			if err != nil {
 				return nil, err
 			}
+			bySet[set] = found
 		}
-		complete := set == allSagas && found.precision == Exact
-		for _, status := range append([]wording.Status{""}, Statuses...) {
-			if complete || setOf(status) == set {
-				counts[status] = Tally{found.numbers[status] * found.weight, found.precision}
-			}
-		}
-		if complete {
-			break
-		}
+		counts[status] = found.tally(status)
 	}
 	return counts, nil
 }
@@ -96,6 +103,10 @@ type census struct {
 	numbers   map[wording.Status]int64
 	weight    int64 // how many aggregates each stands for
 	precision Precision
+}
+
+func (c census) tally(status wording.Status) Tally {
+	return Tally{c.numbers[status] * c.weight, c.precision}
 }
 
 // supports reports whether a sample makes it unnecessary to count a set.
@@ -129,12 +140,38 @@ func (p Predicate) countSample(ctx context.Context, pool *pgxpool.Pool) (census,
 	return c, err
 }
 
-// countSet counts the matching aggregates that have a saga in the set, and stops above maxCounted.
-func (p Predicate) countSet(ctx context.Context, pool *pgxpool.Pool, set *sagaSet) (c census, err error) {
-	sagas := fmt.Sprintf("SELECT * FROM (%s) AS s WHERE %s%s LIMIT %d", set.query(), set.isFirst(), p.listConditions(), maxCounted+1)
+// countMatches counts the matching aggregates, and stops above maxCounted.
+func (p Predicate) countMatches(ctx context.Context, pool *pgxpool.Pool) (c census, err error) {
+	set := p.candidates()
+	order := ""
+	if set != allSagas {
+		order = " ORDER BY s.at DESC, s.id DESC" // reads the parts side by side, since any of them may lack matches
+	}
 	c.weight = 1
-	c.numbers, err = p.countStatuses(ctx, pool, sagas)
+	c.numbers, err = p.countStatuses(ctx, pool, fmt.Sprintf("%s%s LIMIT %d", p.firstSagas(set, ""), order, maxCounted+1))
 	if c.numbers[""] > maxCounted {
+		c.precision = AtLeast
+	}
+	return c, err
+}
+
+// countSet counts the matching aggregates that have a saga in the set, unless the sample suffices. It reads at most
+// maxCounted sagas of the source, however few of them match.
+func (p Predicate) countSet(ctx context.Context, pool *pgxpool.Pool, set *sagaSet, sample census) (c census, err error) {
+	if sample.supports(set) {
+		return sample, nil
+	}
+	sagas := "SELECT * FROM (" + set.query() + ") AS s WHERE true" + when(p.Source != "", "s.aggregate_type = @source")
+	sql := fmt.Sprintf("SELECT s.* FROM (%s LIMIT %d) AS s, LATERAL (SELECT WHERE %s%s OFFSET 0) AS matching",
+		sagas, maxCounted, set.isFirst(), p.listConditions())
+	c.weight = 1
+	c.numbers, err = p.countStatuses(ctx, pool, sql)
+	if err != nil {
+		return c, err
+	}
+	sql = fmt.Sprintf("SELECT true FROM (%s OFFSET %d LIMIT 1) AS unread", sagas, maxCounted)
+	unread, err := queryFiltered(ctx, pool, p, sql, pgx.NamedArgs{}, pgx.RowTo[bool])
+	if len(unread) > 0 {
 		c.precision = AtLeast
 	}
 	return c, err

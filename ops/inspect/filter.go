@@ -187,13 +187,13 @@ func (p Predicate) Args() pgx.NamedArgs {
 
 // Sagas returns the conditions on a saga o and its event e.
 func (p Predicate) Sagas() string {
-	return p.aggregateConditions("o") + p.eventConditions() + p.sagaConditions()
+	return p.aggregateConditions("o") + p.eventConditions() + p.sagaConditions(p.stepsByIndex())
 }
 
 // Events is like Sagas, but o may be null for an event without a saga. It cannot use the index of
 // sagas by aggregate.
 func (p Predicate) Events() string {
-	return p.aggregateConditions("e") + p.eventConditions() + p.sagaConditions()
+	return p.aggregateConditions("e") + p.eventConditions() + p.sagaConditions(p.stepsByIndex())
 }
 
 // Steps returns the conditions of Sagas, and requires a step t of the saga to be the one that
@@ -258,55 +258,6 @@ func (f Filter) stepConditions() string {
 	return when(f.Destination != "", "t.destination = @destination") + when(f.Direction != "", "t.direction = @direction")
 }
 
-// sagaConditions returns the conditions on a saga o.
-func (f Filter) sagaConditions() string {
-	where := f.stateConditions()
-	if f.Step == "" && !f.selectsFailure() {
-		return where + when(f.stepConditions() != "", "EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = o.id"+f.stepConditions()+")")
-	}
-	if f.Step == StepRejected { // many may match, and a subquery would read them all
-		// With both conditions on the cause, the planner would expect few matches and sort them all.
-		return where + when(f.Destination == "", "o.cause <> ''") + when(f.Destination != "", "o.cause = @destination") +
-			f.rejectionConditions()
-	}
-	// With IN, the planner overestimates the matches and scans all sagas.
-	return where + " AND o.id = ANY (ARRAY(" + strings.Join(f.stepQueries(), " UNION ALL ") + "))"
-}
-
-// rejectionConditions applies Direction, Code and Error to the step that failed a saga o, which is never an undo.
-func (f Filter) rejectionConditions() string {
-	const rejection = "EXISTS (SELECT FROM ebb.steps t WHERE (t.saga_id, t.destination, t.direction) = (o.id, o.cause, 'do')"
-	possible := f.Direction != saga.Undo.String() && (f.Code == "" || f.Code == saga.ReasonRejected)
-	return when(!possible, "false") + when(f.selectsFailure(), rejection+f.failureConditions()+")")
-}
-
-func (f Filter) requiresRemainingEffect() bool {
-	return f.EffectRemains || f.State == saga.PartiallyCompensated
-}
-
-// stepQueries returns the queries for the sagas that match Step, Code and Error, one per partial index.
-func (f Filter) stepQueries() []string {
-	steps := func(state string) string {
-		return "SELECT t.saga_id FROM ebb.steps t WHERE " + state + f.stepConditions() + f.failureConditions()
-	}
-	active := []string{steps("state = 'CALLING'"), steps("state = 'EXPECTED'"), steps("state IN ('READY', 'RESOLVING') AND " + awaitsEbb)}
-	switch f.Step {
-	case StepActive:
-		return active
-	case StepParked:
-		return []string{steps(parkedStep)}
-	case StepHeld:
-		return []string{steps(heldStep)}
-	}
-	inConflict := "t.conflict = 'open' AND t.saga_id IN (SELECT id FROM ebb.sagas WHERE attention <> '')"
-	all := slices.Concat(active, []string{steps(parkedStep), steps(inConflict)})
-	if f.Code == CodeAfterPivot && f.stepConditions() == "" && f.Error == "" {
-		return []string{"SELECT id FROM ebb.sagas WHERE attention <> '' AND pending_decision <> ''"}
-	}
-	return append(all, "SELECT o.id FROM ebb.sagas o WHERE o.cause <> ''"+
-		when(f.Destination != "", "o.cause = @destination")+f.rejectionConditions())
-}
-
 // timeConditions returns the conditions on the time of the event with the given alias.
 func (f Filter) timeConditions(event string) string {
 	return when(!f.Since.IsZero(), event+".created_at >= @since") + when(!f.Until.IsZero(), event+".created_at < @until")
@@ -329,12 +280,24 @@ func when(applies bool, condition string) string {
 	return " AND " + condition
 }
 
+func (f Filter) requiresRemainingEffect() bool {
+	return f.EffectRemains || f.State == saga.PartiallyCompensated
+}
+
+func (f Filter) requiresOpenSaga() bool {
+	state, err := saga.ParseState(f.State)
+	return err == nil && state.Open() || f.State == "OPEN"
+}
+
+// hasOwnIndex reports whether an index finds the few sagas that may match, whatever their states.
+func (f Filter) hasOwnIndex() bool {
+	return f.ID != "" || f.IDs != nil || f.Customer != "" || !f.RejectedSince.IsZero()
+}
+
 // sparse reports whether few sagas match. They may be old, so the planner must not walk the time
 // index.
 func (f Filter) sparse() bool {
-	state, err := saga.ParseState(f.State)
-	return err == nil && state.Open() || f.State == "OPEN" || f.Step != StepRejected && (f.Step != "" || f.selectsFailure()) ||
-		!setOf(f.Status).large || f.ID != "" || f.IDs != nil || f.Customer != "" || !f.RejectedSince.IsZero() || f.requiresRemainingEffect()
+	return f.hasOwnIndex() || !f.candidates().large || f.Step != StepRejected && f.selectsFailure()
 }
 
 // sortKey returns the expression that sorts by a time column.

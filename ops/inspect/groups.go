@@ -192,7 +192,7 @@ func (c *Cause) describeLike(v sagastore.SagaView) {
 // measure sets the number of aggregates that c.Filter selects, their amounts and the oldest of them.
 func (c *Cause) measure(ctx context.Context, cfg StatusConfig, words vocabulary) error {
 	p := Predicate{Filter: c.Filter, words: words}
-	sagas := "FROM ebb.sagas o WHERE o.aggregate_type = @source" + p.sagaConditions()
+	sagas := "FROM ebb.sagas o WHERE o.aggregate_type = @source" + p.sagaConditions(p.stepsByIndex())
 	// The best plan depends on the values, so the statements are not prepared.
 	sql := "SELECT count(*) OVER (), o.aggregate_type, o.aggregate_id " + sagas + " GROUP BY 2, 3 ORDER BY min(o.created_at), 3 LIMIT 1"
 	err := cfg.Pool.QueryRow(ctx, sql, pgx.QueryExecModeExec, p.Args()).Scan(&c.Aggregates, &c.OldestAggregate, &c.Oldest)

@@ -121,37 +121,44 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 
 // listQuery returns listSQL for the first page, or for the one after a cursor.
 func (p Predicate) listQuery(paged bool) string {
-	set := setOf(p.Status)
+	set := p.candidates()
 	direction := "DESC"
 	follows := "<"
-	if set.unfinished {
+	if p.OldestFirst() {
 		direction = "ASC"
 		follows = ">"
 	}
+	indexed := when(set.excludes(p.Status), "false") + when(paged, "(s.at, s.id) "+follows+" (@time, @event::uuid)") +
+		// During an outage, this skips the latest aggregates without computing their statuses.
+		when(set == allSagas && p.Status == wording.Completed, "s.state IN ('COMPLETED', 'COMPENSATED')") +
+		when(set == allSagas && !p.Until.IsZero(), "s.at < @until") // skips later aggregates by index
+	page := p.firstSagas(set, indexed) + " ORDER BY " + sortKey("s.at", p.hasOwnIndex()) + " " + direction + ", s.id " + direction +
+		" LIMIT @limit"
+	return fmt.Sprintf(listSQL, statusSQL("s"), page, direction)
+}
+
+// firstSagas returns a query for the first saga s in the set of each matching aggregate. indexed holds further
+// conditions on s.
+func (p Predicate) firstSagas(set *sagaSet, indexed string) string {
 	hasStatus := "true"
 	if p.Status != "" {
 		hasStatus = statusSQL("s") + " = '" + string(p.Status) + "'"
 	}
-	// During an outage, this skips the latest aggregates without computing their statuses.
-	finished := when(p.Status == wording.Completed, "s.state IN ('COMPLETED', 'COMPENSATED')")
 	p.Status = "" // the set and hasStatus apply it
-	order := " ORDER BY " + sortKey("s.at", p.sparse()) + " " + direction + ", s.id " + direction
-	candidates := "SELECT * FROM (" + set.query() + ") AS s WHERE true" + finished + p.listConditions() +
-		when(set == allSagas && !p.Until.IsZero(), "s.at < @until") + // skips later aggregates by index
-		when(paged, "(s.at, s.id) "+follows+" (@time, @event::uuid)")
-	if len(set.parts) > 1 { // no index sorts it, so the planner would compute every status before sorting
-		order = " ORDER BY s.at " + direction + ", s.id " + direction
-		candidates += order + " OFFSET 0"
+	tested := set.isFirst()
+	if set == allSagas || p.hasOwnIndex() {
+		indexed += p.listConditions()
+	} else {
+		indexed += when(p.Source != "", "s.aggregate_type = @source")
+		tested = "true" + p.listConditions() + " AND " + tested
 	}
-	// CASE computes the status once per aggregate, rather than once per saga.
-	page := "SELECT * FROM (" + candidates + ") AS s WHERE CASE WHEN " + set.isFirst() + " THEN " + hasStatus + " END" +
-		order + " LIMIT @limit"
-	return fmt.Sprintf(listSQL, statusSQL("s"), page, direction)
+	// CASE computes the status once per matching aggregate, rather than once per saga.
+	return set.scan(indexed, " AND CASE WHEN "+tested+" THEN "+hasStatus+" END")
 }
 
 // listConditions returns the conditions on the aggregate of a saga s.
 func (p Predicate) listConditions() string {
-	matches := p.sagaConditions()
+	matches := p.sagaConditions(p.stepsBySaga())
 	sagas := "ebb.sagas o"
 	if during := p.timeConditions("oe"); during != "" {
 		matches += during
