@@ -188,9 +188,10 @@ func benchmarkPages(b *testing.B, status inspect.StatusConfig, n int) {
 		"aggregates of a source":        "/aggregates?source=booking&state=COMPENSATED",
 		"aggregates of a destination":   "/aggregates?destination=billing", "aggregates by error": "/aggregates?error=503",
 		"waiting aggregates": "/aggregates?destination=billing&step=ACTIVE", "aggregates by time": "/aggregates?since=480h&until=240h",
-		"rejected aggregates":     "/aggregates?destination=billing&step=REJECTED",
-		"aggregates by rejection": "/aggregates?error=402",
-		"tab all":                 "/aggregates?source=booking", "tab all, any source": "/aggregates",
+		"rejected aggregates":      "/aggregates?destination=billing&step=REJECTED",
+		"aggregates by rare error": "/aggregates?error=422", "aggregates of two minutes": "/aggregates?since=48h2m&until=48h",
+		"aggregates of a customer": "/aggregates?customer=customer-77", "aggregates by rejection": "/aggregates?error=402",
+		"tab all": "/aggregates?source=booking", "tab all, any source": "/aggregates",
 	}
 	for _, status := range inspect.Statuses {
 		paths["tab "+string(status)] = "/aggregates?source=booking&status=" + string(status)

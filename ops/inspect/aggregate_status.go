@@ -62,12 +62,17 @@ var (
 		parts:      []string{"state = 'RUNNING'", "state = 'FAILING'", "state = 'COMPENSATING'", "state = 'COMPLETED' AND reopened"},
 		unfinished: true,
 	}
-	// troubledSagas includes every saga with a step that has failed, and was not followed by a success.
-	troubledSagas = &sagaSet{
-		parts: slices.Concat(openSagas.parts, undoneSagas.parts, []string{"state = 'COMPLETED' AND NOT reopened AND attention <> ''"}),
-		large: true,
-	}
 )
+
+// failedSagas returns a set that includes every saga with an unfinished step or a conflict, and the compensated ones
+// that meet a condition.
+func failedSagas(condition string) *sagaSet {
+	finished := []string{
+		"attention <> '' AND (state = 'COMPENSATED' OR state = 'COMPLETED' AND NOT reopened)",
+		"attention = '' AND state = 'COMPENSATED'" + condition,
+	}
+	return &sagaSet{parts: slices.Concat(openSagas.parts, finished), large: true}
+}
 
 // setOf returns the set in which to look for the aggregates with a status, or with any if it is empty.
 func setOf(status wording.Status) *sagaSet {
@@ -84,47 +89,41 @@ func setOf(status wording.Status) *sagaSet {
 	return allSagas
 }
 
-// candidates returns the smallest set that has a saga of every aggregate that matches. Normalize must have been applied.
-func (f Filter) candidates() *sagaSet {
-	byStatus := setOf(f.Status)
+// candidates returns the smallest set that has a saga of every aggregate that matches.
+func (p Predicate) candidates() *sagaSet {
+	byStatus := setOf(p.Status)
 	switch {
-	case !byStatus.large || f.hasOwnIndex():
+	case !byStatus.large || p.hasOwnIndex():
 		return byStatus
-	case f.Step == StepParked || f.Step == StepHeld:
+	case p.Step == StepParked || p.Step == StepHeld:
 		return stoppedSagas
-	case f.requiresRemainingEffect():
+	case p.requiresRemainingEffect():
 		return remainingSagas
-	case f.Step == StepActive || f.requiresOpenSaga():
+	case p.Step == StepActive || p.requiresOpenSaga():
 		return openSagas
-	case f.State == saga.Compensated.String() || f.Status == wording.Undone:
+	case p.Step == StepRejected || p.selectsFailure():
+		return failedSagas(p.failedCondition())
+	case p.State == saga.Compensated.String() || p.Status == wording.Undone:
 		return undoneSagas
-	case f.Step == StepRejected || f.selectsFailure():
-		return troubledSagas
 	}
 	return allSagas
 }
 
 // query returns a query for the set's sagas. Its column "at" is the time by which an index sorts them.
-func (set *sagaSet) query() string {
+func (set *sagaSet) query() string { return set.union("") }
+
+// union is query with a clause after each part. If that sorts them, the planner merges the index ranges,
+// instead of reading and sorting the whole set.
+func (set *sagaSet) union(clause string) string {
 	const columns = "SELECT id, sagas.aggregate_type, sagas.aggregate_id, sagas.aggregate_version, state, "
 	if set == allSagas {
 		return columns + "events.created_at AS at FROM ebb.events JOIN ebb.sagas USING (id)"
 	}
-	// The planner merges sorted index ranges only if the branches of a union have no conditions of their own.
-	// It reduces the outer condition to that of each branch.
-	var branches, conditions []string
-	for i, part := range set.parts {
-		branches = append(branches, fmt.Sprintf("SELECT *, %d AS part FROM ebb.sagas", i))
-		conditions = append(conditions, fmt.Sprintf("part = %d AND %s", i, part))
+	var queries []string
+	for _, part := range set.parts {
+		queries = append(queries, "("+columns+"created_at AS at FROM ebb.sagas WHERE "+part+clause+")")
 	}
-	return columns + "created_at AS at FROM (" + strings.Join(branches, " UNION ALL ") + ") AS sagas WHERE " + strings.Join(conditions, " OR ")
-}
-
-// scan returns a query for the sagas s of the set that meet both conditions, each of which starts with AND. The
-// planner may use an index for the first. It must test the second on one saga after the other, in the
-// order that the caller asks for.
-func (set *sagaSet) scan(indexed, tested string) string {
-	return "SELECT s.* FROM (" + set.query() + ") AS s, LATERAL (SELECT WHERE true" + tested + " OFFSET 0) AS matching WHERE true" + indexed
+	return strings.Join(queries, " UNION ALL ")
 }
 
 // excludes reports whether no aggregate with a saga in the set can have the status.

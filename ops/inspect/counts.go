@@ -142,13 +142,8 @@ func (p Predicate) countSample(ctx context.Context, pool *pgxpool.Pool) (census,
 
 // countMatches counts the matching aggregates, and stops above maxCounted.
 func (p Predicate) countMatches(ctx context.Context, pool *pgxpool.Pool) (c census, err error) {
-	set := p.candidates()
-	order := ""
-	if set != allSagas {
-		order = " ORDER BY s.at DESC, s.id DESC" // reads the parts side by side, since any of them may lack matches
-	}
 	c.weight = 1
-	c.numbers, err = p.countStatuses(ctx, pool, fmt.Sprintf("%s%s LIMIT %d", p.firstSagas(set, ""), order, maxCounted+1))
+	c.numbers, err = p.countStatuses(ctx, pool, fmt.Sprintf("%s LIMIT %d", p.firstSagas("DESC", ""), maxCounted+1))
 	if c.numbers[""] > maxCounted {
 		c.precision = AtLeast
 	}
@@ -161,7 +156,7 @@ func (p Predicate) countSet(ctx context.Context, pool *pgxpool.Pool, set *sagaSe
 	if sample.supports(set) {
 		return sample, nil
 	}
-	sagas := "SELECT * FROM (" + set.query() + ") AS s WHERE true" + when(p.Source != "", "s.aggregate_type = @source")
+	sagas := "SELECT * FROM (" + set.query() + ") AS s WHERE true" + p.sourceCondition("s")
 	sql := fmt.Sprintf("SELECT s.* FROM (%s LIMIT %d) AS s, LATERAL (SELECT WHERE %s%s OFFSET 0) AS matching",
 		sagas, maxCounted, set.isFirst(), p.listConditions())
 	c.weight = 1

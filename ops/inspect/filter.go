@@ -116,7 +116,8 @@ type Predicate struct {
 	// Target is what ID refers to, or zero.
 	Target Target
 
-	words            vocabulary // set if Error is
+	words            vocabulary // set if Code or Error is
+	failed           []string   // see findFailed
 	customer         customerMatch
 	listed, excepted targets // of IDs and ExceptIDs
 }
@@ -147,10 +148,14 @@ func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (P
 		return Predicate{}, err
 	}
 	p := Predicate{Filter: f.Normalize(), Target: target, customer: customer, listed: listed, excepted: excepted}
-	if f.Error == "" {
+	if !f.selectsFailure() {
 		return p, nil
 	}
 	p.words, err = loadVocabulary(ctx, cfg.Store)
+	if err != nil {
+		return Predicate{}, err
+	}
+	p.failed, err = p.findFailed(ctx, cfg.Pool)
 	return p, err
 }
 
@@ -177,8 +182,8 @@ func (p Predicate) Args() pgx.NamedArgs {
 		"type": p.Target.Key.Type, "id": p.Target.Key.ID, "saga": p.Target.Saga.String(), "source": p.Source,
 		"customer": p.customer.forms, "hidden": p.customer.hidden,
 		"destination": p.Destination, "direction": p.Direction, "code": string(p.Code), "error": p.Error,
-		"redacts_since": p.words.redactsSinceArg(),
-		"since":         p.Since, "until": p.Until, "rejected": p.RejectedSince,
+		"redacts_since": p.words.redactsSinceArg(), "failed": p.failed,
+		"since": p.Since, "until": p.Until, "rejected": p.RejectedSince,
 	}
 	p.listed.addArgs(args, "listed")
 	p.excepted.addArgs(args, "excepted")
@@ -211,12 +216,12 @@ const (
 
 // eventConditions returns the conditions on an event e.
 func (p Predicate) eventConditions() string {
-	return p.sourceCondition() + p.timeConditions("e") + when(p.Target.Saga != saga.ID{}, "e.id = @saga::uuid")
+	return p.sourceCondition("e") + p.timeConditions("e") + when(p.Target.Saga != saga.ID{}, "e.id = @saga::uuid")
 }
 
-// sourceCondition returns the condition on the source of an event e.
-func (p Predicate) sourceCondition() string {
-	return when(p.Source != "", "e.aggregate_type = @source")
+// sourceCondition returns the condition on the source of the saga or event with the given alias.
+func (p Predicate) sourceCondition(alias string) string {
+	return when(p.Source != "", alias+".aggregate_type = @source")
 }
 
 // aggregateConditions returns the conditions on the aggregate of the saga or event with the given
@@ -296,8 +301,8 @@ func (f Filter) hasOwnIndex() bool {
 
 // sparse reports whether few sagas match. They may be old, so the planner must not walk the time
 // index.
-func (f Filter) sparse() bool {
-	return f.hasOwnIndex() || !f.candidates().large || f.Step != StepRejected && f.selectsFailure()
+func (p Predicate) sparse() bool {
+	return p.hasOwnIndex() || !p.candidates().large || p.Step != StepRejected && p.selectsFailure()
 }
 
 // sortKey returns the expression that sorts by a time column.

@@ -1,8 +1,13 @@
 package inspect
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -23,13 +28,13 @@ func (f Filter) sagaConditions(hasStep string) string {
 
 // stepsByIndex returns the condition that a saga o has a matching step. It reads all such steps first, which
 // suits a query that needs every match.
-func (f Filter) stepsByIndex() string {
+func (p Predicate) stepsByIndex() string {
 	var queries []string
-	for _, state := range f.stepStates() {
-		queries = append(queries, "SELECT t.saga_id FROM ebb.steps t WHERE "+state+f.stepConditions()+f.failureConditions())
+	for _, state := range p.stepStates() {
+		queries = append(queries, "SELECT t.saga_id FROM ebb.steps t WHERE "+state+p.stepConditions()+p.failureConditions())
 	}
-	if f.Step == "" {
-		queries = append(queries, "SELECT o.id FROM ebb.sagas o WHERE true"+f.rejectionConditions())
+	if p.Step == "" {
+		queries = append(queries, "SELECT o.id FROM ebb.sagas o WHERE true"+p.failedCondition()+p.rejectionConditions())
 	}
 	// With IN, the planner overestimates the matches and scans all sagas.
 	return "o.id = ANY (ARRAY(" + strings.Join(queries, " UNION ALL ") + "))"
@@ -67,8 +72,41 @@ func (f Filter) stepStates() []string {
 // an undo.
 func (f Filter) rejectionConditions() string {
 	const rejection = "EXISTS (SELECT FROM ebb.steps t WHERE (t.saga_id, t.destination, t.direction) = (o.id, o.cause, 'do')"
-	possible := f.Direction != saga.Undo.String() && (f.Code == "" || f.Code == saga.ReasonRejected)
 	// With both conditions on the cause, the planner would expect few matches and sort them all.
 	return when(f.Destination == "", "o.cause <> ''") + when(f.Destination != "", "o.cause = @destination") +
-		when(!possible, "false") + when(f.selectsFailure(), rejection+f.failureConditions()+")")
+		when(!f.allowsRejection(), "false") + when(f.selectsFailure(), rejection+f.failureConditions()+")")
+}
+
+func (f Filter) allowsRejection() bool {
+	return f.Direction != saga.Undo.String() && (f.Code == "" || f.Code == saga.ReasonRejected)
+}
+
+// maxFailed is the number of steps with an error above which a list soon finds a page of them by itself.
+const maxFailed = 2000
+
+// findFailed returns the IDs of some sagas, among them all whose rejections match Code and Error. It returns nil if
+// there are too many. Without these IDs, a list of a rare error would read every past rejection.
+func (p Predicate) findFailed(ctx context.Context, pool *pgxpool.Pool) ([]string, error) {
+	if !p.allowsRejection() {
+		return []string{}, nil
+	}
+	if p.Error == "" || p.Error == NoError {
+		return nil, nil
+	}
+	withError := Filter{Destination: p.Destination, Error: p.Error} // the index steps_failed has only these columns
+	sql := fmt.Sprintf("SELECT t.saga_id::text FROM ebb.steps t WHERE (t.failure_code <> '' OR t.failure_status <> 0)%s%s LIMIT %d",
+		withError.stepConditions(), withError.failureConditions(), maxFailed+1)
+	ids, err := queryFiltered(ctx, pool, p, sql, pgx.NamedArgs{}, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("find failed steps: %w", err)
+	}
+	if len(ids) > maxFailed {
+		return nil, nil
+	}
+	return ids, nil
+}
+
+// failedCondition limits a query on ebb.sagas to the result of findFailed.
+func (p Predicate) failedCondition() string {
+	return when(p.failed != nil, "id = ANY (@failed::text[]::uuid[])")
 }

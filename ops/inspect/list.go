@@ -130,30 +130,34 @@ func (p Predicate) listQuery(paged bool) string {
 	}
 	indexed := when(set.excludes(p.Status), "false") + when(paged, "(s.at, s.id) "+follows+" (@time, @event::uuid)") +
 		// During an outage, this skips the latest aggregates without computing their statuses.
-		when(set == allSagas && p.Status == wording.Completed, "s.state IN ('COMPLETED', 'COMPENSATED')") +
-		when(set == allSagas && !p.Until.IsZero(), "s.at < @until") // skips later aggregates by index
-	page := p.firstSagas(set, indexed) + " ORDER BY " + sortKey("s.at", p.hasOwnIndex()) + " " + direction + ", s.id " + direction +
-		" LIMIT @limit"
+		when(set == allSagas && p.Status == wording.Completed, "s.state IN ('COMPLETED', 'COMPENSATED')")
+	page := p.firstSagas(direction, indexed) + " LIMIT @limit"
 	return fmt.Sprintf(listSQL, statusSQL("s"), page, direction)
 }
 
-// firstSagas returns a query for the first saga s in the set of each matching aggregate. indexed holds further
-// conditions on s.
-func (p Predicate) firstSagas(set *sagaSet, indexed string) string {
+// firstSagas returns a sorted query for one saga s of each matching aggregate. indexed holds further conditions on s.
+func (p Predicate) firstSagas(direction, indexed string) string {
+	set := p.candidates()
 	hasStatus := "true"
 	if p.Status != "" {
 		hasStatus = statusSQL("s") + " = '" + string(p.Status) + "'"
 	}
 	p.Status = "" // the set and hasStatus apply it
 	tested := set.isFirst()
-	if set == allSagas || p.hasOwnIndex() {
-		indexed += p.listConditions()
+	if set == allSagas || p.hasOwnIndex() { // the planner may start from the filter
+		indexed += p.listConditions() + when(set == allSagas && !p.Until.IsZero(), "s.at < @until") // skips later aggregates
 	} else {
-		indexed += when(p.Source != "", "s.aggregate_type = @source")
+		indexed += p.sourceCondition("s")
 		tested = "true" + p.listConditions() + " AND " + tested
 	}
-	// CASE computes the status once per matching aggregate, rather than once per saga.
-	return set.scan(indexed, " AND CASE WHEN "+tested+" THEN "+hasStatus+" END")
+	// OFFSET tests one saga after the other, so that a limit ends the scan. CASE computes the status last.
+	return "SELECT s.* FROM (" + set.union(orderBy("created_at", "id", direction)) + ") AS s, " +
+		"LATERAL (SELECT WHERE CASE WHEN " + tested + " THEN " + hasStatus + " END OFFSET 0) AS matching " +
+		"WHERE true" + indexed + orderBy(sortKey("s.at", p.hasOwnIndex()), "s.id", direction)
+}
+
+func orderBy(at, id, direction string) string {
+	return " ORDER BY " + at + " " + direction + ", " + id + " " + direction
 }
 
 // listConditions returns the conditions on the aggregate of a saga s.
@@ -164,7 +168,7 @@ func (p Predicate) listConditions() string {
 		matches += during
 		sagas = "ebb.sagas o JOIN ebb.events oe ON oe.id = o.id"
 	}
-	return when(p.Source != "", "s.aggregate_type = @source") + p.aggregateConditions("s") +
+	return p.sourceCondition("s") + p.aggregateConditions("s") +
 		when(p.State != "", stateSQL+" IN "+p.states()) +
 		when(p.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
 		when(matches != "", "EXISTS (SELECT FROM "+sagas+" WHERE "+sameAggregate+matches+")")

@@ -122,7 +122,7 @@ var FilterCodes = slices.Concat(saga.ReasonCodes, []saga.ReasonCode{CodeConflict
 // The values by which a step t is grouped and filtered.
 const (
 	failureNameSQL = `CASE WHEN (t.failure_status <> 0 OR t.failure_code = '` + string(saga.ReasonHandlerError) + `')
-	AND t.spec_version < (@redacts_since::text::jsonb ->> t.destination)::int THEN '` + render.Mask + `' ELSE t.failure_name END`
+	AND t.spec_version < ((SELECT @redacts_since::text::jsonb) ->> t.destination)::int THEN '` + render.Mask + `' ELSE t.failure_name END`
 	errorSQL = `CASE WHEN t.failure_status <> 0 THEN rtrim(t.failure_status::text || ' ' || ` + failureNameSQL + `)
 	ELSE coalesce(nullif(` + failureNameSQL + `, ''), nullif(t.failure_code, ''), '` + NoError + `') END`
 	codeSQL = `CASE WHEN t.conflict = 'open' THEN '` + string(CodeConflict) + `'

@@ -118,6 +118,9 @@ CREATE INDEX steps_queue ON ebb.steps (queue_id, destination, queue_type, queue_
 -- Finds the success that a later event reads, without scanning the aggregate's history.
 CREATE INDEX steps_succeeded ON ebb.steps (queue_id, destination, queue_type, queue_version, saga_id)
 	WHERE queue_type <> '' AND state = 'SUCCEEDED';
+-- Finds the sagas that have a rare error.
+CREATE INDEX steps_failed ON ebb.steps (destination) INCLUDE (saga_id, spec_version, failure_code, failure_status, failure_name)
+	WHERE failure_code <> '' OR failure_status <> 0;
 CREATE INDEX steps_remaining ON ebb.steps (saga_id) WHERE reason_code = 'effect_remains';
 CREATE INDEX steps_parked ON ebb.steps (destination, updated_at) WHERE state = 'PARKED';
 
