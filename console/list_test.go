@@ -95,7 +95,7 @@ func TestList_TimeFilterMatchesLaterEvents(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
 	b.consume("booking/done", 2, `{}`, saga.OutcomeRejected)
-	require.Equal(t, "rejected done", b.ids("/aggregates?since=24h&step=REJECTED"))
+	require.Equal(t, "done rejected", b.ids("/aggregates?since=24h&step=REJECTED"), "latest rejection first")
 	require.Empty(t, b.ids("/aggregates?until=24h&step=REJECTED"))
 }
 

@@ -104,7 +104,7 @@ func (s *stack) destinationFaults() []fault {
 			client, _ := s.infra.Kafka()
 			require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("{}")}).FirstErr())
 		}, func(a alert) {
-			require.Contains(s.t, s.follow(a), testkit.TopicOrder)
+			require.Contains(s.t, s.follow(a), "header id is missing")
 			s.ebb("ebb dlq dismiss --reason TEXT")
 		}},
 	}
