@@ -32,8 +32,8 @@ type historyView struct {
 }
 
 const (
-	// recentlyUndone is the number of undone orders on the Status page.
-	recentlyUndone = 5
+	// newestUndone is the number of undone orders on the Status page.
+	newestUndone = 5
 	// maxLeadingHeight is the height in pixels up to which the graphs leave room for problems below them
 	// on a laptop's screen.
 	maxLeadingHeight = 340
@@ -82,7 +82,7 @@ func (c *Console) history(r *http.Request, period inspect.Range) (v historyView,
 	if err != nil {
 		return v, err
 	}
-	v.Undone, err = c.aggregates(r, inspect.ListFilter{Filter: inspect.Filter{Status: wording.Undone}, Limit: recentlyUndone})
+	v.Undone, err = c.aggregates(r, inspect.ListFilter{Filter: inspect.Filter{Status: wording.Undone}, Limit: newestUndone})
 	return v, err
 }
 

@@ -198,8 +198,8 @@ func startHint(service string) string {
 	return suggest.Start(service).String() + " # or " + suggest.Start(heartbeat.AllInOne).String()
 }
 
-// backlogRow is a row of causesSQL.
-type backlogRow struct {
+// waitRow is a row of causesSQL.
+type waitRow struct {
 	name                  string
 	paused                *time.Time
 	pausedBy, pauseReason string
@@ -248,7 +248,7 @@ func waitCauses(ctx context.Context, db Database, versions Versions) ([]Cause, e
 	}
 	rows, _ := db.Query(ctx, causesSQL, lateThreshold, heartbeatTimeout, systemicThreshold) // ForEachRow returns the error
 	var out []Cause
-	var w backlogRow
+	var w waitRow
 	_, err = pgx.ForEachRow(rows, []any{
 		&w.name, &w.paused, &w.pausedBy, &w.pausedUntil, &w.pauseReason, &w.held, &w.holdReason, &w.heldAggregates,
 		&w.heldFailure.Code, &w.heldFailure.Status, &w.heldFailure.Name, &w.heldVersion,
@@ -302,7 +302,7 @@ func rejections(ctx context.Context, db Database, versions Versions) ([]Cause, e
 
 // cause returns the primary reason why the destination's steps are waiting. It counts all of them, whatever their
 // errors, because they have one remedy and most have not been tried.
-func (w *backlogRow) cause() Cause {
+func (w *waitRow) cause() Cause {
 	kind, since, next := w.classify()
 	c := Cause{
 		Kind: kind, Source: w.aggregate, Destination: w.name, Since: since.UTC(), Aggregates: w.aggregates, Late: w.late, Next: next,
@@ -326,7 +326,7 @@ func (w *backlogRow) cause() Cause {
 }
 
 // classify returns the kind of the primary reason, when it began and what to do about it.
-func (w *backlogRow) classify() (kind Kind, since *time.Time, next string) {
+func (w *waitRow) classify() (kind Kind, since *time.Time, next string) {
 	switch {
 	case w.paused != nil:
 		return Paused, w.paused, suggest.ResumeDestination(w.name).String()
@@ -349,11 +349,11 @@ func (w *backlogRow) classify() (kind Kind, since *time.Time, next string) {
 	return Busy, w.since, "wait for the backlog to drain, or raise " + key + " in the destination file"
 }
 
-func (w *backlogRow) isHandler() bool {
+func (w *waitRow) isHandler() bool {
 	return destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}})
 }
 
-func (w *backlogRow) hold() Cause {
+func (w *waitRow) hold() Cause {
 	c := Cause{
 		Kind: Held, Source: w.aggregate, Destination: w.name, Since: w.held.UTC(), Aggregates: w.heldAggregates,
 		Headline: w.holdHeadline(), Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepHeld},
@@ -367,7 +367,7 @@ func (w *backlogRow) hold() Cause {
 }
 
 // suggestedFix returns the suggested fix for a misconfigured destination.
-func (w *backlogRow) suggestedFix() string {
+func (w *waitRow) suggestedFix() string {
 	switch w.code {
 	case saga.ReasonUnauthorized:
 		return "update the credential that `auth` references in the destination file; calls resume automatically"

@@ -72,7 +72,7 @@ func DestinationByName(ctx context.Context, cfg StatusConfig, name string) (Dest
 	if err != nil {
 		return DestinationDetail{}, err
 	}
-	states, err := destinationComponents(ctx, cfg, causes)
+	states, err := readDestinationStates(ctx, cfg, causes)
 	if err != nil {
 		return DestinationDetail{}, err
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // headline describes the reason of the given kind why a destination's steps are waiting.
-func (w *backlogRow) headline(kind Kind) wording.Headline {
+func (w *waitRow) headline(kind Kind) wording.Headline {
 	failure := func(title string) wording.Headline {
 		h := describeFailure(title, w.name, w.failure)
 		h.Detail = cmp.Or(h.Detail, "Calls to "+w.name+" are failing")
@@ -47,7 +47,7 @@ func (w *backlogRow) headline(kind Kind) wording.Headline {
 	return h
 }
 
-func (w *backlogRow) pauseHeadline() wording.Headline {
+func (w *waitRow) pauseHeadline() wording.Headline {
 	h := wording.Headline{Title: "Paused", Detail: w.pausedBy + " paused " + w.name + ": “" + w.pauseReason + "”"}
 	if w.pausedUntil != nil {
 		h.Title = "Paused for " + timeLeft(w.pausedUntil.Sub(w.now))
@@ -62,7 +62,7 @@ const (
 )
 
 // limit returns the key that is probably making calls queue, and the destination's limits.
-func (w *backlogRow) limit() (string, config.Limits) {
+func (w *waitRow) limit() (string, config.Limits) {
 	file, err := config.Parse(w.name, w.file)
 	switch {
 	case err != nil: // the file is from a different release
@@ -74,7 +74,7 @@ func (w *backlogRow) limit() (string, config.Limits) {
 	return limitConcurrency + " or " + limitRate, config.Limits{}
 }
 
-func (w *backlogRow) holdHeadline() wording.Headline {
+func (w *waitRow) holdHeadline() wording.Headline {
 	if w.heldFailure == (saga.Failure{}) {
 		return wording.Headline{Title: titleHeld, Detail: w.name + " has failed too many requests"}
 	}

@@ -80,7 +80,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	if err != nil {
 		return w, err
 	}
-	w.Destinations, err = destinationComponents(ctx, cfg, causes)
+	w.Destinations, err = readDestinationStates(ctx, cfg, causes)
 	if err != nil {
 		return w, err
 	}
@@ -164,12 +164,12 @@ func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationStat
 	if err != nil {
 		return nil, err
 	}
-	return destinationComponents(ctx, cfg, causes)
+	return readDestinationStates(ctx, cfg, causes)
 }
 
-// destinationComponents returns the destinations that receive events or still have unfinished
+// readDestinationStates returns the destinations that receive events or still have unfinished
 // steps.
-func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause) ([]DestinationState, error) {
+func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Cause) ([]DestinationState, error) {
 	versions, err := cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err

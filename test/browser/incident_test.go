@@ -88,7 +88,7 @@ func checkIncidentStatus(b *tab) {
 	assert.Equal(t, 7, b.inView(".node"))
 	assert.Equal(t, 6, b.inView("#needs-action .problem"))
 	assert.Regexp(t, `^\d+ bookings need action, with .*EUR and .*GBP at stake$`, b.texts("h1")[0])
-	b.checkHeadlines(".summary, .problem th, .source, .node, #pipeline, #recently-undone .grow")
+	b.checkHeadlines(".summary, .problem th, .source, .node, #pipeline, #newest-undone .grow")
 
 	// An API that answers is up, however many orders are blocked there.
 	assert.Equal(t, []string{"fraud", "payments", "insurance", "loyalty"}, b.texts(".node.good strong"))

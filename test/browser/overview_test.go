@@ -64,7 +64,7 @@ func TestOverview_ChartsGraphAndCalls(t *testing.T) {
 	b.waitText("#node-billing", "3 need action")
 	b.waitText("#chart-completed", fmt.Sprintf("%d orders", n-len(rejected)))
 	b.waitText("#chart-undone", fmt.Sprintf("%d orders", len(rejected)))
-	b.waitText("#recently-undone", "customer-12")
+	b.waitText("#newest-undone", "customer-12")
 	require.True(t, b.marked(), "the charts update without a reload")
 	b.until(`document.querySelector("#chart-latency circle") !== null`, "the latency chart has points")
 	b.until(`document.getElementById("node-shipping").getBoundingClientRect().right <
