@@ -150,7 +150,8 @@ func TestAggregatePage_OffersBothAnswersAfterPivot(t *testing.T) {
 	require.Regexp(t, `^Decision needed .* 1,612.50 CHF is still charged\. pay is a pivot, .* Keep completed steps… Undo completed steps…$`,
 		between(t, page, `id="why"`, "<details"))
 	require.Equal(t, 303, b.act(actionFields(t, page, "keep")).status)
-	require.Regexp(t, `^Kept despite a cancel .* 1,612.50 CHF is still charged\.`, between(t, b.get(firstBooking).text, `id="why"`, "</section>"))
+	page = b.get(firstBooking).text
+	require.Regexp(t, `^Kept despite a cancel .* 1,612.50 CHF is still charged\.`, between(t, page, `id="why"`, "</section>"))
 
 	confirmation := between(t, b.get(firstBooking+"/cancel").text, `id="plan"`, "</main>")
 	require.Contains(t, confirmation, "Ebb undoes nothing yet")

@@ -42,7 +42,8 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 			placed, {Kind: "change", EventType: "shipped", State: "COMPENSATED", Cause: "capture", Steps: []stepView{capture("REJECTED")}},
 		},
 		"Change undone. capture rejected the request. Only the shipped event is affected.": {
-			placed, {Kind: "change", EventType: "shipped", State: "COMPENSATED", Cause: "capture", Steps: []stepView{authorized, capture("REJECTED")}},
+			placed,
+			{Kind: "change", EventType: "shipped", State: "COMPENSATED", Cause: "capture", Steps: []stepView{authorized, capture("REJECTED")}},
 		},
 		"Kept despite a cancel. The cancel came after the pivot. capture is still in effect." + pivot: {
 			{Kind: "create", State: "COMPLETED", Kept: true}, shipped,
