@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -110,9 +111,14 @@ func (v Service) awaitRecovery(ctx context.Context, task Task, rejection error) 
 const recoveryTimeout = 6 * time.Hour
 
 // respondUnavailable omits the reason, because the request is not authenticated.
-func respondUnavailable(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "application/problem+json")
+func respondUnavailable(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Retry-After", "5")
+	if strings.Contains(r.Header.Get("Accept"), "text/html") { // a browser
+		http.Error(w, "Ebb is waiting for a database recovery, so nothing was changed. Run `ebb status` to see why.",
+			http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(http.StatusServiceUnavailable)
 	_, _ = w.Write([]byte(`{"type":"urn:ebb:problem:database-not-admitted","title":"Waiting for a database recovery","status":503,` +
 		`"detail":"nothing was changed, so retry the request; an operator can see the reason with ebb status"}` + "\n"))
