@@ -303,7 +303,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
 			c.call(name, saga.Do, rejected)
 		}, want: "Undo on hold. %s returned 422",
-			next: "ebb saga retry --destination hold --step HELD --reason TEXT"},
+			next: "ebb saga retry %s --destination hold --reason TEXT"},
 		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)

@@ -10,16 +10,6 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// holdAdvice returns the suggested command for the active compensation hold that has parked t, or "".
-func (x *explainer) holdAdvice(t sagastore.StepView) string {
-	for _, c := range x.causes {
-		if c.Kind == Held && c.Destination == t.Destination && t.Code == saga.ReasonHeld {
-			return c.Next
-		}
-	}
-	return ""
-}
-
 // decisionAdvice returns the suggested command for a saga that requires operator action as a whole.
 func (x *explainer) decisionAdvice() string {
 	best := x.firstAction(func(AvailableAction) bool { return true })

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -155,7 +154,7 @@ func (x *explainer) annotateSaga(v *sagastore.SagaView) {
 	case v.AwaitsDecision:
 		v.Next = x.decisionAdvice()
 	case t != nil:
-		v.Next = cmp.Or(x.holdAdvice(*t), t.Next)
+		v.Next = t.Next
 	case v.State == saga.Failing.String() && x.noCompensator:
 		v.Next = startHint(heartbeat.Compensator)
 	}
