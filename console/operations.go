@@ -63,6 +63,8 @@ func operationLook(o bulk.Operation) look {
 		return look{"Stopped by failures", "bad", "alert"}
 	case o.State == bulk.Stopped:
 		return look{"Stopped", "idle", "cross"}
+	case o.LeftToOperator() > 0:
+		return look{"Finished, with steps left to you", "warn", "alert"}
 	case o.Failed > 0:
 		return look{"Finished with failures", "bad", "alert"}
 	}
@@ -77,11 +79,15 @@ type itemGroup struct {
 }
 
 func itemGroups(o bulk.Operation) []itemGroup {
+	failed := look{"Failed", "bad", "alert"}
+	if bulk.Action(o.Action) == bulk.Cancel {
+		failed = look{"Left to you", "warn", "alert"}
+	}
 	return []itemGroup{
 		{look{"Succeeded", "good", "done"}, "SUCCEEDED", o.Succeeded},
 		{look{"In progress", "busy", "progress"}, "RELEASED", o.Released},
 		{look{"Not started", "idle", "ring"}, "PENDING", o.Pending},
-		{look{"Failed", "bad", "alert"}, "FAILED", o.Failed},
+		{failed, "FAILED", o.Failed},
 		{look{"Skipped", "idle", "dash"}, "SKIPPED", o.Skipped},
 	}
 }
@@ -120,7 +126,7 @@ func (c *Console) operationPage(r *http.Request) (v operationView, err error) {
 		}
 		items = append(items, sample...)
 	}
-	v.Rows, err = c.itemRows(r.Context(), items)
+	v.Rows, err = c.itemRows(r.Context(), items, v.Groups)
 	return v, err
 }
 
@@ -139,7 +145,7 @@ func (row itemRow) Headline() wording.Headline {
 	return wording.Headline{}
 }
 
-func (c *Console) itemRows(ctx context.Context, items []bulk.Item) ([]itemRow, error) {
+func (c *Console) itemRows(ctx context.Context, items []bulk.Item, groups []itemGroup) ([]itemRow, error) {
 	keys := make([]sagastore.Key, len(items))
 	for i, item := range items {
 		keys[i] = sagastore.Key{Type: item.Aggregate, ID: item.AggregateID}
@@ -149,7 +155,7 @@ func (c *Console) itemRows(ctx context.Context, items []bulk.Item) ([]itemRow, e
 		return nil, err
 	}
 	looks := map[string]look{}
-	for _, group := range itemGroups(bulk.Operation{}) {
+	for _, group := range groups {
 		looks[group.State] = group.look
 	}
 	rows := make([]itemRow, len(items))
@@ -191,7 +197,7 @@ func (c *Console) operationItems(r *http.Request) (v itemsView, err error) {
 		return v, err
 	}
 	items, v.Pager = paginate(r.URL, items, func(item bulk.Item) any { return item.Number })
-	v.Rows, err = c.itemRows(r.Context(), items)
+	v.Rows, err = c.itemRows(r.Context(), items, v.Groups)
 	return v, err
 }
 

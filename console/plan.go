@@ -165,7 +165,8 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	if form.Source != "" {
 		v.Back = listPath(form.Source, "")
 	}
-	if form.Action == "" {
+	// A link or a button names only the action, and leaves the resolution to the form.
+	if form.Action == "" || form.Action == bulk.Resolve && !r.URL.Query().Has("resolution") {
 		return v, nil
 	}
 	table, err := c.previewTable(r, form.selectionInput)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/saga"
 )
 
 // planCell is what a plan does to one or more steps of an order at a destination.
@@ -30,18 +29,27 @@ type callCount struct {
 	Number int
 	// AtMost is set if some calls depend on the result of a lookup.
 	AtMost bool
+	// Later counts those of the calls that wait for a blocked step.
+	Later int
 }
 
 func (c *callCount) add(step bulk.PlannedStep) {
 	c.Number++
-	c.AtMost = c.AtMost || step.Effect == bulk.InDoubt
+	c.AtMost = c.AtMost || step.Effect == bulk.InDoubt || step.Effect == bulk.UndoInDoubt
+	if step.Effect == bulk.UndoLater {
+		c.Later++
+	}
 }
 
 func (c callCount) String() string {
+	text := wording.Quantity(c.Number, c.Noun)
 	if c.AtMost {
-		return "Up to " + wording.Quantity(c.Number, c.Noun)
+		text = "Up to " + text
 	}
-	return wording.Quantity(c.Number, c.Noun)
+	if c.Later > 0 {
+		text += " (" + wording.Number(c.Later) + " later)"
+	}
+	return text
 }
 
 // callsOf returns the nouns of the calls that a step may send, in order.
@@ -49,17 +57,12 @@ func (t *planTable) callsOf(step bulk.PlannedStep) []string {
 	do := t.labels[step.Destination].DoNoun()
 	undo := t.labels[step.Destination].UndoNoun()
 	switch step.Effect {
-	case bulk.Call, bulk.Repeat:
+	case bulk.Call, bulk.Repeat, bulk.InDoubt:
 		return []string{do}
-	case bulk.Undo:
+	case bulk.Undo, bulk.UndoLater, bulk.UndoInDoubt:
 		return []string{undo}
 	case bulk.UndoAndDo:
 		return []string{undo, do}
-	case bulk.InDoubt:
-		if step.Direction == saga.Undo.String() || t.Plan.Action.Undoes() {
-			return []string{undo}
-		}
-		return []string{do}
 	case bulk.AlreadyDone, bulk.Reclassify, bulk.Manual, bulk.Record, bulk.Skip:
 	}
 	return nil
@@ -130,7 +133,9 @@ func (t *planTable) cellOf(step bulk.PlannedStep) planCell {
 		return planCell{Text: wording.Capitalize(calls), Caution: step.Reason != ""}
 	case bulk.Repeat:
 		return planCell{Text: wording.Capitalize(calls) + " again", Caution: true}
-	case bulk.InDoubt:
+	case bulk.UndoLater:
+		return planCell{Text: wording.Capitalize(calls) + " later", Caution: true}
+	case bulk.InDoubt, bulk.UndoInDoubt:
 		return planCell{Text: "Check, then " + calls, Caution: true}
 	case bulk.Reclassify:
 		return planCell{Text: "Apply the new rules"}
@@ -153,18 +158,19 @@ type planNote struct {
 	Subjects    string // the orders, or else the number of events
 }
 
+const reasonInDoubt = "the earlier request may have taken effect. Ebb looks it up or resends it under the same key, or else asks you"
+
 // standardReasons explains the effects that need no reason of their own.
 var standardReasons = map[bulk.Effect]string{
-	bulk.InDoubt: "the earlier request may have taken effect. Ebb looks it up or resends it under the same key, or else asks you",
-	bulk.Repeat:  "the earlier call cannot be undone, so it will take effect twice",
-
+	bulk.InDoubt:     reasonInDoubt,
+	bulk.UndoInDoubt: reasonInDoubt,
+	bulk.Repeat:      "the earlier call cannot be undone, so it will take effect twice",
 	bulk.AlreadyDone: "the destination has received these events before",
 }
 
 // addNotes explains every step that is not simply sent, including those of orders without a row.
 func (t *planTable) addNotes() {
 	orders := map[bulk.PlannedSteps][]string{}
-	examples := map[bulk.PlannedSteps]bulk.PlannedStep{}
 	for _, order := range t.Plan.Aggregates {
 		seen := map[bulk.PlannedSteps]bool{}
 		for _, step := range order.Steps {
@@ -173,7 +179,6 @@ func (t *planTable) addNotes() {
 				orders[group] = append(orders[group], order.AggregateID)
 			}
 			seen[group] = true
-			examples[group] = step
 		}
 	}
 	for _, group := range t.Plan.Steps {
@@ -185,7 +190,7 @@ func (t *planTable) addNotes() {
 			continue
 		}
 		group.Steps = 0
-		note.planCell = t.cellOf(cmp.Or(examples[group], bulk.PlannedStep{Effect: group.Effect}))
+		note.planCell = t.cellOf(bulk.PlannedStep{Destination: group.Destination, Effect: group.Effect, Reason: group.Reason})
 		if ids := orders[group]; len(ids) > 0 {
 			note.Subjects = summarizeNames(ids, len(ids))
 		}

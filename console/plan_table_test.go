@@ -10,6 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // textsOf returns the visible text of each match of a pattern.
@@ -164,4 +167,45 @@ func TestPlan_NamesNoChargeIfLaterStepsMayAddToIt(t *testing.T) {
 	require.Equal(t, []string{"Retry 1 booking with 10.00 EUR in charges"}, textsOf(b.get(path).text, confirmButton))
 	b.parked("timeout") // at another destination
 	require.Equal(t, []string{"Retry 2 bookings worth at least 10.00 EUR"}, textsOf(b.get(path).text, confirmButton))
+}
+
+func TestPlan_SeparatesChargesAndRefundsInDoubt(t *testing.T) {
+	t.Parallel()
+	b := withCharges(t, "labels: { do: charge, undo: refund, effect: charged }\n", `{"price":"10","currency":"EUR"}`)
+	const page = "/aggregates/booking/1"
+	require.Equal(t, 303, b.post("/api"+page+"/cancel", b.cancelForm(page, "guest called")).status)
+	_, err := b.sagas.Sweep(t.Context(), 0, 100)
+	require.NoError(t, err)
+	b.ingestBooking("pay", `{"price":"500","currency":"EUR"}`)
+	b.exec("UPDATE ebb.steps SET state = 'PARKED', in_doubt = true, first_sent_at = now() WHERE state = 'READY'")
+	notes := strings.Join(textsOf(b.get("/operations/new?action=retry&source=booking").text, `<li><strong>.*?</li>`), "\n")
+	require.Regexp(t, `(?m)^Check, then refund at pay\..* you\. 1$`, notes)
+	require.Regexp(t, `(?m)^Check, then charge at pay\..* you\. 3$`, notes)
+}
+
+func TestCancel_SaysThatRefundWaitsForAnswer(t *testing.T) {
+	t.Parallel()
+	b := withCharges(t, "labels: { undo: refund, effect: charged }\n", `{"price":"10","currency":"EUR"}`)
+	ship := sagastore.Destination{
+		Name: "ship", Hash: "1", Aggregate: "booking", EventTypes: []string{"placed"},
+		Rules: saga.Rules{After: []string{"pay"}, Idempotency: saga.NotIdempotent, MaxAttempts: 1},
+	}
+	pay, err := b.sagas.Latest(t.Context(), "pay")
+	require.NoError(t, err)
+	ship.Source = []byte(strings.Replace(string(pay.Source), "destination: pay", "destination: ship", 1))
+	_, err = storetest.Replace(t.Context(), b.sagas, []sagastore.Destination{pay.Destination, ship})
+	require.NoError(t, err)
+	b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, in_doubt)
+		SELECT id, 'ship', 'do', 1, 'PARKED', 1, true FROM ebb.sagas WHERE aggregate_id = '1'`)
+	page := b.get("/operations/new?action=cancel&id=booking/1").text
+	require.Contains(t, textsOf(page, `<td class="calls" data-destination="pay">.*?</td>`), "Refund later")
+	require.Contains(t, page, "It waits until you answer whether the call to ship took effect.")
+	require.Equal(t, []string{"Cancel 1 booking worth 10.00 EUR"}, textsOf(page, confirmButton), "no refund is promised")
+
+	require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {planIn(t, page)}, "reason": {"guest called"}}).status)
+	b.exec("UPDATE ebb.operation_items SET state = 'FAILED'")
+	b.exec("UPDATE ebb.operations SET state = 'FINISHED'")
+	page = b.get("/operations/1").text
+	require.Contains(t, page, "Ebb recorded 1 cancel that it could not finish without you.")
+	require.NotContains(t, page, "Failed")
 }

@@ -77,6 +77,8 @@ func TestOperationForm_ResolvesSteps(t *testing.T) {
 	b.parked("timeout")
 	b.parked("timeout")
 	b.parked("no address")
+	require.NotContains(t, b.get("/operations/new?action=resolve&error=timeout").text, `class="notice bad"`, "nothing has been entered yet")
+	require.Contains(t, b.get("/operations/new?action=resolve&resolution=&error=timeout").text, "choose a resolution")
 	page := b.get("/operations/new?action=resolve&resolution=skip&withoutResponse=false&error=timeout").text
 	require.Contains(t, page, "The call is skipped")
 	require.Contains(t, page, ">Resolve 2 bookings worth 199.80 CHF</button>")

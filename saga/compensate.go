@@ -184,6 +184,15 @@ func unblocked(all []undoUnit) []undoUnit {
 			free = append(free, p)
 		}
 	}
+	_, free = splitWaiting(free, blocked...)
+	return free
+}
+
+// splitWaiting separates the units that transitively wait for one of the stuck units from the others.
+// It modifies units.
+func splitWaiting(units []undoUnit, stuck ...undoUnit) (waiting, free []undoUnit) {
+	free = units
+	blocked := slices.Clip(stuck)
 	for i := 0; i < len(blocked); i++ {
 		free = slices.DeleteFunc(free, func(p undoUnit) bool {
 			waits := blocked[i].dependsOn(p)
@@ -193,5 +202,5 @@ func unblocked(all []undoUnit) []undoUnit {
 			return waits
 		})
 	}
-	return free
+	return blocked[len(stuck):], free
 }

@@ -14,7 +14,7 @@ type Impact struct {
 	Work []Work
 	// Fingerprint is equal for two transitions if they add the same work and settle the same
 	// attempts. It is empty if there are neither. Unblocked undos do not count, because they were
-	// already decided and depend on the progress of other steps.
+	// already decided and depend on the progress of other steps. Neither do blockers.
 	Fingerprint string
 }
 
@@ -29,9 +29,21 @@ type Work struct {
 	InDoubt bool
 	// Manual is the reason that an operator has to act, if any.
 	Manual string
+	// Compensating reports whether the saga is being compensated, or has been.
+	Compensating bool
+	// Blocker is the step that an undo waits for, if that step cannot make progress. A parked do step
+	// is its own blocker.
+	Blocker Blocker
 
-	compensating bool
-	since        int64 // tells the successes of a redone step apart
+	since int64 // tells the successes of a redone step apart
+}
+
+// Blocker is a step that holds up compensation. The zero value means that there is none.
+type Blocker struct {
+	Dest string
+	Dir  Direction
+	// Parked reports whether it waits for an operator, rather than for its destination.
+	Parked bool
 }
 
 // ReasonDecisionRequired is the Manual reason of a saga whose compensation waits for an operator.
@@ -49,19 +61,21 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 	if err := transition(); err != nil {
 		return Impact{}, err
 	}
-	before, wasBlocked := old.outlook(env)
+	before, oldBlockers := old.outlook(env)
 	known := map[Work]bool{}
 	for _, w := range before {
 		known[w] = true
 	}
-	after, isBlocked := a.outlook(env)
+	after, blockers := a.outlook(env)
 	var impact Impact
 	var added []Work
 	for _, w := range after {
 		if !known[w] {
 			added = append(added, w)
 		}
-		if !known[w] || wasBlocked[w] && !isBlocked[w] {
+		released := oldBlockers[w] != Blocker{} && blockers[w] == Blocker{}
+		if !known[w] || released {
+			w.Blocker = blockers[w]
 			impact.Work = append(impact.Work, w)
 		}
 	}
@@ -74,8 +88,8 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 }
 
 // outlook returns the aggregate's outstanding work, assuming that requested compensations start.
-// blocked holds the undos that wait for a step that cannot make progress.
-func (a *Aggregate) outlook(env Env) (work []Work, blocked map[Work]bool) {
+// The blockers are returned separately, so that they are not part of the work's identity.
+func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 	next := a.Clone()
 	for _, s := range next.Sagas {
 		if s.State == Failing {
@@ -91,7 +105,7 @@ func (a *Aggregate) outlook(env Env) (work []Work, blocked map[Work]bool) {
 		}
 		for _, t := range s.Steps {
 			if t.EffectRemains() {
-				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, compensating: !s.isForward()})
+				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, Compensating: !s.isForward()})
 			}
 			if t.State.Terminal() || t.State == Parked && t.Dir == Do && s.isForward() {
 				continue
@@ -102,30 +116,49 @@ func (a *Aggregate) outlook(env Env) (work []Work, blocked map[Work]bool) {
 		}
 	}
 	slices.SortStableFunc(work, func(x, y Work) int { return cmp.Compare(seq[y], seq[x]) })
-	return work, next.blockedUndos()
+	return work, next.blockers()
 }
 
-func (a *Aggregate) blockedUndos() map[Work]bool {
-	blocked := map[Work]bool{}
+// blockers maps the work that waits for a stuck unit to that unit's step. If there are several, it
+// prefers one that is parked.
+func (a *Aggregate) blockers() map[Work]Blocker {
+	blockers := map[Work]Blocker{}
 	units := a.undoUnits()
-	for _, p := range units {
-		if p.undo != nil && p.undo.State == Waiting {
-			blocked[p.saga.workOf(p.undo)] = true
+	free := slices.DeleteFunc(slices.Clone(units), func(p undoUnit) bool { return p.stuck() || !p.pending() })
+	for _, parked := range []bool{true, false} {
+		for _, root := range units {
+			if !root.stuck() || root.blocker().Parked != parked {
+				continue
+			}
+			if root.do.State == Parked {
+				blockers[root.saga.workOf(root.do)] = root.blocker()
+			}
+			var waiting []undoUnit
+			waiting, free = splitWaiting(free, root)
+			for _, p := range waiting {
+				if p.undo != nil && p.undo.State == Waiting {
+					blockers[p.saga.workOf(p.undo)] = root.blocker()
+				}
+			}
 		}
 	}
-	for _, p := range unblocked(units) {
-		if p.undo != nil {
-			delete(blocked, p.saga.workOf(p.undo))
-		}
+	return blockers
+}
+
+// blocker describes the step that makes a unit stuck.
+func (p undoUnit) blocker() Blocker {
+	t := p.undo
+	if p.open() {
+		t = p.do
 	}
-	return blocked
+	return Blocker{Dest: t.Dest, Dir: t.Dir, Parked: t.State == Parked}
 }
 
 // workOf describes an unfinished step.
 func (s *Saga) workOf(t *Step) Work {
-	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt, compensating: !s.isForward()}
+	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt, Compensating: !s.isForward()}
 	if t.Dir == Do {
-		w.InDoubt = t.InDoubt || w.compensating // otherwise it would have been abandoned
+		w.InDoubt = t.InDoubt || w.Compensating // otherwise it would have been abandoned
 		return w
 	}
 	w.since = s.Step(t.Dest, Do).Since

@@ -102,6 +102,10 @@ func printItems(w io.Writer, o bulk.Progress) {
 	for _, i := range o.Examples {
 		step := strings.TrimSpace(i.Destination + " " + i.Direction + " " + i.State)
 		fmt.Fprintf(w, "  %s %s: %s: %s\n", i.Aggregate, escape(i.AggregateID), step, escape(i.Reason))
+		if i.State == "FAILED" && o.LeftToOperator() > 0 {
+			why := suggest.Why(sagastore.Key{Type: i.Aggregate, ID: i.AggregateID}.String())
+			printLine(w, "    ", "next", why.String()+" # the cancel is recorded, and continues after you act")
+		}
 	}
 }
 

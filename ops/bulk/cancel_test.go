@@ -1,6 +1,8 @@
 package bulk
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +11,8 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // completed creates orders 1 to n and has billing charge them. The function then supplies all later
@@ -77,4 +81,100 @@ func undosOf(plan Plan) map[string][]string {
 		}
 	}
 	return undos
+}
+
+// setupShipping creates orders 1 to n, which billing has charged. Each has a shipping step that follows
+// billing's, and gets the result for its order.
+func setupShipping(t *testing.T, n int, shipping func(order int) saga.Result) (*bundle, *ledger) {
+	t.Helper()
+	b := setup(t)
+	var set []sagastore.Destination
+	for name, after := range map[string][]string{"billing": nil, "shipping": {"billing"}} {
+		set = append(set, sagastore.Destination{
+			Name: name, Hash: "2", Source: fmt.Appendf(nil, source, name), Aggregate: "order", EventTypes: b.events,
+			Rules: saga.Rules{Idempotency: saga.NotIdempotent, MaxAttempts: 4, After: after, PendingTimeout: time.Hour},
+		})
+	}
+	_, err := storetest.Replace(t.Context(), b.store, set)
+	require.NoError(t, err)
+	b.read("billing", 1, n+1)
+	b.read("shipping", 1, n+1)
+	charges := &ledger{charges: map[int]int{}}
+	b.respond(func(c sagastore.Claimed) (saga.Result, []byte) {
+		order := int(c.Saga[15])
+		switch {
+		case c.Dest == "shipping" && c.Dir == saga.Do:
+			return shipping(order), refund("SHIP-1")
+		case c.Dest == "billing" && c.Dir == saga.Do:
+			charges.add(order, 1)
+		case c.Dest == "billing":
+			charges.add(order, -1)
+		}
+		return succeed(0), refund("TXN-1")
+	})
+	testkit.Eventually(t, func() (bool, string) {
+		answered := b.count("SELECT count(*) FROM ebb.steps WHERE state IN ('SUCCEEDED', 'PARKED', 'RESOLVING')")
+		return answered == 2*n, fmt.Sprint(answered, " steps have a response")
+	})
+	return b, charges
+}
+
+func TestCancel_ContinuesPastBlockedOrders(t *testing.T) {
+	t.Parallel()
+	b, charges := setupShipping(t, 6, func(order int) saga.Result {
+		switch {
+		case order == 1:
+			return saga.Result{Outcome: saga.OutcomePending, Callback: true}
+		case order <= 4:
+			return saga.Result{Outcome: saga.OutcomeUnknown, Code: saga.ReasonTimeout}
+		}
+		return succeed(0)
+	})
+	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Since: time.Unix(1, 0)}})
+	require.ElementsMatch(t, []PlannedSteps{
+		{Destination: "shipping", Effect: UndoInDoubt, Steps: 1},
+		{Destination: "billing", Effect: UndoLater, Reason: "it waits for the result of the call to shipping", Steps: 1},
+		{Destination: "shipping", Effect: UndoInDoubt, Reason: reasonNeedsAnswer, Steps: 3},
+		{Destination: "billing", Effect: UndoLater, Reason: "it waits until you answer whether the call to shipping took effect", Steps: 3},
+		{Destination: "shipping", Effect: Undo, Steps: 2},
+		{Destination: "billing", Effect: Undo, Steps: 2},
+	}, plan.Steps)
+	require.Equal(t, []string{"refund 9.90 USD (TXN-1) later"}, undosOf(plan)["order/2"])
+
+	id, err := Start(t.Context(), b.pool, plan.ID, by)
+	require.NoError(t, err)
+	b.run()
+	o := b.await(id, func(o Operation) bool { return o.Pending == 0 && o.Released == 1 })
+	require.Equal(t, []int{2, 3}, []int{o.Succeeded, o.LeftToOperator()})
+	require.Equal(t, []int{1, 1, 1, 1, 0, 0}, charges.of(1, 2, 3, 4, 5, 6))
+	progress, err := GetProgress(t.Context(), b.pool, b.store, id)
+	require.NoError(t, err)
+	require.Contains(t, progress.WaitingFor, "for order 1: Waiting for a callback")
+
+	require.NoError(t, b.store.ResolveNotHappened(t.Context(), eventID(2), "shipping", saga.Do, by))
+	testkit.Eventually(t, func() (bool, string) { return charges.of(2)[0] == 0, "the answer has not released the refund" })
+}
+
+func TestCancel_SaysThatItWaitsForPausedDestination(t *testing.T) {
+	t.Parallel()
+	b, _ := setupShipping(t, 2, succeed)
+	b.exec("INSERT INTO ebb.paused_destinations (name, who, reason) VALUES ('shipping', 'ops', 'maintenance')")
+	id, err := b.start(Selection{Action: Cancel}, 0)
+	require.NoError(t, err)
+	b.run()
+	testkit.Eventually(t, func() (bool, string) {
+		progress, err := GetProgress(t.Context(), b.pool, b.store, id)
+		require.NoError(t, err)
+		return strings.Contains(strings.ToLower(progress.WaitingFor), "paused"), progress.WaitingFor
+	})
+	require.Equal(t, 1, b.operation(id).Pending)
+}
+
+func TestRetry_ContinuesPastStepThatAwaitsCallback(t *testing.T) {
+	t.Parallel()
+	b, _ := setupShipping(t, 2, func(int) saga.Result { return saga.Result{Outcome: saga.OutcomePending, Callback: true} })
+	b.exec("UPDATE ebb.steps SET state = 'PARKED', reason_code = 'pending_timeout' WHERE destination = 'shipping'")
+	id := b.retry(Selection{})
+	b.run()
+	b.await(id, func(o Operation) bool { return o.Released == 2 })
 }

@@ -23,8 +23,10 @@
 // within their limits.
 //
 // The first batch releases up to three items, one at a time, until one succeeds. Batches of 2, 4, 8
-// and so on follow, each waiting for the first responses to the previous batch. See next in
-// pace.go.
+// and so on follow, each waiting for the first responses to the previous batch. See pace. An
+// item that is blocked by a callback, an operator or another step has no call to make, so it counts
+// as neither a success nor a failure. One whose destination is paused does hold up the rest, which
+// would otherwise all be sent untested when it resumes.
 //
 // # Invariants
 //

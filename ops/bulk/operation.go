@@ -53,6 +53,15 @@ func (o Operation) StoppedByFailures() bool {
 	return o.State == Stopped && strings.HasSuffix(o.Note, stopAdvice) // an operator's note ends with a name in parentheses
 }
 
+// LeftToOperator returns the number of failed items that are cancels. Such a cancel is recorded, and
+// continues when an operator acts on its aggregate.
+func (o Operation) LeftToOperator() int {
+	if Action(o.Action) != Cancel {
+		return 0
+	}
+	return o.Failed
+}
+
 // Item is one step of an operation.
 type Item struct {
 	Number      int    `json:"-"` // position in the release order, from 1
@@ -127,7 +136,7 @@ func queryOperations(ctx context.Context, pool *pgxpool.Pool, sql string, args .
 // Progress is an operation with its wait reason and a sample of its items.
 type Progress struct {
 	Operation
-	// WaitingFor describes what is blocking the next release.
+	// WaitingFor describes what is blocking the next release, or else the end of the operation.
 	WaitingFor string `json:"waits,omitempty"`
 	// Changed counts the skipped items that had changed since the preview.
 	Changed int `json:"changed,omitempty"`
@@ -170,9 +179,11 @@ func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 	return p, err
 }
 
-// waitReason explains why a released item has no response yet. It returns "" if no item is waiting.
+// waitReason explains what a released item waits for, preferring one that holds up the next release.
+// It returns "" if there is no such item.
 func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, operation int64) (string, error) {
-	list, err := items(ctx, pool, itemsSQL+"AND i.response = '' ORDER BY i.number DESC LIMIT 1", operation, "RELEASED")
+	list, err := items(ctx, pool, itemsSQL+"ORDER BY i.response NOT IN ('', 'ACCEPTED'), i.blocked, i.number DESC LIMIT 1",
+		operation, "RELEASED")
 	if err != nil {
 		return "", err
 	}
@@ -195,12 +206,13 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	if err := inspect.Explain(ctx, pool, store, sagas); err != nil {
 		return "", err
 	}
+	waits := sagas[0].Waits
 	for _, t := range sagas[0].Steps {
-		if t.Waits != "" && (item.Destination == "" || t.Destination == item.Destination && t.Direction == item.Direction) {
-			return "for " + item.Aggregate + " " + item.AggregateID + ": " + t.Waits, nil
+		if t.Waits != "" && t.Destination == item.Destination && t.Direction == item.Direction {
+			waits = t.Waits
 		}
 	}
-	return "for " + item.Aggregate + " " + item.AggregateID, nil
+	return strings.TrimSuffix("for "+item.Aggregate+" "+item.AggregateID+": "+waits, ": "), nil
 }
 
 const itemsSQL = `SELECT i.number, i.saga_id::text, i.aggregate_type, i.aggregate_id,

@@ -10,8 +10,8 @@ const (
 // batchResults counts a batch's items by their first response after release.
 type batchResults struct {
 	succeeded, failed int
-	// pending counts items that can be sent and have no response yet. It excludes items blocked by
-	// other steps of the same aggregate.
+	// pending counts items that can be sent and have no response yet. It excludes items that wait
+	// for a callback, an operator or another step of the same aggregate.
 	pending int
 }
 

@@ -30,9 +30,11 @@ const (
 	AlreadyDone Effect = "already done"
 	Call        Effect = "call"
 	Undo        Effect = "undo"
+	UndoLater   Effect = "undo later" // after another step, which waits for an operator or its destination
 	UndoAndDo   Effect = "undo, then call"
 	Repeat      Effect = "call, without undo" // the earlier call stays in effect
 	InDoubt     Effect = "in doubt"           // looked up, or resent under the same key
+	UndoInDoubt Effect = "in doubt, may undo" // like InDoubt, for an undo or for a call that is undone if it took effect
 	Reclassify  Effect = "reclassify"         // the latest rules apply to the stored response
 	Manual      Effect = "manual"             // the aggregate is affected, but this part is not undone automatically
 	Record      Effect = "record"             // an operator's resolution is stored
@@ -43,7 +45,7 @@ const (
 type PlannedSteps struct {
 	Destination string `json:"destination,omitempty"` // empty for a whole aggregate
 	Effect      Effect `json:"effect"`
-	// Reason explains why the steps are skipped, how they are reclassified or resolved, or that they repeat a create.
+	// Reason explains why the steps are skipped or wait, how they are reclassified or resolved, or that they repeat a create.
 	Reason string `json:"reason,omitempty"`
 	Steps  int    `json:"steps"`
 }
@@ -349,7 +351,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	calls := map[string]int{}
 	for _, entry := range p.plan.Steps {
 		switch entry.Effect {
-		case Call, Undo, InDoubt:
+		case Call, Undo, UndoLater, InDoubt, UndoInDoubt:
 			calls[entry.Destination] += entry.Steps
 		case UndoAndDo:
 			calls[entry.Destination] += 2 * entry.Steps

@@ -28,7 +28,9 @@ func (s PlannedStep) Group() PlannedSteps {
 	return PlannedSteps{Destination: s.Destination, Effect: s.Effect, Reason: s.Reason}
 }
 
-func (s PlannedStep) undoes() bool { return s.Effect == Undo || s.Effect == UndoAndDo }
+func (s PlannedStep) undoes() bool {
+	return s.Effect == Undo || s.Effect == UndoLater || s.Effect == UndoAndDo
+}
 
 // PlannedAggregate is what a plan does to one aggregate.
 type PlannedAggregate struct {
@@ -49,7 +51,10 @@ func (a PlannedAggregate) Key() sagastore.Key {
 func (a PlannedAggregate) Undos() []string {
 	var undos []string
 	for _, step := range a.Steps {
-		if step.Undo != "" {
+		switch {
+		case step.Effect == UndoLater:
+			undos = append(undos, step.Undo+" later")
+		case step.Undo != "":
 			undos = append(undos, step.Undo)
 		}
 	}
@@ -85,7 +90,7 @@ type Transfer struct {
 
 // Transfer returns the calls that move money, given the destinations' labels. It returns the zero Transfer
 // unless the amount that moves is known: Ebb cannot tell how several destinations share an amount, what a
-// later event moves, whether a call in doubt will be made, or what the steps after a resumed one will move.
+// later event moves, whether a call in doubt or a blocked undo will be made, or what the steps after a resumed one will move.
 func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[string]wording.Labels) (Transfer, error) {
 	transfer := Transfer{Sagas: map[sagastore.Key][]saga.ID{}}
 	kinds := map[PlannedSteps]bool{}
@@ -102,7 +107,7 @@ func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[strin
 				transfer.Noun = label.Do
 			case Undo:
 				transfer.Noun = label.Undo
-			case UndoAndDo, InDoubt, Reclassify:
+			case UndoLater, UndoAndDo, InDoubt, UndoInDoubt, Reclassify:
 				return Transfer{}, nil
 			case AlreadyDone, Manual, Record, Skip:
 				continue

@@ -204,20 +204,19 @@ WHERE id = $1 AND finished_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_
 
 	// batchResultsSQL returns a batch's response counts and an example failure. A call that the
 	// destination has accepted but not completed counts as a success. Skipped items are not
-	// counted.
+	// counted, and neither are blocked ones without a response.
 	batchResultsSQL = `SELECT count(*) FILTER (WHERE succeeded), count(*) FILTER (WHERE failed), count(*) FILTER (WHERE awaited),
 	coalesce((array_agg(text ORDER BY number DESC) FILTER (WHERE failed))[1], '')
 FROM (
 	SELECT number, text, succeeded, NOT succeeded AND (responded AND state = 'RELEASED' OR state = 'FAILED') AS failed,
-		NOT responded AND state = 'RELEASED' AND NOT waits AS awaited
+		NOT responded AND state = 'RELEASED' AS awaited
 	FROM (
-		SELECT i.number, i.state, i.response NOT IN ('', 'ACCEPTED') AS responded, i.state = 'SUCCEEDED'
+		SELECT i.number, i.state, i.blocked, i.response NOT IN ('', 'ACCEPTED') AS responded, i.state = 'SUCCEEDED'
 			OR i.response ~ '^(SUCCEEDED|PENDING)' AS succeeded,
-			coalesce(t.state = 'WAITING', false) AS waits,
 			concat_ws(': ', nullif(i.destination, ''), nullif(i.response, ''), coalesce(nullif(t.reason, ''), nullif(i.reason, ''))) AS text
 		FROM ebb.operation_items i LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
 		WHERE i.operation = $1 AND i.batch = $2 AND i.batch > 0
-	) AS b
+	) AS b WHERE succeeded OR responded OR NOT blocked
 ) AS b`
 
 	// $2 is the revision on which the release decision was based.

@@ -140,6 +140,8 @@ func validateResolution(r resolve.Request) error {
 	switch {
 	case r.Response != "":
 		return fmt.Errorf("%w: a response belongs to one step, so it cannot be combined with filters", ErrInvalid)
+	case r.Action == "":
+		return fmt.Errorf("%w: choose a resolution to record for each step", ErrInvalid)
 	case r.Verdict() == "":
 		return fmt.Errorf("%w: unknown resolution %q", ErrInvalid, r.Action)
 	}

@@ -118,12 +118,35 @@ func describeWork(w saga.Work) PlannedStep {
 	switch {
 	case w.Manual != "":
 		entry.Effect = Manual
+	case w.Dir == saga.Do && w.Blocker.Parked:
+		entry.Effect = UndoInDoubt
+		entry.Reason = reasonNeedsAnswer
+	case w.InDoubt && (w.Dir == saga.Undo || w.Compensating):
+		entry.Effect = UndoInDoubt
 	case w.InDoubt:
 		entry.Effect = InDoubt
+	case w.Blocker != saga.Blocker{}:
+		entry.Effect = UndoLater
+		entry.Reason = blockedReason(w.Blocker)
 	case w.Dir == saga.Undo:
 		entry.Effect = Undo
 	}
 	return entry
+}
+
+const reasonNeedsAnswer = "Ebb cannot tell whether the call took effect, and undoes it only if you answer that it did"
+
+// blockedReason says what an undo waits for.
+func blockedReason(b saga.Blocker) string {
+	switch {
+	case b.Dir == saga.Do && b.Parked:
+		return "it waits until you answer whether the call to " + b.Dest + " took effect"
+	case b.Dir == saga.Do:
+		return "it waits for the result of the call to " + b.Dest
+	case b.Parked:
+		return "it waits until you retry or resolve the undo at " + b.Dest
+	}
+	return "it waits for the result of the undo at " + b.Dest
 }
 
 func (p *planner) effect(r sagastore.Released) Effect {
@@ -136,6 +159,8 @@ func (p *planner) effect(r sagastore.Released) Effect {
 		return Record
 	case r.Reclassified != 0:
 		return Reclassify
+	case r.InDoubt && r.Dir == saga.Undo:
+		return UndoInDoubt
 	case r.InDoubt:
 		return InDoubt
 	case r.Dir == saga.Undo:

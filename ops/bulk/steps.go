@@ -54,7 +54,7 @@ const (
 	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
 	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
 	// succeeds.
-	stepOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
+	stepOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason, blocked = x.blocked
 FROM (
 	SELECT i.number, coalesce(nullif(i.response, ''), c.response, '') AS response,
 		CASE WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
@@ -62,7 +62,8 @@ FROM (
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') OR t.state IS NULL THEN 'SKIPPED' ELSE 'RELEASED' END AS state,
 		CASE WHEN u.state IN ('PARKED', 'SKIPPED') THEN u.reason WHEN t.state IN ('PARKED', 'REJECTED') THEN t.reason
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') THEN t.resolution
-			WHEN t.state IS NULL THEN 'its history has been deleted' ELSE '' END AS reason
+			WHEN t.state IS NULL THEN 'its history has been deleted' ELSE '' END AS reason,
+		coalesce(t.state = 'WAITING' OR t.state = 'RESOLVING' AND t.response_kind = 'awaited', false) AS blocked
 	FROM ebb.operation_items i
 	LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
 	LEFT JOIN ebb.steps u ON $2 AND u.saga_id = i.saga_id AND u.destination = i.destination AND u.direction = 'undo' AND t.epoch = i.epoch
@@ -74,7 +75,8 @@ FROM (
 	) AS c ON true
 	WHERE i.operation = $1 AND i.state = 'RELEASED'
 ) AS x
-WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.response, i.state) IS DISTINCT FROM (x.response, x.state)`
+WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED'
+	AND (i.response, i.state, i.blocked) IS DISTINCT FROM (x.response, x.state, x.blocked)`
 
 	releaseSQL = `UPDATE ebb.operation_items i SET state = x.state, reason = x.reason, batch = CASE x.state WHEN 'SKIPPED' THEN 0 ELSE $2 END
 FROM unnest($3::int[], $4::text[], $5::text[]) AS x (number, state, reason) WHERE i.operation = $1 AND i.number = x.number`

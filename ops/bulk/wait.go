@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -44,6 +45,9 @@ func (p Progress) Err() error {
 	switch {
 	case p.State != Finished:
 		return fmt.Errorf("it is %s, with %d of %d items failed", p.State, p.Failed, p.Items)
+	case p.LeftToOperator() > 0:
+		return fmt.Errorf("%d of %d cancels are recorded, but continue only after you act; see %s",
+			p.Failed, p.Items, suggest.ListSagasNeedingAttention().Code())
 	case p.Failed > 0:
 		return fmt.Errorf("%d of %d items failed", p.Failed, p.Items)
 	case p.Changed > 0:

@@ -565,6 +565,7 @@ CREATE TABLE ebb.operation_items (
 	state       text   NOT NULL DEFAULT 'PENDING', -- PENDING, RELEASED, then SUCCEEDED, FAILED or SKIPPED
 	batch       int    NOT NULL DEFAULT 0, -- batch that released the item
 	response    text   NOT NULL DEFAULT '', -- outcome and status of the first response after release
+	blocked     boolean NOT NULL DEFAULT false, -- it has no call to make until a callback, an operator or another step
 	reason      text   NOT NULL DEFAULT '', -- why it failed or was skipped
 	aggregate_type text NOT NULL DEFAULT '', -- known even after the saga has been deleted
 	aggregate_id   text NOT NULL DEFAULT '',
