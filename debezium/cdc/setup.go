@@ -246,7 +246,9 @@ func grantReader(ctx context.Context, conn *pgx.Conn, cfg Config, result *Result
 	}
 	reader := pgx.Identifier{cfg.Reader}.Sanitize()
 	schema, _, _ := strings.Cut(cfg.Table, ".")
-	sql := fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %s",
+	// Concurrent grants on one schema fail with "tuple concurrently updated". The statements form one transaction.
+	const lock = "SELECT pg_advisory_xact_lock(hashtextextended('ebb grants', 0)); "
+	sql := lock + fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %s",
 		pgx.Identifier{schema}.Sanitize(), reader, pgsession.QuoteTable(cfg.Table), reader)
 	if _, err := conn.Exec(ctx, sql); err != nil {
 		return fmt.Errorf("grant role %q read access to %s: %w", cfg.Reader, cfg.Table, err)

@@ -119,6 +119,32 @@ func TestSetup_GrantsReadAccess(t *testing.T) {
 	require.Zero(t, result)
 }
 
+func TestPublish_GrantsAccessToOneSchemaConcurrently(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	role := pgx.Identifier{b.cfg.Reader}.Sanitize()
+	b.exec(t, "CREATE ROLE "+role)
+	t.Cleanup(func() { b.exec(t, "DROP OWNED BY "+role+"; DROP ROLE "+role) })
+	first := connect(t, b.dsn)
+	b.exec(t, "CREATE TABLE a.other (id int)")
+	_, err := first.Exec(t.Context(), "BEGIN")
+	require.NoError(t, err)
+	require.NoError(t, cdc.Publish(t.Context(), first, cdc.Config{Publication: "other", Table: "a.other", Reader: b.cfg.Reader}))
+
+	second := connect(t, b.dsn)
+	done := make(chan error, 1)
+	go func() { done <- cdc.Publish(t.Context(), second, b.cfg) }()
+	testkit.Eventually(t, func() (bool, string) {
+		var waits bool
+		err := b.conn.QueryRow(t.Context(), "SELECT pg_blocking_pids($1) <> '{}'", second.PgConn().PID()).Scan(&waits)
+		require.NoError(t, err)
+		return waits, "the second grant does not wait for the first"
+	})
+	_, err = first.Exec(t.Context(), "COMMIT")
+	require.NoError(t, err)
+	require.NoError(t, <-done)
+}
+
 func TestSetup_Errors(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
