@@ -308,7 +308,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 		golden(t, "status.shape", transient.ReplaceAllString(shape(parseJSONLines(t, text)...), ""))
 		text, _ = p.requireExit(exitFailed, "status")
 		require.Regexp(t, `^1 order needs action, with 7.00 USD at stake\n\nNeeds action\n  .* billing has no route for the event\.\n`+
-			`    1 order, 7.00 USD at stake, for .*\n    .*no route matches.*\n`+
+			`    1 order, 7.00 USD at stake, for .*\n`+
 			`    next: ebb saga retry \S+ --destination billing --reason TEXT`, text)
 		require.Regexp(t, `\nDestinations\n  billing +Up +1 needs action\n  inventory +Up\n\nSources\n  order .*\n`, text)
 		require.Regexp(t, `\nPipeline\n  Database reachable\n  Change capture up to date\n  Kafka reachable .*\n  1 service ready\n`+

@@ -69,10 +69,10 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 		_, text, stderr := p.ebb("saga", "show", id)
 		return text + stderr
 	}
-	// says waits until the saga shows a matching explanation and returns the suggested command.
-	says := func(id, sentence string) string {
+	// says waits until the saga shows a matching explanation and returns the commands that are suggested for it
+	// and for its problem.
+	says := func(id, sentence string) (next, nextForAll string) {
 		t.Helper()
-		var next string
 		testkit.Eventually(t, func() (bool, string) {
 			text := show(id)
 			found := regexp.MustCompile(`(?m)^  ` + sentence + `.*\n(?:.*\n)*? +next: (.*)$`).FindStringSubmatch(text)
@@ -83,8 +83,10 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 		})
 		require.Regexp(t, sentence, strings.Join(strings.Fields(p.mustRun("saga", "list")), " "))
 		require.Regexp(t, sentence, p.mustRun("why", id))
-		require.Regexp(t, sentence+`.*\n.* USD at stake.*\n(?:.*\n)? +next: `+regexp.QuoteMeta(next), p.status())
-		return next
+		problem := regexp.MustCompile(sentence + `.*\n.* USD at stake.*\n(?:.*\n)? +next: (.*)`)
+		status := p.status()
+		require.Regexp(t, problem, status)
+		return next, problem.FindStringSubmatch(status)[1]
 	}
 	does := func(command string) {
 		t.Helper()
@@ -109,21 +111,26 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 
 	p.mustRun("destination", "pause", "billing", "--reason", "duplicate charges")
 	waiting = create("f")
-	next := says(waiting[0], `Paused. .* paused billing: “duplicate charges”`)
+	next, nextForAll := says(waiting[0], `Paused. .* paused billing: “duplicate charges”`)
+	require.Equal(t, nextForAll, next)
 	does(next)
 	ends("COMPLETED", waiting...)
 
 	save("crm", partnerFile)
 	ends("COMPLETED", create("g")...)
 	waiting = create("h-reject-crm", "i-reject-crm", "j-reject-crm")
-	next = says(waiting[2], `Undo on hold. crm returned 4\d\d`)
-	_, compensate, _ := strings.Cut(next, "if the rejections are valid: ")
+	next, nextForAll = says(waiting[2], `Undo on hold. crm returned 4\d\d`)
+	_, compensate, _ := strings.Cut(next, "if the rejection is valid: ")
+	does(strings.Trim(compensate, "`") + " --yes")
+	ends("COMPENSATED", waiting[2])
+	_, compensate, _ = strings.Cut(nextForAll, "if the rejections are valid: ")
 	does(compensate + " --yes")
 	ends("COMPENSATED", waiting...)
 
 	save("loyalty", loyaltyFile)
 	waiting = create("k")
-	next = says(waiting[0], `Misconfigured. loyalty needs a valid value in EBB_TEST_LOYALTY_URL`)
+	next, nextForAll = says(waiting[0], `Misconfigured. loyalty needs a valid value in EBB_TEST_LOYALTY_URL`)
+	require.Equal(t, nextForAll, next)
 	require.Contains(t, next, "set EBB_TEST_LOYALTY_URL")
 	resp, err := http.Get(p.run.Ops + "/readyz")
 	require.NoError(t, err)
