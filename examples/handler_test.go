@@ -208,7 +208,7 @@ func TestHandler_ParksEventThatKillsItsProcess(t *testing.T) {
 	require.NoError(t, err)
 	p.serve(os.Args[0])
 	p.await("PARKED", "SELECT state FROM ebb.steps"+poisonStep)
-	require.Contains(t, p.ebb("status"), "worker died or froze")
+	require.Contains(t, p.ebb("status"), "Ebb crashed or froze 5 times")
 
 	p.awaitIn(p.orders, "CONFIRMED", "SELECT status FROM orders.orders WHERE customer_id = 'ada'")
 	require.Equal(t, "1", p.query(entries, "ada"))

@@ -175,6 +175,7 @@ func (c *Cause) describeLike(v sagastore.SagaView) {
 	c.Headline = t.Headline
 	c.Headline.Effect = "" // it differs between aggregates
 	c.Reason = t.Reason
+	c.Diagnosis = diagnosis(t.Failure, t.Reason)
 	switch {
 	case c.Kind == InDoubt && t.Code == saga.ReasonUnmatched:
 		c.Next = suggest.Retry(v.ID, c.Destination).String() + afterRuleHint

@@ -237,7 +237,8 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 // diagnosis returns the reason of a step if it adds to the headline of its failure and has no rule text, or "".
 func diagnosis(f saga.Failure, reason string) string {
 	switch f.Code {
-	case saga.ReasonUnreachable, saga.ReasonMisconfigured, saga.ReasonInvalidEnv, saga.ReasonUnreadableEvent, saga.ReasonHandlerError:
+	case saga.ReasonUnreachable, saga.ReasonMisconfigured, saga.ReasonInvalidEnv, saga.ReasonUnreadableEvent, saga.ReasonEventTooLarge,
+		saga.ReasonHandlerError:
 		return reason
 	}
 	return ""
