@@ -6,6 +6,8 @@ GO_TEST_FLAGS ?= -count=1 -timeout 45m
 TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -vet=off -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
 # Skip VCS stamping if git is missing or the clone belongs to another user.
 VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=false)
+# The version that `make image` stamps. The image's build context has no Git history.
+VERSION       ?= $(shell git describe --tags --always --dirty 2>/dev/null)
 LINT          := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT    := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK   := golang.org/x/vuln/cmd/govulncheck@v1.11.0
@@ -37,6 +39,10 @@ help: ## List the commands
 build: ## Build bin/ebb
 	@mkdir -p bin 2>/dev/null && test -w bin || { echo 'cannot write to bin: remove it if another user owns it, or copy the project to a writable directory' >&2; exit 1; }
 	$(GO) build $(VCS) -o bin/ebb ./cmd/ebb
+
+.PHONY: image
+image: ## Build the container image ebb:local
+	docker build --build-arg VERSION='$(VERSION)' --tag ebb:local .
 
 .PHONY: run
 run: build ## Run the whole pipeline in one process, with a demo of 20 orders
