@@ -88,10 +88,6 @@ compose-secure-test: ## Test the stack with TLS and authentication, and verify a
 compose-scale-test: ## Test the stack with three brokers and two Connect workers, killing one of each
 	$(COMPOSE_TESTS) -run TestScale $(COMPOSE_TEST_FLAGS)
 
-.PHONY: failure-matrix
-failure-matrix: ## Fail each stack component under load and record order outcomes; COMPOSE_TEST_FLAGS='-orders 500 -seed 2'
-	$(COMPOSE_TESTS) -run TestFailureMatrix -timeout 8h -update $(COMPOSE_TEST_FLAGS)
-
 .PHONY: test
 test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 test: build ## Run the unit, PostgreSQL and smoke tests

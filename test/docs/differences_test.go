@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const differences = "docs/reference/differences.md"
+const differences = "test/differences.md"
 
 // rows returns the cells of the table between the named marker comments, excluding the header.
 func rows(t *testing.T, text, name string) (out [][]string) {

@@ -84,9 +84,9 @@ func (d *demo) verify(t *testing.T) {
 
 // outcomes counts sagas by result.
 type outcomes struct {
-	Completed   int `json:"completed"`
-	Compensated int `json:"compensated"`
-	Parked      int `json:"parked"`
+	Completed   int
+	Compensated int
+	Parked      int
 }
 
 // outcomes counts the sagas of the orders with an ID of at least first.
