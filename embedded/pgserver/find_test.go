@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fakeInstall creates a directory with a fake postgres that prints version.
+// fakeInstall creates a directory with a fake postgres that prints version. The test must not be
+// parallel: a process that another test forks inherits the script while it is open for writing, and
+// running it then fails with ETXTBSY. See https://go.dev/issue/22315.
 func fakeInstall(t *testing.T, version string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -21,7 +23,6 @@ func fakeInstall(t *testing.T, version string) string {
 }
 
 func TestFind(t *testing.T) {
-	t.Parallel()
 	tests := map[string]struct {
 		version string
 		major   int
@@ -38,7 +39,6 @@ func TestFind(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			inst, missing := find(context.Background(), []string{fakeInstall(t, test.version)}, test.major)
 			if test.want != 0 {
 				require.Nil(t, missing)
