@@ -41,7 +41,10 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 	producer.AwaitReady()
 
 	producers := []*harness.Orders{s.orders, harness.OrdersAt(s.ebb, producer)}
-	customers := []string{"", "", "", "reject-fraudCheck"}
+	// Either producer may be assigned the outcomes, so each must meet a schema that it has not seen.
+	// The next release completes sagas, and the current one compensates them. Shipping rejects,
+	// because its request is the first that contains the customer.
+	customers := []string{"", "", "", "reject-shipping"}
 	create := func() {
 		s.n++
 		producers[s.n%2].Create(harness.ClientKey("order", s.n), harness.Order{Customer: customers[s.n/2%4]})
@@ -64,6 +67,7 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 		create()
 	}
 	s.oracle()
+	require.NotEmpty(t, s.sim.Effects(simulator.Filter{Direction: simulator.Undo}), "no order was compensated")
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters`))
 	require.Equal(t, "0", s.ordersText(`SELECT count(*)::text FROM orders.orders WHERE attention IS NOT NULL`))
 }
