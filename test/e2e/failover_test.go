@@ -180,8 +180,12 @@ func TestFailover_LeavesALossToTheOperator(t *testing.T) {
 	s.withKafka(func(admin *kadm.Client) {
 		ends, err := admin.ListEndOffsets(t.Context(), testkit.TopicStep)
 		require.NoError(t, err)
-		_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
+		// One record stays, because the embedded broker would restart a partition without records at offset 0.
+		var before kadm.Offsets
+		before.AddOffset(testkit.TopicStep, 0, ends[testkit.TopicStep][0].Offset-1, -1)
+		deleted, err := admin.DeleteRecords(t.Context(), before)
 		require.NoError(t, err)
+		require.NoError(t, deleted.Error())
 	})
 	promote()
 
