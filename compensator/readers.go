@@ -20,6 +20,10 @@ import (
 // restartDelay is the delay before a source's failed reader is restarted.
 const restartDelay = 5 * time.Second
 
+// cancelPollInterval saves a fetch for each event of a busy source. It rarely delays a cancel, because
+// the consumers of the destinations also apply them.
+const cancelPollInterval = 100 * time.Millisecond
+
 // readerConfig returns the settings that all of the compensator's consumer groups share.
 func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer.Config {
 	return groupconsumer.Config{
@@ -122,6 +126,12 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 			return w.Ends[partition], nil
 		}
 		return 0, nil
+	}
+	cfg.Ready = func(ctx context.Context, caughtUp bool) error {
+		if caughtUp {
+			sleep.For(ctx, cancelPollInterval)
+		}
+		return ctx.Err()
 	}
 	var reader *groupconsumer.Consumer
 	undecoded := inbox.NewMapping(ns, source.Spec, nil)

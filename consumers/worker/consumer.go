@@ -38,6 +38,7 @@ type Consumer struct {
 	group    string
 	calls    *caller
 	follower *inbox.Follower
+	peers    *peerGroup
 	since    intakeStats
 	// reportedAt is when backpressure was last reported. Only the consume loop uses it.
 	reportedAt time.Time
@@ -53,6 +54,7 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	env := calls.cfg.Env
 	env.Logger = calls.log
 	c := &Consumer{cfg: cfg, env: env, group: env.Namespace.Group(cfg.Destination.Name), calls: calls}
+	c.peers = cfg.Process.peersOf(calls.dest.Aggregate)
 	c.follower = &inbox.Follower{
 		Env: c.env, Store: calls.cfg.Store, Aggregate: calls.dest.Aggregate, Create: c.isNew, Read: c.readTopic,
 	}

@@ -20,7 +20,8 @@
 // directions share one pool of slots and alternate under contention. Processes send heartbeats
 // every three seconds and divide the limits according to each direction's backlog.
 //
-// Polling and the memory budget are per process. An idle destination costs no statements.
+// Polling and the memory budget are per process. An idle destination costs no statements, and one
+// that subscribes to none of a busy topic's events polls it rarely.
 //
 // # Circuit breaker
 //

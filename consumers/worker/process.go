@@ -53,7 +53,8 @@ type Process struct {
 	calling atomic.Int64
 
 	mu     sync.Mutex
-	shared map[string]*shared // by destination
+	shared map[string]*shared    // by destination
+	peers  map[string]*peerGroup // by aggregate type
 }
 
 // NewProcess returns a Process; Start must be called before it is used.
@@ -61,7 +62,8 @@ func NewProcess(cfg ProcessConfig) *Process {
 	cfg.Batch = cmp.Or(cfg.Batch, 256)
 	cfg.PollInterval = cmp.Or(cfg.PollInterval, 5*time.Second)
 	callers := &callerSet{added: make(chan struct{}, 1)}
-	p := &Process{cfg: cfg, record: newRecorder(cfg, callers), callers: callers, shared: map[string]*shared{}}
+	p := &Process{cfg: cfg, callers: callers, shared: map[string]*shared{}, peers: map[string]*peerGroup{}}
+	p.record = newRecorder(cfg, callers, &p.calling)
 	p.records, p.claims = splitBudget(cmp.Or(cfg.MemoryBudget, DefaultMemoryBudget))
 	return p
 }
@@ -120,4 +122,14 @@ func (p *Process) sharedBy(d Destination) *shared {
 		p.shared[d.Name] = s
 	}
 	return s
+}
+
+// peersOf returns the state shared by the consumers of an aggregate type.
+func (p *Process) peersOf(aggregate string) *peerGroup {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.peers[aggregate] == nil {
+		p.peers[aggregate] = newPeerGroup(p.cfg.Store)
+	}
+	return p.peers[aggregate]
 }

@@ -55,6 +55,8 @@ func (c *Consumer) readTopic(ctx context.Context, source *sources.Version) error
 	if err != nil {
 		return err
 	}
+	c.peers.join(c.calls.dest.Name)
+	defer c.peers.leave(c.calls.dest.Name)
 	return reader.Run(ctx)
 }
 
@@ -65,10 +67,25 @@ type intakeStats struct {
 	events    int
 }
 
-// ready blocks while the destination is overloaded, so that lag stays visible in Kafka. It checks
-// the backlog after significant intake, and only occasionally otherwise.
-func (c *Consumer) ready(ctx context.Context) error {
+// ready blocks until the consumer should poll.
+func (c *Consumer) ready(ctx context.Context, caughtUp bool) error {
+	name := c.calls.dest.Name
+	if caughtUp {
+		c.peers.rest(ctx, name, restFor(c.calls.cfg.Store.DestinationCount()))
+	}
+	c.peers.setWatching(name, false)
+	err := c.awaitCapacity(ctx)
+	c.peers.setWatching(name, caughtUp)
+	return err
+}
+
+// awaitCapacity blocks while the destination is overloaded, so that lag stays visible in Kafka. It checks
+// the backlog at first and after significant intake, occasionally after less, and not after none.
+func (c *Consumer) awaitCapacity(ctx context.Context) error {
 	const retryInterval, checkInterval, reportInterval = 50 * time.Millisecond, 250 * time.Millisecond, 5 * time.Second
+	if c.since.events == 0 && !c.since.checkedAt.IsZero() {
+		return ctx.Err()
+	}
 	if c.since.events <= c.cfg.MaxDue/10 && time.Since(c.since.checkedAt) < checkInterval {
 		return ctx.Err()
 	}
@@ -96,30 +113,36 @@ func (c *Consumer) ready(ctx context.Context) error {
 
 // handleRecords stores the records of a poll. It decodes only the events that the destination needs.
 func (c *Consumer) handleRecords(ctx context.Context, source *sources.Version, ids map[string][16]byte, records []*kgo.Record) error {
-	needsBody := func(e *sagastore.Event) bool { return c.calls.cfg.Store.NeedsBody(c.calls.dest.Name, e) }
-	err := c.storeRecords(ctx, source, ids, records, needsBody)
+	name := c.calls.dest.Name
+	poll := sagastore.Poll{Reader: sagastore.Reader{Name: c.group, Destination: name, TopicIDs: ids}, Source: source}
+	needed := c.peers.omitStored(&poll, records)
+	needsBody := func(e *sagastore.Event) bool { return c.calls.cfg.Store.NeedsBody(name, e) }
+	err := c.storeRecords(ctx, poll, needed, needsBody)
 	if errors.Is(err, sagastore.ErrBodyOmitted) { // the subscriptions have just changed
-		return c.storeRecords(ctx, source, ids, records, nil)
+		return c.storeRecords(ctx, sagastore.Poll{Reader: poll.Reader, Source: source}, records, nil)
 	}
 	return err
 }
 
+// storeRecords adds records to a poll and stores it.
 func (c *Consumer) storeRecords(
-	ctx context.Context, source *sources.Version, ids map[string][16]byte, records []*kgo.Record, needsBody func(*sagastore.Event) bool,
+	ctx context.Context, poll sagastore.Poll, records []*kgo.Record, needsBody func(*sagastore.Event) bool,
 ) error {
-	mapping := inbox.NewMapping(c.calls.cfg.Namespace, source.Spec, c.cfg.Decoder)
+	mapping := inbox.NewMapping(c.calls.cfg.Namespace, poll.Source.Spec, c.cfg.Decoder)
 	mapping.NeedsBody = needsBody
 	list, err := mapping.Records(ctx, records)
 	if err != nil {
 		return err
 	}
 	c.calls.size.observeEvents(list)
-	reader := sagastore.Reader{Name: c.group, Destination: c.calls.dest.Name, TopicIDs: ids}
-	got, err := c.ingest(ctx, sagastore.Poll{Reader: reader, Records: list, Source: source})
-	if err == nil {
-		c.recordIntake(ctx, got, countTombstones(records, list))
+	poll.Records = append(poll.Records, list...)
+	got, err := c.ingest(ctx, poll)
+	if err != nil {
+		return err
 	}
-	return err
+	c.peers.noteStored(poll.Reader.TopicIDs, records, list)
+	c.recordIntake(ctx, got, countTombstones(records, list))
+	return nil
 }
 
 // countTombstones counts the skipped records with a null value. Other null values are events

@@ -6,16 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/test/testkit/stream"
-
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
 func TestConsumer_ReadsFactsFromAvro(t *testing.T) {

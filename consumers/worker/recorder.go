@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ebbline/ebb/saga"
@@ -20,7 +21,7 @@ type recorder struct {
 	db      *dbConnectivity
 	// callers may claim the steps that stored results unblock.
 	callers *callerSet
-	// lastPoll is the time of each consumer's last poll. Only the polls writer uses it.
+	// lastPoll is the time of each consumer's last poll with events. Only the polls writer uses it.
 	lastPoll map[string]time.Time
 }
 
@@ -33,17 +34,19 @@ type poll struct {
 // maxPolls is the maximum number of polls per transaction.
 const maxPolls = 16
 
-// While a transaction is in progress, results wait up to linger for a batch to fill. A poll waits
-// up to pollWait for the other recently active consumers, because they fetch the same records.
+// A result waits up to linger for those of the calls in progress, because a transaction costs more
+// than its rows do. A poll waits up to pollWait for the other recently active consumers, because they
+// fetch the same records.
 const (
-	linger   = time.Millisecond
+	linger   = 5 * time.Millisecond
 	pollWait = 5 * time.Millisecond
 )
 
-func newRecorder(cfg ProcessConfig, callers *callerSet) *recorder {
+func newRecorder(cfg ProcessConfig, callers *callerSet, calling *atomic.Int64) *recorder {
 	r := &recorder{store: cfg.Store, log: cfg.Logger, db: newDBConnectivity(), callers: callers, lastPoll: map[string]time.Time{}}
 	r.results = sagastore.NewBatchWriter(sagastore.BatchConfig[sagastore.AttemptResult]{
 		Max: cfg.Batch, Linger: linger, Pause: 100 * time.Millisecond,
+		Complete:  func(map[any]bool) bool { return calling.Load() == 0 },
 		Key:       func(m sagastore.AttemptResult) any { return stepOf(m.Claimed) },
 		Run:       r.recordResults,
 		RunFailed: r.recordMinimal,
@@ -93,12 +96,14 @@ func (r *recorder) ingest(ctx context.Context, polls []*poll) ([]error, error) {
 	in := make([]sagastore.Poll, len(polls))
 	for i, p := range polls {
 		in[i] = p.Poll
-		r.lastPoll[p.Reader.Name] = time.Now()
 	}
 	got, err := r.store.Ingest(ctx, in...)
 	r.db.observe(err)
 	for i := range got {
 		polls[i].got = got[i]
+		if got[i].Events > 0 {
+			r.lastPoll[polls[i].Reader.Name] = time.Now()
+		}
 	}
 	return make([]error, len(polls)), err
 }

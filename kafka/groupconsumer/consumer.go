@@ -62,8 +62,10 @@ type Config struct {
 	// ignored records are passed to Handle at most twice a second, reduced to the last record of
 	// each partition. If nil, no records are ignored.
 	Skip func(*kgo.Record) bool
-	// Ready is called before each poll and may block to apply backpressure. Optional.
-	Ready func(ctx context.Context) error
+	// Ready is called before each poll and may block, to apply backpressure or to let records
+	// accumulate. caughtUp reports whether the last poll returned all the records that its partitions
+	// held when they were fetched. Optional.
+	Ready func(ctx context.Context, caughtUp bool) error
 	// RetryBackoff is the initial delay after Handle fails. It doubles up to 5s. Defaults to 100ms.
 	RetryBackoff time.Duration
 	// FailureTimeout is how long Handle or Offsets may keep failing before the consumer leaves its
@@ -83,7 +85,7 @@ func (c Config) withDefaults() Config {
 		c.FailureTimeout = 30 * time.Second
 	}
 	if c.Ready == nil {
-		c.Ready = func(context.Context) error { return nil }
+		c.Ready = func(context.Context, bool) error { return nil }
 	}
 	return c
 }
@@ -224,11 +226,12 @@ func (c *Consumer) runMember(ctx context.Context) error {
 	committing, stopCommitting := context.WithCancel(ctx)
 	var committer sync.WaitGroup
 	committer.Go(func() { c.commitMarked(committing) })
+	caughtUp := false
 	for ctx.Err() == nil {
-		if err := c.cfg.Ready(ctx); err != nil {
+		if err := c.cfg.Ready(ctx, caughtUp); err != nil {
 			break
 		}
-		c.poll(ctx)
+		caughtUp = c.poll(ctx)
 		c.client.AllowRebalance()
 	}
 	stopCommitting()
@@ -305,16 +308,16 @@ func (c *Consumer) commit(ctx context.Context) {
 	}
 }
 
-// poll polls once and stores the records.
-func (c *Consumer) poll(ctx context.Context) {
+// poll polls once and stores the records. See Config.Ready for the result.
+func (c *Consumer) poll(ctx context.Context) (caughtUp bool) {
 	fetches, release := c.take(ctx)
 	defer release()
 	if fetches.IsClientClosed() || ctx.Err() != nil {
-		return
+		return false
 	}
 	c.report(ctx, fetches)
 	if !c.storeLosses(ctx, fetches, release) {
-		return
+		return false
 	}
 	fetches.EachRecord(func(r *kgo.Record) {
 		if r.Attrs.IsControl() {
@@ -325,6 +328,23 @@ func (c *Consumer) poll(ctx context.Context) {
 	if records := c.deferSkipped(fetches.Records(), time.Now()); len(records) > 0 {
 		c.handle(ctx, records, release)
 	}
+	return reachesEnd(fetches)
+}
+
+// reachesEnd reports whether there are records, and they extend to the end of each of their partitions.
+func reachesEnd(fetches kgo.Fetches) bool {
+	remaining := map[TopicPartition]int64{} // a poll may return a partition in several parts
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		if n := len(p.Records); n > 0 {
+			remaining[TopicPartition{p.Topic, p.Partition}] = p.LastStableOffset - p.Records[n-1].Offset - 1
+		}
+	})
+	for _, n := range remaining {
+		if n > 0 {
+			return false
+		}
+	}
+	return len(remaining) > 0
 }
 
 // report logs failed fetches and backs off briefly to avoid a busy loop.

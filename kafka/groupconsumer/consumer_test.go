@@ -243,7 +243,7 @@ func TestConsumer_BackpressureKeepsMembership(t *testing.T) {
 	open := make(chan struct{})
 	asked := make(chan struct{}, 1)
 	run := b.start(func(c *groupconsumer.Config) {
-		c.Ready = func(ctx context.Context) error {
+		c.Ready = func(ctx context.Context, _ bool) error {
 			select {
 			case asked <- struct{}{}:
 			default:
@@ -273,6 +273,23 @@ func TestConsumer_BackpressureKeepsMembership(t *testing.T) {
 	run.end()
 	require.Equal(t, upTo(0, 4), b.offsets(0, 0))
 	require.Equal(t, upTo(0, 1), b.offsets(1, 0))
+}
+
+func TestConsumer_ReportsWhenCaughtUp(t *testing.T) {
+	t.Parallel()
+	b := setup(t, 1)
+	b.produce(0, 5)
+	handled := make(chan int, 10)
+	b.start(func(c *groupconsumer.Config) {
+		c.MaxPoll = 2
+		c.Ready = func(ctx context.Context, caughtUp bool) error {
+			if caughtUp {
+				handled <- b.count()
+			}
+			return ctx.Err()
+		}
+	})
+	require.Equal(t, 5, testkit.Receive(t, handled, "the end of the partition"))
 }
 
 func TestConsumer_LeavesGroupOnStop(t *testing.T) {

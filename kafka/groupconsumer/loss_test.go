@@ -70,7 +70,7 @@ func TestConsumer_StoresRecordsThatExpireWhileItReads(t *testing.T) {
 	resume := make(chan struct{})
 	run := b.start(func(c *groupconsumer.Config) {
 		c.Kafka.Options = append(c.Kafka.Options, kgo.FetchMaxPartitionBytes(1)) // one record per fetch
-		c.Ready = func(ctx context.Context) error {
+		c.Ready = func(ctx context.Context, _ bool) error {
 			if b.count() == 1 {
 				close(blocked)
 				<-resume

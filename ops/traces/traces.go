@@ -48,7 +48,7 @@ func Run(ctx context.Context, cfg Config) error {
 			next = time.Now().Add(exportInterval)
 			return cfg.export(ctx, records)
 		},
-		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(next)); return ctx.Err() },
+		Ready: func(ctx context.Context, _ bool) error { sleep.For(ctx, time.Until(next)); return ctx.Err() },
 		Since: func(context.Context) (time.Time, error) { return started.Add(-lookback), nil },
 		// use the committed offsets
 		Offsets: func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil },

@@ -97,7 +97,7 @@ func (c *consumer) consume(ctx context.Context) error {
 	group, err := groupconsumer.New(groupconsumer.Config{
 		Env: c.cfg.Env, Group: Group(c.cfg.Namespace), Topics: []string{c.topic},
 		Offsets: c.storedOffsets, Handle: c.handle, Skip: irrelevant,
-		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },
+		Ready: func(ctx context.Context, _ bool) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },
 	})
 	if err != nil {
 		return fmt.Errorf("outcomes: %w", err)

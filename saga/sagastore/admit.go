@@ -61,6 +61,13 @@ func (s *Store) NeedsBody(destination string, e *Event) bool {
 	return s.catalog.roleOf(e, destination, s.catalog.everSubscribed(destination, e.Type), true).needsBody()
 }
 
+// MaySubscribe reports whether any version of a destination subscribes to an event type. If none does,
+// its consumer has nothing to add once another destination's consumer has stored such an event. It uses
+// the cached versions.
+func (s *Store) MaySubscribe(destination, eventType string) bool {
+	return s.catalog.everSubscribed(destination, eventType)
+}
+
 // priorEvents holds what is known about the IDs and aggregates of incoming events.
 type priorEvents struct {
 	byID      knownEvents
@@ -84,6 +91,9 @@ func queuePriorEvents(b *pgx.Batch, events []*Event, canceled []Key) priorEvents
 // admit returns a copy of a poll's records in which only the events and cancels to apply are left,
 // with their final versions. The others are skipped or become dead letters.
 func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior priorEvents) ([]Record, error) {
+	if slices.ContainsFunc(p.OmittedTypes, func(t string) bool { return u.store.MaySubscribe(p.Reader.Destination, t) }) {
+		return nil, ErrBodyOmitted
+	}
 	out := slices.Clone(p.Records)
 	events := make([]*Event, len(p.Records))
 	for i := range out {

@@ -104,8 +104,8 @@ var errStale = errors.New("destinations have changed")
 // ErrSourceChanged is returned for records that must be read again under a newer source version.
 var ErrSourceChanged = errors.New("source has changed")
 
-// ErrBodyOmitted is returned if a registration has made an omitted body necessary. The records must
-// be decoded and ingested again.
+// ErrBodyOmitted is returned if a registration has made an omitted body or one of Poll.OmittedTypes
+// necessary. The records must be decoded and ingested again.
 var ErrBodyOmitted = errors.New("event body is needed but was not decoded")
 
 // maxIDRaces limits how often one Ingest starts over after losing a race for an event ID.
@@ -115,6 +115,9 @@ const maxIDRaces = 3
 type Poll struct {
 	Reader  Reader
 	Records []Record
+	// OmittedTypes lists the types of the events that are marked as skipped because another
+	// destination's consumer has stored them. The reader's destination must not subscribe to any.
+	OmittedTypes []string
 	// Source is the version under which the records were read. If it is set and no longer the latest,
 	// Ingest returns ErrSourceChanged.
 	Source *sources.Version

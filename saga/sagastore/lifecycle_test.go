@@ -233,6 +233,17 @@ func TestIngest_StartsOnlyOwnEventsWithoutPivotOrEarlierDependency(t *testing.T)
 	require.Equal(t, 0, b.read("pay", orderEvent(3, "OrderNoted")).Skipped)
 }
 
+func TestIngest_RejectsOmittedTypeOfNewSubscription(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("stock"), dest("notify").on("OrderNoted"))
+	poll := Poll{Reader: Reader{Name: "ebb.notify", Destination: "notify"}, OmittedTypes: []string{"OrderCreated"}}
+	_, err := b.Store.Ingest(t.Context(), poll)
+	require.NoError(t, err)
+	b.applyVersions(dest("stock"), dest("notify").on("OrderCreated"))
+	_, err = b.Store.Ingest(t.Context(), poll)
+	require.ErrorIs(t, err, ErrBodyOmitted)
+}
+
 // otherCreate returns a create with a payload of its own.
 func otherCreate(n int) *Event {
 	e := orderEvent(n, "OrderCreated")
