@@ -1,12 +1,19 @@
 # All services share one image. The subcommand selects the service.
-FROM golang:1.26.8 AS build
+# The build stage cross-compiles, so an image for another architecture needs no emulation.
+FROM --platform=$BUILDPLATFORM golang:1.26.8 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN --mount=type=cache,target=/go/pkg/mod go mod download
 COPY . .
+ARG TARGETARCH
+ENV GOARCH=${TARGETARCH}
 ARG VERSION=
+# The name under which the image is published. Only the release workflow sets it.
+ARG RELEASE_IMAGE=
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=${VERSION}" -o /out/ebb ./cmd/ebb \
+    CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=${VERSION} -X main.releaseImage=${RELEASE_IMAGE}" \
+      -o /out/ebb ./cmd/ebb \
+ && deploy/release/licenses /out/THIRD_PARTY_LICENSES.txt \
  && mkdir -p /out/data
 
 # The secret generator for deploy/compose/secure.yml.
@@ -29,6 +36,7 @@ ENTRYPOINT ["/usr/local/bin/ledger"]
 
 FROM gcr.io/distroless/static-debian12:nonroot
 COPY --from=build /out/ebb /usr/local/bin/ebb
+COPY --from=build /src/LICENSE /out/THIRD_PARTY_LICENSES.txt /usr/share/doc/ebb/
 # The only writable directory. It holds the simulator's ledger and the schema cache, which lets
 # services start while the registry is down.
 COPY --from=build --chown=65532:65532 /out/data /var/lib/ebb

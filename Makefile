@@ -13,6 +13,7 @@ ACTIONLINT    := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK   := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 GORELEASER    ?= $(GO) run github.com/goreleaser/goreleaser/v2@v2.11.2
 MODULES       := . deploy/kubernetes/check examples test/benchmark test/browser test/contract test/vendors
+IMAGE         := ebb:local
 DEMO          ?= 20
 ORDERS        ?= 100
 CHAOS_FLAGS   ?=
@@ -21,8 +22,6 @@ SCHEDULES     ?= 20
 E2E_PACKAGES  ?= ./...
 E2E_FLAGS     ?=
 UP_FLAGS      ?=
-# Not read from the environment: --accept-loss and --takeover must be given explicitly each time.
-RECOVER_FLAGS :=
 
 # Every target compiles with the flags of a release, so that each package is compiled once, even for
 # several checkouts. Only the race detector needs a C compiler.
@@ -42,7 +41,7 @@ build: ## Build bin/ebb
 
 .PHONY: image
 image: ## Build the container image ebb:local
-	docker build --build-arg VERSION='$(VERSION)' --tag ebb:local .
+	docker build --build-arg VERSION='$(VERSION)' --tag $(IMAGE) .
 
 .PHONY: run
 run: build ## Run the whole pipeline in one process, with a demo of 20 orders
@@ -59,33 +58,29 @@ compose-up: ## Start the Docker Compose stack and wait until it is healthy
 
 .PHONY: compose-demo
 compose-demo: ## Send 100 orders through the stack and verify each outcome
-	docker compose run --rm --no-TTY demo --orders $(ORDERS)
+	docker compose run --rm -T demo --orders $(ORDERS)
 
 .PHONY: compose-down
 compose-down: ## Stop the stack and keep its data
 	docker compose down
 
-.PHONY: compose-recover
-compose-recover: ## Recover the stack after a restore or data loss; RECOVER_FLAGS are passed to ebb recover
-	@deploy/compose/recover $(RECOVER_FLAGS)
-
 # Each of these targets starts a temporary stack on ephemeral ports.
-COMPOSE_TESTS = cd test/contract && $(GO) test -tags compose ./compose $(GO_TEST_FLAGS) -v -timeout 90m
+COMPOSE_TESTS = cd test/contract && EBB_TEST_BINARY=$${EBB_TEST_BINARY:-$(CURDIR)/bin/ebb} $(GO) test -tags compose ./compose $(GO_TEST_FLAGS) -v -timeout 90m
 
 .PHONY: compose-test
-compose-test: ## Test the Docker Compose stack: crashes under load, operator commands, new destinations and the examples
-	$(COMPOSE_TESTS) -run TestStack $(COMPOSE_TEST_FLAGS)
+compose-test: build ## Test the Docker Compose stacks of a new project and of the sample
+	$(COMPOSE_TESTS) -run 'TestProject|TestStack' $(COMPOSE_TEST_FLAGS)
 
 .PHONY: compose-recover-test
-compose-recover-test: ## Test backup, restore and compose-recover
+compose-recover-test: build ## Test backup, restore and deploy/compose/recover
 	$(COMPOSE_TESTS) -run TestRecover $(COMPOSE_TEST_FLAGS)
 
 .PHONY: compose-secure-test
-compose-secure-test: ## Test the stack with TLS and authentication, and verify access controls
+compose-secure-test: build ## Test the stack with TLS and authentication, and verify access controls
 	$(COMPOSE_TESTS) -run TestSecure $(COMPOSE_TEST_FLAGS)
 
 .PHONY: compose-scale-test
-compose-scale-test: ## Test the stack with three brokers and two Connect workers, killing one of each
+compose-scale-test: build ## Test the stack with three brokers and two Connect workers, killing one of each
 	$(COMPOSE_TESTS) -run TestScale $(COMPOSE_TEST_FLAGS)
 
 .PHONY: test
@@ -137,8 +132,13 @@ bench-cdc: ## Compare relay latency, throughput and cost with Debezium, in conta
 	cd test/contract && $(GO) test -tags containers,bench $(GO_TEST_FLAGS) -timeout 60m -run TestBenchmark -v ./...
 
 .PHONY: kubernetes
-kubernetes: ## Check the manifests in deploy/kubernetes; needs no cluster
+kubernetes: ## Check the manifests in deploy/kubernetes and those of a new project; needs no cluster
 	cd deploy/kubernetes/check && $(GO) test $(GO_TEST_FLAGS) ./...
+
+.PHONY: kubernetes-test
+kubernetes-test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+kubernetes-test: build $(if $(EBB_TEST_IMAGE),,image) ## Follow the Kubernetes guide on a cluster; see test/kubernetes/doc.go
+	$(GO) test -tags kubernetes $(GO_TEST_FLAGS) -v $(KUBERNETES_TEST_FLAGS) ./test/kubernetes
 
 .PHONY: bench
 bench: ## Run benchmark scenarios: SCENARIO=NAME or all; BENCH_FLAGS=--list lists them
@@ -176,7 +176,7 @@ alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and ch
 .PHONY: lint
 lint: ## Check style and import rules in every module
 	$(GO) run ./test/style
-	for module in $(MODULES); do (cd $$module && $(GO) run $(LINT) run --build-tags browser,compose,containers,bench,prometheus,schemathesis ./...) || exit 1; done
+	for module in $(MODULES); do (cd $$module && $(GO) run $(LINT) run --build-tags browser,compose,containers,bench,kubernetes,prometheus,schemathesis ./...) || exit 1; done
 	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
 
 .PHONY: lint-workflows
@@ -195,6 +195,11 @@ release-check: ## Check .goreleaser.yaml and build the release binary for this p
 	$(GORELEASER) check
 	$(GORELEASER) build --snapshot --clean --single-target --output bin/ebb-release
 	bin/ebb-release --version | grep -E '^ebb v[0-9]+[.][0-9]+[.][0-9]+-SNAPSHOT'
+
+# Run by the release workflow, which sets RELEASE_IMAGE and GITHUB_TOKEN.
+.PHONY: release
+release:
+	$(GORELEASER) release --clean
 
 .PHONY: clean
 clean: ## Remove build output and `make run` data

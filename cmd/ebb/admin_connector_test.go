@@ -213,12 +213,16 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	run(exitNotFound, "stop", "--dsn", dsn, "--source", "theirs")
 
 	register(booking+"fields: {key: $.id}", false)
-	require.Contains(t, apply(exitOK), "after `ebb recover --source booking`")
-	require.Equal(t, 2, fake.Called("PUT /connectors/"+name+"/stop"))
+	require.Contains(t, apply(exitOK), name+" removed", "the relay takes over")
+	require.NotContains(t, apply(exitOK), name)
+	require.Contains(t, run(exitOK, "stop", "--dsn", dsn, "--source", "booking"), "of source booking: not needed\n")
+	require.Contains(t, run(exitOK, "stop", "--dsn", dsn), "of source booking: not needed\n")
+	register(booking, false)
+	require.Contains(t, apply(exitOK), name+" added, RUNNING")
 
 	register(booking, true)
 	require.Contains(t, apply(exitOK, "--dry-run"), name+" would be removed")
 	require.Contains(t, apply(exitOK), name+" removed")
-	require.Equal(t, 1, fake.Called("DELETE /connectors/"+name+"/offsets"))
+	require.Equal(t, 2, fake.Called("DELETE /connectors/"+name+"/offsets"))
 	require.Empty(t, tables(name))
 }

@@ -123,6 +123,7 @@ func (c *applyCmd) watch(e *env, cfg apply.Config) error {
 		services.AddWatcher(g, ops, s, apply.NewWatcher(cfg))
 		return nil
 	}
+	limitMemory(0)
 	return e.runWithSession(heartbeat.Apply, c.withSlot(c.connFlags), c.serverFlags, 4, setup)
 }
 

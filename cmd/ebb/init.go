@@ -3,30 +3,85 @@ package main
 import (
 	"fmt"
 	"io"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/project"
+	"github.com/ebbline/ebb/deploy"
+	"github.com/ebbline/ebb/schemas/jsonschema"
 )
 
 type initCmd struct {
-	Dir string `arg:"" help:"Directory of the new project. Existing files are never overwritten."`
+	Dir     string `arg:"" help:"Directory of the project. Existing files are never overwritten."`
+	Example bool   `help:"Add an example source and destination to try with ebb up."`
+	handlerFlags
 }
 
 func (initCmd) Help() string {
-	return `Creates an example source with an outbox table in the embedded database, and a destination that calls the simulator. Run
-"ebb up" in the directory, then follow its README.md.
+	return `Creates the directories for your sources, destinations and secrets, and the files that deploy them with Docker Compose or
+Kubernetes. In an existing project, it writes only the missing files.
 
-Example:
+Examples:
 
-  ebb init shop`
+  ebb init shop
+  ebb init trial --example
+  ebb init . --handler payments`
 }
 
 func (c *initCmd) Run(e *env) error {
-	paths, err := project.Init(c.Dir)
+	handlerFiles, err := c.handlerFiles(c.Dir, c.Example)
 	if err != nil {
 		return err
 	}
-	return printList(e, paths, func(w io.Writer, paths []string) {
-		fmt.Fprintf(w, "wrote %s\nnext: run `ebb up` in %s\n", strings.Join(paths, "\nwrote "), c.Dir)
-	})
+	result, err := project.Init(c.Dir, project.InitOptions{Image: image(), Example: c.Example})
+	if err != nil {
+		return err
+	}
+	if err := project.Create(handlerFiles); err != nil {
+		return err
+	}
+	for _, f := range handlerFiles {
+		result.Written = append(result.Written, f.Path)
+	}
+	return printOne(e, result, c.print)
+}
+
+func (c *initCmd) print(w io.Writer, result project.Initialized) {
+	for _, path := range c.summarize(result.Written) {
+		fmt.Fprintf(w, "wrote %s\n", path)
+	}
+	for _, path := range result.Kept {
+		fmt.Fprintf(w, "kept %s, which differs from that of a new project\n", path)
+		if path == filepath.Join(c.Dir, ".gitignore") {
+			printWarnings(w, []string{"make sure that it lists .env and .ebb/"})
+		}
+	}
+	switch {
+	case c.Handler != "":
+		c.printHandlerSteps(w, c.Dir)
+	case c.Example:
+		fmt.Fprintf(w, "next: follow %s\n", filepath.Join(c.Dir, "EXAMPLE.md"))
+	case image() == project.LocalImage:
+		fmt.Fprintf(w, "next: run `ebb up` in %s, or `docker compose up` after `make image` in Ebb's repository\n", c.Dir)
+	default:
+		fmt.Fprintf(w, "next: run `ebb up` or `docker compose up` in %s\n", c.Dir)
+	}
+}
+
+// summarize replaces the files that users do not edit with their directories.
+func (c *initCmd) summarize(paths []string) []string {
+	var summary []string
+	for _, path := range paths {
+		for _, dir := range []string{deploy.Dir, jsonschema.Dir} {
+			prefix := filepath.Join(c.Dir, dir) + "/"
+			if strings.HasPrefix(path, prefix) {
+				path = prefix
+			}
+		}
+		if !slices.Contains(summary, path) {
+			summary = append(summary, path)
+		}
+	}
+	return summary
 }

@@ -34,7 +34,7 @@ type cli struct {
 
 	Version kong.VersionFlag `help:"Print the version." group:"Global"`
 
-	Init       initCmd       `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
+	Init       initCmd       `cmd:"" group:"Setup" help:"Create a project, with its Docker Compose and Kubernetes files."`
 	Up         upCmd         `cmd:"" group:"Setup" help:"Run all services in one process, with an embedded database, broker, schema registry and relay."`
 	Check      checkCmd      `cmd:"" group:"Setup" help:"Validate source and destination files and run their test cases, offline."`
 	Apply      applyCmd      `cmd:"" group:"Setup" help:"Make the registered sources, connectors and destinations match the files."`
@@ -101,9 +101,19 @@ func main() {
 		debug.SetGCPercent(400)
 	}
 	ctx, cancel := lifecycle.Signals(context.Background())
-	status := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
+	status := dispatch(ctx, os.Args[1:])
 	cancel()
 	os.Exit(status)
+}
+
+// dispatch runs a command in the project's Compose stack or in this process, and returns the exit status.
+func dispatch(ctx context.Context, args []string) int {
+	err := execInStack(ctx, args)
+	if err != nil {
+		e := &env{ctx: ctx, stdout: os.Stdout, stderr: os.Stderr, json: wantsJSON(args)}
+		return e.fail(err)
+	}
+	return run(ctx, args, os.Stdout, os.Stderr)
 }
 
 // run parses the command line, runs the command and returns the exit status.
@@ -154,8 +164,8 @@ func normalizeHelpArgs(args []string) []string {
 	return args
 }
 
-func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.Kong, error) {
-	return kong.New(c,
+func newParser(c *cli, stdout, stderr io.Writer, exit func(status int), extra ...kong.Option) (*kong.Kong, error) {
+	options := []kong.Option{
 		kong.Name("ebb"),
 		kong.Description("Run HTTP sagas with reverse-order compensation on a transactional outbox and Kafka."),
 		kong.Writers(stdout, stderr),
@@ -172,7 +182,8 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 			"in_flight": recovery.DefaultInFlight.String(),
 			"slot":      "[NAMESPACE_]" + names.Default.Slot(), "times": "1d, '2h ago', 09:00 or 2026-12-24 (UTC)",
 		},
-	)
+	}
+	return kong.New(c, append(options, extra...)...)
 }
 
 // flagGroups lists the groups of flags in the order in which help shows them, after the command's

@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -84,7 +86,9 @@ func (c *recoverCmd) Run(e *env) error {
 	if c.Source != "" && (c.Takeover || c.Name != "" || !c.StoppedAt.IsZero()) {
 		return cmderr.Usage(errors.New("--takeover, --name and --stopped-at apply to Ebb's database and cannot be combined with --source"))
 	}
-	lowerGCPercent() // the buffers for a large table would otherwise count five times
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(50) // the buffers for a large table would otherwise count five times
+	}
 	c.bar = e.newProgressBar()
 	stop, err := c.startInfra(e)
 	if err != nil {

@@ -93,7 +93,8 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	if d == nil {
 		return
 	}
-	fmt.Fprintf(w, "in doubt    %d steps, of which %d require operator action\n", d.InDoubt, d.Parked)
+	fmt.Fprintf(w, "in doubt    %d steps, of which %d are parked; others park if a rejection leaves their outcome unknown\n",
+		d.InDoubt, d.Parked)
 	for _, decision := range d.Decisions {
 		fmt.Fprintf(w, "restored    %s\n", decision)
 	}

@@ -56,12 +56,13 @@ func (m mebibytes) Validate() error {
 
 func (m mebibytes) bytes() int64 { return int64(m) << 20 }
 
-// lowerGCPercent lowers the GC target to half of Go's default, unless GOGC is set. A deployment
-// runs many single-service processes with small live heaps, and at the default half of their memory
-// was garbage.
-func lowerGCPercent() {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(50)
+// limitMemory sets the runtime's soft memory limit for a process with the given memory budget, if any,
+// unless GOMEMLIMIT is set. Far below the limit, the garbage collector runs rarely. The limit
+// leaves room for the executable within the memory that memoryFlag documents.
+func limitMemory(budget mebibytes) {
+	const base mebibytes = 128
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(base.bytes() + 2*budget.bytes())
 	}
 }
 
@@ -84,7 +85,6 @@ func (e *env) runWithSession(name string, w connFlags, v serverFlags, conns int3
 	if err := w.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	lowerGCPercent()
 	return e.service(name, w, v).Run(e.ctx, conns, setup)
 }
 

@@ -27,6 +27,7 @@ func (c *compensatorCmd) Run(e *env) error {
 	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
+	limitMemory(c.MemoryBudget)
 	return e.runWithSession(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags,
 		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 			p := host.NewProcess(g, s, worker.ProcessConfig{

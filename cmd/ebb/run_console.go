@@ -35,7 +35,7 @@ func (c *consoleCmd) Run(e *env) error {
 			})
 		}
 	}
-	lowerGCPercent()
+	limitMemory(0)
 	svc := e.service("console", c.withSlot(c.withSchemaFile(c.connFlags)), c.serverFlags)
 	svc.API, err = svc.Listen(e.ctx, "http", c.HTTP)
 	if err != nil {

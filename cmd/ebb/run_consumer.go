@@ -29,7 +29,7 @@ func (c *consumerCmd) Run(e *env) error {
 	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	lowerGCPercent()
+	limitMemory(c.MemoryBudget)
 	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.withSchemaFile(c.connFlags), c.serverFlags), host.Config{
 		Only: c.Destination, Batch: c.Batch, Worker: host.ProcessName(), Lookup: config.OSLookup(),
 		MemoryBudget: c.MemoryBudget.bytes(),

@@ -80,7 +80,7 @@ func (c *monitorCmd) Run(e *env) error {
 	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	lowerGCPercent()
+	limitMemory(0)
 	w := c.withSlot(c.withPool(c.connFlags))
 	svc := e.service(heartbeat.Monitor, w, c.serverFlags)
 	env, err := svc.CheckedEnv(e.ctx)

@@ -101,7 +101,7 @@ func (c *producerServeCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	lowerGCPercent()
+	limitMemory(0)
 	svc := e.service("", connFlags{}, c.serverFlags) // the sample cannot write heartbeats to Ebb's database
 	svc.API, err = svc.Listen(e.ctx, "http", c.HTTP)
 	if err != nil {

@@ -8,11 +8,18 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
+// readerFlag tells a command that does not call Kafka Connect whether Debezium is in use.
+type readerFlag struct {
+	Connect string `help:"Kafka Connect URL. If set, Debezium streams every table that it can." env:"EBB_CONNECT_URL" placeholder:"URL" group:"Connection"`
+}
+
+func (f readerFlag) usesDebezium() bool { return f.Connect != "" }
+
 type relayCmd struct {
 	connFlags
 	serverFlags
 	slotFlag
-	Source []string `help:"Stream only this source's table instead of all outboxes. Repeatable." placeholder:"NAME"`
+	readerFlag
 }
 
 func (c *relayCmd) Run(e *env) error {
@@ -21,7 +28,11 @@ func (c *relayCmd) Run(e *env) error {
 	}
 	w := c.withSlot(c.withPool(c.connFlags))
 	w.app = "ebb-relay"
-	svc := e.service(heartbeat.Relay(c.Source), w, c.serverFlags)
+	name := heartbeat.Relay
+	if c.usesDebezium() {
+		name = heartbeat.RelayBesideDebezium
+	}
+	svc := e.service(name, w, c.serverFlags)
 	env, err := svc.CheckedEnv(e.ctx)
 	if err != nil {
 		return err
@@ -44,7 +55,7 @@ func (c *relayCmd) stream(e *env, svc service.Service, g *lifecycle.Group, ops *
 	}
 	defer guard.Close()
 	service.AddIdentityCheck(g, ops, guard)
-	streams := services.RelayConfig{Env: env, Guard: guard, Sources: c.Source}
+	streams := services.RelayConfig{Env: env, Guard: guard, BesideDebezium: c.usesDebezium()}
 	streams.Follower = sources.NewFollower(env.Pool, sources.FollowInterval, env.Logger)
 	if err := services.AddRelay(g, ops, streams); err != nil {
 		return err
@@ -53,13 +64,15 @@ func (c *relayCmd) stream(e *env, svc service.Service, g *lifecycle.Group, ops *
 }
 
 func (relayCmd) Help() string {
-	return `Streams Ebb's own outbox and the table of every registered source. A source that fails does not stop the others. Use
---source to stream one source with the relay while Debezium streams the others.
+	return `Streams Ebb's own outbox and the table of every registered source. A source that fails does not stop the others.
+
+If a Kafka Connect URL is set, Debezium streams every table that it can, and the relay streams only the rest, such as a
+table whose key is inside a JSON column.
 
 To switch from Debezium, stop its connectors and run "ebb recover --connect=" first.
 
 Examples:
 
   ebb run relay
-  ebb run relay --source booking`
+  ebb run relay --connect http://127.0.0.1:8083`
 }

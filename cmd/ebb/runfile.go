@@ -21,8 +21,8 @@ func (p dataDirFlag) missingAddrError(flag, variable string) error {
 	if here, err := os.Getwd(); err == nil && p.Data == filepath.Join(here, ".ebb") {
 		parents = " or any parent directory"
 	}
-	return cmderr.Usage(fmt.Errorf("no running instance found in %s%s, and %s is not set; run `ebb up`, set %s, or use %s",
-		runfile.Path(p.Data), parents, variable, variable, flag))
+	return cmderr.Usage(fmt.Errorf("no running instance found in %s%s, and %s is not set; "+
+		"run `ebb up` or `docker compose up`, set %s, or use %s", runfile.Path(p.Data), parents, variable, variable, flag))
 }
 
 // resolveURL returns url if it is set, and the server's URL from the run file otherwise. from

@@ -19,6 +19,7 @@ type sourceAddCmd struct {
 	slotFlag
 	dirFlags
 	topicFlags
+	readerFlag
 	Topic          string            `help:"Read an existing Kafka topic instead of a table." placeholder:"NAME"`
 	Format         string            `help:"Event format of the topic: cloudevents. JSON and Avro are detected automatically." placeholder:"FORMAT"`
 	DatabaseEnv    string            `help:"Environment variable that holds the connection string of the table's database. Defaults to Ebb's database." xor:"database" placeholder:"NAME"`
@@ -35,7 +36,7 @@ type sourceAddCmd struct {
 	Currency       string            `help:"JSONPath of the currency in the create event, or a currency code." placeholder:"PATH"`
 	Customer       string            `help:"JSONPath of the customer ID in the create event." placeholder:"PATH"`
 	Search         []string          `help:"JSONPath of another searchable ID in the create event. Repeatable." sep:"none" placeholder:"PATH"`
-	Echo           bool              `help:"Also write a trial destination that sends the create events to the simulator of ebb up."`
+	Echo           bool              `help:"Also write a trial destination for the create events, which calls no API."`
 	DryRun         bool              `help:"Print the file without writing or applying it."`
 }
 
@@ -65,6 +66,7 @@ func (c *sourceAddCmd) Run(e *env) error {
 	defer closeAll()
 	added, err := project.AddSource(e.ctx, cfg, project.SourceOptions{
 		Draft: c.draft(), Sources: c.sourceDir(), Destinations: c.destinationDir(), Echo: c.Echo, DryRun: c.DryRun,
+		Debezium: c.usesDebezium(),
 	})
 	if added == nil {
 		return err
@@ -121,6 +123,9 @@ func printAddedSource(w io.Writer, s *project.AddedSource) {
 	}
 	if s.Version > 0 {
 		fmt.Fprintf(w, "source %s added, version %d; existing events are not delivered\n", s.Source, s.Version)
+	}
+	if s.Reader != "" {
+		fmt.Fprintf(w, "reader: %s\n", s.Reader)
 	}
 	printWarnings(w, s.Warnings)
 	for _, next := range s.Next {

@@ -49,6 +49,19 @@ func dirWith(t *testing.T, text string) string {
 	return filepath.Dir(writeTemp(t, text))
 }
 
+func TestSourceAdd_ExplainsFailedConnection(t *testing.T) {
+	t.Parallel()
+	for want, database := range map[string]string{
+		"secrets/sources.env":  "--database-env=EBB_TEST_NEVER_SET",
+		"percent-encode":       "--database-file=" + writeTemp(t, "postgres://app:p@ss/w#1 %x@db/shop"),
+		"host.docker.internal": "--database-file=" + writeTemp(t, "postgres://app@127.0.0.1:1/shop"),
+	} {
+		status, _, stderr := ebb(t, "source", "add", "outbox", database, "--sources", t.TempDir(), "--data", t.TempDir())
+		require.NotZero(t, status)
+		require.Contains(t, stderr, want)
+	}
+}
+
 func TestSourceAdd_InfersMapping(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -78,7 +91,11 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 			"aggregate: trip\naggregate_value: Acme.Trip", "key: AggregateId", "payload: Content", "time: OccurredOn",
 			`seen in the table: "Trip: booked"`, "# created_by:", "no version column",
 		}},
-		{"message --aggregate trip", exitOK, []string{`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "ebb run relay"}},
+		{"message --aggregate trip", exitOK, []string{
+			`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "reader: Ebb's relay, because fields.key",
+		}},
+		{"message --aggregate trip --connect http://connect.invalid", exitOK, []string{"reader: Ebb's relay, because fields.key"}},
+		{"Outbox --connect http://connect.invalid", exitOK, []string{"reader: Debezium\n"}},
 		{"message --aggregate trip --json", exitOK, []string{`"rows":[{"eventId":"1","key":"7","eventType":"Placed","result":"change"}]`}},
 		{"message --aggregate trip --field key=$.none", exitUsage, []string{"fields.key ($.none)"}},
 		{"pickled --aggregate trip", exitUsage, []string{"fields.payload (payload): cannot decode"}},
@@ -156,13 +173,11 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	p.service = testkit.Pool(t, p.dsn)
 	execSQL(t, p.service, `CREATE TABLE outbox (id bigserial, aggregate_type text, aggregate_id text, event_type text, event_data jsonb);
 		INSERT INTO outbox VALUES (DEFAULT, 'booking', 'old', 'placed', '{}')`)
-	status, _, stderr := ebb(t, "init", p.dir)
+	status, _, stderr := ebb(t, "init", p.dir, "--example")
 	require.Equal(t, exitOK, status, stderr)
-	status, _, _ = ebb(t, "init", p.dir)
-	require.Equal(t, exitUsage, status)
 	add := []string{"source", "add", "outbox", "--database-file", writeTemp(t, p.dsn), "--created-by", "placed", "--echo", "--slot", p.slot,
 		"--sources", p.dir + "/sources", "--destinations", p.dir + "/consumers"}
-	require.Contains(t, p.mustRun(add...), "run `ebb up`")
+	require.Contains(t, p.mustRun(add...), "`ebb up` or `ebb apply`")
 	p.requireExit(exitUsage, add...)
 	p.up()
 
@@ -192,7 +207,7 @@ func (p *projectTest) checkUnsetVariables() {
 	echo := string(project.EchoDestination("unset", "example", "example.updated"))
 	for path, text := range map[string]string{
 		"sources/unset.yaml":   "aggregate: unset\noutbox: {table: public.outbox, database: '${env:EBB_TEST_UNSET}'}",
-		"consumers/unset.yaml": strings.Replace(echo, "SIMULATOR_URL", "EBB_TEST_UNSET", 1),
+		"consumers/unset.yaml": strings.Replace(echo, "http://echo.invalid", `"${env:EBB_TEST_UNSET}"`, 1),
 	} {
 		require.NoError(p.t, os.WriteFile(filepath.Join(p.dir, path), []byte(text), 0o600))
 		p.awaitStatus("${env:EBB_TEST_UNSET} is not set")
@@ -279,8 +294,13 @@ func (p *projectTest) checkLifecycle() {
 	execSQL(t, p.service, "CREATE TABLE a (id int, aggregateid int, type text, payload json); CREATE TABLE b (LIKE a); "+
 		"CREATE PUBLICATION "+slot+" FOR TABLE a")
 	execSQL(t, p.service, "SELECT pg_create_logical_replication_slot('"+slot+"', 'pgoutput')")
+	status, offline, stderr := ebb(t, "apply", "--dry-run", "--sources", file, "--slot", p.slot, "--data", t.TempDir())
+	require.Zero(t, status, stderr)
+	require.Contains(t, offline, "only a running Ebb can tell")
+	_, stderr = p.requireExit(exitRejected, "apply", "--sources", file)
+	require.Contains(t, stderr, "another Ebb installation", "even a slot without events is not taken over")
 	execSQL(t, p.service, "INSERT INTO a VALUES (1)")
-	_, stderr := p.requireExit(exitRejected, "apply", "--sources", file)
+	_, stderr = p.requireExit(exitRejected, "apply", "--sources", file)
 	execSQL(t, p.service, regexp.MustCompile(`SELECT pg_drop.*?;`).FindString(stderr))
 	p.mustRun("apply", "--sources", file)
 

@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 )
 
@@ -88,8 +89,10 @@ func suggestions(text string) map[string][]suggest.Command {
 		"StopConnector":      forEachStream(suggest.StopConnector),
 		"Erase":              {suggest.Erase(text)},
 		"Migrate":            {suggest.Migrate()},
-		"Start":              {suggest.Start("up"), suggest.Start("apply --watch"), suggest.Start("consumer --destination billing")},
-		"RunRelay":           forEachStream(suggest.RunRelay),
+		"Start": {
+			suggest.Start("up"), suggest.Start("apply --watch"), suggest.Start("consumer --destination billing"),
+			suggest.Start(heartbeat.RelayBesideDebezium),
+		},
 		"DryRun": {
 			suggest.Recover("").DryRun(), suggest.CompensateHeld("billing").DryRun(),
 			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters().DryRun(),
@@ -106,7 +109,7 @@ func testParser(t *testing.T) *kong.Kong {
 
 // parseArgs parses and validates a command line as ebb does, after filling in its placeholders.
 func parseArgs(p *kong.Kong, args []string) (*kong.Context, error) {
-	values := map[string]string{"TEXT": "a reason", "WHERE": "ticket 7", "TIME": "2h", "FILE": "main.go"}
+	values := map[string]string{"TEXT": "a reason", "WHERE": "ticket 7", "TIME": "2h", "FILE": "main.go", "URL": "http://connect:8083"}
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if value, ok := values[arg]; ok {

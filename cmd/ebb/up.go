@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -18,7 +16,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/apply"
 )
 
@@ -111,7 +108,6 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	servers.RunFile.Ops = "http://" + listeners.Ops.Addr().String()
 	if listeners.Simulator != nil {
 		servers.RunFile.Simulator = "http://" + listeners.Simulator.Addr().String()
-		servers.RunFile.Variables[services.SimulatorVariable] = cmp.Or(os.Getenv(services.SimulatorVariable), servers.RunFile.Simulator)
 	}
 	return ignoreInterrupt(e.ctx, c.serve(e, servers, listeners, gate))
 }
@@ -169,14 +165,9 @@ func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Di
 	return sourceDir, destinationDir
 }
 
-// simulates reports whether to run the simulator: for the sample, on request, or if a destination
-// file refers to it.
+// simulates reports whether to run the simulator: for the sample, or on request.
 func (c *upCmd) simulates() bool {
-	refers := func(f yamlfile.File) bool {
-		return bytes.Contains(f.Data, []byte("${env:"+services.SimulatorVariable+"}"))
-	}
-	set := c.destinationDir().Files()
-	return !c.NoSimulator && (c.hasSampleFile() || c.SimulatorHTTP != "" || c.Ledger != "" || slices.ContainsFunc(set, refers))
+	return !c.NoSimulator && (c.hasSampleFile() || c.SimulatorHTTP != "" || c.Ledger != "")
 }
 
 func (c *upCmd) listen(ctx context.Context, simulator bool) (l services.Listeners, err error) {

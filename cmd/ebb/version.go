@@ -4,10 +4,21 @@ import (
 	"cmp"
 	"runtime/debug"
 	"strings"
+
+	"github.com/ebbline/ebb/cmd/internal/project"
 )
 
-// release is set by the linker in release builds.
-var release = ""
+// The linker sets these variables.
+var (
+	// release is the version that the build was given, such as v0.3.0 or the output of git describe.
+	release = ""
+	// releaseImage is the name and tag of this version's image. It is empty unless the version is published.
+	releaseImage = ""
+)
+
+// image returns the container image that a new project uses: the published one, or else the one that
+// `make image` builds.
+func image() string { return cmp.Or(releaseImage, project.LocalImage) }
 
 func version() string {
 	info, ok := debug.ReadBuildInfo()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
@@ -239,11 +240,11 @@ func TestWhy_Causes(t *testing.T) {
 			c.call(name, saga.Do, saga.Result{
 				Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonInvalidEnv, CodeArg: "UNSET_URL", Reason: "base_url ${env:UNSET_URL} is not set",
 			})
-		}, want: "Misconfigured. %s needs a valid value in UNSET_URL", next: "set UNSET_URL and restart"},
+		}, want: "Misconfigured. %s needs a valid value in UNSET_URL", next: "set UNSET_URL for Ebb's services and restart them"},
 		{name: "idle", plant: func(c *whyFixture, name string) {
 			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'do ' || $1", name)
 		},
-			want: "Calls not started. No consumer is running for %s.$", next: "ebb run consumer # or ebb up"},
+			want: "Calls not started. No consumer is running for %s.$", next: "ebb run consumer # or ebb up; " + suggest.WithCompose()},
 		{name: "schema", plant: func(c *whyFixture, name string) {
 			unread := sagastore.UndecodedStep{
 				Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name,
@@ -327,7 +328,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'undo ' || $1", name)
-		}, want: "Undo not started. No compensator is running for %s", next: "ebb run compensator # or ebb up"},
+		}, want: "Undo not started. No compensator is running for %s", next: "ebb run compensator # or ebb up; " + suggest.WithCompose()},
 		{name: "undone", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, rejected)
 			c.sweep()

@@ -98,6 +98,9 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 func roundTrip(
 	ctx context.Context, transport *http.Transport, request *http.Request, body []byte, deadline time.Time,
 ) (*http.Response, bool, error) {
+	if request.URL.Host == EchoHost {
+		return echoResponse(body), true, nil
+	}
 	for try := 1; ; try++ {
 		g := &sendGuard{deadline: deadline}
 		trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {

@@ -22,9 +22,9 @@ type Applied struct {
 	Name   string `json:"name"`
 	Source string `json:"source,omitempty"` // empty for the main connector
 	// Action is created, changed or unchanged, also with --dry-run. For a source, it may also be
-	// deleted, stopped or skipped.
+	// deleted or not needed.
 	Action  string   `json:"action"`
-	Note    string   `json:"note,omitempty"` // why a source needs the relay
+	Note    string   `json:"note,omitempty"` // why Halt failed for a source
 	DryRun  bool     `json:"dryRun,omitempty"`
 	Changes []Change `json:"changes"`
 	State   State    `json:"state,omitempty"`

@@ -47,12 +47,12 @@ func TestRender_AppliesSettings(t *testing.T) {
 	t.Parallel()
 	config, err := connector.Config{
 		Prefix: "p", Slot: "s", Publication: "pub",
-		Set: map[string]string{"max.batch.size": "4096", "producer.override.sasl.jaas.config": "${env:JAAS}", "poll.interval.ms": "20",
+		Set: map[string]string{"max.batch.size": "4096", "producer.override.sasl.jaas.config": "${env:JAAS}", "poll.interval.ms": "50",
 			"database.hostname": "db", "database.password": "${file:/run/x:password}"},
 	}.Render()
 	require.NoError(t, err)
 	for key, want := range map[string]string{
-		"topic.prefix": "p", "slot.name": "s", "publication.name": "pub", "poll.interval.ms": "20", "database.hostname": "db",
+		"topic.prefix": "p", "slot.name": "s", "publication.name": "pub", "poll.interval.ms": "50", "database.hostname": "db",
 		"database.port": "${env:EBB_CDC_PORT}", "database.password": "${file:/run/x:password}", "max.batch.size": "4096",
 		"producer.override.max.in.flight.requests.per.connection": "1", "producer.override.sasl.jaas.config": "${env:JAAS}",
 	} {

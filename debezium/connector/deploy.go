@@ -14,8 +14,8 @@ import (
 // ApplySource makes a source's connector match the latest version of the source. main is the
 // configuration of the main connector, and dsn is the connection string of Ebb's database.
 //
-// It deletes the connector of a source that was removed or has no table, and stops that of a source
-// that needs the relay. The result has no Action if the source neither has nor needs a connector.
+// It deletes the connector of a source that was removed, has no table or needs the relay. The
+// result has no Action if the source neither has nor needs a connector.
 func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v *sources.Version, opts ApplyOptions) (Applied, error) {
 	name := main.NameOf(v.Aggregate)
 	result := Applied{Name: name, Source: v.Aggregate, DryRun: opts.DryRun, Changes: []Change{}}
@@ -24,23 +24,12 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 	if err != nil && !absent {
 		return result, err
 	}
-	if v.Removed || !v.HasStream() {
+	if v.Removed || !v.HasStream() || NeedsRelay(v.Spec) {
 		if absent {
 			return result, nil
 		}
 		result.Action = "deleted"
 		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return remove(ctx, client, name) })
-	}
-	if err := CheckSource(v.Spec); err != nil {
-		result.Action = "skipped"
-		result.Note = err.Error()
-		if absent {
-			return result, nil
-		}
-		// It would keep publishing with the previous mapping.
-		result.Action = "stopped"
-		result.Note += ", after " + suggest.Recover(v.Aggregate).Code()
-		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return StopAndWait(ctx, client, name) })
 	}
 	layout, err := readLayout(ctx, v.Spec, dsn)
 	if err != nil {
@@ -102,7 +91,8 @@ func (c Config) apply(ctx context.Context, client *Client, opts ApplyOptions) (A
 	// Connect passes an unresolved reference on as the password.
 	if _, invalid := errors.AsType[*ValidationError](err); invalid && c.layout.Spec.Outbox.Database != "" {
 		err = fmt.Errorf("%w\nKafka Connect must be able to reach the database, and %s must be set to the password of user %s in the "+
-			"environment of every worker", err, PasswordVariable(c.Namespace, c.layout.Spec.Aggregate), options["database.user"])
+			"environment of every worker; %s",
+			err, PasswordVariable(c.Namespace, c.layout.Spec.Aggregate), options["database.user"], suggest.SaveWithCompose("sources.env"))
 	}
 	return result, err
 }

@@ -14,18 +14,17 @@ import (
 // Connect loses them together. A source whose connector cannot be created has a Note, so that it does
 // not prevent the recovery of the others.
 func Halt(ctx context.Context, client *Client, main Config, dsn string, set sources.Set, source string) ([]Applied, error) {
-	opts := ApplyOptions{Stopped: true}
 	var target Applied
 	var err error
 	if source == "" {
-		target, err = ApplyMain(ctx, client, main, opts)
+		target, err = ApplyMain(ctx, client, main, ApplyOptions{Stopped: true})
 	} else {
-		target, err = ApplySource(ctx, client, main, dsn, set.Get(source), opts)
+		target, err = applyStopped(ctx, client, main, dsn, set.Get(source))
 	}
 	if err != nil {
 		return nil, err
 	}
-	if target.Note == "" { // otherwise the source needs the relay, and has no running connector
+	if target.Action != notNeeded {
 		stopping, cancel := context.WithTimeout(ctx, TransitionTimeout)
 		defer cancel()
 		if err := StopAndWait(stopping, client, target.Name); err != nil {
@@ -38,13 +37,24 @@ func Halt(ctx context.Context, client *Client, main Config, dsn string, set sour
 		if source != "" || !v.HasStream() {
 			continue
 		}
-		result, err := ApplySource(ctx, client, main, dsn, v, opts)
+		result, err := applyStopped(ctx, client, main, dsn, v)
 		if err != nil {
 			result = Applied{Name: main.NameOf(v.Aggregate), Source: v.Aggregate, Action: "failed", Note: err.Error()}
 		}
 		results = append(results, result)
 	}
 	return results, nil
+}
+
+// notNeeded is the Action of a source that only the relay can stream.
+const notNeeded = "not needed"
+
+func applyStopped(ctx context.Context, client *Client, main Config, dsn string, v *sources.Version) (Applied, error) {
+	result, err := ApplySource(ctx, client, main, dsn, v, ApplyOptions{Stopped: true})
+	if NeedsRelay(v.Spec) {
+		result.Action = notNeeded
+	}
+	return result, err
 }
 
 // RestartOrResume restarts a connector and its task, or resumes it if it is halted. It reports

@@ -13,7 +13,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -21,8 +20,11 @@ import (
 type NeedsRelayError struct{ Source, Reason string }
 
 func (e *NeedsRelayError) Error() string {
-	return fmt.Sprintf("Debezium cannot stream source %s: %s; stream it with %s", e.Source, e.Reason, suggest.RunRelay(e.Source).Code())
+	return fmt.Sprintf("Debezium cannot stream source %s: %s", e.Source, e.Reason)
 }
+
+// NeedsRelay reports whether only the relay can stream the source's table.
+func NeedsRelay(spec *sources.Spec) bool { return CheckSource(spec) != nil }
 
 // CheckSource returns a [*NeedsRelayError] if Debezium cannot stream the source's table. It returns
 // nil for a source without a stream of its own.

@@ -45,7 +45,7 @@ func TestCheckSource(t *testing.T) {
 		}
 		if err := connector.CheckSource(spec); needsRelay {
 			require.ErrorAs(t, err, new(*connector.NeedsRelayError), fields)
-			require.ErrorContains(t, err, "`ebb run relay --source booking`")
+			require.ErrorContains(t, err, "Debezium cannot stream source booking")
 		} else {
 			require.NoError(t, err)
 		}

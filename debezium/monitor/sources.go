@@ -54,7 +54,7 @@ func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 			}
 		}
 		for _, v := range set.Active() {
-			if running[v.Aggregate] == nil && v.HasStream() && connector.CheckSource(v.Spec) == nil {
+			if running[v.Aggregate] == nil && v.HasStream() && !connector.NeedsRelay(v.Spec) {
 				running[v.Aggregate] = watchSource(ctx, cfg, v, restarts.WithLabelValues(v.Aggregate))
 			}
 		}

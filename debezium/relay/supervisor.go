@@ -18,8 +18,8 @@ type Supervisor struct {
 	Config Config
 	// Sources follows the sources that are registered in Ebb's database.
 	Sources *sources.Follower
-	// Only limits the supervisor to these aggregate types, unless it is empty.
-	Only []string
+	// Filter, if not nil, reports whether to stream a source.
+	Filter func(*sources.Spec) bool
 
 	mu      sync.Mutex
 	streams map[string]*supervised // by aggregate type; written only by Run
@@ -65,13 +65,21 @@ func (s *Supervisor) Healthy(aggregate string) error {
 	return stream.relay.Healthy()
 }
 
+// Select returns the sources of set that the supervisor streams.
+func (s *Supervisor) Select(set sources.Set) []*sources.Version {
+	var selected []*sources.Version
+	for _, v := range set.Active() {
+		if v.HasStream() && (s.Filter == nil || s.Filter(v.Spec)) {
+			selected = append(selected, v)
+		}
+	}
+	return selected
+}
+
 // follow starts, replaces and stops streams to match set. It does not wait for any of them.
 func (s *Supervisor) follow(ctx context.Context, set sources.Set) {
 	next := map[string]*supervised{}
-	for _, v := range set.Active() {
-		if !v.HasStream() || len(s.Only) > 0 && !slices.Contains(s.Only, v.Aggregate) {
-			continue
-		}
+	for _, v := range s.Select(set) {
 		cfg, err := s.config(set, v)
 		key := streamKey{v.Number, cfg.DSN, fmt.Sprint(err)}
 		stream := s.streams[v.Aggregate]

@@ -39,7 +39,7 @@ services:
     environment: *kafka
     healthcheck: *slow
   kafka-2:
-    extends: { file: docker-compose.yml, service: kafka }
+    extends: { file: deploy/compose/ebb.yml, service: kafka }
     environment:
       <<: *kafka
       KAFKA_NODE_ID: 2
@@ -49,7 +49,7 @@ services:
     volumes: !override ["kafka-2:/var/lib/kafka/data"]
     ports: !reset []
   kafka-3:
-    extends: { file: docker-compose.yml, service: kafka }
+    extends: { file: deploy/compose/ebb.yml, service: kafka }
     environment:
       <<: *kafka
       KAFKA_NODE_ID: 3
@@ -66,11 +66,18 @@ services:
     depends_on: *brokers-healthy
     healthcheck: *slow
   connect-2:
-    extends: { file: docker-compose.yml, service: connect }
-    environment: *connect
+    extends: { file: deploy/compose/ebb.yml, service: connect }
+    environment:
+      - BOOTSTRAP_SERVERS=kafka:9092,kafka-2:9092,kafka-3:9092
+      - CONNECT_CONFIG_STORAGE_REPLICATION_FACTOR=3
+      - CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR=3
+      - CONNECT_STATUS_STORAGE_REPLICATION_FACTOR=3
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD_ORDER=${ORDERS_CDC_DB_PASSWORD} # as in sample.yml
     healthcheck: *slow
     depends_on: *brokers-healthy
     ports: !reset []
+    networks:
+      default: { aliases: [connect] } # either worker answers Ebb's requests
 
   registry:
     healthcheck: *slow
@@ -84,6 +91,8 @@ services:
     depends_on:
       connect-2: { condition: service_healthy }
   producer:
+    <<: *brokers
+  relay:
     <<: *brokers
   console:
     <<: *brokers

@@ -70,6 +70,7 @@ services:
       - owner:/secrets/owner
       - producer:/secrets/producer
       - pipeline:/secrets/pipeline
+      - relay:/secrets/relay
       - console:/secrets/console
       - monitor:/secrets/monitor
   # Creates the Kafka users and their ACLs.
@@ -201,6 +202,12 @@ services:
     environment: { EBB_DSN: none }
   demo:
     <<: *pipeline
+  relay:
+    environment:
+      <<: [*kafka-client, *owner-env]
+      EBB_KAFKA_USER: relay
+      EBB_DSN: postgres://cdc@postgres:5432/ebb?sslmode=verify-full&sslrootcert=/run/ebb/ca.pem&passfile=/run/ebb/pgpass
+    volumes: ["relay:/run/ebb:ro"]
   console:
     networks: [default, inside]
     environment:
@@ -233,5 +240,6 @@ volumes:
   owner:
   producer:
   pipeline:
+  relay:
   console:
   monitor:

@@ -3,16 +3,16 @@
 groups:
   - name: ebb
     rules:
-      # The monitor reports on Ebb's other services, but not on itself or the sample order service.
+      # The monitor reports on Ebb's other services, but not on itself.
       - alert: EbbServiceDown
-        expr: absent(ebb_ready{job="ebb", service="producer"}) or absent(ebb_ready{job="ebb", service="monitor"})
+        expr: absent(ebb_ready{job="ebb", service="monitor"})
         for: 2m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.service }} is down: start it, then check the backlog with `ebb status`"
           runbook: docs/reference/monitoring.md#ebbservicedown
       - alert: EbbNotReady
-        expr: min by (service, check) (ebb_ready{service=~"producer|monitor"}) == 0
+        expr: min by (service, check) (ebb_ready{service="monitor"}) == 0
         for: 2m
         labels: { severity: page }
         annotations:

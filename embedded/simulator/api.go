@@ -28,7 +28,6 @@ func (s *Simulator) Handler() http.Handler {
 		}
 		writeRows(w, calls)
 	})
-	mux.HandleFunc("POST /echo", echo)
 	mux.HandleFunc("/", s.serveCall)
 	return http.NewCrossOriginProtection().Handler(mux)
 }
@@ -152,11 +151,4 @@ func get[T any](ctx context.Context, c *Client, method, path string, body []byte
 		}
 		out = append(out, row)
 	}
-}
-
-// echo responds with the request's JSON body. It never fails and is not recorded in the ledger.
-func echo(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(io.LimitReader(r.Body, maxBody))
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(body)
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -60,18 +59,18 @@ const Apply = "apply --watch"
 // Monitor is the service name of `ebb run monitor`.
 const Monitor = "monitor"
 
-const relayService, sourceFlag = "relay", " --source "
+// Service names of `ebb run relay`.
+const (
+	// Relay streams every outbox.
+	Relay = "relay"
+	// RelayBesideDebezium streams only the sources that Debezium cannot.
+	RelayBesideDebezium = "relay --connect URL"
+)
 
-// Relay returns the service name of a relay for the given sources, or for all streams if there are
-// none.
-func Relay(sources []string) string {
-	return strings.Join(append([]string{relayService}, sources...), sourceFlag)
-}
-
-// Streams reports whether a service runs the relay for a source.
-func Streams(service, source string) bool {
-	parts := strings.Split(service, sourceFlag)
-	return service == AllInOne || service == relayService || parts[0] == relayService && slices.Contains(parts[1:], source)
+// Streams reports whether a service runs the relay for an outbox. needsRelay is true if Debezium cannot
+// stream that outbox.
+func Streams(service string, needsRelay bool) bool {
+	return service == AllInOne || service == Relay || service == RelayBesideDebezium && needsRelay
 }
 
 const handlerPrefix = "handler "
@@ -88,7 +87,7 @@ func HandlersOf(service string) []string {
 	return nil
 }
 
-// Program returns what a user runs to start a service, such as "ebb run relay --source booking".
+// Program returns what a user runs to start a service, such as "ebb run consumer --destination billing".
 // For a program that serves Go handlers, it returns the service name.
 func Program(service string) string {
 	switch {

@@ -239,6 +239,3 @@ func Start(service string) Command {
 	}
 	return command("run " + service)
 }
-
-// RunRelay streams the outbox of a source, or Ebb's own if source is empty.
-func RunRelay(source string) Command { return command("run relay").withValue("--source", source) }

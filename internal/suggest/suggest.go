@@ -3,7 +3,8 @@
 // A message that names a command with arguments or flags takes it from this package, and the tests
 // of cmd/ebb run every constructor's result through the parser. Uppercase words are placeholders
 // for values that only the operator knows: TEXT is a reason, FILE holds a destination's response,
-// WHERE refers to the record of manual work, and TIME is the start of a period.
+// WHERE refers to the record of manual work, TIME is the start of a period, and URL is that of Kafka
+// Connect.
 package suggest
 
 import (

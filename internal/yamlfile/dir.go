@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/secretfile"
 )
 
 // File is an unparsed file.
@@ -38,7 +40,7 @@ func IsYAML(name string) bool {
 // Read reads the file at path.
 func Read(path string) File {
 	data, err := os.ReadFile(path)
-	return File{Path: path, Data: data, Err: err}
+	return File{Path: path, Data: data, Err: secretfile.Explain(err)}
 }
 
 // ReadDir reads the YAML files in dir, sorted by name. It fails only if it cannot list dir, so that

@@ -50,10 +50,8 @@ const (
 	Removed   = Action(sagastore.Removed)
 	Unchanged = Action(sagastore.Unchanged)
 	// Kept marks a source or destination that has no file and was not pruned.
-	Kept Action = "kept"
-	// Skipped marks the connector of a source that only the relay can stream.
-	Skipped Action = "skipped"
-	Failed  Action = "failed"
+	Kept   Action = "kept"
+	Failed Action = "failed"
 )
 
 // Result is the outcome for one source, connector or destination, or for a directory that cannot be

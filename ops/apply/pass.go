@@ -24,6 +24,8 @@ type pass struct {
 	// settled holds the results that a retry does not repeat. It would otherwise undo the changes of
 	// another watcher for as long as one file keeps failing.
 	settled map[key]Result
+	// reverts is nil unless watching is set.
+	reverts *reverts
 	// onResult, if set, is called with each new result.
 	onResult func(Result)
 	// onSlow, if set, is called for each result that is still pending after slowAfter.
@@ -120,6 +122,9 @@ func (p *pass) receive(ctx context.Context, r report) {
 
 func (p *pass) add(r Result) {
 	p.results[r.key()] = r
+	if p.watching {
+		p.reverts.observe(r)
+	}
 	if p.onResult != nil {
 		p.onResult(r)
 	}

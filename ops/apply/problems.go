@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -59,6 +60,9 @@ func (p *pass) storeProblems(ctx context.Context) error {
 		return err
 	}
 	failures := map[key]Result{}
+	if p.watching {
+		maps.Copy(failures, p.reverts.failures)
+	}
 	for _, r := range p.results {
 		if r.Action == Failed {
 			failures[key{r.Kind, validText(r.Name), validText(r.File)}] = r

@@ -204,7 +204,7 @@ func withSetupTimeout(ctx context.Context, timeout time.Duration) (context.Conte
 // sourceRemedy returns what the user has to do about a source's error.
 func sourceRemedy(err error) string {
 	if unset, ok := errors.AsType[*sources.UnsetError](err); ok && unset.Variable() != "" {
-		return "set " + unset.Variable() + " in the environment of Ebb's processes and restart them"
+		return suggest.SetVariable(unset.Variable(), "sources.env")
 	}
 	if _, ok := errors.AsType[*provision.PrivilegeError](err); ok {
 		return "have an administrator run the SQL"
@@ -242,10 +242,7 @@ func (p *pass) applyConnector(ctx context.Context, t task, source Action) *Resul
 	if r.Action != Added || p.DryRun { // the whole configuration would bury the other results
 		r.Changes = applied.Changes
 	}
-	if applied.Note != "" {
-		r.Warnings = []string{applied.Note}
-	}
-	if err == nil && !p.DryRun && r.Action != Removed && r.Action != Skipped {
+	if err == nil && !p.DryRun && r.Action != Removed {
 		var status connector.Status
 		status, err = connector.AwaitRunning(ctx, p.Connect, applied, connectorTimeout)
 		r.State = status.OverallState()
@@ -260,7 +257,7 @@ func (p *pass) applyConnector(ctx context.Context, t task, source Action) *Resul
 }
 
 var connectorActions = map[string]Action{
-	"created": Added, "changed": Changed, "unchanged": Unchanged, "deleted": Removed, "stopped": Skipped, "skipped": Skipped,
+	"created": Added, "changed": Changed, "unchanged": Unchanged, "deleted": Removed,
 }
 
 func (p *pass) putConnector(ctx context.Context, t task, source Action) (connector.Applied, error) {

@@ -48,6 +48,8 @@ type progress struct {
 	registered string
 	// done is set if the latest pass has left nothing to retry.
 	done bool
+	// reverts notices when a pass undoes the change of another process.
+	reverts reverts
 }
 
 // NewWatcher returns a Watcher. cfg.DryRun must be false.
@@ -169,6 +171,7 @@ func (w *Watcher) runPass(ctx context.Context, state *progress) error {
 	}
 	p := &pass{
 		Config: w.cfg, files: state.files, watching: true, settled: map[key]Result{},
+		reverts:  &state.reverts,
 		onResult: func(r Result) { w.logResult(ctx, r) },
 		onSlow:   func(k key) { w.logSlow(ctx, k) },
 	}
@@ -181,6 +184,7 @@ func (w *Watcher) runPass(ctx context.Context, state *progress) error {
 	if err != nil {
 		return err
 	}
+	state.reverts.remember(state.results)
 	state.done = !hasFailure(state.results)
 	w.applied.Store(true)
 	maps.DeleteFunc(w.logged, func(k key, _ Result) bool { return p.results[k].Action == "" })

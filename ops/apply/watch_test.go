@@ -138,10 +138,42 @@ func TestWatcher_UndoesChangesOfOtherProcesses(t *testing.T) {
 	other.saveDestination("room", "booking", "/old")
 	other.apply()
 	p.awaitActive("booking:1 mail:3 room:3")
+	p.awaitProblems("(?s)^destination mail: .*undid.*destination room: .*undid")
 
 	_, err := provision.Remove(t.Context(), p.cfg.Config, "booking", false)
 	require.NoError(t, err)
 	p.awaitActive("booking:3 mail:3 room:3")
+	p.awaitProblems("^source booking: .*undid")
+
+	p.saveDestination("room", "booking", "/old")
+	p.awaitActive("booking:3 mail:3 room:4")
+	p.awaitProblems("^$")
+}
+
+// A container keeps reading a mounted directory after it has been replaced.
+func TestWatcher_ReportsDestinationThatItRemovedAgain(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	p := newProject(t)
+	p.cfg.Prune = true
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/rooms")
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	p.watchUntil(ctx)
+	p.awaitActive("booking:1 room:1")
+
+	replaced := p.withOtherFiles()
+	replaced.saveDestination("room", "booking", "/rooms")
+	replaced.saveDestination("audit", "booking", "/audit")
+	replaced.apply()
+	p.awaitProblems("^destination audit: .*undid")
+	require.Contains(t, p.status(), "restart the watcher")
+
+	stop()
+	replaced.watch()
+	p.awaitActive("booking:1 audit:3 room:1")
+	p.awaitProblems("^$")
 }
 
 // If two watchers undid each other's changes, a destination would alternate between two versions.

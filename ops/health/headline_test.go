@@ -30,7 +30,7 @@ func TestHeadline_IsPlainForEveryCode(t *testing.T) {
 
 	subjects := slices.AppendSeq([]string{
 		"source booking", "source", "destination payments", "connector booking", "topic outbox.event.booking",
-		"group ebb.payments", "service relay --source booking", "service handler payments",
+		"group ebb.payments", "service relay --connect URL", "service handler payments",
 	}, maps.Keys(subjectNames))
 	const raw = "read: 859e6c00-22c2-8999-a6d3-78be617ef04e is PARKED: status == 409"
 	for code := range headlines {

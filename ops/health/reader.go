@@ -46,7 +46,25 @@ func checkRelay(_ context.Context, p *probe) error {
 
 // hasRelay reports whether a live process runs the relay for the subject's stream.
 func (p *probe) hasRelay() bool {
-	return p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && heartbeat.Streams(in.Service, p.sourceName()) })
+	return p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && heartbeat.Streams(in.Service, p.needsRelay()) })
+}
+
+// needsRelay reports whether Debezium cannot read the subject's stream.
+func (p *probe) needsRelay() bool { return p.source != nil && connector.NeedsRelay(p.source.Spec) }
+
+// startReaderFix returns the fix that starts a reader for the subject's stream.
+func (p *probe) startReaderFix() Fix {
+	restart := suggest.RestartConnector(p.sourceName())
+	beside := suggest.Start(heartbeat.RelayBesideDebezium)
+	switch {
+	case p.Connect != nil && p.needsRelay():
+		return Run(beside).WithNote(suggest.WithCompose())
+	case p.Connect != nil:
+		return Run(restart)
+	case p.needsRelay():
+		return Run(suggest.Start(heartbeat.Relay)).WithNote("or, with Debezium, " + beside.Code())
+	}
+	return Run(suggest.Start(heartbeat.Relay)).WithNote("or, with Debezium, " + restart.Code())
 }
 
 // checkConnector checks Kafka Connect and the connector of a stream.
@@ -54,7 +72,7 @@ func checkConnector(ctx context.Context, p *probe) error {
 	switch {
 	case p.hasRelay():
 		return skip("the relay streams it")
-	case p.source != nil && connector.CheckSource(p.source.Spec) != nil:
+	case p.needsRelay():
 		return skip("only the relay can stream it")
 	case p.Connect == nil:
 		return unconfigured("no Kafka Connect URL is configured (--connect)")

@@ -49,9 +49,7 @@ func checkServices(ctx context.Context, p *probe) error {
 func (r *round) withoutStreamFailures(in heartbeat.Instance) heartbeat.Instance {
 	reported := []string{in.Failure(relayCheck(""))}
 	for _, v := range r.sources.Active() {
-		if v.HasStream() { // otherwise the relay's --source flag is wrong
-			reported = append(reported, in.Failure(relayCheck(v.Aggregate)))
-		}
+		reported = append(reported, in.Failure(relayCheck(v.Aggregate)))
 	}
 	in.Failures = slices.DeleteFunc(slices.Clone(in.Failures), func(f string) bool { return slices.Contains(reported, f) })
 	return in
@@ -81,7 +79,7 @@ func startFix(service string) Fix {
 	if heartbeat.HandlersOf(service) != nil {
 		return Fix{Note: "start the program that registers the handler with `consumers.Add`"}
 	}
-	return Run(suggest.Start(service))
+	return Run(suggest.Start(service)).WithNote(suggest.WithCompose())
 }
 
 // hasStarted reports whether a service has a process, even a dead one.

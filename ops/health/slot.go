@@ -53,10 +53,10 @@ func checkSlot(ctx context.Context, p *probe) error {
 		return nil
 	}
 	p.slot = &slot
-	isDeadRelay := func(in heartbeat.Instance) bool { return !in.Alive() && heartbeat.Streams(in.Service, p.sourceName()) }
+	isDeadRelay := func(in heartbeat.Instance) bool { return !in.Alive() && heartbeat.Streams(in.Service, p.needsRelay()) }
 	if !slot.Active() && !p.anyInstance(isDeadRelay) {
-		fix := Run(suggest.RunRelay(p.sourceName())).WithNote("or, with Debezium, " + suggest.RestartConnector(p.sourceName()).Code())
-		p.fail(SlotInactive, fix, "replication slot %s has no reader and is retaining %s of WAL", slot.Name, formatBytes(slot.Retained))
+		p.fail(SlotInactive, p.startReaderFix(), "replication slot %s has no reader and is retaining %s of WAL",
+			slot.Name, formatBytes(slot.Retained))
 	}
 	for _, f := range slotFindings(slot) {
 		p.report(f)

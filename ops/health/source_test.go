@@ -75,11 +75,11 @@ func TestStatus_ReportsTableSource(t *testing.T) {
 	require.Regexp(t, "does not exist.*-> ebb recover --source booking", f.source("booking"))
 
 	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", stream)
-	require.Regexp(t, "(?s)^table public.Events, slot .* has no reader, .* behind, no events in Kafka.*-> ebb run relay --source booking",
+	require.Regexp(t, "(?s)^table public.Events, slot .* has no reader, .* behind, no events in Kafka.*-> ebb run relay",
 		f.source("booking"))
 
-	stop := f.startService(heartbeat.Relay([]string{"booking"}), "none", "source booking: the database was restored")
-	f.awaitSource("booking", "ebb run relay --source booking reports: the database was restored")
+	stop := f.startService(heartbeat.Relay, "none", "source booking: the database was restored")
+	f.awaitSource("booking", "ebb run relay reports: the database was restored")
 	require.NotContains(t, f.source("booking"), "-> ebb run relay")
 	require.Empty(t, f.problems(health.ServiceUnready), "the failure is reported once")
 	stop(nil)

@@ -195,7 +195,7 @@ const startHandler = "start the program that registers the handler with `consume
 
 // startHint returns the suggestion to start a service.
 func startHint(service string) string {
-	return suggest.Start(service).String() + " # or " + suggest.Start(heartbeat.AllInOne).String()
+	return suggest.Start(service).String() + " # or " + suggest.Start(heartbeat.AllInOne).String() + "; " + suggest.WithCompose()
 }
 
 // waitRow is a row of causesSQL.
@@ -372,7 +372,7 @@ func (w *waitRow) suggestedFix() string {
 	case saga.ReasonUnauthorized:
 		return "update the credential that `auth` references in the destination file; calls resume automatically"
 	case saga.ReasonInvalidEnv:
-		return "set " + w.failure.Name + " and restart `ebb run consumer` and `ebb run compensator`, or `ebb up`"
+		return suggest.SetVariable(w.failure.Name, "destinations.env")
 	}
 	return "fix the destination file or the value it references; calls resume automatically, but a changed undo parks until `ebb saga retry`"
 }

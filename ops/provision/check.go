@@ -13,7 +13,6 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -108,9 +107,6 @@ func (j *job) checkTable(ctx context.Context) error {
 		return err
 	}
 	j.warnings = layout.Limitations()
-	if err := connector.CheckSource(j.spec); err != nil {
-		j.warnings = append(j.warnings, err.Error()+" or `ebb up`, or give the key a plain column of its own")
-	}
 	if err := j.readStream(ctx); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
@@ -50,6 +51,10 @@ func (j *job) checkNewStream(ctx context.Context) error {
 	if j.stream.Slot.Active() {
 		return reject("replication slot %s is in use: stop its relay or delete its connector; %s", slot, rename)
 	}
+	if j.Pool == nil {
+		j.warnings = append(j.warnings, "replication slot "+slot+" exists, and only a running Ebb can tell whether it is its own")
+		return nil
+	}
 	interrupted, err := j.wasInterrupted(ctx)
 	if err != nil {
 		return err
@@ -57,15 +62,21 @@ func (j *job) checkNewStream(ctx context.Context) error {
 	if interrupted {
 		return nil
 	}
-	backlog, err := j.stream.HasBacklog(ctx, j.conn)
-	if err != nil {
-		return err
+	return j.rejectUnknownSlot(slot)
+}
+
+// rejectUnknownSlot returns the error for a slot that the new source did not create. Even an idle one without
+// events may belong to a stopped installation, whose recovery would deliver this one's rows again.
+func (j *job) rejectUnknownSlot(slot string) error {
+	if j.previous.Removed {
+		return reject("replication slot %s still exists, although the source was removed. If the removal did not finish, run %s, "+
+			"which drops the slot. If another Ebb installation has created it since, do not add the source here",
+			slot, suggest.RemoveSource(j.spec.Aggregate).Code())
 	}
-	if !backlog {
-		return nil
-	}
-	return reject("replication slot %s is left from an earlier source and may hold events that were never delivered. If Ebb's database was "+
-		"restored, run `ebb recover`. To skip those events, run `%s` in the service's database; %s", slot, dropSlotSQL(slot), rename)
+	return reject("replication slot %s already exists, and may belong to another Ebb installation that is stopped or deleted. "+
+		"If nothing will use the slot again, run `%s` in the service's database, which skips any events that it holds. If this "+
+		"installation's database was restored, run `ebb recover`. If both must deliver every event, give this one its own EBB_NAMESPACE",
+		slot, dropSlotSQL(slot))
 }
 
 // dropSlotSQL returns the statement with which an operator drops a slot.
@@ -73,10 +84,8 @@ func dropSlotSQL(slot string) string { return "SELECT pg_drop_replication_slot('
 
 // wasInterrupted reports whether the slot was created for a version that was never registered.
 func (j *job) wasInterrupted(ctx context.Context) (found bool, err error) {
-	if j.Pool != nil {
-		err = j.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.source_setups WHERE aggregate = $1 AND version = $2)",
-			j.spec.Aggregate, j.previous.Number+1).Scan(&found)
-	}
+	err = j.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.source_setups WHERE aggregate = $1 AND version = $2)",
+		j.spec.Aggregate, j.previous.Number+1).Scan(&found)
 	return found, err
 }
 

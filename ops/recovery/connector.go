@@ -116,7 +116,7 @@ func (c *Connector) resume(ctx context.Context, cfg Config, source string) error
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(instances, func(in heartbeat.Instance) bool { return !in.Silent && heartbeat.Streams(in.Service, source) }) {
+	if slices.ContainsFunc(instances, func(in heartbeat.Instance) bool { return !in.Silent && heartbeat.Streams(in.Service, false) }) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)

@@ -191,7 +191,7 @@ func (out *StreamResult) repair(ctx context.Context, cfg Config, verify bool) er
 	defer func() { out.Report = s.Report }()
 	var missing error // matters only if the source requires a recovery
 	v := cfg.Stream.Sources.Get(out.Source)
-	if out.Source != "" && cfg.Connect != nil && s.HasTable() && connector.CheckSource(v.Spec) == nil {
+	if out.Source != "" && cfg.Connect != nil && s.HasTable() && !connector.NeedsRelay(v.Spec) {
 		out.Connector, missing = FindSourceConnector(ctx, cfg.Connect, v.Stream(cfg.Stream.Slot).Connector, out.Source)
 	}
 	err = s.Find(ctx, out.Connector.Offset())

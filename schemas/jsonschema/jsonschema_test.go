@@ -35,7 +35,7 @@ func TestDestination_AgreesWithParser(t *testing.T) {
 func TestSource_AgreesWithParser(t *testing.T) {
 	t.Parallel()
 	files := fixtures(t, false,
-		"sources/orders.yaml", "cmd/internal/project/template/sources/*.yaml", "schemas/jsonschema/testdata/source*.yaml")
+		"sources/orders.yaml", "cmd/internal/project/example/sources/*.yaml", "schemas/jsonschema/testdata/source*.yaml")
 	checkAgreement(t, "source", files, func(data []byte) error {
 		if _, err := sources.Parse("a.yaml", data); err != nil {
 			return err

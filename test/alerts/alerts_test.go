@@ -44,7 +44,7 @@ func TestAlerts_FireAndResolve(t *testing.T) {
 	s.quiet()
 	s.dashboard()
 	tested := []string{"EbbConnectorRestarts", "EbbNotReady"} // connector.yml
-	for _, phase := range [][]fault{s.destinationFaults(), s.serviceFaults(), {s.finished("monitor")}} {
+	for _, phase := range [][]fault{s.destinationFaults(), s.serviceFaults(), {s.killFault("monitor")}} {
 		for _, f := range phase {
 			tested = append(tested, f.alert)
 			f.cause()
@@ -110,8 +110,8 @@ func (s *stack) destinationFaults() []fault {
 	}
 }
 
-// finished returns a fault that kills a service. Killing the monitor silences the other alerts.
-func (s *stack) finished(service string) fault {
+// killFault returns a fault that kills a service. Killing the monitor silences the other alerts.
+func (s *stack) killFault(service string) fault {
 	return fault{"EbbServiceDown", service, func() { s.services[service].Kill() }, func(a alert) {
 		s.follow(a)
 		s.services[service].Restart()

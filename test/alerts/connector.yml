@@ -6,7 +6,7 @@ tests:
     input_series:
       - series: ebb_connector_restarts_total{job="ebb", service="monitor"}
         values: 0x10 1+1x5 6x60
-      - series: ebb_ready{job="ebb", service="producer", check="order database"}
+      - series: ebb_ready{job="ebb", service="monitor", check="postgres"}
         values: 1x10 0x10 1x50
     alert_rule_test:
       - eval_time: 10m
@@ -23,7 +23,7 @@ tests:
       - eval_time: 15m
         alertname: EbbNotReady
         exp_alerts:
-          - exp_labels: { severity: page, service: producer, check: order database }
+          - exp_labels: { severity: page, service: monitor, check: postgres }
             exp_annotations:
-              summary: "producer is not ready: order database. Run `ebb admin ready` in its container for details"
+              summary: "monitor is not ready: postgres. Run `ebb admin ready` in its container for details"
               runbook: docs/reference/monitoring.md#ebbnotready

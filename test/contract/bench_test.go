@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Benchmark parameters. See docs/performance.md.
+// Benchmark parameters.
 var (
 	benchRounds = setting("EBB_BENCH_ROUNDS", 3)
 	benchRows   = setting("EBB_BENCH_ROWS", 100_000)

@@ -51,7 +51,10 @@ func TestStrimziConnectors_MatchApply(t *testing.T) {
 		sample[key] = main.Config[key]
 	}
 
-	for file, want := range map[string]map[string]string{"connector.yaml": main.Config, "order.yaml": sample} {
+	for file, want := range map[string]map[string]string{
+		"strimzi/connector/connector.yaml":       main.Config,
+		"overlays/example/connectors/order.yaml": sample,
+	} {
 		var resource struct {
 			Spec struct {
 				Class    string
@@ -59,7 +62,7 @@ func TestStrimziConnectors_MatchApply(t *testing.T) {
 				Config   map[string]string
 			}
 		}
-		require.NoError(t, yaml.Unmarshal([]byte(read(t, "deploy/kubernetes/strimzi/connector/"+file)), &resource))
+		require.NoError(t, yaml.Unmarshal([]byte(read(t, "deploy/kubernetes/"+file)), &resource))
 		have := resource.Spec.Config
 		have["connector.class"] = resource.Spec.Class
 		have["tasks.max"] = resource.Spec.TasksMax

@@ -77,7 +77,7 @@ var variable = regexp.MustCompile(`\$\{([A-Z_]+)`)
 // variables referenced by the connector are set on the Connect worker.
 func TestCompose_DefinesAllVariables(t *testing.T) {
 	t.Parallel()
-	compose := read(t, "docker-compose.yml")
+	compose := read(t, "deploy/compose/ebb.yml") + read(t, "deploy/compose/sample.yml")
 	env := read(t, ".env")
 	for _, m := range variable.FindAllStringSubmatch(compose, -1) {
 		if m[1] == "EBB_CDC_" || m[1] == "VERSION" || m[1] == "USER" { // in a comment, or has a default
@@ -88,7 +88,7 @@ func TestCompose_DefinesAllVariables(t *testing.T) {
 	references := regexp.MustCompile(`\$\{env:([A-Z_]+)\}`).FindAllStringSubmatch(read(t, "debezium/connector.json"), -1)
 	require.NotEmpty(t, references)
 	for _, m := range references {
-		requireContains(t, "docker-compose.yml", compose, "${EBB_NAMESPACE}_}"+m[1]+"=")
+		requireContains(t, "the Compose files", compose, "${EBB_NAMESPACE}_}"+m[1]+"=")
 	}
 }
 
@@ -99,15 +99,15 @@ func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 	files, err := fs.Glob(project.Files, "consumers/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	compose := read(t, "docker-compose.yml")
+	compose := read(t, "deploy/compose/ebb.yml") + read(t, "deploy/compose/sample.yml")
 	for _, f := range files {
 		const defaults = "deploy/compose/simulator.env"
 		requireContains(t, defaults, read(t, defaults), strings.ToUpper(strings.TrimSuffix(path.Base(f), ".yaml"))+"_URL=")
 	}
-	for _, role := range []string{"apply", "producer", "console", "consumers", "compensator", "monitor"} {
-		requireContains(t, "docker-compose.yml", compose, "\n  "+role+":\n")
+	for _, role := range []string{"apply", "relay", "console", "consumers", "compensator", "monitor"} {
+		requireContains(t, "the Compose files", compose, "\n  "+role+":\n")
 		requireContains(t, "deploy/prometheus/prometheus.yml", read(t, "deploy/prometheus/prometheus.yml"), role)
-		if role == "producer" || role == "monitor" { // the monitor reports on the others
+		if role == "monitor" { // the monitor reports on the others
 			requireContains(t, "deploy/prometheus/alerts.yml", read(t, "deploy/prometheus/alerts.yml"), `{job="ebb", service="`+role+`"})`)
 		}
 		requireContains(t, "deploy/compose/scale.yml", read(t, "deploy/compose/scale.yml"), "\n  "+role+":\n    <<: *brokers\n")

@@ -83,8 +83,8 @@ func definedTests(t *testing.T) map[string]bool {
 // Authors of destination files need to know the event fields.
 func TestEvents_FieldsAreDocumented(t *testing.T) {
 	t.Parallel()
-	text := read(t, "docs/reference/destination-files.md")
+	text := read(t, "docs/reference/order-api.md")
 	for _, m := range schemas.OrderEvents().Messages() {
-		requireContains(t, "docs/reference/destination-files.md", text, "| `"+m.EventType+"` | `"+strings.Join(m.Fields(), "`, `")+"` |\n")
+		requireContains(t, "docs/reference/order-api.md", text, "| `"+m.EventType+"` | `"+strings.Join(m.Fields(), "`, `")+"` |\n")
 	}
 }

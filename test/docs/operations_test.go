@@ -70,27 +70,3 @@ func TestAccessGuide_PrintsTokenAndItsHash(t *testing.T) {
 	require.Len(t, values, 2)
 	require.Equal(t, fmt.Sprintf("%x", sha256.Sum256([]byte(values[0]))), values[1])
 }
-
-// There is no cluster to run the commands on, so this checks what they refer to.
-func TestKubernetesGuide_RefersToExistingResources(t *testing.T) {
-	t.Parallel()
-	page := read(t, "docs/guides/kubernetes.md")
-	var manifests string
-	for _, file := range []string{"setup.yaml", "apply.yaml", "console.yaml"} {
-		manifests += read(t, "deploy/kubernetes/base/"+file)
-	}
-	matches := func(pattern string) [][]string {
-		found := regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1)
-		require.NotEmpty(t, found, pattern)
-		return found
-	}
-	for _, m := range matches(` -k (\S+)`) {
-		require.FileExists(t, filepath.Join(root, m[1], "kustomization.yaml"))
-	}
-	for _, m := range matches(` (?:job|deployment)/(\S+)`) {
-		requireContains(t, "deploy/kubernetes/base", manifests, "\n  name: "+m[1]+"\n")
-	}
-	for _, m := range matches(` -l (\S+)=(\S+)`) {
-		requireContains(t, "deploy/kubernetes/base", manifests, m[1]+": "+m[2])
-	}
-}

@@ -88,6 +88,12 @@ func (s *Shell) Run(script string) {
 	s.do(step{text: script})
 }
 
+// Start runs a script in the background until the test ends.
+func (s *Shell) Start(script string) {
+	s.t.Helper()
+	s.do(step{text: script, mode: "background"})
+}
+
 // Await repeats a script until it prints output.
 func (s *Shell) Await(script, output string) {
 	s.t.Helper()

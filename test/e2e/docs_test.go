@@ -57,17 +57,36 @@ func TestDocs_GoConsumer(t *testing.T) {
 	clone, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	sh := newReader(t)
-	sh.Replace = []string{"../ebb\n", "'" + clone + "'\n"}
+	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
 	sh.Follow("../../docs/guides/go-consumer.md")
-	sh.Await("ebb saga show example/1", "…\npayments … SUCCEEDED …\n…")
+	sh.Await(`find . -name '*.invoice' | wc -l`, "0")
+	sh.Run("go vet . && go mod tidy -diff")
 }
 
-func TestDocs_ProjectReadme(t *testing.T) {
+// A handler that nobody has implemented must neither complete nor compensate an order.
+func TestInit_UnimplementedHandlerWaits(t *testing.T) {
+	t.Parallel()
+	requirePrograms(t, "psql")
+	clone, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	sh := newReader(t)
+	sh.Run("ebb init shop --example --handler payments --clone '" + clone + "' && cd shop")
+	sh.Run("cd handlers/payments && go mod tidy && go vet . && go test . && go build -o handler . && cd ../..")
+	sh.Start("ebb up")
+	sh.Await("ebb destination list", "…\npayments …\n…")
+	sh.Start("handlers/payments/handler")
+	sh.Run(`psql "$(grep -m1 -o 'postgres:[^"]*' .ebb/run.json)" -c "INSERT INTO public.example_outbox (aggregate_id, event_type, payload)
+		VALUES ('1', 'example.created', '{}')"`)
+	sh.Await("ebb saga show example/1", "…\n…Do is not implemented…\n…")
+	sh.Await("ebb saga show example/1", "…\npayments do READY\n…")
+}
+
+func TestDocs_ProjectExample(t *testing.T) {
 	t.Parallel()
 	requirePrograms(t, "psql")
 	sh := newReader(t)
-	sh.Run("ebb init shop && cd shop")
-	sh.Follow(filepath.Join(sh.Dir, "README.md"))
+	sh.Run("ebb init shop --example && cd shop")
+	sh.Follow(filepath.Join(sh.Dir, "EXAMPLE.md"))
 }
 
 // requirePrograms skips the test if a program that the page lists as a prerequisite is missing.

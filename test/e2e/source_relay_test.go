@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A relay for one source leaves the main slot alone, and stays up while its source is broken.
-func TestRelay_OneSourceResumesAfterRecovery(t *testing.T) {
+// Beside Debezium, the relay leaves the main slot alone. It stays up while its source is broken.
+func TestRelay_BesideDebeziumResumesAfterRecovery(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
 	service := testkit.Pool(t, dsn)
@@ -21,16 +21,16 @@ func TestRelay_OneSourceResumesAfterRecovery(t *testing.T) {
 		_, err := service.Exec(t.Context(), sql)
 		require.NoError(t, err)
 	}
-	exec("CREATE TABLE public.events (id serial, ref text, name text, body jsonb, at timestamptz NOT NULL DEFAULT now())")
-	const insert = "INSERT INTO public.events (ref, name, body) VALUES ('b1', 'Placed', '{}')"
+	exec("CREATE TABLE public.events (id serial, name text, body jsonb, at timestamptz NOT NULL DEFAULT now())")
+	const insert = `INSERT INTO public.events (name, body) VALUES ('Placed', '{"ref": "b1"}')`
 	file := filepath.Join(t.TempDir(), "booking.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(`aggregate: booking
 outbox: {database: "${env:BOOKINGS_DSN}", table: public.events}
-fields: {key: ref, type: name, payload: body, time: at}`), 0o600))
+fields: {key: "body:$.ref", type: name, payload: body, time: at}`), 0o600))
 	s := &stack{t: t, dir: flat().write(t), sim: harness.StartSim(t)}
 	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"BOOKINGS_DSN=" + dsn}})
 	s.applySource(file)
-	relay := harness.StartService(t, s.ebb, "relay", "--source", "booking")
+	relay := harness.StartService(t, s.ebb, "relay", "--connect", "http://connect.invalid")
 	_, admin := s.ebb.Kafka()
 	awaitRecords := func(n int64) {
 		testkit.Eventually(t, func() (bool, string) {

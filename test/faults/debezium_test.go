@@ -64,7 +64,7 @@ func (in *installation) createWorkerTopics() {
 	require.NoError(in.t, err)
 }
 
-// workerVariables returns the settings of docker-compose.yml, adapted to the installation's servers.
+// workerVariables returns the settings of deploy/compose/ebb.yml, adapted to the installation's servers.
 func (in *installation) workerVariables(address, port string) []string {
 	own, err := url.Parse(in.own.dsn)
 	require.NoError(in.t, err)

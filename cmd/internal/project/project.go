@@ -2,55 +2,26 @@
 package project
 
 import (
-	"embed"
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/schemas/jsonschema"
 )
 
-// template holds the files of a new project.
-//
-//go:embed all:template
-var template embed.FS
-
-// Init creates a project with one source and one destination in dir, and returns the paths of its
-// files.
-func Init(dir string) ([]string, error) {
-	files, err := embeddedFiles(template, "template", dir)
-	if err != nil {
-		return nil, err
-	}
-	schemaFiles, err := embeddedFiles(jsonschema.Files, ".", filepath.Join(dir, jsonschema.Dir))
-	if err != nil {
-		return nil, err
-	}
-	echo := append([]byte(jsonschema.Modeline("destination")), EchoDestination("echo", "example", "example.created")...)
-	files = slices.Concat([]File{{filepath.Join(dir, apply.DestinationDir, "echo.yaml"), echo}}, files, schemaFiles)
-	if err := Create(files); err != nil {
-		return nil, err
-	}
-	paths := make([]string, len(files))
-	for i, f := range files {
-		paths[i] = f.Path
-	}
-	return paths, nil
-}
-
-// EchoDestination returns a destination file that calls the simulator. on is YAML.
+// EchoDestination returns a destination file that calls no API. on is YAML.
 func EchoDestination(name, aggregate, on string) []byte {
-	return fmt.Appendf(nil, `# Sends each event to the simulator of "ebb up", which echoes it. Replace base_url, request, result
+	return fmt.Appendf(nil, `# A trial: Ebb itself answers this host, with the request's body. Replace base_url, request, result
 # and undo with your own API; see docs/reference/destination-files.md.
 destination: %s
 aggregate: %s
 on: %s
-base_url: "${env:SIMULATOR_URL}"
+base_url: http://%s
 idempotent: true # the API ignores a repeated Idempotency-Key
 request:
   method: POST
@@ -64,7 +35,7 @@ undo:
   body: { undo: "{{ response.id }}" }
   result:
     - succeeded: has(response.undo)
-`, name, aggregate, on)
+`, name, aggregate, on, httpcall.EchoHost)
 }
 
 // File is a file to create.
@@ -73,7 +44,17 @@ type File struct {
 	Text []byte
 }
 
+// mode makes scripts executable, because embedded files have no permissions.
+func (f File) mode() fs.FileMode {
+	if bytes.HasPrefix(f.Text, []byte("#!")) {
+		return 0o755
+	}
+	return 0o644
+}
+
 // Create writes the files and their directories. If one exists, it writes none.
+//
+// The files hold no secrets, and containers read them as other users, so Create ignores the umask.
 func Create(files []File) error {
 	for _, f := range files {
 		if _, err := os.Lstat(f.Path); err == nil {
@@ -81,19 +62,34 @@ func Create(files []File) error {
 		}
 	}
 	for _, f := range files {
-		if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
+		if err := makeReadableDir(filepath.Dir(f.Path)); err != nil {
 			return err
 		}
-		out, err := os.OpenFile(f.Path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+		out, err := os.OpenFile(f.Path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode())
 		if err != nil {
 			return err
 		}
 		_, err = out.Write(f.Text)
-		if err := errors.Join(err, out.Close()); err != nil {
+		if err := errors.Join(err, out.Chmod(f.mode()), out.Close()); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// makeReadableDir creates a directory and its parents. It leaves the permissions of existing ones unchanged.
+func makeReadableDir(dir string) error {
+	_, err := os.Stat(dir)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeReadableDir(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	return os.Chmod(dir, 0o755)
 }
 
 // WithModeline prepends the comment that selects a JSON Schema, if the file's project has the schema.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,11 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/ops/provision"
@@ -25,8 +31,10 @@ type SourceOptions struct {
 	// Draft holds what the user has specified. The rest is inferred from the table.
 	Draft                 provision.Draft
 	Sources, Destinations apply.Dir
-	// Echo also writes a destination that sends the create events to the simulator.
+	// Echo also writes a trial destination for the create events.
 	Echo bool
+	// Debezium reports whether the installation uses Kafka Connect.
+	Debezium bool
 	// DryRun writes and applies nothing.
 	DryRun bool
 }
@@ -47,7 +55,9 @@ type AddedSource struct {
 	Warnings    []string `json:"warnings,omitempty"`
 	Text        string   `json:"text"`
 	Destination string   `json:"destination,omitempty"` // the file written for Echo
-	Next        []string `json:"next,omitempty"`
+	// Reader says what streams the table. It is empty for a source without a stream of its own.
+	Reader string   `json:"reader,omitempty"`
+	Next   []string `json:"next,omitempty"`
 	// Preview is nil for a topic while Ebb is not running.
 	Preview *mapping.Report `json:"preview,omitempty"`
 }
@@ -67,6 +77,7 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	}
 	out := &AddedSource{
 		Source: spec.Aggregate, File: spec.File, Action: Checked, Warnings: checked.Warnings, Text: string(spec.Text), Preview: checked.Preview,
+		Reader: describeReader(spec, opts.Debezium, installation.Store != nil),
 	}
 	if cmderr.Is[*mapping.MismatchError](checked.Err) {
 		if opts.DryRun {
@@ -87,8 +98,11 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	if err := writeSource(spec, opts, out); err != nil {
 		return nil, err
 	}
+	if opts.Debezium {
+		out.Next = append(out.Next, connectorSteps(spec, installation.Namespace)...)
+	}
 	if checked.Err != nil || installation.Store == nil {
-		out.Next = append(out.Next, "run `ebb up` or `ebb apply` to apply the file")
+		out.Next = append(out.Next, "run `docker compose up`, `ebb up` or `ebb apply` to apply the file")
 		return out, checked.Err
 	}
 	applied := provision.Apply(ctx, installation, spec)
@@ -100,6 +114,60 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	return out, nil
 }
 
+// describeReader says what streams the table of a source, or returns "" if it has no stream.
+func describeReader(spec *sources.Spec, debezium, running bool) string {
+	needsRelay, relayOnly := errors.AsType[*connector.NeedsRelayError](connector.CheckSource(spec))
+	switch {
+	case !spec.HasStream():
+		return ""
+	case relayOnly:
+		return "Ebb's relay, because " + needsRelay.Reason
+	case debezium:
+		return "Debezium"
+	case running:
+		return "Ebb's relay, because no Kafka Connect URL is set"
+	}
+	return "Debezium where Kafka Connect runs, as with Docker Compose, and otherwise Ebb's relay"
+}
+
+// connectorSteps returns what is left to do before Debezium can stream a source.
+func connectorSteps(spec *sources.Spec, namespace names.Namespace) []string {
+	if !spec.HasStream() || connector.NeedsRelay(spec) {
+		return nil
+	}
+	var steps []string
+	variable := connector.PasswordVariable(namespace, spec.Aggregate)
+	// With Docker Compose, this process and Kafka Connect get their variables from the same file.
+	if spec.Outbox.Database != "" && os.Getenv(variable) == "" {
+		steps = append(steps, "give Kafka Connect the database password in "+variable+"; "+suggest.SaveWithCompose("sources.env"))
+	}
+	return append(steps, "run `ebb apply`, which creates the connector and checks that it runs")
+}
+
+// explainConnect adds the usual remedy to an error from connecting to a source's database.
+func explainConnect(err error) error {
+	if unset, ok := errors.AsType[*sources.UnsetError](err); ok && unset.Variable() != "" {
+		return fmt.Errorf("%w; export it, or save it in secrets/sources.env and start the Compose stack", err)
+	}
+	if errors.Is(err, pgsession.ErrInvalidDSN) {
+		return fmt.Errorf("%w; in a URL, percent-encode the password's special characters", err)
+	}
+	if isLoopbackFailure(err) {
+		return fmt.Errorf("%w; in a container, use host.docker.internal for the machine that runs Docker", auth.ExplainPostgres(err))
+	}
+	return err
+}
+
+// isLoopbackFailure reports whether err is the failure to reach a loopback address.
+func isLoopbackFailure(err error) bool {
+	dial, ok := errors.AsType[*net.OpError](err)
+	if !ok || dial.Op != "dial" {
+		return false
+	}
+	address, ok := dial.Addr.(*net.TCPAddr)
+	return ok && address.IP.IsLoopback()
+}
+
 // draftSource returns the new file, which is not written yet.
 func draftSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*sources.Spec, error) {
 	d := opts.Draft
@@ -109,7 +177,7 @@ func draftSource(ctx context.Context, installation provision.Config, opts Source
 			return nil, fmt.Errorf("%w; for a table in your own database, pass --database-env NAME", err)
 		}
 		if err != nil {
-			return nil, err
+			return nil, explainConnect(err)
 		}
 		defer conn.Close(ctx)
 		if err := d.Infer(ctx, conn); err != nil {

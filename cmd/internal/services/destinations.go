@@ -10,10 +10,6 @@ import (
 	"github.com/ebbline/ebb/producer/project"
 )
 
-// SimulatorVariable is the environment variable through which a destination file refers to the
-// simulator of `ebb up`.
-const SimulatorVariable = "SIMULATOR_URL"
-
 // BundledFiles returns the sample's files in its directory sources or consumers, so that the binary
 // runs anywhere.
 func BundledFiles(dir string) []yamlfile.File {
@@ -31,7 +27,7 @@ func BundledFiles(dir string) []yamlfile.File {
 // simulator. Other destinations get no default because the simulator responds to unknown calls with
 // 404, which a rule could mistake for the real API's answer.
 func simulatorLookup(simulatorURL string) config.Lookup {
-	bundled := map[string]bool{SimulatorVariable: true}
+	bundled := map[string]bool{}
 	for _, name := range simulator.Destinations() {
 		bundled[strings.ToUpper(name)+"_URL"] = true
 	}

@@ -2,12 +2,12 @@ package services
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
@@ -21,8 +21,8 @@ type RelayConfig struct {
 	process.Env
 	Follower *sources.Follower
 	Guard    *dbidentity.Checker
-	// Sources, if not empty, lists the only sources to stream. Slot itself is then not streamed.
-	Sources []string
+	// BesideDebezium restricts the relay to the sources that Debezium cannot stream.
+	BesideDebezium bool
 }
 
 // AddRelay adds the streams from Ebb's database and from the sources' tables to g, and registers
@@ -38,14 +38,17 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 		return err
 	}
 	ops.Registry.MustRegister(latency)
-	if len(c.Sources) == 0 {
+	if !c.BesideDebezium {
 		ops.Check(heartbeat.CheckRelay, func(context.Context) error { return r.Healthy() })
 		g.Add("relay", r.Serve)
 	}
 	// A broken source is retried often, so it uses the guard's last result instead of querying Kafka.
 	// The guard stops the service if it rejects the database later.
 	cfg.Admit = func(context.Context) error { return c.Guard.Verified() }
-	supervisor := &relay.Supervisor{Config: cfg, Sources: c.Follower, Only: c.Sources}
+	supervisor := &relay.Supervisor{Config: cfg, Sources: c.Follower}
+	if c.BesideDebezium {
+		supervisor.Filter = connector.NeedsRelay
+	}
 	g.Add("source streams", supervisor.Run)
 	g.Add("source readiness", func(ctx context.Context) error {
 		followStreams(ctx, ops, supervisor)
@@ -59,23 +62,10 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Supervisor) {
 	var checked []string
 	for set := range supervisor.Sources.Follow(ctx) {
-		var streams []string
-		for _, v := range set.Active() {
-			if v.HasStream() {
-				streams = append(streams, v.Aggregate)
-			}
-		}
-		wanted := streams
-		if len(supervisor.Only) > 0 {
-			wanted = supervisor.Only
-		}
-		for _, name := range wanted {
-			ops.Check(heartbeat.CheckSource(name), func(context.Context) error {
-				if !slices.Contains(streams, name) {
-					return errors.New("not a registered source with a table of its own; correct --source, or run `ebb apply`")
-				}
-				return supervisor.Healthy(name)
-			})
+		var wanted []string
+		for _, v := range supervisor.Select(set) {
+			wanted = append(wanted, v.Aggregate)
+			ops.Check(heartbeat.CheckSource(v.Aggregate), func(context.Context) error { return supervisor.Healthy(v.Aggregate) })
 		}
 		for _, name := range checked {
 			if !slices.Contains(wanted, name) {

@@ -26,6 +26,7 @@ func certificates(files map[string][]byte) error {
 	}
 	for _, dir := range []string{
 		dirKafka, dirGrants, dirPostgres, dirRegistry, dirConnect, dirSetup, dirOwner, dirProducer, dirPipeline, dirConsole, dirMonitor,
+		dirRelay,
 	} {
 		files[dir+"/ca.pem"] = ca.pem
 	}

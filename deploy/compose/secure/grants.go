@@ -72,6 +72,12 @@ func users(ns names.Namespace) []user {
 			identity,
 			{group: groups, prefix: true, operations: operations(read, describe)},
 		}},
+		{dirRelay, []permission{ // publishes events and the positions of its slots
+			{topic: events, prefix: true, operations: operations(read, write, describe, settings)},
+			{topic: ns.Qualify("ebb."), prefix: true, operations: operations(create, read, write, describe)},
+			presence,
+			{group: groups, prefix: true, operations: operations(describe)}, // their offsets reveal a restored database
+		}},
 		{dirConsole, []permission{ // reports consumer lag; reads events for replays
 			{topic: events, prefix: true, operations: operations(read, describe)},
 			identity, presence,

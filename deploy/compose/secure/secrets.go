@@ -22,6 +22,7 @@ const (
 	dirOwner    = "owner"
 	dirProducer = "producer"
 	dirPipeline = "pipeline"
+	dirRelay    = "relay"
 	dirConsole  = "console"
 	dirMonitor  = "monitor"
 )
@@ -87,10 +88,10 @@ func passwords(files map[string][]byte) {
 	database("ebb", "ebb", dirOwner, dirMonitor)
 	database("pipeline", "ebb", dirPipeline)
 	database("console", "ebb", dirConsole)
-	database("cdc", "ebb")
+	database("cdc", "ebb", dirRelay)
 	database("registry", "registry")
 	database("producer", "orders", dirProducer)
-	database("orders_cdc", "orders", dirOwner, dirMonitor)
+	database("orders_cdc", "orders", dirOwner, dirMonitor, dirRelay)
 	for _, u := range users(names.Default) { // every namespace has the same users
 		password := rand.Text()
 		files[dirGrants+"/"+u.name] = []byte(password)

@@ -73,9 +73,9 @@ func TestSecrets_DistributesPasswords(t *testing.T) {
 	all := files(t, root)
 	for role, clients := range map[string][]string{
 		"ebb": {"owner/pgpass", "monitor/pgpass"}, "producer": {"producer/pgpass"}, "pipeline": {"pipeline/pgpass"},
-		"console": {"console/pgpass"}, "cdc": {"connect/cdc-password"},
+		"console": {"console/pgpass"}, "cdc": {"connect/cdc-password", "relay/pgpass"},
 		"registry": {"registry/registry.properties"}, "postgres": nil,
-		"orders_cdc": {"owner/pgpass", "monitor/pgpass", "connect/orders_cdc-password"},
+		"orders_cdc": {"owner/pgpass", "monitor/pgpass", "relay/pgpass", "connect/orders_cdc-password"},
 	} {
 		holders := append([]string{"postgres/" + role}, clients...)
 		for name, text := range all {

@@ -4,7 +4,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ebb-apply
-  labels: { app.kubernetes.io/component: apply, ebb/service: apply, ebb/stage: setup }
+  labels: { app.kubernetes.io/component: apply, ebb/service: apply }
 spec:
   replicas: 1
   strategy: { type: Recreate } # two instances with different files would undo each other's changes
@@ -19,14 +19,4 @@ spec:
           args: [apply, --watch, --prune, --partitions=12]
           env:
             - name: EBB_DSN
-              valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
-            - name: EBB_ENCRYPTION_KEY # a destination that needs encryption is rejected without it
-              valueFrom: { secretKeyRef: { name: ebb-destinations, key: EBB_ENCRYPTION_KEY, optional: true } }
-          volumeMounts:
-            - { name: sources, mountPath: /etc/ebb/sources, readOnly: true }
-            - { name: destinations, mountPath: /etc/ebb/consumers, readOnly: true }
-      volumes:
-        - name: sources
-          configMap: { name: ebb-source-files }
-        - name: destinations
-          configMap: { name: ebb-destination-files }
+              valueFrom: { secretKeyRef: { name: ebb-database, key: OWNER_DSN } }

@@ -18,10 +18,10 @@ spec:
           args: [run, console]
           envFrom:
             - configMapRef: { name: ebb }
-            - secretRef: { name: ebb-destinations, optional: true } # for EBB_ENCRYPTION_KEY
+            - secretRef: { name: ebb-encryption-env }
           env:
             - name: EBB_DSN
-              valueFrom: { secretKeyRef: { name: ebb-database, key: console-dsn } }
+              valueFrom: { secretKeyRef: { name: ebb-database, key: CONSOLE_DSN } }
             - { name: EBB_HTTP, value: "127.0.0.1:8080" }
             - { name: EBB_SCHEMA_FILE, value: /var/lib/ebb/schemas.json }
           volumeMounts:
@@ -29,3 +29,8 @@ spec:
       volumes:
         - name: data
           emptyDir: { sizeLimit: 64Mi }
+        - name: secrets
+          projected:
+            sources:
+              - secret: { name: ebb-shared-secrets }
+              - secret: { name: ebb-console-secrets }

@@ -1,5 +1,6 @@
 # Monitors the pipeline, recovers from failovers and purges old data, which requires connecting as the
-# table owner. To declare failovers lossless, add EBB_FAILOVER=lossless to the ConfigMap.
+# table owner. To declare failovers lossless, add EBB_FAILOVER=lossless to the ConfigMap. Operators
+# run the CLI in this pod.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -19,9 +20,7 @@ spec:
           args: [run, monitor]
           env:
             - name: EBB_DSN
-              valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
-            - name: EBB_ENCRYPTION_KEY # a recovery stores events and requests
-              valueFrom: { secretKeyRef: { name: ebb-destinations, key: EBB_ENCRYPTION_KEY, optional: true } }
+              valueFrom: { secretKeyRef: { name: ebb-database, key: OWNER_DSN } }
 ---
 apiVersion: v1
 kind: Service

@@ -1,12 +1,12 @@
-# Publishes to Kafka without Debezium. Scale it to one replica to enable it. To switch from Debezium,
-# see docs/guides/managed-services.md.
+# Streams the sources that Debezium cannot, or every outbox if EBB_CONNECT_URL is empty. To switch
+# between the two, see docs/guides/managed-services.md.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ebb-relay
   labels: { app.kubernetes.io/component: relay, ebb/service: relay }
 spec:
-  replicas: 0
+  replicas: 1
   strategy: { type: Recreate } # a slot has only one reader
   selector:
     matchLabels: { app.kubernetes.io/component: relay }
@@ -17,9 +17,18 @@ spec:
       containers:
         - name: ebb
           args: [run, relay]
+          envFrom:
+            - configMapRef: { name: ebb }
+            - secretRef: { name: ebb-source-env }
           env:
             - name: EBB_DSN
-              valueFrom: { secretKeyRef: { name: ebb-database, key: cdc-dsn } }
+              valueFrom: { secretKeyRef: { name: ebb-database, key: CDC_DSN } }
+      volumes:
+        - name: secrets
+          projected:
+            sources:
+              - secret: { name: ebb-shared-secrets }
+              - secret: { name: ebb-cdc-secrets }
 ---
 apiVersion: v1
 kind: Service

@@ -1,5 +1,5 @@
-# Runs the setup steps in order. Each is idempotent, so the Job can run on every upgrade. Jobs are
-# immutable: delete the old one first.
+# Applies the migrations, and creates Ebb's topics and schemas. It is idempotent, so it can run on
+# every upgrade. Jobs are immutable: delete the old one first.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -20,29 +20,29 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         seccompProfile: { type: RuntimeDefault }
-      initContainers:
+      containers:
         - name: migrate # runs as the table owner to create the publication and the slot
           image: ebb
           args: [admin, migrate, --partitions=12]
-          envFrom: &addresses
+          envFrom:
             - configMapRef: { name: ebb }
+            - secretRef: { name: ebb-source-env }
+            - secretRef: { name: ebb-encryption-env }
           env:
             - name: EBB_DSN
-              valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
-          resources: &small
+              valueFrom: { secretKeyRef: { name: ebb-database, key: OWNER_DSN } }
+          resources:
             requests: { cpu: 50m, memory: 64Mi }
             limits: { memory: 256Mi }
-          securityContext: &container
+          securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
-      containers:
-        - name: producer-migrate
-          image: ebb
-          args: [run, producer, migrate]
-          envFrom: *addresses
-          env:
-            - name: SAMPLE_DSN
-              valueFrom: { secretKeyRef: { name: ebb-sample, key: dsn } }
-          resources: *small
-          securityContext: *container
+          volumeMounts:
+            - { name: secrets, mountPath: /etc/ebb/secrets, readOnly: true }
+      volumes:
+        - name: secrets
+          projected:
+            sources:
+              - secret: { name: ebb-shared-secrets }
+              - secret: { name: ebb-owner-secrets }

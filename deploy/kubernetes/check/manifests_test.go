@@ -4,6 +4,8 @@ package check
 
 import (
 	"bytes"
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -47,27 +49,120 @@ type foreign struct {
 	Spec            map[string]any    `json:"spec"`
 }
 
-func TestManifests_RenderAndDecode(t *testing.T) {
+func TestManifests(t *testing.T) {
 	t.Parallel()
 	ebb := buildEbb(t)
 
-	for _, dir := range []string{"overlays/example", "overlays/plain", "strimzi/connector", "check/testdata/console-service"} {
+	for _, dir := range []string{"overlays/example", "overlays/example/connectors", "overlays/plain"} {
 		t.Run(dir, func(t *testing.T) {
 			t.Parallel()
-			rendered, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), filepath.Join("..", dir))
-			require.NoError(t, err)
-			manifests, err := rendered.AsYaml()
-			require.NoError(t, err)
-			for doc := range bytes.SplitSeq(manifests, []byte("\n---\n")) {
-				for _, c := range containers(t, doc) {
-					requireOwnDatabase(t, c)
-					// An unknown flag causes an error before --help is handled.
-					out, err := exec.Command(ebb, append(c.Args, "--help")...).CombinedOutput()
-					require.NoError(t, err, "ebb %s: %s", strings.Join(c.Args, " "), out)
-				}
-			}
+			requireValid(t, ebb, render(t, filepath.Join("..", dir)))
 		})
 	}
+	for _, components := range [][]string{nil, {"console-service", "hpa-cpu", "network"}, {"hpa", "monitoring", "strimzi"}} {
+		t.Run(fmt.Sprint("project with ", components), func(t *testing.T) {
+			t.Parallel()
+			manifests := render(t, initProject(t, ebb, components))
+			requireValid(t, ebb, manifests)
+			require.NotRegexp(t, `(?i)sample|simulator|run\s+- producer|ebb-producer|\border\b`, string(manifests))
+		})
+	}
+	t.Run("access to secrets", func(t *testing.T) {
+		t.Parallel()
+		requireSecretAccess(t, render(t, initProject(t, ebb, nil)))
+	})
+}
+
+// initProject returns the directory of a new project whose overlay has the given components.
+func initProject(t *testing.T, ebb string, components []string) string {
+	t.Helper()
+	dir := t.TempDir()
+	out, err := exec.Command(ebb, "init", dir).CombinedOutput()
+	require.NoError(t, err, string(out))
+	var paths []string
+	for _, name := range components {
+		paths = append(paths, "deploy/kubernetes/"+name)
+	}
+	path := filepath.Join(dir, "kustomization.yaml")
+	overlay, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Contains(t, string(overlay), "components: []")
+	edited := strings.Replace(string(overlay), "components: []", "components: ["+strings.Join(paths, ", ")+"]", 1)
+	require.NoError(t, os.WriteFile(path, []byte(edited), 0o600))
+	return dir
+}
+
+func render(t *testing.T, dir string) []byte {
+	t.Helper()
+	rendered, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
+	require.NoError(t, err)
+	manifests, err := rendered.AsYaml()
+	require.NoError(t, err)
+	return manifests
+}
+
+func requireValid(t *testing.T, ebb string, manifests []byte) {
+	t.Helper()
+	for doc := range bytes.SplitSeq(manifests, []byte("\n---\n")) {
+		pod := podSpec(t, doc)
+		for _, c := range pod.Containers {
+			for _, mount := range c.VolumeMounts {
+				defined := slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name })
+				require.True(t, defined, "ebb %s lacks the volume %s", strings.Join(c.Args, " "), mount.Name)
+			}
+			requireOwnDatabase(t, c)
+			require.Contains(t, c.Image, ":", "the overlay must set the image")
+			require.NotEmpty(t, c.EnvFrom, "ebb %s lacks the shared settings", strings.Join(c.Args, " "))
+			// An unknown flag causes an error before --help is handled.
+			out, err := exec.Command(ebb, append(c.Args, "--help")...).CombinedOutput()
+			require.NoError(t, err, "ebb %s: %s", strings.Join(c.Args, " "), out)
+		}
+	}
+}
+
+// requireSecretAccess checks that each command can read exactly the Secrets that it needs.
+func requireSecretAccess(t *testing.T, manifests []byte) {
+	t.Helper()
+	have := map[string][]string{}
+	for doc := range bytes.SplitSeq(manifests, []byte("\n---\n")) {
+		pod := podSpec(t, doc)
+		for _, c := range pod.Containers {
+			have[strings.Join(c.Args[:2], " ")] = secretsOf(pod, c)
+		}
+	}
+	owner := []string{"ebb-encryption-env", "ebb-owner-secrets", "ebb-shared-secrets", "ebb-source-env"}
+	caller := []string{"ebb-destination-env", "ebb-encryption-env", "ebb-pipeline-secrets", "ebb-shared-secrets", "ebb-source-env"}
+	require.Equal(t, map[string][]string{
+		"admin migrate":   owner,
+		"apply --watch":   owner,
+		"run monitor":     owner,
+		"run relay":       {"ebb-cdc-secrets", "ebb-shared-secrets", "ebb-source-env"},
+		"run consumer":    caller,
+		"run compensator": caller,
+		"run console":     {"ebb-console-secrets", "ebb-encryption-env", "ebb-shared-secrets"},
+	}, have)
+}
+
+// secretsOf returns the sorted names of the Secrets in a container's environment or secrets directory.
+func secretsOf(pod corev1.PodSpec, c corev1.Container) (names []string) {
+	for _, from := range c.EnvFrom {
+		if from.SecretRef != nil {
+			names = append(names, from.SecretRef.Name)
+		}
+	}
+	for _, volume := range pod.Volumes {
+		mounted := slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool {
+			return m.Name == volume.Name && m.MountPath == "/etc/ebb/secrets"
+		})
+		if !mounted {
+			continue
+		}
+		for _, source := range volume.Projected.Sources {
+			names = append(names, source.Secret.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func buildEbb(t *testing.T) string {
@@ -97,8 +192,8 @@ func requireOwnDatabase(t *testing.T, c corev1.Container) {
 	require.Equal(t, []string{want}, variables, "ebb %s", strings.Join(c.Args, " "))
 }
 
-// containers decodes a manifest and returns the containers that run ebb.
-func containers(t *testing.T, doc []byte) []corev1.Container {
+// podSpec decodes a manifest and returns its pod, which is empty unless it is a Deployment or a Job.
+func podSpec(t *testing.T, doc []byte) corev1.PodSpec {
 	t.Helper()
 	var head metav1.TypeMeta
 	require.NoError(t, yaml.Unmarshal(doc, &head))
@@ -108,9 +203,9 @@ func containers(t *testing.T, doc []byte) []corev1.Container {
 	require.NoError(t, yaml.UnmarshalStrict(doc, v), string(doc))
 	switch v := v.(type) {
 	case *appsv1.Deployment:
-		return append(v.Spec.Template.Spec.InitContainers, v.Spec.Template.Spec.Containers...)
+		return v.Spec.Template.Spec
 	case *batchv1.Job:
-		return append(v.Spec.Template.Spec.InitContainers, v.Spec.Template.Spec.Containers...)
+		return v.Spec.Template.Spec
 	}
-	return nil
+	return corev1.PodSpec{}
 }

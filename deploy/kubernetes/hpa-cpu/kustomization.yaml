@@ -1,11 +1,9 @@
-# An alternative to hpa for clusters without prometheus-adapter. It scales on CPU and also covers
-# the producer. CPU is a weaker signal, because a consumer waiting on a slow destination uses none.
+# An alternative to hpa for clusters without prometheus-adapter. It scales on CPU, which is a weaker
+# signal, because a consumer waiting on a slow destination uses none.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components:
   - ../hpa
-resources:
-  - producer.yaml
 patches:
   - target: { kind: HorizontalPodAutoscaler }
     patch: |
@@ -14,7 +12,3 @@ patches:
         value:
           - type: Resource
             resource: { name: cpu, target: { type: Utilization, averageUtilization: 150 } }
-  - target: { kind: Deployment, name: ebb-producer }
-    patch: |
-      - op: remove
-        path: /spec/replicas

@@ -47,8 +47,8 @@ spec:
         - ipBlock: { cidr: 0.0.0.0/0, except: [169.254.0.0/16] }
         - ipBlock: { cidr: "::/0", except: ["fe80::/10", "fd00:ec2::254/128"] }
 ---
-# Clients of the order API and, with console-service, of the console: pods with this label in this
-# namespace, or any pod in a namespace that has it.
+# Clients of a port named http, such as the console's with console-service: pods with this label in
+# this namespace, or any pod in a namespace that has it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -56,7 +56,6 @@ metadata:
 spec:
   podSelector:
     matchLabels: { app.kubernetes.io/name: ebb }
-    matchExpressions: [{ key: ebb/service, operator: In, values: [producer, console] }]
   policyTypes: [Ingress]
   ingress:
     - from:

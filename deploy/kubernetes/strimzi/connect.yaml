@@ -1,4 +1,5 @@
-# Kafka Connect with Debezium. Strimzi builds the image and pushes it to `output`.
+# Kafka Connect with Debezium. Strimzi builds the image and pushes it to `output`. Create the Secret
+# ebb-cdc, and add each source's EBB_CDC_PASSWORD_NAME to `env` in your overlay.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaConnect
 metadata:
@@ -37,7 +38,6 @@ spec:
         - { name: EBB_CDC_USER, valueFrom: { secretKeyRef: { name: ebb-cdc, key: user } } }
         - { name: EBB_CDC_PASSWORD, valueFrom: { secretKeyRef: { name: ebb-cdc, key: password } } }
         - { name: EBB_CDC_SSLMODE, valueFrom: { secretKeyRef: { name: ebb-cdc, key: sslmode } } }
-        - { name: EBB_CDC_PASSWORD_ORDER, valueFrom: { secretKeyRef: { name: ebb-cdc, key: order-password } } }
 ---
 # Strimzi restricts the REST API to its operator, but `ebb run monitor` also needs access.
 apiVersion: networking.k8s.io/v1

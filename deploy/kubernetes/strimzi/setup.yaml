@@ -6,7 +6,7 @@ metadata:
 spec:
   template:
     spec:
-      initContainers:
+      containers:
         - name: migrate
           args: [admin, migrate]
           env:

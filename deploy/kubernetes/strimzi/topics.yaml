@@ -1,16 +1,5 @@
-# The topics that `ebb admin migrate` and `ebb apply` would otherwise create. replicas is omitted to
-# use the broker's default.
-apiVersion: kafka.strimzi.io/v1
-kind: KafkaTopic
-metadata:
-  name: outbox.event.order
-  labels: { strimzi.io/cluster: kafka }
-spec:
-  partitions: 12
-  config:
-    cleanup.policy: delete
-    retention.ms: "604800000"
----
+# The topics that `ebb admin migrate` would otherwise create. replicas is omitted to use the broker's
+# default. Declare the topic of each source in your overlay.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaTopic
 metadata:

@@ -82,7 +82,7 @@ func (s *stack) testImage(t *testing.T) {
 	image, err := s.docker.Client().ImageInspect(t.Context(), s.image)
 	require.NoError(t, err)
 	require.Less(t, image.Size, int64(55_000_000))
-	for _, service := range []string{"apply", "producer", "console", "consumers", "compensator", "monitor", "simulator"} {
+	for _, service := range []string{"apply", "relay", "producer", "console", "consumers", "compensator", "monitor", "simulator"} {
 		info, err := s.container(t, service).Inspect(t.Context())
 		require.NoError(t, err)
 		require.True(t, info.HostConfig.ReadonlyRootfs, service)
@@ -104,21 +104,11 @@ func (s *stack) testSampleIsAnOrdinarySource(t *testing.T) {
 	require.Equal(t, "f", s.sql(t, ebbDB, "SELECT has_database_privilege('producer', 'ebb', 'CONNECT')"))
 }
 
-// TestRecover_WithoutSample starts and recovers the stack as a user who has deleted the sample's files would.
-func TestRecover_WithoutSample(t *testing.T) {
-	s := newStack(t)
-	s.run(t, "rm sources/orders.yaml consumers/*.yaml")
-	s.start(t)
-	s.awaitSuccess(t, checkStatus)
-	s.testBookings(t)
-	s.run(t, "make compose-recover")
-}
-
 // testKillServices kills everything except PostgreSQL and Kafka under load.
 func (s *stack) testKillServices(t *testing.T) {
 	d := s.startDemo(t, 1, 300)
 	d.awaitAccepted(t, 180)
-	s.run(t, "docker compose kill apply producer console consumers compensator monitor simulator connect registry")
+	s.run(t, "docker compose kill apply relay producer console consumers compensator monitor simulator connect registry")
 	t.Logf("killed with %d sagas open", s.openSagas(t))
 	s.up(t)
 	d.verify(t)
@@ -126,9 +116,9 @@ func (s *stack) testKillServices(t *testing.T) {
 
 func (s *stack) testOperatorCommands(t *testing.T) {
 	s.awaitSuccess(t, checkStatus)
-	s.exec(t, "monitor", "ebb", "recover", "--dry-run")
-	s.exec(t, "monitor", "ebb", "saga", "list", "--status", "needs-action")
-	s.exec(t, "monitor", "ebb", "saga", "show", "21")
+	s.run(t, "ebb recover --dry-run")
+	s.run(t, "ebb saga list --status needs-action")
+	s.run(t, "ebb saga show 21")
 	s.exec(t, "monitor", "ebb", "run", "simulator", "ledger", "--check")
 	s.get(t, "producer", "8080/tcp", "/readyz")
 	s.get(t, "console", "8080/tcp", "/readyz")
@@ -141,14 +131,14 @@ func (s *stack) testTroubleshooting(t *testing.T) {
 		commands := testkit.ShellLines(readFile(t, page))
 		require.NotEmpty(t, commands, page)
 		for _, command := range commands {
-			if script := "docker compose exec -T monitor " + command; command == "ebb status" || command == "ebb status --all" {
-				s.awaitSuccess(t, script) // these exit 1 until the stack has settled from earlier outages
+			if command == "ebb status" || command == "ebb status --all" {
+				s.awaitSuccess(t, command) // these exit 1 until the stack has settled from earlier outages
 			} else {
-				s.run(t, script)
+				s.run(t, command)
 			}
 		}
 	}
-	s.run(t, "make compose-recover RECOVER_FLAGS='--since 24h'")
+	s.run(t, "deploy/compose/recover --since 24h")
 }
 
 // testSetupIsIdempotent also shows that the registry kept its schemas across restarts.
@@ -206,7 +196,7 @@ func (s *stack) testObservability(t *testing.T) {
 	}
 	s.run(t, "docker compose --profile observability up --detach --wait "+services)
 
-	for query, want := range map[string]string{`sum(up{job="ebb"})`: "8", `count(ebb_slot_lag_bytes{subject="outbox"})`: "1"} {
+	for query, want := range map[string]string{`sum(up)`: "9", `count(ebb_slot_lag_bytes{subject="outbox"})`: "1"} {
 		eventually(t, func() (bool, string) {
 			body := s.get(t, "prometheus", "9090/tcp", "/api/v1/query?query="+url.QueryEscape(query))
 			var response struct {

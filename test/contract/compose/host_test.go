@@ -32,22 +32,14 @@ undo:
 // testHostAPI connects an API on the host as described in docs/guides/deploy.md.
 func (s *stack) testHostAPI(t *testing.T) {
 	var received sync.Map // Authorization header by "AGGREGATE PATH"
-	api := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	port := serveOnHost(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		received.Store(r.Header.Get("X-Aggregate-Id")+" "+r.URL.Path, r.Header.Get("Authorization"))
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, `{"ok":true}`)
 	}))
-	listener, err := net.Listen("tcp", ":0") // containers cannot reach the host's loopback address
-	require.NoError(t, err)
-	require.NoError(t, api.Listener.Close())
-	api.Listener = listener
-	api.Start()
-	t.Cleanup(api.Close)
 
-	_, settings, _ := strings.Cut(readFile(t, "docs/guides/deploy.md"), "```ini\n")
-	settings, _, _ = strings.Cut(settings, "```")
+	settings := documentedFile(t, deployPage, "secrets/destinations.env")
 	require.Contains(t, settings, "PAYMENTS_URL=http://host.docker.internal:9000")
-	port := strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
 	s.writeFile(t, "secrets/destinations.env", strings.ReplaceAll(settings, "9000", port))
 	s.up(t)
 	s.writeFile(t, "consumers/payments.yaml", hostDestination)
@@ -73,4 +65,17 @@ func (s *stack) testHostAPI(t *testing.T) {
 	}
 	s.run(t, "rm consumers/payments.yaml")
 	s.awaitRemoved(t, "payments")
+}
+
+// serveOnHost serves an API that containers can reach at host.docker.internal, and returns its port.
+func serveOnHost(t *testing.T, handler http.Handler) string {
+	t.Helper()
+	api := httptest.NewUnstartedServer(handler)
+	listener, err := net.Listen("tcp", ":0") // containers cannot reach the host's loopback address
+	require.NoError(t, err)
+	require.NoError(t, api.Listener.Close())
+	api.Listener = listener
+	api.Start()
+	t.Cleanup(api.Close)
+	return strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
 }

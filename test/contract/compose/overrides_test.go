@@ -28,6 +28,7 @@ func TestSecure(t *testing.T) {
 			require.Empty(t, info.HostConfig.PortBindings, service)
 		}
 	})
+	t.Run("Relay", s.testRelay)
 	t.Run("Troubleshooting", func(t *testing.T) {
 		s.awaitSuccess(t, checkStatus)
 		s.testTroubleshooting(t)
@@ -39,6 +40,18 @@ func TestSecure(t *testing.T) {
 		s.up(t, flags)
 		s.startDemo(t, 1, 130).verify(t)
 	})
+}
+
+// testRelay adds a source that Debezium cannot read, so that the relay uses its permissions.
+func (s *stack) testRelay(t *testing.T) {
+	s.sql(t, ordersDB, `CREATE TABLE orders.guests (id serial, event_type text, payload jsonb, created_at timestamptz NOT NULL DEFAULT now());
+		ALTER TABLE orders.guests OWNER TO producer`)
+	added := s.run(t, "ebb source add orders.guests --database-env SAMPLE_DSN --aggregate guest --field 'key=$.name' "+
+		"--created-by registered --echo")
+	require.Contains(t, added, "reader: Ebb's relay")
+	s.run(t, "ebb apply")
+	s.sql(t, ordersDB, `INSERT INTO orders.guests (event_type, payload) VALUES ('registered', '{"name": "ada"}')`)
+	s.awaitSuccess(t, "ebb saga list | grep 'guest/ada.*COMPLETED'")
 }
 
 // testRejectsClients checks that each misconfigured client fails and names the setting to fix.

@@ -50,10 +50,17 @@ func (s *shop) confirmedOrder(t *testing.T) string {
 	return id
 }
 
-// follow runs the commands in a section of the backup guide.
+// follow runs the commands in a section of the backup guide, with its additions for the sample.
 func (s *shop) follow(t *testing.T, heading string) {
 	t.Helper()
-	t.Log(s.run(t, documented(t, backupPage, heading)))
+	var script strings.Builder
+	for line := range strings.Lines(documented(t, backupPage, heading)) {
+		script.WriteString(strings.Replace(line, "compose stop apply", "compose stop producer apply", 1))
+		if strings.Contains(line, "ebb.dump") {
+			script.WriteString(strings.ReplaceAll(line, "ebb", "orders"))
+		}
+	}
+	t.Log(s.run(t, script.String()))
 }
 
 // recoverFails requires recovery to fail and leave the services stopped. It returns the output.
@@ -62,7 +69,7 @@ func (s *shop) recoverFails(t *testing.T) string {
 	out, err := s.try(t, documented(t, backupPage, "Recover"))
 	t.Log(out)
 	require.Error(t, err)
-	for _, service := range []string{"apply", "producer", "console", "consumers", "compensator", "monitor"} {
+	for _, service := range []string{"apply", "relay", "producer", "console", "consumers", "compensator", "monitor"} {
 		require.Empty(t, s.containers(t, service), "%s is running", service)
 	}
 	return out

@@ -42,6 +42,7 @@ type stack struct {
 	image   string
 	dir     string   // working directory of commands
 	files   []string // compose files, relative to dir
+	labels  string   // path of the compose file that labels the project's resources
 	env     []string
 	docker  *testcontainers.DockerProvider
 	// handles caches containers by ID, because each handle holds a connection to the reaper.
@@ -62,15 +63,28 @@ func startStack(t *testing.T, overrides ...string) *stack {
 // newStack is like startStack, but only prepares the project's directory.
 func newStack(t *testing.T, overrides ...string) *stack {
 	t.Helper()
+	s := newShell(t)
+	s.dir = s.copyProject(t)
+	s.useFiles(t, append([]string{"docker-compose.yml"}, overrides...)...)
+	return s
+}
+
+// newShell returns a stack that has no compose files yet. Its commands run in the repository, with ebb on
+// the PATH.
+func newShell(t *testing.T) *stack {
+	t.Helper()
 	docker, err := testcontainers.NewDockerProvider()
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = docker.Close() })
 
 	s := &stack{
 		project: "ebb-test-" + strings.ToLower(rand.Text()[:8]), image: cmp.Or(os.Getenv(imageVariable), "ebb:test"),
-		dir: root, env: os.Environ(), docker: docker, handles: map[string]testcontainers.Container{}, lastFailure: new(atomic.Value),
+		dir: root, labels: filepath.Join(t.TempDir(), "labels.json"),
+		docker: docker, handles: map[string]testcontainers.Container{}, lastFailure: new(atomic.Value),
 	}
-	s.dir = s.copyProject(t)
+	// The developer's settings could select another installation.
+	s.env = slices.DeleteFunc(os.Environ(), func(setting string) bool { return strings.HasPrefix(setting, "EBB_") })
+	s.installBinary(t)
 	s.setenv("MAKEFLAGS", "") // do not inherit variables from the make that runs the tests
 	s.setenv("USER", "test")  // recorded as the operator
 	s.setenv("COMPOSE_PROJECT_NAME", s.project)
@@ -78,15 +92,33 @@ func newStack(t *testing.T, overrides ...string) *stack {
 	for _, name := range strings.Fields("EBB CONSOLE SIMULATOR POSTGRES KAFKA CONNECT REGISTRY PROMETHEUS GRAFANA") {
 		s.setenv(name+"_PORT", "0")
 	}
-	s.addFiles(t, append([]string{"docker-compose.yml"}, overrides...)...)
+	return s
+}
 
+// installBinary puts ebb on the PATH of subsequent commands.
+func (s *stack) installBinary(t *testing.T) {
+	t.Helper()
+	dir := t.TempDir()
+	s.setenv("PATH", dir+":"+os.Getenv("PATH"))
+	binary := filepath.Join(dir, "ebb")
+	built := os.Getenv("EBB_TEST_BINARY")
+	if built == "" {
+		s.run(t, "go build -buildvcs=false -o "+strconv.Quote(binary)+" ./cmd/ebb")
+		return
+	}
+	require.NoError(t, os.Symlink(built, binary))
+}
+
+// useFiles sets the project's first compose files, and removes the stack when the test finishes.
+func (s *stack) useFiles(t *testing.T, files ...string) {
+	t.Helper()
+	s.addFiles(t, files...)
 	t.Cleanup(func() {
 		if t.Failed() {
 			s.logDiagnostics(t)
 		}
 		s.run(t, "docker compose --profile '*' down --volumes --remove-orphans --rmi local --timeout 0")
 	})
-	return s
 }
 
 // start builds the image if necessary, starts the stack and waits until it is healthy.
@@ -129,9 +161,8 @@ func (s *stack) addFiles(t *testing.T, files ...string) {
 	}
 	data, err := json.Marshal(override)
 	require.NoError(t, err)
-	const name = "test/labels.json" // outside the build context
-	s.writeFile(t, name, string(data))
-	s.setenv("COMPOSE_FILE", strings.Join(s.files, ":")+":"+name)
+	require.NoError(t, os.WriteFile(s.labels, data, 0o600))
+	s.setenv("COMPOSE_FILE", strings.Join(s.files, ":")+":"+s.labels)
 }
 
 // writeFile atomically writes a project file that the containers can read.
@@ -342,6 +373,15 @@ func readFile(t *testing.T, name string) string {
 	data, err := os.ReadFile(filepath.Join(root, name))
 	require.NoError(t, err)
 	return string(data)
+}
+
+// documentedFile returns the code block of a Markdown page that starts with a comment naming the file.
+func documentedFile(t *testing.T, page, name string) string {
+	t.Helper()
+	_, text, found := strings.Cut(readFile(t, page), "\n# "+name+"\n")
+	require.True(t, found, "%s does not show %s", page, name)
+	text, _, _ = strings.Cut(text, "```")
+	return text
 }
 
 // documented returns the first shell block under a second-level heading of a Markdown page.

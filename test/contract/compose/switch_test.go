@@ -13,12 +13,9 @@ import (
 func TestRecover_SwitchReaders(t *testing.T) {
 	steps := documentedBlocks(t, "docs/guides/managed-services.md", "Switch between Debezium and the relay")
 	require.Len(t, steps, 2)
-	const (
-		ebb          = `ebb() { docker compose run --rm --no-deps -T migrate "$@"; }` + "\n"
-		stopServices = "docker compose stop apply console consumers compensator monitor"
-	)
-	toRelay := ebb + steps[0]
-	toDebezium := ebb + steps[1]
+	const stopServices = "docker compose stop apply relay console consumers compensator monitor"
+	toRelay := steps[0]
+	toDebezium := steps[1]
 
 	s := &shop{stack: startStack(t), want: map[string]string{}}
 	for range 2 {
@@ -27,7 +24,7 @@ func TestRecover_SwitchReaders(t *testing.T) {
 		s.order(t)
 		t.Log(s.run(t, toRelay))
 		s.order(t) // while nothing reads the slots
-		relay, err := s.output(t, "docker compose run --rm --no-deps --detach --env EBB_CONNECT_URL= migrate run relay")
+		relay, err := s.output(t, "docker compose run --rm --no-deps --detach --env EBB_CONNECT_URL= relay")
 		require.NoError(t, err)
 		s.up(t, "--no-deps consumers compensator")
 		s.verify(t)

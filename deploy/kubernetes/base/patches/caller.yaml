@@ -9,20 +9,20 @@ spec:
         - name: ebb
           envFrom:
             - configMapRef: { name: ebb }
-            - configMapRef: { name: ebb-destination-urls }
-            - secretRef: { name: ebb-destinations, optional: true } # for EBB_ENCRYPTION_KEY
-            - secretRef: { name: ebb-sources, optional: true } # for outcome webhooks
+            - secretRef: { name: ebb-source-env } # for outcome webhooks
+            - secretRef: { name: ebb-destination-env }
+            - secretRef: { name: ebb-encryption-env }
           env:
             - name: EBB_DSN
-              valueFrom: { secretKeyRef: { name: ebb-database, key: pipeline-dsn } }
+              valueFrom: { secretKeyRef: { name: ebb-database, key: PIPELINE_DSN } }
             - { name: EBB_SCHEMA_FILE, value: /var/lib/ebb/schemas.json }
           volumeMounts:
             - { name: data, mountPath: /var/lib/ebb }
-            # Each key of the Secret is also mounted as a file, ${file:secrets/KEY} in a destination
-            # file. Updates need no restart.
-            - { name: secrets, mountPath: /etc/ebb/secrets, readOnly: true }
       volumes:
         - name: data
           emptyDir: { sizeLimit: 64Mi }
         - name: secrets
-          secret: { secretName: ebb-destinations, optional: true }
+          projected:
+            sources:
+              - secret: { name: ebb-shared-secrets }
+              - secret: { name: ebb-pipeline-secrets }

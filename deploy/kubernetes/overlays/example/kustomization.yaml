@@ -6,7 +6,9 @@ namespace: ebb
 resources:
   - namespace.yaml
   - ../../base
+  - order-topic.yaml
 components:
+  - ../../sample
   - ../../strimzi
   - ../../hpa
   - ../../monitoring
@@ -22,8 +24,12 @@ configMapGenerator:
       - EBB_BROKERS=kafka-kafka-bootstrap:9092
       - EBB_REGISTRY_URL=http://registry:8080/apis/ccompat/v7
       - EBB_CONNECT_URL=http://ebb-connect-connect-api:8083
-  - name: ebb-destination-urls
-    behavior: merge
-    literals:
-      - BILLING_URL=https://billing.internal.example.com
       - EBB_ALLOW_PRIVATE=10.0.0.0/8 # allow destinations in this private range
+patches:
+  - target: { kind: KafkaConnect }
+    patch: |
+      - op: add
+        path: /spec/template/connectContainer/env/-
+        value:
+          name: EBB_CDC_PASSWORD_ORDER
+          valueFrom: { secretKeyRef: { name: ebb-source-env, key: EBB_CDC_PASSWORD_ORDER } }

@@ -5,9 +5,16 @@ kind: Kustomization
 namespace: ebb
 resources:
   - ../../base
+  - producer-hpa.yaml
 components:
+  - ../../sample
   - ../../hpa-cpu
 images:
   - name: ebb
     newName: registry.example.com/ebb
     newTag: 0.1.0
+patches:
+  - target: { kind: Deployment, name: ebb-producer }
+    patch: |
+      - op: remove
+        path: /spec/replicas

@@ -32,7 +32,7 @@ spec:
     message.prefix.exclude.list: "ebb\\.heartbeat"
     offset.mismatch.strategy: "no_validation"
     plugin.name: "pgoutput"
-    poll.interval.ms: "10"
+    poll.interval.ms: "35"
     predicates: "isOutbox"
     predicates.isOutbox.pattern: "ebb\\.ebb\\.outbox"
     predicates.isOutbox.type: "org.apache.kafka.connect.transforms.predicates.TopicNameMatches"

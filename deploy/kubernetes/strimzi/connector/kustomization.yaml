@@ -5,4 +5,3 @@ kind: Kustomization
 namespace: ebb
 resources:
   - connector.yaml
-  - order.yaml

@@ -33,8 +33,6 @@ spec:
       containers:
         - name: ebb
           image: ebb
-          envFrom:
-            - configMapRef: { name: ebb }
           env:
             - { name: EBB_OPS, value: "0.0.0.0:8081" }
           ports:
@@ -59,3 +57,6 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
+          volumeMounts:
+            # ${file:secrets/NAME} resolves here. Updates need no restart. Each Deployment defines the volume.
+            - { name: secrets, mountPath: /etc/ebb/secrets, readOnly: true }

@@ -33,7 +33,7 @@ spec:
     message.prefix.exclude.list: ".*"
     offset.mismatch.strategy: "no_validation"
     plugin.name: "pgoutput"
-    poll.interval.ms: "10"
+    poll.interval.ms: "35"
     predicates: "isOutbox"
     predicates.isOutbox.pattern: "ebb_outbox_order\\..*"
     predicates.isOutbox.type: "org.apache.kafka.connect.transforms.predicates.TopicNameMatches"

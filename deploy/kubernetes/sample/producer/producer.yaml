@@ -15,9 +15,11 @@ spec:
       containers:
         - name: ebb
           args: [run, producer]
+          envFrom:
+            - configMapRef: { name: ebb }
           env:
             - name: SAMPLE_DSN
-              valueFrom: { secretKeyRef: { name: ebb-sample, key: dsn } }
+              valueFrom: { secretKeyRef: { name: ebb-database, key: PRODUCER_DSN } }
             - { name: EBB_HTTP, value: "0.0.0.0:8080" }
             - { name: EBB_USERS, value: /etc/ebb/users/users.yaml }
             - { name: EBB_SCHEMA_FILE, value: /var/lib/ebb/schemas.json }
@@ -31,6 +33,8 @@ spec:
       volumes:
         - name: data
           emptyDir: { sizeLimit: 64Mi }
+        - name: secrets
+          secret: { secretName: ebb-shared-secrets }
         - name: users
           secret: { secretName: ebb-users }
 ---

@@ -6,4 +6,4 @@ spec:
   scaleTargetRef: { apiVersion: apps/v1, kind: Deployment, name: ebb-producer }
   minReplicas: 2
   maxReplicas: 6
-  metrics: [] # set in kustomization.yaml
+  metrics: [] # set by the component hpa-cpu

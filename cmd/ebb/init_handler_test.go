@@ -1,0 +1,74 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// enterWorkspace changes to an empty directory that has a stand-in for a clone of Ebb in "my ebb".
+func enterWorkspace(t *testing.T) {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("my ebb", 0o755))
+	require.NoError(t, os.WriteFile("my ebb/go.mod", []byte("module github.com/ebbline/ebb\n"), 0o600))
+}
+
+func requireFileContains(t *testing.T, path, part string) {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Contains(t, string(text), part)
+}
+
+func TestInitHandler_ExistingProject(t *testing.T) {
+	enterWorkspace(t)
+	requireExit(t, exitOK, "init", "shop", "--example")
+	t.Chdir("shop")
+	requireExit(t, exitOK, "init", ".", "--handler", "payments", "--clone", "../my ebb")
+	requireExit(t, exitOK, "check")
+	requireFileContains(t, "consumers/payments.yaml", `on: ["example.created"]`)
+	requireFileContains(t, "handlers/payments/go.mod", `replace github.com/ebbline/ebb => "../../../my ebb"`)
+	requireFileContains(t, "handlers/payments/Dockerfile", "ARG EBB_IMAGE=ebb:local\n")
+
+	require.NoError(t, os.WriteFile("handlers/payments/handler.go", []byte("edited"), 0o600))
+	requireExit(t, exitUsage, "init", ".", "--handler", "payments", "--clone", "../my ebb")
+	requireFileContains(t, "handlers/payments/handler.go", "edited")
+}
+
+func TestInitHandler_ReleaseNeedsNoClone(t *testing.T) {
+	enterWorkspace(t)
+	release = "v0.3.0"
+	releaseImage = "registry.example/ebb:v0.3.0"
+	t.Cleanup(func() {
+		release = ""
+		releaseImage = ""
+	})
+	requireExit(t, exitOK, "init", "shop", "--handler", "payments", "--aggregate", "order", "--on", "OrderCreated")
+	requireFileContains(t, "shop/handlers/payments/go.mod", "require github.com/ebbline/ebb v0.3.0\n")
+	requireFileContains(t, "shop/handlers/payments/Dockerfile", "ARG EBB_IMAGE=registry.example/ebb:v0.3.0\n")
+	requireFileContains(t, "shop/deploy/compose/ebb.yml", "${EBB_IMAGE:-registry.example/ebb:v0.3.0}")
+	for _, name := range []string{"go.mod", "Dockerfile", "compose.yml"} {
+		text, err := os.ReadFile(filepath.Join("shop/handlers/payments", name))
+		require.NoError(t, err)
+		require.NotRegexp(t, "replace|clone", string(text))
+	}
+}
+
+func TestInitHandler_BadInputWritesNothing(t *testing.T) {
+	enterWorkspace(t)
+	for want, args := range map[string][]string{
+		"require --handler":     {"--clone", "my ebb"},
+		"pass --clone DIR":      {"--handler", "payments", "--aggregate", "order", "--on", "OrderCreated"},
+		"is not a clone of Ebb": {"--handler", "payments", "--aggregate", "order", "--on", "OrderCreated", "--clone", "."},
+		"would be invalid":      {"--handler", "../payments", "--aggregate", "order", "--on", "OrderCreated", "--clone", "my ebb"},
+		"--on is required":      {"--handler", "payments", "--aggregate", "order", "--clone", "my ebb"},
+	} {
+		status, _, stderr := ebb(t, append([]string{"init", "shop"}, args...)...)
+		require.Equal(t, exitUsage, status, stderr)
+		require.Contains(t, stderr, want)
+		require.NoDirExists(t, "shop")
+	}
+}

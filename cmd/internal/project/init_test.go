@@ -1,0 +1,85 @@
+package project
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/deploy"
+)
+
+func readText(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func initProject(t *testing.T, dir string) Initialized {
+	t.Helper()
+	result, err := Init(dir, InitOptions{Image: LocalImage})
+	require.NoError(t, err)
+	return result
+}
+
+func TestInit_WritesOnlyMissingFiles(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	initProject(t, dir)
+	settings := readText(t, dir, ".env")
+	edited := filepath.Join(dir, "docker-compose.yml")
+	deleted := filepath.Join(dir, deploy.ComposeFile)
+	require.NoError(t, os.WriteFile(edited, []byte("edited"), 0o600))
+	require.NoError(t, os.Remove(deleted))
+
+	require.Equal(t, Initialized{Written: []string{deleted}, Kept: []string{edited}}, initProject(t, dir))
+	require.Equal(t, "edited", readText(t, edited))
+	require.Equal(t, settings, readText(t, dir, ".env"), "new passwords would lock the services out")
+}
+
+func TestInit_DeploysNoSample(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, path := range initProject(t, dir).Written {
+		if !strings.HasSuffix(path, ".json") {
+			require.NotRegexp(t, `(?i)simulator|sample|\bdemo\b|orders_cdc`, readText(t, path), path)
+		}
+	}
+}
+
+func TestInit_SetsImageOfOverlay(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	_, err := Init(dir, InitOptions{Image: "registry.example:5000/ebb:0.3"})
+	require.NoError(t, err)
+	require.Contains(t, readText(t, dir, "kustomization.yaml"), `{ name: ebb, newName: registry.example:5000/ebb, newTag: "0.3" }`)
+}
+
+func TestInit_RejectsAnotherApplicationsDirectory(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{".env", "compose.yaml", "docker-compose.yml"} {
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("theirs"), 0o600))
+		_, err := Init(dir, InitOptions{Image: LocalImage})
+		require.ErrorContains(t, err, name+" already exists")
+		require.NoDirExists(t, filepath.Join(dir, deploy.Dir))
+	}
+}
+
+// A project uses the defaults in the Compose file, and the repository's tests use its .env.
+func TestInit_SetsEveryComposeVariable(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	initProject(t, dir)
+	for _, m := range regexp.MustCompile(`\$\{(\w+)(?::-([^}]+))?\}`).FindAllStringSubmatch(readText(t, dir, deploy.ComposeFile), -1) {
+		if m[2] == "" {
+			require.Contains(t, readText(t, dir, ".env"), "\n"+m[1]+"=")
+		} else {
+			require.Contains(t, readText(t, "../../../.env"), "\n"+m[1]+"="+m[2]+"\n")
+		}
+	}
+}

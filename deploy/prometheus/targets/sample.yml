@@ -1,0 +1,2 @@
+- targets: ["producer:8081"]
+  labels: { service: producer }
