@@ -19,7 +19,8 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// apiEnv is the environment variable that makes this program run as the API process.
+// apiEnv is the environment variable that makes this program run as the API process. Its value is the
+// IP address to listen on.
 const apiEnv = "EBB_BENCHMARK_API"
 
 // apiLatency is the API's response time.
@@ -40,13 +41,13 @@ type apiProcess struct {
 	stdin io.Closer
 }
 
-func startAPI() (*apiProcess, error) {
+func startAPI(ip string) (*apiProcess, error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	cmd := exec.Command(exe)
-	cmd.Env = append(os.Environ(), apiEnv+"=1")
+	cmd.Env = append(os.Environ(), apiEnv+"="+ip)
 	cmd.Stderr = os.Stderr
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -91,7 +92,7 @@ func (a *apiProcess) ledger(ctx context.Context) (l ledger, err error) {
 // the parent exits.
 func serveAPI(ctx context.Context) error {
 	var lc net.ListenConfig
-	ln, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
+	ln, err := lc.Listen(ctx, "tcp", net.JoinHostPort(os.Getenv(apiEnv), "0"))
 	if err != nil {
 		return err
 	}

@@ -92,7 +92,7 @@ func TestParseOptions(t *testing.T) {
 	o, err = parseOptions([]string{"--rounds", "3", "--quick"})
 	require.NoError(t, err)
 	require.Equal(t, 3, o.rounds)
-	require.Equal(t, "throughput", o.scenarios[0].name)
+	require.Equal(t, "compose", o.scenarios[0].name)
 
 	for want, args := range map[string][]string{
 		`unknown scenario "idel"`: {"idel"},

@@ -88,7 +88,7 @@ func replicas(ctx context.Context, b *bench) error {
 				}
 				perOrder[n] = w.perOrder(w.cpu.ebb + w.cpu.postgres)
 				name := fmt.Sprintf("%d× consumer: ", n)
-				b.record(name+"orders/s", w.orders/w.seconds)
+				b.record(name+"orders/s", w.rate())
 				b.record(name+"CPU per order in Ebb and its broker, ms", w.perOrder(w.cpu.ebb))
 				b.record(name+"CPU per order in PostgreSQL, ms", w.perOrder(w.cpu.postgres))
 				// Pools keep their idle sessions, so this is the peak.
@@ -103,6 +103,52 @@ func replicas(ctx context.Context, b *bench) error {
 	}
 	b.expect("4× / 1× consumer: CPU per order", perOrder[4]/perOrder[1], atMost, 1.4)
 	return nil
+}
+
+const bystanderFile = `destination: %s
+aggregate: order
+on: OrderStatusUpdated
+base_url: "${env:NOTIFICATIONS_URL}"
+request: { url: /unused }
+result: [{ succeeded: status == 200 }]
+undo: none
+`
+
+// bystanders runs the sample at a fixed rate, with and without destinations that subscribe only to a
+// type that is never published.
+func bystanders(ctx context.Context, b *bench) error {
+	var cpu, offsetRows []float64
+	for _, n := range []int{0, scaled(b, 200, 10)} {
+		w, err := measureBystanders(ctx, b, n)
+		if err != nil {
+			return err
+		}
+		cpu = append(cpu, w.cpuPerOrder())
+		offsetRows = append(offsetRows, w.writes.offsetRows/w.orders)
+		b.recordSteady(fmt.Sprint(n, " bystanders"), w)
+	}
+	b.expect("with / without: CPU per order", cpu[1]/cpu[0], atMost, 1.3)
+	b.record("with / without: offset rows per order", offsetRows[1]/offsetRows[0])
+	return nil
+}
+
+func measureBystanders(ctx context.Context, b *bench, n int) (w window, err error) {
+	err = b.withHost(ctx, withoutStatistics, func(ctx context.Context, h *host) error {
+		if err := h.copyFiles("consumers/*.yaml"); err != nil {
+			return err
+		}
+		for i := range n {
+			name := fmt.Sprint("bystander", i)
+			if err := h.writeFile("consumers/"+name+".yaml", fmt.Appendf(nil, bystanderFile, name)); err != nil {
+				return err
+			}
+		}
+		return runProgram(ctx, h, startSample, func(p program) error {
+			w, err = observe(ctx, h, p, steadyRate, scaled(b, 30*time.Second, time.Second))
+			return err
+		})
+	})
+	return w, err
 }
 
 // snapshot runs the sample at a fixed rate, with and without a transaction like that of pg_dump,
@@ -201,7 +247,33 @@ func storage(ctx context.Context, b *bench) error {
 			return err
 		}
 	}
-	return nil
+	return sampleStorage(ctx, b)
+}
+
+// sampleStorage measures the growth per order of the sample, whose steps also store undo requests.
+func sampleStorage(ctx context.Context, b *bench) error {
+	return b.withHost(ctx, withoutStatistics, func(ctx context.Context, h *host) error {
+		return runProgram(ctx, h, startSample, func(p program) error {
+			orders, _ := p.table()
+			service := &host{db: orders, fail: h.fail}
+			const serviceSize = `SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND relnamespace = 'orders'::regnamespace`
+			before := h.tableSizes(ctx)
+			serviceBefore := service.number(ctx, serviceSize)
+			l := startLoad(ctx, h, p, 3*steadyRate)
+			err := l.await(ctx, scaled(b, 10_000, 200))
+			l.stop()
+			if err != nil {
+				return err
+			}
+			n := float64(l.finished.Load())
+			after := h.tableSizes(ctx)
+			for _, table := range []string{"ebb.outbox", allTables} {
+				b.record("sample: bytes per order in "+table, (after[table]-before[table])/n)
+			}
+			b.record("sample: bytes per order in the order service's tables", (service.number(ctx, serviceSize)-serviceBefore)/n)
+			return nil
+		})
+	})
 }
 
 // allTables is the key of the total size of Ebb's schema.

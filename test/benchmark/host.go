@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"os"
@@ -29,6 +30,9 @@ type host struct {
 	db   *pgxpool.Pool
 	env  []string // added to the environment of ebb
 
+	apiHost    string         // IP address on which the API listens
+	containers map[string]int // process that runs each Compose service and its health checks
+
 	pids     []int       // of the ebb processes
 	fail     func(error) // cancels the run
 	cleanups []func()    // called in reverse order
@@ -40,18 +44,30 @@ const sessionName = "benchmark"
 // withHost calls run with a fresh host. It cancels the context if an ebb process exits. If
 // statistics is true, the server tracks statements, which costs some CPU.
 func (b *bench) withHost(ctx context.Context, statistics bool, run func(context.Context, *host) error) error {
+	return b.withBareHost(ctx, func(ctx context.Context, h *host) error {
+		if err := h.startPostgres(ctx, statistics); err != nil {
+			return err
+		}
+		return run(ctx, h)
+	})
+}
+
+// withBareHost is like withHost, but starts no PostgreSQL server.
+func (b *bench) withBareHost(ctx context.Context, run func(context.Context, *host) error) error {
+	dir, err := os.MkdirTemp("", "ebb-benchmark-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	h := &host{ebb: b.ebb, sync: !b.quick, fail: cancel}
+	h := &host{ebb: b.ebb, sync: !b.quick, dir: dir, apiHost: "127.0.0.1", fail: cancel}
 	defer func() {
 		for _, cleanup := range slices.Backward(h.cleanups) {
 			cleanup()
 		}
 	}()
-	if err := h.startPostgres(ctx, statistics); err != nil {
-		return err
-	}
-	err := run(ctx, h)
+	err = run(ctx, h)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -67,12 +83,7 @@ const (
 // cleanup registers a function to call when the run finishes.
 func (h *host) cleanup(f func()) { h.cleanups = append(h.cleanups, f) }
 
-func (h *host) startPostgres(ctx context.Context, statistics bool) (err error) {
-	h.dir, err = os.MkdirTemp("", "ebb-benchmark-")
-	if err != nil {
-		return err
-	}
-	h.cleanup(func() { _ = os.RemoveAll(h.dir) })
+func (h *host) startPostgres(ctx context.Context, statistics bool) error {
 	server := pgserver.Config{
 		DataDir: filepath.Join(h.dir, "postgres"), Sync: h.sync, Ephemeral: true, Logger: slog.New(slog.DiscardHandler),
 	}
@@ -107,6 +118,46 @@ func (h *host) openPool(ctx context.Context, dsn string) (*pgxpool.Pool, error) 
 	}
 	h.cleanup(pool.Close)
 	return pool, nil
+}
+
+// copyFiles copies the repository's files and directories that match the patterns to the same paths in
+// the working directory.
+func (h *host) copyFiles(patterns ...string) error {
+	root := os.DirFS(repository)
+	copyFile := func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if entry.IsDir() {
+			return nil
+		}
+		text, err := fs.ReadFile(root, name)
+		if err != nil {
+			return err
+		}
+		return h.writeFile(name, text)
+	}
+	for _, pattern := range patterns {
+		names, err := fs.Glob(root, pattern)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			if err := fs.WalkDir(root, name, copyFile); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// writeFile writes a file in the working directory. Containers can read and execute it.
+func (h *host) writeFile(name string, content []byte) error {
+	path := filepath.Join(h.dir, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, content, 0o755)
 }
 
 func (h *host) command(ctx context.Context, args ...string) *exec.Cmd {

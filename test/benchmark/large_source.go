@@ -70,7 +70,7 @@ func (s shop) addLargeSource(ctx context.Context, b *bench) error {
 	if _, err := s.launch(ctx, "--infra"); err != nil {
 		return err
 	}
-	if err := (shopConfig{subscribers: 1}).writeFiles(s.dir, server.URL); err != nil {
+	if err := (shopConfig{subscribers: 1}).writeFiles(s.host, server.URL); err != nil {
 		return err
 	}
 	timed := shopSource + "fields: { time: created_at }\n"

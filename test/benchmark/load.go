@@ -31,7 +31,7 @@ type starter func(ctx context.Context, h *host, api string) (program, error)
 
 // runProgram starts the API and a program, calls run, and compares their ledgers.
 func runProgram(ctx context.Context, h *host, start starter, run func(program) error) error {
-	api, err := startAPI()
+	api, err := startAPI(h.apiHost)
 	if err != nil {
 		return err
 	}
@@ -128,11 +128,18 @@ type window struct {
 	orders   float64 // that reached a final status
 	seconds  float64
 	cpu      cpu
+	writes   writes
 	p50, p99 float64 // milliseconds from creation to final status
 }
 
 // perOrder converts seconds in the window to milliseconds per order.
 func (w window) perOrder(seconds float64) float64 { return seconds * 1000 / w.orders }
+
+// cpuPerOrder returns the milliseconds of CPU per order in all processes.
+func (w window) cpuPerOrder() float64 { return w.perOrder(w.cpu.total()) }
+
+// rate returns the orders per second.
+func (w window) rate() float64 { return w.orders / w.seconds }
 
 // observe puts a program under load and measures it for the given length of time, after a warm-up.
 // It extends the window until an order has finished in it, and returns when all orders have.
@@ -145,6 +152,7 @@ func observe(ctx context.Context, h *host, p program, rate int, length time.Dura
 	sleep.For(ctx, length/4)
 	from := time.Now()
 	before := h.cpu(ctx)
+	written := h.writes(ctx)
 	sleep.For(ctx, length)
 	db, table := p.table()
 	ended := table + " WHERE status <> 'PENDING' AND updated_at >= $1"
@@ -158,7 +166,7 @@ func observe(ctx context.Context, h *host, p program, rate int, length time.Dura
 		return window{}, err
 	}
 	to := time.Now()
-	w := window{seconds: to.Sub(from).Seconds(), cpu: h.cpu(ctx).since(before)}
+	w := window{seconds: to.Sub(from).Seconds(), cpu: h.cpu(ctx).since(before), writes: h.writes(ctx).since(written)}
 	l.stop()
 	err := db.QueryRow(ctx, `SELECT count(*), percentile_cont(0.5) WITHIN GROUP (ORDER BY took),
 	percentile_cont(0.99) WITHIN GROUP (ORDER BY took)

@@ -19,6 +19,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -73,8 +74,8 @@ func parseOptions(args []string) (o options, err error) {
 	if o.rounds < 1 {
 		return o, errors.New("--rounds must be at least 1")
 	}
-	if o.baseline != "" && !slices.ContainsFunc(o.scenarios, func(s scenario) bool { return s.name == defaultScenario }) {
-		return o, fmt.Errorf("--baseline applies only to the %s scenario", defaultScenario)
+	if o.baseline != "" && !slices.ContainsFunc(o.scenarios, func(s scenario) bool { return slices.Contains(defaultScenarios, s.name) }) {
+		return o, fmt.Errorf("--baseline applies only to the scenarios %s", strings.Join(defaultScenarios, " and "))
 	}
 	return o, nil
 }
@@ -109,6 +110,7 @@ func benchmark(ctx context.Context) error {
 		defer func() { _ = os.RemoveAll(dir) }()
 		o.ebb = filepath.Join(dir, "ebb")
 		build := exec.CommandContext(ctx, "go", "build", "-C", repository, "-buildvcs=false", "-o", o.ebb, "./cmd/ebb")
+		build.Env = append(os.Environ(), "CGO_ENABLED=0") // the image has no C library
 		if out, err := build.CombinedOutput(); err != nil {
 			return fmt.Errorf("build ebb: %w\n%s", err, out)
 		}

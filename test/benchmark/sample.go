@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -30,7 +28,7 @@ type sample struct {
 
 // startSample runs the sample in one process.
 func startSample(ctx context.Context, h *host, api string) (program, error) {
-	setDestinationURLs(h, api)
+	h.env = append(h.env, destinationURLs(api)...)
 	at, err := h.up(ctx)
 	if err != nil {
 		return nil, err
@@ -41,12 +39,8 @@ func startSample(ctx context.Context, h *host, api string) (program, error) {
 // splitSample runs the sample with one process per service, and the given number of consumers.
 func splitSample(consumers int) starter {
 	return func(ctx context.Context, h *host, api string) (program, error) {
-		setDestinationURLs(h, api)
-		files, err := filepath.Abs(filepath.Join(repository, "consumers"))
-		if err != nil {
-			return nil, err
-		}
-		if err := os.Symlink(files, filepath.Join(h.dir, "consumers")); err != nil {
+		h.env = append(h.env, destinationURLs(api)...)
+		if err := h.copyFiles("consumers/*.yaml"); err != nil {
 			return nil, err
 		}
 		at, err := h.upSplit(ctx, append(slices.Repeat([]string{"consumer"}, consumers), "relay", "compensator")...)
@@ -60,10 +54,12 @@ func splitSample(consumers int) starter {
 	}
 }
 
-func setDestinationURLs(h *host, api string) {
+// destinationURLs returns the variables that point the shipped destinations at the API.
+func destinationURLs(api string) (env []string) {
 	for _, name := range []string{"INVENTORY", "FRAUDCHECK", "SHIPPING", "BILLING", "NOTIFICATIONS"} {
-		h.env = append(h.env, name+"_URL="+api)
+		env = append(env, name+"_URL="+api)
 	}
+	return env
 }
 
 func connectSample(ctx context.Context, h *host, at addresses) (program, error) {
@@ -118,15 +114,26 @@ func (s *sample) watch(ctx context.Context) {
 	}
 }
 
-func (s *sample) order(ctx context.Context, customer string) error {
+// create commits an order and its event.
+func (s *sample) create(ctx context.Context, customer string) error {
 	amount, err := order.ParseAmount(orderAmount, 2)
 	if err != nil {
 		return err
 	}
 	n := order.New{CustomerID: customer, Amount: amount, Currency: "USD", ShippingType: order.Domestic}
-	if _, err := s.store.Create(ctx, n, order.Request{}); err != nil {
+	_, err = s.store.Create(ctx, n, order.Request{})
+	return err
+}
+
+func (s *sample) order(ctx context.Context, customer string) error {
+	if err := s.create(ctx, customer); err != nil {
 		return err
 	}
+	return s.awaitFinished(ctx)
+}
+
+// awaitFinished waits until one more saga has finished.
+func (s *sample) awaitFinished(ctx context.Context) error {
 	late := time.NewTimer(stallTimeout)
 	defer late.Stop()
 	select {

@@ -13,7 +13,8 @@ type scenario struct {
 	run           func(context.Context, *bench) error
 }
 
-const defaultScenario = "throughput"
+// defaultScenarios run if none is named. Only they can compare Ebb with a baseline.
+var defaultScenarios = []string{"compose", "embedded"}
 
 var scenarios = []scenario{
 	{"hot-aggregate", "100 orders behind an aggregate whose calls are slow or throttled", hotAggregate},
@@ -27,13 +28,15 @@ var scenarios = []scenario{
 	{"replicas", "CPU per order and database sessions with one and four consumer processes", replicas},
 	{"snapshot", "pages read per order during 31,000 orders, with and without an open snapshot", snapshot},
 	{"storage", "bytes per order by table, with small bodies and with bodies of 1 to 20 KB", storage},
-	{defaultScenario, "throughput, latency and CPU compared with a plain worker pool (default)", throughput},
+	{"bystanders", "CPU and offset rows per order with 200 destinations that do not subscribe to the event", bystanders},
+	{"embedded", "throughput, latency and CPU of `ebb up`, compared with a plain worker pool (default)", embedded},
+	{"compose", "throughput, latency and CPU per container of the Compose stack; needs Docker on Linux (default)", compose},
 }
 
-// selectScenarios returns the named scenarios, or the default if there are no names.
+// selectScenarios returns the named scenarios, or the defaults if there are no names.
 func selectScenarios(names []string) (selected []scenario, err error) {
 	if len(names) == 0 {
-		names = []string{defaultScenario}
+		names = defaultScenarios
 	}
 	var known []string
 	for _, s := range scenarios {

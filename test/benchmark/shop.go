@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 )
 
 // shop is a source with a plain outbox table, for scenarios that need workloads other than the
@@ -65,7 +63,7 @@ func (b *bench) withShop(ctx context.Context, cfg shopConfig, run func(context.C
 		if _, err := h.db.Exec(ctx, shopTable); err != nil {
 			return err
 		}
-		if err := cfg.writeFiles(h.dir, server.URL); err != nil {
+		if err := cfg.writeFiles(h, server.URL); err != nil {
 			return err
 		}
 		if cfg.split {
@@ -80,7 +78,7 @@ func (b *bench) withShop(ctx context.Context, cfg shopConfig, run func(context.C
 	})
 }
 
-func (cfg shopConfig) writeFiles(dir, url string) error {
+func (cfg shopConfig) writeFiles(h *host, url string) error {
 	files := map[string]string{"sources/purchase.yaml": shopSource}
 	for i := range cfg.subscribers + cfg.bystanders {
 		name := fmt.Sprint("d", i)
@@ -99,11 +97,7 @@ func (cfg shopConfig) writeFiles(dir, url string) error {
 		files["consumers/"+name+".yaml"] = fmt.Sprintf(shopDestination, name, d.on, url, "") + d.keys
 	}
 	for name, text := range files {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		if err := h.writeFile(name, []byte(text)); err != nil {
 			return err
 		}
 	}

@@ -13,49 +13,80 @@ import (
 
 // cpu holds user and system time in seconds. The values are NaN on systems without /proc.
 type cpu struct {
-	postgres float64
-	ebb      float64 // includes the embedded broker
-	rest     float64 // the API, the load generator and the plain pool
+	postgres   float64
+	ebb        float64            // includes the embedded broker
+	rest       float64            // the API, the load generator and the plain pool
+	containers map[string]float64 // by Compose service; postgres and ebb are then zero
 }
 
-func (c cpu) total() float64 { return c.postgres + c.ebb + c.rest }
+func (c cpu) total() float64 {
+	total := c.postgres + c.ebb + c.rest
+	for _, seconds := range c.containers {
+		total += seconds
+	}
+	return total
+}
 
 func (c cpu) since(earlier cpu) cpu {
-	return cpu{c.postgres - earlier.postgres, c.ebb - earlier.ebb, c.rest - earlier.rest}
+	used := cpu{c.postgres - earlier.postgres, c.ebb - earlier.ebb, c.rest - earlier.rest, map[string]float64{}}
+	for service, seconds := range c.containers {
+		used.containers[service] = seconds - earlier.containers[service]
+	}
+	return used
 }
 
-// cpu returns the CPU time that this process and its descendants have used.
+// cpu returns the CPU time that this process, its descendants and the host's containers have used.
 func (h *host) cpu(ctx context.Context) (c cpu) {
-	parents := map[int]int{}
-	ticks := map[int]int{}
-	paths, _ := filepath.Glob("/proc/[0-9]*/stat")
-	if len(paths) == 0 {
-		return cpu{math.NaN(), math.NaN(), math.NaN()}
+	all := readProcesses()
+	if len(all) == 0 {
+		return cpu{postgres: math.NaN(), ebb: math.NaN(), rest: math.NaN()}
 	}
-	for _, path := range paths {
-		if text, err := os.ReadFile(path); err == nil { // otherwise the process has exited
-			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
-			parents[pid], ticks[pid] = parseStat(text)
-		}
+	c.containers = map[string]float64{}
+	for service, pid := range h.containers {
+		c.containers[service] = all.treeSeconds(pid)
 	}
-	var tree func(root int) float64
-	tree = func(root int) float64 {
-		const ticksPerSecond = 100 // USER_HZ, the same on all Linux systems
-		seconds := float64(ticks[root]) / ticksPerSecond
-		for pid, parent := range parents {
-			if parent == root {
-				seconds += tree(pid)
-			}
-		}
-		return seconds
+	if h.containers == nil {
+		checkpointer := int(h.number(ctx, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
+		c.postgres = all.treeSeconds(all[checkpointer].parent)
 	}
-	checkpointer := int(h.number(ctx, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
-	c.postgres = tree(parents[checkpointer])
 	for _, pid := range h.pids {
-		c.ebb += tree(pid)
+		c.ebb += all.treeSeconds(pid)
 	}
-	c.rest = tree(os.Getpid()) - c.postgres - c.ebb
+	c.rest = all.treeSeconds(os.Getpid()) - c.postgres - c.ebb
 	return c
+}
+
+// processes holds the machine's processes by ID.
+type processes map[int]process
+
+type process struct{ parent, ticks int }
+
+// readProcesses returns no processes on systems without /proc.
+func readProcesses() processes {
+	all := processes{}
+	paths, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			continue // the process has exited
+		}
+		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
+		parent, ticks := parseStat(text)
+		all[pid] = process{parent, ticks}
+	}
+	return all
+}
+
+// treeSeconds returns the CPU time of a process and its descendants.
+func (all processes) treeSeconds(root int) float64 {
+	const ticksPerSecond = 100 // USER_HZ, the same on all Linux systems
+	seconds := float64(all[root].ticks) / ticksPerSecond
+	for pid, p := range all {
+		if p.parent == root {
+			seconds += all.treeSeconds(pid)
+		}
+	}
+	return seconds
 }
 
 // parseStat returns a process's parent PID and its CPU time, including that of exited children.
@@ -104,4 +135,23 @@ func (h *host) statements(ctx context.Context) (s statements) {
 		h.fail(fmt.Errorf("read pg_stat_statements: %w", err))
 	}
 	return s
+}
+
+// writes holds a server's write counters.
+type writes struct {
+	transactions float64 // that wrote, in any database
+	offsetRows   float64 // written to ebb.offsets; sessions report these up to a second late
+}
+
+func (w writes) since(earlier writes) writes {
+	return writes{w.transactions - earlier.transactions, w.offsetRows - earlier.offsetRows}
+}
+
+// writes returns the totals so far. An error cancels the run.
+func (h *host) writes(ctx context.Context) writes {
+	return writes{
+		transactions: h.number(ctx, "SELECT pg_snapshot_xmax(pg_current_snapshot())::text::float8"),
+		offsetRows: h.number(ctx,
+			"SELECT coalesce(sum(n_tup_ins + n_tup_upd), 0) FROM pg_stat_user_tables WHERE (schemaname, relname) = ('ebb', 'offsets')"),
+	}
 }

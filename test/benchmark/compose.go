@@ -1,0 +1,180 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+)
+
+// compose measures docker-compose.yml as shipped, except that the destinations call the benchmark's API.
+func compose(ctx context.Context, b *bench) error {
+	if runtime.GOOS != "linux" {
+		return errors.New("the Docker engine must run on this machine, which requires Linux")
+	}
+	ebb, err := measureVersions(ctx, b, func(ctx context.Context, binary string) (speed, error) { return measureCompose(ctx, b, binary) })
+	if err != nil {
+		return err
+	}
+	b.expect(fmt.Sprintf("p50 at %d orders/s, ms", steadyRate), ebb.steady.p50, under, 120)
+	return nil
+}
+
+func measureCompose(ctx context.Context, b *bench, binary string) (s speed, err error) {
+	length := scaled(b, 20*time.Second, time.Second)
+	err = b.withBareHost(ctx, func(ctx context.Context, h *host) error {
+		h.ebb = binary
+		// Containers reach the host at this address, and other machines do not.
+		h.apiHost, err = h.docker(ctx, "network", "inspect", "bridge", "--format", "{{(index .IPAM.Config 0).Gateway}}")
+		if err != nil {
+			return err
+		}
+		return runProgram(ctx, h, startCompose, func(p program) error {
+			// Kafka and Connect use much more CPU until the JVM has compiled their code, so full load
+			// comes first, after a warm-up.
+			if _, err := observe(ctx, h, p, fullLoad, 3*length); err != nil {
+				return err
+			}
+			s.full, err = observe(ctx, h, p, fullLoad, length)
+			if err != nil {
+				return err
+			}
+			s.steady, err = observe(ctx, h, p, steadyRate, length)
+			return err
+		})
+	})
+	return s, err
+}
+
+// startCompose runs the sample in a new Compose project. The project is a copy without the developer's
+// secrets, which may point to real APIs.
+func startCompose(ctx context.Context, h *host, api string) (program, error) {
+	if err := h.copyFiles("docker-compose.yml", ".env", "deploy", "sources/*.yaml", "consumers/*.yaml"); err != nil {
+		return nil, err
+	}
+	if err := h.writeFile("secrets/destinations.env", []byte(strings.Join(destinationURLs(api), "\n"))); err != nil {
+		return nil, err
+	}
+	project := filepath.Base(h.dir)
+	if err := h.buildImage(ctx, project); err != nil {
+		return nil, err
+	}
+	kafkaPort, err := freePort() // the broker advertises it, so Docker cannot choose it
+	if err != nil {
+		return nil, err
+	}
+	h.env = append(h.env, "COMPOSE_PROJECT_NAME="+project, "COMPOSE_FILE=docker-compose.yml", "EBB_IMAGE="+project, "EBB_NAMESPACE=",
+		"POSTGRES_PASSWORD=postgres", fmt.Sprint("KAFKA_PORT=", kafkaPort))
+	for _, name := range []string{"EBB", "CONSOLE", "SIMULATOR", "POSTGRES", "CONNECT", "REGISTRY"} {
+		h.env = append(h.env, name+"_PORT=0")
+	}
+	h.cleanup(func() { _, _ = h.docker(context.WithoutCancel(ctx), "compose", "down", "--volumes", "--timeout", "0") })
+	if _, err := h.docker(ctx, "compose", "up", "--detach", "--wait", "--no-build"); err != nil {
+		return nil, err
+	}
+	if err := h.findContainers(ctx); err != nil {
+		return nil, err
+	}
+	return connectCompose(ctx, h, kafkaPort)
+}
+
+func connectCompose(ctx context.Context, h *host, kafkaPort int) (program, error) {
+	postgres, err := h.docker(ctx, "compose", "port", "postgres", "5432")
+	if err != nil {
+		return nil, err
+	}
+	registry, err := h.docker(ctx, "compose", "port", "registry", "8080")
+	if err != nil {
+		return nil, err
+	}
+	server := "postgres://postgres:postgres@" + postgres
+	h.db, err = h.openPool(ctx, server+"/ebb")
+	if err != nil {
+		return nil, err
+	}
+	return connectSample(ctx, h, addresses{
+		Brokers:   []string{fmt.Sprint("127.0.0.1:", kafkaPort)},
+		Registry:  []string{"http://" + registry + "/apis/ccompat/v7"},
+		Variables: map[string]string{"SAMPLE_DSN": server + "/orders"},
+	})
+}
+
+// dockerfile is the last stage of Ebb's Dockerfile, for a binary that is already built.
+const dockerfile = `FROM gcr.io/distroless/static-debian12:nonroot
+COPY ebb /usr/local/bin/ebb
+COPY --chown=65532:65532 data /var/lib/ebb
+WORKDIR /etc/ebb
+ENTRYPOINT ["/usr/local/bin/ebb"]
+`
+
+// buildImage builds an image of the host's binary, which is removed when the run finishes.
+func (h *host) buildImage(ctx context.Context, name string) error {
+	binary, err := os.ReadFile(h.ebb)
+	if err != nil {
+		return err
+	}
+	for path, content := range map[string][]byte{"image/Dockerfile": []byte(dockerfile), "image/ebb": binary, "image/data/.keep": nil} {
+		if err := h.writeFile(path, content); err != nil {
+			return err
+		}
+	}
+	h.cleanup(func() { _, _ = h.docker(context.WithoutCancel(ctx), "image", "rm", name) })
+	_, err = h.docker(ctx, "build", "--tag", name, "image")
+	return err
+}
+
+// findContainers sets h.containers to the parent of each running container's main process.
+func (h *host) findContainers(ctx context.Context) error {
+	ids, err := h.docker(ctx, "compose", "ps", "--quiet")
+	if err != nil {
+		return err
+	}
+	const format = `{{index .Config.Labels "com.docker.compose.service"}} {{.State.Pid}}`
+	lines, err := h.docker(ctx, append([]string{"inspect", "--format", format}, strings.Fields(ids)...)...)
+	if err != nil {
+		return err
+	}
+	all := readProcesses()
+	h.containers = map[string]int{}
+	for line := range strings.Lines(lines) {
+		var service string
+		var pid int
+		if _, err := fmt.Sscan(line, &service, &pid); err != nil {
+			return fmt.Errorf("parse container %q: %w", line, err)
+		}
+		if all[pid].parent <= 1 {
+			return fmt.Errorf("cannot see the processes of %s; the Docker engine must run on this machine", service)
+		}
+		h.containers[service] = all[pid].parent
+	}
+	return nil
+}
+
+// docker runs a docker command in the working directory and returns its output.
+func (h *host) docker(ctx context.Context, args ...string) (string, error) {
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, "docker", args...)
+	cmd.Dir = h.dir
+	cmd.Env = append(os.Environ(), h.env...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("docker %s: %w\n%s", strings.Join(args, " "), err, &stderr)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+func freePort() (int, error) {
+	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		return 0, err
+	}
+	return ln.Addr().(*net.TCPAddr).Port, ln.Close()
+}
