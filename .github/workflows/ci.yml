@@ -15,7 +15,7 @@ concurrency:
 jobs:
   make:
     name: make ${{ matrix.args }}
-    # The runner image includes PostgreSQL, Docker, Chrome, npm, Python and a C compiler.
+    # The runner image includes PostgreSQL, Docker, kind, Chrome, npm, Python and a C compiler.
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
@@ -41,6 +41,9 @@ jobs:
           - contract
           - compose-test
           - compose-recover-test
+          - compose-secure-test
+          - compose-scale-test
+          - kubernetes-test
     steps:
       - uses: actions/checkout@v5
         with:
@@ -54,4 +57,10 @@ jobs:
       - name: Install Prometheus
         if: matrix.args == 'alerts'
         run: sudo apt-get update && sudo apt-get install -y prometheus
+      - name: Create a Kubernetes cluster
+        if: matrix.args == 'kubernetes-test'
+        run: |
+          kind create cluster --kubeconfig "$RUNNER_TEMP/kubeconfig" --wait 5m
+          echo "KUBECONFIG=$RUNNER_TEMP/kubeconfig" >>"$GITHUB_ENV"
+          echo 'EBB_TEST_LOAD_IMAGE=kind load docker-image' >>"$GITHUB_ENV"
       - run: make ${{ matrix.args }}

@@ -1,0 +1,12 @@
+aggregate: @SOURCE@
+outbox:
+  database: "@DATABASE@"
+  table: public.@SOURCE@_outbox
+fields:
+  id: id
+  key: @KEY@
+  type: event_type
+  payload: payload
+  time: created_at
+created_by: placed
+canceled_by: canceled
