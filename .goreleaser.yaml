@@ -13,7 +13,10 @@ builds:
     goos: [linux, darwin]
     goarch: [amd64, arm64]
     flags: [-trimpath]
-    ldflags: ["-s -w -X main.release=v{{ .Version }}"]
+    ldflags:
+      - -s -w -X main.release=v{{ .Version }}
+      # The release workflow pushes this image first. A snapshot has none.
+      - "{{ if not .IsSnapshot }}-X main.releaseImage={{ .Env.RELEASE_IMAGE }}{{ end }}"
     mod_timestamp: "{{ .CommitTimestamp }}"
 
 archives:
@@ -34,4 +37,5 @@ changelog:
 
 release:
   draft: true
+  prerelease: auto
   github: { owner: ebbline, name: ebb }
