@@ -1,0 +1,36 @@
+package docs
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/migrate"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// frozen holds a checksum of every migration. Add a line for a new one, and never change a line:
+// existing databases do not run a migration again. The first migrations include the DDL of package
+// outbox, so a change to that DDL must keep the old text for them and add a migration.
+var frozen = map[string]string{
+	"ebb/migrations/0001_sagas.sql":     "d99ef954bb00f4ae",
+	"ebb/migrations/0002_journal.sql":   "566e9872069c594e",
+	"orders/migrations/0001_orders.sql": "d92c67d0666f57ba",
+}
+
+func TestMigrations_AreFrozen(t *testing.T) {
+	t.Parallel()
+	got := map[string]string{}
+	for _, s := range []migrate.Schema{sagastore.Schema(names.Default), postgres.Schema()} {
+		all, err := s.Migrations()
+		require.NoError(t, err)
+		for _, m := range all {
+			got[s.Name+"/"+m.File] = fmt.Sprintf("%.8x", sha256.Sum256([]byte(m.SQL)))
+		}
+	}
+	require.Equal(t, frozen, got, "do not edit a released migration; add a new numbered file")
+}
