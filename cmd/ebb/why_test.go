@@ -38,7 +38,7 @@ result:
   - succeeded: has(response.id)
   - rejected: status == 422 && response.code == "customer_unknown"
 undo: none
-compensation_hold: { count: 1, percent: 1 }
+compensation_hold: { count: 1, percent: 1, window: 1h }
 `
 )
 
@@ -118,11 +118,15 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 
 	save("crm", partnerFile)
 	ends("COMPLETED", create("g")...)
-	waiting = create("h-reject-crm", "i-reject-crm", "j-reject-crm")
-	next, nextForAll = says(waiting[2], `Undo on hold. crm returned 4\d\d`)
+	// The hold starts with the second rejection, and concurrent orders can be rejected in any sequence.
+	ends("COMPENSATED", create("h-reject-crm")...)
+	waiting = create("i-reject-crm", "j-reject-crm")
+	const onHold = `Undo on hold. crm returned 4\d\d`
+	says(waiting[0], onHold)
+	next, nextForAll = says(waiting[1], onHold)
 	_, compensate, _ := strings.Cut(next, "if the rejection is valid: ")
 	does(strings.Trim(compensate, "`") + " --yes")
-	ends("COMPENSATED", waiting[2])
+	ends("COMPENSATED", waiting[1])
 	_, compensate, _ = strings.Cut(nextForAll, "if the rejections are valid: ")
 	does(compensate + " --yes")
 	ends("COMPENSATED", waiting...)
