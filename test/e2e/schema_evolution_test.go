@@ -125,8 +125,13 @@ func TestSchemaEvolution(t *testing.T) {
 	require.Nil(t, s.order(id).Attention)
 	require.Equal(t, "0", s.deadLetters(testkit.TopicOrder))
 	s.orders.AwaitAllFinished(s.n)
-	for _, found := range harness.Violations(t, s.ebb, s.sim) { // a pricing request has no external effect
-		require.Contains(t, found, "pricing do succeeded without an effect")
-	}
+	s.until(func() (bool, string) {
+		for _, found := range harness.Violations(t, s.ebb, s.sim) {
+			if !contains(found, "pricing do succeeded without an effect") { // a pricing request has none
+				return false, found
+			}
+		}
+		return true, ""
+	})
 	harness.RequireNoLeak(t, s.ebb, canary)
 }

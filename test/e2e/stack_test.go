@@ -434,10 +434,7 @@ func (s *stack) duplicateRecord(topic, eventType string, times int) {
 func (s *stack) oracle() {
 	s.t.Helper()
 	s.orders.AwaitAllFinished(s.n)
-	s.until(func() (bool, string) {
-		found := harness.Violations(s.t, s.ebb, s.sim)
-		return len(found) == 0, strings.Join(found, "\n")
-	})
+	harness.Oracle(s.t, s.ebb, s.sim)
 	for _, c := range s.sim.Calls(simulator.Filter{}) {
 		require.Equal(s.t, "Bearer "+canary, c.Header.Get("Authorization"))
 	}

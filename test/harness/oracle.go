@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -18,16 +19,18 @@ import (
 
 // Oracle checks I1, I2 and I3, as well as G3 and G4 to the extent that they are observable in
 // requests. It reports each violation with the order's history. The pipeline must be running and
-// idle (see AwaitAllFinished).
+// idle (see AwaitAllFinished). Oracle waits for the checks to pass, because the last outbox rows
+// reach Kafka after their sagas have finished.
 func Oracle(t testing.TB, e *Ebb, s *Sim) {
 	t.Helper()
-	for _, v := range Violations(t, e, s) {
-		t.Errorf("%s", v)
-	}
+	testkit.Eventually(t, func() (bool, string) {
+		found := Violations(t, e, s)
+		return len(found) == 0, strings.Join(found, "\n")
+	})
 }
 
-// Violations is like Oracle but returns one message per violation, for tests that expect
-// violations.
+// Violations runs Oracle's checks once and returns one message per violation, for tests that
+// expect violations.
 func Violations(t testing.TB, e *Ebb, s *Sim) []string {
 	t.Helper()
 	j := &checker{t: t, db: e.DB(), ordersDB: e.OrdersDB(), calls: map[string][]simulator.Call{}, effects: s.Effects(simulator.Filter{})}
