@@ -66,6 +66,7 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		})
 		s.cancel(id)
 		s.await(id, "CANCELED")
+		s.ebb.WaitLine("failpoint groupconsumer.before-handle.ebb.shipping: pause")
 		resume(s.ebb)
 		s.awaitCaughtUp("ebb.shipping")
 		after := s.create()

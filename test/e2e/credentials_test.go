@@ -30,7 +30,9 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 	s.addFaults(response("1", 401, 0), response("2", 422, 1), response("3", 500, 1),
 		simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Do, Aggregate: "4", Next: 1, Action: simulator.DropResponse},
 		simulator.Fault{Destination: simulator.Inventory, Direction: simulator.Do, Aggregate: "4", Next: 1, Action: simulator.DropResponse})
-	ids := []string{s.create(), s.create(), s.create(), s.create()}
+	ids := []string{s.create()}
+	s.awaitCall(ids[0], simulator.Billing) // it parks only if billing answers another order afterward
+	ids = append(ids, s.create(), s.create(), s.create())
 	s.await(ids[1], "REJECTED")
 	s.await(ids[2], "CONFIRMED")
 	s.await(ids[3], "CONFIRMED")

@@ -35,8 +35,15 @@ func TestUndo_RetriesAreBounded(t *testing.T) {
 			}
 			for _, id := range ids {
 				s.await(id, "CONFIRMED")
+			}
+			for _, id := range ids[:others] {
 				s.cancel(id)
 			}
+			// The failures count as an outage unless billing answers another order after the first one.
+			s.until(func() (bool, string) {
+				return len(s.calls("1", simulator.Billing, simulator.Undo)) > 0, "the first refund was not requested"
+			})
+			s.cancel(ids[others])
 			for _, id := range ids[1:] {
 				s.await(id, "CANCELED")
 			}
