@@ -10,14 +10,19 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// awaitStatus waits until `ebb status` exits with the code and its output matches the pattern.
-func (s *stack) awaitStatus(code int, pattern string) {
+// awaitStatus waits until `ebb status` exits with the code and its output matches the pattern. It
+// returns that output, because another run may fail: a stream or consumer that has just been added is
+// briefly reported as not started.
+func (s *stack) awaitStatus(code int, pattern string) string {
 	s.t.Helper()
 	want := regexp.MustCompile(pattern)
+	var last string
 	s.until(func() (bool, string) {
 		out, got := s.run("status")
+		last = out
 		return got == code && want.MatchString(out), out
 	})
+	return last
 }
 
 func TestStatus_SeparateServices(t *testing.T) {
