@@ -200,10 +200,16 @@ type Rules struct {
 	UndoKeyPolicy *KeyPolicy `json:",omitempty"`
 	// Pivot indicates that the lifecycle only moves forward once this step has succeeded.
 	Pivot bool `json:",omitempty"`
+	// PivotEvent indicates that the step's event is itself the point of no return, whatever becomes of
+	// the step. A cancel that follows such an event never compensates on its own. It requires Pivot.
+	PivotEvent bool `json:",omitempty"`
 	// Window is how long the destination retains a key after the first send. Zero means forever.
 	Window time.Duration
 	// IgnoreRejections prevents a rejection from triggering compensation.
 	IgnoreRejections bool `json:",omitempty"`
+	// ParkRejections makes a rejection park the step, because it leaves a debt that compensation would
+	// not settle. It excludes IgnoreRejections and CompensateOnTimeout.
+	ParkRejections bool `json:",omitempty"`
 	// MaxAttempts limits the attempts that get no definitive response while other sagas succeed. It
 	// is at least 1, and is doubled for undo steps.
 	MaxAttempts int

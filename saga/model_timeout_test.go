@@ -61,7 +61,7 @@ func (w *world) checkPendingPublished(s *saga.Saga, sent int) {
 
 // abandonedPending reports whether Ebb has stopped waiting for a request that needs no abort.
 func (w *world) abandonedPending(e, d int) bool {
-	return w.b.abort == saga.AbortNotNeeded && w.resultUnknown(e, d) && !isForward(w.saga(e))
+	return w.b.abort == saga.AbortUndoLater && w.resultUnknown(e, d) && !isForward(w.saga(e))
 }
 
 // compensatesTimeout reports whether undos may have been sent because of a timeout. The compensator

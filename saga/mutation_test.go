@@ -70,7 +70,7 @@ func mutations() []mutation {
 			{"cancel.go", "return s.TimedOut &&", "return !MUTATED && s.TimedOut &&"},
 		}},
 		{"every pending step is abandoned", orders(oneStep, abortable, faults(1)), []edit{
-			{"pending.go", "t.Abort == AbortNotNeeded", "($0 || MUTATED)"},
+			{"pending.go", "t.Abort == AbortUndoLater", "($0 || MUTATED)"},
 		}},
 		{"results are accepted under any epoch", faulty, []edit{
 			{"record.go", "current := t.State == Calling && t.Epoch == epoch", "$0 || MUTATED"},

@@ -13,7 +13,7 @@ type Abort uint8
 const (
 	AbortDue       Abort = iota + 1 // an abort precedes the next poll
 	AbortSent                       // an abort has been attempted since the last poll
-	AbortNotNeeded                  // the step is abandoned
+	AbortUndoLater                  // the step is abandoned
 )
 
 var abortNames = [...]string{"", "due", "sent", "not_needed"}
@@ -172,7 +172,7 @@ func (s *Saga) abandonPending() bool {
 	}
 	changed := false
 	for _, t := range s.Steps {
-		if t.Pending() && t.Abort == AbortNotNeeded && t.State != Calling && !t.isResent() {
+		if t.Pending() && t.Abort == AbortUndoLater && t.State != Calling && !t.isResent() {
 			t.finish(Abandoned, "was pending, and needs no abort")
 			t.InDoubt = true
 			changed = true

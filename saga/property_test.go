@@ -78,7 +78,7 @@ func drawWorld(t *rapid.T) bounds {
 	b.unmatched = rapid.IntRange(0, 2).Draw(t, "unmatched")
 	b.async = async(rapid.IntRange(0, 3).Draw(t, "async"))
 	b.timeouts = b.async != callbacks && coin("timeouts")
-	b.abort = rapid.SampledFrom([]saga.Abort{0, saga.AbortDue, saga.AbortNotNeeded}).Draw(t, "abort")
+	b.abort = rapid.SampledFrom([]saga.Abort{0, saga.AbortDue, saga.AbortUndoLater}).Draw(t, "abort")
 	b.responses = responses(rapid.IntRange(0, 1).Draw(t, "answers"))
 	return b
 }

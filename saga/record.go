@@ -60,7 +60,7 @@ type Result struct {
 	Unmatched bool
 	// Callback indicates that the result of a pending request cannot be polled. See [Aggregate.Deliver].
 	Callback bool
-	// Abort is how the request can be ended if it is pending: zero, AbortDue or AbortNotNeeded.
+	// Abort is how the request can be ended if it is pending: zero, AbortDue or AbortUndoLater.
 	Abort Abort
 	// Age is how long ago the attempt began.
 	Age time.Duration

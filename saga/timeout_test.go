@@ -22,7 +22,7 @@ func awaited(b *bounds) {
 	b.maxElapsedExpires = true
 }
 
-func needsNoAbort(b *bounds) { b.abort = saga.AbortNotNeeded }
+func needsNoAbort(b *bounds) { b.abort = saga.AbortUndoLater }
 
 // Whatever the order of payment, timeout, abort, cancel and callback, a compensated saga has no effect.
 func TestG09_TimeoutsAndAborts(t *testing.T) {

@@ -26,7 +26,7 @@ func (a *Abort) Mode() saga.Abort {
 	case a == nil:
 		return 0
 	case a.Call == nil:
-		return saga.AbortNotNeeded
+		return saga.AbortUndoLater
 	}
 	return saga.AbortDue
 }

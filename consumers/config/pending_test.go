@@ -70,6 +70,6 @@ routes:
   - { url: /pay, undo: none }`))
 	require.NoError(t, err)
 	require.True(t, spec.Rules.CompensateOnTimeout)
-	require.Equal(t, saga.AbortNotNeeded, spec.Routes[0].Call.Abort.Mode())
+	require.Equal(t, saga.AbortUndoLater, spec.Routes[0].Call.Abort.Mode())
 	require.Equal(t, saga.AbortDue, spec.Routes[1].Call.Abort.Mode())
 }

@@ -96,7 +96,7 @@ func TestTimeout_UndoesSuccessOfAbandonedStep(t *testing.T) {
 	t.Parallel()
 	b := setup(t, expiringPay())
 	b.read("pay", event(1, "OrderCreated", "1", 1))
-	c := b.do("pay", saga.Result{Outcome: saga.OutcomePending, Callback: true, Abort: saga.AbortNotNeeded})
+	c := b.do("pay", saga.Result{Outcome: saga.OutcomePending, Callback: true, Abort: saga.AbortUndoLater})
 	b.passDeadline()
 	require.Empty(t, b.claim("pay"))
 	b.beginAll(1)
