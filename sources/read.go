@@ -21,7 +21,7 @@ func (p *fileParser) readDocument() {
 	s := p.spec
 	m := p.Fields(p.root, "", "aggregate", "aggregate_value", "outbox", "topic", "format", "fields", "created_by", "canceled_by",
 		"ignore", "operators_cancel", "cancel_after_pivot", "repeated_create", "cancel_reason", "amount", "amount_unit", "currency", "customer",
-		"search", "retention", "outcomes")
+		"unique_by", "search", "retention", "outcomes")
 	s.Aggregate = p.scalar(m.Get("aggregate"), "aggregate")
 	s.AggregateValue = p.scalar(m.Get("aggregate_value"), "aggregate_value")
 	s.Outbox = p.outbox(m.Get("outbox"))
@@ -32,6 +32,7 @@ func (p *fileParser) readDocument() {
 	s.Fields = p.mapping(m.Get("fields"))
 	s.CreatedBy = listOf(m.Get("created_by"), "created_by", p.scalar)
 	s.CanceledBy = listOf(m.Get("canceled_by"), "canceled_by", p.scalar)
+	s.UniqueBy = p.uniqueBy(m.Get("unique_by"))
 	s.Ignore = listOf(m.Get("ignore"), "ignore", p.scalar)
 	s.OperatorsCancel = m.Get("operators_cancel") == nil || p.Boolean(m.Get("operators_cancel"), "operators_cancel")
 	s.CancelAfterPivot = yamlfile.Choice(p.Reader, m.Get("cancel_after_pivot"), "cancel_after_pivot", "ask", "keep")

@@ -13,7 +13,7 @@ import (
 type Abort struct {
 	// Name is the key path, such as "routes[0].abort".
 	Name string
-	// Call asks the API to stop the request. It is nil for abort: not_needed.
+	// Call asks the API to stop the request. It is nil for abort: undo_later.
 	Call *Call
 
 	pos yamlfile.Pos
@@ -45,14 +45,14 @@ func (p *fileParser) abort(c *Call, m *yamlfile.Node, prefix string, common []He
 	}
 	a := &Abort{Name: prefix + "abort", pos: yamlfile.KeyPos(m, "abort")}
 	switch {
-	case n.Kind == yamlfile.String && n.Text == "not_needed":
+	case n.Kind == yamlfile.String && n.Text == "undo_later":
 	case n.Kind == yamlfile.Map:
 		fields := p.Fields(n, a.Name, callKeys...)
 		p.requireKeys(fields, n.Pos, a.Name, "method", "url")
 		a.Call = new(p.call(fields, nil, "POST", common, scope{a.Name, responseVariables}))
 	default:
 		p.Add(n.Pos, fmt.Sprintf("%s cannot be %s", a.Name, yamlfile.Describe(n)),
-			"add an abort with a method and url, or set abort: not_needed if the request cannot move money")
+			"add an abort with a method and url, or set abort: undo_later if the API cannot stop a pending request")
 		return
 	}
 	c.Abort = a

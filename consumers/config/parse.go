@@ -132,15 +132,32 @@ func (p *fileParser) name(root *yamlfile.Node, key string, rule nameRule) string
 func (p *fileParser) rules(root *yamlfile.Node) {
 	r := &p.spec.Rules
 	p.spec.Timeout = p.Duration(root.Get("timeout"), "timeout", 30*time.Second, 10*time.Millisecond, 10*time.Minute)
-	r.IgnoreRejections = yamlfile.Choice(p.Reader, root.Get("on_rejected"), "on_rejected", "compensate", "ignore") == "ignore"
+	onRejected := yamlfile.Choice(p.Reader, root.Get("on_rejected"), "on_rejected", "compensate", "park", "ignore")
+	r.ParkRejections = onRejected == "park"
+	r.IgnoreRejections = onRejected == "ignore"
 	p.spec.Otherwise = map[string]saga.Outcome{
 		"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected,
 	}[yamlfile.Choice(p.Reader, root.Get("otherwise"), "otherwise", "park", "skip", "reject")]
-	r.Pivot = p.Boolean(root.Get("pivot"), "pivot")
+	p.pivot(root.Get("pivot"))
 	p.limits(root)
 	p.retry(root.Get("retry"))
 	p.idempotent(root)
 	p.compensationHold(root.Get("compensation_hold"))
+}
+
+// pivot parses the pivot key: a boolean or "event".
+func (p *fileParser) pivot(n *yamlfile.Node) {
+	r := &p.spec.Rules
+	switch {
+	case n == nil:
+	case n.Kind == yamlfile.Bool:
+		r.Pivot = n.Text == "true"
+	case n.Kind == yamlfile.String && n.Text == "event":
+		r.Pivot = true
+		r.PivotEvent = true
+	default:
+		p.Add(n.Pos, "pivot cannot be "+yamlfile.Describe(n), "allowed: true, false, event")
+	}
 }
 
 func (p *fileParser) limits(root *yamlfile.Node) {

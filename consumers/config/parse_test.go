@@ -139,7 +139,7 @@ func TestParseProblems(t *testing.T) {
 		},
 		"pivot of the wrong type": {
 			"idempotent: true", "idempotent: true\npivot: {}",
-			`stock.yaml:5:8: pivot must be true or false, not a mapping (use pivot: true, or remove it)`,
+			`stock.yaml:5:8: pivot cannot be a mapping (allowed: true, false, event)`,
 		},
 		"duplicate key": {
 			"idempotent: true", "idempotent: true\non: X", `stock.yaml:5:1: duplicate key "on" (first defined at line 2)`,

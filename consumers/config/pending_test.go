@@ -51,7 +51,7 @@ func TestParse_TimeoutsAndAborts(t *testing.T) {
 		awaited + abort:                           "abort requires a poll",
 		final + abort:                             "abort is never used",
 		final + "on_timeout: park":                "on_timeout has no effect without a pending rule",
-		polled + "abort: none":                    "abort: not_needed",
+		polled + "abort: none":                    "abort: undo_later",
 		polled + "abort: { url: /cancel }":        "abort.method is required",
 		polled + "on_timeout: compensate":         "requires pending_timeout",
 		polled + expiring + "on_rejected: ignore": "cannot be combined with on_rejected: ignore",
@@ -66,7 +66,7 @@ func TestParse_TimeoutsAndAborts(t *testing.T) {
 
 	spec, err := config.Parse("pay.yaml", []byte(api+pending+expiring+abort+`poll: { url: /pay }
 routes:
-  - { when: event.wallet, url: /approvals, undo: none, abort: not_needed }
+  - { when: event.wallet, url: /approvals, undo: none, abort: undo_later }
   - { url: /pay, undo: none }`))
 	require.NoError(t, err)
 	require.True(t, spec.Rules.CompensateOnTimeout)

@@ -246,14 +246,15 @@ func destinationSchema(t *testing.T) schema {
 		contexts: []schema{{"request": schema{}}, {"handler": "go"}},
 		required: map[string][]string{"": {"destination", "on"}},
 		alternatives: map[string]schema{
-			"undo": enum("none"), "abort": enum("not_needed"), "idempotent": typed("boolean"), "find": typed("boolean"),
+			"undo": enum("none"), "abort": enum("undo_later"), "idempotent": typed("boolean"), "find": typed("boolean"),
 		},
 		types: map[string]schema{
 			"on": names, "after": names, "renamed_from": names, "distinct_from": names, "oauth2.scope": names,
 			"redact.body": names, "redact.headers": names, "retry_after.body": typed("string"),
 			"headers": mapOf(scalarOr()), "query": mapOf(scalarOr()), "body": {}, "input": {}, "form": typed("object", "string"),
 			"per_second": {"type": "number", "exclusiveMinimum": 0}, "handler": enum("go"),
-			"when": expressionSchema, "record": expressionSchema, "callback.id": expressionSchema,
+			"pivot": anyOf(typed("boolean"), enum("event")),
+			"when":  expressionSchema, "record": expressionSchema, "callback.id": expressionSchema,
 			"callback.payload_id": expressionSchema,
 		},
 	}
@@ -291,6 +292,7 @@ func sourceSchema(t *testing.T, destination schema) schema {
 		"outcomes": objectOf(webhook, "base_url"), "format": enum(string(sources.CloudEvents)),
 		"amount_unit": enum(string(sources.Major), string(sources.Minor)), "outbox.rows": enum("kept", "deleted"),
 		"outbox.failover": enum("lossy", "lossless"), "cancel_after_pivot": enum("ask", "keep"), "repeated_create": enum("compare", "ignore"),
+		"unique_by": mapOf(anyOf(enum(sources.UniqueOnce, sources.UniqueID), schema{"type": "string", "pattern": `^\$`})),
 	}
 	var build func(typ reflect.Type, path string) schema
 	build = func(typ reflect.Type, path string) schema {
