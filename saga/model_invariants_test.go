@@ -274,6 +274,7 @@ func (w *world) checkJournal() {
 			w.violate("G9: e%d is stuck", e+1)
 		}
 		w.checkReleased(s, e)
+		w.checkWaits(s)
 		w.checkKnownSuccesses(s, e)
 		look := s.PendingDecision != ""
 		for _, t := range s.Steps {

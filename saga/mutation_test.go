@@ -84,7 +84,7 @@ func mutations() []mutation {
 			{"advance.go", "func (a *Aggregate) advance(env Env) {", "$0\n if MUTATED { return }"},
 		}},
 		{"a claim does not recheck ordering", faulty, []edit{
-			{"claim.go", "if t.State == Ready && !a.isUnblocked(s, t)", "$0 && !MUTATED"},
+			{"claim.go", "if t.State == Ready && !a.mayStart(s, t)", "$0 && !MUTATED"},
 		}},
 		{"a cancel ignores events consumed later", faulty, []edit{
 			{"ingest.go", "if s.Version < a.CancelMarker", "$0 && !MUTATED"},
@@ -98,7 +98,7 @@ func mutations() []mutation {
 			{"ingest.go", "if s.Kind == Create {\n\t\treturn \"\", 0", "if s.Kind == Create && !MUTATED {\n return \"\", 0"},
 		}},
 		{"a create does not wait for the decision on a cancel", createdAfterCancel(), []edit{
-			{"claim.go", "if a.liveCreateBeside(s) != nil", "$0 && !MUTATED"},
+			{"wait.go", "if live != nil", "$0 && !MUTATED"},
 		}},
 		{"a repeated create runs", orders(recreated, cancelAt(0)), []edit{
 			{"repeat.go", "if s.Kind != Create || s.State != Running", "$0 || MUTATED"},
@@ -110,7 +110,7 @@ func mutations() []mutation {
 			{"repeat.go", "case s.LostUntil != 0 && live.State == Running", "$0 && !MUTATED"},
 		}},
 		{"a step does not wait for earlier events", checkout(cancelAt(0)), []edit{
-			{"claim.go", "!a.awaitsEarlierEvents(s, t)", "(MUTATED || $0)"},
+			{"wait.go", "case !s.followsEarlierEvents(t)", "$0 || MUTATED"},
 		}},
 		{"a cancel does not wait for a pivot", checkout(), []edit{
 			{"cancel.go", "case !a.awaitsPivot(covered)", "$0 || MUTATED"},
@@ -128,11 +128,11 @@ func mutations() []mutation {
 			{"advance.go", "if t.Dir == Do && !t.unblocksDependents()", "$0 && !(MUTATED && t.State == Expected)"},
 		}},
 		{"an undo does not wait for later steps", orders(faults(2), independent), []edit{
-			{"compensate.go", "(p.open() || p.pending()) && p.dependsOn(unit)", "$0 && !MUTATED"},
-			{"compensate.go", "!slices.ContainsFunc(unblocked(all),", "MUTATED || $0"},
+			{"wait.go", "(p.open() || p.pending()) && p.dependsOn(unit)", "$0 && !MUTATED"},
+			{"wait.go", "if p.do.Seq > unit.do.Seq", "$0 && !MUTATED"},
 		}},
 		{"an undo does not wait for attempts in flight", faulty, []edit{
-			{"compensate.go", "if p.do.State == Calling", "$0 && !MUTATED"},
+			{"wait.go", "p.do.State == Calling", "$0 && !MUTATED"},
 		}},
 		{"a rejected resend is trusted", orders(faults(2), idempotency(saga.Idempotent)), []edit{
 			{"record.go", "case !t.InDoubt || t.replaysResponse()", "$0 || MUTATED"},

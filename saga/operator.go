@@ -120,7 +120,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case (t.State == Ready || s.Kind == Repeat || dir == Undo && !t.EffectRemains()) && !a.isUnblocked(s, t):
+	case (t.State == Ready || s.Kind == Repeat || dir == Undo && !t.EffectRemains()) && !a.mayStart(s, t):
 		return ErrOutOfOrder
 	}
 	if err := a.resolveHappened(env, id, t, undoMode, manualPrefix+reference); err != nil {

@@ -170,7 +170,7 @@ func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
 	if err := printOne(e, result, func(w io.Writer, _ actionResult) { printDecision(w, d) }); err != nil {
 		return err
 	}
-	return c.awaitSagas(e, s.Pool, plan)
+	return c.awaitSagas(e, s.Pool, s.Store, plan)
 }
 
 // withSagaChoices lists the sagas to choose from if err reports that several match.
@@ -234,7 +234,7 @@ func (c *sagaResolveCmd) releaseHold(e *env, s bulk.Selection) error {
 	if err := printOne(e, result, printHoldRelease); err != nil {
 		return err
 	}
-	return c.awaitSagas(e, session.Pool, plan)
+	return c.awaitSagas(e, session.Pool, session.Store, plan)
 }
 
 func printHoldRelease(w io.Writer, h sagastore.HoldRelease) {
@@ -248,11 +248,11 @@ func printHoldRelease(w io.Writer, h sagastore.HoldRelease) {
 }
 
 // awaitSagas applies --wait to a plan that was executed without an operation.
-func (c *sagaResolveCmd) awaitSagas(e *env, pool *pgxpool.Pool, plan string) error {
+func (c *sagaResolveCmd) awaitSagas(e *env, pool *pgxpool.Pool, store *sagastore.Store, plan string) error {
 	if !c.Wait {
 		return nil
 	}
-	track, err := bulk.TrackSagas(e.ctx, pool, plan)
+	track, err := bulk.TrackSagas(e.ctx, pool, store, plan)
 	if err != nil {
 		return err
 	}

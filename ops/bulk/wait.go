@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -63,23 +66,65 @@ func TrackOperation(pool *pgxpool.Pool, store *sagastore.Store, id int64) Tracke
 	return func(ctx context.Context) (Progress, error) { return GetProgress(ctx, pool, store, id) }
 }
 
-// sagaItemsSQL reports each saga as an item. A saga waits for the earlier sagas of its aggregate, and
-// during compensation for the later ones, so it fails if one of those requires operator action.
+// sagaItemsSQL reports each saga as an item, which has succeeded if the saga has finished. The last column is
+// whether any saga of its aggregate requires operator action.
 const sagaItemsSQL = `SELECT 0, s.id::text, s.aggregate_type, s.aggregate_id, '', '',
-	CASE WHEN s.attention = '' AND s.state IN ('COMPLETED', 'COMPENSATED') AND NOT s.reopened THEN 'SUCCEEDED'
-		WHEN blocker.attention IS NOT NULL THEN 'FAILED' ELSE 'RELEASED' END,
-	'', coalesce(blocker.attention, '')
-FROM ebb.sagas s LEFT JOIN LATERAL (
-	SELECT o.attention FROM ebb.sagas o WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id AND o.attention <> ''
-		AND (o.aggregate_version <= s.aggregate_version OR s.state IN ('FAILING', 'COMPENSATING'))
-	ORDER BY o.id <> s.id LIMIT 1
-) AS blocker ON true
-WHERE s.id = ANY ($1::text[]::uuid[]) ORDER BY s.created_at`
+	CASE WHEN s.attention = '' AND s.state IN ('COMPLETED', 'COMPENSATED') AND NOT s.reopened THEN 'SUCCEEDED' ELSE 'RELEASED' END,
+	'', '', EXISTS (SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND o.attention <> '')
+FROM ebb.sagas s WHERE s.id = ANY ($1::text[]::uuid[]) ORDER BY s.created_at`
+
+// sagaItem is a row of sagaItemsSQL.
+type sagaItem struct {
+	Item
+	MayBeBlocked bool
+}
+
+// readSagaItems reports each saga as an item. One that waits for an operator has failed, even if the saga that
+// requires the action is another.
+func readSagaItems(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, ids []string) ([]Item, error) {
+	rows, _ := pool.Query(ctx, sagaItemsSQL, ids) // CollectRows returns the error
+	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[sagaItem])
+	if err != nil {
+		return nil, fmt.Errorf("read sagas: %w", err)
+	}
+	items := make([]Item, len(found))
+	suspects := map[saga.ID]*Item{}
+	for i, row := range found {
+		items[i] = row.Item
+		if row.State == "SUCCEEDED" || !row.MayBeBlocked {
+			continue
+		}
+		id, err := saga.ParseID(row.Saga)
+		if err != nil {
+			return nil, err
+		}
+		suspects[id] = &items[i]
+	}
+	return items, failBlockedItems(ctx, store, suspects)
+}
+
+// failBlockedItems marks the items as failed whose sagas cannot finish without an operator.
+func failBlockedItems(ctx context.Context, store *sagastore.Store, items map[saga.ID]*Item) error {
+	if len(items) == 0 {
+		return nil
+	}
+	aggregates, _, err := store.Snapshot(ctx, slices.Collect(maps.Keys(items)))
+	if err != nil {
+		return err
+	}
+	for id, a := range aggregates {
+		if blocker := a.AwaitedAttention(a.Find(id)); blocker != nil {
+			items[id].State = "FAILED"
+			items[id].Reason = blocker.Attention
+		}
+	}
+	return nil
+}
 
 // TrackSagas tracks the sagas of a plan that is executed without an operation, by Decision.Apply or
 // ReleaseHold. A saga succeeds when it finishes, and fails when it requires operator action.
 // TrackSagas may return ErrNoPlan.
-func TrackSagas(ctx context.Context, pool *pgxpool.Pool, plan string) (Tracker, error) {
+func TrackSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, plan string) (Tracker, error) {
 	h, encoded, err := load(ctx, pool, plan)
 	if err != nil {
 		return nil, err
@@ -93,10 +138,9 @@ func TrackSagas(ctx context.Context, pool *pgxpool.Pool, plan string) (Tracker, 
 		ids[i] = item.Saga
 	}
 	return func(ctx context.Context) (Progress, error) {
-		rows, _ := pool.Query(ctx, sagaItemsSQL, ids) // CollectRows returns the error
-		items, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Item])
+		items, err := readSagaItems(ctx, pool, store, ids)
 		if err != nil {
-			return Progress{}, fmt.Errorf("read sagas: %w", err)
+			return Progress{}, err
 		}
 		return progressOf(h, items), nil
 	}, nil

@@ -35,7 +35,7 @@ func TestTrackSagas_FailsIfSagaRequiresOperatorAgain(t *testing.T) {
 		plan, err := d.Preview(t.Context(), b.config())
 		require.NoError(t, err)
 		require.NoError(t, d.Apply(t.Context(), b.config(), plan.ID, by))
-		track, err := TrackSagas(t.Context(), b.pool, plan.ID)
+		track, err := TrackSagas(t.Context(), b.pool, b.store, plan.ID)
 		require.NoError(t, err)
 		return track
 	}

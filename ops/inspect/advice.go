@@ -27,7 +27,7 @@ func (x *explainer) stepAdvice(f stepFacts) string {
 	case isParked(f.StepView):
 		return x.parkedAdvice(f.StepView)
 	case f.State == saga.Waiting.String():
-		return f.blocker.next
+		return f.blocker.next()
 	case f.Pending == saga.Awaited.String(), f.State == saga.Calling.String() && !f.Outage:
 		return ""
 	case f.delay != nil && f.delay.Kind != Busy:

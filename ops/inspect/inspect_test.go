@@ -32,14 +32,12 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	again.Outage = true
 	parked := step("billing", "do", "PARKED", 0)
 	parked.Failure = saga.Failure{Status: 401, Name: "bad_key"}
-	after := &saga.Rules{After: []string{"inventory", "shipping"}}
 	failing := []Cause{{Kind: Failing, Destination: "billing", Headline: wording.Headline{Title: "API down"}}}
 	busy := []Cause{{Kind: Busy, Destination: "billing", Headline: wording.Headline{Title: "Busy"}, Aggregates: 2}}
 	noUndo := []Cause{{Kind: Unattended, Destination: "billing", What: "no process", direction: "undo"}}
 	type surroundings struct {
 		causes []Cause
 		rules  *saga.Rules
-		before []predecessor
 	}
 	for name, tt := range map[string]struct {
 		state  string
@@ -88,36 +86,10 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 			"RUNNING", []sagastore.StepView{parked}, surroundings{causes: failing}, "Call blocked. billing returned 401 bad_key.",
 		},
 		"settled": {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, surroundings{}, ""},
-		"dependency": {"RUNNING", []sagastore.StepView{
-			step("billing", "do", "WAITING", 0), step("inventory", "do", "CALLING", 0),
-			step("shipping", "do", "SUCCEEDED", 1), step("fraudCheck", "do", "CALLING", 0),
-		}, surroundings{rules: after}, "Not started. billing waits for inventory."},
-		"behind an earlier saga": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)},
-			surroundings{rules: after, before: []predecessor{
-				{saga: "s-2", event: "changed", state: "RUNNING", open: []string{"crm"}},
-				{saga: "s-1", event: "placed", state: "RUNNING", open: []string{"billing"}},
-			}}, "Not started. billing waits for the earlier placed event to finish at billing."},
-		"behind an undo": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, surroundings{before: []predecessor{
-			{saga: "s-1", event: "placed", state: "COMPENSATING"},
-		}}, "Not started. billing waits for the earlier placed event to be undone."},
-		"saga compensating": {
-			"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, surroundings{rules: after},
-			"Not started. billing waits for other steps.",
-		},
-		"no known blocker": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, surroundings{},
-			"Not started. billing waits for other steps."},
-		"undo": {"COMPENSATING", []sagastore.StepView{
-			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1),
-			step("shipping", "do", "SUCCEEDED", 2), step("billing", "do", "SUCCEEDED", 3),
-			step("shipping", "undo", "CALLING", 0), step("billing", "undo", "SUCCEEDED", 0),
-		}, surroundings{}, "Not started. inventory waits for shipping. inventory is still in effect."},
-		"undo of another saga": {"COMPENSATING", []sagastore.StepView{
-			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1),
-		}, surroundings{}, "Not started. inventory waits for other steps. inventory is still in effect."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			x := explainer{saga: sagastore.SagaView{State: tt.state, Steps: tt.steps}, causes: tt.around.causes, before: tt.around.before}
+			x := explainer{saga: sagastore.SagaView{State: tt.state, Steps: tt.steps}, causes: tt.around.causes}
 			for i := range tt.steps {
 				tt.steps[i].Undoable = tt.steps[i].State == "SUCCEEDED"
 			}
