@@ -229,16 +229,25 @@ paths:
         content:
           application/json:
             schema:
-              type: object
-              required: [destination, direction, payload]
-              oneOf: [{ required: [key] }, { required: [id] }]
-              additionalProperties: false
-              properties:
-                destination: { type: string, minLength: 1 }
-                direction: { enum: [do, undo] }
-                key: { type: string, format: uuid, description: The idempotency key of the request }
-                id: { type: string, minLength: 1, maxLength: 1024, description: The value of callback.id for the destination's response }
-                payload: { description: "The webhook's JSON payload, or a string that contains it" }
+              oneOf:
+                - type: object
+                  description: A result, which callback.result classifies
+                  required: [destination, direction, payload]
+                  oneOf: [{ required: [key] }, { required: [id] }]
+                  additionalProperties: false
+                  properties:
+                    destination: { type: string, minLength: 1 }
+                    direction: { enum: [do, undo] }
+                    key: { type: string, format: uuid, description: The idempotency key of the request }
+                    id: { type: string, minLength: 1, maxLength: 1024, description: The value of callback.id for the destination's response }
+                    payload: { description: "The webhook's JSON payload, or a string that contains it" }
+                - type: object
+                  description: Only the vendor's ID. Ebb polls every pending step that has it, in either direction.
+                  required: [id]
+                  additionalProperties: false
+                  properties:
+                    destination: { type: string, description: Defaults to every destination that the caller may deliver results for }
+                    id: { type: string, minLength: 1, maxLength: 1024, description: The value of callback.id for the destination's response }
       responses:
         "200":
           description: The result was acknowledged
@@ -248,10 +257,10 @@ paths:
                 type: object
                 required: [result, sagaId]
                 properties:
-                  result: { enum: [applied, duplicate, conflict, not_final] }
+                  result: { enum: [applied, duplicate, conflict, not_final, polling, not_pending] }
                   sagaId: { type: string, format: uuid }
-        "422": { $ref: "#/components/responses/Problem", description: No rule matched or the ID in the payload is unreadable; deliver it again after correcting the file }
-        "503": { $ref: "#/components/responses/Problem", description: The response has not been stored yet; retry after Retry-After }
+        "422": { $ref: "#/components/responses/Problem", description: "No rule matched, the ID in the payload is unreadable, or the call has no callback.result or no poll; deliver it again after correcting the file or the handler" }
+        "503": { $ref: "#/components/responses/Problem", description: "The response has not been stored yet, or a poll is in progress; retry after Retry-After" }
         default: { $ref: "#/components/responses/Problem" }
 
   /api/plan:

@@ -37,10 +37,11 @@ func (in resultInput) parse() (c sagastore.Callback, payload []byte, err error) 
 		return c, nil, errors.New("destination is required")
 	case (in.Key == "") == (in.ID == ""):
 		return c, nil, errors.New("exactly one of key and id is required")
-	case len(in.ID) > sagastore.MaxVendorID:
-		return c, nil, fmt.Errorf("id exceeds the limit of %d bytes", sagastore.MaxVendorID)
 	case len(payload) == 0:
-		return c, nil, errors.New("payload is required")
+		return c, nil, errors.New("payload is required with direction or key; to have Ebb poll instead, send only id and destination")
+	}
+	if err := in.checkID(); err != nil {
+		return c, nil, err
 	}
 	c.Dir, err = saga.ParseDirection(in.Direction)
 	if err != nil {
@@ -55,13 +56,25 @@ func (in resultInput) parse() (c sagastore.Callback, payload []byte, err error) 
 	return c, payload, nil
 }
 
+func (in resultInput) checkID() error {
+	if len(in.ID) > sagastore.MaxVendorID {
+		return fmt.Errorf("id exceeds the limit of %d bytes", sagastore.MaxVendorID)
+	}
+	return nil
+}
+
+// namesOnlyID reports whether the input has no result, and asks for the steps with its ID to be polled.
+func (in resultInput) namesOnlyID() bool {
+	return in.Payload == nil && in.Direction == "" && in.Key == ""
+}
+
 // deliveryView acknowledges a delivered result.
 type deliveryView struct {
-	Result string `json:"result"` // applied, duplicate, conflict or not_final
+	Result string `json:"result"` // applied, duplicate, conflict, not_final, polling or not_pending
 	Saga   string `json:"sagaId"`
 }
 
-// deliverResult applies a result that a destination reported by webhook.
+// deliverResult applies a result that a destination reported by webhook, or polls for it.
 func (c *Console) deliverResult(w http.ResponseWriter, r *http.Request) error {
 	var in resultInput
 	if !isJSON(r) {
@@ -70,22 +83,17 @@ func (c *Console) deliverResult(w http.ResponseWriter, r *http.Request) error {
 	if _, err := readInput(r, &in); err != nil {
 		return &inputError{err}
 	}
-	callback, payload, err := in.parse()
-	if err != nil {
-		return &inputError{err}
+	deliver := c.deliverPayload
+	if in.namesOnlyID() {
+		deliver = c.deliverID
 	}
-	user := signin.UserOf(r.Context())
-	callback.Who = user.Name
-	callback.Scope = user.Destinations
-	d, err := c.Store.Deliver(r.Context(), callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
-		return endpoint.ClassifyPayload(ctx, c.Store, step, payload)
-	})
+	out, err := deliver(r.Context(), in)
 	switch {
 	case errors.Is(err, saga.ErrTooEarly):
 		const status = http.StatusServiceUnavailable // the status that clients and vendors retry
 		w.Header().Set("Retry-After", "1")
 		return writeJSON(w, status, "application/problem+json", problem{http.StatusText(status), status, err.Error() + "; deliver it again"})
-	case errors.Is(err, sagastore.ErrUnmatchedPayload), errors.Is(err, sagastore.ErrUnusablePayload):
+	case errors.Is(err, sagastore.ErrUnmatchedPayload), errors.Is(err, sagastore.ErrUnusablePayload), errors.Is(err, saga.ErrNoPoll):
 		c.Logger.WarnContext(r.Context(), "failed to classify delivered result", "destination", in.Destination, "error", err)
 		return &statusError{http.StatusUnprocessableEntity, err}
 	case errors.Is(err, sagastore.ErrOutOfScope):
@@ -97,9 +105,46 @@ func (c *Console) deliverResult(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		return err
 	}
+	return writeJSON(w, http.StatusOK, "application/json", out)
+}
+
+func (c *Console) deliverPayload(ctx context.Context, in resultInput) (deliveryView, error) {
+	callback, payload, err := in.parse()
+	if err != nil {
+		return deliveryView{}, &inputError{err}
+	}
+	user := signin.UserOf(ctx)
+	callback.Who = user.Name
+	callback.Scope = user.Destinations
+	d, err := c.Store.Deliver(ctx, callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
+		return endpoint.ClassifyPayload(ctx, c.Store, step, payload)
+	})
+	if err != nil {
+		return deliveryView{}, err
+	}
 	out := deliveryView{Result: d.Effect.String(), Saga: d.Saga.String()}
 	if d.Outcome == saga.OutcomePending {
 		out.Result = "not_final"
 	}
-	return writeJSON(w, http.StatusOK, "application/json", out)
+	return out, nil
+}
+
+func (c *Console) deliverID(ctx context.Context, in resultInput) (deliveryView, error) {
+	if in.ID == "" {
+		return deliveryView{}, &inputError{errors.New("id is required")}
+	}
+	if err := in.checkID(); err != nil {
+		return deliveryView{}, &inputError{err}
+	}
+	user := signin.UserOf(ctx)
+	callback := sagastore.Callback{Dest: in.Destination, VendorID: in.ID, Who: user.Name, Scope: user.Destinations}
+	polled, err := c.Store.PollNow(ctx, callback, endpoint.HasCallback)
+	if err != nil {
+		return deliveryView{}, err
+	}
+	out := deliveryView{Result: "polling", Saga: polled.Saga.String()}
+	if polled.Steps == 0 {
+		out.Result = "not_pending"
+	}
+	return out, nil
 }

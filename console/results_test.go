@@ -100,6 +100,12 @@ func TestResults_RejectsWhatCannotBeApplied(t *testing.T) {
 		{payment + `{},"key":"` + key + `"`, 400, "exactly one of key and id"},
 		{payDo + `"key":"psp-1","payload":{}`, 400, "key: not a 36-character UUID"},
 		{payment + `null`, 400, "payload is required"},
+		{payDo + `"id":"psp-1"`, 400, "send only id and destination"},
+		{`"destination":"pay"`, 400, "id is required"},
+		{`"destination":"pay","id":"psp-1"`, 422, "has no poll"},
+		{`"destination":"other","id":"psp-1"`, 404, "no such destination"},
+		{`"destination":"mail","id":"psp-1"`, 403, "may not deliver"},
+		{`"id":"psp-2"`, 503, "no response has this ID"},
 		{payment + `{},"status":200`, 400, "unknown field"},
 		{payment + `"` + strings.Repeat("x", 64<<10) + `"`, 413, "too large"},
 		{`"destination":"other","direction":"do","id":"psp-1","payload":{}`, 404, "no such destination"},
@@ -121,6 +127,19 @@ func TestResults_RejectsWhatCannotBeApplied(t *testing.T) {
 	b.deliver(payDo+`"key":"`+key+`","payload":"{\"id\":\"psp-1\",\"event\":\"settled\"}"`, 200, `"duplicate"`)
 }
 
+func TestResults_IDReachesOnlyTheTokensDestinations(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.pendingPayment()
+	user := signin.User{Name: "hooks", Role: signin.Callback, Destinations: []string{"other"}}
+	r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), user), "POST", "/api/results", strings.NewReader(`{"id":"psp-1"}`))
+	r.Header.Set("Content-Type", "application/json")
+	w := httptest.NewRecorder()
+	b.console.ServeHTTP(w, r)
+	require.Equal(t, http.StatusServiceUnavailable, w.Code)
+	require.Contains(t, w.Body.String(), "no response has this ID")
+}
+
 func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -137,6 +156,9 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	require.Regexp(t, `"state":"COMPLETED".*"requiresAction":true.*"response":{"id":"psp-1","event":"paid"}`, outcome)
 	page := b.get("/aggregates/booking/1").text
 	require.Regexp(t, `(?s)not applied \(conflict\).*account closed`, page)
+	for _, text := range []string{page, outcome, b.get("/api/why/1").text} {
+		require.Contains(t, text, "recorded as succeeded, now reported as failed")
+	}
 
 	fields := actionFields(t, page, "dismiss-conflict")
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)

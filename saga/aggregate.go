@@ -282,6 +282,9 @@ type Env struct {
 	// failing. It is called once for each rejection of a running saga, which may itself exceed the
 	// policy. If nil, nothing is on hold.
 	OnHold func(dest string, policy HoldPolicy) bool
+	// Reported returns the outcome of the delivered result that contradicts a step, or zero if it is
+	// unknown. It affects only the text of Saga.Attention, and may be nil.
+	Reported func(id ID, dest string, dir Direction) Outcome
 	// Paused reports whether claims for dest are paused. If nil, nothing is paused.
 	Paused func(dest string) bool
 	// Backlogged reports whether the consumer of dest has deliberately stopped reading, so that its

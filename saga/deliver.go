@@ -1,6 +1,9 @@
 package saga
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Conflict tracks a delivered result that contradicts a step's final result.
 type Conflict uint8
@@ -38,11 +41,13 @@ var deliveryNames = [...]string{"", "applied", "duplicate", "conflict"}
 
 func (d Delivery) String() string { return name(deliveryNames[:], int(d)) }
 
-// Errors returned by Deliver and DismissConflict.
+// Errors returned by Deliver, PollNow and DismissConflict.
 var (
 	// ErrTooEarly means that the result must be delivered again later, because a request of the
 	// step has not been sent yet or may still be in flight.
 	ErrTooEarly = errors.New("the destination's response has not been recorded yet")
+	// ErrNoPoll is returned by PollNow for a pending step whose result can only be delivered.
+	ErrNoPoll = errors.New("the pending call has no poll, so its result must be delivered with a payload")
 	// ErrNoConflict is returned for a step without a conflict to accept or dismiss.
 	ErrNoConflict = errors.New("step has no conflicting result")
 )
@@ -79,6 +84,78 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 		a.reject(env, s, t, r.Outcome, r.Reason)
 	}
 	return DeliveryApplied, nil
+}
+
+// PollNow makes the poll of a pending step due at once, because the destination has reported that its
+// state has changed. It reports false, and changes nothing, for a step that is not pending. A parked
+// step keeps its deadline, so it parks again if the poll has no result.
+//
+// PollNow returns ErrTooEarly during a poll, which may have read the state before the change. It may
+// also return ErrNoStep or ErrNoPoll.
+func (a *Aggregate) PollNow(env Env, id ID, dest string, dir Direction) (bool, error) {
+	_, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return false, ErrNoStep
+	case !t.Pending():
+		return false, nil
+	case t.Response.Kind == Awaited:
+		return false, ErrNoPoll
+	case t.State == Calling:
+		return false, fmt.Errorf("a poll is in progress: %w", ErrTooEarly)
+	case env.paused(dest) && t.maxElapsedExceeded(env): // the step would be parked without a poll
+		return false, fmt.Errorf("the destination is paused: %w", ErrTooEarly)
+	}
+	if t.State == Parked {
+		t.State = Resolving
+		t.Due = env.Now
+		t.setReason("")
+	}
+	t.Due = min(t.Due, env.Now)
+	a.advance(env)
+	return true, nil
+}
+
+// AwaitsResponse reports whether the step's request may have arrived, and Ebb is still working to get
+// a response to it.
+func (t *Step) AwaitsResponse() bool {
+	return !t.Pending() && t.mayTakeEffect() && t.State != Parked && !t.State.Terminal()
+}
+
+// DescribeConflict says which way a conflict goes, as in "recorded as paid, now reported as failed".
+// state and manual describe the step, and success is the word for its success, such as "paid". It
+// returns "" unless reported is OutcomeSucceeded or OutcomeRejected.
+func DescribeConflict(state StepState, manual bool, reported Outcome, success string) string {
+	switch {
+	case reported == OutcomeRejected && manual:
+		return "recorded as completed manually, now reported as failed"
+	case reported == OutcomeRejected && state == Succeeded:
+		return "recorded as " + success + ", now reported as failed"
+	case reported == OutcomeRejected:
+		return "an earlier request was recorded as " + success + ", now reported as failed"
+	case reported != OutcomeSucceeded:
+		return ""
+	case manual:
+		return "recorded as completed manually, now also reported as " + success
+	case state == Succeeded:
+		return "recorded as " + success + ", and a second request is now also reported as " + success
+	case state == Skipped || state == Abandoned:
+		return "recorded as not needed, now reported as " + success
+	}
+	return "recorded as failed, now reported as " + success
+}
+
+// describeConflict returns the part of the Attention of s that describes the open conflict of step t.
+func (s *Saga) describeConflict(env Env, t *Step) string {
+	text := t.Dest + " " + t.Dir.String() + ": a delivered result contradicts the recorded one"
+	if env.Reported == nil {
+		return text
+	}
+	direction := DescribeConflict(t.State, t.completedManually(), env.Reported(s.ID, t.Dest, t.Dir), "succeeded")
+	if direction == "" {
+		return text
+	}
+	return text + " (" + direction + ")"
 }
 
 // OpenConflict alerts an operator to a contradicting result that has not been reported before, such

@@ -20,6 +20,9 @@ cases:
         request: { url: /payments/P1/reversals, body: { merchantAccount: YourMerchantAccount, reference: test-undo-key } }
         response: { status: 201, body: { pspReference: R1, status: received } }
         result: pending
+      - call: callback # Ebb's own reversal
+        response: { body: { eventCode: CANCEL_OR_REFUND, success: "true", pspReference: R1, originalReference: P1 } }
+        result: pending
       - { call: undo.callback, id: R1, response: { body: { eventCode: CANCEL_OR_REFUND, success: "true", pspReference: R1 } }, result: succeeded }
       - { call: undo.callback, response: { body: { eventCode: CANCEL_OR_REFUND, success: "false", pspReference: R1 } }, result: rejected }
       - { call: undo.callback, response: { body: { eventCode: REFUND_FAILED, success: "true", pspReference: R1 } }, result: rejected }

@@ -45,8 +45,9 @@ callback:
   id: response.?pspReference
   # Without a pspReference to compare, such as after a lost response, the payload must repeat the key.
   record: &own-payload 'has(accepted.pspReference) || response.merchantReference == key ? optional.of(response) : optional.none()'
-  # A capture has its own pspReference.
-  payload_id: 'response.eventCode in ["CAPTURE", "CAPTURE_FAILED"] ? response.originalReference : response.pspReference'
+  # A capture or a reversal has its own pspReference.
+  payload_id: >-
+    response.eventCode in ["CAPTURE", "CAPTURE_FAILED", "CANCEL_OR_REFUND"] ? response.originalReference : response.pspReference
   result:
     - succeeded: response.eventCode == "AUTHORISATION" && response.success == "true"
     - rejected: response.eventCode == "AUTHORISATION" && response.success == "false"
@@ -56,6 +57,8 @@ callback:
     - rejected: response.eventCode == "CAPTURE" && response.success == "false"
     # Adyen retries some failed captures. This alerts an operator who has accepted the failure.
     - succeeded: response.eventCode == "CAPTURE" && response.success == "true"
+    # Ebb's own reversal does not mean that the payment failed. Its result belongs to the undo.
+    - pending: response.eventCode == "CANCEL_OR_REFUND"
 undo:
   method: POST
   url: '/payments/{{ response.?eventCode.orValue("") == "CAPTURE" ? response.originalReference : response.pspReference }}/reversals'

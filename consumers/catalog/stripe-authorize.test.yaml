@@ -66,6 +66,17 @@ cases:
       - { response: { status: 400, body: { error: { type: invalid_request_error, code: resource_missing } } }, result: parked }
       - { response: { status: 401, body: { error: { type: invalid_request_error } } }, result: misconfigured }
 
+  - name: webhooks
+    calls:
+      - { response: { status: 200, body: { id: pi_1, status: requires_action } }, result: pending }
+      - { call: callback, id: pi_1, response: { body: { data: { object: { id: pi_1, status: requires_capture } } } }, result: succeeded }
+      - call: callback # Ebb's own cancel
+        response: { body: { data: { object: { id: pi_1, status: canceled, cancellation_reason: null } } } }
+        result: pending
+      - call: callback # the authorization has expired
+        response: { body: { data: { object: { id: pi_1, status: canceled, cancellation_reason: automatic } } } }
+        result: rejected
+
   - name: lost response
     calls:
       - { call: lookup, response: { status: 200, body: { data: [] } }, result: not_found }

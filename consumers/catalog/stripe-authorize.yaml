@@ -49,6 +49,17 @@ poll:
     # After a failed attempt, the customer can still pay, such as with another card.
     - pending: response.status in ["processing", "requires_action", "requires_payment_method", "requires_confirmation"]
     - rejected: response.status == "canceled"
+# Optional: deliver payment_intent.amount_capturable_updated and payment_intent.canceled by the payment's ID.
+callback:
+  id: response.id
+  record: response.?data.object.orValue(response) # the event, or only its payment
+  result:
+    - succeeded: response.status in ["requires_capture", "succeeded"]
+    # Ebb's own abort and undo give no reason. They do not mean that the authorization failed.
+    - pending: response.status == "canceled" && response.?cancellation_reason.orValue(null) == null
+    # After a success, such as when the authorization expires, this alerts an operator.
+    - rejected: response.status == "canceled"
+    - pending: response.status in ["processing", "requires_action", "requires_payment_method", "requires_confirmation"]
 # Compensation sends this before each poll. This also voids an authorization that has just succeeded.
 abort:
   method: POST

@@ -26,7 +26,11 @@ undo: none
 		"callback: { id: key, result: [ { succeeded: response.paid } ] }":                          "add callback.payload_id",
 		"callback: { id: key, payload_id: accepted.id, result: [ { succeeded: response.paid } ] }": "does not read the payload",
 		"callback: { payload_id: response.id, result: [ { succeeded: response.paid } ] }":          "has no ID to be compared with",
-		"poll: { url: /payments }": "poll.result is required",
+		"poll: { url: /payments }":                                              "poll.result is required",
+		"callback: { id: response.id }":                                         "callback has no result, so it requires a poll",
+		"callback: {}":                                                          "callback needs id or result",
+		"callback: { id: response.id, record: response.data }":                  "callback.record is never used",
+		"callback: { id: response.id, payload_id: response.ref }":               "callback.payload_id is never used",
 		"callback: { id: response.id, result: [ { pending: response.open } ] }": "callback.result has no succeeded rule",
 	} {
 		_, err := config.Parse("pay.yaml", []byte(file+more))

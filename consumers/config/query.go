@@ -36,8 +36,14 @@ type Callback struct {
 	PayloadID *expr.Expr
 	// Record selects or builds the record from the payload. If nil, the payload is the record.
 	Record *expr.Expr
+	// Result classifies the record. If it is nil, the handler delivers only the ID, and Ebb polls.
 	Result Rules
+
+	pos yamlfile.Pos
 }
+
+// HasResult reports whether payloads can be delivered. c may be nil.
+func (c *Callback) HasResult() bool { return c != nil && c.Result != nil }
 
 // A poll's status says nothing about the pending work, and a callback has none.
 var (
@@ -100,23 +106,39 @@ func (p *fileParser) queryCall(n, m *yamlfile.Node, common []Header, in scope) *
 
 func (p *fileParser) callback(n *yamlfile.Node, keyPath string) *Callback {
 	m := p.Fields(n, keyPath, "id", "payload_id", "record", "result")
-	if n.Kind == yamlfile.Map {
-		p.requireKeys(m, n.Pos, keyPath, "result")
-	}
 	c := &Callback{
 		ID:        p.expression(m.Get("id"), scope{keyPath + ".id", responseVariables}),
 		PayloadID: p.expression(m.Get("payload_id"), scope{keyPath + ".payload_id", callbackVariables}),
 		Record:    p.expression(m.Get("record"), scope{keyPath + ".record", callbackVariables}),
 		Result:    p.resultRules(m.Get("result"), asyncResults, scope{keyPath + ".result", callbackVariables}),
+		pos:       n.Pos,
 	}
-	p.checkPayloadID(c, n, m, keyPath)
+	switch {
+	case n.Kind != yamlfile.Map:
+		return &Callback{Result: Rules{}} // already reported
+	case c.HasResult():
+		p.checkPayloadID(c, n, m, keyPath)
+	case m.Get("id") == nil:
+		p.Add(n.Pos, keyPath+" needs id or result", "add id to poll when a webhook arrives, and also result to read the webhook's payload instead")
+	default:
+		p.rejectPayloadKeys(m, keyPath)
+	}
 	return c
+}
+
+// rejectPayloadKeys reports the keys that a callback without a result would ignore.
+func (p *fileParser) rejectPayloadKeys(m *yamlfile.Node, keyPath string) {
+	for _, key := range []string{"payload_id", "record"} {
+		if m.Get(key) != nil {
+			p.Add(yamlfile.KeyPos(m, key), keyPath+"."+key+" is never used: without result, Ebb reads no payload",
+				"remove it, or add "+keyPath+".result")
+		}
+	}
 }
 
 // checkPayloadID reports a callback whose payloads cannot be matched with their requests.
 func (p *fileParser) checkPayloadID(c *Callback, n, m *yamlfile.Node, keyPath string) {
 	switch {
-	case n.Kind != yamlfile.Map:
 	case m.Get("id") == nil && m.Get("payload_id") != nil:
 		p.Add(yamlfile.KeyPos(m, "payload_id"), keyPath+".payload_id has no ID to be compared with",
 			"add "+keyPath+".id; use `id: key` if the payload contains the idempotency key")

@@ -181,6 +181,9 @@ func (p *fileParser) checkResults(c *Call, pos yamlfile.Pos, prefix string) {
 		p.checkLookupOfPending(c.Lookup)
 	}
 	switch {
+	case c.Callback != nil && c.Callback.ID != nil && !c.Callback.HasResult() && c.Poll == nil:
+		p.addOnce(c.Callback.pos, prefix+"callback has no result, so it requires a poll",
+			"add "+prefix+"poll, which Ebb sends when a webhook arrives, or add "+prefix+"callback.result")
 	case pending >= 0 && c.Poll == nil && c.Lookup == nil && c.Callback == nil:
 		p.addOnce(c.Result[pending].Pos, c.Result[pending].Name+" is pending, but nothing reports the result later",
 			"add "+prefix+"poll, or "+prefix+"callback if the API reports it by webhook")

@@ -205,3 +205,11 @@ func TestTry_AddsTheNextCall(t *testing.T) {
 		require.Error(t, err, text)
 	}
 }
+
+func TestRun_CallbackWithoutResultHasOnlyAnID(t *testing.T) {
+	t.Parallel()
+	file := strings.Replace(payFile, "  record: accepted\n  result: [ { succeeded: 'response.id == \"ch_1\"' } ]\n", "", 1)
+	require.Empty(t, failures(t, file, `calls: [ `+open+`{ call: callback, id: ch_1 }, { call: poll, request: { url: /charges/ch_1 } } ]`))
+	require.Contains(t, failures(t, file, `calls: [ `+open+`{ call: callback, response: { body: { id: ch_1 } }, result: succeeded } ]`),
+		"Ebb reads no payload")
+}

@@ -155,6 +155,8 @@ func (s *step) call(kind string, response *render.Response) (Call, error) {
 	}
 	if what != "callback" {
 		out.Request = &Request{rendered.Request}
+	} else if response != nil && !call.Callback.HasResult() {
+		return Call{}, fmt.Errorf("%s has no result, so Ebb reads no payload; check only its id, and then the poll", kind)
 	}
 	if response != nil {
 		scope.Response = *response

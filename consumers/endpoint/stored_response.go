@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/classify"
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/expr"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
@@ -280,7 +281,7 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 // ClassifyPayload classifies a result that was delivered for a step, using the latest callback rules. The
 // outcome is OutcomeSucceeded, OutcomeRejected, OutcomePending or OutcomeUnmatched. The payload is
 // masked, and the undo is rendered from it if a do step has succeeded. The error wraps
-// sagastore.ErrUnusablePayload if the call has no callback, or the payload has no readable ID.
+// sagastore.ErrUnusablePayload if the call has no callback.result, or the payload has no readable ID.
 func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
 	h, err := offlineEndpoint(store, step.Dest, step.Latest)
 	if err != nil {
@@ -293,14 +294,18 @@ func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, 
 	if t.callback() == nil {
 		return nil, fmt.Errorf("%w: the destination file has no callback section for this call", sagastore.ErrUnusablePayload)
 	}
+	callback := t.payloadCallback()
+	if callback == nil {
+		return nil, fmt.Errorf("%w: the callback has no result; deliver only the id, without direction and payload", sagastore.ErrUnusablePayload)
+	}
 	scope := t.scope(render.NewResponse(http.StatusOK, nil, payload))
 	scope.Accepted, err = h.accepted(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	v := classify.Callback(t.callback(), scope)
+	v := classify.Callback(callback, scope)
 	now := time.Now()
-	id, err := classify.PayloadID(t.callback(), scope, v.Record)
+	id, err := classify.PayloadID(callback, scope, v.Record)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", sagastore.ErrUnusablePayload, err)
 	}
@@ -312,6 +317,20 @@ func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, 
 	out.Claimed = step.Claimed
 	out.VendorID = id
 	return &out, nil
+}
+
+// HasCallback reports whether a call or an undo of v has a callback. v may be nil.
+func HasCallback(v *sagastore.Version) bool {
+	if v == nil {
+		return false
+	}
+	file, err := parseVersion(v)
+	if err != nil {
+		return true // a newer release registered it, so it may have one
+	}
+	return slices.ContainsFunc(file.Routes, func(r config.Route) bool {
+		return r.Call.Callback != nil || r.Undo != nil && r.Undo.Callback != nil
+	})
 }
 
 // accepted returns the step's pending response, or the zero Response if it has none.

@@ -57,6 +57,20 @@ func (t target) callback() *config.Callback {
 	return cmp.Or(t.latest.Callback, t.pinned.Callback)
 }
 
+// payloadCallback returns the callback that classifies payloads, or nil. A step that awaits a payload
+// keeps its rules if the latest version has replaced them with a poll.
+func (t target) payloadCallback() *config.Callback {
+	switch {
+	case t.pinned == nil:
+		return nil
+	case t.latest.Callback.HasResult():
+		return t.latest.Callback
+	case t.pinned.Callback.HasResult():
+		return t.pinned.Callback
+	}
+	return nil
+}
+
 func (t target) scope(response render.Response) render.Scope {
 	return render.Scope{Destination: t.spec.Name, Input: input(t.Claimed), Request: t.request, Response: response, Undo: t.Dir == saga.Undo}
 }

@@ -26,6 +26,8 @@ var (
 		"check the destination and run `ebb saga resolve`")
 )
 
+var errUnknownVendorID = fmt.Errorf("no response has this ID: %w", saga.ErrTooEarly)
+
 // Callback names the request that a delivered result belongs to.
 type Callback struct {
 	// Dest may be any name that the destination has had.
@@ -169,6 +171,9 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		u.saveConflict(l.agg, d, t, h)
 		return saga.DeliveryConflict, nil
 	}
+	if t.Conflict != saga.ConflictOpen { // Deliver may open one, and publishes its description
+		u.setReported(stepKey{d.saga, d.dest, d.Dir}, outcome)
+	}
 	was := *t
 	effect, err := l.agg.Deliver(u.env, d.saga, d.dest, d.Dir, d.result.describedResult())
 	switch {
@@ -208,6 +213,7 @@ func (u *unitOfWork) saveConflict(a *saga.Aggregate, d *delivery, t *saga.Step, 
 		m.Epoch = max(t.Since-1, 0) // so that it cannot be accepted as the failure of a later request
 	}
 	u.rows.call(u.env, m, false, true)
+	u.setReported(stepKey{d.saga, d.dest, d.Dir}, m.Result.Outcome)
 	a.OpenConflict(u.env, d.saga, d.dest, d.Dir)
 	u.checkpoint(d.saga)
 }
@@ -232,18 +238,15 @@ type deliveryTarget struct {
 const maxKeyedRequests = 100
 
 func (s *Store) findDeliveryTarget(ctx context.Context, c Callback, latest map[string]*Version) (deliveryTarget, error) {
-	names := c.destinations(latest)
-	if len(names) == 0 {
-		return deliveryTarget{}, ErrOutOfScope
-	}
-	if latest[c.Dest] == nil {
-		return deliveryTarget{}, fmt.Errorf("%w: %s", ErrNoDestination, c.Dest)
+	names, err := c.requireDestinations(latest)
+	if err != nil {
+		return deliveryTarget{}, err
 	}
 	find := s.findByKey
 	missing := ErrUnknownKey
 	if c.VendorID != "" {
 		find = s.findByVendorID
-		missing = fmt.Errorf("no response has this ID: %w", saga.ErrTooEarly)
+		missing = errUnknownVendorID
 	}
 	found, err := find(ctx, c, names)
 	switch {

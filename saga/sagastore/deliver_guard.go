@@ -1,6 +1,7 @@
 package sagastore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,9 +22,21 @@ var (
 	ErrUnusablePayload = errors.New("cannot apply the payload")
 )
 
-// destinations returns the names of c.Dest under which the caller may deliver results.
-func (c Callback) destinations(latest map[string]*Version) []string {
-	names := Lineage(latest, c.Dest)
+// requireDestinations returns the names of c.Dest under which the caller may deliver results. It
+// returns ErrOutOfScope or ErrNoDestination if there are none.
+func (c Callback) requireDestinations(latest map[string]*Version) ([]string, error) {
+	names := c.withinScope(latest, Lineage(latest, c.Dest))
+	if len(names) == 0 {
+		return nil, ErrOutOfScope
+	}
+	if latest[c.Dest] == nil {
+		return nil, fmt.Errorf("%w: %s", ErrNoDestination, c.Dest)
+	}
+	return names, nil
+}
+
+// withinScope removes the destinations from names for which the caller may not deliver results.
+func (c Callback) withinScope(latest map[string]*Version, names []string) []string {
 	if c.Scope == nil {
 		return names
 	}
@@ -72,7 +85,7 @@ func (u *unitOfWork) attributeKeyedPayload(ctx context.Context, d *delivery) err
 // refusals are the errors of Deliver that describe the delivery, rather than a failure of Ebb.
 var refusals = []error{
 	ErrOutOfScope, ErrForeignPayload, ErrUnusablePayload, ErrUnmatchedPayload, ErrUnknownKey, ErrAmbiguousID, ErrUnverifiable,
-	ErrNoDestination, ErrErased, saga.ErrTooEarly,
+	ErrNoDestination, ErrErased, saga.ErrTooEarly, saga.ErrNoPoll,
 }
 
 // auditRefusal records a delivery that Deliver refused with cause. It ignores other errors. The
@@ -96,6 +109,9 @@ func (c Callback) audit(ctx context.Context, db pgsession.Execer, id saga.ID, re
 		target = "callback " + c.reference()
 	}
 	action := fmt.Sprintf("deliver %.*s %s", maxAuditedName, c.Dest, c.Dir)
+	if c.Dir == 0 { // see PollNow
+		action = fmt.Sprintf("deliver ID to %.*s", maxAuditedName, cmp.Or(c.Dest, "any destination"))
+	}
 	_, err := db.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason) SELECT $1, $2, $3, $4
 WHERE NOT EXISTS (SELECT FROM ebb.operator_actions WHERE who = $1 AND action = $2 AND target = $3 AND reason = $4)`,
 		sanitize(c.Who), sanitize(action), sanitize(target), sanitize(c.reference()+" "+result))

@@ -274,6 +274,7 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 		}
 	}
 	u.assemble(l)
+	u.env.Reported = u.conflictReports(ctx)
 	u.env.OnHold = u.holdCheck(ctx)
 	u.env.SamePayload = u.payloadCheck(ctx)
 	for _, k := range u.keys {

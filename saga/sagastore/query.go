@@ -89,6 +89,8 @@ type StepView struct {
 	UpdatedAt time.Time `json:"updatedAt"`
 	// Conflict is "open" or "dismissed" if a delivered result has contradicted the step's result.
 	Conflict string `json:"conflict,omitempty"`
+	// Reported is the outcome of the delivered result while the conflict is open. It is zero if that result was erased.
+	Reported saga.Outcome `json:"-"`
 	// EffectRemains is the result of saga.Step.EffectRemains.
 	EffectRemains bool `json:"effectRemains,omitempty"`
 	// EffectCertain reports that the remaining effect is certain, because the step was not in doubt when it was skipped.
@@ -135,7 +137,8 @@ FROM ebb.sagas s `
 	next_attempt_at, outage, updated_at, conflict, reason_code = '` + string(saga.ReasonEffectRemains) + `',
 	reason_arg = '` + saga.EffectCertain + `', CASE WHEN response_kind IN ('polled', 'awaited') THEN response_kind ELSE '' END,
 	reason_code, failure_code, failure_status, failure_name, state = 'SUCCEEDED' AND undo_mode NOT IN ('', 'none'),
-	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction)
+	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction),
+	CASE conflict WHEN 'open' THEN ` + reportedSQL + ` ELSE '' END
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
 )
 
@@ -200,14 +203,16 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	var id saga.ID
 	var t StepView
 	var requests int
+	var reported string
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &t.Destination, &t.Direction, &t.State, &t.InDoubt, &t.Attempt, &t.Seq, &t.Version,
 		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &t.EffectRemains, &t.EffectCertain, &t.Pending,
-		&t.Code, &t.Failure.Code, &t.Failure.Status, &t.Failure.Name, &t.Undoable, &requests}, func() error {
+		&t.Code, &t.Failure.Code, &t.Failure.Status, &t.Failure.Name, &t.Undoable, &requests, &reported}, func() error {
 		dir, err := saga.ParseDirection(t.Direction)
 		if err != nil {
 			return err
 		}
 		t.Key = secret.Key(id, t.Destination, dir, requests)
+		t.Reported = reportedOutcome(reported)
 		at := &list[index[id]]
 		at.Steps = append(at.Steps, t)
 		if !t.EffectRemains {

@@ -39,6 +39,8 @@ type unitOfWork struct {
 	paused map[string]bool
 	// callData holds the call data for published step events, by step.
 	callData map[stepKey]callData
+	// reported caches the outcomes that the conflicts of steps report.
+	reported map[stepKey]saga.Outcome
 	// byOperator marks an operator's action. checkpoints are the sagas to publish to the journal.
 	byOperator  bool
 	checkpoints [][16]byte
@@ -142,6 +144,7 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 	}
 	u.rollback(ctx)
 	// These need the transaction.
+	u.env.Reported = nil
 	u.env.OnHold = nil
 	u.env.SamePayload = nil
 	return u, owners, nil

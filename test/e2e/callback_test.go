@@ -170,7 +170,7 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 
 	// A contradiction alerts an operator and changes nothing else.
 	v.deliver(v.decline(v.request(paid, 0)), "conflict")
-	v.awaitAttention(paid, "contradicts")
+	v.awaitAttention(paid, "recorded as succeeded, now reported as failed")
 	require.Contains(t, v.metrics(), `ebb_sagas{state="attention"} 1`)
 	for _, command := range [][]string{{"status"}, {"why", paid}} {
 		out, _ := v.run(command...)
@@ -184,7 +184,7 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 	v.deliver(v.decline(v.request(declined, 0)), "applied")
 	v.requireLedger(declined, "REJECTED", vendorTotals{balance: 0, requests: 1})
 	v.deliver(v.approve(v.request(declined, 0)), "conflict")
-	v.awaitAttention(declined, "contradicts")
+	v.awaitAttention(declined, "recorded as failed, now reported as succeeded")
 	v.requireLedger(declined, "REJECTED", vendorTotals{balance: 1, requests: 1})
 
 	// A cancel waits for the payment, and then for the refund.
