@@ -9,6 +9,7 @@ fields:
   traceparent: traceparent
 created_by: OrderCreated
 canceled_by: OrderCanceled
+unique_by: { OrderCreated: id, OrderCanceled: id } # the service never writes an event twice
 ignore: OrderStatusUpdated # no warning if no destination subscribes to it
 cancel_reason: $.reason
 amount: $.totalAmount

@@ -32,6 +32,8 @@ func (p *fileParser) readDocument() {
 	s.Fields = p.mapping(m.Get("fields"))
 	s.CreatedBy = listOf(m.Get("created_by"), "created_by", p.scalar)
 	s.CanceledBy = listOf(m.Get("canceled_by"), "canceled_by", p.scalar)
+	s.createdByPos = yamlfile.KeyPos(m, "created_by")
+	s.canceledByPos = yamlfile.KeyPos(m, "canceled_by")
 	s.UniqueBy = p.uniqueBy(m.Get("unique_by"))
 	s.Ignore = listOf(m.Get("ignore"), "ignore", p.scalar)
 	s.OperatorsCancel = m.Get("operators_cancel") == nil || p.Boolean(m.Get("operators_cancel"), "operators_cancel")

@@ -61,6 +61,9 @@ type Spec struct {
 	// Outcomes is the webhook section, or nil. It has the syntax of a destination file, so package
 	// consumers/config parses it from Text.
 	Outcomes *yamlfile.Node
+
+	createdByPos  yamlfile.Pos
+	canceledByPos yamlfile.Pos
 }
 
 // Format is the event format of an external topic.

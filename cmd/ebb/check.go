@@ -94,13 +94,13 @@ func printCheckedFiles(w io.Writer, files []apply.CheckedFile) {
 	for _, f := range files {
 		if f.Destination == "" {
 			fmt.Fprintf(w, "%s: ok, %s from %s\n", f.File, f.Source, f.Origin)
-			continue
+		} else {
+			fmt.Fprintf(w, "%s: ok, on %v, after %v\n", f.File, f.On, f.After)
 		}
-		fmt.Fprintf(w, "%s: ok, on %v, after %v\n", f.File, f.On, f.After)
 		for _, p := range f.Warnings {
 			fmt.Fprintf(w, "warning: %s\n", p)
 		}
-		if len(f.Cases) == 0 {
+		if f.Destination != "" && len(f.Cases) == 0 {
 			fmt.Fprintf(w, "warning: %s has no test file\n", f.File)
 		}
 		printFailures(w, f.Cases)

@@ -120,6 +120,11 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	requireExit(t, exitOK, "destination", "add", "stripe-refund", "--on", "example.returned")
 	require.Contains(t, stdout, "wrote consumers/stripe-authorize.test.yaml")
 	require.Contains(t, stdout, "STRIPE_KEY, EBB_ENCRYPTION_KEY")
+	require.Regexp(t, `next: correct consumers/stripe-capture.yaml:.* needs unique_by for example.shipped`, stdout)
+	source, err := os.ReadFile("sources/example.yaml")
+	require.NoError(t, err)
+	rules := "unique_by:\n  example.shipped: once\n  example.returned: $.returnId\n"
+	require.NoError(t, os.WriteFile("sources/example.yaml", []byte(strings.Replace(string(source), "unique_by:\n", rules, 1)), 0o600))
 	stdout, _ = requireExit(t, exitOK, "check", "consumers")
 	require.Contains(t, stdout, "redact requires an encryption key")
 	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")

@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/consumers/catalog"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/apply"
@@ -50,6 +51,8 @@ type addedDestination struct {
 	Events map[string][]string `json:"events"`
 	// Pivots lists the written destinations that are pivots.
 	Pivots []string `json:"pivots,omitempty"`
+	// Problems lists what the source or other destinations must declare before the files can be applied.
+	Problems []yamlfile.Problem `json:"problems,omitempty"`
 	// Variables lists the environment variables that the files need.
 	Variables []string `json:"variables"`
 }
@@ -73,7 +76,21 @@ func (c *destinationAddCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
+	added.Problems = c.lifecycleProblems(selected[0].Spec.Aggregate)
 	return printOne(e, added, c.print)
+}
+
+// lifecycleProblems returns the declarations that a source and its destinations lack. A template cannot supply
+// them, because only the user knows the service's events.
+func (c *destinationAddCmd) lifecycleProblems(aggregate string) []yamlfile.Problem {
+	known, _ := apply.ReadSources(projectSources(c.Sources)) // `ebb check` reports invalid files
+	source := known.Get(aggregate)
+	if !source.HasFile() {
+		return nil
+	}
+	set := c.existing()
+	_ = destinations.ResolveAggregates(set, known, nil) // as above
+	return destinations.CheckLifecycle(source.Spec, set)
 }
 
 // selectTemplates returns the requested template, preceded by its missing dependencies.
@@ -176,7 +193,10 @@ func (c *destinationAddCmd) print(w io.Writer, d addedDestination) {
 		fmt.Fprintf(w, "%s runs on %s\n", name, strings.Join(d.Events[name], ", "))
 	}
 	for _, name := range d.Pivots {
-		fmt.Fprintf(w, "%s is a pivot: once it has succeeded, a cancel undoes nothing on its own\n", name)
+		fmt.Fprintf(w, "%s is a pivot: a cancel that follows its event undoes nothing on its own\n", name)
+	}
+	for _, problem := range d.Problems {
+		fmt.Fprintf(w, "next: correct %s\n", problem)
 	}
 	fmt.Fprintf(w, "next: review the files, then run %s\n", suggest.Check().Destinations(c.Dir).Code())
 	if len(d.Variables) > 0 {

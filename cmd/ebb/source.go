@@ -115,6 +115,9 @@ func (c *sourceShowCmd) Run(e *env) error {
 	defer closeCodec()
 	report := mapping.PreviewRegistered(e.ctx, mapping.Config{Env: r.Env, Decoder: codec}, detail.Registered)
 	shown := shownSource{SourceDetail: detail, Preview: report, Warnings: report.Warnings}
+	for _, warning := range detail.Registered.Warnings() {
+		shown.Warnings = append(shown.Warnings, warning.String())
+	}
 	return errors.Join(printOne(e, shown, printSource), report.Err)
 }
 

@@ -30,6 +30,7 @@ type sourceAddCmd struct {
 	Field          map[string]string `help:"Map a field (id, key, type, payload, aggregate, version, time, traceparent) to a column or header, or to COLUMN:$.path. An empty value leaves it unmapped." mapsep:"none" placeholder:"FIELD=COLUMN"`
 	CreatedBy      []string          `help:"Event type that creates an aggregate. Repeatable." sep:"none" placeholder:"TYPE"`
 	CanceledBy     []string          `help:"Event type that cancels an aggregate. Repeatable." sep:"none" placeholder:"TYPE"`
+	UniqueBy       map[string]string `help:"What makes two rows of an event type the same event: a JSONPath, once or id. Repeatable. Defaults to a proposal from recent rows." mapsep:"none" placeholder:"TYPE=RULE"`
 	Ignore         []string          `help:"Event type or aggregate type that needs no delivery. A trailing * matches any suffix. Repeatable." sep:"none" placeholder:"TYPE"`
 	Amount         string            `help:"JSONPath of the amount in the create event." placeholder:"PATH"`
 	AmountUnit     string            `help:"Unit of the amount: major (12.50) or minor (1250)." placeholder:"UNIT"`
@@ -48,10 +49,15 @@ Prints the ID, key and type that the mapping derives from the latest rows, and w
 cannot support. An unusable table, or a mapping that matches no recent row, is rejected before anything changes. If
 privileges are missing, the file is written, the SQL for an administrator is printed, and the exit code is 1.
 
+Proposes unique_by, which recognizes an event that the service has written twice. Rows cannot prove such a rule, so
+verify each proposal, or choose the rule with --unique-by. Proposals for events other than creates and cancels are written
+as comments.
+
 Examples:
 
   ebb source add public.outbox --database-env BOOKINGS_DSN --aggregate booking --created-by booking.placed
   ebb source add shop.events --field key=order_id --aggregate purchase --dry-run
+  ebb source add shop.outbox --aggregate order --created-by order.placed --unique-by 'order.placed=$.attemptId'
   ebb source add --topic Booking.events --aggregate booking`
 }
 
@@ -99,7 +105,7 @@ func (c *sourceAddCmd) draft() provision.Draft {
 	d := provision.Draft{
 		Aggregate: c.Aggregate, AggregateValue: c.AggregateValue, Outbox: sources.Outbox{Table: c.Table}, Topic: c.Topic, Format: c.Format,
 		Fields: c.Field, CreatedBy: c.CreatedBy, CanceledBy: c.CanceledBy, Ignore: c.Ignore, Search: c.Search,
-		Amount: c.Amount, AmountUnit: c.AmountUnit, Currency: c.Currency, Customer: c.Customer,
+		Amount: c.Amount, AmountUnit: c.AmountUnit, Currency: c.Currency, Customer: c.Customer, UniqueBy: c.UniqueBy,
 	}
 	if c.DatabaseEnv != "" {
 		d.Outbox.Database = "${env:" + c.DatabaseEnv + "}"

@@ -90,6 +90,7 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 		{"Outbox", exitOK, []string{
 			"aggregate: trip\naggregate_value: Acme.Trip", "key: AggregateId", "payload: Content", "time: OccurredOn",
 			`seen in the table: "Trip: booked"`, "# created_by:", "no version column",
+			"# unique_by:\n  # \"Trip: booked\": $ # a proposal", "without created_by, nothing stops a second create",
 		}},
 		{"message --aggregate trip", exitOK, []string{
 			`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "reader: Ebb's relay, because fields.key",
@@ -100,7 +101,14 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 		{"message --aggregate trip --field key=$.none", exitUsage, []string{"fields.key ($.none)"}},
 		{"pickled --aggregate trip", exitUsage, []string{"fields.payload (payload): cannot decode"}},
 		{"pickled --aggregate trip --ignore saved", exitOK, []string{"ignore: saved", "skipped"}},
-		{"busy --aggregate trip --created-by placed", exitOK, []string{"1502  k    placed  create", "repeated creates for key k"}},
+		{"busy --aggregate trip --created-by placed", exitOK, []string{
+			"1502  k    placed  create", "\nunique_by:\n  placed: $ # a proposal to verify", "verify the proposal `placed: $`",
+			"repeat an earlier payload (key k)",
+		}},
+		{"busy --aggregate trip --created-by placed --unique-by placed=$.try", exitOK, []string{
+			"\nunique_by:\n  placed: $.try\n", "2 of 2 recent rows of placed have no value at $.try",
+		}},
+		{"busy --aggregate trip --created-by placed --unique-by placed=try", exitUsage, []string{"expected once, id or a path"}},
 		{"ambiguous --aggregate trip", exitUsage, []string{"payload could be body or data: pass --field payload=COLUMN"}},
 		{"ambiguous --aggregate trip --field payload=body", exitOK, []string{"payload: body", "no time column"}},
 		{"shared", exitUsage, []string{"--aggregate NAME", "a, b"}},

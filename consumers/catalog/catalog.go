@@ -4,8 +4,9 @@
 // comment that summarizes it. To add a template, save both files in this directory.
 //
 // A template with `on: OrderCreated` runs on the source's create event by default. Any other event
-// type is a placeholder that the user must replace. A template that says `pivot: false` becomes a
-// pivot if it runs on a later event than the destination that it depends on.
+// type is a placeholder that the user must replace. If a template runs on a later event than the
+// destination that it depends on, its lines `pivot: false` and `on_rejected: compensate` become
+// `pivot: event` and `on_rejected: park`.
 package catalog
 
 import (

@@ -153,7 +153,7 @@ func (c Catalog) adapt(t Template, o Options) (_ Template, err error) {
 		}
 		runsLater := slices.ContainsFunc(on, func(eventType string) bool { return !slices.Contains(upstream.EventTypes, eventType) })
 		if runsLater {
-			text = strings.Replace(text, "\npivot: false\n", "\npivot: true\n", 1)
+			text = strings.Replace(text, "\npivot: false\non_rejected: compensate\n", "\npivot: event\non_rejected: park\n", 1)
 		}
 	}
 	if len(on) > 0 {

@@ -73,11 +73,11 @@ func TestSelect_ChoosesEvents(t *testing.T) {
 	}{
 		"a later capture leaves its authorization on the create": {
 			template: "stripe-capture", on: "shipped", createdBy: "placed",
-			want: []string{authorize, "stripe-capture on [shipped] after [stripe-authorize] pivot"},
+			want: []string{authorize, "stripe-capture on [shipped] after [stripe-authorize] pivot parks"},
 		},
 		"a later capture leaves an existing authorization alone": {
 			template: "stripe-capture", on: "shipped", existing: existing("stripe-authorize"),
-			want: []string{"stripe-capture on [shipped] after [stripe-authorize] pivot"},
+			want: []string{"stripe-capture on [shipped] after [stripe-authorize] pivot parks"},
 		},
 		"the create is the default": {
 			template: "stripe-capture", createdBy: "placed",
@@ -89,11 +89,11 @@ func TestSelect_ChoosesEvents(t *testing.T) {
 		},
 		"a refund follows the capture": {
 			template: "stripe-refund", on: "returned", existing: existing("stripe", "stripe-capture"),
-			want: []string{"stripe-refund on [returned] after [stripe-capture]"},
+			want: []string{"stripe-refund on [returned] after [stripe-capture] parks"},
 		},
 		"a refund follows the charge if there is no capture": {
 			template: "stripe-refund", on: "returned", existing: existing("stripe"),
-			want: []string{"stripe-refund on [returned] after [stripe]"},
+			want: []string{"stripe-refund on [returned] after [stripe] parks"},
 		},
 		"the create is unknown":        {template: "stripe-capture", on: "shipped", needsEvent: "stripe-authorize"},
 		"a refund has no default":      {template: "stripe-refund", createdBy: "placed", needsEvent: "stripe-refund"},
@@ -112,8 +112,11 @@ func TestSelect_ChoosesEvents(t *testing.T) {
 			for _, template := range selected {
 				requirePassingTests(t, template)
 				summary := fmt.Sprint(template.Name, " on ", template.Spec.EventTypes, " after ", template.Spec.Rules.After)
-				if template.Spec.Rules.Pivot {
+				if template.Spec.Rules.PivotEvent {
 					summary += " pivot"
+				}
+				if template.Spec.Rules.ParkRejections {
+					summary += " parks"
 				}
 				got = append(got, summary)
 			}

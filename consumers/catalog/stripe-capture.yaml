@@ -4,7 +4,7 @@
 # STRIPE_URL is https://api.stripe.com.
 #
 # This can run on the authorization's event or on a later one, such as the shipment. A card authorization
-# usually expires after 7 days. The capture is then rejected, and your service must collect the payment.
+# usually expires after 7 days. The capture is then rejected, and you must collect the payment another way.
 #
 # A refund can fail after it has succeeded, which Stripe reports only by webhook. Your webhook handler
 # verifies each refund.updated and refund.failed event and delivers it to Ebb by the refund's ID.
@@ -14,9 +14,11 @@ destination: stripe-capture
 on: OrderCreated
 labels: { do: capture, undo: refund, effect: charged }
 after: [stripe-authorize] # add the destinations that must succeed before the customer pays
-# With true, a cancel after the capture undoes nothing on its own: it follows the source's cancel_after_pivot.
-# Use that if the goods have shipped by now. With false, a cancel refunds the payment.
+# On the authorization's event, use false and compensate: a cancel refunds the payment, and a rejection ends the order.
+# On the shipment, use event and park: a later cancel follows the source's cancel_after_pivot, and a rejection
+# waits for an operator, because the goods have left unpaid.
 pivot: false
+on_rejected: compensate
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }

@@ -4,6 +4,7 @@
 # STRIPE_URL is https://api.stripe.com.
 #
 # Each event is one refund of its refundAmount, in the payment's currency. The step parks if the order has no payment.
+# Set unique_by in the source file to the ID of the return, or a row that is written twice is refunded twice.
 #
 # A refund can fail after it has succeeded, which Stripe reports only by webhook. Your webhook handler
 # verifies each refund.updated and refund.failed event. If the refund has metadata.ebb_key, the handler
@@ -12,6 +13,7 @@ destination: stripe-refund
 on: ItemReturned
 labels: { do: refund }
 after: [stripe-capture] # a refund is final, so add the destinations that can reject the return
+on_rejected: park # the customer is still owed the money
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }

@@ -76,12 +76,32 @@ func (p *fileParser) checkAborts(shared *Abort) {
 		if a.Call != nil && r.Call.Poll == nil {
 			p.addOnce(a.pos, a.Name+" requires a poll: the response to an abort does not say how the request ended", "add a poll")
 		}
+		if a.Call == nil {
+			p.checkUndoLater(a, r.Undo)
+		}
 	}
 	for _, a := range declared {
 		if a != nil && !used[a] {
 			p.addOnce(a.pos, a.Name+" is never used: it applies to no call with a pending rule", "remove it")
 		}
 	}
+}
+
+// checkUndoLater reports an abort: undo_later whose late undo could be unsafe. undo is the route's undo, or nil.
+func (p *fileParser) checkUndoLater(a *Abort, undo *Call) {
+	switch {
+	case p.spec.Rules.Pivot:
+		p.addOnce(a.pos, a.Name+": undo_later cannot be combined with pivot, whose result decides whether anything is undone",
+			"add an abort with a method and url, or remove abort to wait for the result")
+	case undo != nil && !undo.readsResponse():
+		p.addOnce(a.pos, a.Name+": undo_later requires an undo that reads response, or a late undo could reverse the next attempt",
+			"identify the call by an ID from its response, as in /payments/{{ response.id }}, or remove abort to wait for the result")
+	}
+}
+
+// readsResponse reports whether an undo's request depends on the body or headers of the forward call's response.
+func (c *Call) readsResponse() bool {
+	return c.Reads("response") || c.Reads("body") || c.Reads("header")
 }
 
 // pendingTimeout parses the deadline of pending steps. It must run after the routes are parsed.
@@ -106,6 +126,9 @@ func (p *fileParser) pendingTimeout(root *yamlfile.Node) {
 		p.Add(pos, "on_timeout: compensate requires pending_timeout", "example: pending_timeout: 30m")
 	case rules.CompensateOnTimeout && rules.IgnoreRejections:
 		p.Add(pos, "on_timeout: compensate cannot be combined with on_rejected: ignore", "remove one of them")
+	case rules.CompensateOnTimeout && rules.ParkRejections:
+		p.Add(pos, "on_timeout: compensate cannot be combined with on_rejected: park, because a timeout would erase the debt",
+			"use on_timeout: park")
 	case rules.CompensateOnTimeout && rules.Pivot && lacksUndo:
 		p.Add(pos, "on_timeout: compensate requires an undo for a pivot, which may succeed after the timeout",
 			"add an undo, or use on_timeout: park")

@@ -70,6 +70,10 @@ var topLevelKeys = []string{
 
 func (p *fileParser) document(root *yamlfile.Node) {
 	p.Fields(root, "", topLevelKeys...)
+	p.spec.keys = map[string]yamlfile.Pos{}
+	for _, entry := range root.Entries() {
+		p.spec.keys[entry.Key] = entry.Pos
+	}
 	p.identity(root)
 	p.renames(root)
 	p.labels(root.Get("labels"))
@@ -227,7 +231,7 @@ func (p *fileParser) retry(n *yamlfile.Node) {
 func (p *fileParser) idempotent(root *yamlfile.Node) {
 	r := &p.spec.Rules
 	n := root.Get("idempotent")
-	suggestion := "set idempotent: true if it honors Idempotency-Key, or add a lookup"
+	suggestion := "set idempotent: true if it honors Idempotency-Key or another header that you set to {{ key }}, or add a lookup"
 	hasLookup := root.Get("lookup") != nil
 	if p.spec.Handler {
 		suggestion = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true"

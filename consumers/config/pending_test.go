@@ -41,15 +41,16 @@ undo: none
 func TestParse_TimeoutsAndAborts(t *testing.T) {
 	t.Parallel()
 	const (
-		head     = "destination: pay\non: OrderCreated\n"
-		api      = head + "base_url: https://pay.example.com\nidempotent: true\n"
-		final    = api + "request: { url: /pay }\nundo: none\nresult: [ { succeeded: response.paid } ]\n"
-		pending  = "result: [ { succeeded: response.paid }, { pending: response.open } ]\n"
-		polled   = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay }\n" + pending
-		awaited  = api + "request: { url: /pay }\nundo: none\ncallback: { id: response.id, result: [ { succeeded: response.paid } ] }\n" + pending
-		decisive = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay, result: [ { succeeded: response.paid } ] }\n" + pending
-		abort    = "abort: { method: POST, url: /cancel }\n"
-		expiring = "pending_timeout: 30m\non_timeout: compensate\n"
+		head      = "destination: pay\non: OrderCreated\n"
+		api       = head + "base_url: https://pay.example.com\nidempotent: true\n"
+		final     = api + "request: { url: /pay }\nundo: none\nresult: [ { succeeded: response.paid } ]\n"
+		pending   = "result: [ { succeeded: response.paid }, { pending: response.open } ]\n"
+		polled    = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay }\n" + pending
+		awaited   = api + "request: { url: /pay }\nundo: none\ncallback: { id: response.id, result: [ { succeeded: response.paid } ] }\n" + pending
+		decisive  = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay, result: [ { succeeded: response.paid } ] }\n" + pending
+		abort     = "abort: { method: POST, url: /cancel }\n"
+		undoLater = "abort: undo_later\n"
+		expiring  = "pending_timeout: 30m\non_timeout: compensate\n"
 	)
 	for text, want := range map[string]string{
 		awaited + abort:                           "abort requires a poll",
@@ -59,6 +60,9 @@ func TestParse_TimeoutsAndAborts(t *testing.T) {
 		polled + "abort: { url: /cancel }":        "abort.method is required",
 		polled + "on_timeout: compensate":         "requires pending_timeout",
 		polled + expiring + "on_rejected: ignore": "cannot be combined with on_rejected: ignore",
+		polled + expiring + "on_rejected: park":   "cannot be combined with on_rejected: park",
+		polled + undoLater + "pivot: true":        "undo_later cannot be combined with pivot",
+		polled + undoLater + "pivot: event":       "undo_later cannot be combined with pivot",
 		polled + expiring + "pivot: true":         "requires an undo for a pivot",
 		decisive + expiring:                       "requires a pending rule in poll.result",
 		head + "handler: go\n" + abort:            "abort does not apply to a Go handler",
@@ -76,4 +80,42 @@ routes:
 	require.True(t, spec.Rules.CompensateOnTimeout)
 	require.Equal(t, saga.AbortUndoLater, spec.Routes[0].Call.Abort.Mode())
 	require.Equal(t, saga.AbortDue, spec.Routes[1].Call.Abort.Mode())
+}
+
+func TestParse_UndoLaterRequiresUndoOfThatCall(t *testing.T) {
+	t.Parallel()
+	const file = `destination: pay
+on: OrderCreated
+base_url: https://pay.example.com
+request: { url: /pay }
+result: [ { succeeded: response.paid }, { pending: response.open } ]
+poll: { url: /pay }
+abort: undo_later
+undo:
+  method: POST
+  result: [ { succeeded: response.voided } ]
+  url: `
+	for url, valid := range map[string]bool{
+		"/payments/{{ response.id }}/void":             true,
+		`/payments/{{ basename(header["location"]) }}`: true,
+		"/orders/{{ event.orderId }}/void":             false,
+		"/orders/{{ request.orderId }}/void":           false,
+	} {
+		_, err := config.Parse("pay.yaml", []byte(file+url))
+		if valid {
+			require.NoError(t, err)
+			continue
+		}
+		require.ErrorContains(t, err, "undo_later requires an undo that reads response")
+	}
+}
+
+func TestParse_FollowUpRules(t *testing.T) {
+	t.Parallel()
+	spec, err := config.Parse("capture.yaml", []byte("destination: capture\non: shipped\nhandler: go\npivot: event\non_rejected: park"))
+	require.NoError(t, err)
+	require.True(t, spec.Rules.Pivot)
+	require.True(t, spec.Rules.PivotEvent)
+	require.True(t, spec.Rules.ParkRejections)
+	require.False(t, spec.Rules.IgnoreRejections)
 }

@@ -314,7 +314,7 @@ func sourceSchema(t *testing.T, destination schema) schema {
 		}
 		properties := schema{}
 		for field := range typ.Fields() {
-			if key := sourceKey(field.Name); key != "" {
+			if key := sourceKey(field.Name); key != "" && field.IsExported() {
 				child := strings.TrimPrefix(path+"."+key, ".")
 				properties[key] = describeKey(t, build(field.Type, child), described, child)
 			}

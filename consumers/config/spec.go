@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
@@ -69,6 +70,7 @@ type Spec struct {
 	from      []named        // referenced in conditions and placeholders
 	reads     []upstreamRead // values read from upstream responses
 	redactPos yamlfile.Pos
+	keys      map[string]yamlfile.Pos // the top-level keys that the file sets
 }
 
 // Limits apply to all calls to a destination, in all processes and both directions.
@@ -165,6 +167,17 @@ const (
 	WaitHTTPDate     WaitFormat = "http_date"
 	WaitISO8601      WaitFormat = "iso8601"
 )
+
+// HasKey reports whether the file sets a top-level key, even if only to its default.
+func (s *Spec) HasKey(key string) bool {
+	_, ok := s.keys[key]
+	return ok
+}
+
+// KeyPos returns the position of a top-level key, or the start of the file if it lacks that key.
+func (s *Spec) KeyPos(key string) yamlfile.Pos {
+	return cmp.Or(s.keys[key], yamlfile.Pos{Line: 1, Column: 1})
+}
 
 // Undo returns the undo call of a route, or nil if there is none.
 func (s *Spec) Undo(route int) *Call {

@@ -9,9 +9,9 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// CheckDependencies reports the names in the "after" and "from" of s that can never refer to a step, in
+// checkDependencies reports the names in the "after" and "from" of s that can never refer to a step, in
 // the same event or an earlier one. It leaves names that are not in set to [config.CheckSet].
-func CheckDependencies(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
+func checkDependencies(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
 	var problems []yamlfile.Problem
 	for _, d := range s.Dependencies() {
 		other := specNamed(set, d.Name)

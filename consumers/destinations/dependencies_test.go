@@ -15,16 +15,14 @@ func fileOn(name, source, eventTypes, extra string) yamlfile.File {
 
 func TestPlan_DependenciesAcrossEvents(t *testing.T) {
 	t.Parallel()
-	known := sources.Set{
-		{Spec: &sources.Spec{Aggregate: "order", CreatedBy: []string{"Placed"}, CanceledBy: []string{"Canceled"}}, Number: 1},
-		{Spec: &sources.Spec{Aggregate: "trip"}, Number: 1},
-	}
+	known := orderSource(t, "created_by: Placed\ncanceled_by: Canceled\nunique_by: { Shipped: id, Returned: id }")
+	known = append(known, &sources.Version{Spec: &sources.Spec{Aggregate: "trip"}, Number: 1})
 	for name, c := range map[string]struct {
 		first, second yamlfile.File
 		want          string
 	}{
-		"earlier create":     {fileOn("a", "order", "Placed", ""), fileOn("b", "order", "Shipped", "when: has(from.a.id)"), ""},
-		"earlier change":     {fileOn("a", "order", "Shipped", ""), fileOn("b", "order", "[Placed, Returned]", "after: a"), ""},
+		"earlier create":     {fileOn("a", "order", "Placed", ""), fileOn("b", "order", "Shipped", parks+"when: has(from.a.id)"), ""},
+		"earlier change":     {fileOn("a", "order", "Shipped", ""), fileOn("b", "order", "[Placed, Returned]", parks+"after: a"), ""},
 		"same cancel":        {fileOn("a", "order", "Canceled", ""), fileOn("b", "order", "Canceled", "after: a"), ""},
 		"before the create":  {fileOn("a", "order", "Shipped", ""), fileOn("b", "order", "Placed", "after: a"), "no event precedes"},
 		"earlier cancel":     {fileOn("a", "order", "Canceled", ""), fileOn("b", "order", "Shipped", "after: a"), "only on cancel events"},
@@ -46,13 +44,12 @@ func TestPlan_DependenciesAcrossEvents(t *testing.T) {
 
 func TestPlan_WarnsIfSourceBreaksDependency(t *testing.T) {
 	t.Parallel()
-	source := &sources.Spec{Aggregate: "order", CreatedBy: []string{"Placed"}}
 	cfg := PlanConfig{
-		Files:   files{fileOn("a", "order", "Placed", ""), fileOn("b", "order", "Shipped", "after: a")},
-		Sources: sources.Set{{Spec: source, Number: 1}},
+		Files:   files{fileOn("a", "order", "Placed", ""), fileOn("b", "order", "Shipped", parks+"after: a")},
+		Sources: orderSource(t, lifecycle),
 	}
 	cfg.Registered = NewPlan(cfg).Next
-	source.CreatedBy = nil
+	cfg.Sources = orderSource(t, "")
 	cfg.Files = append(cfg.Files, fileOn("c", "order", "Placed", ""))
 
 	plan := NewPlan(cfg)

@@ -43,6 +43,8 @@ type Plan struct {
 	Next []*sagastore.Version
 	// Entries describes every file and every active destination without one, sorted by name.
 	Entries []Entry
+	// Active holds the destinations that are active once the plan is registered, sorted by name.
+	Active []*config.Spec
 }
 
 // Entry is the part of a plan that concerns one destination.
@@ -82,7 +84,7 @@ func NewPlan(cfg PlanConfig) Plan {
 	p.parseFiles()
 	changes := p.withoutConflicts(p.proposeChanges())
 	next := p.versions(changes)
-	return Plan{Next: next, Entries: p.entries(next)}
+	return Plan{Next: next, Entries: p.entries(next), Active: p.after(changes)}
 }
 
 type planner struct {
@@ -294,17 +296,17 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 func (p *planner) problems(changes changeSet) []yamlfile.Problem {
 	after := p.after(changes)
 	problems := duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.orphans(), p.latest)
-	problems = append(problems, p.dependencyProblems(changes, after)...)
+	problems = append(problems, p.relationProblems(changes, after)...)
 	return slices.Concat(problems, undeclaredRenames(p.before, after, p.latest), yamlfile.ProblemsOf("", config.CheckSet(after)))
 }
 
-// dependencyProblems returns the unreachable dependencies that the changes are responsible for. A changed
+// relationProblems returns the problems of [CheckRelations] that the changes are responsible for. A changed
 // source file can also break an unchanged destination, but that must not block other changes.
-func (p *planner) dependencyProblems(changes changeSet, after []*config.Spec) []yamlfile.Problem {
+func (p *planner) relationProblems(changes changeSet, after []*config.Spec) []yamlfile.Problem {
 	var problems []yamlfile.Problem
 	for _, s := range after {
-		found := CheckDependencies(s, after, p.Sources)
-		if changes[s.Name] != nil || len(found) > len(CheckDependencies(s, p.before, p.Sources)) {
+		found := CheckRelations(s, after, p.Sources)
+		if changes[s.Name] != nil || len(found) > len(CheckRelations(s, p.before, p.Sources)) {
 			problems = append(problems, found...)
 		}
 	}
@@ -402,7 +404,7 @@ func (p *planner) entries(next []*sagastore.Version) []Entry {
 		default:
 			e.Err = p.refused[s.Name]
 			if e.Err == nil && p.files[s.Name] != nil {
-				e.Warnings = append(e.Warnings, CheckDependencies(s, slices.Collect(maps.Values(p.files)), p.Sources)...)
+				e.Warnings = append(e.Warnings, CheckRelations(s, slices.Collect(maps.Values(p.files)), p.Sources)...)
 			}
 		}
 		entries = append(entries, e)

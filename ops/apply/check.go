@@ -57,6 +57,7 @@ func Check(cfg CheckConfig) ([]CheckedFile, error) {
 	c.checkSources()
 	c.checkDestinations(!keys.IsZero())
 	c.checkTestFiles()
+	c.addSourceWarnings()
 	return c.valid, yamlfile.AsError(c.problems)
 }
 
@@ -69,6 +70,7 @@ type checker struct {
 	defaultSources    bool
 	known             sources.Set
 	sourcesIncomplete bool
+	allDestinations   []*config.Spec // empty unless all files are valid
 	valid             []CheckedFile
 	problems          []yamlfile.Problem
 }
@@ -100,6 +102,15 @@ func (c *checker) checkSources() {
 	}
 }
 
+// addSourceWarnings adds the warnings of the valid source files, some of which depend on the destinations.
+func (c *checker) addSourceWarnings() {
+	for i, file := range c.valid {
+		if file.Origin != "" {
+			c.valid[i].Warnings = sourceWarnings(c.known.Get(file.Source).Spec, c.allDestinations)
+		}
+	}
+}
+
 func (c *checker) checkDestinations(canEncrypt bool) {
 	specs, err := config.ParseSet(c.destinations)
 	c.report(yamlfile.ProblemsOf("", err))
@@ -116,9 +127,10 @@ func (c *checker) checkDestinations(canEncrypt bool) {
 		}
 	}
 	for _, spec := range specs {
-		c.report(destinations.CheckDependencies(spec, specs, c.known))
+		c.report(destinations.CheckRelations(spec, specs, c.known))
 	}
 	if complete {
+		c.allDestinations = specs
 		c.checkSubscriptions(specs)
 	}
 	for _, spec := range specs {

@@ -24,10 +24,11 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 	if !p.covers(Destination) {
 		return nil
 	}
-	plan, err := p.planDestinations(ctx)
+	cfg, err := p.planConfig(ctx)
 	if err != nil {
 		return err
 	}
+	plan := destinations.NewPlan(cfg)
 	var registerErr error
 	if len(plan.Next) > 0 && !p.DryRun {
 		_, registerErr = p.Store.Register(ctx, plan.Next)
@@ -52,23 +53,24 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 	return nil
 }
 
-func (p *pass) planDestinations(ctx context.Context) (destinations.Plan, error) {
+// planConfig returns the input for a plan of the destinations, given the sources as they are now.
+func (p *pass) planConfig(ctx context.Context) (destinations.PlanConfig, error) {
 	registered, err := p.registeredSources(ctx)
 	if err != nil {
-		return destinations.Plan{}, err
+		return destinations.PlanConfig{}, err
 	}
 	keys, err := keyring.Load(os.LookupEnv, os.ReadFile)
 	if err != nil {
-		return destinations.Plan{}, err
+		return destinations.PlanConfig{}, err
 	}
 	var versions []*sagastore.Version
 	if p.Store != nil {
 		versions, err = p.Store.Versions(ctx)
 		if err != nil {
-			return destinations.Plan{}, err
+			return destinations.PlanConfig{}, err
 		}
 	}
-	return destinations.NewPlan(destinations.PlanConfig{
+	return destinations.PlanConfig{
 		Files:             slices.Concat(p.files.destinations.files, p.retainedFiles(versions)),
 		Registered:        versions,
 		Sources:           p.expectedSources(registered),
@@ -79,7 +81,7 @@ func (p *pass) planDestinations(ctx context.Context) (destinations.Plan, error) 
 		Skip: func(s *config.Spec) bool {
 			return p.sourcePending(s.Aggregate) || p.isSettled(key{Destination, s.Name, s.File})
 		},
-	}), nil
+	}, nil
 }
 
 // expectedSources returns the active sources and those whose files are not registered yet. In a dry

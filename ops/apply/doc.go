@@ -9,6 +9,8 @@
 // A file that fails does not stop the others. It is stored as a [Problem] until a later pass applies
 // it or no longer finds it. A slow source delays only its own connector and destinations.
 //
+// A source file fails if it takes away a declaration that an active destination needs.
+//
 // [Check] validates the same files offline.
 //
 // # Removal

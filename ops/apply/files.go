@@ -111,6 +111,9 @@ func parseSource(file yamlfile.File) (*sources.Spec, error) {
 		return nil, file.Err
 	}
 	spec, err := sources.Parse(file.Path, file.Data)
+	if err == nil {
+		err = spec.CheckUniqueBy()
+	}
 	_, webhookErr := config.ParseWebhook(file.Path, file.Data)
 	problems := slices.Concat(yamlfile.ProblemsOf(file.Path, err), yamlfile.ProblemsOf(file.Path, webhookErr))
 	if err := yamlfile.AsError(problems); err != nil {

@@ -33,7 +33,9 @@ type pass struct {
 
 	specs   []*sources.Spec // the valid source files
 	invalid []invalidFile
-	results map[key]Result
+	// sourceWarnings holds the warnings of the valid source files, by aggregate.
+	sourceWarnings map[string][]string
+	results        map[key]Result
 	// pending holds the results that tasks have yet to report.
 	pending map[key]bool
 }
@@ -58,7 +60,11 @@ func (p *pass) applyAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.readSources(registered)
+	p.specs, p.invalid = parseSources(p.files.sources.files)
+	if err := p.checkSourcesAgainstDestinations(ctx, registered); err != nil {
+		return err
+	}
+	p.addSourcesWithoutTask(registered)
 	tasks := p.tasks(registered)
 	for _, t := range tasks {
 		for _, k := range t.keys() {

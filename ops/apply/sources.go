@@ -44,10 +44,9 @@ func (t task) keys() []key {
 	return keys
 }
 
-// readSources parses the source files, and adds the results that need no task.
-func (p *pass) readSources(registered sources.Set) {
+// addSourcesWithoutTask adds the results of invalid files, and of the sources that are kept without a file.
+func (p *pass) addSourcesWithoutTask(registered sources.Set) {
 	p.addUnreadableDir(Source, p.Sources, p.files.sources)
-	p.specs, p.invalid = parseSources(p.files.sources.files)
 	for _, file := range p.invalid {
 		r := Result{Kind: Source, Name: file.Stem(), File: file.Path}
 		if v := registeredFrom(registered, file.Path); v != nil {
@@ -154,7 +153,7 @@ func (p *pass) runTask(ctx context.Context, t task, reports chan<- report) {
 func (p *pass) applySource(ctx context.Context, t task) Result {
 	ctx, cancel := withSetupTimeout(ctx, sourceTimeout)
 	defer cancel()
-	r := Result{Kind: Source, Name: t.aggregate, File: t.source.file}
+	r := Result{Kind: Source, Name: t.aggregate, File: t.source.file, Warnings: p.sourceWarnings[t.aggregate]}
 	registered, err := p.registeredSources(ctx)
 	if err != nil {
 		return r.failed(err, p.fix("restore access to Ebb's database"))
@@ -177,7 +176,7 @@ func (p *pass) applySource(ctx context.Context, t task) Result {
 	default:
 		done = provision.Apply(ctx, p.Config.Config, t.spec)
 	}
-	r.Warnings = done.Warnings
+	r.Warnings = slices.Concat(r.Warnings, done.Warnings)
 	if done.Err != nil && ctx.Err() != nil {
 		err := fmt.Errorf("setup made no progress for %s: %w", sourceTimeout, done.Err)
 		return r.failed(err, p.fix("check the source's server for transactions that stay open"))

@@ -96,11 +96,19 @@ func TestPreview_JudgesRows(t *testing.T) {
 		"misspelled cancel": {
 			keys: "created_by: placed\ncanceled_by: dropped", rows: placed + "," + canceled, warning: "canceled_by lists dropped",
 		},
-		"no cancel yet":         {keys: roles, rows: placed},
-		"shared ID":             {keys: "fields: {id: aggregateid}", rows: placed + "," + canceled, warning: "different events have the ID a"},
-		"wrong customer":        {keys: roles + "customer: $.none", rows: placed, warning: "customer ($.none) has no valid value"},
-		"repeated create":       {keys: roles, rows: placed + "," + again, warning: "repeated creates for key a"},
-		"ignored repeat":        {keys: roles + "repeated_create: ignore", rows: placed + "," + again, warning: "no calls, because of"},
+		"no cancel yet":  {keys: roles, rows: placed},
+		"shared ID":      {keys: "fields: {id: aggregateid}", rows: placed + "," + canceled, warning: "different events have the ID a"},
+		"wrong customer": {keys: roles + "customer: $.none", rows: placed, warning: "customer ($.none) has no valid value"},
+		"second create":  {keys: roles + "unique_by: {placed: id}", rows: placed + "," + again, warning: "second create without a cancel (key a)"},
+		"repeat":         {keys: roles + "unique_by: {placed: $.ref}", rows: placed + "," + again, warning: "repeat an earlier payload (key a)"},
+		"repeat with another payload": {
+			keys: roles + "unique_by: {placed: once}", rows: placed + `, (3, 'a', 'placed', '{}', NULL)`, warning: "payloads differ (key a)",
+		},
+		"same value in another aggregate": {keys: roles + "unique_by: {placed: $.ref}", rows: placed + `, (3, 'b', 'placed', ` + body + `, NULL)`},
+		"no unique value": {
+			keys: roles + "unique_by: {canceled: $.ref}", rows: placed + "," + canceled,
+			warning: "1 of 1 recent rows of canceled have no value at $.ref (key a)",
+		},
 		"duplicate row":         {keys: roles, rows: placed + "," + placed},
 		"create after a cancel": {keys: roles, rows: placed + "," + canceled + "," + again},
 	} {

@@ -72,7 +72,7 @@ func newReport(spec *sources.Spec, rows []row) *Report {
 	report.warnOfOtherAggregates(spec, rows)
 	report.warnOfUnseenTypes(spec, rows)
 	report.warnOfSharedIDs(events)
-	report.warnOfRepeatedCreates(spec, events)
+	report.warnOfUniqueBy(spec, events)
 	report.warnOfMissingFacts(spec, withResult(rows, Create))
 	return report
 }

@@ -47,6 +47,7 @@ type row struct {
 	// otherAggregate is the value of the aggregate field, if it is not the source's.
 	otherAggregate string
 	hasPayload     bool
+	body           []byte        // the payload as JSON
 	facts          sources.Facts // of a create
 	registryErr    error         // of an unchecked row
 }
@@ -112,6 +113,7 @@ func (r *reader) derivePayload(ctx context.Context, record *kgo.Record, event *s
 		return err
 	}
 	out.hasPayload = len(record.Value) > 0
+	out.body = body
 	if out.Result == Create {
 		out.facts = r.spec.Facts(body)
 	}

@@ -62,34 +62,6 @@ func (p *Report) warnOfSharedIDs(events []row) {
 	}
 }
 
-// warnOfRepeatedCreates warns of creates that follow another of their aggregate without a cancel between
-// them. A row with the ID of an earlier one is a duplicate, which consumers drop.
-func (p *Report) warnOfRepeatedCreates(spec *sources.Spec, events []row) {
-	seenIDs := map[string]bool{}
-	created := map[string]bool{}
-	var repeats []row
-	for _, e := range events {
-		if seenIDs[e.EventID] || e.Result == Change {
-			continue
-		}
-		seenIDs[e.EventID] = true
-		if e.Result == Create && created[e.Key] {
-			repeats = append(repeats, e)
-		}
-		created[e.Key] = e.Result == Create
-	}
-	if len(repeats) == 0 {
-		return
-	}
-	effect := "a repeat makes no calls if its payload equals the first, and otherwise parks; " +
-		"set `repeated_create: ignore` to skip those too, or correct created_by or fields.key"
-	if spec.IgnoresRepeats() {
-		effect = "a repeat makes no calls, because of `repeated_create: ignore`"
-	}
-	keys := distinct(repeats, func(r row) string { return r.Key })
-	p.warnf("recent rows have repeated creates for key %s: unless the first create was rejected, %s", abridge(keys, ", "), effect)
-}
-
 // warnOfMissingFacts warns of a path into the payload that has no valid value in any create.
 func (p *Report) warnOfMissingFacts(spec *sources.Spec, creates []row) {
 	if len(creates) == 0 {

@@ -2,11 +2,13 @@ package provision
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -22,6 +24,9 @@ type Draft struct {
 
 	CreatedBy, CanceledBy, Ignore, Search  []string
 	Amount, AmountUnit, Currency, Customer string
+	// UniqueBy holds the rules that the user has chosen, by event type, and Proposals those for other types.
+	UniqueBy  map[string]string
+	Proposals []mapping.Proposal
 
 	seenTypes []string
 }
@@ -60,6 +65,7 @@ func (d *Draft) Text() []byte {
 	set("created_by", quoteList(d.CreatedBy), "EVENT_TYPE")
 	set("canceled_by", quoteList(d.CanceledBy), "EVENT_TYPE")
 	set("ignore", quoteList(d.Ignore), "")
+	d.writeUniqueBy(&b)
 	b.WriteString("\n# Values in the create event, for status, search and erasure.\n")
 	currency := d.Currency
 	if currency != "" && !strings.HasPrefix(currency, "$") && !strings.HasPrefix(currency, "{") {
@@ -72,6 +78,37 @@ func (d *Draft) Text() []byte {
 	set("search", quoteList(d.Search), "[$.reference]")
 	b.WriteString("\n# Webhook for saga outcomes.\n# outcomes: { base_url: \"${env:SERVICE_URL}\", url: /outcomes }\n")
 	return []byte(b.String())
+}
+
+// Adopts reports whether a proposal takes effect in the file. Those for changes are only comments, because
+// most changes need no rule, and a wrong one would ignore events.
+func (d *Draft) Adopts(p mapping.Proposal) bool {
+	return slices.Contains(d.CreatedBy, p.EventType) || slices.Contains(d.CanceledBy, p.EventType)
+}
+
+func (d *Draft) writeUniqueBy(b *strings.Builder) {
+	b.WriteString(`
+# When two rows of one aggregate are the same event, so that only the first causes calls: if they have equal
+# values at a JSONPath ($ is the whole payload), always (once), or only if they have the same event ID (id).
+# Creates need a rule, and so do the events that a follow-up receives, such as a capture or a refund.
+`)
+	if len(d.UniqueBy) == 0 && !slices.ContainsFunc(d.Proposals, d.Adopts) {
+		b.WriteString("# ")
+	}
+	b.WriteString("unique_by:\n")
+	for _, eventType := range slices.Sorted(maps.Keys(d.UniqueBy)) {
+		fmt.Fprintf(b, "  %s: %s\n", quote(eventType), quote(d.UniqueBy[eventType]))
+	}
+	for _, p := range d.Proposals {
+		prefix := "  # "
+		if d.Adopts(p) {
+			prefix = "  "
+		}
+		fmt.Fprintf(b, "%s%s: %s # a proposal to verify: %s\n", prefix, quote(p.EventType), quote(p.Rule), p.Reason)
+	}
+	if len(d.UniqueBy) == 0 && len(d.Proposals) == 0 {
+		b.WriteString("#   EVENT_TYPE: $.attemptId\n")
+	}
 }
 
 var plainScalar = regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_.$-]*$`)

@@ -25,6 +25,7 @@ outbox: { table: hotel.journal }
 fields: { id: entry_no, key: booking_ref, type: "%s", payload: details, time: written_at }
 created_by: placed
 canceled_by: withdrawn
+unique_by: { placed: $, withdrawn: id }
 amount: $.price
 currency: { const: CHF }
 customer: $.guest

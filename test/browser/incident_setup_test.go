@@ -27,6 +27,7 @@ outbox: { table: public.%[1]s_outbox }
 fields: { key: ref, type: type, time: created_at }
 created_by: %[1]s.placed
 canceled_by: %[1]s.canceled
+unique_by: { %[1]s.placed: $, %[1]s.canceled: id }
 amount: $.price
 currency: $.currency
 customer: $.guest

@@ -25,6 +25,7 @@ const (
 topic: Hotel.events
 fields: { id: event_id, type: { const: placed } }
 created_by: placed
+unique_by: { placed: id }
 amount: $.price
 currency: { const: CHF }
 customer: $.guest

@@ -83,6 +83,7 @@ outbox: { database: "${env:BOOKINGS_DSN}", table: public.outbox }
 fields: { key: booking, type: kind, payload: data }
 created_by: Placed
 canceled_by: Canceled
+unique_by: { Placed: id, Canceled: id }
 outcomes: { base_url: "${env:BOOKINGS_URL}", url: /outcomes }
 `
 

@@ -84,6 +84,7 @@ outbox: { database: "${env:BOOKINGS_DSN}", table: public.checkout_outbox }
 fields: { id: event, key: checkout, type: kind, payload: data }
 created_by: placed
 canceled_by: canceled
+unique_by: { placed: $.attempt, canceled: $.attempt, shipped: once, returned: id }
 cancel_after_pivot: keep
 outcomes: { base_url: "${env:CHECKOUT_URL}", url: /outcomes }
 `
@@ -112,10 +113,12 @@ abort: { method: POST, url: "/abort/{{ response.id }}" }
 undo: { method: POST, url: "/void/{{ response.id }}", ` + succeeds + ` }`,
 		"capture": `on: shipped
 pivot: true
+on_rejected: compensate
 request: { url: "/capture/{{ from.authorize.id }}" }
 result: [ { succeeded: status == 200 }, { rejected: status == 402 } ]
 undo: { method: POST, url: "/void/{{ response.id }}", ` + succeeds + ` }`,
 		"refund": `on: returned
+on_rejected: compensate
 request: { url: "/refund/{{ from.capture.id }}" }
 ` + succeeds + `
 undo: none`,
@@ -133,12 +136,14 @@ breaker: { after: 20, probe: 100ms, probe_max: 1s }
 	return texts
 }
 
-// place commits checkouts until there are n.
+// place commits checkouts until there are n. Each cancel ends an attempt, so only a create after it is new.
 func (c *checkouts) place(n int) {
 	for c.placed < n {
 		c.placed++
-		_, err := c.db.Exec(testkit.Context(c.t), `INSERT INTO checkout_outbox (event, checkout, kind)
-			SELECT $1::bigint || '-' || i - 1, $1, kind FROM unnest($2::text[]) WITH ORDINALITY AS e (kind, i) ORDER BY i`,
+		_, err := c.db.Exec(testkit.Context(c.t), `INSERT INTO checkout_outbox (event, checkout, kind, data)
+			SELECT $1::bigint || '-' || i - 1, $1, kind, json_build_object('attempt', count(*) FILTER (WHERE kind = 'canceled') OVER earlier)
+			FROM unnest($2::text[]) WITH ORDINALITY AS e (kind, i)
+			WINDOW earlier AS (ORDER BY i ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) ORDER BY i`,
 			c.placed, journeyOf(c.placed).events)
 		require.NoError(c.t, err)
 	}

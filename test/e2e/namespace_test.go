@@ -148,7 +148,7 @@ func addTripSource(t *testing.T, i *harness.Installation, db *pgxpool.Pool, url 
 	_, err := db.Exec(t.Context(), "CREATE TABLE public.trips (id bigint PRIMARY KEY, aggregateid text, type text, payload jsonb)")
 	require.NoError(t, err)
 	dir := harness.WriteDestinations(t, map[string]string{"trip": fmt.Sprintf(`{aggregate: trip, outbox: {table: public.trips},
-  created_by: booked, canceled_by: canceled, outcomes: {base_url: %q, url: /o}}`, url)})
+  created_by: booked, canceled_by: canceled, unique_by: {booked: id, canceled: id}, outcomes: {base_url: %q, url: /o}}`, url)})
 	require.NoError(t, os.CopyFS(i.Sources, os.DirFS(dir)))
 	require.NoError(t, os.WriteFile(filepath.Join(i.Destinations, "hotel.yaml"), fmt.Appendf(nil, hotelFile, url), 0o600))
 	i.Run(0, "apply", "--partitions", "1")

@@ -73,6 +73,7 @@ func localSource(s *sourceSuite) sourceCase {
 outbox: { table: public.outbox }
 created_by: Placed
 canceled_by: Withdrawn
+unique_by: { Placed: $, Withdrawn: id }
 amount: $.cents
 amount_unit: minor
 currency: { const: EUR }
@@ -102,6 +103,7 @@ outbox: { database: "${env:BOOKINGS_DSN}", table: hotel.Outbox }
 fields: { id: Id, aggregate: Stream, key: $.bookingId, type: Name, payload: "Body:$.message", time: OccurredOn }
 created_by: booking.placed
 canceled_by: [booking.canceled, booking.expired]
+unique_by: { booking.placed: $, booking.canceled: id, booking.expired: id }
 ignore: [Invoice]
 amount: $.price.total
 currency: $.price.currency
@@ -135,6 +137,7 @@ topic: ` + topic + `
 format: cloudevents
 created_by: ride.booked
 canceled_by: ride.canceled
+unique_by: { ride.booked: $, ride.canceled: id }
 amount: $.fare
 currency: $.currency
 customer: $.rider

@@ -201,7 +201,9 @@ func startShop(t *testing.T, files map[string]string) *shop {
 	for name := range files {
 		files[name] += "retry: { base: 50ms, max: 200ms }\n" // poll sooner than by default
 	}
+	source := replace(t, harness.SampleSourceFile(t), "unique_by: {", "unique_by: { OrderShipped: once, ItemReturned: id,")
 	s.ebb = harness.Start(t, harness.Options{Destinations: harness.WriteDestinations(t, files), Env: []string{
+		"EBB_SOURCES=" + harness.WriteDestinations(t, map[string]string{"orders": source}),
 		"STRIPE_URL=" + front.URL, "STRIPE_KEY=" + stripeKey, "GATE_URL=" + front.URL + "/gate",
 		"EBB_ENCRYPTION_KEY=" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))),
 	}})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -58,6 +59,8 @@ type AddedSource struct {
 	// Reader says what streams the table. It is empty for a source without a stream of its own.
 	Reader string   `json:"reader,omitempty"`
 	Next   []string `json:"next,omitempty"`
+	// Proposals holds the rules in unique_by that Ebb has proposed, and that the user must verify.
+	Proposals []mapping.Proposal `json:"proposals,omitempty"`
 	// Preview is nil for a topic while Ebb is not running.
 	Preview *mapping.Report `json:"preview,omitempty"`
 }
@@ -66,7 +69,7 @@ type AddedSource struct {
 // returns a result together with the error if privileges are missing, if the file cannot be applied, or
 // if a dry run finds that the mapping matches no rows.
 func AddSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*AddedSource, error) {
-	spec, err := draftSource(ctx, installation, opts)
+	spec, proposals, err := draftSource(ctx, installation, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -77,8 +80,9 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	}
 	out := &AddedSource{
 		Source: spec.Aggregate, File: spec.File, Action: Checked, Warnings: checked.Warnings, Text: string(spec.Text), Preview: checked.Preview,
-		Reader: describeReader(spec, opts.Debezium, installation.Store != nil),
+		Reader: describeReader(spec, opts.Debezium, installation.Store != nil), Proposals: proposals,
 	}
+	out.Warnings = append(out.Warnings, repeatWarnings(spec, proposals)...)
 	if cmderr.Is[*mapping.MismatchError](checked.Err) {
 		if opts.DryRun {
 			return out, checked.Err
@@ -168,32 +172,66 @@ func isLoopbackFailure(err error) bool {
 	return ok && address.IP.IsLoopback()
 }
 
-// draftSource returns the new file, which is not written yet.
-func draftSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*sources.Spec, error) {
+// draftSource returns the new file, which is not written yet, and the proposals that are in effect in it.
+func draftSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*sources.Spec, []mapping.Proposal, error) {
 	d := opts.Draft
 	if d.Outbox.Table != "" {
-		conn, _, err := provision.Connect(ctx, &d.Outbox, installation.DSN)
-		if errors.Is(err, provision.ErrNoEbb) {
-			return nil, fmt.Errorf("%w; for a table in your own database, pass --database-env NAME", err)
-		}
-		if err != nil {
-			return nil, explainConnect(err)
-		}
-		defer conn.Close(ctx)
-		if err := d.Infer(ctx, conn); err != nil {
-			return nil, err
+		if err := inferMapping(ctx, installation, &d); err != nil {
+			return nil, nil, err
 		}
 	}
-	spec, err := sources.Parse(filepath.Join(opts.Sources.Path, d.Aggregate+".yaml"), d.Text())
+	spec, err := parseDraft(&d, opts.Sources)
 	if err != nil {
-		return nil, fmt.Errorf("the flags describe an invalid file, which was not written: %w", err)
+		return nil, nil, err
 	}
 	existing, _ := apply.ReadSources(opts.Sources) // other files may be invalid
 	if other := existing.Get(spec.Aggregate); other.HasFile() {
-		return nil, cmderr.Usage(fmt.Errorf("%s already declares %s: edit it, or pass another --aggregate with --aggregate-value",
+		return nil, nil, cmderr.Usage(fmt.Errorf("%s already declares %s: edit it, or pass another --aggregate with --aggregate-value",
 			other.File, spec.Aggregate))
 	}
+	d.Proposals = mapping.ProposeUniqueBy(ctx, mapping.Config{Env: installation.Env, Decoder: installation.Decoder}, spec)
+	spec, err = parseDraft(&d, opts.Sources)
+	if err != nil {
+		return nil, nil, err
+	}
+	adopted := slices.DeleteFunc(slices.Clone(d.Proposals), func(p mapping.Proposal) bool { return !d.Adopts(p) })
+	return spec, adopted, nil
+}
+
+// inferMapping completes a draft from its table.
+func inferMapping(ctx context.Context, installation provision.Config, d *provision.Draft) error {
+	conn, _, err := provision.Connect(ctx, &d.Outbox, installation.DSN)
+	if errors.Is(err, provision.ErrNoEbb) {
+		return fmt.Errorf("%w; for a table in your own database, pass --database-env NAME", err)
+	}
+	if err != nil {
+		return explainConnect(err)
+	}
+	defer conn.Close(ctx)
+	return d.Infer(ctx, conn)
+}
+
+func parseDraft(d *provision.Draft, dir apply.Dir) (*sources.Spec, error) {
+	spec, err := sources.Parse(filepath.Join(dir.Path, d.Aggregate+".yaml"), d.Text())
+	if err != nil {
+		return nil, fmt.Errorf("the flags describe an invalid file, which was not written: %w", err)
+	}
 	return spec, nil
+}
+
+// repeatWarnings returns what the user must know about how a new source treats repeated rows.
+func repeatWarnings(spec *sources.Spec, proposals []mapping.Proposal) []string {
+	var warnings []string
+	if len(spec.CreatedBy) == 0 {
+		warnings = append(warnings, "without created_by, nothing stops a second create of an aggregate from repeating its calls")
+	}
+	for _, p := range proposals {
+		warnings = append(warnings, fmt.Sprintf("verify the proposal `%s: %s` in unique_by: %s", p.EventType, p.Rule, p.Reason))
+	}
+	for _, warning := range spec.Warnings() {
+		warnings = append(warnings, warning.String())
+	}
+	return warnings
 }
 
 // writeSource creates the files, and records them and the next steps in out.
@@ -216,7 +254,10 @@ func writeSource(spec *sources.Spec, opts SourceOptions, out *AddedSource) error
 		out.Next = append(out.Next, "add a destination file with `aggregate: "+spec.Aggregate+"` to "+opts.Destinations.Path)
 	}
 	if len(spec.CreatedBy) == 0 {
-		out.Next = append(out.Next, "set created_by and canceled_by in "+spec.File+" to enable cancels, amounts and erasure")
+		out.Next = append(out.Next, "set created_by, canceled_by and unique_by in "+spec.File+" to enable cancels, amounts and erasure")
+	}
+	for _, problem := range destinations.CheckLifecycle(spec, validDestinations(opts.Destinations)) {
+		out.Next = append(out.Next, "correct "+problem.String())
 	}
 	out.Action = Written
 	return Create(files)
@@ -224,6 +265,10 @@ func writeSource(spec *sources.Spec, opts SourceOptions, out *AddedSource) error
 
 // hasDestination reports whether a destination file subscribes to the aggregate type.
 func hasDestination(dir apply.Dir, aggregate string) bool {
-	set, _ := config.ParseSet(config.WithoutTests(dir.Files())) // only a hint depends on it
-	return slices.ContainsFunc(set, func(s *config.Spec) bool { return s.Aggregate == aggregate })
+	return slices.ContainsFunc(validDestinations(dir), func(s *config.Spec) bool { return s.Aggregate == aggregate })
+}
+
+func validDestinations(dir apply.Dir) []*config.Spec {
+	set, _ := config.ParseSet(config.WithoutTests(dir.Files())) // only hints depend on it
+	return set
 }

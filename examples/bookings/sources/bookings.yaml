@@ -10,6 +10,7 @@ fields:
   time: created_at
 created_by: booking.placed
 canceled_by: booking.canceled
+unique_by: { booking.placed: once, booking.canceled: once } # a second row for a booking makes no calls
 amount: $.total
 currency: $.currency
 customer: $.guest

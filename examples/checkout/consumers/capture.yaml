@@ -3,6 +3,7 @@ destination: capture
 on: order.shipped
 labels: { do: capture, undo: refund, effect: charged }
 pivot: true
+on_rejected: compensate
 base_url: "${env:PAYMENTS_URL}"
 idempotent: { same_response: true }
 request:

@@ -1,6 +1,7 @@
 # Refunds the price of a returned item.
 destination: refund
 on: item.returned
+on_rejected: compensate
 labels: { do: refund }
 base_url: "${env:PAYMENTS_URL}"
 idempotent: { same_response: true }

@@ -7,6 +7,7 @@ fields:
   version: version
   time: created_at
 created_by: InvoiceIssued
+unique_by: { InvoiceIssued: once } # a second row for an invoice makes no calls
 amount: $.total
 currency: $.currency
 customer: $.customer

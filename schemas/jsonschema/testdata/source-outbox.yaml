@@ -4,6 +4,7 @@ outbox: { database: "${env:DSN}", table: hotel.outbox, rows: deleted }
 fields: { id: id, key: "meta:$.key", type: { const: Placed }, payload: data, aggregate: kind, version: seq, time: at, traceparent: trace }
 created_by: Placed
 canceled_by: [Canceled, Expired]
+unique_by: { Placed: $.attemptId, Canceled: id, Shipped: once }
 ignore: [Viewed, "audit.*"]
 cancel_reason: $.reason
 operators_cancel: false

@@ -5,6 +5,7 @@ outbox:
 fields: { id: message_id, key: reference, type: name, payload: body, time: logged_at }
 created_by: [booking.placed]
 canceled_by: booking.canceled
+unique_by: { booking.placed: $, booking.canceled: id }
 amount: $.total
 currency: { const: EUR }
 customer: $.guest

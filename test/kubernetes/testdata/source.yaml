@@ -10,3 +10,4 @@ fields:
   time: created_at
 created_by: placed
 canceled_by: canceled
+unique_by: { placed: $, canceled: id }

@@ -1,0 +1,54 @@
+package mapping_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/ebbline/ebb/ops/mapping"
+)
+
+func TestProposeUniqueBy(t *testing.T) {
+	t.Parallel()
+	cfg := newDatabase(t)
+	exec(t, cfg, "CREATE TABLE outbox (aggregateid text, type text, payload text, id serial)")
+	const manyOrders = `SELECT n::text, 'placed', '{"customerId": ' || n || '}' FROM generate_series(1, 20) n`
+	for name, c := range map[string]struct{ keys, rows, want string }{
+		"no rows":          {want: "placed=$ canceled=id"},
+		"declared":         {keys: "unique_by: {placed: once}", want: "canceled=once"},
+		"few orders":       {rows: `VALUES ('a', 'placed', '{"customerId": 1, "messageId": 2}')`, want: "placed=$ canceled=id"},
+		"many orders":      {rows: manyOrders, want: "placed=once canceled=once"},
+		"a second attempt": {rows: manyOrders + ` UNION ALL VALUES ('1', 'placed', '{"card": 2}')`, want: "placed=$ canceled=id"},
+		"attempt IDs": {
+			rows: `VALUES ('a', 'placed', '{"attempt_id": 1}'), ('a', 'canceled', '{"attempt_id": 1}'), ('a', 'placed', '{"attempt_id": 2}')`,
+			want: "placed=$.attempt_id canceled=$.attempt_id",
+		},
+		"a cancel without the attempt": {
+			rows: `VALUES ('a', 'placed', '{"paymentAttemptId": 1}'), ('a', 'canceled', NULL)`, want: "placed=$.paymentAttemptId canceled=id",
+		},
+		"a repeated return": {
+			rows: `VALUES ('a', 'ItemReturned', '{"itemId": 1, "returnId": 7}'), ('a', 'ItemReturned', '{"itemId": 1, "returnId": 7}')`,
+			want: "placed=$ canceled=id ItemReturned=$.returnId",
+		},
+		"one ID for two items": {
+			rows: `VALUES ('a', 'returned', '{"itemId": 1, "returnId": 7}'), ('a', 'returned', '{"itemId": 2, "returnId": 7}')`,
+			want: "placed=$ canceled=id returned=$",
+		},
+		"a row without the ID": {
+			rows: `VALUES ('a', 'returned', '{"returnId": 7}'), ('b', 'returned', '{}')`, want: "placed=$ canceled=id returned=$",
+		},
+		"the aggregate's ID": {rows: `VALUES ('a', 'booked', '{"bookingId": "a"}')`, want: "placed=$ canceled=id booked=$"},
+	} {
+		exec(t, cfg, "DELETE FROM outbox")
+		if c.rows != "" {
+			exec(t, cfg, "INSERT INTO outbox "+c.rows)
+		}
+		spec := parse(t, "aggregate: purchase\noutbox: {table: public.outbox}\ncreated_by: placed\ncanceled_by: canceled\n"+c.keys)
+		var got []string
+		for _, p := range mapping.ProposeUniqueBy(t.Context(), cfg, spec) {
+			got = append(got, p.EventType+"="+p.Rule)
+		}
+		assert.Equal(t, c.want, strings.Join(got, " "), name)
+	}
+}

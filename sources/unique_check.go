@@ -1,0 +1,58 @@
+package sources
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
+)
+
+// UniqueTypes returns the event types that unique_by lists, sorted.
+func (s *Spec) UniqueTypes() []string { return slices.Sorted(maps.Keys(s.UniqueBy)) }
+
+// SuggestUniqueBy returns the advice for an event type that lacks a rule.
+func SuggestUniqueBy(eventType string) string {
+	return fmt.Sprintf("add `%q: RULE` under unique_by, where RULE is the path of an ID that a repeated row keeps, such as $.requestId, "+
+		"or once if it happens once per aggregate, $ to compare whole payloads, or id if the service never writes it twice", eventType)
+}
+
+// CheckUniqueBy returns a *yamlfile.Problems if a create event has no rule in unique_by. Parse accepts such a
+// file, because a rule can only be proposed once the rest of the file has been applied to rows.
+func (s *Spec) CheckUniqueBy() error {
+	var problems []yamlfile.Problem
+	for _, eventType := range s.CreatedBy {
+		if _, declared := s.UniqueBy[eventType]; !declared {
+			message := "unique_by is required for the create event " + eventType + ", so that a repeated row is not taken for a second attempt"
+			problems = append(problems, yamlfile.ProblemAt(s.File, s.createdByPos, message, SuggestUniqueBy(eventType)))
+		}
+	}
+	return yamlfile.AsError(problems)
+}
+
+// AllowsSecondAttempts reports whether unique_by lets more than one create of an aggregate cause calls.
+func (s *Spec) AllowsSecondAttempts() bool {
+	return len(s.CreatedBy) > 1 || len(s.CreatedBy) == 1 && !s.UniqueBy[s.CreatedBy[0]].Once
+}
+
+// Warnings returns the settings that are valid but should be reviewed.
+func (s *Spec) Warnings() []yamlfile.Problem {
+	if !s.AllowsSecondAttempts() {
+		return nil
+	}
+	const suggestion = "use the path of the attempt's ID, such as $.attemptId, or id if the service never writes a cancel twice"
+	var warnings []yamlfile.Problem
+	for _, eventType := range s.CanceledBy {
+		rule, declared := s.UniqueBy[eventType]
+		switch {
+		case !declared:
+			message := "the cancel event " + eventType + " has no unique_by, so it is compared by event ID only, " +
+				"and a repeated row would cancel the next attempt"
+			warnings = append(warnings, yamlfile.ProblemAt(s.File, s.canceledByPos, message, "add it under unique_by: "+suggestion))
+		case rule.Once:
+			message := "unique_by allows several creates but only one " + eventType + ", so the cancel of a second attempt would be ignored"
+			warnings = append(warnings, yamlfile.ProblemAt(s.File, rule.Pos, message, suggestion))
+		}
+	}
+	return warnings
+}
