@@ -17,7 +17,7 @@
 //
 // An undo request is rendered and stored when its step succeeds. saga/compensate.go decides which
 // step to undo next. saga/sagastore/compensation_hold.go detects when one destination fails too
-// many sagas in a short time. Its further rejections then park until an operator retries them or
+// many sagas in a row. Its further rejections then park until an operator retries them or
 // runs `ebb saga resolve --compensate --destination NAME --step HELD`.
 //
 // Package consumers/worker makes undo calls the same way as forward calls, with leases, retries,

@@ -42,7 +42,7 @@ func chipsOf(page *url.URL, except ...string) []chip {
 // parameterLabels has the labels that differ from the parameter's name.
 var parameterLabels = map[string]string{
 	"id": "ID", "ids": "Selected", "cause": "Cause contains", "code": "Reason", "rate": "Per second, at most",
-	"rejectedSince": "Rejected since", "effectRemains": "Only if an effect remains",
+	"rejectedSince": "Rejected since", "rejectedUntil": "Rejected before", "effectRemains": "Only if an effect remains",
 	"resolution": "Record that each step", "withoutResponse": "Accept a manual undo",
 }
 
@@ -64,7 +64,7 @@ func describeParameter(name string, values []string) (label, value string) {
 		value = cmp.Or(resolve.Request{Action: inspect.Action(value)}.Verdict(), value)
 	case "effectRemains", "withoutResponse":
 		value = cmp.Or(map[string]string{"true": "yes", "false": "no"}[value], value)
-	case "since", "until", "rejectedSince":
+	case "since", "until", "rejectedSince", "rejectedUntil":
 		value = describeTime(value)
 	}
 	return label, value

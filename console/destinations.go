@@ -197,11 +197,10 @@ func (c *Console) destinationPage(r *http.Request) (v destinationPageView, err e
 	}
 	operator := hasRole(r, signin.Operator)
 	v.Problems = problemGroups(health.Status{CheckedAt: v.checkedAt, Findings: v.Findings}, operator)
+	isThisPage := func(x remedy) bool { return x.Path == r.URL.EscapedPath() }
 	for _, group := range v.Problems {
 		for i, row := range group.Rows {
-			if row.Remedy != nil && row.Remedy.Path == r.URL.EscapedPath() { // the user is already there
-				group.Rows[i].Remedy = nil
-			}
+			group.Rows[i].Remedies = slices.DeleteFunc(row.Remedies, isThisPage)
 		}
 	}
 	return v, nil

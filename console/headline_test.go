@@ -37,7 +37,7 @@ func TestHeadlines_MaskAPIError(t *testing.T) {
 	b := setup(t)
 	const event = `{"kind":"card","currency":"EUR","pan":"4111111111111111","pin":"1","payer":"x"}`
 	file := b.registerFile(payFile)
-	for range 5 { // enough for the overview to report the rejections
+	for range 6 { // enough to start a hold, which the overview reports
 		b.charge(file, event, 402, `{"code":"account-77","message":"card 4111111111111111 was declined","detail":"try later"}`)
 	}
 	require.Contains(t, b.get("/").text, ">402 account-77</code>")

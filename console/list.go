@@ -22,9 +22,10 @@ const pageSize = 25
 type filterInput struct {
 	inspect.Filter
 	// The times as entered.
-	SinceText    string `json:"since,omitempty"`
-	UntilText    string `json:"until,omitempty"`
-	RejectedText string `json:"rejectedSince,omitempty"`
+	SinceText         string `json:"since,omitempty"`
+	UntilText         string `json:"until,omitempty"`
+	RejectedSinceText string `json:"rejectedSince,omitempty"`
+	RejectedUntilText string `json:"rejectedUntil,omitempty"`
 }
 
 // parse returns the filter with its times.
@@ -34,7 +35,11 @@ func (in filterInput) parse() (f inspect.Filter, err error) {
 	if err != nil {
 		return f, err
 	}
-	f.RejectedSince, err = parseTime("rejectedSince", in.RejectedText, time.Now())
+	f.RejectedSince, err = parseTime("rejectedSince", in.RejectedSinceText, time.Now())
+	if err != nil {
+		return f, err
+	}
+	f.RejectedUntil, err = parseTime("rejectedUntil", in.RejectedUntilText, time.Now())
 	return f, err
 }
 
@@ -73,15 +78,18 @@ func listPath(source, customer string) string {
 	return f.path()
 }
 
-// affectedPath returns the list of the aggregates that a cause counts, or "" if they have no saga.
-func affectedPath(c inspect.Cause) string {
-	if c.Filter == (inspect.Filter{}) {
+// affectedPath returns the list of the aggregates that a problem's filter selects, or "" if the filter is zero.
+func affectedPath(filter inspect.Filter) string {
+	if filter == (inspect.Filter{}) {
 		return ""
 	}
 	var f listFilter
-	f.Filter = c.Filter
-	if !c.Filter.RejectedSince.IsZero() {
-		f.RejectedText = wording.ISO(c.Filter.RejectedSince)
+	f.Filter = filter
+	if !filter.RejectedSince.IsZero() {
+		f.RejectedSinceText = wording.ISO(filter.RejectedSince)
+	}
+	if !filter.RejectedUntil.IsZero() {
+		f.RejectedUntilText = wording.ISO(filter.RejectedUntil)
 	}
 	return f.path()
 }

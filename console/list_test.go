@@ -113,20 +113,6 @@ func TestCounts_LinkToLists(t *testing.T) {
 	}
 }
 
-func TestCounts_RejectingLinkOmitsEarlierRejections(t *testing.T) {
-	t.Parallel()
-	b := withOutcomes(t)
-	b.consume("booking/accepted", 1, `{}`, saga.OutcomeSucceeded)
-	for i := range 5 {
-		b.consume("booking/"+strconv.Itoa(i), 1, `{}`, saga.OutcomeRejected)
-	}
-	b.exec("UPDATE ebb.events SET created_at = created_at - interval '1 day' WHERE aggregate_id = '0'") // delivered late
-	page := b.get("/").text
-	require.Contains(t, page, "Every request rejected")
-	link := regexp.MustCompile(`href="([^"]+rejectedSince[^"]+)">5 bookings<`).FindStringSubmatch(page)
-	require.Equal(t, "4 3 2 1 0", b.ids(html.UnescapeString(link[1])))
-}
-
 func (b fixture) exec(sql string) {
 	b.Helper()
 	_, err := b.pool.Exec(b.Context(), sql)

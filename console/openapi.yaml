@@ -295,6 +295,7 @@ paths:
           schema: { type: string }
         - { name: until, in: query, description: "End of the time range, exclusive", schema: { type: string } }
         - { name: rejectedSince, in: query, description: Only sagas that were rejected at this time or later, schema: { type: string } }
+        - { name: rejectedUntil, in: query, description: Only sagas that were rejected before this time, schema: { type: string } }
         - { name: rate, in: query, description: Maximum items per second, schema: { type: integer, minimum: 0 } }
         - { name: direction, in: query, schema: { enum: [do, undo] } }
         - { name: resolution, in: query, description: What resolve records for each step, schema: { $ref: "#/components/schemas/ActionType" } }
@@ -594,6 +595,10 @@ components:
             args: { type: array, items: { type: string }, description: "An ebb command, without the program name. Uppercase words are placeholders." }
             sql: { type: string, description: "Statements for the subject's database, one per line" }
             note: { type: string, description: A manual step or a condition }
+        alternative:
+          type: object
+          description: Present if an operator has to choose. fix is then the safer of the two, and the notes say which applies.
+          properties: { args: { type: array, items: { type: string } }, note: { type: string } }
         since: { type: string, format: date-time }
         checkedAt: { type: string, format: date-time }
         impact:
@@ -604,10 +609,19 @@ components:
             destination: { type: string }
             aggregates: { type: integer }
             approximate: { type: boolean, description: "True if more than 2,000 steps are waiting. aggregates is then their number, and the amounts and the oldest are omitted." }
-            amounts: { type: object, description: "Total value by currency", additionalProperties: { type: string } }
+            amounts: { type: object, description: "The sum of the order totals by currency. A blocked step may be about less.", additionalProperties: { type: string } }
             unknownAmounts: { type: integer, description: The number of aggregates that amounts omits }
             oldestSource: { type: string, description: The type of the longest-waiting aggregate }
             oldestAggregateId: { type: string, description: Its ID }
+            hold:
+              type: object
+              description: What started a compensation hold
+              required: [version, reason, undone]
+              properties:
+                version: { type: integer, description: The version of the destination's file }
+                reason: { type: string }
+                undone: { type: integer, description: The number of aggregates that were undone before the hold began }
+                listUndoneArgs: { type: array, items: { type: string }, description: "The ebb command that lists them, without the program name" }
     ActionType: { enum: [retry, happened, not-happened, rejected, manual, skip, accept-conflict, dismiss-conflict, keep, compensate, cancel] }
     Decision:
       type: object

@@ -171,7 +171,9 @@ func (t planTable) MoreSkipped() bool { return t.Skipped > maxPlanRows }
 func (t planTable) Span() int { return max(len(t.Columns), 1) }
 
 // AmountTitle says what the amounts are.
-func (t planTable) AmountTitle() string { return wording.Capitalize(cmp.Or(t.Transfer.Noun, "value")) }
+func (t planTable) AmountTitle() string {
+	return wording.Capitalize(cmp.Or(t.Transfer.Noun, "order total"))
+}
 
 // Duration returns the minimum duration under the rate limits, or "" if there is none.
 func (t planTable) Duration() string {

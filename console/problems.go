@@ -5,7 +5,6 @@ import (
 	"hash/fnv"
 	"time"
 
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
@@ -37,11 +36,13 @@ type problemRow struct {
 	// Affected counts the orders. It is zero if there are none.
 	Affected figure
 	Age      string // "" if unknown
-	// Remedy is nil if the problem is solved outside the console.
-	Remedy *remedy
+	// Undone links to the orders that were undone before a compensation hold began. It is zero if there are none.
+	Undone figure
+	// Remedies is empty if the problem is solved outside the console. The safest comes first.
+	Remedies []remedy
 }
 
-// remedy is the button of a problem.
+// remedy is a button of a problem.
 type remedy struct{ Title, Path string }
 
 // problemGroups returns the findings of s, most urgent first.
@@ -65,10 +66,13 @@ func problemRowOf(f health.Finding, now time.Time, operator bool) problemRow {
 	row := problemRow{Finding: f, Age: problemAge(now, f.Since)}
 	if f.Impact != nil {
 		row.Cause = f.Impact.Cause
-		row.Remedy = remedyOf(row.Cause, operator)
+		row.Remedies = remediesOf(row.Cause, operator)
 	}
 	if c := row.Cause; c.Aggregates > 0 {
-		row.Affected = figure{Text: c.Affected(), Path: affectedPath(c)}
+		row.Affected = figure{Text: c.Affected(), Path: affectedPath(c.Filter)}
+	}
+	if hold := row.Cause.Hold; hold != nil && hold.Undone > 0 {
+		row.Undone = figure{Text: hold.DescribeUndone(), Path: affectedPath(hold.UndoneFilter)}
 	}
 	hash := fnv.New32a()
 	fmt.Fprint(hash, f.Code, f.Subject, row.Affected.Path)
@@ -87,33 +91,28 @@ func problemAge(now, since time.Time) string {
 	return wording.Duration(now.Sub(since))
 }
 
-// Command returns the command of the fix, or "".
-func (p problemRow) Command() string {
-	if len(p.Fix.Args) == 0 {
-		return ""
-	}
-	return suggest.Line(p.Fix.Args)
-}
-
-// remedyOf returns the page on which a user can best deal with a cause, or nil if there is none.
-func remedyOf(c inspect.Cause, operator bool) *remedy {
+// remediesOf returns the pages on which a user can best deal with a cause.
+func remediesOf(c inspect.Cause, operator bool) []remedy {
 	destination := destinationPath(c.Destination)
+	selection := listFilter{filterInput: filterInput{Filter: c.Filter}}
+	retry := remedy{"Retry " + wording.Number(c.Aggregates) + "…", selection.operationPath(bulk.Retry)}
 	switch {
 	case operator && c.Kind == inspect.Paused:
-		return &remedy{"Resume…", destination}
+		return []remedy{{"Resume…", destination}}
+	case operator && c.Kind == inspect.Held && c.Aggregates == 0:
+		return []remedy{{"Release…", destination + "/compensate"}}
 	case operator && c.Kind == inspect.Held:
-		return &remedy{"Review…", destination + "/compensate"}
+		return []remedy{retry, {"Undo " + wording.Number(c.Aggregates) + "…", destination + "/compensate"}}
 	case operator && c.BulkRetry:
-		selection := listFilter{filterInput: filterInput{Filter: c.Filter}}
-		return &remedy{"Retry " + wording.Number(c.Aggregates) + "…", selection.operationPath(bulk.Retry)}
+		return []remedy{retry}
 	}
 	switch c.Kind {
 	case inspect.Unreadable:
-		return &remedy{"Review…", "/deadletters"}
+		return []remedy{{"Review…", "/deadletters"}}
 	case inspect.Decision, inspect.InDoubt, inspect.NotCanceled:
-		return &remedy{"Review…", aggregatePath(c.OldestAggregate, c.Oldest)}
-	case inspect.Paused, inspect.Held, inspect.Failing, inspect.Busy, inspect.Rejecting:
-		return &remedy{"View calls", destination}
+		return []remedy{{"Review…", aggregatePath(c.OldestAggregate, c.Oldest)}}
+	case inspect.Paused, inspect.Held, inspect.Failing, inspect.Busy:
+		return []remedy{{"View calls", destination}}
 	}
 	return nil
 }

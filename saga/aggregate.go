@@ -278,10 +278,10 @@ type Env struct {
 	Credential string
 	// Jitter returns a random duration up to atMost. If nil, no jitter is applied.
 	Jitter func(atMost time.Duration) time.Duration
-	// OnHold reports whether compensation caused by dest is on hold because too many sagas are
-	// failing. It is called once for each rejection of a running saga, which may itself exceed the
-	// policy. If nil, nothing is on hold.
-	OnHold func(dest string, policy HoldPolicy) bool
+	// OnHold reports whether the compensation that do step t would cause is on hold because too many
+	// sagas are failing. It is called once for each rejection of a running saga, which may itself exceed
+	// the step's HoldPolicy. If nil, nothing is on hold.
+	OnHold func(t *Step) bool
 	// Reported returns the outcome of the delivered result that contradicts a step, or zero if it is
 	// unknown. It affects only the text of Saga.Attention, and may be nil.
 	Reported func(id ID, dest string, dir Direction) Outcome
@@ -296,23 +296,20 @@ type Env struct {
 	Restoring bool
 }
 
-// HoldPolicy puts compensation on hold when a destination fails more than Count sagas within Window
-// and those failures exceed Percent of its results in that period. Zero values default to 50, one
-// minute and 50 percent.
+// HoldPolicy limits how many aggregates in a row a destination may fail before compensation is put on hold.
 type HoldPolicy struct {
-	Count   int           `json:",omitzero"`
-	Window  time.Duration `json:",omitzero"`
-	Percent int           `json:",omitzero"`
+	// Count is the limit for a version that has succeeded before. Zero means 15. If 30 percent of all
+	// orders are declined at random, about one order in 300 million starts a longer run.
+	Count int `json:",omitzero"`
 }
 
 // OrDefault returns the policy with defaults for its zero values.
-func (b HoldPolicy) OrDefault() HoldPolicy {
-	return HoldPolicy{Count: cmp.Or(b.Count, 50), Window: cmp.Or(b.Window, time.Minute), Percent: cmp.Or(b.Percent, 50)}
-}
+func (p HoldPolicy) OrDefault() HoldPolicy { return HoldPolicy{Count: cmp.Or(p.Count, 15)} }
 
-func (e Env) isOnHold(t *Step) bool {
-	return e.OnHold != nil && e.OnHold(t.Dest, t.Rules.Hold.OrDefault())
-}
+// UnprovenCount returns the limit for a version that has never succeeded: a third of Count, rounded up.
+func (p HoldPolicy) UnprovenCount() int { return (p.Count + 2) / 3 }
+
+func (e Env) isOnHold(t *Step) bool { return e.OnHold != nil && e.OnHold(t) }
 
 func (e Env) backlogged(dest string) bool { return e.Backlogged != nil && e.Backlogged(dest) }
 

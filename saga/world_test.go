@@ -312,7 +312,7 @@ func newWorld(b *bounds) *world {
 }
 
 func (w *world) env() saga.Env {
-	env := saga.Env{Now: w.now, OnHold: func(string, saga.HoldPolicy) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
+	env := saga.Env{Now: w.now, OnHold: func(*saga.Step) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
 	env.Credential = w.credential()
 	env.SamePayload = func(_, _ saga.ID) bool { return w.b.samePayloads }
 	env.Restoring = w.restoring

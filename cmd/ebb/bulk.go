@@ -100,9 +100,14 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 		}
 	}
 	for _, x := range plan.Totals {
-		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Aggregates, cmp.Or(strings.TrimSpace(x.Amount+" "+x.Currency), "amount unknown"))
+		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Aggregates, describeOrderTotal(x.Amount, x.Currency))
 	}
 	if plan.Seconds > 0 {
 		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
 	}
+}
+
+// describeOrderTotal labels an order's amount, so that it is not taken for the amount of a call.
+func describeOrderTotal(amount, currency string) string {
+	return "order total " + cmp.Or(strings.TrimSpace(amount+" "+currency), "unknown")
 }

@@ -26,6 +26,8 @@ type filterFlags struct {
 	Error         string          `help:"Select sagas with such a step by the API's own error, its HTTP status, or both, such as '409 balance_insufficient'. A failure without a response has a name such as timeout. With --code, give the whole error." placeholder:"ERROR" nonempty:""`
 	Since         time.Time       `help:"Select sagas whose event occurred at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
 	Until         time.Time       `help:"Select sagas whose event occurred before this time." placeholder:"TIME" nonempty:""`
+	RejectedSince time.Time       `help:"Select sagas that a rejection failed at or after this time." placeholder:"TIME" nonempty:""`
+	RejectedUntil time.Time       `help:"Select sagas that a rejection failed before this time." placeholder:"TIME" nonempty:""`
 }
 
 // readIDList reads the file of --ids or --except-ids.
@@ -48,6 +50,6 @@ func (f sagaFilter) filter() inspect.Filter {
 		ID: f.ID, Source: f.Source, Customer: f.Customer, Status: wording.Status(f.Status), State: f.State,
 		EffectRemains: f.EffectRemains, IDs: f.IDs, ExceptIDs: f.ExceptIDs,
 		Destination: f.Destination, Direction: f.Direction, Step: f.Step, Code: saga.ReasonCode(f.Code), Error: f.Error,
-		Since: f.Since, Until: f.Until,
+		Since: f.Since, Until: f.Until, RejectedSince: f.RejectedSince, RejectedUntil: f.RejectedUntil,
 	}.Normalize()
 }

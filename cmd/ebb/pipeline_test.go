@@ -281,7 +281,7 @@ func TestCLI_RunningPipeline(t *testing.T) {
 	t.Run("cancel and undo", func(t *testing.T) {
 		require.Regexp(t, `(?s)billing +undo +1 .*inventory +undo +1 .*
 order 1: refund CHARGE\S+, release STOCK\S+
-orders: 1  99.90 USD
+orders: 1  order total 99.90 USD
 Plan: Cancel 1 order\. [^\n]+
 $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 		require.Len(t, p.runJSON("saga", "cancel", "--customer", "c-1", "--since", "1h", "--dry-run")[0]["aggregates"], 1)
@@ -307,8 +307,8 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 		transient := regexp.MustCompile(`coverage\[\]\.(reason|until): string\n`)
 		golden(t, "status.shape", transient.ReplaceAllString(shape(parseJSONLines(t, text)...), ""))
 		text, _ = p.requireExit(exitFailed, "status")
-		require.Regexp(t, `^1 order needs action, with 7.00 USD at stake\n\nNeeds action\n  .* billing has no route for the event\.\n`+
-			`    1 order, 7.00 USD at stake, for .*\n`+
+		require.Regexp(t, `^1 order needs action, with an order total of 7.00 USD\n\nNeeds action\n  .* billing has no route for the event\.\n`+
+			`    1 order, order total 7.00 USD, for .*\n`+
 			`    next: ebb saga retry \S+ --destination billing --reason TEXT`, text)
 		require.Regexp(t, `\nDestinations\n  billing +Up +1 needs action\n  inventory +Up\n\nSources\n  order .*\n`, text)
 		require.Regexp(t, `\nPipeline\n  Database reachable\n  Change capture up to date\n  Kafka reachable .*\n  1 service ready\n`+

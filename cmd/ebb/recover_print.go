@@ -164,8 +164,7 @@ func printRows(w io.Writer, label string, rows []republish.ListedRow) {
 func printLosses(w io.Writer, s *recovery.StreamResult) {
 	for _, lost := range s.Lost {
 		fmt.Fprintf(w, "LOST        %s  event %s  %s/%s  %s  %s  %s\n", formatTime(lost.Time), lost.ID, lost.Source, escape(lost.AggregateID),
-			lost.Type,
-			cmp.Or(strings.TrimSpace(lost.Amount+" "+lost.Currency), "amount unknown"), cmp.Or(lost.State, "no saga"))
+			lost.Type, describeOrderTotal(lost.Amount, lost.Currency), cmp.Or(lost.State, "no saga"))
 	}
 	printUnlisted(w, "lost events", s.LostCount-len(s.Lost))
 	if s.HighestEventID > 0 {

@@ -141,5 +141,5 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 	}
 	status, stdout, stderr := ebb(t, "saga", "cancel", "booking/7", "--yes", "--reason", "test", "--dsn", dsn)
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "bookings: 1  amount unknown\nCancel 1 booking.\noperation 1: ")
+	require.Contains(t, stdout, "bookings: 1  order total unknown\nCancel 1 booking.\noperation 1: ")
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -60,7 +61,15 @@ func findingLines(f health.Finding, now time.Time) []string {
 	if !f.Since.IsZero() {
 		extent = append(extent, "for "+wording.Duration(now.Sub(f.Since)))
 	}
-	for _, text := range []string{strings.Join(extent, ", "), f.Detail(), "next: " + f.Fix.String()} {
+	details := []string{strings.Join(extent, ", "), f.Detail()}
+	if f.Impact != nil && f.Impact.Hold != nil {
+		details = append(details, holdLines(f.Impact.Hold)...)
+	}
+	details = append(details, "next: "+f.Fix.String())
+	if f.Alternative != nil {
+		details = append(details, "or:   "+f.Alternative.String())
+	}
+	for _, text := range details {
 		if text != "" {
 			lines = append(lines, "  "+text)
 		}
@@ -68,7 +77,15 @@ func findingLines(f health.Finding, now time.Time) []string {
 	return lines
 }
 
-// describeImpact returns phrases such as "5 bookings" and "612.50 EUR at stake".
+// holdLines says what started a compensation hold, and how to list the orders that it came too late for.
+func holdLines(hold *inspect.Hold) []string {
+	if hold.Undone == 0 {
+		return []string{hold.Reason}
+	}
+	return []string{hold.Reason, hold.DescribeUndone() + ": " + suggest.Line(hold.ListUndone)}
+}
+
+// describeImpact returns phrases such as "5 bookings" and "order total 612.50 EUR".
 func describeImpact(impact *health.Impact) []string {
 	phrases := []string{impact.Cause.Affected()}
 	var amounts []string
@@ -76,10 +93,10 @@ func describeImpact(impact *health.Impact) []string {
 		amounts = append(amounts, wording.Money(impact.Amounts[currency], currency))
 	}
 	if len(amounts) > 0 {
-		phrases = append(phrases, wording.List(amounts)+" at stake")
+		phrases = append(phrases, "order total "+wording.List(amounts))
 	}
 	if impact.UnknownAmounts > 0 {
-		phrases = append(phrases, wording.Number(impact.UnknownAmounts)+" with unknown amount")
+		phrases = append(phrases, wording.Number(impact.UnknownAmounts)+" with unknown total")
 	}
 	return phrases
 }

@@ -44,6 +44,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"Retry":                     {suggest.Retry(sagaID, "billing")},
 		"RetrySaga":                 {suggest.RetrySaga(sagaID)},
 		"SkipSaga":                  {suggest.SkipSaga(sagaID)},
+		"ListRejected":              {suggest.ListRejected("billing", time.Unix(1, 5000), time.Unix(2, 0))},
 		"RetryHeld":                 {suggest.RetryHeld("billing")},
 		"RetryAll":                  {suggest.RetryAll(steps)},
 		"Resolve":                   {suggest.Resolve(text, "billing", "undo", suggest.Skip)},

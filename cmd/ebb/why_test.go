@@ -38,7 +38,7 @@ result:
   - succeeded: has(response.id)
   - rejected: status == 422 && response.code == "customer_unknown"
 undo: none
-compensation_hold: { count: 1, percent: 1, window: 1h }
+compensation_hold: { count: 1 }
 `
 )
 
@@ -83,7 +83,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 		})
 		require.Regexp(t, sentence, strings.Join(strings.Fields(p.mustRun("saga", "list")), " "))
 		require.Regexp(t, sentence, p.mustRun("why", id))
-		problem := regexp.MustCompile(sentence + `.*\n.* USD at stake.*\n(?:.*\n)? +next: (.*)`)
+		problem := regexp.MustCompile(sentence + `.*\n.* order total .* USD.*\n(?:.*\n){0,2}? +next: (.*)`)
 		status := p.status()
 		require.Regexp(t, problem, status)
 		return next, problem.FindStringSubmatch(status)[1]
@@ -123,11 +123,11 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	waiting = create("i-reject-crm", "j-reject-crm")
 	const onHold = `Undo on hold. crm returned 4\d\d`
 	says(waiting[0], onHold)
-	next, nextForAll = says(waiting[1], onHold)
+	next, _ = says(waiting[1], onHold)
 	_, compensate, _ := strings.Cut(next, "if the rejection is valid: ")
 	does(strings.Trim(compensate, "`") + " --yes")
 	ends("COMPENSATED", waiting[1])
-	_, compensate, _ = strings.Cut(nextForAll, "if the rejections are valid: ")
+	compensate = regexp.MustCompile(`or: +(.*) # if the rejections are valid`).FindStringSubmatch(p.status())[1]
 	does(compensate + " --yes")
 	ends("COMPENSATED", waiting...)
 

@@ -194,12 +194,8 @@ func (p *fileParser) durationAtLeast(
 func (p *fileParser) compensationHold(n *yamlfile.Node) {
 	const keyPath = "compensation_hold"
 	defaults := saga.HoldPolicy{}.OrDefault()
-	m := p.Fields(n, keyPath, "count", "window", "percent")
-	p.spec.Rules.Hold = saga.HoldPolicy{
-		Count:   p.Integer(m.Get("count"), keyPath+".count", defaults.Count, 1_000_000),
-		Window:  p.Duration(m.Get("window"), keyPath+".window", defaults.Window, time.Second, 24*time.Hour),
-		Percent: p.Integer(m.Get("percent"), keyPath+".percent", defaults.Percent, 100),
-	}
+	m := p.Fields(n, keyPath, "count")
+	p.spec.Rules.Hold.Count = p.Integer(m.Get("count"), keyPath+".count", defaults.Count, 1_000_000)
 }
 
 func (p *fileParser) retry(n *yamlfile.Node) {

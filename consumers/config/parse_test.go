@@ -49,7 +49,7 @@ func TestParseValid(t *testing.T) {
 	require.Empty(t, s.Aggregate, "only the sources can tell")
 	require.Equal(t, saga.Rules{
 		Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute, MaxElapsed: 24 * time.Hour,
-		Hold: saga.HoldPolicy{Count: 50, Window: time.Minute, Percent: 50},
+		Hold: saga.HoldPolicy{Count: 15},
 	}, s.Rules)
 	require.Equal(t, config.Limits{Concurrency: 16, BreakerThreshold: 3, ProbeInterval: time.Second, ProbeMax: 30 * time.Second}, s.Limits)
 	require.Equal(t, config.RetryAfter{Header: "Retry-After", Format: config.WaitAuto, Cap: 10 * time.Minute}, s.RetryAfter)

@@ -26,6 +26,13 @@ func ListSagasNeedingAttention() Command {
 	return command("saga list").withValue("--status", "needs-action")
 }
 
+// ListRejected lists the sagas that a destination's rejections failed in a period, which excludes its end.
+func ListRejected(destination string, since, until time.Time) Command {
+	c := command("saga list").withValue("--destination", destination).withValue("--step", "REJECTED")
+	c = c.withValue("--rejected-since", since.UTC().Format(time.RFC3339Nano))
+	return c.withValue("--rejected-until", until.UTC().Format(time.RFC3339Nano))
+}
+
 // Cancel cancels an aggregate given as SOURCE/ID.
 func Cancel(aggregate string) Command { return command("saga cancel", aggregate).withReason() }
 

@@ -218,7 +218,8 @@ func (s Selection) describe(aggregates string) string {
 		{" in ", f.IDs.String()}, {" not in ", f.ExceptIDs.String()},
 		{" in direction ", f.Direction}, {" as ", string(s.Resolution.Action)},
 		{" with code ", string(f.Code)}, {" with error ", f.Error},
-		{" since ", formatTime(f.Since)}, {" until ", formatTime(f.Until)}, {" rejected since ", formatTime(f.RejectedSince)},
+		{" since ", formatTime(f.Since)}, {" until ", formatTime(f.Until)},
+		{" rejected since ", formatTime(f.RejectedSince)}, {" rejected before ", formatTime(f.RejectedUntil)},
 		{" for" + sagastore.CustomerLabel, f.Customer}, // last, because inspect.MaskSelection drops what follows
 	} {
 		if part.value != "" && !(s.Action == Replay && part.text == " at ") {

@@ -88,7 +88,13 @@ type result struct {
 // ctx. The cost does not depend on the number of finished sagas.
 func (c *Checker) Status(ctx context.Context) (Status, error) {
 	r := c.run(ctx)
-	return r.status(), ctx.Err()
+	s := r.status()
+	backlog, err := r.readBacklog(ctx, s.Findings)
+	if err != nil && ctx.Err() == nil { // the summary omits the totals, and each finding still has its own
+		r.Logger.WarnContext(ctx, "health: failed to sum order totals", "error", err)
+	}
+	s.Backlog = backlog
+	return s, ctx.Err()
 }
 
 // run runs the checks of each subject in order, and the subjects concurrently.

@@ -37,6 +37,8 @@ type Finding struct {
 	// without the other fields.
 	Message string `json:"message"`
 	Fix     Fix    `json:"fix"`
+	// Alternative is set if an operator has to choose. Fix is then the safer of the two, and the notes say which applies.
+	Alternative *Fix `json:"alternative,omitempty"`
 	// Since is when the problem began, or zero if that is unknown.
 	Since time.Time `json:"since,omitzero"`
 	// CheckedAt is when the problem was last seen.
@@ -51,12 +53,15 @@ type Impact struct {
 	Aggregates  int64  `json:"aggregates"`
 	// Approximate reports that there are too many aggregates to count exactly. The amounts and the oldest are then not set.
 	Approximate bool `json:"approximate,omitempty"`
-	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they omit.
+	// Amounts holds the exact sum of the order totals by currency, which is not what the blocked steps would move.
+	// UnknownAmounts counts the aggregates that it omits.
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
 	// OldestSource and OldestID identify the longest-waiting aggregate.
 	OldestSource string `json:"oldestSource,omitempty"`
 	OldestID     string `json:"oldestAggregateId,omitempty"`
+	// Hold is set for a compensation hold.
+	Hold *inspect.Hold `json:"hold,omitempty"`
 	// Cause is the wait reason that `ebb why` gives for these aggregates.
 	Cause inspect.Cause `json:"-"`
 }
@@ -90,6 +95,14 @@ func parseFix(next string) Fix {
 func (f Fix) WithNote(note string) Fix {
 	f.Note = note
 	return f
+}
+
+// Command returns the command line of the fix, or "" if it has none.
+func (f Fix) Command() string {
+	if len(f.Args) == 0 {
+		return ""
+	}
+	return suggest.Line(f.Args)
 }
 
 // String returns the fix as one line, in which a note that follows a command is a comment.

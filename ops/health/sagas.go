@@ -17,7 +17,6 @@ const (
 	DestinationBlocked       Code = "destination.blocked"
 	DestinationBehind        Code = "destination.behind"
 	DestinationHeld          Code = "destination.held"
-	DestinationRejecting     Code = "destination.rejecting"
 	SagaUnattended           Code = "saga.unattended"
 	SagaInDoubt              Code = "saga.in-doubt"
 	SagaParked               Code = "saga.parked"
@@ -33,7 +32,6 @@ var causeCodes = map[inspect.Kind]Code{
 	inspect.Blocked:       DestinationBlocked,
 	inspect.Busy:          DestinationBehind,
 	inspect.Held:          DestinationHeld,
-	inspect.Rejecting:     DestinationRejecting,
 	inspect.Unattended:    SagaUnattended,
 	inspect.InDoubt:       SagaInDoubt,
 	inspect.Decision:      SagaParked,
@@ -49,12 +47,16 @@ func checkSteps(_ context.Context, p *probe) error {
 	}
 	for _, c := range work.Blocked {
 		f := Finding{Code: causeCodes[c.Kind], Message: c.What, Fix: parseFix(c.Next), Since: c.Since}
+		if c.Alternative != "" {
+			f.Alternative = new(parseFix(c.Alternative))
+		}
 		if c.Destination != "" {
 			f.Subject = "destination " + c.Destination
 		}
 		f.Impact = &Impact{
 			Destination: c.Destination, Aggregates: c.Aggregates, Approximate: c.Approximate,
-			Amounts: c.Amounts, UnknownAmounts: c.UnknownAmounts, OldestSource: c.OldestAggregate, OldestID: c.Oldest, Cause: c,
+			Amounts: c.Amounts, UnknownAmounts: c.UnknownAmounts, OldestSource: c.OldestAggregate, OldestID: c.Oldest,
+			Hold: c.Hold, Cause: c,
 		}
 		p.report(f)
 	}

@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -96,11 +97,22 @@ func (r *round) status() Status {
 	if work, err := r.work(); err == nil { // checkSteps reports the error
 		s.Destinations = work.Destinations
 		s.Sagas = work.Sagas
-		s.Backlog = work.Backlog
 	}
 	s.Indicators = r.indicators(all)
 	s.Sources = r.sourceStates(s)
 	return s
+}
+
+// readBacklog counts the orders of the findings. It takes only those that are shown, because a headline must not
+// count orders that no row accounts for.
+func (r *round) readBacklog(ctx context.Context, findings []Finding) (inspect.Backlog, error) {
+	causes := map[Group][]inspect.Cause{}
+	for _, f := range findings {
+		if f.Impact != nil {
+			causes[f.Group] = append(causes[f.Group], f.Impact.Cause)
+		}
+	}
+	return inspect.ReadBacklog(ctx, r.Pool, causes[NeedsAction], causes[Retrying])
 }
 
 func (r *round) component(subject string) Component {

@@ -26,18 +26,19 @@ type Summary struct {
 	Tone Tone
 	// Title is a clause, such as "30 bookings need action".
 	Title string
-	// AtStake is the value of the orders that Title counts, such as "11,615.00 EUR and 3,748.50 GBP", or "".
-	AtStake string
+	// Totals is a phrase with the sum of the totals of the orders that Title counts, such as "an order total of
+	// 11,615.00 EUR and 3,748.50 GBP", or "". A blocked step, such as a partial refund, may be about far less.
+	Totals string
 	// Detail holds complete sentences about everything else. It may be empty.
 	Detail string
 }
 
-// Line returns the title with the amounts at stake.
+// Line returns the title with the order totals.
 func (s Summary) Line() string {
-	if s.AtStake == "" {
+	if s.Totals == "" {
 		return s.Title
 	}
-	return s.Title + ", with " + s.AtStake + " at stake"
+	return s.Title + ", with " + s.Totals
 }
 
 // Summary sums up the status. It counts each order once, and never adds different currencies.
@@ -50,17 +51,18 @@ func (s Status) Summary() Summary {
 		summary.Tone = Bad
 	}
 	clauses := slices.Concat(s.urgentClauses(), s.destinationClauses())
-	if undecided := s.Backlog.NeedsAction; undecided.Number > 0 {
+	if stopped := s.Backlog.NeedsAction; stopped.Number > 0 {
 		summary.Tone = Bad
-		summary.AtStake = summarizeTotals(s.Backlog.AtStake)
-		clauses = slices.Insert(clauses, 0, undecided.String()+wording.Agree(undecided.Number, " needs action", " need action"))
+		summary.Totals = summarizeTotals(s.Backlog.Totals)
+		title := stopped.String() + wording.Agree(stopped.Number, " needs action", " need action")
+		clauses = slices.Insert(clauses, 0, title, s.resumingClause())
 	}
 	if len(clauses) == 0 {
 		clauses = []string{s.fallbackTitle()}
 	}
 	summary.Title = clauses[0]
 	var sentences []string
-	for _, clause := range slices.Concat(clauses[1:], []string{s.retryingClause(), s.warningsClause()}) {
+	for _, clause := range slices.Concat(clauses[1:], []string{s.retryingClause(), s.repeatedClause(), s.warningsClause()}) {
 		if clause != "" {
 			sentences = append(sentences, clause+".")
 		}
@@ -80,7 +82,7 @@ const (
 func (s Status) urgentClauses() []string {
 	var titles []string
 	for _, f := range s.Findings {
-		counted := s.Backlog.NeedsAction.Number > 0 && (f.Code == SagaParked || f.Code == DestinationHeld)
+		counted := f.Impact != nil && f.Impact.Aggregates > 0
 		title := f.Headline.Title
 		if f.Code == DeadLetters { // its title is only a name
 			title = f.Headline.Detail
@@ -123,6 +125,28 @@ func (s Status) fallbackTitle() string {
 	return nothingNeedsAction
 }
 
+// resumingClause explains why the title counts more orders than the list of those that need action, which has only the
+// ones that wait for a decision.
+func (s Status) resumingClause() string {
+	resuming := s.Backlog.Resuming
+	switch resuming {
+	case 0:
+		return ""
+	case s.Backlog.NeedsAction.Number:
+		return wording.Agree(resuming, "It continues", "They continue") + " once the cause is fixed"
+	}
+	return wording.Number(resuming) + " of them" + wording.Agree(resuming, " continues", " continue") + " once the cause is fixed"
+}
+
+// repeatedClause explains why the rows add up to more orders than the summary counts.
+func (s Status) repeatedClause() string {
+	repeated := s.Backlog.Repeated
+	if repeated.Number == 0 {
+		return ""
+	}
+	return repeated.String() + wording.Agree(repeated.Number, " appears", " appear") + " in more than one row"
+}
+
 // retryingClause counts the orders of the group Retrying. It avoids the word "waiting", because that status also covers
 // paused destinations, callbacks and failures that are no problem.
 func (s Status) retryingClause() string {
@@ -148,7 +172,7 @@ func (s Status) warningsClause() string {
 	return wording.Agree(n, "There is ", "There are ") + wording.Quantity(n, "warning")
 }
 
-// summarizeTotals is like inspect.DescribeTotals, but only counts the currencies if they do not fit on a line. Each
+// summarizeTotals returns [Summary.Totals]. It only counts the currencies if they do not fit on a line. Each
 // problem has its own totals.
 func summarizeTotals(totals []inspect.Total) string {
 	currencies := 0
@@ -158,7 +182,10 @@ func summarizeTotals(totals []inspect.Total) string {
 		}
 	}
 	if currencies > maxNamed {
-		return fmt.Sprintf("amounts in %d currencies", currencies)
+		return fmt.Sprintf("order totals in %d currencies", currencies)
 	}
-	return inspect.DescribeTotals(totals)
+	if currencies == 0 {
+		return ""
+	}
+	return "an order total of " + inspect.DescribeTotals(totals)
 }

@@ -15,6 +15,7 @@ import (
 func TestSummary(t *testing.T) {
 	t.Parallel()
 	parked := blocked(inspect.Decision, "Refund blocked")
+	parked.Impact.Aggregates = 30
 	failing := blocked(inspect.Failing, "API down")
 	gap := Finding{Code: gapCode(cdc.RowsMissing), Severity: Error}.withHeadline()
 	warning := Finding{Code: DatabaseVacuum, Severity: Warning}.withHeadline()
@@ -22,7 +23,7 @@ func TestSummary(t *testing.T) {
 	incident := inspect.Backlog{
 		NeedsAction: inspect.Population{Tally: inspect.Tally{Number: 30}, Sources: []string{"booking"}},
 		Retrying:    inspect.Population{Tally: inspect.Tally{Number: 1257}, Sources: []string{"booking", "voucher"}},
-		AtStake:     []inspect.Total{{Currency: "EUR", Amount: "11615.00"}, {Currency: "GBP", Amount: "3748.50"}},
+		Totals:      []inspect.Total{{Currency: "EUR", Amount: "11615.00"}, {Currency: "GBP", Amount: "3748.50"}},
 	}
 	one := inspect.Population{Tally: inspect.Tally{Number: 1}, Sources: []string{"booking"}}
 	for name, test := range map[string]struct {
@@ -34,12 +35,12 @@ func TestSummary(t *testing.T) {
 		"a warning": {Status{Findings: []Finding{warning}}, Warn, "Nothing needs action", "There is 1 warning."},
 		"an incident": {
 			Status{Findings: []Finding{parked, failing}, Destinations: down, Backlog: incident}, Bad,
-			"30 bookings need action, with 11,615.00 EUR and 3,748.50 GBP at stake",
+			"30 bookings need action, with an order total of 11,615.00 EUR and 3,748.50 GBP",
 			"rooms is down. Another 1,257 orders are retrying automatically.",
 		},
 		"a gap during an incident": {
 			Status{Findings: []Finding{gap, parked, failing}, Destinations: down, Backlog: incident}, Bad,
-			"30 bookings need action, with 11,615.00 EUR and 3,748.50 GBP at stake",
+			"30 bookings need action, with an order total of 11,615.00 EUR and 3,748.50 GBP",
 			"Events missing. rooms is down. Another 1,257 orders are delayed.",
 		},
 		"only a gap": {Status{Findings: []Finding{gap, gap}}, Bad, "Events missing", ""},
@@ -49,19 +50,19 @@ func TestSummary(t *testing.T) {
 		},
 		"a call in doubt": {Status{Findings: []Finding{blocked(inspect.InDoubt, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
 		"no known amount": {
-			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{NeedsAction: one, AtStake: []inspect.Total{{}}}}, Bad,
+			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{NeedsAction: one, Totals: []inspect.Total{{}}}}, Bad,
 			"1 booking needs action", "",
 		},
 		"many currencies": {
 			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{
 				NeedsAction: incident.NeedsAction,
-				AtStake:     []inspect.Total{{Currency: "CHF"}, {Currency: "EUR"}, {Currency: "GBP"}, {Currency: "JPY"}, {}},
-			}}, Bad, "30 bookings need action, with amounts in 4 currencies at stake", "",
+				Totals:      []inspect.Total{{Currency: "CHF"}, {Currency: "EUR"}, {Currency: "GBP"}, {Currency: "JPY"}, {}},
+			}}, Bad, "30 bookings need action, with order totals in 4 currencies", "",
 		},
 		"some unknown amounts": {
 			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{
-				NeedsAction: incident.NeedsAction, AtStake: []inspect.Total{{Currency: "EUR", Amount: "5.00"}, {}},
-			}}, Bad, "30 bookings need action, with at least 5.00 EUR at stake", "",
+				NeedsAction: incident.NeedsAction, Totals: []inspect.Total{{Currency: "EUR", Amount: "5.00"}, {}},
+			}}, Bad, "30 bookings need action, with an order total of at least 5.00 EUR", "",
 		},
 	} {
 		got := test.status.Summary()

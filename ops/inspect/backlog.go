@@ -3,21 +3,28 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Backlog counts the aggregates that cannot proceed. Each counts once, however many causes it has.
+// Backlog counts the aggregates of the problems that a status shows. It is computed from the very aggregates that
+// those problems count, so the two agree even while orders are moving.
 type Backlog struct {
-	// NeedsAction holds those that are stopped until an operator decides.
+	// NeedsAction holds the aggregates of the problems that need action, each once.
 	NeedsAction Population
-	// Retrying holds those of the others that wait for a cause which is [Cause.Retrying].
+	// Resuming is the number of those that need no decision of their own. They continue once their problem,
+	// such as a rejected credential, is fixed.
+	Resuming int64
+	// Totals sums the order totals of NeedsAction.
+	Totals []Total
+	// Retrying holds the aggregates of the problems that Ebb is retrying, except for those in NeedsAction.
 	Retrying Population
-	// AtStake is the value of NeedsAction.
-	AtStake []Total
+	// Repeated holds the aggregates that have more than one of these problems.
+	Repeated Population
 }
 
 // Population is a number of aggregates, and their types.
@@ -39,54 +46,105 @@ func (c Cause) Retrying() bool {
 	return c.Kind == Failing || c.Kind == Busy || c.Kind == InDoubt || c.delayed
 }
 
-// undecidedSQL selects the sagas that give their aggregate the status "needs action".
-const undecidedSQL = `SELECT id FROM ebb.sagas WHERE attention <> ''`
+// resumes reports whether the aggregates of a cause that needs action continue by themselves once it is fixed.
+func (c Cause) resumes() bool {
+	return c.Kind == Misconfigured || c.Kind == Blocked || c.Kind == Unattended
+}
 
-// backlogSQL counts a Backlog. $1 lists the destinations at which all steps are delayed,
-// and $2 those at which only the steps in doubt are.
-const backlogSQL = `WITH undecided AS MATERIALIZED (
-	SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas WHERE attention <> ''
-), retrying AS MATERIALIZED (
-	SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN (
-		SELECT saga_id FROM ebb.steps WHERE destination = ANY ($1) AND state IN ('READY', 'RESOLVING') AND ` + awaitsEbb + `
-		UNION SELECT saga_id FROM ebb.steps WHERE destination = ANY ($1) AND state = 'CALLING'
-		UNION SELECT saga_id FROM ebb.steps WHERE destination = ANY ($1) AND state = 'EXPECTED'
-		UNION SELECT saga_id FROM (` + doubtStepsSQL + `) d WHERE destination = ANY ($2))
-	EXCEPT TABLE undecided
-)
-SELECT * FROM (SELECT count(*), array_agg(DISTINCT aggregate_type) FROM undecided) u,
-	(SELECT count(*), array_agg(DISTINCT aggregate_type) FROM retrying) r`
+// member is an aggregate that a cause counts, with the sagas that are affected.
+type member struct {
+	key   sagastore.Key
+	sagas [][16]byte
+}
 
-// ReadBacklog counts the aggregates behind the causes of [Work.Blocked].
-func ReadBacklog(ctx context.Context, db pgsession.Database, blocked []Cause) (b Backlog, err error) {
-	if !slices.ContainsFunc(blocked, func(c Cause) bool { return c.Aggregates > 0 }) {
+// readMembers returns the aggregates of p.Source that have a matching saga, longest waiting first.
+func readMembers(ctx context.Context, cfg StatusConfig, p Predicate) ([]member, error) {
+	sql := "SELECT o.aggregate_type, o.aggregate_id, array_agg(o.id) FROM ebb.sagas o WHERE o.aggregate_type = @source" +
+		p.sagaConditions(p.stepsByIndex()) + " GROUP BY 1, 2 ORDER BY min(o.created_at), 2"
+	// The best plan depends on the values, so the statement is not prepared.
+	rows, _ := cfg.Pool.Query(ctx, sql, pgx.QueryExecModeExec, p.Args()) // CollectRows returns the error
+	members, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (m member, err error) {
+		err = row.Scan(&m.key.Type, &m.key.ID, &m.sagas)
+		return m, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read affected aggregates: %w", err)
+	}
+	return members, nil
+}
+
+// setMembers sets the aggregates of the cause. The first is the oldest.
+func (c *Cause) setMembers(members []member) {
+	c.members = members
+	c.Aggregates = int64(len(members))
+	if len(members) > 0 {
+		c.OldestAggregate = members[0].key.Type
+		c.Oldest = members[0].key.ID
+	}
+}
+
+// totalsOf sums the order totals of the members. One that is listed twice counts once.
+func totalsOf(ctx context.Context, db Database, members []member) ([]Total, error) {
+	var sagas [][16]byte
+	for _, m := range members {
+		sagas = append(sagas, m.sagas...)
+	}
+	return Totals(ctx, db, "SELECT unnest($1::uuid[])", sagas)
+}
+
+// ReadBacklog counts the aggregates of two lists of causes from [Work.Blocked]: those that are shown as needing
+// action, and those that are shown as retrying. If it returns an error, only the totals are missing.
+func ReadBacklog(ctx context.Context, db Database, needAction, retrying []Cause) (Backlog, error) {
+	stopped := keysOf(needAction)
+	delayed := keysOf(retrying)
+	undecided := keysOf(slices.DeleteFunc(slices.Clone(needAction), Cause.resumes))
+	repeated := keysOf(slices.Concat(needAction, retrying))
+	maps.DeleteFunc(delayed, func(k sagastore.Key, _ int) bool { return stopped[k] > 0 })
+	maps.DeleteFunc(repeated, func(_ sagastore.Key, causes int) bool { return causes == 1 })
+	b := Backlog{
+		NeedsAction: populationOf(stopped, needAction),
+		Retrying:    populationOf(delayed, retrying),
+		Repeated:    populationOf(repeated, nil),
+	}
+	if b.NeedsAction.Number == 0 || b.NeedsAction.Precision != Exact { // a partial sum would mislead
 		return b, nil
 	}
-	var delayed, inDoubt []string
-	largest := Population{Tally: Tally{Precision: AtLeast}} // of the causes that are too large to read
-	for _, c := range blocked {
-		switch {
-		case c.Approximate && c.Retrying():
-			largest.Number = max(largest.Number, c.Aggregates)
-			largest.Sources = append(largest.Sources, c.Source)
-		case c.Kind == Failing || c.Kind == Busy:
-			delayed = append(delayed, c.Destination)
-		case c.Kind == InDoubt:
-			inDoubt = append(inDoubt, c.Destination)
+	b.Resuming = int64(len(stopped) - len(undecided))
+	var members []member
+	for _, c := range needAction {
+		members = append(members, c.members...)
+	}
+	totals, err := totalsOf(ctx, db, members)
+	b.Totals = totals
+	return b, err
+}
+
+// keysOf returns the aggregates of the causes, each with the number of causes that count it.
+func keysOf(causes []Cause) map[sagastore.Key]int {
+	keys := map[sagastore.Key]int{}
+	for _, c := range causes {
+		for _, m := range c.members {
+			keys[m.key]++
 		}
 	}
-	// The best plan depends on the destinations, so the statement is not prepared.
-	err = db.QueryRow(ctx, backlogSQL, pgx.QueryExecModeExec, delayed, inDoubt).
-		Scan(&b.NeedsAction.Number, &b.NeedsAction.Sources, &b.Retrying.Number, &b.Retrying.Sources)
-	if err != nil {
-		return b, fmt.Errorf("count blocked aggregates: %w", err)
+	return keys
+}
+
+// populationOf counts aggregates. If one of their causes is too large to read, it may include all the others, so
+// only a lower bound is known.
+func populationOf(keys map[sagastore.Key]int, causes []Cause) Population {
+	p := Population{Tally: Tally{Number: int64(len(keys))}}
+	sources := map[string]bool{}
+	for k := range keys {
+		sources[k.Type] = true
 	}
-	if largest.Number > 0 {
-		largest.Sources = slices.Compact(slices.Sorted(slices.Values(append(largest.Sources, b.Retrying.Sources...))))
-		b.Retrying = largest
+	for _, c := range causes {
+		if c.Approximate {
+			p.Precision = AtLeast
+			p.Number = max(p.Number, c.Aggregates)
+			sources[c.Source] = true
+		}
 	}
-	if b.NeedsAction.Number > 0 {
-		b.AtStake, err = Totals(ctx, db, undecidedSQL)
-	}
-	return b, err
+	p.Sources = slices.Sorted(maps.Keys(sources))
+	return p
 }

@@ -28,7 +28,6 @@ const (
 	Unattended    Kind = "unattended"    // no process serves the destination
 	Busy          Kind = "busy"          // calls are queued behind others
 	Held          Kind = "held"          // compensation is on hold after too many failures
-	Rejecting     Kind = "rejecting"     // all recent aggregates were rejected
 	InDoubt       Kind = "in_doubt"      // resends and lookups have not resolved some calls
 	Decision      Kind = "decision"      // an operator must decide
 	NotCanceled   Kind = "not_canceled"  // an operation skipped aggregates that changed after its preview
@@ -47,8 +46,8 @@ type Cause struct {
 	Approximate bool `json:"approximate,omitempty"`
 	// NextTry is when the first of the failed calls is due again. It is zero if that is unknown, and may have passed.
 	NextTry time.Time `json:"nextTryAt,omitzero"`
-	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they
-	// omit. Both are set only by ReadWork.
+	// Amounts holds the exact sum of the aggregates' totals by currency, whatever share of them the steps
+	// move. UnknownAmounts counts the aggregates that it omits. Both are set only by ReadWork.
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
 	// OldestAggregate is the aggregate type of Oldest.
@@ -66,7 +65,11 @@ type Cause struct {
 	// What is the headline, followed by how many aggregates are affected and since when.
 	What string `json:"what"`
 	// Next is the suggested command or change.
-	Next      string `json:"next"`
+	Next string `json:"next"`
+	// Alternative is the command to run if Next, which is safer, does not apply. It may be empty.
+	Alternative string `json:"alternative,omitempty"`
+	// Hold is set if Kind is Held.
+	Hold      *Hold `json:"hold,omitempty"`
 	direction string
 	// Late reports whether the oldest aggregate has been due for longer than a running process
 	// should take to claim it.
@@ -77,6 +80,9 @@ type Cause struct {
 	delayed     bool    // outcomes wait for a retry of their webhook
 	rateLimited bool    // the oldest failure is a 429
 	example     saga.ID // of a group of steps
+	// members holds the aggregates that Aggregates counts, each with its affected sagas. ReadWork sets it
+	// unless the cause is Approximate.
+	members []member
 }
 
 // Why returns the text of the headline.
@@ -115,9 +121,9 @@ const causesSQL = `WITH waiting AS NOT MATERIALIZED ( -- one branch per partial 
 	FROM waiting GROUP BY 1, 2, 3, 4, 5
 )
 SELECT n.name, p.paused_at, coalesce(p.who, ''), p.until,
-	coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''),
+	coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''), coalesce(h.version, 0), h.failing_since,
 	coalesce(held.steps, 0), coalesce(held.failure_code, ''), coalesce(held.failure_status, 0), coalesce(held.failure_name, ''),
-	coalesce(held.spec_version, 0),
+	coalesce(held.spec_version, 0), coalesce(held.latest_version, 0),
 	w.steps, w.calling, w.since, w.late, w.idle, n.spec, n.aggregate,
 	w.due, statement_timestamp(), coalesce(failed.failure_code, ''), coalesce(failed.failure_status, 0), coalesce(failed.failure_name, ''),
 	coalesce(failed.spec_version, 0), failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
@@ -127,7 +133,8 @@ FROM (SELECT DISTINCT ON (name) name, spec, aggregate FROM ebb.destinations ORDE
 LEFT JOIN ebb.paused_destinations p ON p.name = n.name
 LEFT JOIN ebb.compensation_holds h ON h.destination = n.name AND h.active
 LEFT JOIN LATERAL ( -- the most common failure
-	SELECT (sum(count(*)) OVER ())::bigint AS steps, failure_code, failure_status, failure_name, min(spec_version) AS spec_version
+	SELECT (sum(count(*)) OVER ())::bigint AS steps, failure_code, failure_status, failure_name, min(spec_version) AS spec_version,
+		max(max(spec_version)) OVER () AS latest_version
 	FROM ebb.steps t WHERE h.active AND t.destination = n.name AND ` + heldStep + ` GROUP BY 2, 3, 4 ORDER BY count(*) DESC, 3, 4 LIMIT 1
 ) held ON true
 CROSS JOIN LATERAL (
@@ -158,27 +165,8 @@ LEFT JOIN LATERAL ( -- the step that has been failing for the longest time, unle
 ) failed ON true
 WHERE p.name IS NOT NULL OR h.active OR w.steps > 0 ORDER BY n.name`
 
-// rejectingSQL returns the destinations that have rejected at least $1 aggregates since they last
-// accepted one. Rejections older than an hour are ignored as stale. So are those of calls that were
-// sent before the accepted one, because lookups report rejections later than successes.
-const rejectingSQL = `WITH accepted AS MATERIALIZED (
-	SELECT name, aggregate, greatest(statement_timestamp() - interval '1 hour',
-		(SELECT max(recorded_at) FROM ebb.calls WHERE destination = name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled)) AS at
-	FROM (SELECT DISTINCT ON (name) name, aggregate FROM ebb.destinations ORDER BY name, version DESC) d
-	WHERE NOT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = name AND active)
-)
-SELECT name, aggregate, rejected.count, rejected.since,
-	coalesce(t.reason, ''), coalesce(t.failure_code, ''), coalesce(t.failure_status, 0), coalesce(t.failure_name, ''),
-	coalesce(t.spec_version, 0)
-FROM accepted CROSS JOIN LATERAL ( -- one index scan per destination
-	SELECT count(*), min(failing_since) AS since, (array_agg(id ORDER BY failing_since DESC))[1] AS latest FROM ebb.sagas
-	WHERE cause = name AND cause <> '' AND failing_since > at AND NOT EXISTS (
-		SELECT FROM ebb.steps WHERE saga_id = sagas.id AND destination = name AND direction = 'do' AND first_sent_at <= at)
-) rejected LEFT JOIN ebb.steps t ON (t.saga_id, t.destination, t.direction) = (rejected.latest, name, 'do')
-WHERE rejected.count >= $1 ORDER BY name`
-
 const (
-	// systemicThreshold is the number of consecutive sagas that must be rejected or rate limited
+	// systemicThreshold is the number of consecutive sagas that must be rate limited
 	// before the destination is a more likely cause than the individual aggregates.
 	systemicThreshold = 5
 	// maxMeasured is the number of steps that may wait for a destination before their aggregates are no longer
@@ -206,9 +194,12 @@ type waitRow struct {
 	pausedUntil           *time.Time
 	held                  *time.Time
 	holdReason            string
+	holdVersion           int // started the hold
+	holdFailingSince      *time.Time
 	heldAggregates        int64
 	heldFailure           saga.Failure
-	heldVersion           int
+	heldVersion           int // of the steps that have heldFailure
+	latestHeldVersion     int
 	aggregates            int64
 	calling               int64
 	since                 *time.Time
@@ -228,20 +219,9 @@ type waitRow struct {
 	failingLong           bool   // the oldest failure began more than lateThreshold ago
 }
 
-// Causes reports why aggregates are waiting for each destination, and which destinations are
-// rejecting every aggregate. It omits steps that wait for an operator or for other steps of the
-// same aggregate.
+// Causes reports why aggregates are waiting for each destination. It omits steps that wait for other steps
+// of the same aggregate, and those that wait for an operator unless a compensation hold has parked them.
 func Causes(ctx context.Context, db Database, versions Versions) ([]Cause, error) {
-	out, err := waitCauses(ctx, db, versions)
-	if err != nil {
-		return nil, err
-	}
-	rejecting, err := rejections(ctx, db, versions)
-	return append(out, rejecting...), err
-}
-
-// waitCauses returns the reasons why aggregates are waiting for each destination.
-func waitCauses(ctx context.Context, db Database, versions Versions) ([]Cause, error) {
 	words, err := loadVocabulary(ctx, versions)
 	if err != nil {
 		return nil, err
@@ -250,8 +230,8 @@ func waitCauses(ctx context.Context, db Database, versions Versions) ([]Cause, e
 	var out []Cause
 	var w waitRow
 	_, err = pgx.ForEachRow(rows, []any{
-		&w.name, &w.paused, &w.pausedBy, &w.pausedUntil, &w.pauseReason, &w.held, &w.holdReason, &w.heldAggregates,
-		&w.heldFailure.Code, &w.heldFailure.Status, &w.heldFailure.Name, &w.heldVersion,
+		&w.name, &w.paused, &w.pausedBy, &w.pausedUntil, &w.pauseReason, &w.held, &w.holdReason, &w.holdVersion, &w.holdFailingSince,
+		&w.heldAggregates, &w.heldFailure.Code, &w.heldFailure.Status, &w.heldFailure.Name, &w.heldVersion, &w.latestHeldVersion,
 		&w.aggregates, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.aggregate, &w.due, &w.now,
 		&w.failure.Code, &w.failure.Status, &w.failure.Name, &w.version, &w.failing, &w.reason, &w.isMisconfigured,
 		&w.code, &w.throttled, &w.failingLong,
@@ -268,34 +248,6 @@ func waitCauses(ctx context.Context, db Database, versions Versions) ([]Cause, e
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read wait causes: %w", err)
-	}
-	return out, nil
-}
-
-// rejections returns the destinations that are rejecting every aggregate.
-func rejections(ctx context.Context, db Database, versions Versions) ([]Cause, error) {
-	words, err := loadVocabulary(ctx, versions)
-	if err != nil {
-		return nil, err
-	}
-	rows, _ := db.Query(ctx, rejectingSQL, systemicThreshold) // CollectRows returns the error
-	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
-		c := Cause{Kind: Rejecting}
-		var f saga.Failure
-		var version int
-		if err := row.Scan(&c.Destination, &c.Source, &c.Aggregates, &c.Since, &c.Reason, &f.Code, &f.Status, &f.Name, &version); err != nil {
-			return Cause{}, err
-		}
-		c.Since = c.Since.UTC()
-		c.Headline = rejectionHeadline(titleRejecting, c.Destination, words.mask(f, c.Destination, version))
-		c.Filter = Filter{Source: c.Source, Destination: c.Destination, Step: StepRejected, RejectedSince: c.Since}
-		c.Next = "if this is unexpected, run " + suggest.PauseDestination(c.Destination).Code() +
-			" to queue new " + Nouns([]string{c.Source})
-		c.describe()
-		return c, nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read rejecting destinations: %w", err)
 	}
 	return out, nil
 }
@@ -351,19 +303,6 @@ func (w *waitRow) classify() (kind Kind, since *time.Time, next string) {
 
 func (w *waitRow) isHandler() bool {
 	return destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}})
-}
-
-func (w *waitRow) hold() Cause {
-	c := Cause{
-		Kind: Held, Source: w.aggregate, Destination: w.name, Since: w.held.UTC(), Aggregates: w.heldAggregates,
-		Headline: w.holdHeadline(), Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepHeld},
-		Next: suggest.CompensateHeld(w.name).String(), Reason: w.holdReason,
-	}
-	if w.heldAggregates > 0 {
-		c.Next = suggest.RetryHeld(w.name).String() + afterFixHint + "; if the rejections are valid: " + c.Next
-	}
-	c.describe()
-	return c
 }
 
 // suggestedFix returns the suggested fix for a misconfigured destination.

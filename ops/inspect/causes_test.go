@@ -82,18 +82,6 @@ func TestCauses(t *testing.T) {
 	recordCall("loyalty", "undo", "MISCONFIGURED", "0 s")
 	seed("bank", steps{})
 	exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('bank', true, '9 sagas failed because of bank')")
-	// strict has accepted an order since its rejections, and belated since it was sent the rejected calls.
-	for i, name := range []string{"picky", "strict", "belated"} {
-		seed(name, steps{count: 1, state: "SUCCEEDED", direction: "do"})
-		recordCall(name, "do", "SUCCEEDED", []string{"30 min", "10 s", "30 min"}[i])
-		exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state,
-			revision, failing_since, cause, reason, lock_key, topic, partition, record_offset)
-			SELECT gen_random_uuid(), 'OrderCreated', 'create', 'order', $1::text || i, 1, 'COMPENSATED', 1,
-				now() - interval '1 min', $1::text, $1::text || ': status 422', 1, 't', 0, 0
-			FROM generate_series(1, 5) i`, name)
-	}
-	exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, first_sent_at)
-		SELECT id, cause, 'do', 0, 'REJECTED', 1, now() - interval '40 min' FROM ebb.sagas WHERE cause = 'belated'`)
 
 	exec(`UPDATE ebb.steps SET failure_code = 'http_status', failure_status = right(reason, 3)::int WHERE reason LIKE 'status %'`)
 	exec(`UPDATE ebb.steps SET failure_code = 'unreachable' WHERE destination = 'fax'`)
@@ -127,7 +115,6 @@ func TestCauses(t *testing.T) {
 			inspect.Held, `^Undo on hold. bank has failed too many requests. No orders affected`,
 			"ebb saga resolve --compensate --destination bank --step HELD --reason TEXT",
 		},
-		"picky": {inspect.Rejecting, `^Every request rejected. picky rejected the request. 5 orders`, "ebb destination pause picky"},
 	}
 	require.Len(t, list, len(want))
 	for _, c := range list {

@@ -79,9 +79,9 @@ func Totals(ctx context.Context, db Database, events string, args ...any) ([]Tot
 	return list, nil
 }
 
-// setAmounts sets the totals of the sagas that a query selects.
-func (c *Cause) setAmounts(ctx context.Context, db Database, sagas string, args ...any) error {
-	totals, err := Totals(ctx, db, sagas, args...)
+// setAmounts sets the totals of the cause's members.
+func (c *Cause) setAmounts(ctx context.Context, db Database) error {
+	totals, err := totalsOf(ctx, db, c.members)
 	c.Amounts = map[string]string{}
 	for _, t := range totals {
 		if t.Currency == "" {

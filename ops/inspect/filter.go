@@ -44,8 +44,9 @@ type Filter struct {
 	Error string `json:"error,omitempty"`
 	// Since (inclusive) and Until (exclusive) limit the time of the saga's event.
 	Since, Until time.Time `json:"-"`
-	// RejectedSince selects the sagas that a destination rejected at that time or later.
-	RejectedSince time.Time `json:"-"`
+	// RejectedSince (inclusive) and RejectedUntil (exclusive) select the sagas that a destination's rejection
+	// failed in that period.
+	RejectedSince, RejectedUntil time.Time `json:"-"`
 }
 
 // Values of Filter.Step.
@@ -84,6 +85,9 @@ func (f Filter) Validate() error {
 		return fmt.Errorf("%w: unknown code %q; use one of %s", ErrInvalidFilter, f.Code, FilterCodes)
 	case f.Direction != "" && f.Direction != saga.Do.String() && f.Direction != saga.Undo.String():
 		return fmt.Errorf("%w: direction must be do or undo", ErrInvalidFilter)
+	}
+	if err := checkTimeRange(f.RejectedSince, f.RejectedUntil); err != nil {
+		return err
 	}
 	return checkTimeRange(f.Since, f.Until)
 }
@@ -183,7 +187,7 @@ func (p Predicate) Args() pgx.NamedArgs {
 		"customer": p.customer.forms, "hidden": p.customer.hidden,
 		"destination": p.Destination, "direction": p.Direction, "code": string(p.Code), "error": p.Error,
 		"redacts_since": p.words.redactsSinceArg(), "failed": p.failed,
-		"since": p.Since, "until": p.Until, "rejected": p.RejectedSince,
+		"since": p.Since, "until": p.Until, "rejected_since": p.RejectedSince, "rejected_until": p.RejectedUntil,
 	}
 	p.listed.addArgs(args, "listed")
 	p.excepted.addArgs(args, "excepted")
@@ -255,7 +259,8 @@ func (f Filter) stateConditions() string {
 	return when(f.State != "", "o.state IN "+f.states()) +
 		when(f.requiresRemainingEffect(), "o.id = ANY (ARRAY(SELECT t.saga_id FROM "+remainingSteps+"))") +
 		when(f.State == saga.Compensated.String(), "NOT EXISTS (SELECT FROM "+remainingSteps+" AND t.saga_id = o.id)") +
-		when(!f.RejectedSince.IsZero(), "o.cause <> '' AND o.failing_since >= @rejected")
+		when(!f.RejectedSince.IsZero(), "o.cause <> '' AND o.failing_since >= @rejected_since") +
+		when(!f.RejectedUntil.IsZero(), "o.cause <> '' AND o.failing_since < @rejected_until")
 }
 
 // stepConditions returns the conditions on the destination and direction of a step t.

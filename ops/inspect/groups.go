@@ -3,7 +3,6 @@ package inspect
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -77,7 +76,7 @@ func stepGroups(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause,
 
 // StoppedCauses returns the causes of the aggregates that need action, largest first.
 func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Cause, error) {
-	causes, err := waitCauses(ctx, cfg.Pool, cfg.Store)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
 	if err != nil {
 		return nil, err
 	}
@@ -190,19 +189,15 @@ func (c *Cause) describeLike(v sagastore.SagaView) {
 	c.describe()
 }
 
-// measure sets the number of aggregates that c.Filter selects, their amounts and the oldest of them.
+// measure sets the aggregates that c.Filter selects, their amounts and the oldest of them.
 func (c *Cause) measure(ctx context.Context, cfg StatusConfig, words vocabulary) error {
-	p := Predicate{Filter: c.Filter, words: words}
-	sagas := "FROM ebb.sagas o WHERE o.aggregate_type = @source" + p.sagaConditions(p.stepsByIndex())
-	// The best plan depends on the values, so the statements are not prepared.
-	sql := "SELECT count(*) OVER (), o.aggregate_type, o.aggregate_id " + sagas + " GROUP BY 2, 3 ORDER BY min(o.created_at), 3 LIMIT 1"
-	err := cfg.Pool.QueryRow(ctx, sql, pgx.QueryExecModeExec, p.Args()).Scan(&c.Aggregates, &c.OldestAggregate, &c.Oldest)
-	if errors.Is(err, pgx.ErrNoRows) {
-		c.Aggregates = 0
+	members, err := readMembers(ctx, cfg, Predicate{Filter: c.Filter, words: words})
+	if err != nil {
+		return err
+	}
+	c.setMembers(members)
+	if len(members) == 0 {
 		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("count affected aggregates: %w", err)
-	}
-	return c.setAmounts(ctx, cfg.Pool, "SELECT o.id "+sagas, pgx.QueryExecModeExec, p.Args())
+	return c.setAmounts(ctx, cfg.Pool)
 }

@@ -81,8 +81,6 @@ func (w *waitRow) holdHeadline() wording.Headline {
 	return rejectionHeadline(titleHeld, w.name, w.heldFailure)
 }
 
-const titleRejecting = "Every request rejected"
-
 func deadLettersHeadline(records int64) wording.Headline {
 	return wording.Headline{Title: "Dead letters", Detail: wording.Quantity(records, "record") + " could not be read"}
 }
@@ -101,6 +99,9 @@ func (c *Cause) describe() {
 	c.What = c.Headline.String() + " " + c.countAffected() + " since " + formatTime(&c.Since)
 	if c.Diagnosis != "" {
 		c.What += " (" + c.Diagnosis + ")"
+	}
+	if c.Hold != nil {
+		c.What += ". " + c.Hold.Reason
 	}
 }
 

@@ -19,9 +19,10 @@ const ReasonChanged = "it has changed since the preview; preview the action agai
 // operator may decide against canceling, which leaves no record.
 const skippedCancelPeriod = 24 * time.Hour
 
-// skippedCancelsSQL counts each operation's changed aggregates that are still in effect and that no
-// later operation has taken over, and selects the first. The change may be a new create event.
-const skippedCancelsSQL = `SELECT DISTINCT ON (o.id) o.id, o.created_at, count(*) OVER (PARTITION BY o.id), i.aggregate_type, i.aggregate_id
+// skippedCancelsSQL lists each operation's changed aggregates that are still in effect and that no
+// later operation has taken over. The change may be a new create event.
+const skippedCancelsSQL = `SELECT o.id, o.created_at,
+	array_agg(i.aggregate_type ORDER BY i.number), array_agg(i.aggregate_id ORDER BY i.number), array_agg(i.saga_id ORDER BY i.number)
 FROM ebb.operations o
 JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'SKIPPED' AND i.reason = $1
 WHERE o.action = 'cancel' AND coalesce(o.finished_at, 'infinity') > statement_timestamp() - $2::interval AND EXISTS (
@@ -29,7 +30,7 @@ WHERE o.action = 'cancel' AND coalesce(o.finished_at, 'infinity') > statement_ti
 		AND s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = '' AND s.created_at < coalesce(o.finished_at, 'infinity')
 		AND NOT EXISTS (SELECT FROM ebb.operation_items later WHERE later.saga_id = s.id AND later.destination = ''
 			AND later.operation > o.id AND (later.state <> 'SKIPPED' OR later.response <> '')))
-ORDER BY o.id, i.number`
+GROUP BY o.id ORDER BY o.id`
 
 // skippedCancels reports the aggregates that an operation did not cancel because they had changed.
 // Unlike a step that stays parked, they look healthy.
@@ -39,6 +40,11 @@ func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, 
 	if err != nil {
 		return nil, fmt.Errorf("read skipped cancels: %w", err)
 	}
+	for i := range causes {
+		if err := causes[i].setAmounts(ctx, cfg.Pool); err != nil {
+			return nil, err
+		}
+	}
 	return causes, nil
 }
 
@@ -46,9 +52,16 @@ func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, 
 func scanSkippedCancels(row pgx.CollectableRow) (Cause, error) {
 	c := Cause{Kind: NotCanceled}
 	var operation int64
-	if err := row.Scan(&operation, &c.Since, &c.Aggregates, &c.OldestAggregate, &c.Oldest); err != nil {
+	var types, ids []string
+	var sagas [][16]byte
+	if err := row.Scan(&operation, &c.Since, &types, &ids, &sagas); err != nil {
 		return Cause{}, err
 	}
+	members := make([]member, len(ids))
+	for i, id := range ids {
+		members[i] = member{key: sagastore.Key{Type: types[i], ID: id}, sagas: sagas[i : i+1]}
+	}
+	c.setMembers(members)
 	c.Since = c.Since.UTC()
 	c.Source = c.OldestAggregate
 	c.Headline = skippedCancelsHeadline(operation)

@@ -26,7 +26,6 @@ type Work struct {
 	// Blocked lists why records and aggregates cannot proceed, with the largest group of aggregates
 	// first. It omits normal waits.
 	Blocked      []Cause
-	Backlog      Backlog
 	Destinations []DestinationState // sorted by name
 	Sagas        SagaStats
 }
@@ -76,10 +75,6 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		w.Blocked = append(w.Blocked, found...)
 	}
 	slices.SortStableFunc(w.Blocked, func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
-	w.Backlog, err = ReadBacklog(ctx, cfg.Pool, w.Blocked)
-	if err != nil {
-		return w, err
-	}
 	w.Destinations, err = readDestinationStates(ctx, cfg, causes)
 	if err != nil {
 		return w, err
@@ -153,6 +148,9 @@ func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Cause) ([
 		if err := c.measure(ctx, cfg, vocabulary{}); err != nil {
 			return nil, err
 		}
+		if err := c.Hold.countUndone(ctx, cfg); err != nil {
+			return nil, err
+		}
 		c.describe()
 	}
 	return causes, nil
@@ -183,7 +181,7 @@ func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Cause
 		if p == nil {
 			continue // registered concurrently
 		}
-		if c.Kind != Held && c.Kind != Rejecting { // their steps are not waiting for the API
+		if c.Kind != Held { // its steps are not waiting for the API
 			p.Health = c.health()
 			p.Waiting = c.Aggregates
 		}

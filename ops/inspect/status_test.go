@@ -79,36 +79,20 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 	require.Empty(t, inDoubt(), "a pending request may take days")
 }
 
-func TestReadBacklog_CountsEachAggregateOnce(t *testing.T) {
-	t.Parallel()
-	cfg := emptyStore(t)
-	addSaga := func(aggregateID string, version int, states map[string]string) {
-		t.Helper()
-		id := uuid.Must(uuid.NewV7())
-		_, err := cfg.Pool.Exec(t.Context(), `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,
-			state, revision, lock_key, topic, partition, record_offset)
-			VALUES ($1, 'OrderChanged', 'change', 'order', $2, $3, 'RUNNING', 1, 1, 't', 0, 0)`, id, aggregateID, version)
-		require.NoError(t, err)
-		for destination, state := range states {
-			_, err := cfg.Pool.Exec(t.Context(), `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version,
-				in_doubt, first_attempt_at) VALUES ($1, $2, 'do', 0, $3, 1, true, now() - interval '2 min')`, id, destination, state)
-			require.NoError(t, err)
+// backlogOf returns the backlog of a status that shows all causes.
+func backlogOf(t *testing.T, cfg inspect.StatusConfig, work inspect.Work) inspect.Backlog {
+	t.Helper()
+	var needAction, retrying []inspect.Cause
+	for _, c := range work.Blocked {
+		if c.Retrying() {
+			retrying = append(retrying, c)
+		} else {
+			needAction = append(needAction, c)
 		}
 	}
-	addSaga("7", 1, map[string]string{"billing": "PARKED", "crm": "PARKED"})
-	addSaga("7", 2, map[string]string{"shipping": "CALLING"})
-	addSaga("8", 1, map[string]string{"billing": "CALLING", "shipping": "CALLING"})
-	addSaga("7", 3, map[string]string{"billing": "PARKED"})
-	_, err := cfg.Pool.Exec(t.Context(), `UPDATE ebb.sagas SET attention = 'parked'
-		WHERE id IN (SELECT saga_id FROM ebb.steps WHERE state = 'PARKED')`)
+	backlog, err := inspect.ReadBacklog(t.Context(), cfg.Pool, needAction, retrying)
 	require.NoError(t, err)
-
-	backlog, err := inspect.ReadBacklog(t.Context(), cfg.Pool, []inspect.Cause{
-		{Kind: inspect.Failing, Destination: "shipping", Aggregates: 2}, {Kind: inspect.InDoubt, Destination: "billing", Aggregates: 1},
-	})
-	require.NoError(t, err)
-	require.Equal(t, "1 order", backlog.NeedsAction.String())
-	require.Equal(t, "1 order", backlog.Retrying.String())
+	return backlog
 }
 
 func TestReadWork_EstimatesALongBacklog(t *testing.T) {
@@ -135,12 +119,12 @@ func TestReadWork_EstimatesALongBacklog(t *testing.T) {
 
 	work := addWaiting(2000)
 	require.Equal(t, "2,000 orders", work.Blocked[0].Affected())
-	require.Equal(t, "2,000 orders", work.Backlog.Retrying.String())
+	require.Equal(t, "2,000 orders", backlogOf(t, cfg, work).Retrying.String())
 	require.NotEmpty(t, work.Blocked[0].Oldest)
 
 	work = addWaiting(345)
 	require.Contains(t, work.Blocked[0].What, "~2,300 orders affected")
-	require.Empty(t, work.Blocked[0].Amounts, "a partial total would understate what is at stake")
-	require.Equal(t, "2,300+ orders", work.Backlog.Retrying.String())
+	require.Empty(t, work.Blocked[0].Amounts, "a partial total would mislead")
+	require.Equal(t, "2,300+ orders", backlogOf(t, cfg, work).Retrying.String())
 	require.EqualValues(t, 2345, work.Sagas.Open)
 }

@@ -16,94 +16,89 @@ import (
 const HeldStepsSQL = `SELECT saga_id, destination FROM ebb.steps WHERE state = 'PARKED' AND reason_code = '` + string(saga.ReasonHeld) + `'`
 
 const (
-	// failuresSQL returns whether a hold is active, and counts failures since the start of the
-	// window or the end of the last hold, whichever is later. The check for a nonempty cause is
-	// required to use the partial index.
-	failuresSQL = `SELECT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = $1 AND active), count(*)
-FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since > greatest(
-	statement_timestamp() - $2::interval, (SELECT changed_at FROM ebb.compensation_holds WHERE destination = $1))`
+	// lockHoldSQL makes the transactions that record a destination's rejections take turns, so that each
+	// counts the rejections of the others.
+	lockHoldSQL = `SELECT pg_advisory_xact_lock(hashtextextended('ebb hold ' || $1, 0))`
 
-	// successesSQL counts successes within the window, up to $3.
-	successesSQL = `SELECT count(*) FROM (SELECT FROM ebb.calls WHERE destination = $1
-		AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
-	AND recorded_at > statement_timestamp() - $2::interval LIMIT $3) AS c`
+	// heldVersionSQL returns the version that started the destination's active hold, or 0.
+	heldVersionSQL = `SELECT coalesce((SELECT version FROM ebb.compensation_holds WHERE destination = $1 AND active), 0)`
 
-	holdSQL = `INSERT INTO ebb.compensation_holds AS b (destination, active, reason) VALUES ($1, true, $2)
-ON CONFLICT (destination) DO UPDATE SET active = true, reason = excluded.reason, changed_at = clock_timestamp() WHERE NOT b.active`
+	holdSQL = `INSERT INTO ebb.compensation_holds (destination, active, reason, version, failing_since) VALUES ($1, true, $2, $3, $4)
+ON CONFLICT (destination) DO UPDATE SET active = true, reason = excluded.reason, version = excluded.version,
+	failing_since = excluded.failing_since, changed_at = clock_timestamp()`
 
 	// endEmptyHoldsSQL ends the holds that have no held steps. Callers add a condition on h.
 	endEmptyHoldsSQL = `UPDATE ebb.compensation_holds h SET active = false, changed_at = clock_timestamp()
 WHERE active AND NOT EXISTS (` + HeldStepsSQL + ` AND destination = h.destination)`
 
-	// endRecoveredHoldsSQL requires the destination's latest result to be a success, so that a hold
-	// outlasts a premature retry of all its steps, or their cancellation.
-	endRecoveredHoldsSQL = endEmptyHoldsSQL + ` AND EXISTS (SELECT FROM ebb.calls
-	WHERE destination = h.destination AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled AND recorded_at > greatest(h.changed_at, (
-		SELECT max(recorded_at) FROM ebb.calls WHERE destination = h.destination AND direction = 'do' AND outcome = 'REJECTED'
-			AND recorded_at > h.changed_at)))`
+	// endRecoveredHoldsSQL requires a success that follows the destination's latest rejection or comes from a
+	// corrected version, so that a hold outlasts a premature retry of all its steps, or their cancellation.
+	endRecoveredHoldsSQL = endEmptyHoldsSQL + ` AND EXISTS (SELECT FROM (
+	SELECT saga_id, recorded_at FROM ebb.calls
+	WHERE destination = h.destination AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled AND recorded_at > h.changed_at
+	ORDER BY recorded_at DESC LIMIT 1
+) latest JOIN ebb.steps t ON (t.saga_id, t.destination, t.direction) = (latest.saga_id, h.destination, 'do')
+WHERE t.spec_version > h.version OR t.spec_version = h.version AND NOT EXISTS (SELECT FROM ebb.calls
+	WHERE destination = h.destination AND direction = 'do' AND outcome = 'REJECTED' AND recorded_at > latest.recorded_at))`
 )
 
 // holdCheck returns the transaction's saga.Env.OnHold.
-func (u *unitOfWork) holdCheck(ctx context.Context) func(string, saga.HoldPolicy) bool {
-	return func(dest string, policy saga.HoldPolicy) bool {
+func (u *unitOfWork) holdCheck(ctx context.Context) func(*saga.Step) bool {
+	return func(t *saga.Step) bool {
 		if u.err != nil {
 			return true
 		}
-		held, err := u.holdIfExceeded(ctx, dest, policy)
+		held, err := u.holdIfExceeded(ctx, t)
 		if err != nil {
-			u.fail(fmt.Errorf("check compensation hold on %s: %w", dest, err))
+			u.fail(fmt.Errorf("check compensation hold on %s: %w", t.Dest, err))
 			return true
 		}
 		return held
 	}
 }
 
-// holdIfExceeded reports whether a rejection by dest is held. It starts a hold if too many sagas
-// fail because of dest (G10). A problem in the destination or in Ebb is then more likely than that
-// many simultaneous customer errors.
-func (u *unitOfWork) holdIfExceeded(ctx context.Context, dest string, policy saga.HoldPolicy) (bool, error) {
-	var active bool
-	var failed, succeeded int64
-	if err := u.tx.QueryRow(ctx, failuresSQL, dest, policy.Window).Scan(&active, &failed); err != nil {
+// holdIfExceeded reports whether the failure of step t is held. It starts a hold if the failure makes a
+// [rejectionRun] too long (G10). A problem in the destination or its file is then more likely than that
+// many customer errors.
+//
+// An active hold also applies to a later version until that has succeeded. From then on, the version's
+// declines are ordinary, even if an operator has yet to decide about the held sagas.
+func (u *unitOfWork) holdIfExceeded(ctx context.Context, t *saga.Step) (bool, error) {
+	heldVersion, err := u.lockHold(ctx, t.Dest)
+	if err != nil {
 		return false, err
 	}
-	unwrittenFailures, unwrittenSuccesses := u.unwrittenResults(dest)
-	failed += unwrittenFailures + 1
-	if active || failed <= int64(policy.Count) {
-		return active, nil
+	active := heldVersion != 0
+	if active && t.SpecVersion <= heldVersion {
+		return true, nil
 	}
-	percent := int64(policy.Percent)
-	enough := (failed*(100-percent) + percent - 1) / percent
-	if err := u.tx.QueryRow(ctx, successesSQL, dest, policy.Window, enough).Scan(&succeeded); err != nil {
+	policy := t.Rules.Hold.OrDefault()
+	run, err := u.readRejectionRun(ctx, t, policy)
+	if err != nil {
 		return false, err
 	}
-	succeeded += unwrittenSuccesses
-	if failed*(100-percent) <= percent*succeeded {
+	if active && !run.proven {
+		return true, nil
+	}
+	if !run.exceeds(policy) {
 		return false, nil
 	}
-	reason := fmt.Sprintf("%d sagas failed because of %s within %s, while %d calls succeeded", failed, dest, policy.Window, succeeded)
-	if _, err := u.tx.Exec(ctx, holdSQL, dest, reason); err != nil {
+	reason := run.describe(t.Dest, t.SpecVersion)
+	if _, err := u.tx.Exec(ctx, holdSQL, t.Dest, reason, t.SpecVersion, run.since); err != nil {
 		return false, err
 	}
-	u.store.log.ErrorContext(ctx, "compensation on hold: too many sagas failed", "destination", dest, "reason", reason)
+	u.store.log.ErrorContext(ctx, "compensation on hold: too many sagas failed", "destination", t.Dest, "reason", reason)
 	return true, nil
 }
 
-// unwrittenResults counts the sagas that dest has failed in this transaction, and its successes.
-func (u *unitOfWork) unwrittenResults(dest string) (failures, successes int64) {
-	for _, l := range u.aggs {
-		for _, s := range l.agg.Sagas {
-			if s.Cause == dest && l.sagas[s.ID].head.Cause == "" {
-				failures++
-			}
-		}
-	}
-	for k := range u.settled {
-		if k.dest == dest {
-			successes++
-		}
-	}
-	return failures, successes
+// lockHold locks a destination's hold until the transaction ends. It returns the version that started the
+// hold, or 0 if none is active.
+func (u *unitOfWork) lockHold(ctx context.Context, dest string) (version int, err error) {
+	b := &pgx.Batch{}
+	b.Queue(lockHoldSQL, dest)
+	b.Queue(heldVersionSQL, dest).QueryRow(func(row pgx.Row) error { return row.Scan(&version) })
+	err = u.tx.SendBatch(ctx, b).Close()
+	return version, err
 }
 
 func uuidsOf(ids []saga.ID) []pgtype.UUID {

@@ -90,7 +90,7 @@ func TestG09_OperatorCompensatesPastPivot(t *testing.T) {
 
 func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("a"), with(dest("b", "a"), func(r *saga.Rules) { r.Hold = saga.HoldPolicy{Count: 3, Window: time.Hour, Percent: 50} }))
+	b := setup(t, dest("a"), with(dest("b", "a"), func(r *saga.Rules) { r.Hold = saga.HoldPolicy{Count: 3} }))
 	fails := func(n int, r saga.Result) {
 		order := fmt.Sprint("o-", n)
 		b.read("a", event(n, "OrderCreated", order, 1))
@@ -101,19 +101,12 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 		b.do("b", r)
 	}
 	no := saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}
-	for n := 1; n <= 3; n++ {
+	fails(1, succeeded)
+	for n := 2; n <= 4; n++ {
 		fails(n, no)
 	}
-	b.beginAll(1, 2, 3)
-	require.Equal(t, "COMPENSATED", b.saga(3).State, "the count threshold is not exceeded")
-	for n := 4; n <= 8; n++ {
-		fails(n, succeeded)
-	}
-	fails(9, no)
-	b.beginAll(9)
-	require.Equal(t, "COMPENSATED", b.saga(9).State, "the percentage threshold is not exceeded")
-	fails(10, no)
-	b.beginAll(10)
+	b.beginAll(2, 3, 4)
+	require.Equal(t, "COMPENSATED", b.saga(4).State, "the limit is not exceeded")
 	for n := 11; n <= 13; n++ {
 		fails(n, no)
 		require.Equal(t, "RUNNING", b.saga(n).State)
@@ -149,29 +142,14 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	b.beginAll(14)
 	require.Equal(t, "COMPENSATED", b.saga(14).State, "a release starts a new count")
 
-	for n := 15; n <= 19; n++ {
+	for n := 15; n <= 17; n++ {
 		fails(n, no)
 	}
-	require.Equal(t, "PARKED", b.saga(19).state("b", "do"))
-	require.NoError(t, b.Retry(t.Context(), eventID(19), "b", saga.Do, by))
+	require.Equal(t, "PARKED", b.saga(17).state("b", "do"))
+	require.NoError(t, b.Retry(t.Context(), eventID(17), "b", saga.Do, by))
 	require.Equal(t, []string{"b"}, activeHolds(), "the destination has not recovered yet")
 	b.do("b", succeeded)
 	require.Empty(t, activeHolds())
-}
-
-func TestG10_HoldCountsRejectionsOfOneTransaction(t *testing.T) {
-	t.Parallel()
-	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Hold = saga.HoldPolicy{Count: 2, Window: time.Hour} }))
-	for n := 1; n <= 5; n++ {
-		b.read("a", event(n, "OrderCreated", fmt.Sprint(n), 1))
-	}
-	var results []AttemptResult
-	for _, c := range b.claim("a") {
-		results = append(results, AttemptResult{Claimed: c, Result: saga.Result{Outcome: saga.OutcomeRejected}})
-	}
-	_, err := b.Record(t.Context(), results)
-	require.NoError(t, err)
-	require.Equal(t, []string{"FAILING", "FAILING", "RUNNING", "RUNNING", "RUNNING"}, b.texts("SELECT state FROM ebb.sagas ORDER BY state"))
 }
 
 func TestG03_LooksUpInDoubtUndo(t *testing.T) {

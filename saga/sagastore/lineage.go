@@ -30,9 +30,10 @@ const inheritSQL = `WITH paused AS (
 	INSERT INTO ebb.paused_destinations (name, who, reason, until)
 	SELECT $1::text, who, reason, until FROM ebb.paused_destinations WHERE name = ANY ($2) ORDER BY until DESC NULLS FIRST LIMIT 1
 	ON CONFLICT DO NOTHING
-) INSERT INTO ebb.compensation_holds AS h (destination, active, reason)
-SELECT $1, true, reason FROM ebb.compensation_holds WHERE destination = ANY ($2) AND active ORDER BY changed_at DESC LIMIT 1
-ON CONFLICT (destination) DO UPDATE SET active = true, reason = excluded.reason, changed_at = clock_timestamp() WHERE NOT h.active`
+) INSERT INTO ebb.compensation_holds AS h (destination, active, reason, version)
+SELECT $1, true, reason, $3 FROM ebb.compensation_holds WHERE destination = ANY ($2) AND active ORDER BY changed_at DESC LIMIT 1
+ON CONFLICT (destination) DO UPDATE SET active = true, reason = excluded.reason, version = excluded.version, failing_since = NULL,
+	changed_at = clock_timestamp() WHERE NOT h.active`
 
 // inheritedNames returns the former names that d adds to its previous version, which may be nil.
 func (d Destination) inheritedNames(previous *Version) []string {
@@ -47,6 +48,6 @@ func inherit(ctx context.Context, tx pgx.Tx, v, previous *Version) error {
 	if len(names) == 0 {
 		return nil
 	}
-	_, err := tx.Exec(ctx, inheritSQL, v.Name, names)
+	_, err := tx.Exec(ctx, inheritSQL, v.Name, names, v.Version)
 	return err
 }

@@ -20,12 +20,14 @@ func TestFrequentStatements_UseIndexes(t *testing.T) {
 	defer conn.Release()
 	_, err = conn.Exec(t.Context(), plannerSettings)
 	require.NoError(t, err)
+	runSQL, _, err := pgx.NamedArgs{}.RewriteQuery(t.Context(), conn.Conn(), rejectionRunSQL, nil)
+	require.NoError(t, err)
 	unbounded := regexp.MustCompile(`Seq Scan|Bitmap Heap Scan on calls`) // a BRIN index is scanned in full
 	for name, sql := range map[string]string{
 		"candidates": candidatesSQL, "next_due": nextDueSQL, "due": dueSQL, "expired": expiredSQL,
 		"full_load": fullLoadSQL, "partial_load": partialLoadSQL, "cancel_markers": cancelMarkersSQL, "known_events": knownEventsSQL,
 		"events": inputEventsSQL, "requests": inputRequestsSQL, "responses": inputResponsesSQL,
-		"late_failing": lateFailingSQL, "overdue": overdueSQL, "failures": failuresSQL, "successes": successesSQL,
+		"late_failing": lateFailingSQL, "overdue": overdueSQL, "held_version": heldVersionSQL, "rejection_run": runSQL,
 	} {
 		plan := genericPlan(t, conn.Conn(), name, sql)
 		assert.NotRegexp(t, unbounded, plan, name)

@@ -15,7 +15,7 @@ func expiringPay() Destination {
 	d := pay()
 	d.Rules.PendingTimeout = time.Hour
 	d.Rules.CompensateOnTimeout = true
-	d.Rules.Hold = saga.HoldPolicy{Count: 1, Window: time.Hour}
+	d.Rules.Hold = saga.HoldPolicy{Count: 1}
 	return d
 }
 

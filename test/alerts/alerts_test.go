@@ -185,7 +185,7 @@ func start(t *testing.T) *stack {
 	files := map[string]string{}
 	for name, more := range map[string]string{
 		"late": "", "paused": "", "hasty": "",
-		"strict": "compensation_hold: { count: 1, percent: 1 }",
+		"strict": "compensation_hold: { count: 1 }",
 	} {
 		files[name] = fmt.Sprintf(file, name, more)
 	}

@@ -64,7 +64,7 @@ var incidentDestinations = map[string]map[string]string{
 		"fraud":     "idempotent: true",
 		"rooms":     "idempotent: true\nafter: fraud",
 		"payments":  "idempotent: true\nafter: rooms\nlabels: { do: charge, undo: refund, effect: charged }",
-		"insurance": "idempotent: true\nafter: payments\ncompensation_hold: { count: 2, percent: 1, window: 1h }",
+		"insurance": "idempotent: true\nafter: payments\ncompensation_hold: { count: 2 }",
 		"loyalty":   "idempotent: false\nafter: payments",
 	},
 	"voucher": {

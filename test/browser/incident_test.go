@@ -67,7 +67,14 @@ func TestIncident_IsUnderstoodAtAGlance(t *testing.T) {
 	b.checkPage("incident-plan")
 
 	b.open("/")
-	b.click(problemRow("plan_retired") + " a.button")
+	hold := problemRow("plan_retired")
+	assert.Equal(t, []string{"Retry 10…", "Undo 10…"}, b.texts(hold+" a.button"))
+	b.click(hold + " .origin a")
+	require.Len(t, b.texts("#live tbody tr"), 2, "the list has the orders that were undone before the hold")
+	b.checkPage("incident-undone")
+
+	b.open("/")
+	b.click(hold + " a.button + a.button")
 	b.waitText("h1", "Release the hold")
 	b.checkPage("incident-hold")
 }
@@ -87,7 +94,7 @@ func checkIncidentStatus(b *tab) {
 	assert.Equal(t, 1, b.inView("#sources"))
 	assert.Equal(t, 7, b.inView(".node"))
 	assert.Equal(t, 6, b.inView("#needs-action .problem"))
-	assert.Regexp(t, `^\d+ bookings need action, with .*EUR and .*GBP at stake$`, b.texts("h1")[0])
+	assert.Regexp(t, `^\d+ bookings need action, with an order total of .*EUR and .*GBP$`, b.texts("h1")[0])
 	b.checkHeadlines(".summary, .problem th, .source, .node, #pipeline, #newest-undone .grow")
 
 	// An API that answers is up, however many orders are blocked there.

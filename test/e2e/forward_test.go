@@ -117,7 +117,7 @@ func TestCompensationHold(t *testing.T) {
 	s := w.pipeline(t, map[string]string{
 		"stock": destinationFile("stock", "Charged", stock),
 		"charge": destinationFile("charge", "Charged",
-			"after: stock\ncompensation_hold: { count: 2, window: 1h }\nrequest: { url: /charges }\nundo: none\n"),
+			"after: stock\ncompensation_hold: { count: 6 }\nrequest: { url: /charges }\nundo: none\n"),
 	})
 	var ids []string
 	for n := range 6 {

@@ -92,7 +92,7 @@ func (s *stack) confirm(args ...string) string {
 
 func TestCompensationHold_SavesValidOrders(t *testing.T) {
 	t.Parallel()
-	b := startReplayingBank(t, "compensation_hold: { count: 1, window: 1h }\n")
+	b := startReplayingBank(t, "compensation_hold: { count: 1 }\n")
 	b.set(&b.declines, true)
 	b.awaitSagaState(b.event("first", "Placed", `{}`), "COMPENSATED")
 	invalid := b.event("invalid", "Placed", `{}`)

@@ -225,7 +225,7 @@ CREATE TABLE ebb.calls (
 ) PARTITION BY RANGE (saga_id);
 COMMENT ON TABLE ebb.calls IS 'One row per finished attempt or delivered result, with its response; insert only.';
 CREATE INDEX calls_step ON ebb.calls (saga_id, destination, direction, epoch);
--- Counts a destination's recent successes after every rejection. A BRIN index would need a full
+-- Finds a destination's latest successes after every rejection. A BRIN index would need a full
 -- scan.
 CREATE INDEX calls_succeeded ON ebb.calls (destination, recorded_at) WHERE direction = 'do' AND outcome = 'SUCCEEDED' AND settled;
 -- Finds a known success, which a lookup must find before its "not found" is trusted.
@@ -344,10 +344,12 @@ CREATE TABLE ebb.paused_destinations (
 COMMENT ON TABLE ebb.paused_destinations IS 'Paused destinations. They receive no calls, but their events are still consumed.';
 
 CREATE TABLE ebb.compensation_holds (
-	destination text        PRIMARY KEY,
-	active      boolean     NOT NULL,
-	reason      text        NOT NULL,
-	changed_at  timestamptz NOT NULL DEFAULT clock_timestamp()
+	destination   text        PRIMARY KEY,
+	active        boolean     NOT NULL,
+	reason        text        NOT NULL,
+	changed_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
+	version       int         NOT NULL DEFAULT 1, -- destination version whose rejections started the hold
+	failing_since timestamptz -- when the first of those rejections failed its saga; null for a hold inherited in a rename
 );
 COMMENT ON TABLE ebb.compensation_holds IS 'Destinations that failed too many sagas. During an active hold, their rejections park.';
 

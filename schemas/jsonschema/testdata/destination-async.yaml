@@ -8,7 +8,7 @@ idempotent: { same_response: true, window: 48h }
 pending_timeout: 1h
 rate_limit: { per_second: 0.5, burst: 2 }
 breaker: { after: 5, probe: 1s, probe_max: 1m }
-compensation_hold: { count: 10, percent: 20, window: 5m }
+compensation_hold: { count: 10 }
 retry: { retry_after: { body: $.wait, format: seconds } }
 request: { form: { tags: [a, b] }, form_lists: repeated }
 result: &rules

@@ -5,7 +5,7 @@ after: [@AFTER@]
 base_url: "${env:API_URL}"
 auth: { bearer: "${file:secrets/api-key}" }
 idempotent: false
-compensation_hold: { percent: 100 } # half of the orders are rejected on purpose
+compensation_hold: { count: 1000 } # half of the orders are rejected on purpose
 request:
   url: /actions/@ACTION@
   body: { order: "{{ event.order }}", reject: "{{ event.rejectedBy == '@ACTION@' }}" }

@@ -2,7 +2,7 @@ destination: billing
 on: OrderCreated
 base_url: "${env:BILLING_URL}"
 idempotent: true
-compensation_hold: { window: 60s }
+timeout: 60s
 request:
   method: POST
   url: /charges

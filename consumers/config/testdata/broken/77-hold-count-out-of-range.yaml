@@ -2,7 +2,7 @@ destination: billing
 on: OrderCreated
 base_url: "${env:BILLING_URL}"
 idempotent: true
-compensation_hold: { count: 20, percent: 150 }
+compensation_hold: { count: 0 }
 request:
   method: POST
   url: /charges

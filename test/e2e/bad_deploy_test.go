@@ -1,0 +1,103 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/health"
+)
+
+// A wrong currency in a new version of a file once canceled 50 of 120 orders before anyone was asked.
+func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	charges := map[string]int{}
+	released := map[string]bool{}
+	api := startFakeAPI(t, func(r apiRequest) apiResponse {
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case r.Target == "/releases":
+			released[r.Aggregate] = true
+		case r.Target == "/charges/EUR":
+			charges[r.Aggregate]++
+		case strings.HasPrefix(r.Target, "/charges/"):
+			return respondWith(http.StatusUnprocessableEntity, `{"error":{"code":"invalid_currency"}}`)
+		}
+		return respondWith(http.StatusOK, `{"id":"1"}`)
+	})
+	chargeIn := func(currency string) string {
+		return destinationFile("charge", "Placed", "after: hold\nrequest: { url: /charges/"+currency+" }\nundo: none\n")
+	}
+	s := api.pipeline(t, map[string]string{"hold": holdFile, "charge": chargeIn("EUR")})
+	deploy := func(currency, version string) {
+		require.NoError(t, os.WriteFile(filepath.Join(s.dir, "charge.yaml"), []byte(chargeIn(currency)), 0o600))
+		s.awaitText(version, "SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'")
+	}
+	const statesSQL = `SELECT coalesce(string_agg(n || ' ' || state, ', ' ORDER BY state), '') FROM (
+		SELECT CASE attention WHEN '' THEN state ELSE 'PARKED' END AS state, count(*) AS n FROM ebb.sagas GROUP BY 1) AS states`
+	place := func(prefix string, n int) {
+		for i := range n {
+			s.event(fmt.Sprint(prefix, i), "Placed", `{}`)
+		}
+	}
+
+	place("early-", 20)
+	s.awaitText("20 COMPLETED", statesSQL)
+	deploy("EURO", "2")
+	place("late-", 120)
+	s.awaitText("5 COMPENSATED, 20 COMPLETED, 115 PARKED", statesSQL)
+
+	status, _ := s.run("status")
+	require.Regexp(t, `^115 orders need action`, status)
+	require.Contains(t, status, "Version 2 of charge has never succeeded, and failed 6 times in a row.")
+	require.Regexp(t, `next: ebb saga retry --destination charge --step HELD .*\n +or: +ebb saga resolve --compensate `, status)
+	list := regexp.MustCompile(`5 orders were already undone: ebb (.*)`).FindStringSubmatch(status)
+	require.NotNil(t, list, status)
+	undone := regexp.MustCompile(`late-\d+`).FindAllString(s.exits(0, strings.Fields(list[1])...), -1)
+	mu.Lock()
+	inLedger := slices.Collect(maps.Keys(released))
+	mu.Unlock()
+	require.ElementsMatch(t, inLedger, undone)
+
+	out, _ := s.run("status", "--json")
+	var parsed health.Status
+	require.NoError(t, json.NewDecoder(strings.NewReader(out)).Decode(&parsed))
+	i := slices.IndexFunc(parsed.Findings, func(f health.Finding) bool { return f.Code == health.DestinationHeld })
+	require.Equal(t, 2, parsed.Findings[i].Impact.Hold.Version)
+	require.Equal(t, strings.Fields(list[1]), parsed.Findings[i].Impact.Hold.ListUndone)
+	require.Contains(t, parsed.Findings[i].Alternative.Args, "--compensate")
+
+	deploy("EUR", "3")
+	s.confirm("saga", "retry", "--destination", "charge", "--step", "HELD")
+	s.awaitText("5 COMPENSATED, 135 COMPLETED", statesSQL)
+	s.awaitText("false", "SELECT active::text FROM ebb.compensation_holds")
+	mu.Lock()
+	defer mu.Unlock()
+	require.Len(t, released, 5)
+	require.Len(t, charges, 135)
+	for order, n := range charges {
+		require.Equal(t, 1, n, order)
+		require.False(t, released[order], order)
+	}
+}
+
+// awaitText waits until a query returns the given text.
+func (s *stack) awaitText(want, sql string) {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		got := s.text(sql)
+		return got == want, got
+	})
+}
