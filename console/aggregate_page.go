@@ -51,6 +51,8 @@ func (v aggregateView) Ref() string { return v.Explanation.Ref() }
 // if one of its events has failed, or has not been delivered.
 func (v aggregateView) Look() wording.Status {
 	switch {
+	case v.Explanation.UnmatchedCancel != 0:
+		return wording.NeedsAction
 	case v.Status != wording.Completed:
 		return v.Status
 	case v.Explanation.Next != "":

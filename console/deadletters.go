@@ -19,8 +19,11 @@ import (
 type deadLetterTitles struct{ outcomeTopic string }
 
 // Of returns the title for a topic's dead letters.
-func (t deadLetterTitles) Of(topic string) string {
-	if topic == t.outcomeTopic {
+func (t deadLetterTitles) Of(topic string, unmatchedCancel bool) string {
+	switch {
+	case unmatchedCancel:
+		return "Canceled, but not undone"
+	case topic == t.outcomeTopic:
 		return "Outcome not delivered"
 	}
 	return "Event not accepted"
@@ -135,6 +138,16 @@ type redriveView struct {
 	Redrive, Dismiss bulk.DeadLetterPlan
 	// Totals covers the records that can be redriven, and DismissedTotals all of them.
 	Totals, DismissedTotals []bulk.Total
+}
+
+// OnlyCancels reports whether all of the records are unmatched cancels, which cannot be redriven.
+func (v redriveView) OnlyCancels() bool {
+	return !slices.ContainsFunc(v.Dismiss.Records, func(record bulk.RecordResult) bool { return !record.UnmatchedCancel })
+}
+
+// HasCancels reports whether any of the records is an unmatched cancel.
+func (v redriveView) HasCancels() bool {
+	return slices.ContainsFunc(v.Dismiss.Records, func(record bulk.RecordResult) bool { return record.UnmatchedCancel })
 }
 
 // Rows returns the records that the page lists.

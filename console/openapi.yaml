@@ -788,6 +788,9 @@ components:
         resolution: { type: string }
         key: { $ref: "#/components/schemas/Bytes" }
         valueBytes: { type: integer, description: -1 for a null value }
+        unmatchedCancelSource:
+          type: string
+          description: For a cancel whose create event is unknown, its source. The key is then the aggregate ID, and it can only be dismissed.
         valueWithheld: { type: boolean, description: "The value may contain redacted fields, so value is null and valueBytes is 0" }
         createdAt: { type: string, format: date-time }
         headers: { type: [array, "null"] }

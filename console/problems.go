@@ -107,7 +107,7 @@ func remediesOf(c inspect.Cause, operator bool) []remedy {
 		return []remedy{retry}
 	}
 	switch c.Kind {
-	case inspect.Unreadable:
+	case inspect.Unreadable, inspect.UnmatchedCancel:
 		return []remedy{{"Review…", "/deadletters"}}
 	case inspect.Decision, inspect.InDoubt, inspect.NotCanceled:
 		return []remedy{{"Review…", aggregatePath(c.OldestAggregate, c.Oldest)}}

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -43,6 +44,9 @@ func (dlqListCmd) Help() string {
 	return `A dead letter is a record whose ID, type or key cannot be read. It is stored once for all consumers. Use "ebb dlq retry"
 to reprocess dead letters, or "ebb dlq dismiss" to discard them.
 
+A cancel whose create event Ebb does not have is a dead letter too, with the aggregate's ID as its key. A retry does not
+help. Undo the aggregate at its destinations yourself, and then dismiss the dead letter.
+
 Examples:
 
   ebb dlq list --groups
@@ -75,7 +79,7 @@ func (c *dlqListCmd) Run(e *env) error {
 		if len(letters) == int(c.Limit) {
 			fmt.Fprintf(w, "more: --after %d\n", letters[len(letters)-1].ID)
 		}
-		printRedriveHint(w, len(letters))
+		printDeadLetterHints(w, letters, func(l inspect.DeadLetter) bool { return l.CancelSource != "" })
 	})
 }
 
@@ -85,12 +89,15 @@ func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 		rows[i] = []string{strconv.FormatInt(g.Count, 10), g.Topic, formatTime(g.First), formatTime(g.Last), g.Reason}
 	}
 	printTable(w, "dead letters", []string{"COUNT", "TOPIC", "FIRST", "LAST", "REASON"}, rows)
-	printRedriveHint(w, len(groups))
+	printDeadLetterHints(w, groups, func(g inspect.DeadLetterGroup) bool { return g.UnmatchedCancels })
 }
 
-// printRedriveHint suggests the commands to redrive or dismiss dead letters if n is positive.
-func printRedriveHint(w io.Writer, n int) {
-	if n > 0 {
+// printDeadLetterHints suggests the commands that apply to the listed dead letters or groups.
+func printDeadLetterHints[T any](w io.Writer, listed []T, isUnmatchedCancel func(T) bool) {
+	if slices.ContainsFunc(listed, isUnmatchedCancel) {
+		fmt.Fprintln(w, "for a cancel without a create event, undo the order at its destinations yourself, then dismiss that dead letter by its ID")
+	}
+	if slices.ContainsFunc(listed, func(item T) bool { return !isUnmatchedCancel(item) }) {
 		fmt.Fprintf(w, "to reprocess after fixing the cause: %s; to dismiss: %s\n",
 			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters().DryRun())
 	}
@@ -130,12 +137,23 @@ func (c *dlqShowCmd) Run(e *env) error {
 		}
 		fmt.Fprintf(w, "position: %s\n", formatPosition(l.DeadLetter))
 		fmt.Fprintf(w, "reason:   %s\n", escape(l.Reason))
+		if l.CancelSource != "" {
+			printUnmatchedCancel(w, l.DeadLetter)
+			return
+		}
 		fmt.Fprintf(w, "key:      %s\n", formatBytes(l.Key))
 		for _, h := range l.Headers {
 			fmt.Fprintf(w, "header:   %s = %s\n", formatBytes(h.Name), formatBytes(h.Value))
 		}
 		fmt.Fprintf(w, "value:    %s bytes\n%s\n", formatSize(l.Size), formatBytes(l.Value))
 	})
+}
+
+func printUnmatchedCancel(w io.Writer, l inspect.DeadLetter) {
+	fmt.Fprintf(w, "canceled: %s\n", escape(l.Canceled()))
+	if l.Resolution == "" {
+		fmt.Fprintf(w, "next:     %s\n", escape(inspect.UnmatchedCancelAdvice(l.ID, l.Canceled())))
+	}
 }
 
 func formatPosition(l inspect.DeadLetter) string {

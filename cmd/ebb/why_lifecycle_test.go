@@ -55,7 +55,7 @@ func TestWhy_NamesEventThatParkedStepBlocks(t *testing.T) {
 	c.claim("refund", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no capture", Code: saga.ReasonMissingResponse})
 	c.ingest("capture", "OrderShipped", "1", 3)
 
-	c.requireWhy("order/1", "The later OrderShipped event is blocked behind refund.$",
+	c.requireWhy("order/1", "The later OrderShipped event is blocked behind refund. no capture$",
 		"ebb saga resolve "+returned.String()+" refund --manual")
 	c.requireWhy("order/1", "Queued. capture is next.$", "")
 }

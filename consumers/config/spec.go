@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/consumers/expr"
@@ -245,9 +244,4 @@ func (s *Spec) SameCall(other *Spec, dir saga.Direction, route int) *Call {
 func hashOf(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
-}
-
-// ReadsFrom reports whether an expression refers to the response of the named destination.
-func (s *Spec) ReadsFrom(name string) bool {
-	return slices.ContainsFunc(s.from, func(n named) bool { return n.name == name })
 }

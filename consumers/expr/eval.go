@@ -24,7 +24,8 @@ const (
 // truncated or otherwise unreadable, as opposed to absent.
 var ErrUnavailable = errors.New("data is unavailable")
 
-// NoResponseError is wrapped by the error of an expression that reads a name which [Responses] lacks.
+// NoResponseError is wrapped by the error of an expression that reads a name which [Responses] lacks, or
+// that depends on an [UnknownResponse].
 type NoResponseError struct{ Destination string }
 
 func (e *NoResponseError) Error() string { return "no response from " + e.Destination }

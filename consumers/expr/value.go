@@ -47,6 +47,14 @@ func Responses(destinations []string, response func(destination string) Value) V
 	return Value{t}
 }
 
+// UnknownResponse returns the value for a destination of [Responses] that may or may not have responded.
+// Unlike an absent response, it cannot be tested: has() and optional selection fail as well, with a
+// [*NoResponseError]. An expression still succeeds if its result is the same either way, as in
+// true || has(from.capture).
+func UnknownResponse(destination string) Value {
+	return Value{types.WrapErr(&failure{"the response from " + destination + " is unknown", &NoResponseError{destination}})}
+}
+
 func newTable(keys []string, value func(key string) Value) *table {
 	t := &table{}
 	for _, key := range keys {

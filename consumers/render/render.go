@@ -55,7 +55,9 @@ type Input struct {
 	CreatedAt time.Time
 	// Responses holds the successful responses of upstream destinations, by name. See StoredResponse.
 	Responses map[string]Response
-	// Missing explains, by destination, why a response to an earlier event is unknown.
+	// Missing explains, by destination, why a response to an earlier event is unknown. An expression
+	// fails if it evaluates such a response, even with has(). A destination that is in neither map is
+	// known to have none.
 	Missing map[string]string
 }
 
@@ -82,8 +84,16 @@ func parked(err error) Rendered {
 }
 
 // parkedWithoutResponse parks a step that reads a response which Ebb does not have, and never will.
-func parkedWithoutResponse(destination, why string) Rendered {
-	return Rendered{Outcome: saga.OutcomeParked, Reason: "cannot read from." + destination + ": " + why, Code: saga.ReasonMissingResponse}
+func parkedWithoutResponse(s *config.Spec, in Input, destination string) Rendered {
+	read := expr.Read{Variable: expr.From, Steps: []expr.Step{{Name: destination}}}
+	why, unknown := in.Missing[destination]
+	if unknown {
+		why += fmt.Sprintf("; if the event has the value, read it from there, as in has(event.paymentId) ? event.paymentId : %s.id", read)
+	} else {
+		const format = "%s has not succeeded earlier in this %s (or was undone, or resolved without a response)"
+		why = fmt.Sprintf(format, destination, cmp.Or(s.Aggregate, "aggregate"))
+	}
+	return Rendered{Outcome: saga.OutcomeParked, Reason: fmt.Sprintf("cannot read %s: %s", read, why), Code: saga.ReasonMissingResponse}
 }
 
 // Do chooses the route and renders the call. If a condition cannot be evaluated, the step is parked.
@@ -92,15 +102,9 @@ func Do(s *config.Spec, in Input) Rendered {
 	if r.eventNode() == nil {
 		return Rendered{Outcome: saga.OutcomeParked, Reason: "event is not valid UTF-8 JSON", Code: saga.ReasonUnreadableEvent}
 	}
-	for _, name := range s.Rules.After {
-		if reason := in.Missing[name]; reason != "" && s.ReadsFrom(name) { // even has() would be a guess
-			return parkedWithoutResponse(name, reason)
-		}
-	}
 	rendered, err := r.route(s)
 	if absent, ok := errors.AsType[*expr.NoResponseError](err); ok {
-		const format = "%s has not succeeded earlier in this %s (or was undone, or resolved without a response)"
-		return parkedWithoutResponse(absent.Destination, fmt.Sprintf(format, absent.Destination, cmp.Or(s.Aggregate, "aggregate")))
+		return parkedWithoutResponse(s, in, absent.Destination)
 	}
 	if err != nil {
 		return parked(err)

@@ -290,6 +290,98 @@ func TestDo_ParksWithoutResponseThatItReads(t *testing.T) {
 	}
 }
 
+// withUnknownCapture returns the input of an order whose create event Ebb does not have.
+func withUnknownCapture(event string) render.Input {
+	in := input(event)
+	in.Missing = map[string]string{"capture": saga.ErrUnknownCreate.Error()}
+	return in
+}
+
+// parseWithoutUndo parses a file, and adds "undo: none" unless it has routes.
+func parseWithoutUndo(t *testing.T, file string) *config.Spec {
+	t.Helper()
+	if !strings.HasPrefix(file, "routes:") {
+		file += "\nundo: none"
+	}
+	return parse(t, file+"\n")
+}
+
+func TestDo_ParksIfResultDependsOnUnknownResponse(t *testing.T) {
+	t.Parallel()
+	files := []string{
+		`request: { url: "/a/{{ has(event.paymentId) ? event.paymentId : from.capture.id }}" }`,
+		`request: { url: /a, query: { id: '{{ from.?capture.id }}' } }`,
+		`request: { url: /a, body: { id: "{{ from.?capture.?id }}" } }`,
+		`request: { url: /a, body: { all: "{{ from.capture }}" } }`,
+		`request: { url: /a, body: { ids: "{{ [?from.?capture.id] }}" } }`,
+		`request: { url: /a, body: { ids: "{{ {?'id': from.?capture.id} }}" } }`,
+		`request: { url: /a, headers: { X-Id: "{{ from.?capture.id.orValue('none') }}" } }`,
+		"routes:\n  - { when: has(from.capture), url: /a, undo: none }\n  - { url: /b, undo: none }",
+	}
+	for _, condition := range []string{
+		`has(from.capture)`,
+		`!has(from.capture)`,
+		`has(from.capture.id)`,
+		`from.?capture.hasValue()`,
+		`from[?"capture"].hasValue()`,
+		`from["capture"] != null`,
+		`"id" in from.capture`,
+		`size(from.capture) > 0`,
+		`from.?capture.paid.orValue(false)`,
+		`from.?capture.paid.or(event.?paid).orValue(false)`,
+		`from.?capture.optMap(c, c.paid).orValue(false)`,
+		`from.capture.exists(name, name == "id")`,
+		`event.items.exists(item, has(from.capture))`,
+		`event.items.all(item, has(from.capture))`,
+		`event.items.exists_one(item, has(from.capture))`,
+		`size(event.items.filter(item, has(from.capture))) > 0`,
+		`has(from.capture) ? true : false`,
+		`event.paid && has(from.capture)`,
+		`has(from.capture) && event.paid`,
+		`!event.paid || has(from.capture)`,
+		`has(from.capture) || !event.paid`,
+	} {
+		files = append(files, "request: { url: /a }\nwhen: '"+condition+"'")
+	}
+	for _, file := range files {
+		r := render.Do(parseWithoutUndo(t, file), withUnknownCapture(`{"paid":true,"items":[1]}`))
+		require.Equal(t, saga.OutcomeParked, r.Outcome, file)
+		require.Equal(t, saga.ReasonMissingResponse, r.Code, "%s: %s", file, r.Reason)
+		require.Contains(t, r.Reason, "cannot read from.capture: the create event is unknown", file)
+		require.Contains(t, r.Reason, "has(event.paymentId) ? event.paymentId : from.capture.id", file)
+	}
+}
+
+func TestDo_IgnoresUnknownResponseThatDoesNotMatter(t *testing.T) {
+	t.Parallel()
+	const sent = saga.Outcome(0)
+	for file, want := range map[string]saga.Outcome{
+		`request: { url: "/pi_1" }` + "\nafter: [capture]":                                                                sent,
+		`request: { url: "/{{ has(event.paymentId) ? event.paymentId : from.capture.id }}" }`:                             sent,
+		`request: { url: "/{{ event.?paymentId.orValue(from.capture.id) }}" }`:                                            sent,
+		"request: { url: /pi_1 }\nwhen: has(event.paymentId) || has(from.capture)":                                        sent,
+		"request: { url: /pi_1 }\nwhen: has(from.capture) || has(event.paymentId)":                                        sent,
+		"routes: [{ when: has(event.paymentId), url: /pi_1, undo: none }, { url: '/{{ from.capture.id }}', undo: none }]": sent,
+		"request: { url: '/{{ from.capture.id }}' }\nwhen: event.amount > 0":                                              saga.OutcomeSkipped,
+		"request: { url: '/{{ from.capture.id }}' }\nwhen: has(from.capture) && event.amount > 0":                         saga.OutcomeSkipped,
+	} {
+		r := render.Do(parseWithoutUndo(t, file), withUnknownCapture(`{"paymentId":"pi_1","amount":0}`))
+		require.Equal(t, want, r.Outcome, "%s: %s", file, r.Reason)
+		if want == sent {
+			require.Equal(t, "/pi_1", r.Request.URL, file)
+		}
+	}
+}
+
+// A lookup must not search for another record than the request created.
+func TestScope_UnknownResponseFailsLookup(t *testing.T) {
+	t.Parallel()
+	s := parse(t, "request: { url: /a, query: { id: '{{ from.?capture.id }}' } }\nundo: none\n")
+	r := render.Scope{Input: withUnknownCapture(`{}`)}.Render(s, &s.Routes[0].Call)
+	require.Equal(t, saga.OutcomeParked, r.Outcome)
+	require.Contains(t, r.Reason, "the response from capture is unknown")
+}
+
 func TestUndoOutcomes(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `

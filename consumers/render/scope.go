@@ -99,15 +99,25 @@ func (r *renderer) variable(name string) expr.Value {
 		values := []string{r.Input.EventID, r.Input.EventType, r.Input.AggregateID, r.createdAt(), r.Destination}
 		return expr.Map(config.MetaFields, func(key string) expr.Value { return expr.String(values[slices.Index(config.MetaFields, key)]) })
 	case expr.From:
-		return expr.Responses(slices.Sorted(maps.Keys(r.Input.Responses)), func(name string) expr.Value {
-			return r.Input.Responses[name].document("the response from " + name)
-		})
+		return r.Input.from()
 	case expr.Response:
 		return r.Response.document("the response")
 	case expr.Accepted:
 		return r.Accepted.document("the pending response")
 	}
 	return r.Response.variable(name)
+}
+
+// from returns the value of the variable from.
+func (in Input) from() expr.Value {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(in.Responses)), maps.Keys(in.Missing))
+	slices.Sort(names)
+	return expr.Responses(names, func(name string) expr.Value {
+		if _, unknown := in.Missing[name]; unknown {
+			return expr.UnknownResponse(name)
+		}
+		return in.Responses[name].document("the response from " + name)
+	})
 }
 
 func (s Scope) createdAt() string { return s.Input.CreatedAt.UTC().Format(time.RFC3339Nano) }

@@ -46,8 +46,8 @@ type RedriveResult struct {
 	Records int    `json:"records"`
 }
 
-const deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id, webhook <> ''
-		FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
+const deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id, webhook <> '',
+		cancel_source FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 
 // CountSkipped returns the number of dead letters that the action did not apply to.
 func CountSkipped(results []RedriveResult) (n int) {
@@ -71,10 +71,12 @@ type DeadLetterPlan struct {
 type RecordResult struct {
 	ID                    int64
 	Topic, Action, Result string // as in RedriveResult
-	// Aggregate is zero unless a redrive can read the record as an event.
+	// Aggregate is zero unless the record is an unmatched cancel, or a redrive can read it as an event.
 	Aggregate sagastore.Key
 	// Amount and Currency are those of a create event. Both are empty if the amount is unknown.
 	Amount, Currency string
+	// UnmatchedCancel reports that the record is a cancel whose create event is unknown.
+	UnmatchedCancel bool
 }
 
 func countResults(records []RecordResult) []RedriveResult {
@@ -210,6 +212,10 @@ func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun boo
 		return result, sagastore.ErrDeadLetterClosed
 	case err != nil:
 		return result, err
+	case record.cancelSource != "":
+		result.UnmatchedCancel = true
+		result.Aggregate = sagastore.Key{Type: record.cancelSource, ID: string(record.Key)}
+		result.Result, err = r.dismissUnmatchedCancel(ctx, action, id, dryRun, by)
 	case action == Redrive && record.Topic == r.Namespace.Topic(schemas.AggregateSaga):
 		result.Result, err = r.redriveOutcome(ctx, id, record, dryRun, by)
 	case action == Redrive:
@@ -220,10 +226,24 @@ func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun boo
 	return result, err
 }
 
+// dismissUnmatchedCancel refuses any action but Dismiss. The cancel has been applied, and applying it again would not
+// supply its create.
+func (r Redriver) dismissUnmatchedCancel(ctx context.Context, action Action, id int64, dryRun bool, by sagastore.Action) (string, error) {
+	const result = "closes a cancel without a known create event; Ebb undoes nothing more"
+	switch {
+	case action != Dismiss:
+		return "", skipError("a retry cannot undo a create event that Ebb does not have; undo it at the destinations, then dismiss the cancel")
+	case dryRun:
+		return result, nil
+	}
+	return result, r.Store.CloseDeadLetter(ctx, id, "dismissed", by)
+}
+
 type storedRecord struct {
 	*kgo.Record
-	topicID [16]byte
-	delayed bool // a webhook retries it
+	topicID      [16]byte
+	delayed      bool   // a webhook retries it
+	cancelSource string // see inspect.DeadLetter.CancelSource
 }
 
 // record returns the record of a dead letter as it was read from Kafka.
@@ -232,7 +252,7 @@ func (r Redriver) record(ctx context.Context, id int64) (storedRecord, error) {
 	var column []byte
 	var at pgtype.Timestamptz
 	if err := r.Pool.QueryRow(ctx, deadLetterSQL, id).Scan(&out.Topic, &out.Partition,
-		&out.Offset, &out.Key, &column, &out.Value, &at, &out.topicID, &out.delayed); err != nil {
+		&out.Offset, &out.Key, &column, &out.Value, &at, &out.topicID, &out.delayed, &out.cancelSource); err != nil {
 		return out, err
 	}
 	out.Timestamp = at.Time

@@ -78,7 +78,6 @@ var catalog = []check{
 	{name: "steps", subject: subjectSagas, run: checkSteps},
 	{name: "missed events", subject: subjectSagas, run: checkMissed, maxAge: time.Minute},
 	{name: "held events", subject: subjectSagas, run: checkHeld},
-	{name: "cancels", subject: subjectSagas, run: checkCancels, maxAge: time.Minute},
 	{name: "retention", subject: subjectSagas, run: describeRetention, maxAge: time.Minute},
 }
 

@@ -101,8 +101,6 @@ var headlines = map[Code]wording.Headline{
 	FileUnapplied: {Title: "File not applied", Detail: "changes to {} are not in effect"},
 	FileWatchers:  {Title: "Files in conflict", Detail: "more than one process is applying files"},
 	FileNoSource:  {Title: "Source missing", Detail: "{} has nothing to deliver"},
-
-	CancelUnmatched: {Title: "Nothing to undo", Detail: "some canceled orders are unknown to Ebb, and may still be in effect"},
 }
 
 // subjectNames holds the phrases for the subjects that do not read well in a sentence.

@@ -106,8 +106,9 @@ func TestStatus_DetectsProblems(t *testing.T) {
 			}, "error topic.expiring .*unread by ebb.billing"},
 			{func(*bundle) {}, "warning topic.setting .*retains records for 12h0m0s"},
 			{func(b *bundle) {
-				b.exec("INSERT INTO ebb.cancel_markers VALUES ('booking', '77', 2, gen_random_uuid(), '', now() - interval '1 hour')")
-			}, "warning cancel.unmatched .*latest IDs: 77"},
+				b.exec(`INSERT INTO ebb.dead_letters (cancel_source, key, topic, partition, record_offset, reason, headers)
+					VALUES ('booking', '77', 'bookings', 0, 0, '', '[]')`)
+			}, "error cancel.unmatched .*Canceled: booking/77 .*-> ebb dlq dismiss"},
 			{func(b *bundle) {
 				b.exec(`INSERT INTO ebb.held_events (aggregate_type, aggregate_id, event_id, digest, published_id, type, reason, encrypted,
 					topic_id, partition, record_offset) VALUES ('order', '7', gen_random_uuid(), '', '', '', '', false, gen_random_uuid(), 0, 0)`)

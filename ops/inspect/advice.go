@@ -66,7 +66,8 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 		return x.repeatAdvice(t)
 	case saga.ReasonMissingResponse:
 		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
-			"`; if the earlier step has succeeded since: `" + x.command(t, Retry) + "`"
+			"`; after correcting the file, or if the earlier step has succeeded since: `" +
+			x.command(t, Retry) + "`"
 	}
 	best := x.bestAction(t)
 	if best.Action == Happened {
@@ -127,13 +128,17 @@ func (x *explainer) dropResendHint(t sagastore.StepView) string {
 func (x *explainer) groupAdvice(t sagastore.StepView) string {
 	step := x.storedStep(t)
 	switch step.Code {
-	case saga.ReasonCanceledFirst, saga.ReasonRepeated, saga.ReasonMissingResponse: // each needs a decision of its own
+	case saga.ReasonCanceledFirst, saga.ReasonRepeated: // each needs a decision of its own
 		return t.Next
 	}
 	group := suggest.Steps{
 		Destination: t.Destination, Direction: t.Direction, Code: string(cmp.Or(t.Code, CodeOther)), Error: cmp.Or(t.Error, NoError),
 	}
 	resolve := func(v suggest.Verdict) string { return suggest.ResolveAll(group, v).Code() }
+	if step.Code == saga.ReasonMissingResponse { // a retry that still lacks the response sends nothing
+		return suggest.RetryAll(group).String() + " # after correcting the file; or make each call yourself, and record it: `" +
+			x.command(t, Manual) + "`"
+	}
 	var next string
 	switch x.bestAction(t).Action {
 	case Retry:

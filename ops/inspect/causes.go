@@ -21,17 +21,18 @@ type Kind string
 
 // Cause kinds. Those listed before Held are mutually exclusive for a destination.
 const (
-	Paused        Kind = "paused"        // an operator has paused the destination
-	Misconfigured Kind = "misconfigured" // calls fail because of a bad file, variable or credential
-	Failing       Kind = "failing"       // calls to the destination fail
-	Blocked       Kind = "blocked"       // events cannot be decoded without the schema registry
-	Unattended    Kind = "unattended"    // no process serves the destination
-	Busy          Kind = "busy"          // calls are queued behind others
-	Held          Kind = "held"          // compensation is on hold after too many failures
-	InDoubt       Kind = "in_doubt"      // resends and lookups have not resolved some calls
-	Decision      Kind = "decision"      // an operator must decide
-	NotCanceled   Kind = "not_canceled"  // an operation skipped aggregates that changed after its preview
-	Unreadable    Kind = "unreadable"    // records or outcomes were dead-lettered
+	Paused          Kind = "paused"           // an operator has paused the destination
+	Misconfigured   Kind = "misconfigured"    // calls fail because of a bad file, variable or credential
+	Failing         Kind = "failing"          // calls to the destination fail
+	Blocked         Kind = "blocked"          // events cannot be decoded without the schema registry
+	Unattended      Kind = "unattended"       // no process serves the destination
+	Busy            Kind = "busy"             // calls are queued behind others
+	Held            Kind = "held"             // compensation is on hold after too many failures
+	InDoubt         Kind = "in_doubt"         // resends and lookups have not resolved some calls
+	Decision        Kind = "decision"         // an operator must decide
+	NotCanceled     Kind = "not_canceled"     // an operation skipped aggregates that changed after its preview
+	Unreadable      Kind = "unreadable"       // records or outcomes were dead-lettered
+	UnmatchedCancel Kind = "unmatched_cancel" // aggregates were canceled whose create event is unknown
 )
 
 // Cause is a reason why aggregates are waiting.

@@ -20,20 +20,31 @@ import (
 // ErrNoDeadLetter means that the dead letter does not exist.
 var ErrNoDeadLetter = errors.New("no such dead letter")
 
-// DeadLetter is a record that could not be read, with its offset.
+// DeadLetter is a record that could not be processed, with its offset.
 type DeadLetter struct {
 	ID         int64     `json:"id"`
 	Topic      string    `json:"topic"`
 	Partition  int32     `json:"partition"`
 	Offset     int64     `json:"offset"`
 	Reason     string    `json:"reason"`
-	Resolution string    `json:"resolution,omitempty"` // redriven or dismissed
+	Resolution string    `json:"resolution,omitempty"` // redriven, dismissed, erased or matched
 	Key        Bytes     `json:"key"`
 	Size       int       `json:"valueBytes"` // value length, or -1 if null
 	At         time.Time `json:"createdAt"`
 	// Withheld reports that the value and its size are omitted because it may contain redacted
 	// fields.
 	Withheld bool `json:"valueWithheld,omitempty"`
+	// CancelSource is set for a cancel whose create event is unknown. It is the type of the canceled aggregate, and Key
+	// is its ID. Such a dead letter has no value or headers, and can only be dismissed.
+	CancelSource string `json:"unmatchedCancelSource,omitempty"`
+}
+
+// Canceled returns the aggregate of an unmatched cancel as TYPE/ID, or "" for any other dead letter.
+func (l DeadLetter) Canceled() string {
+	if l.CancelSource == "" {
+		return ""
+	}
+	return sagastore.Key{Type: l.CancelSource, ID: string(l.Key)}.String()
 }
 
 // FullDeadLetter is a DeadLetter with the whole record.
@@ -68,7 +79,8 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 	return json.Marshal(out)
 }
 
-const deadLetterColumns = "id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at"
+const deadLetterColumns = `id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at,
+	cancel_source`
 
 // DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Lists and actions
 // share it. Its zero value selects all.
@@ -146,6 +158,8 @@ type DeadLetterGroup struct {
 	Count  int64     `json:"count"`
 	First  time.Time `json:"firstAt"`
 	Last   time.Time `json:"lastAt"`
+	// UnmatchedCancels reports that the records are cancels whose create event is unknown.
+	UnmatchedCancels bool `json:"unmatchedCancels,omitempty"`
 
 	delayed bool // the records are outcomes that a webhook retries
 }
@@ -157,13 +171,13 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 	if err != nil {
 		return nil, err
 	}
-	rows, err := db.Query(ctx, "SELECT topic, reason, count(*), min(created_at), max(created_at), bool_and(webhook <> '')"+matching+
-		" GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason", args)
+	rows, err := db.Query(ctx, "SELECT topic, reason, count(*), min(created_at), max(created_at), bool_and(webhook <> ''), "+
+		"bool_and(cancel_source <> '')"+matching+" GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason", args)
 	if err != nil {
 		return nil, fmt.Errorf("count dead letters: %w", err)
 	}
 	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g DeadLetterGroup, err error) {
-		err = row.Scan(&g.Topic, &g.Reason, &g.Count, &g.First, &g.Last, &g.delayed)
+		err = row.Scan(&g.Topic, &g.Reason, &g.Count, &g.First, &g.Last, &g.delayed, &g.UnmatchedCancels)
 		g.First = g.First.UTC()
 		g.Last = g.Last.UTC()
 		return g, err
@@ -175,7 +189,7 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 }
 
 func (l *DeadLetter) columns() []any {
-	return []any{&l.ID, &l.Topic, &l.Partition, &l.Offset, &l.Reason, &l.Resolution, (*[]byte)(&l.Key), &l.Size, &l.At}
+	return []any{&l.ID, &l.Topic, &l.Partition, &l.Offset, &l.Reason, &l.Resolution, (*[]byte)(&l.Key), &l.Size, &l.At, &l.CancelSource}
 }
 
 // DeadLetterByID returns a dead letter with its whole record, or ErrNoDeadLetter.
@@ -206,8 +220,20 @@ FROM (
 	WHERE webhook <> '' AND resolution = '' ORDER BY webhook, key, id
 ) oldest GROUP BY webhook ORDER BY webhook`
 
-// maxNamedAggregates is the number of aggregates with delayed outcomes that a Cause names.
+// maxNamedAggregates is the number of aggregates with dead letters that a Cause names.
 const maxNamedAggregates = 5
+
+// nameAggregates returns the aggregates with the given IDs as TYPE/ID, followed by how many more are in the total.
+func nameAggregates(source string, ids [][]byte, total int) []string {
+	var names []string
+	for _, id := range ids {
+		names = append(names, sagastore.Key{Type: source, ID: string(id)}.String())
+	}
+	if total > len(ids) {
+		names = append(names, fmt.Sprintf("and %d more", total-len(ids)))
+	}
+	return names
+}
 
 // delayedOutcomes reports the aggregates whose outcomes wait for a retry of their webhook.
 func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
@@ -221,13 +247,7 @@ func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause,
 		if err := row.Scan(&source, &id, &c.Since, &reason, &count, &keys); err != nil {
 			return c, err
 		}
-		var waiting []string
-		for _, key := range keys {
-			waiting = append(waiting, sagastore.Key{Type: source, ID: string(key)}.String())
-		}
-		if count > len(keys) {
-			waiting = append(waiting, fmt.Sprintf("and %d more", count-len(keys)))
-		}
+		waiting := nameAggregates(source, keys, count)
 		c.Source = source
 		c.Reason = reason
 		c.Headline = delayedOutcomesHeadline(source)

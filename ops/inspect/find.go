@@ -34,6 +34,8 @@ type Explanation struct {
 	Aggregate   string `json:"source,omitempty"`
 	AggregateID string `json:"aggregateId,omitempty"`
 	Event       string `json:"event,omitempty"` // event type, commit time and read time
+	// UnmatchedCancel is the ID of the open dead letter of a cancel that found no create event, or zero.
+	UnmatchedCancel int64 `json:"-"`
 	// Matches lists up to 50 aggregates that contain the search value.
 	Matches []Match `json:"matches,omitempty"`
 	// Incomplete reports that the search reached its time or result limit, or lacks an encryption
@@ -190,6 +192,9 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	if err := a.addUnstored(ctx, cfg); err != nil {
 		return a, err
 	}
+	if err := a.addUnmatchedCancel(ctx, cfg); err != nil {
+		return a, err
+	}
 	a.Why = v.Aggregate + " " + v.AggregateID + ": " + a.Headline.String()
 	for _, note := range a.Notes {
 		a.Why += " " + note + "."
@@ -244,24 +249,29 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 
 // explainDeadLetter describes the latest open dead letter whose key is ref, or the ID in TYPE/ID.
 func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Explanation, err error) {
-	var id int64
-	var topic, reason string
+	var l DeadLetter
 	set, err := cfg.Store.Sources(ctx)
 	if err != nil {
 		return a, err
 	}
 	aggregate, key, _ := strings.Cut(ref, "/")
 	err = cfg.Pool.QueryRow(ctx,
-		`SELECT id, topic, reason FROM ebb.dead_letters WHERE (key = $1 OR key = $2 AND convert_to(topic, 'UTF8') = $3)
+		`SELECT `+deadLetterColumns+` FROM ebb.dead_letters
+		WHERE (key = $1 OR key = $2 AND (convert_to(topic, 'UTF8') = $3 OR convert_to(cancel_source, 'UTF8') = $4 AND cancel_source <> ''))
 		AND resolution = '' ORDER BY id DESC LIMIT 1`,
-		[]byte(ref), []byte(key), []byte(set.Get(aggregate).Topic(cfg.Namespace))).Scan(&id, &topic, &reason)
+		[]byte(ref), []byte(key), []byte(set.Get(aggregate).Topic(cfg.Namespace)), []byte(aggregate)).Scan(l.columns()...)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return a, nil
 	case err != nil:
 		return a, fmt.Errorf("search dead letters: %w", err)
 	}
-	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", topic, id, reason)
-	a.Next = suggest.RetryDeadLetter(id).String() + afterFixHint
+	if l.Canceled() != "" {
+		a.Why = fmt.Sprintf("%s was canceled, but not undone: its %s (dead letter %d)", l.Canceled(), l.Reason, l.ID)
+		a.Next = UnmatchedCancelAdvice(l.ID, l.Canceled())
+		return a, nil
+	}
+	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", l.Topic, l.ID, l.Reason)
+	a.Next = suggest.RetryDeadLetter(l.ID).String() + afterFixHint
 	return a, nil
 }

@@ -85,6 +85,10 @@ func deadLettersHeadline(records int64) wording.Headline {
 	return wording.Headline{Title: "Dead letters", Detail: wording.Quantity(records, "record") + " could not be read"}
 }
 
+func unmatchedCancelsHeadline(source string, aggregates int) wording.Headline {
+	return wording.Headline{Title: "Canceled, but not undone", Detail: "Ebb has no create event for " + Count(aggregates, []string{source})}
+}
+
 func delayedOutcomesHeadline(source string) wording.Headline {
 	return wording.Headline{Title: "Outcomes delayed", Detail: "The webhook of " + source + " has not accepted them"}
 }

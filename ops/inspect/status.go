@@ -66,7 +66,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		return w, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadable, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
+		unreadable, unmatchedCancels, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -89,12 +89,16 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	if err != nil {
 		return nil, err
 	}
-	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { return g.delayed })
+	hasCancels := slices.ContainsFunc(groups, func(g DeadLetterGroup) bool { return g.UnmatchedCancels })
+	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { return g.delayed || g.UnmatchedCancels })
 	if len(groups) == 0 {
 		return nil, nil
 	}
 	c := Cause{Kind: Unreadable, Since: groups[0].First}
-	c.Next = suggest.RetryDeadLetters("").String() + afterFixHint + "; to give up on them: " + suggest.DismissDeadLetters().Code()
+	c.Next = suggest.RetryDeadLetters("").String() + afterFixHint
+	if !hasCancels { // the command would dismiss those too
+		c.Next += "; to give up on them: " + suggest.DismissDeadLetters().Code()
+	}
 	records := int64(0)
 	for _, g := range groups {
 		if g.Reason == sagastore.ErrReusedID.Error() { // retrying all of them could repeat calls

@@ -164,7 +164,8 @@ const traceSQL = `SELECT
 		OR EXISTS (SELECT FROM ebb.cancels WHERE (aggregate_type, aggregate_id, event_id) = ($2, $3, $1)),
 	EXISTS (SELECT FROM ebb.held_events WHERE (aggregate_type, aggregate_id, event_id, resolution) = ($2, $3, $1, '')),
 	EXISTS (SELECT FROM ebb.held_events WHERE (aggregate_type, aggregate_id, event_id, resolution) = ($2, $3, $1, 'skipped')),
-	(SELECT coalesce(max(id), 0) FROM ebb.dead_letters WHERE (topic, partition, record_offset, topic_id) = ($5, $6, $7, $8)),
+	(SELECT coalesce(max(id), 0) FROM ebb.dead_letters WHERE (topic, partition, record_offset, topic_id) = ($5, $6, $7, $8)
+		AND cancel_source = ''),
 	horizon
 FROM ebb.retention`
 

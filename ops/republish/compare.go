@@ -131,7 +131,8 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 	}
 	// A recreated topic reuses offsets, so a position can have several dead letters.
 	_, err = c.db.Exec(ctx, `UPDATE pg_temp.sightings SET unmapped = true WHERE type = '' AND (partition, record_offset) IN (
-		SELECT partition, record_offset FROM ebb.dead_letters WHERE topic = $1 GROUP BY 1, 2 HAVING bool_and(resolution = ''))`, topic)
+		SELECT partition, record_offset FROM ebb.dead_letters WHERE topic = $1 AND cancel_source = ''
+		GROUP BY 1, 2 HAVING bool_and(resolution = ''))`, topic)
 	if err != nil {
 		return fmt.Errorf("read dead letters: %w", err)
 	}

@@ -160,7 +160,7 @@ func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, prior priorEvents
 // cancelOf returns the cancel of a placed event. The body supplies only the reason, so it need not be
 // decoded.
 func (c *catalog) cancelOf(e *Event) *Cancel {
-	out := &Cancel{Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled", lost: e.lost}
+	out := &Cancel{Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled", lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt)}
 	body, _ := sources.ParseDocument(e.Body)
 	if reason, _ := c.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
 		out.Reason = CancelReasonPrefix + strings.ToValidUTF8(reason[:min(len(reason), maxCancelReason)], "")
@@ -206,7 +206,9 @@ func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEve
 			return nil, err
 		}
 	}
-	return u.store.catalog.cancelOf(e), nil
+	cancel := u.store.catalog.cancelOf(e)
+	u.cancelsToMatch = append(u.cancelsToMatch, cancel)
+	return cancel, nil
 }
 
 // deferredCancelSQL matches the rows of ebb.cancels that were stored with Poll.DeferCancels and have

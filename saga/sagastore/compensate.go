@@ -29,6 +29,9 @@ type Cancel struct {
 
 	// lost is the period in which the cancel may have been applied without a record, if any.
 	lost saga.LostPeriod
+	// origin and at are the cancel's record and its time. They are zero for a deferred cancel.
+	origin Origin
+	at     saga.Instant
 }
 
 // Begin requests compensation of a FAILING saga.

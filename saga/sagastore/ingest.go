@@ -245,6 +245,10 @@ func (s *Store) scopeForEvent(e *Event, r Reader) loadScope {
 // applyRecords applies one consumer's admitted records in order.
 func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Planned, got *IngestResult) error {
 	for i, rec := range p.Records {
+		// The compensator does not store creates, so it may read a cancel before anyone has.
+		if rec.cancel != nil && p.Reader.Destination != "" {
+			u.cancelsToMatch = append(u.cancelsToMatch, rec.cancel)
+		}
 		if rec.cancel != nil && !p.DeferCancels {
 			if err := u.applyCancel(rec.cancel); err != nil {
 				return err

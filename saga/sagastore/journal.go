@@ -130,12 +130,20 @@ var restorers = map[EntryKind]restorer{
 			DO UPDATE SET revision = g.revision + 1, period = range_merge(g.period, excluded.period)`,
 	}},
 	// If the record has not been read again yet, a row without content keeps it from reopening.
+	// An unmatched cancel is identified by its aggregate, because it may have been published again.
 	DeadLetterClosed: {apply: []string{
+		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,
+				topic_id, cancel_source, cancel_version)
+			SELECT topic, partition, record_offset, reason, '[]', record_time, resolution, created_at, digest,
+				topic_id, cancel_source, cancel_version
+			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1) WHERE cancel_source <> ''
+			ON CONFLICT (cancel_source, digest) WHERE cancel_source <> '' DO UPDATE SET resolution = excluded.resolution`,
 		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,
 				topic_id)
 			SELECT topic, partition, record_offset, reason, '[]', record_time, resolution, created_at, digest, topic_id
-			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1)
+			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1) WHERE cancel_source = ''
 			ON CONFLICT (topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))))
+				WHERE cancel_source = ''
 			DO UPDATE SET resolution = excluded.resolution, digest = CASE WHEN excluded.resolution = 'erased' THEN excluded.digest
 				ELSE dead_letters.digest END`,
 		`UPDATE ebb.dead_letters d SET key = NULL, headers = '[]', value = NULL FROM jsonb_populate_record(NULL::ebb.dead_letters, $1) j

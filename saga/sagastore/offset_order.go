@@ -139,7 +139,8 @@ func (u *unitOfWork) wasUnordered(ctx context.Context, e *Event) (found bool, er
 	}
 	o := e.Origin
 	err = u.tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.dead_letters
-		WHERE (topic, partition, record_offset, topic_id) = ($1, $2, $3, $4))`, o.Topic, o.Partition, o.Offset, [16]byte(o.TopicID)).Scan(&found)
+		WHERE (topic, partition, record_offset, topic_id) = ($1, $2, $3, $4) AND cancel_source = '')`,
+		o.Topic, o.Partition, o.Offset, [16]byte(o.TopicID)).Scan(&found)
 	return found, err
 }
 

@@ -155,7 +155,7 @@ func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned
 // byAge lists the remaining tables, each with a condition that matches expired rows.
 var byAge = []struct{ table, old string }{
 	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // stored by Learn for a replay
-	{"ebb.dead_letters", "created_at < $1"},
+	{"ebb.dead_letters", "created_at < $1 AND NOT (" + OpenUnmatchedCancelSQL + ")"},
 	{"ebb.held_events", "decided_at < $1 AND resolution = 'released'"}, // an outbox may keep a skipped row forever
 	{"ebb.operator_actions", "at < $1"},
 	{"ebb.erased_events", "erased_at < $1"},
@@ -164,9 +164,11 @@ var byAge = []struct{ table, old string }{
 	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE finished_at < $1)"},
 	{"ebb.operations", "finished_at < $1"},
 	{"ebb.plans", "created_at < $1"},
-	{
+	{ // the marker of an unmatched cancel still has to stop its create
 		"ebb.cancel_markers",
-		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))",
+		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))" +
+			" AND NOT EXISTS (SELECT FROM ebb.dead_letters WHERE " + OpenUnmatchedCancelSQL +
+			" AND cancel_source = t.aggregate_type AND digest = sha256(convert_to(t.aggregate_id, 'UTF8')))",
 	},
 	{ // later events are ordered against a marker by the position of its cancel
 		"ebb.cancels",

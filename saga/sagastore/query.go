@@ -108,7 +108,7 @@ type StepView struct {
 	Amount, Blocks string `json:"-"`
 	// Pivot and CompensatesOnTimeout are the rules of a do step's version. Both are false unless requested.
 	Pivot, CompensatesOnTimeout bool `json:"-"`
-	// NextIsRetry reports whether Next retries a parked step.
+	// NextIsRetry reports whether NextForAll retries the parked steps.
 	NextIsRetry bool `json:"-"`
 	// NextForAll replaces Next if several steps are parked for the same reason.
 	NextForAll string `json:"-"`

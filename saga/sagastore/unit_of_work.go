@@ -50,6 +50,8 @@ type unitOfWork struct {
 	rendering time.Duration
 	// cancelMarkers holds the cancel markers to store.
 	cancelMarkers map[Key]*Cancel
+	// cancelsToMatch holds the cancels that become dead letters unless their create is stored by the commit.
+	cancelsToMatch []*Cancel
 	// settled holds the responses to the do steps that this transaction resolves.
 	settled map[responseKey]Response
 	// waiting holds the events ingested by this transaction whose steps are WAITING.
@@ -315,6 +317,10 @@ func (u *unitOfWork) write(ctx context.Context, name string) error {
 	u.rows.queue(b)
 	u.queueRepeats(b)
 	u.queueCheckpoints(b)
+	u.queueMatchedCancels(b)
+	if err := u.queueUnmatchedCancels(ctx, b); err != nil {
+		return err
+	}
 	if err := u.failpoint(name, ".before-commit"); err != nil {
 		return err
 	}

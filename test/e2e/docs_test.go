@@ -46,6 +46,15 @@ func TestDocs_AddSource(t *testing.T) {
 	sh.Await(`psql "$BOOKINGS_DSN" -Atc 'SELECT count(*) FROM pg_replication_slots'`, "0")
 }
 
+func TestDocs_Cutover(t *testing.T) {
+	t.Parallel()
+	requirePrograms(t, "psql", "python3")
+	sh := newReader(t)
+	server := startEmptyServer(t)
+	sh.Replace = append(sh.Replace, "postgres://app@localhost/shop", "'"+server.DSN()+"'")
+	sh.Follow("../../docs/guides/cutover.md")
+}
+
 func TestDocs_AddDestination(t *testing.T) {
 	t.Parallel()
 	newReader(t).Follow("../../docs/guides/add-a-destination.md")
