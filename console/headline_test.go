@@ -85,11 +85,15 @@ func TestHeadlines_RejectedChangeLeavesAggregateInEffect(t *testing.T) {
 	require.Contains(t, b.get(page).text, "Only the changed event is affected")
 	_, err := b.sagas.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
-	require.Contains(t, b.get(page).text, `class="card verdict idle"`, "a rejection is not shown as a success")
+	require.Contains(t, b.get(page).text, `class="card verdict part"`, "a rejection is not shown as a success")
 	var id string
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT id::text FROM ebb.sagas WHERE aggregate_version = 2").Scan(&id))
 	require.Contains(t, b.get("/api/why/"+id).text, "Only the changed event is affected")
 	require.NotContains(t, b.get("/aggregates/booking/rejected").text, "Only the")
+
+	require.Contains(t, between(t, b.get(page).text, "<h1", "</h1>"), "Change rejected")
+	require.Contains(t, b.get("/aggregates?status=change-rejected").text, `href="`+page+`"`)
+	require.NotContains(t, b.get("/aggregates?status=completed").text, `href="`+page+`"`)
 }
 
 func TestDecidingSaga_PrefersCompensatedCreate(t *testing.T) {

@@ -287,7 +287,7 @@ paths:
         - name: status
           in: query
           description: The status of an aggregate
-          schema: { enum: [needs-action, waiting, in-progress, partly-undone, undone, completed] }
+          schema: { enum: [needs-action, waiting, in-progress, partly-undone, undone, change-rejected, completed] }
         - { name: effectRemains, in: query, description: Only sagas with an effect that was not undone, schema: { type: boolean } }
         - name: since
           in: query
@@ -721,13 +721,14 @@ components:
     Bucket:
       type: object
       description: The current state of the sagas that created an aggregate in a period. Latency ends when a saga first completes or is compensated after a rejection.
-      required: [since, until, completed, compensated, open]
+      required: [since, until, completed, compensated, changeRejected, open]
       properties:
         since: { type: string, format: date-time }
         until: { type: string, format: date-time }
         completed: { type: integer }
         compensated: { type: integer }
-        open: { type: integer }
+        changeRejected: { type: integer, description: "Completed, but a later event of the aggregate was rejected and compensated" }
+        open: { type: integer, description: "Unfinished, or a later event of the aggregate needs action" }
         latency: { $ref: "#/components/schemas/Latency" }
     Call:
       type: object

@@ -16,7 +16,7 @@ type filterFlags struct {
 	IDs           *inspect.IDList `help:"Select the aggregates, sagas or idempotency keys listed in this file, one per line." name:"ids" placeholder:"FILE"`
 	ExceptIDs     *inspect.IDList `help:"Omit the aggregates, sagas or idempotency keys listed in this file, one per line." name:"except-ids" placeholder:"FILE"`
 	Customer      string          `help:"Select the aggregates of this customer." placeholder:"ID" nonempty:""`
-	Status        string          `help:"Select the aggregates with this status: needs-action, waiting, in-progress, partly-undone, undone or completed." placeholder:"STATUS" nonempty:""`
+	Status        string          `help:"Select the aggregates with this status: needs-action, waiting, in-progress, partly-undone, undone, change-rejected or completed." placeholder:"STATUS" nonempty:""`
 	State         string          `help:"Select sagas in this state: RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED or PARTIALLY_COMPENSATED. OPEN matches the first three, and FINISHED the rest." placeholder:"STATE" nonempty:""`
 	EffectRemains bool            `help:"Select sagas in which an operator skipped an undo, or a call that was in doubt."`
 	Destination   string          `help:"Select sagas with a step at this destination." placeholder:"NAME" nonempty:""`

@@ -12,12 +12,13 @@ type Status string
 
 // An order has the first of these statuses that applies.
 const (
-	NeedsAction  Status = "needs-action"  // stopped until someone acts
-	Waiting      Status = "waiting"       // retrying, paused or awaiting a result
-	InProgress   Status = "in-progress"   // calling or undoing
-	PartlyUndone Status = "partly-undone" // finished, but an effect remains
-	Undone       Status = "undone"        // nothing remains in effect
-	Completed    Status = "completed"     // every required step is done
+	NeedsAction    Status = "needs-action"    // stopped until someone acts
+	Waiting        Status = "waiting"         // retrying, paused or awaiting a result
+	InProgress     Status = "in-progress"     // calling or undoing
+	PartlyUndone   Status = "partly-undone"   // finished, but an effect remains
+	Undone         Status = "undone"          // nothing remains in effect
+	ChangeRejected Status = "change-rejected" // the create is in effect, but a later event was rejected and undone
+	Completed      Status = "completed"       // every required step is done
 )
 
 // Title returns the status as a label, such as "Needs action".

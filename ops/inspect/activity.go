@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -57,13 +58,15 @@ type Activity struct {
 	Buckets []Bucket `json:"buckets"`
 }
 
-// Bucket describes the current state of the sagas that created an aggregate in [From, Until).
+// Bucket describes the current state of the sagas that created an aggregate in [From, Until). Unless it is a create that has not
+// completed, a saga counts as Open while its aggregate needs action, and as ChangeRejected if the aggregate has that status.
 type Bucket struct {
-	From        time.Time `json:"since"`
-	Until       time.Time `json:"until"`
-	Completed   int64     `json:"completed"`
-	Compensated int64     `json:"compensated"`
-	Open        int64     `json:"open"`
+	From           time.Time `json:"since"`
+	Until          time.Time `json:"until"`
+	Completed      int64     `json:"completed"`
+	Compensated    int64     `json:"compensated"`
+	Open           int64     `json:"open"`
+	ChangeRejected int64     `json:"changeRejected"`
 	// Latency is the time from an event until its saga first completed or was compensated after a
 	// rejection. It is nil if no saga has.
 	Latency *Latency `json:"latency,omitempty"`
@@ -105,6 +108,12 @@ const eventsOfWeight = `SELECT id, created_at FROM ebb.events WHERE ebb.sample_w
 const createsAggregate = `(s.kind = 'create' OR s.kind = 'change' AND NOT EXISTS (
 	SELECT FROM ebb.sagas o WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id
 		AND o.aggregate_version < s.aggregate_version OFFSET 0))`
+
+// activityStateSQL is the state by which the saga s is counted in a Bucket.
+var activityStateSQL = `(SELECT CASE WHEN created.state <> 'COMPLETED' AND created.kind = 'create' THEN created.state
+	WHEN EXISTS (SELECT FROM ebb.sagas o WHERE ` + sameAggregate + ` AND o.attention <> '' OFFSET 0) THEN 'RUNNING'
+	WHEN ` + hasRejectedChangeSQL("created") + ` THEN '` + string(wording.ChangeRejected) + `' ELSE created.state END
+FROM (SELECT s.state, s.kind, s.aggregate_type, s.aggregate_id) AS created)`
 
 // ReadActivity returns the activity in r. It reads a bounded number of rows, regardless of history and
 // traffic.
@@ -178,7 +187,8 @@ func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
 	}
 	// OFFSET forces one lookup per event. ForEachRow returns the error.
 	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.state, coalesce("+latencySQL+", -1) FROM "+events+
-		", LATERAL (SELECT state, outcome_at FROM ebb.sagas s WHERE id = e.id AND "+createsAggregate+" OFFSET 0) s", args...)
+		", LATERAL (SELECT "+activityStateSQL+" AS state, outcome_at FROM ebb.sagas s WHERE id = e.id AND "+createsAggregate+" OFFSET 0) s",
+		args...)
 	var at time.Time
 	var state string
 	var seconds float64
@@ -189,6 +199,8 @@ func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
 				b.Completed += a.SampledOneIn
 			case saga.Compensated.String():
 				b.Compensated += a.SampledOneIn
+			case string(wording.ChangeRejected):
+				b.ChangeRejected += a.SampledOneIn
 			default:
 				b.Open += a.SampledOneIn
 			}

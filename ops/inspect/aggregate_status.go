@@ -7,11 +7,12 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Statuses lists the values of Filter.Status, those of unfinished aggregates first.
 var Statuses = []wording.Status{
-	wording.NeedsAction, wording.InProgress, wording.Waiting, wording.Completed, wording.Undone, wording.PartlyUndone,
+	wording.NeedsAction, wording.InProgress, wording.Waiting, wording.Completed, wording.ChangeRejected, wording.Undone, wording.PartlyUndone,
 }
 
 // waitingStep is the condition that a step w is being retried, awaits a result or is paused. It stays
@@ -24,13 +25,13 @@ const waitingStep = `w.state IN ('EXPECTED', 'READY', 'CALLING', 'RESOLVING') AN
 // It is the only definition of an aggregate's status.
 //
 // Each saga is ranked by the first status that applies to it. If all have finished without leaving an
-// effect, the latest create decides, so a rejected later event does not make its aggregate undone. An
-// aggregate without a create is undone once all its changes are.
+// effect and none is a rejected change, the latest create decides. An aggregate without a create is undone once
+// all its changes are.
 func statusSQL(alias string) string {
 	return fmt.Sprintf(`(SELECT CASE rank WHEN 1 THEN '%[2]s' WHEN 2 THEN '%[3]s' WHEN 3 THEN '%[4]s' WHEN 4 THEN '%[5]s'
-	ELSE CASE state WHEN 'COMPENSATED' THEN '%[6]s' ELSE '%[7]s' END END
+	ELSE CASE WHEN `+hasRejectedChangeSQL("deciding")+` THEN '%[8]s' WHEN state = 'COMPENSATED' THEN '%[6]s' ELSE '%[7]s' END END
 FROM (
-	SELECT u.state, CASE
+	SELECT u.aggregate_type, u.aggregate_id, u.state, CASE
 		WHEN u.attention <> '' THEN 1
 		WHEN u.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR u.reopened THEN
 			coalesce((SELECT 2 FROM ebb.steps w WHERE w.saga_id = u.id AND `+waitingStep+` LIMIT 1), 3)
@@ -39,7 +40,15 @@ FROM (
 	FROM ebb.sagas u WHERE u.aggregate_type = %[1]s.aggregate_type AND u.aggregate_id = %[1]s.aggregate_id
 	ORDER BY rank, CASE u.kind WHEN 'create' THEN -u.aggregate_version END, u.kind <> 'change', u.state <> 'COMPLETED' LIMIT 1
 ) AS deciding)`,
-		alias, wording.NeedsAction, wording.Waiting, wording.InProgress, wording.PartlyUndone, wording.Undone, wording.Completed)
+		alias, wording.NeedsAction, wording.Waiting, wording.InProgress, wording.PartlyUndone, wording.Undone, wording.Completed,
+		wording.ChangeRejected)
+}
+
+// hasRejectedChangeSQL returns the condition that the aggregate of the saga with the given alias, which must not be s,
+// has a rejected change.
+func hasRejectedChangeSQL(alias string) string {
+	return "EXISTS (SELECT FROM ebb.sagas s WHERE s.aggregate_type = " + alias + ".aggregate_type AND s.aggregate_id = " + alias +
+		".aggregate_id AND " + sagastore.RejectedChangeSQL + " OFFSET 0)"
 }
 
 // A sagaSet is a set of sagas that indexes can find. Every aggregate with one of the set's statuses has a
@@ -56,6 +65,7 @@ type sagaSet struct {
 var (
 	allSagas       = &sagaSet{parts: []string{"true"}, large: true}
 	undoneSagas    = &sagaSet{parts: []string{"state = 'COMPENSATED'"}, large: true}
+	rejectedSagas  = &sagaSet{parts: []string{"state = 'COMPENSATED' AND kind <> 'create' AND cause <> ''"}, large: true}
 	remainingSagas = &sagaSet{parts: []string{"id = ANY (ARRAY(SELECT t.saga_id FROM " + remainingSteps + "))"}}
 	stoppedSagas   = &sagaSet{parts: []string{"attention <> ''"}, unfinished: true}
 	openSagas      = &sagaSet{
@@ -85,6 +95,8 @@ func setOf(status wording.Status) *sagaSet {
 		return remainingSagas
 	case wording.Undone:
 		return undoneSagas
+	case wording.ChangeRejected:
+		return rejectedSagas
 	}
 	return allSagas
 }
@@ -93,7 +105,7 @@ func setOf(status wording.Status) *sagaSet {
 func (p Predicate) candidates() *sagaSet {
 	byStatus := setOf(p.Status)
 	switch {
-	case !byStatus.large || p.hasOwnIndex():
+	case !byStatus.large || byStatus == rejectedSagas || p.hasOwnIndex():
 		return byStatus
 	case p.Step == StepParked || p.Step == StepHeld:
 		return stoppedSagas

@@ -134,7 +134,8 @@ func whyTarget(ctx context.Context, cfg StatusConfig, t Target) (Explanation, er
 }
 
 // DecidingSaga returns the saga that determines an aggregate's state: the first that requires operator action,
-// or else the first waiting one, or else the latest create if it was compensated, or else the latest saga.
+// or else the first waiting one, or else the latest rejected change, or else the latest create if it was compensated, or
+// else the latest saga.
 func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" && needsAttention(s) && !isRepeat(s) }); i >= 0 {
 		return &sagas[i]
@@ -144,6 +145,11 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 	}
 	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" }); i >= 0 {
 		return &sagas[i]
+	}
+	for i, s := range slices.Backward(sagas) {
+		if s.RejectedChange {
+			return &sagas[i]
+		}
 	}
 	end := len(sagas) - 1
 	for end > 0 && isRepeat(sagas[end]) {

@@ -38,12 +38,13 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 
 	for want, sagas := range map[string][]view{
 		"Completed. 1 step succeeded for shipped.": {placed, shipped},
-		"Capture rejected. capture rejected the request. Only the shipped event is affected.": {
-			placed, {Kind: "change", EventType: "shipped", State: "COMPENSATED", Cause: "capture", Steps: []stepView{capture("REJECTED")}},
-		},
-		"Change undone. capture rejected the request. Only the shipped event is affected.": {
+		"Change rejected. capture rejected the request. Only the shipped event is affected.": {
 			placed,
-			{Kind: "change", EventType: "shipped", State: "COMPENSATED", Cause: "capture", Steps: []stepView{authorized, capture("REJECTED")}},
+			{EventType: "shipped", State: "COMPENSATED", Cause: "capture", RejectedChange: true, Steps: []stepView{capture("REJECTED")}},
+			{Kind: "change", EventType: "noted", State: "COMPLETED"},
+		},
+		"Change undone. An operator requested the undo. Only the shipped event is affected.": {
+			placed, {Kind: "change", EventType: "shipped", State: "COMPENSATED", Steps: []stepView{authorized}},
 		},
 		"Kept despite a cancel. The cancel came after the pivot. capture is still in effect." + pivot: {
 			{Kind: "create", State: "COMPLETED", Kept: true}, shipped,

@@ -24,9 +24,9 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 	switch {
 	case v.Waits == "" && remaining >= 0:
 		return headlineAmong(sagas[remaining], sagas)
-	case isUndoing(*v) && create != nil && create.State == saga.Completed.String():
-		if v.Waits == "" {
-			h.Title = undoneChangeTitle(*v)
+	case v.RejectedChange, isUndoing(*v) && create != nil && create.State == saga.Completed.String():
+		if v.Waits == "" && !v.RejectedChange {
+			h.Title = "Change undone"
 		}
 		h.Effect = cmp.Or(h.Effect, "Only the "+v.EventType+" event is affected")
 	case v.Waits == "" && kept >= 0 && !isUndoing(*v):
@@ -47,16 +47,6 @@ func headlineAmong(v sagastore.SagaView, sagas []sagastore.SagaView) wording.Hea
 		h.Effect += " for an earlier " + Noun([]string{v.Aggregate}) + " with this ID"
 	}
 	return h
-}
-
-// undoneChangeTitle returns the title of a compensated later event. If it was rejected before any of its calls
-// took effect, nothing had to be undone.
-func undoneChangeTitle(v sagastore.SagaView) string {
-	rejected := findStep(v.Steps, v.Cause, saga.Do)
-	if rejected == nil || slices.ContainsFunc(v.Steps, hasSucceeded) {
-		return "Change undone"
-	}
-	return rejected.Headline.Title
 }
 
 func hasSucceeded(t sagastore.StepView) bool {
@@ -165,6 +155,8 @@ func (f sagaFacts) finished() wording.Headline {
 		return f.partlyUndone()
 	case f.IgnoredRepeat:
 		return wording.Headline{Title: titleRepeatIgnored, Detail: "The " + f.EventType + " event had already been received"}
+	case f.RejectedChange:
+		return undoTrigger(wording.ChangeRejected.Title(), f.SagaView)
 	case isUndoing(f.SagaView):
 		return undoTrigger(wording.Undone.Title(), f.SagaView)
 	case f.Kept:

@@ -171,9 +171,9 @@ func TestOrderHeadline(t *testing.T) {
 		{"Undone. Canceled by your service.", nil, []view{{State: "COMPENSATED", CancelVersion: 2}}},
 		{"Undone. Canceled by an operator.", nil, []view{{State: "COMPENSATED", CancelVersion: saga.OperatorCancel}}},
 		{"Undone. A result did not arrive in time.", nil, []view{{State: "COMPENSATED", TimedOut: true}}},
-		{"Call rejected. pay returned 402 card_declined. Only the changed event is affected.", nil, []view{
+		{"Change rejected. pay returned 402 card_declined. Only the changed event is affected.", nil, []view{
 			create("COMPLETED", charged),
-			{Kind: "change", EventType: "changed", State: "COMPENSATED", Cause: "pay", Steps: []sagastore.StepView{declined}},
+			{Kind: "change", EventType: "changed", State: "COMPENSATED", Cause: "pay", RejectedChange: true, Steps: []sagastore.StepView{declined}},
 		}},
 		{"Completed. 1 step succeeded.", payLabels, []view{
 			create("COMPLETED", charged), {Kind: "repeat", State: "COMPLETED", IgnoredRepeat: true},

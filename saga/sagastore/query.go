@@ -31,6 +31,8 @@ type SagaView struct {
 	RemainingEffects []string `json:"remainingEffects,omitempty"`
 	// IgnoredRepeat reports that the event repeats a create, and needed neither calls nor an operator.
 	IgnoredRepeat bool `json:"ignoredRepeat,omitempty"`
+	// RejectedChange reports that the event was rejected and compensated, while its aggregate stays in effect.
+	RejectedChange bool `json:"rejectedChange,omitempty"`
 	// CancelWaits reports that a cancel of the saga waits for the result of a pivot.
 	CancelWaits bool `json:"cancelWaits,omitempty"`
 	// AwaitsDecision reports that an operator must keep or compensate the saga, after a cancel that followed a pivot.
@@ -119,6 +121,19 @@ type StepView struct {
 // HasConflict reports whether the step has a conflict that requires operator action.
 func (t StepView) HasConflict() bool { return t.Conflict == saga.ConflictOpen.String() }
 
+// RejectedChangeSQL is the condition that the saga s is a later event which was rejected or timed out and has been
+// compensated, while the rest of its aggregate stays in effect. That is so if:
+//
+//   - the latest create precedes s and has not been compensated, or
+//   - the source has create events but this aggregate's is unknown, so Ebb cannot have undone it, or
+//   - the source has no create events, and another saga of the aggregate has completed.
+const RejectedChangeSQL = `(s.state = 'COMPENSATED' AND s.kind <> 'create' AND s.cause <> '' AND coalesce(
+	(SELECT c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version < s.aggregate_version FROM ebb.sagas c
+		WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create')
+		ORDER BY c.aggregate_version DESC LIMIT 1),
+	EXISTS (SELECT FROM ebb.sources WHERE aggregate = s.aggregate_type AND creates OFFSET 0) OR EXISTS (SELECT FROM ebb.sagas c
+		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') OFFSET 0)))`
+
 const (
 	// cancelWaitsSQL is saga.Aggregate.HasUndecidedCancel for the saga s.
 	cancelWaitsSQL = `state IN ('RUNNING', 'COMPLETED') AND EXISTS (SELECT FROM ebb.cancel_markers m
@@ -129,7 +144,7 @@ const (
 		attention, reason, CASE WHEN timed_out THEN '' ELSE cause END, created_at, updated_at, kind,
 		` + IgnoredRepeatSQL + `, ` + cancelWaitsSQL + `,
 		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = '', pending_decision <> '', timed_out,
-		cancel_version
+		cancel_version, ` + RejectedChangeSQL + `
 FROM ebb.sagas s `
 	viewSteps = `SELECT saga_id, destination, direction, state,
 	in_doubt AND (response_kind NOT IN ('polled', 'awaited') OR state = 'PARKED'), attempt, CASE direction
@@ -179,7 +194,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 		var id saga.ID
 		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
 			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.IgnoredRepeat, &v.CancelWaits, &v.Kept,
-			&v.AwaitsDecision, &v.TimedOut, &v.CancelVersion)
+			&v.AwaitsDecision, &v.TimedOut, &v.CancelVersion, &v.RejectedChange)
 		v.ID = id.String()
 		v.Steps = []StepView{}
 		index[id] = len(ids)
