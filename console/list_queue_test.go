@@ -96,7 +96,7 @@ func TestList_GivesEachOrderOneStatus(t *testing.T) {
 
 	want := map[wording.Status]string{
 		wording.NeedsAction: "change-parked parked", wording.InProgress: "queued", wording.Waiting: "retrying",
-		wording.Completed: "last-rejected change-rejected done", wording.Undone: "all-rejected rejected",
+		wording.Completed: "done", wording.ChangeRejected: "last-rejected change-rejected", wording.Undone: "all-rejected rejected",
 	}
 	for _, status := range inspect.Statuses {
 		require.Equal(t, want[status], b.ids("/aggregates?status="+string(status)), status)
@@ -111,12 +111,13 @@ func TestList_GivesEachOrderOneStatus(t *testing.T) {
 	}
 	for _, query := range []string{"", "source=visit", "step=REJECTED", "destination=to-booking&since=1h"} {
 		tabs := b.tabs("/aggregates?" + query)
-		require.Len(t, tabs, 7)
+		require.Len(t, tabs, 8)
 		for _, tab := range tabs {
 			require.True(t, strings.HasSuffix(tab.text, " "+strconv.Itoa(len(b.rows(tab.path)))), tab)
 		}
 	}
-	require.Contains(t, b.get("/api/plan?action=cancel&status=completed&source=booking").text, "Cancel 2 bookings")
+	require.Contains(t, b.get("/api/plan?action=cancel&status=completed&source=booking").text, "Cancel 1 booking")
+	require.Contains(t, b.get("/api/plan?action=cancel&status=change-rejected&source=booking").text, "Cancel 1 booking")
 	require.Equal(t, 400, b.get("/aggregates?status=parked").status)
 
 	require.Equal(t, 303, b.post("/api/destinations/to-booking/pause", url.Values{"reason": {"maintenance"}}).status)
