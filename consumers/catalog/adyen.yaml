@@ -6,8 +6,6 @@
 # Adyen reports pending payments, failed captures and all reversals only by webhook. Your webhook
 # handler verifies each NotificationRequestItem and delivers it to Ebb. Its merchantReference is the
 # idempotency key.
-#
-# An abort needs a poll, which Adyen does not offer, so a cancel waits for the webhook of a pending payment.
 destination: adyen
 on: OrderCreated
 labels: { do: charge, undo: reversal, effect: charged }
@@ -41,6 +39,9 @@ result:
   - succeeded: response.resultCode == "Authorised"
   - rejected: response.resultCode in ["Refused", "Cancelled", "Error"]
   - pending: response.resultCode in ["Received", "Pending", "RedirectShopper", "IdentifyShopper", "ChallengeShopper", "PresentToShopper"]
+# An abort needs a poll, which Adyen does not offer. A cancel undoes the other steps now, and reverses the payment
+# if it succeeds later.
+abort: undo_later
 callback:
   id: response.?pspReference
   # Without a pspReference to compare, such as after a lost response, the payload must repeat the key.

@@ -13,13 +13,16 @@ auth:
     client_secret: "${env:PAYPAL_CLIENT_SECRET}"
 # PayPal cannot search for an order, so a call that is still in doubt after this window parks.
 idempotent: { window: 6h }
-# An eCheck takes days to clear. PayPal cannot abort a pending payment, so a cancel waits for its result.
+headers: { PayPal-Request-Id: "{{ key }}" } # PayPal ignores Idempotency-Key
+# An eCheck takes days to clear.
 pending_timeout: 240h
+# PayPal cannot abort a pending payment. A cancel undoes the other steps now, and refunds the payment if it succeeds later.
+abort: undo_later
 redact: { body: [$.payer, $.payment_source, $..shipping] }
 when: event.totalAmount > 0
 request:
   url: /v2/checkout/orders
-  headers: { PayPal-Request-Id: "{{ key }}", Prefer: return=representation }
+  headers: { Prefer: return=representation }
   body:
     intent: CAPTURE
     payment_source: { paypal: { vault_id: "{{ event.metadata.paypalVaultId }}" } }
@@ -62,7 +65,6 @@ poll:
 undo:
   method: POST
   url: /v2/payments/captures/{{ response.purchase_units[0].payments.captures[0].id }}/refund
-  headers: { PayPal-Request-Id: "{{ key }}" }
   body: {} # without an amount, PayPal refunds what remains
   result:
     - unknown: status == 409

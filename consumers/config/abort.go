@@ -50,6 +50,7 @@ func (p *fileParser) abort(c *Call, m *yamlfile.Node, prefix string, common []He
 		fields := p.Fields(n, a.Name, callKeys...)
 		p.requireKeys(fields, n.Pos, a.Name, "method", "url")
 		a.Call = new(p.call(fields, nil, "POST", common, scope{a.Name, responseVariables}))
+		a.Call.Headers = usingOwnKey(a.Call.Headers)
 	default:
 		p.Add(n.Pos, fmt.Sprintf("%s cannot be %s", a.Name, yamlfile.Describe(n)),
 			"add an abort with a method and url, or set abort: undo_later if the API cannot stop a pending request")

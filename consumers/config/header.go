@@ -69,6 +69,16 @@ func (p *fileParser) headers(n *yamlfile.Node, common []Header, in scope) []Head
 	return out
 }
 
+// usingOwnKey returns a copy of the headers for a poll, lookup or abort, in which key is that request's own.
+// Given the call's key in a header such as PayPal-Request-Id, an API would only repeat its response to the call.
+func usingOwnKey(headers []Header) []Header {
+	out := slices.Clone(headers)
+	for i := range out {
+		out[i].UsesOwnKey = true
+	}
+	return out
+}
+
 // contentType parses the body's media type.
 func (p *fileParser) contentType(n *yamlfile.Node, headers []Header, keyPath string) string {
 	if n == nil {

@@ -92,7 +92,8 @@ func (p *fileParser) queryCall(n, m *yamlfile.Node, common []Header, in scope) *
 	if n.Kind == yamlfile.Map {
 		p.requireKeys(m, n.Pos, in.keyPath, "url")
 	}
-	q := &Query{Name: in.keyPath, Call: p.call(m, nil, "GET", common, in), pos: n.Pos}
+	// The query's own headers keep the call's key, because they may be how it identifies the call.
+	q := &Query{Name: in.keyPath, Call: p.call(m, nil, "GET", usingOwnKey(common), in), pos: n.Pos}
 	method := q.Call.Method
 	readOnly := p.Boolean(m.Get("read_only"), in.keyPath+".read_only")
 	switch {

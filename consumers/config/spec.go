@@ -134,6 +134,9 @@ type Call struct {
 type Header struct {
 	Name  string
 	Value Template
+	// UsesOwnKey marks a header of a poll, lookup or abort in which key is that request's own idempotency
+	// key, and not the key of the call that it asks about.
+	UsesOwnKey bool
 }
 
 // RetryAfter configures how the retry delay is read from a response.

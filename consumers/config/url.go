@@ -54,7 +54,7 @@ func (p *fileParser) query(n *yamlfile.Node, in scope) []Header {
 			p.Add(pair.Pos, fmt.Sprintf("key %q in %s is empty or has a placeholder", yamlfile.Truncate(pair.Key), in.keyPath),
 				"placeholders are allowed in values only")
 		} else if value, ok := p.headerValue(pair.Value, in.at(pair.Key)); ok {
-			params = append(params, Header{pair.Key, value})
+			params = append(params, Header{Name: pair.Key, Value: value})
 		}
 	}
 	return params

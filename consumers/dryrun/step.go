@@ -204,6 +204,7 @@ func (s *step) followUp(out *Call, call *config.Call, scope *render.Scope) (rend
 		scope.Accepted = *s.pending[dir]
 	}
 	if query != nil {
+		scope.OwnKey = "test-own-key"
 		return scope.Render(s.spec, &query.Call), nil
 	}
 	if call.Callback.ID != nil {

@@ -153,7 +153,7 @@ func (b *fixture) prepareFor(h *endpoint.HTTP, aggregate string) sagastore.Prepa
 	b.t.Helper()
 	p := h.Prepare(b.t.Context(), sagastore.Claimed{
 		Saga: id, Dest: "vault", SpecVersion: 1, EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: aggregate},
-		EventBody: []byte(`{"orderId":7,"card":"` + card + `","amount":12345678.90}`), EventTime: time.Now(),
+		EventBody: []byte(`{"orderId":7,"card":"` + card + `","amount":12345678.90}`), EventTime: time.Now(), Key: "e:vault:do",
 	}, nil)
 	require.NotEmpty(b.t, p.Content, p.Reason)
 	return p

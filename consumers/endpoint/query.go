@@ -113,14 +113,14 @@ func unsent(reason string) answer {
 func (h *HTTP) query(
 	ctx context.Context, t target, q *config.Query, scope render.Scope, verdict func(*config.Query, render.Scope) classify.Verdict,
 ) answer {
+	scope.OwnKey = uuid.NewString() // a repeated key would make some APIs replay an earlier response
 	out := scope.Render(h.cfg.Live, &q.Call)
 	if out.Outcome != 0 {
 		return unsent(q.Name + "." + out.Reason)
 	}
 	out.Request.Header = append(out.Request.Header, render.Header{Name: "Cache-Control", Value: "no-cache"})
-	// A repeated key would make some APIs replay the response to an earlier query.
 	x := h.sender.Send(ctx, httpcall.Attempt{
-		Request: out.Request, Key: uuid.NewString(), Traceparent: h.traceparent(t.Claimed), Deadline: t.Deadline,
+		Request: out.Request, Key: scope.OwnKey, Traceparent: h.traceparent(t.Claimed), Deadline: t.Deadline,
 	})
 	gone := x.Status == http.StatusNotFound || x.Status == http.StatusGone
 	a := answer{Exchange: x, fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured && !gone || x.Status >= 500}

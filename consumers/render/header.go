@@ -45,7 +45,7 @@ func (r *renderer) headers(call *config.Call, hasBody bool) ([]Header, error) {
 			Header{HeaderUndoDestination, r.Destination})
 	}
 	for _, h := range call.Headers {
-		value, present, err := r.expand(h.Value, nonBlank)
+		value, present, err := r.forHeader(h).expand(h.Value, nonBlank)
 		if err != nil {
 			return nil, within("header "+h.Name, err)
 		}
@@ -59,6 +59,18 @@ func (r *renderer) headers(call *config.Call, hasBody bool) ([]Header, error) {
 		}
 	}
 	return out, nil
+}
+
+// forHeader returns the renderer of a header's value.
+func (r *renderer) forHeader(h config.Header) *renderer {
+	if !h.UsesOwnKey {
+		return r
+	}
+	scope := r.Scope
+	scope.Input.Key = r.OwnKey
+	own := scope.renderer()
+	own.event = r.event
+	return own
 }
 
 func declares(call *config.Call, name string) bool {

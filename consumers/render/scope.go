@@ -19,6 +19,8 @@ type Scope struct {
 	Request Request
 	// Response supplies response, status, header and body, and Accepted supplies accepted.
 	Response, Accepted Response
+	// OwnKey is the idempotency key of the poll, lookup or abort that is rendered. See [config.Header].
+	OwnKey string
 	// Undo adds the X-Undo headers to rendered requests.
 	Undo bool
 }

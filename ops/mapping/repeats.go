@@ -83,8 +83,8 @@ func (p *Report) warnOfUniqueBy(spec *sources.Spec, events []row) {
 		rows := ofType(events, eventType)
 		c := compare(rule, rows)
 		if len(c.withoutValue) > 0 {
-			p.warnf("unique_by: %d of %d recent rows of %s have no value at %s (key %s), and such a row parks; "+
-				"the path starts at fields.payload", len(c.withoutValue), len(rows), eventType, rule, keysOf(c.withoutValue))
+			p.warnf("unique_by: %d of %d recent rows of %s have no value at %s (key %s), so an operator may have to decide "+
+				"whether such a row is a repeat; the path starts at fields.payload", len(c.withoutValue), len(rows), eventType, rule, keysOf(c.withoutValue))
 		}
 		switch {
 		case len(c.differing) > 0:

@@ -219,7 +219,7 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 		misleading, isMisleading := responses[order]
 		refund := strings.HasSuffix(c.Target, "/refunds")
 		switch {
-		case c.Destination == "last":
+		case c.Target == "/last":
 			return respondWith(422, `{"code":"closed"}`)
 		case isMisleading && (what != "refund" || refund):
 			return misleading
@@ -236,12 +236,14 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	succeedsIf := func(condition string) string {
 		return "idempotent: true\n" + strings.Replace(chargeAndRefund, "has(response.id)", condition, 1)
 	}
+	const rejects = "idempotent: true\nrequest: { url: /last }\nundo: none\n"
 	located := strings.Replace(succeedsIf("status == 201"), "response.id", `basename(header["location"])`, 1)
 	s := w.pipeline(t, map[string]string{
 		"pay":     minimalFile("pay", "[Charged, Refunded]", succeedsIf(`response.status == "paid"`)),
 		"lax":     minimalFile("lax", "Lax", succeedsIf("status in [200, 204]")),
 		"located": minimalFile("located", "Located", located),
-		"last":    minimalFile("last", "[Refunded, Located]", "after: [pay, located]\nidempotent: true\nrequest: { url: /last }\nundo: none\n"),
+		"last":    minimalFile("last", "Refunded", "after: pay\n"+rejects),
+		"final":   minimalFile("final", "Located", "after: located\n"+rejects),
 	})
 	// An ID in a header or in the readable part of the response is sufficient for the undo.
 	s.awaitSagaState(s.event("refund-cut off", "Refunded", `{"amount":1}`), "COMPENSATED")

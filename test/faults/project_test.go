@@ -17,6 +17,7 @@ func renameEvent(in *installation) func() {
 }
 
 func mapRenamedEvent(in *installation) {
+	in.editFiles("sources/*", "{ "+placedType+": $,", "{ "+renamedType+": $, "+placedType+": $,")
 	in.editFiles("*/*.yaml", "["+placedType+"]", "["+placedType+", "+renamedType+"]")
 }
 
@@ -26,6 +27,7 @@ func renameCancel(in *installation) func() {
 }
 
 func mapRenamedCancel(in *installation) {
+	in.editFiles("sources/*", canceledType+": id }", canceledType+": id, "+renamedCancel+": id }")
 	in.editFiles("sources/*", "canceled_by: "+canceledType, "canceled_by: ["+canceledType+", "+renamedCancel+"]")
 }
 

@@ -22,7 +22,9 @@ destination: %s
 aggregate: %s
 on: %s
 base_url: http://%s
-idempotent: true # the API ignores a repeated Idempotency-Key
+idempotent: true # the API applies each Idempotency-Key only once
+# If your API reads the key from another header, name it, or a retry can take effect twice:
+# headers: { PayPal-Request-Id: "{{ key }}" }
 request:
   method: POST
   url: /echo
