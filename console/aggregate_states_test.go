@@ -158,19 +158,18 @@ func TestAggregatePage_OffersBothAnswersAfterPivot(t *testing.T) {
 	require.Equal(t, 1, strings.Count(confirmation, "its pivot"), confirmation)
 }
 
-func TestAggregatePage_DecidesWholeRepeat(t *testing.T) {
+func TestAggregatePage_DecidesWholeExtraCreate(t *testing.T) {
 	t.Parallel()
 	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
 	b.consume("booking/1", 1, `{"n":1}`, saga.OutcomeSucceeded)
 	b.consume("booking/2", 1, `{}`, saga.OutcomeParked)
-	b.exec("UPDATE ebb.events SET digest = NULL") // so that the bodies are compared
-	repeat := &sagastore.Event{
+	second := &sagastore.Event{
 		ID: inbox.EventID(names.Default, "booking", "2"), Type: "placed", Aggregate: sagastore.Key{Type: "booking", ID: "1"},
 		Version: 2, Body: []byte(`{"n":2}`), CreatedAt: time.Now(),
 	}
 	_, err := b.sagas.Ingest(t.Context(), sagastore.Poll{
-		Reader: sagastore.Reader{Name: "booking", Destination: "to-booking"}, Records: []sagastore.Record{{Event: repeat}},
+		Reader: sagastore.Reader{Name: "booking", Destination: "to-booking"}, Records: []sagastore.Record{{Event: second}},
 	})
 	require.NoError(t, err)
 

@@ -10,7 +10,6 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -139,7 +138,7 @@ func (v listView) BulkActions() []bulkLink {
 	}
 	var actions []bulk.Action
 	stopped := v.Status == wording.NeedsAction || v.Status == "" && v.counts[wording.NeedsAction].Number > 0
-	if stopped && v.Code != saga.ReasonRepeated { // a repeated create may charge again, so each needs a decision of its own
+	if stopped && !v.Code.ParksWholeEvent() { // such an event may charge again, so each needs a decision of its own
 		actions = append(actions, bulk.Retry, bulk.Resolve)
 	}
 	// Nobody means to cancel the whole history of a source.

@@ -552,7 +552,7 @@ components:
         aggregateId: { type: string }
         eventId: { type: string, description: The service's own event ID }
         eventType: { type: string }
-        eventKind: { enum: [create, change, cancel, repeat] }
+        eventKind: { enum: [create, change, cancel, extra_create] }
         sagaId: { type: string }
         state: { enum: [RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
         revision: { type: integer }

@@ -43,15 +43,15 @@ type lane struct {
 
 // Open reports whether the step's details start expanded, because they explain a failure.
 func (l lane) Open() bool {
-	return l.Status == wording.NeedsAction && l.Code != saga.ReasonRepeated || l.Rejected() || l.Outage
+	return l.Status == wording.NeedsAction && !l.Code.ParksWholeEvent() || l.Rejected() || l.Outage
 }
 
 // Rejected reports whether the destination rejected the step.
 func (l lane) Rejected() bool { return l.State == saga.Rejected.String() }
 
-// Explained reports whether the step's row says why it has made no call. The headline does so for a repeat.
+// Explained reports whether the step's row says why it has made no call. The headline does so if the whole event is parked.
 func (l lane) Explained() bool {
-	return l.Waits != "" && len(l.Calls) == 0 && l.Headline.Detail != "" && l.Code != saga.ReasonRepeated
+	return l.Waits != "" && len(l.Calls) == 0 && l.Headline.Detail != "" && !l.Code.ParksWholeEvent()
 }
 
 // HasDetails reports whether there is anything to expand.
@@ -130,6 +130,9 @@ func timelineOf(events []inspect.Event, sagas []sagastore.SagaView) []eventView 
 		if e.Cancels {
 			v.addCanceled(sagas)
 		}
+		if e.RepeatsCancel {
+			v.Remark = inspect.RepeatHeadline(e.Type).String()
+		}
 		out = append(out, v)
 	}
 	return out
@@ -137,7 +140,7 @@ func timelineOf(events []inspect.Event, sagas []sagastore.SagaView) []eventView 
 
 // addSaga adds the steps of the event's own saga.
 func (v *eventView) addSaga(s sagastore.SagaView, withUndos bool) {
-	if s.IgnoredRepeat {
+	if s.Repeat {
 		v.Remark = s.Headline.String()
 		return
 	}

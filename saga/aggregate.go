@@ -21,7 +21,7 @@ type Aggregate struct {
 	//   - for a transition that rejects a create or times it out, all later sagas, because it compensates them too
 	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
 	//   - for EarlierSuccess, all creates and the saga that it returns
-	//   - for Cancel and operator actions, and if HasUndecidedCancel is true for the above, all sagas
+	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel is true for the above, all sagas
 	Sagas []*Saga
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
 	// the lock, and is zero if all sagas are loaded.
@@ -39,8 +39,6 @@ type Aggregate struct {
 type Policy struct {
 	// KeepAfterPivot keeps an aggregate that is canceled after a pivot, instead of asking an operator.
 	KeepAfterPivot bool
-	// IgnoreRepeats ignores a repeated create even if its payload differs from the first one's.
-	IgnoreRepeats bool
 }
 
 // Saga tracks the execution of the plan for one event of an aggregate.
@@ -126,7 +124,7 @@ type Step struct {
 	// SpecVersion is the destination version that the step is pinned to.
 	SpecVersion int
 	// Superseded marks a parked step that blocks no other, because its event arrived after a later event
-	// was claimed, or repeats a create.
+	// was claimed, or is an [ExtraCreate].
 	Superseded bool
 	// ParkRejection marks a step sent at an operator's request. A rejection parks it instead of
 	// compensating the saga.
@@ -290,8 +288,6 @@ type Env struct {
 	// Backlogged reports whether the consumer of dest has deliberately stopped reading, so that its
 	// EXPECTED steps are not overdue. If nil, none has.
 	Backlogged func(dest string) bool
-	// SamePayload reports whether two events of an aggregate have equal payloads. If nil, none have.
-	SamePayload func(x, y ID) bool
 	// Restoring is set while a recovery ingests events whose results Restore has yet to apply.
 	Restoring bool
 }
@@ -312,8 +308,6 @@ func (p HoldPolicy) UnprovenCount() int { return (p.Count + 2) / 3 }
 func (e Env) isOnHold(t *Step) bool { return e.OnHold != nil && e.OnHold(t) }
 
 func (e Env) backlogged(dest string) bool { return e.Backlogged != nil && e.Backlogged(dest) }
-
-func (e Env) samePayload(x, y *Saga) bool { return e.SamePayload != nil && e.SamePayload(x.ID, y.ID) }
 
 func (e Env) paused(dest string) bool { return e.Paused != nil && e.Paused(dest) }
 

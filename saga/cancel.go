@@ -11,12 +11,12 @@ var ErrNoPendingDecision = errors.New("no cancel is waiting for a decision")
 // Cancel cancels every event of the aggregate below version, including those that have not been
 // consumed yet. It is idempotent.
 //
-// The cancel gets one decision for each lifecycle. If a pivot has succeeded, the decision is
-// Policy.KeepAfterPivot or an operator's. If one may still succeed, the cancel waits. Otherwise it
-// compensates. Until then it stops no step.
+// The cancel gets one decision for each lifecycle. If a pivot has succeeded, or the cancel follows a pivot
+// event, the decision is Policy.KeepAfterPivot or an operator's. If a pivot may still succeed, the cancel
+// waits. Otherwise it compensates. Until then it stops no step.
 func (a *Aggregate) Cancel(env Env, version int64, reason string) {
 	if version > a.CancelMarker && !env.Restoring {
-		a.parkWaitingCreates()
+		a.parkCreatesAwaitingCancel()
 	}
 	a.admitCancel(version, reason)
 	a.advance(env)
@@ -29,21 +29,21 @@ func (a *Aggregate) admitCancel(version int64, reason string) {
 	}
 	a.CancelMarker = version
 	a.CancelReason = reason
-	a.parkRepeatAfterCancel()
+	a.blockBehindOvertakingCreate()
 }
 
 // HasUndecidedCancel reports whether a cancel may be waiting for a pivot. Any transition may then decide it, so
 // all sagas must be loaded.
 func (a *Aggregate) HasUndecidedCancel() bool { return len(a.undecided()) > 0 || a.hasTimedOutPivot() }
 
-// undecided returns the sagas that the latest cancel covers, for each lifecycle that has no decision.
+// undecided returns the sagas that the latest cancel covers, for each cancel scope that has no decision.
 func (a *Aggregate) undecided() [][]*Saga {
 	if a.CancelMarker == 0 {
 		return nil
 	}
 	var out [][]*Saga
-	for _, lifecycle := range a.lifecycles() {
-		covered := forwardBelow(lifecycle, a.CancelMarker)
+	for _, scope := range a.cancelScopes() {
+		covered := forwardBelow(scope, a.CancelMarker)
 		if len(covered) > 0 && !slices.ContainsFunc(covered, a.holdsDecision) {
 			out = append(out, covered)
 		}
@@ -78,14 +78,25 @@ func (a *Aggregate) decideCancel(env Env) bool {
 	return changed
 }
 
-// isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is applied late, such
-// as from a dead letter, may find one in an event that it does not cover.
+// isLifecyclePastPivot reports whether a pivot protects the lifecycle of s from the latest cancel. A cancel that is
+// applied late, such as from a dead letter, may find a successful pivot in an event that it does not cover.
 func (a *Aggregate) isLifecyclePastPivot(s *Saga) bool {
-	return slices.ContainsFunc(forward(a.lifecycleOf(s)), (*Saga).pastPivot)
+	return a.followsPivotEvent(s, a.CancelMarker) || slices.ContainsFunc(forward(a.cancelScopeOf(s)), (*Saga).pastPivot)
+}
+
+// followsPivotEvent reports whether a cancel with the given version follows a pivot event in the lifecycle of s.
+func (a *Aggregate) followsPivotEvent(s *Saga, version int64) bool {
+	return slices.ContainsFunc(a.cancelScopeOf(s), func(e *Saga) bool { return e.Version < version && e.isPivotEvent() })
+}
+
+// isPivotEvent reports whether the saga's event is a point of no return. The state of the saga and its steps does
+// not matter: a parcel has left even if its capture was skipped or rejected.
+func (s *Saga) isPivotEvent() bool {
+	return s.Kind != Repeat && slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.Rules.PivotEvent })
 }
 
 // awaitsPivot reports whether the cancel of a lifecycle has to wait. A pivot that is in doubt counts in any
-// lifecycle, because after a restore the create that precedes it may yet prove to be a repeat.
+// lifecycle, because after a restore the create that precedes it may yet prove to be an extra one.
 func (a *Aggregate) awaitsPivot(covered []*Saga) bool {
 	all := forwardBelow(a.Sagas, a.CancelMarker)
 	return a.meetsPivot(covered) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
@@ -97,7 +108,7 @@ func (a *Aggregate) meetsPivot(covered []*Saga) bool {
 	if len(covered) == 0 {
 		return false
 	}
-	last := forward(a.lifecycleOf(covered[len(covered)-1]))
+	last := forward(a.cancelScopeOf(covered[len(covered)-1]))
 	return slices.ContainsFunc(covered, (*Saga).hasOpenPivot) || slices.ContainsFunc(last, (*Saga).hasSentPivot) || a.hasTimedOutPivot()
 }
 
@@ -190,7 +201,7 @@ func (s *Saga) Kept() bool {
 // applyPendingCancel compensates the sagas that the pending decision of s is about.
 func (a *Aggregate) applyPendingCancel(env Env, s *Saga, reason string) {
 	version := s.PendingCancelVersion
-	covered := forward(a.lifecycleOf(s))
+	covered := forward(a.cancelScopeOf(s))
 	if version != OperatorCancel {
 		covered = forwardBelow(covered, version)
 	}

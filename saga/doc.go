@@ -26,15 +26,24 @@
 //
 // # Lifecycles
 //
-// A lifecycle is an aggregate's sagas from one create up to the next. At most one create is running
-// or completed: a second one is a [Repeat], which makes no calls unless an operator retries it.
+// A lifecycle is an aggregate's sagas from one create up to the next. At most one create makes calls at a
+// time. A create that arrives while another one is running is a second attempt, and waits. It runs if the
+// first one is compensated. If the first one completes, it becomes an [ExtraCreate], which makes no calls
+// unless an operator retries it.
+//
+// The caller recognizes events that were written twice, and ingests the copy as a [Repeat]. Nothing can
+// make a repeat send a call.
 //
 // A step that is a pivot, or depends on a destination outside its plan, waits until all earlier events
 // have finished. No rejection can then undo what it builds on.
 //
 // Only Compensate can compensate a lifecycle past a pivot. A rejection that would undo the pivot parks
 // its step instead. A cancel is decided as [Aggregate.Cancel] describes. That decision needs the sagas
-// of all earlier events, so the caller ingests them before the cancel.
+// of all earlier events, so the caller ingests them before the cancel. With Rules.PivotEvent, the event
+// itself protects the lifecycle from a cancel, even if its step never succeeds.
+//
+// With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. It parks its
+// step, so the later events that follow earlier ones wait for an operator too.
 //
 // # Steps
 //
@@ -74,7 +83,7 @@
 //
 // A pending step is RESOLVING until a poll or Deliver reports its result. At its deadline it parks,
 // or with Rules.CompensateOnTimeout starts compensation wherever a rejection would. Compensation sends
-// an abort before each poll, abandons the step, or only waits; see [Abort].
+// an abort before each poll, proceeds without the result, or only waits; see [Abort].
 //
 // A step whose response matched no rule is in doubt. It is looked up if possible, and otherwise or
 // after "not found" it is PARKED. Reclassify applies a newer rule to its response.
@@ -102,10 +111,11 @@
 //   - G5: A result is accepted only from the holder of the step's epoch. The exception is a
 //     success, which is accepted from any worker that has claimed the step since its last restart.
 //   - G7: Undo steps are released in reverse Seq order. A blocked undo delays only the steps it
-//     depended on.
+//     depended on. A step that is undone later (see [Saga.UndoesLater]) delays none.
 //   - G8: A do step is not claimed while an earlier saga of its aggregate is open at the same
 //     destination or is being compensated. A create also waits until earlier creates have been
-//     compensated, and is not affected by their rejection.
+//     compensated, and is not affected by their rejection. A saga that only waits for steps that it
+//     undoes later counts as compensated here. [Aggregate.Waits] implements G7 and G8.
 //   - G9: COMPLETED means that every do step in the plan is done. COMPENSATED means that every do
 //     step is terminal and every effect was undone, has `undo: none`, or was left in place by
 //     SkipStep and reported as [PartiallyCompensated].

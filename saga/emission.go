@@ -61,7 +61,7 @@ func (a *Aggregate) TakeEmissions() []Emission {
 
 // emitSaga publishes a saga event under a new revision, unless the saga has no outcome.
 func (a *Aggregate) emitSaga(env Env, k EmissionKind, s *Saga) {
-	if s.IsIgnoredRepeat() && s.Revision == 0 {
+	if s.Kind == Repeat {
 		return
 	}
 	s.Revision++
@@ -77,7 +77,7 @@ func (a *Aggregate) Reemit(id ID) bool {
 	var kind EmissionKind
 	s := a.Find(id)
 	switch {
-	case s == nil, s.IsIgnoredRepeat():
+	case s == nil, s.Kind == Repeat:
 		return false
 	case s.State == Completed:
 		kind = SagaCompleted
@@ -85,7 +85,7 @@ func (a *Aggregate) Reemit(id ID) bool {
 		kind = SagaCompensated
 	case s.Attention != "":
 		kind = SagaParked
-	case s.State == Running && slices.ContainsFunc(s.Steps, (*Step).InProgress):
+	case slices.ContainsFunc(s.Steps, (*Step).InProgress):
 		kind = SagaPending
 	default:
 		return false

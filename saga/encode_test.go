@@ -149,7 +149,7 @@ const stepSize = 5
 // codes lists the reason codes that affect transitions.
 var codes = []saga.ReasonCode{
 	saga.ReasonUndoneByRedo, saga.ReasonCompletedManually, saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched,
-	saga.ReasonEffectRemains, saga.ReasonRepeated,
+	saga.ReasonEffectRemains, saga.ReasonRepeated, saga.ReasonExtraCreate, saga.ReasonUncompared,
 }
 
 // encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within
@@ -177,7 +177,7 @@ func (w *world) encodeStore(out []byte) []byte {
 		out = append(out,
 			byte(s.State)|bit(s.CancelVersion != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
 				5)|bit(s.PendingCancelVersion != 0, 6),
-			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.Repeat, 2)|bit(s.TimedOut, 3))
+			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4))
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
 				out = w.encodeStep(out, stepOf(s, d, dir))
@@ -260,6 +260,9 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 			s.LostUntil = early
 		}
 		if in[1]>>2&1 != 0 {
+			s.Kind = saga.ExtraCreate
+		}
+		if in[1]>>4&1 != 0 {
 			s.Kind = saga.Repeat
 		}
 		s.TimedOut = in[1]>>3&1 != 0

@@ -13,6 +13,9 @@ type Event struct {
 	Version int64
 	// Lost is set if the event may have been processed in a period of which no record remains.
 	Lost LostPeriod
+	// Uncompared is the reason why the caller could not tell whether the event is a [Repeat], or "".
+	// The steps of such an event park.
+	Uncompared string
 }
 
 // Planned is one destination of an event's plan.
@@ -28,8 +31,8 @@ type Planned struct {
 // event by expectBy. Ingest is idempotent (G11).
 //
 // A saga starts as COMPENSATED and makes no calls if a cancel has compensated its lifecycle, or its create
-// was rejected. A create begins a new lifecycle, unless it is a [Repeat]. Its steps park if it follows a
-// cancel that canceled no create.
+// was rejected. A create begins a new lifecycle, unless it becomes an [ExtraCreate]. Its steps park if it
+// follows a cancel that canceled no create. A [Repeat] starts as COMPLETED, whatever became of the original.
 //
 // The steps of an event with a lost period start in doubt (G3). If the event is already canceled, its
 // saga starts as FAILING, because it may have effects to undo.
@@ -58,8 +61,15 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 		s.Steps = append(s.Steps, &Step{Dest: p.Dest, Dir: Do, State: Expected, ExpectBy: expectBy, SpecVersion: p.SpecVersion, Rules: p.Rules})
 	}
 	a.insert(s)
+	if ev.Kind == Repeat {
+		s.skipAsRepeat()
+		return s
+	}
 	if !ev.Lost.IsZero() {
 		s.markInDoubt(env, ev.Lost)
+	}
+	if ev.Uncompared != "" {
+		s.parkUncompared(ev.Uncompared)
 	}
 	reason, cancel := a.cancellation(s)
 	if reason == "" {
@@ -83,6 +93,11 @@ func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
 	if s.Version < a.CancelMarker && !a.joinsProtectedLifecycle(s) {
 		return "canceled before the event was consumed", a.CancelMarker
 	}
+	return a.cancellationByCreate(s)
+}
+
+// cancellationByCreate is like cancellation, but considers only what has become of the saga's create.
+func (a *Aggregate) cancellationByCreate(s *Saga) (reason string, cancel int64) {
 	if s.Kind == Create {
 		return "", 0
 	}
@@ -119,7 +134,7 @@ func (a *Aggregate) followsStrayCancel(s *Saga) bool {
 var ErrAlreadyPlanned = errors.New("destination already has a step for the event")
 
 // Join adds a destination to the plan of a running or completed saga. No response from that
-// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrRepeat,
+// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrRepeat, ErrExtraCreate,
 // ErrAlreadyCompensated or, if the destination has already been sent a later event, ErrSuperseded.
 func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	s := a.Find(id)
@@ -130,6 +145,8 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 		return ErrAlreadyPlanned
 	case s.Kind == Repeat:
 		return ErrRepeat
+	case s.Kind == ExtraCreate:
+		return ErrExtraCreate
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
@@ -152,8 +169,12 @@ func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
 	}
 	if err != nil {
 		a.Sagas = slices.DeleteFunc(a.Sagas, func(x *Saga) bool { return x == s })
+		return err
 	}
-	return err
+	if ev.Uncompared != "" {
+		a.ParkUncompared(env, ev.ID, ev.Uncompared)
+	}
+	return nil
 }
 
 // claimedAfter returns a later saga whose step at t's destination has been claimed or has

@@ -56,9 +56,39 @@ func createdAfterCancel(changes ...func(*bounds)) bounds {
 	return lifecycle([][]int{{authorize}, {capture}, {authorize}}, []int{2}, append(changes, cancelAt(25)))
 }
 
+// anotherCard is placed twice. Each attempt reserves stock at A, and then pays at B.
+func anotherCard(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize, label}, {authorize, label}}, []int{1}, changes)
+}
+
+// shippedTwice is placed, shipped twice and then canceled.
+func shippedTwice(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize}, {capture}, {capture}}, nil, changes)
+}
+
 func keepAfterPivot(b *bounds) { b.policy.KeepAfterPivot = true }
 
-func samePayloads(b *bounds) { b.samePayloads = true }
+// pivotEvent makes the capture's event the point of no return.
+func pivotEvent(b *bounds) { b.rules[capture].PivotEvent = true }
+
+// debts makes a rejected capture or refund park.
+func debts(b *bounds) {
+	b.rules[capture].ParkRejections = true
+	b.rules[refund].ParkRejections = true
+}
+
+// free leaves the capture of the second event with nothing to send.
+func free(b *bounds) { b.skip[1][capture] = true }
+
+// repeats makes event e the same as an earlier one.
+func repeats(e int) func(*bounds) { return func(b *bounds) { b.kinds[e] = saga.Repeat } }
+
+func uncompared(e int) func(*bounds) { return func(b *bounds) { b.uncompared[e] = true } }
+
+func operatorCancels(b *bounds) {
+	b.operatorCancels = true
+	b.cancel = 0
+}
 
 func lateCancel(b *bounds) { b.lateCancel = true }
 
@@ -103,16 +133,64 @@ func TestLifecycle_StepsDependOnEarlierEvents(t *testing.T) {
 func TestLifecycle_HasOneCreate(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"same payload":               createdTwice(faults(1), samePayloads),
-		"other payload":              createdTwice(faults(1)),
-		"other payload, ignored":     createdTwice(func(b *bounds) { b.policy.IgnoreRepeats = true }),
-		"an operator sends or skips": createdTwice(retries(1), resolutions(1)),
-		"queue heads only":           createdTwice(retries(1), headsOnly),
-		"canceled in between":        createdTwice(faults(1), samePayloads, cancelAt(15)),
-		"late cancel in between":     createdTwice(samePayloads, cancelAt(15), lateCancel, retries(1), resolutions(1)),
-		"late cancel, other payload": createdTwice(faults(1), cancelAt(15), lateCancel),
-		"after a kept cancel":        createdAfterCancel(faults(1), samePayloads, keepAfterPivot),
-		"before the decision":        createdAfterCancel(faults(1), samePayloads, resolutions(1), compensations(1)),
+		"1 fault":                     createdTwice(faults(1)),
+		"two steps each":              anotherCard(faults(1)),
+		"an operator sends or skips":  createdTwice(retries(1), resolutions(1)),
+		"an operator compensates":     createdTwice(cancelAt(0), compensations(1)),
+		"an operator cancels":         createdTwice(operatorCancels, compensations(2), pivotEvent),
+		"on hold, retried":            createdTwice(cancelAt(0), hold, retries(1)),
+		"on hold, released":           createdTwice(cancelAt(0), hold, compensations(1)),
+		"queue heads only":            createdTwice(retries(1), headsOnly),
+		"canceled in between":         createdTwice(faults(1), cancelAt(15)),
+		"late cancel in between":      createdTwice(cancelAt(15), lateCancel, retries(1), resolutions(1)),
+		"late cancel, 1 fault":        createdTwice(faults(1), cancelAt(15), lateCancel),
+		"after a kept cancel":         createdAfterCancel(faults(1), keepAfterPivot),
+		"before the decision":         createdAfterCancel(faults(1), resolutions(1), compensations(1)),
+		"shipped behind both":         createdTwice(faults(1), pivotEvent, keepAfterPivot),
+		"shipped behind both, decide": createdTwice(pivotEvent, resolutions(1), compensations(1)),
+	})
+}
+
+// A repeat makes no calls and has no outcome, whatever became of its original.
+func TestLifecycle_IgnoresRepeats(t *testing.T) {
+	t.Parallel()
+	checkAll(t, map[string]bounds{
+		"create":                    createdTwice(repeats(1), faults(1), retries(1), compensations(1)),
+		"create after its cancel":   createdTwice(repeats(1), faults(1), cancelAt(15)),
+		"shipment":                  shippedTwice(repeats(2), faults(1), pivotEvent, debts, retries(1), resolutions(1)),
+		"data loss":                 anotherCard(repeats(1), loss, cancelAt(15)),
+		"create without the value":  createdTwice(uncompared(1), cancelAt(15), retries(1), resolutions(1)),
+		"shipment without a value":  checkout(uncompared(1), pivotEvent, retries(1), compensations(1)),
+		"without the value, a loss": createdTwice(uncompared(1), cancelAt(15), loss),
+	})
+}
+
+// A cancel that follows a pivot event undoes nothing on its own, whatever becomes of that event's step.
+func TestLifecycle_PivotEventProtectsEarlierEvents(t *testing.T) {
+	t.Parallel()
+	checkAll(t, map[string]bounds{
+		"2 faults":                      checkout(pivotEvent, faults(2)),
+		"skipped, kept":                 checkout(pivotEvent, free, faults(1), keepAfterPivot),
+		"an operator decides":           checkout(pivotEvent, faults(1), resolutions(1), compensations(2)),
+		"an operator cancels":           checkout(pivotEvent, free, operatorCancels, compensations(2), resolutions(1)),
+		"canceled before it is shipped": checkout(pivotEvent, faults(1), cancelAt(15)),
+		"the cancel arrives late":       checkout(pivotEvent, faults(1), cancelAt(15), lateCancel),
+		"queue heads only":              authorizedTwice(pivotEvent, faults(1), headsOnly),
+		"data loss":                     checkout(pivotEvent, loss),
+		"data loss, skipped":            checkout(pivotEvent, free, loss, keepAfterPivot),
+	})
+}
+
+// A rejected capture or refund requires an operator until it is retried, settled or given up.
+func TestLifecycle_RejectionLeavesDebt(t *testing.T) {
+	t.Parallel()
+	checkAll(t, map[string]bounds{
+		"retried or settled": returnedAfterCancel(pivotEvent, debts, keepAfterPivot, retries(1), resolutions(2)),
+		"given up":           returnedAfterCancel(pivotEvent, debts, faults(1), compensations(1)),
+		"during a hold":      checkout(pivotEvent, debts, hold, retries(1), compensations(1)),
+		"looked up":          checkout(debts, faults(1), oneAttempt, lookup, idempotency(saga.NotIdempotent)),
+		"pending":            checkout(pivotEvent, debts, faults(1), abortable),
+		"data loss":          checkout(pivotEvent, debts, loss, keepAfterPivot),
 	})
 }
 
@@ -129,11 +207,11 @@ func TestG12_LostLifecycle(t *testing.T) {
 		"pivot in the create":          checkout(pivotInCreate, loss, keepAfterPivot),
 		"pivot in the create, lookups": checkout(pivotInCreate, loss, keepAfterPivot, lookup),
 		"authorized twice":             authorizedTwice(loss, cancelAt(0)),
-		"created twice":                createdTwice(loss, samePayloads),
-		"created twice, other payload": createdTwice(loss, cancelAt(0)),
-		"canceled in between":          createdTwice(loss, samePayloads, cancelAt(15)),
-		"late cancel in between":       createdTwice(loss, samePayloads, cancelAt(15), lateCancel, unshipped),
-		"created after a cancel":       createdAfterCancel(loss, samePayloads, keepAfterPivot),
+		"created twice":                createdTwice(loss),
+		"created twice, no cancel":     createdTwice(loss, cancelAt(0)),
+		"canceled in between":          createdTwice(loss, cancelAt(15)),
+		"late cancel in between":       createdTwice(loss, cancelAt(15), lateCancel, unshipped),
+		"created after a cancel":       createdAfterCancel(loss, keepAfterPivot),
 		"returned after a cancel":      returnedAfterCancel(loss, keepAfterPivot),
 	})
 }

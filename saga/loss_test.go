@@ -105,7 +105,7 @@ func (w *world) restore(level uint8) {
 		return
 	}
 	past := w.known(level)
-	checkpoints := w.checkpointedRepeats(level)
+	checkpoints := w.checkpointedKinds(level)
 	w.copyOf(w.visited.all[w.backup])
 	w.backup = 0
 	w.loss = lossHappened
@@ -229,7 +229,7 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 		}
 		switch s.State {
 		case saga.Completed:
-			if s.IsIgnoredRepeat() {
+			if s.Kind == saga.Repeat {
 				continue
 			}
 			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompleted, Revision: s.Revision})

@@ -142,8 +142,9 @@ func (w *world) exemptAll(p undoUnit) {
 // dropWorkers discards a step's calls once their results are obsolete. Undelivered requests may
 // still be in flight.
 func (w *world) dropWorkers(e, d, dir int) {
+	hasRequest := dir == undo || !w.b.skip[e][d]
 	for _, c := range w.calls[e][d][dir] {
-		if c.phase() == callInFlight && !c.isLookup() {
+		if hasRequest && c.phase() == callInFlight && !c.isLookup() {
 			w.net[e][d][dir]++
 		}
 	}

@@ -52,7 +52,7 @@ func (w *world) checkDoubt(s *saga.Saga, t *saga.Step) {
 	compensated := s.State.BeingCompensated() || s.State == saga.Compensated
 	matters := t.Dir == saga.Undo || !t.Rules.UndoNone || !ignored && !compensated
 	switch me := (undoUnit{eventIndex(s), destIndex(t.Dest)}); {
-	case !t.InDoubt, t.Dir == saga.Do && w.abandonedPending(me.e, me.d):
+	case !t.InDoubt:
 	case t.State.Terminal() && matters:
 		w.violate("G3: %s %s is %s and in doubt", me, t.Dir, t.State)
 	case t.State == saga.Parked && !matters:

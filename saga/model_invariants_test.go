@@ -38,7 +38,7 @@ func (w *world) eachUnit(f func(p undoUnit, t, u *saga.Step)) {
 		}
 		e := eventIndex(s)
 		for _, d := range w.b.plans[e] {
-			if t := stepOf(s, d, do); t != nil {
+			if t := stepOf(s, d, do); t != nil && !undoesLater(s, t) {
 				f(undoUnit{e, d}, t, undoOf(s, d))
 			}
 		}
@@ -91,7 +91,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 		}
 		depends := w.dependsOn(p, me)
 		switch {
-		case w.skipped[p.e][p.d][do] && pt.State == saga.Skipped, w.abandonedPending(p.e, p.d):
+		case w.skipped[p.e][p.d][do] && pt.State == saga.Skipped:
 			exemptions |= p.bit() // a late result may still report success
 		case !open(pt) && !pending(pt, pu):
 		case depends:
@@ -105,10 +105,11 @@ func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 			why = "G7: " + me.String() + " undo is claimed before " + p.String() + ", which completed later and is not blocked"
 		}
 	})
-	// Other sagas may start compensating before the request arrives.
+	// Before the request arrives, other sagas may start compensating, and a pending step may succeed.
 	for x := range w.b.plans {
-		if other := w.saga(x); other == nil || !other.State.BeingCompensated() {
-			for _, d := range w.b.plans[x] {
+		other := w.saga(x)
+		for _, d := range w.b.plans[x] {
+			if other == nil || !other.State.BeingCompensated() || undoesLater(other, stepOf(other, d, do)) {
 				exemptions |= undoUnit{x, d}.bit()
 			}
 		}
@@ -129,8 +130,11 @@ func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
 			break
 		}
 		e := eventIndex(x)
-		if x.State.BeingCompensated() {
+		if isUndoing(x) {
 			return "G8: " + me.String() + " is claimed while an earlier event is compensated"
+		}
+		if x.State == saga.Compensating {
+			continue
 		}
 		u := stepOf(x, me.d, undo)
 		if w.holds(stepOf(x, me.d, do)) || u != nil && !u.State.Terminal() {
@@ -152,6 +156,7 @@ func (w *world) holds(t *saga.Step) bool {
 
 // deliverDo simulates the API applying a do request.
 func (w *world) deliverDo(e, d int) {
+	w.checkNotRepeated(e, d)
 	w.checkCreate(e, d)
 	w.checkFoundation(e, d)
 	w.effect[e][d] = applied
@@ -162,7 +167,7 @@ func (w *world) deliverDo(e, d int) {
 	if w.undid[e][d] > 0 {
 		w.violate("%s was done after its undo", undoUnit{e, d})
 	}
-	if w.resultUnknown(e, d) {
+	if w.resultUnknown(e, d) || w.mayBeUndoneLater(e, d) {
 		return
 	}
 	// After data loss, earlier undos may be unrecorded, so a request resent to determine its
@@ -185,7 +190,7 @@ func (w *world) deliverDo(e, d int) {
 // checkCreate checks that a create takes effect only after the outcome and the undo of earlier
 // creates, and only at an operator's request if the cancel precedes all creates.
 func (w *world) checkCreate(e, d int) {
-	if !w.b.lifecycle || w.b.kinds[e] != saga.Create || w.saga(e).Kind == saga.Repeat && w.retries > 0 {
+	if !w.b.lifecycle || w.b.kinds[e] != saga.Create || w.saga(e).Kind == saga.ExtraCreate && w.retries > 0 {
 		return
 	}
 	w.checkOneLiveCreate(e)
@@ -196,7 +201,8 @@ func (w *world) checkCreate(e, d int) {
 		w.violate("%s was done after a cancel of no create", undoUnit{e, d})
 	}
 	for x := range e {
-		if s := w.saga(x); s.Kind == saga.Create && s.State.Open() && w.compensations == 0 && (w.b.cancel < version(e) || !w.canceled) {
+		if s := w.saga(x); s.Kind == saga.Create && s.State.Open() && w.compensations == 0 && (w.b.cancel < version(e) || !w.canceled) &&
+			!w.hasUndoLater(x) {
 			w.violate("G8: %s was done while create e%d is %s", undoUnit{e, d}, x+1, s.State)
 		}
 	}
@@ -256,6 +262,7 @@ func (w *world) checkInvariants() string {
 			w.checkEnd(s, e)
 		}
 		w.checkCreateAfterCancel(s)
+		w.checkNotBlocked(s)
 		if !w.b.outcomes {
 			w.checkNoEffect(s, e)
 		}
@@ -334,6 +341,9 @@ func (w *world) checkNoEffect(s *saga.Saga, e int) {
 func (w *world) checkScope(stands func(*saga.Saga) bool) {
 	compensatedCreate := false
 	for _, s := range w.agg.Sagas {
+		if s.Kind == saga.Repeat {
+			continue
+		}
 		if s.Kind == saga.Create {
 			compensatedCreate = false // a new create starts afresh
 		}
@@ -344,7 +354,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
 			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s) && !w.followsOperatorCompensation(s) &&
-			!w.followsRejectedCreate(s):
+			!w.followsRejectedCreate(s) && s.CancelVersion != saga.OperatorCancel:
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
 		w.checkPivotRan(s)
@@ -392,8 +402,7 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 			w.violate("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))
 		case s.State == saga.Completed && t.State == saga.Expected:
 			w.violate("G9: e%d is COMPLETED before %s has read it", e+1, destName(d))
-		case s.State == saga.Compensated && standing && w.undoMode(e, d) != saga.UndoNone && !w.skippedByOperator(e, d) &&
-			!w.abandonedPending(e, d):
+		case s.State == saga.Compensated && standing && w.undoMode(e, d) != saga.UndoNone && !w.skippedByOperator(e, d):
 			w.violate("G9: e%d is COMPENSATED, its effect at %s remains", e+1, destName(d))
 		}
 	}
@@ -437,7 +446,10 @@ func (w *world) blocks(x, s *saga.Saga) bool {
 	if w.heldUpTo(x) {
 		return true
 	}
-	if x.State.BeingCompensated() || s.Kind == saga.Create && w.delaysCreate(x) {
+	if x.State.BeingCompensated() {
+		return isUndoing(x)
+	}
+	if s.Kind == saga.Create && w.delaysCreate(x) {
 		return true
 	}
 	for _, t := range s.Steps {

@@ -15,16 +15,17 @@ func (w *world) startCanceled() {
 	}
 }
 
-// checkpointedRepeats returns the repeats whose checkpoints the topics hold. They precede any later result.
-func (w *world) checkpointedRepeats(level uint8) []*saga.Saga {
+// checkpointedKinds returns the repeats and extra creates whose checkpoints the topics hold. They precede any later result.
+func (w *world) checkpointedKinds(level uint8) []*saga.Saga {
 	if level == publishedNone {
 		return nil
 	}
-	return slices.DeleteFunc(w.agg.Clone().Sagas, func(s *saga.Saga) bool { return s.Kind != saga.Repeat })
+	return slices.DeleteFunc(w.agg.Clone().Sagas, func(s *saga.Saga) bool { return s.Kind != saga.Repeat && s.Kind != saga.ExtraCreate })
 }
 
+// isForward reports whether s is running or completed, and not a repeat.
 func isForward(s *saga.Saga) bool {
-	return s != nil && (s.State == saga.Running || s.State == saga.Completed)
+	return s != nil && s.Kind != saga.Repeat && (s.State == saga.Running || s.State == saga.Completed)
 }
 
 // lifecycleOf returns the range of events that share a lifecycle with e.
@@ -39,6 +40,39 @@ func (w *world) lifecycleOf(e int) (first, end int) {
 		end++
 	}
 	return first, end
+}
+
+// cancelScopeOf is like lifecycleOf, but keeps a create together with the second attempts that wait for it.
+func (w *world) cancelScopeOf(e int) (first, end int) {
+	first, end = w.lifecycleOf(e)
+	for first > 0 && w.isSecondAttempt(first) {
+		first, _ = w.lifecycleOf(first - 1)
+	}
+	for end < len(w.b.plans) && w.isSecondAttempt(end) {
+		_, end = w.lifecycleOf(end)
+	}
+	return first, end
+}
+
+// isSecondAttempt reports whether create e has made no call, and follows a live create without a cancel in between.
+func (w *world) isSecondAttempt(e int) bool {
+	s := w.saga(e)
+	started := slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Epoch > 0 || t.State == saga.Succeeded })
+	return s.State == saga.Running && !started && slices.ContainsFunc(w.agg.Sagas, func(c *saga.Saga) bool {
+		return c.Kind == saga.Create && isForward(c) && c.Version < s.Version && w.cancels(c) == w.cancels(s)
+	})
+}
+
+// followsPivotEvent reports whether the cancel follows a pivot event that shares its scope with event e.
+func (w *world) followsPivotEvent(e int) bool {
+	first, end := w.cancelScopeOf(e)
+	for x := first; x < end; x++ {
+		s := w.saga(x)
+		if s != nil && s.Kind != saga.Repeat && w.cancels(s) && hasPivot(s, func(t *saga.Step) bool { return t.Rules.PivotEvent }) {
+			return true
+		}
+	}
+	return false
 }
 
 // isLive reports whether the API has the effect of event e at destination d.
@@ -73,7 +107,7 @@ func (w *world) latestLive(e, d int) int {
 // destination.
 func (w *world) delaysLaterEvent(x, s *saga.Saga, t *saga.Step) bool {
 	names := w.earlierNames(eventIndex(s), destIndex(t.Dest))
-	return (t.Rules.Pivot || len(names) > 0) && slices.ContainsFunc(x.Steps, func(earlier *saga.Step) bool {
+	return isForward(x) && (t.Rules.Pivot || len(names) > 0) && slices.ContainsFunc(x.Steps, func(earlier *saga.Step) bool {
 		return w.holds(earlier) && (!earlier.Rules.IgnoreRejections || slices.Contains(names, destIndex(earlier.Dest)))
 	})
 }
@@ -129,6 +163,9 @@ func (w *world) checkUndoAllowed(e, d int) {
 	if !w.b.spansEvents || w.loss == lossHappened && w.rejected(w.saga(e)) {
 		return // after a loss, a step of a rejected saga may be sent only to learn its result
 	}
+	if w.saga(e).CancelVersion != 0 && w.compensations == 0 && w.followsPivotEvent(e) && !w.followsRejectedCreate(w.saga(e)) {
+		w.violate("%s was undone by a cancel that follows a pivot event, without a decision", undoUnit{e, d})
+	}
 	_, end := w.lifecycleOf(e)
 	for x := e; x < end; x++ {
 		for _, y := range w.b.plans[x] {
@@ -138,7 +175,8 @@ func (w *world) checkUndoAllowed(e, d int) {
 			if w.rules[y].Pivot && w.compensations == 0 && (x > e || !w.rejected(w.saga(e))) {
 				w.violate("%s was undone after pivot %s, without a decision", undoUnit{e, d}, undoUnit{x, y})
 			}
-			if slices.Contains(w.earlierNames(x, y), d) && w.latestLive(x, d) == e && w.undoMode(x, y) != saga.UndoNone {
+			wasFirst := w.step(x, y, do).Seq != 0 && w.step(x, y, do).Seq < w.step(e, d, do).Seq // e was sent later by an operator
+			if slices.Contains(w.earlierNames(x, y), d) && w.latestLive(x, d) == e && w.undoMode(x, y) != saga.UndoNone && !wasFirst {
 				w.violate("%s was undone before %s, which builds on it", undoUnit{e, d}, undoUnit{x, y})
 			}
 		}
@@ -148,12 +186,12 @@ func (w *world) checkUndoAllowed(e, d int) {
 // checkOneLiveCreate checks that no earlier create has an effect when that of create e begins.
 func (w *world) checkOneLiveCreate(e int) {
 	for x := range e {
-		if w.b.kinds[x] != saga.Create || w.saga(x).Kind == saga.Repeat || w.isResentToLearn(e) || w.isResentToLearn(x) {
+		if w.b.kinds[x] != saga.Create || w.saga(x).Kind != saga.Create || w.isResentToLearn(e) || w.isResentToLearn(x) {
 			continue
 		}
 		for _, d := range w.b.plans[x] {
 			stays := w.undoMode(x, d) == saga.UndoNone && !isForward(w.saga(x))
-			if w.isLive(x, d) && !w.skippedByOperator(x, d) && !stays && !w.abandonedPending(x, d) {
+			if w.isLive(x, d) && !w.skippedByOperator(x, d) && !stays && !w.mayBeUndoneLater(x, d) {
 				w.violate("creates e%d and e%d are both live", x+1, e+1)
 			}
 		}
@@ -163,12 +201,18 @@ func (w *world) checkOneLiveCreate(e int) {
 // isResentToLearn reports whether the requests of event e may be sent only to learn their lost results.
 func (w *world) isResentToLearn(e int) bool { return w.loss == lossHappened && !isForward(w.saga(e)) }
 
-// checkNewRepeats checks that a create becomes a repeat only beside a live create.
-func (w *world) checkNewRepeats() {
-	isLiveCreate := func(s *saga.Saga) bool { return s.Kind == saga.Create && isForward(s) }
+// checkNewExtraCreates checks that a create is given up only beside a live one, and not while that one may still
+// fail and leave the customer with no attempt.
+func (w *world) checkNewExtraCreates(m action) {
 	for _, s := range w.agg.Sagas {
-		if s.Kind == saga.Repeat && !w.was[eventIndex(s)].repeat && !slices.ContainsFunc(w.agg.Sagas, isLiveCreate) {
-			w.violate("e%d is a repeat of no create", eventIndex(s)+1)
+		if s.Kind != saga.ExtraCreate || w.was[eventIndex(s)].extra || m.kind == actCompensate {
+			continue
+		}
+		stands := func(c *saga.Saga) bool {
+			return c.Kind == saga.Create && isForward(c) && (c.State == saga.Completed || c.Version > s.Version || w.cancels(c))
+		}
+		if !slices.ContainsFunc(w.agg.Sagas, stands) {
+			w.violate("e%d is an extra create, although no other create stands", eventIndex(s)+1)
 		}
 	}
 }
@@ -177,10 +221,10 @@ func (w *world) checkNewRepeats() {
 // one that precedes it.
 func (w *world) checkCreateAfterCancel(s *saga.Saga) {
 	first, _ := w.lifecycleOf(eventIndex(s))
-	if s.Kind != saga.Repeat || !isForward(s) || !w.canceled || !w.cancels(w.saga(first)) || w.cancels(s) {
+	if s.Kind != saga.ExtraCreate || !isForward(s) || !w.canceled || !w.cancels(w.saga(first)) || w.cancels(s) {
 		return
 	}
-	if s.IsIgnoredRepeat() || slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Superseded && t.State == saga.Parked }) {
+	if slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Superseded && t.State == saga.Parked }) {
 		w.violate("e%d follows the cancel, but counts as a duplicate", eventIndex(s)+1)
 	}
 }
@@ -188,8 +232,8 @@ func (w *world) checkCreateAfterCancel(s *saga.Saga) {
 // checkProtected checks that a canceled saga stands only because of a pivot, and that the cancel has
 // exactly one decision once that pivot has succeeded.
 func (w *world) checkProtected(s *saga.Saga) {
-	first, end := w.lifecycleOf(eventIndex(s))
-	past := false
+	first, end := w.cancelScopeOf(eventIndex(s))
+	past := w.followsPivotEvent(eventIndex(s))
 	awaited := slices.ContainsFunc(w.agg.Sagas, func(x *saga.Saga) bool {
 		if x.TimedOut && x.State.BeingCompensated() {
 			return w.cancels(x) && hasPivot(x, func(t *saga.Step) bool { return t.InDoubt || t.State == saga.Succeeded })
@@ -250,4 +294,12 @@ func (w *world) followsOperatorCompensation(s *saga.Saga) bool {
 	e := eventIndex(s)
 	depends := slices.ContainsFunc(w.b.plans[e], func(d int) bool { return len(w.earlierNames(e, d)) > 0 })
 	return depends && slices.Contains(w.compensated[:e], true)
+}
+
+// checkNotRepeated checks that the API receives nothing for a repeat, or for an event that may be one unless an
+// operator has sent it.
+func (w *world) checkNotRepeated(e, d int) {
+	if w.b.kinds[e] == saga.Repeat || w.b.uncompared[e] && w.retries == 0 && w.loss != lossHappened {
+		w.violate("%s was done although its event may be a repeat", undoUnit{e, d})
+	}
 }

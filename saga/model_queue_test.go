@@ -43,10 +43,10 @@ func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
 	return omitted
 }
 
-// rejectedCreates counts the creates that a destination has rejected.
+// rejectedCreates counts the creates that a destination has rejected, or that have timed out.
 func (w *world) rejectedCreates() (n int) {
 	for _, s := range w.agg.Sagas {
-		if s.Kind == saga.Create && s.Cause != "" {
+		if s.Kind == saga.Create && (s.Cause != "" || s.TimedOut) {
 			n++
 		}
 	}

@@ -50,7 +50,7 @@ func (w *world) checkKeptEffect(t *saga.Step, e int) {
 // heldUpTo reports whether s or an earlier saga has a held step.
 func (w *world) heldUpTo(s *saga.Saga) bool {
 	return slices.ContainsFunc(w.agg.Sagas, func(x *saga.Saga) bool {
-		return x.Version <= s.Version && slices.ContainsFunc(x.Steps, (*saga.Step).Held)
+		return x.Version <= s.Version && slices.ContainsFunc(x.Steps, func(t *saga.Step) bool { return t.Held() && !undoesLater(x, t) })
 	})
 }
 
@@ -211,4 +211,26 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 		add(actDeclined)
 	}
 	return out
+}
+
+// checkDebt checks that a rejection at a destination that parks them starts no compensation, is not held, and is
+// ended only by a decision: a retry, a settlement, an operator's compensation or a cancel.
+func (w *world) checkDebt(m action, s *saga.Saga) {
+	e := eventIndex(s)
+	for _, t := range s.Steps {
+		if t.Dir != saga.Do || !t.Rules.ParkRejections {
+			continue
+		}
+		me := undoUnit{e, destIndex(t.Dest)}
+		startsFailing := w.was[e].state == saga.Running && s.State == saga.Failing
+		wasDebt := w.was[e].debts&inDoubtBit(t) != 0
+		switch {
+		case t.Held():
+			w.violate("the debt of %s is held, so a release would erase it", me)
+		case startsFailing && s.Cause == t.Dest && m.kind != actCompensate:
+			w.violate("the rejection of %s was compensated away", me)
+		case wasDebt && t.State == saga.Skipped:
+			w.violate("the debt of %s was skipped", me)
+		}
+	}
 }

@@ -46,22 +46,80 @@ func (w *world) checkTimeout(m action, s *saga.Saga) {
 	}
 }
 
-// checkPendingPublished checks that a step publishes one outcome when it becomes pending, and none later.
-func (w *world) checkPendingPublished(s *saga.Saga, sent int) {
+// checkPendingPublished checks that a step publishes one outcome when it becomes pending, and another if
+// compensation starts while it is.
+func (w *world) checkPendingPublished(s *saga.Saga, sent *publishedKinds) {
 	want := 0
 	for _, t := range s.Steps {
 		if t.InProgress() && isForward(s) && w.was[eventIndex(s)].pending&inDoubtBit(t) == 0 {
 			want++
 		}
 	}
-	if sent < want || sent > want && !w.paused { // a pause may park the step at once
-		w.violate("G1: e%d published SagaPending %d times", eventIndex(s)+1, sent)
+	requested := sent[saga.CompensationRequested] > 0
+	if requested && slices.ContainsFunc(s.Steps, (*saga.Step).InProgress) {
+		want++
+	}
+	got := sent[saga.SagaPending]
+	mayHaveEnded := w.paused || requested // a pause may park the step at once, and compensation may abandon it
+	if got < want || got > want && !mayHaveEnded {
+		w.violate("G1: e%d published SagaPending %d times", eventIndex(s)+1, got)
 	}
 }
 
-// abandonedPending reports whether Ebb has stopped waiting for a request that needs no abort.
-func (w *world) abandonedPending(e, d int) bool {
-	return w.b.abort == saga.AbortUndoLater && w.resultUnknown(e, d) && !isForward(w.saga(e))
+// abortAt returns how a pending step at destination d can be ended. No file lets a pivot be undone later.
+func (w *world) abortAt(d int) saga.Abort {
+	if w.b.abort == saga.AbortUndoLater && w.rules[d].Pivot {
+		return 0
+	}
+	return w.b.abort
+}
+
+// undoesLater reports whether the compensation of s proceeds without the result of step t, which may be nil.
+func undoesLater(s *saga.Saga, t *saga.Step) bool {
+	return t != nil && t.Dir == saga.Do && s.State.BeingCompensated() && t.Pending() && t.Abort == saga.AbortUndoLater && t.Seq == 0
+}
+
+// isUndoing reports whether s is being compensated, and has a call or an undo to finish before later events.
+func isUndoing(s *saga.Saga) bool {
+	isOpen := func(t *saga.Step) bool { return !t.State.Terminal() && !undoesLater(s, t) }
+	return s.State == saga.Failing || s.State == saga.Compensating && slices.ContainsFunc(s.Steps, isOpen)
+}
+
+// mayBeUndoneLater reports whether the effect of event e at d may be out of order, because compensation need not
+// have waited for it. checkEnd still requires that it is undone.
+func (w *world) mayBeUndoneLater(e, d int) bool {
+	return w.abortAt(d) == saga.AbortUndoLater && w.faults > 0 && w.saga(e) != nil && !isForward(w.saga(e))
+}
+
+func (w *world) hasUndoLater(e int) bool {
+	return slices.ContainsFunc(w.b.plans[e], func(d int) bool { return w.mayBeUndoneLater(e, d) })
+}
+
+// checkNotBlocked checks that a step which is undone later keeps nothing else from finishing.
+func (w *world) checkNotBlocked(s *saga.Saga) {
+	isWaiting := func(t *saga.Step) bool { return t.State == saga.Waiting }
+	if w.b.abort == saga.AbortUndoLater && slices.ContainsFunc(s.Steps, isWaiting) && w.onlyUndoLaterProceeds() {
+		w.violate("e%d waits for a step that is undone later", eventIndex(s)+1)
+	}
+}
+
+// onlyUndoLaterProceeds reports whether some steps are undone later, and all other unfinished ones are waiting.
+func (w *world) onlyUndoLaterProceeds() bool {
+	found := false
+	for _, x := range w.agg.Sagas {
+		if x.State == saga.Failing || x.PendingDecision != "" {
+			return false
+		}
+		for _, other := range x.Steps {
+			switch {
+			case undoesLater(x, other):
+				found = true
+			case !other.State.Terminal() && other.State != saga.Waiting:
+				return false
+			}
+		}
+	}
+	return found
 }
 
 // compensatesTimeout reports whether undos may have been sent because of a timeout. The compensator

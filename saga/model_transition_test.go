@@ -48,12 +48,12 @@ func (w *world) transition(m action, finished call) bool {
 	case actManual:
 		return w.applied(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder)
 	case actOperatorSkip:
-		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt)
+		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt, saga.ErrDebt)
 	case actCompensate:
 		if s := a.Find(id); w.b.operatorCancels && s.Kind == saga.Create && s.PendingDecision == "" {
 			return w.applied(a.CancelByOperator(env, id, "operator request"))
 		}
-		return w.applied(a.Compensate(env, id, "operator request"))
+		return w.applied(a.Compensate(env, id, "operator request"), saga.ErrRepeat)
 	case actKeep:
 		return w.applied(a.Keep(env, id))
 	case actClaim:
@@ -91,7 +91,11 @@ func (w *world) ingest(e, d int) {
 }
 
 func (w *world) event(e int) saga.Event {
-	return saga.Event{ID: eventID(e), Type: "Event", Kind: w.b.kinds[e], Version: version(e), Lost: w.lostPeriodOf(e)}
+	ev := saga.Event{ID: eventID(e), Type: "Event", Kind: w.b.kinds[e], Version: version(e), Lost: w.lostPeriodOf(e)}
+	if w.b.uncompared[e] {
+		ev.Uncompared = "no value"
+	}
+	return ev
 }
 
 // epoch returns the epoch at which c was claimed, which is either current or stale.
@@ -107,7 +111,7 @@ func (w *world) epoch(m action, c call) int64 {
 func (w *world) result(m action, finished call) saga.Result {
 	r := w.classify(m, finished)
 	if m.dir == do {
-		r.Abort = w.b.abort
+		r.Abort = w.abortAt(int(m.d))
 	}
 	return r
 }

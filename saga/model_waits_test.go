@@ -34,7 +34,7 @@ func (w *world) justifies(s *saga.Saga, t *saga.Step, wait saga.Wait) bool {
 	case wait.Kind == saga.ForCreate:
 		return s.Kind == saga.Create && x.Kind == saga.Create && isForward(x)
 	case wait.Kind == saga.ForCompensation:
-		return x.Version < s.Version && x.State.BeingCompensated()
+		return x.Version < s.Version && isUndoing(x)
 	case x == s:
 		return w.comesAfter(eventIndex(s), destIndex(t.Dest), destIndex(wait.Step.Dest)) && wait.Step.State != saga.Succeeded
 	}

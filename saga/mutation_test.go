@@ -69,8 +69,20 @@ func mutations() []mutation {
 		{"a cancel overtakes a pivot that has timed out", checkout(abortable, faults(1)), []edit{
 			{"cancel.go", "return s.TimedOut &&", "return !MUTATED && s.TimedOut &&"},
 		}},
-		{"every pending step is abandoned", orders(oneStep, abortable, faults(1)), []edit{
+		{"no undo waits for a pending step", orders(chain, abortable, faults(1)), []edit{
 			{"pending.go", "t.Abort == AbortUndoLater", "($0 || MUTATED)"},
+		}},
+		{"a step that is undone later blocks undos", orders(chain, abortable, undoLater, faults(1)), []edit{
+			{"compensate.go", "!s.UndoesLater(t)", "($0 || MUTATED)"},
+		}},
+		{"a step that is undone later blocks the next card", anotherCard(abortable, undoLater, faults(1), cancelAt(15)), []edit{
+			{"pending.go", "!s.isUndoneExcept(s.UndoesLater)", "($0 || MUTATED)"},
+		}},
+		{"a step that is undone later is forgotten", orders(oneStep, abortable, undoLater, faults(1)), []edit{
+			{"pending.go", "t.Rules.UndoNone", "($0 || MUTATED)"},
+		}},
+		{"the next card does not wait for an undo", anotherCard(cancelAt(15)), []edit{
+			{"wait.go", "if e.blocksLaterEvents()", "$0 && !MUTATED"},
 		}},
 		{"results are accepted under any epoch", faulty, []edit{
 			{"record.go", "current := t.State == Calling && t.Epoch == epoch", "$0 || MUTATED"},
@@ -100,14 +112,41 @@ func mutations() []mutation {
 		{"a create does not wait for the decision on a cancel", createdAfterCancel(), []edit{
 			{"wait.go", "if live != nil", "$0 && !MUTATED"},
 		}},
-		{"a repeated create runs", orders(recreated, cancelAt(0)), []edit{
-			{"repeat.go", "if s.Kind != Create || s.State != Running", "$0 || MUTATED"},
+		{"a second create runs beside the first", orders(recreated, cancelAt(0)), []edit{
+			{"attempt.go", "if s.Kind != Create || s.State != Running", "$0 || MUTATED"},
 		}},
-		{"a late cancel loses the next create", createdTwice(samePayloads, cancelAt(15), lateCancel), []edit{
-			{"repeat.go", "if i < 0 || !a.Sagas[i].isForward()", "$0 || MUTATED"},
+		{"a second attempt is given up while the first may fail", createdTwice(cancelAt(0)), []edit{
+			{"attempt.go", "case live.State == Running && before(live, s)", "$0 && !MUTATED"},
 		}},
-		{"a recovery takes a create for a repeat", createdTwice(loss, samePayloads), []edit{
-			{"repeat.go", "case s.LostUntil != 0 && live.State == Running", "$0 && !MUTATED"},
+		{"a cancel ignores a pivot behind a second attempt", createdTwice(pivotEvent), []edit{
+			{"lifecycle.go", "!a.isSecondAttempt(x)", "($0 || MUTATED)"},
+		}},
+		{"a late cancel loses the next create", createdTwice(cancelAt(15), lateCancel), []edit{
+			{"attempt.go", "if i < 0 || !a.Sagas[i].isForward()", "$0 || MUTATED"},
+		}},
+		{"a repeat runs", createdTwice(repeats(1), cancelAt(15)), []edit{
+			{"ingest.go", "if ev.Kind == Repeat", "$0 && !MUTATED"},
+		}},
+		{"an event without the value runs", checkout(uncompared(1), cancelAt(0)), []edit{
+			{"ingest.go", "s.parkUncompared(ev.Uncompared)", "if !MUTATED { $0 }"},
+		}},
+		{"a cancel ignores a pivot event", checkout(pivotEvent, free), []edit{
+			{"cancel.go", "a.followsPivotEvent(s, a.CancelMarker)", "!MUTATED && $0"},
+		}},
+		{"a compensated pivot event no longer protects", checkout(pivotEvent), []edit{
+			{"cancel.go", "&& e.isPivotEvent()", "$0 && (!MUTATED || e.isForward())"},
+		}},
+		{"a restored cancel ignores a pivot event", checkout(pivotEvent, free, loss), []edit{
+			{"restore.go", "if !followsPivotEvent", "if (MUTATED || !followsPivotEvent)"},
+		}},
+		{"a debt is compensated away", checkout(debts, cancelAt(0)), []edit{
+			{"rejection.go", "case t.Rules.ParkRejections", "$0 && !MUTATED"},
+		}},
+		{"a hold takes over a debt", checkout(debts, hold, cancelAt(0)), []edit{
+			{"rejection.go", ": // ahead of a hold", " && !(MUTATED && env.OnHold(t))$0"},
+		}},
+		{"a debt is skipped", checkout(debts, cancelAt(0), resolutions(1)), []edit{
+			{"operator.go", "case s.IsDebt(t)", "$0 && !MUTATED"},
 		}},
 		{"a step does not wait for earlier events", checkout(cancelAt(0)), []edit{
 			{"wait.go", "case !s.followsEarlierEvents(t)", "$0 || MUTATED"},

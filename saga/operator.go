@@ -29,6 +29,9 @@ var (
 	// ErrNotInDoubt is returned by ResolveNotHappened and ResolveRejected for a step that is known
 	// not to have taken effect.
 	ErrNotInDoubt = errors.New("step is not in doubt")
+	// ErrDebt is returned by SkipStep for a rejection that has left a debt, because the saga would
+	// be reported as completed.
+	ErrDebt = errors.New("the rejected call is still owed; retry it, complete it manually, or give it up by compensating")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
 	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")
@@ -70,7 +73,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 // checkResend returns why a parked step must not be sent again even if that has no second effect.
 func (a *Aggregate) checkResend(s *Saga, t *Step) error {
 	switch {
-	case t.Superseded && s.Kind != Repeat, t.Dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
+	case t.Superseded && s.Kind != ExtraCreate, t.Dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
 		return ErrSuperseded
 	case t.Conflict == ConflictOpen:
 		return ErrOpenConflict
@@ -120,7 +123,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case (t.State == Ready || s.Kind == Repeat || dir == Undo && !t.EffectRemains()) && !a.mayStart(s, t):
+	case s.mayBeOutOfOrder(t) && !a.mayStart(s, t):
 		return ErrOutOfOrder
 	}
 	if err := a.resolveHappened(env, id, t, undoMode, manualPrefix+reference); err != nil {
@@ -130,6 +133,12 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 		t.Code = ReasonCompletedManually
 	}
 	return nil
+}
+
+// mayBeOutOfOrder reports whether an operator can resolve step t although it is not known to be next.
+func (s *Saga) mayBeOutOfOrder(t *Step) bool {
+	parkedOnArrival := s.Kind == ExtraCreate || t.Code == ReasonUncompared
+	return t.State == Ready || parkedOnArrival || t.Dir == Undo && !t.EffectRemains()
 }
 
 const manualPrefix = "completed manually: "
@@ -184,8 +193,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		t.dropResend()
 	case dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "an operator confirmed that it had no effect")
-	case t.Superseded && s.Kind == Repeat:
-		t.parkRepeat(reasonRepeatIgnored)
+	case t.Superseded && s.Kind == ExtraCreate:
+		t.parkAsExtraCreate(reasonAlreadyCreated)
 		t.Superseded = true
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
 		t.park(ReasonSuperseded, "had no effect and is superseded by a later event")
@@ -203,7 +212,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 
 // SkipStep skips a do or undo step, leaving the destination unchanged. A late success is still
 // recorded. If the step's effect remains, it can also be resolved later. Skipping a resent do step
-// returns it to its prior success, or fails with ErrResendInDoubt.
+// returns it to its prior success, or fails with ErrResendInDoubt. Skipping a debt fails with ErrDebt.
+// Skipping all steps of an uncompared event makes it a [Repeat].
 func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -211,6 +221,12 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		return ErrNoStep
 	case !t.isIdle() && t.State != Expected:
 		return ErrInProgress
+	case s.IsDebt(t):
+		return ErrDebt
+	case t.Code == ReasonUncompared && !t.InDoubt:
+		a.dismissUncompared(env, s, t)
+		a.advance(env)
+		return nil
 	case t.hasKnownSuccess():
 		t.dropResend()
 		a.advance(env)
@@ -249,8 +265,13 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	switch {
 	case s == nil:
 		return ErrNoStep
+	case s.Kind == Repeat:
+		return ErrRepeat
 	case !s.isForward():
 		return ErrAlreadyCompensated
+	}
+	if a.isSecondAttempt(s) { // the events that follow it belong to the first attempt from now on
+		s.Kind = ExtraCreate
 	}
 	if s.PendingDecision != "" {
 		a.applyPendingCancel(env, s, reason)

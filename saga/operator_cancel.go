@@ -13,10 +13,11 @@ const OperatorCancel = -1
 // ErrNotCreate is returned by CancelByOperator for a saga that a create event did not start.
 var ErrNotCreate = errors.New("the event is not a create event")
 
-// CancelByOperator compensates the lifecycle of a create saga. Events consumed later do not run, as
-// after a rejected create. If a pivot of the lifecycle has succeeded or has an unknown result, all of
-// this waits for an operator's decision. CancelByOperator may return ErrNoStep, ErrNotCreate
-// or ErrAlreadyCompensated.
+// CancelByOperator compensates the lifecycle of a create saga, together with any second attempt that
+// waits for it, or the create that it waits for. Events consumed later do not run, as after a rejected
+// create. If the lifecycle has a pivot event, or a pivot that has succeeded or has an unknown result, all
+// of this waits for an operator's decision. CancelByOperator may return ErrNoStep, ErrNotCreate or
+// ErrAlreadyCompensated.
 func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	create := a.Find(id)
 	switch {
@@ -27,10 +28,12 @@ func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	case !create.isForward():
 		return ErrAlreadyCompensated
 	}
-	covered := a.scopeOf(create)
-	if slices.ContainsFunc(covered, (*Saga).mayBePastPivot) {
-		create.PendingDecision = cmp.Or(create.PendingDecision, reason)
-		create.PendingCancelVersion = OperatorCancel // it covers more than any cancel event
+	scope := a.cancelScopeOf(create)
+	covered := forward(scope)
+	if slices.ContainsFunc(scope, (*Saga).isPivotEvent) || slices.ContainsFunc(covered, (*Saga).mayBePastPivot) {
+		first := covered[0]
+		first.PendingDecision = cmp.Or(first.PendingDecision, reason)
+		first.PendingCancelVersion = OperatorCancel // it covers more than any cancel event
 	} else {
 		a.cancelAll(env, covered, OperatorCancel, reason)
 	}

@@ -13,10 +13,10 @@ type Abort uint8
 const (
 	AbortDue       Abort = iota + 1 // an abort precedes the next poll
 	AbortSent                       // an abort has been attempted since the last poll
-	AbortUndoLater                  // the step is abandoned
+	AbortUndoLater                  // nothing waits for the step; see [Saga.UndoesLater]. It is not for pivots.
 )
 
-var abortNames = [...]string{"", "due", "sent", "not_needed"}
+var abortNames = [...]string{"", "due", "sent", "undo_later"}
 
 func (a Abort) String() string { return name(abortNames[:], int(a)) }
 
@@ -164,16 +164,25 @@ func (t *Step) awaitResult(env Env) {
 	}
 }
 
-// abandonPending abandons the pending steps that compensation need not wait for. They keep InDoubt, so
-// that a success which is delivered later is undone.
+// UndoesLater reports whether compensation proceeds without the result of pending step t, because its request
+// cannot be aborted. The step blocks no undo and no later event. It stays pending, and is undone if it succeeds.
+func (s *Saga) UndoesLater(t *Step) bool {
+	return t.Abort == AbortUndoLater && s.State.BeingCompensated() && t.Dir == Do && t.Pending() && !t.isResent()
+}
+
+// blocksLaterEvents reports whether the saga is being compensated, and has more left to do than to wait for
+// the steps that it undoes later.
+func (s *Saga) blocksLaterEvents() bool {
+	return s.State == Failing || s.State == Compensating && !s.isUndoneExcept(s.UndoesLater)
+}
+
+// abandonPending abandons the steps that would be undone later, but have no undo. They keep InDoubt, because
+// they may still succeed.
 func (s *Saga) abandonPending() bool {
-	if !s.State.BeingCompensated() {
-		return false
-	}
 	changed := false
 	for _, t := range s.Steps {
-		if t.Pending() && t.Abort == AbortUndoLater && t.State != Calling && !t.isResent() {
-			t.finish(Abandoned, "was pending, and needs no abort")
+		if s.UndoesLater(t) && t.Rules.UndoNone && t.State != Calling {
+			t.finish(Abandoned, "was pending, and has no undo")
 			t.InDoubt = true
 			changed = true
 		}

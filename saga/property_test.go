@@ -89,12 +89,18 @@ func spanEvents(t *rapid.T, b *bounds) {
 	b.spansEvents = true
 	b.repartitioned = false
 	b.late = [maxDests]bool{}
-	b.samePayloads = rapid.Bool().Draw(t, "samePayloads")
 	b.policy.KeepAfterPivot = rapid.Bool().Draw(t, "keepAfterPivot")
 	for e := 1; e < len(b.kinds); e++ {
-		if rapid.IntRange(0, 3).Draw(t, "create") == 0 {
-			b.kinds[e] = saga.Create
+		kinds := []saga.EventKind{saga.Change, saga.Change, saga.Change, saga.Change, saga.Create, saga.Create, saga.Repeat}
+		b.kinds[e] = rapid.SampledFrom(kinds).Draw(t, "kind")
+	}
+	for d := range b.rules {
+		receivesCreate := false
+		for e := range b.plans {
+			receivesCreate = receivesCreate || b.kinds[e] == saga.Create && b.planned(e, d)
 		}
+		b.rules[d].PivotEvent = b.rules[d].Pivot && !receivesCreate && rapid.Bool().Draw(t, "pivotEvent")
+		b.rules[d].ParkRejections = !b.rules[d].IgnoreRejections && rapid.IntRange(0, 3).Draw(t, "parkRejections") == 0
 	}
 }
 

@@ -17,9 +17,10 @@ func (w *world) before() {
 		was.held = false
 		was.rejected = false
 		was.kept = false
-		was.repeat = false
+		was.extra = false
 		was.timedOut = false
 		was.pending = 0
+		was.debts = 0
 		if s == nil {
 			continue
 		}
@@ -30,11 +31,14 @@ func (w *world) before() {
 		was.held = s.PendingDecision != ""
 		was.kept = s.Kept()
 		was.timedOut = s.TimedOut
-		was.repeat = s.Kind == saga.Repeat
+		was.extra = s.Kind == saga.ExtraCreate
 		for _, t := range s.Steps {
 			was.rejected = was.rejected || s.State == saga.Running && t.Dir == saga.Do && isRejected(t)
 			if t.Pending() {
 				was.pending |= inDoubtBit(t)
+			}
+			if s.State == saga.Running && t.Dir == saga.Do && t.Rules.ParkRejections && isRejected(t) {
+				was.debts |= inDoubtBit(t)
 			}
 			if t.InDoubt {
 				was.inDoubt |= inDoubtBit(t)
@@ -54,7 +58,7 @@ func (w *world) checkAction(m action) (requested uint8) {
 	}
 	w.checkForward(m)
 	if m.kind != actCancel { // which reads the creates and then compensates them
-		w.checkNewRepeats()
+		w.checkNewExtraCreates(m)
 	}
 	if w.b.outcomes {
 		return requested
@@ -73,8 +77,7 @@ func (w *world) checkAction(m action) (requested uint8) {
 			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip &&
 				m.kind != actNotFound && m.kind != actReclassify && m.kind != actReclassifyAsRetry &&
 				m.kind != actDeliver && m.kind != actStillPending && !m.resolves(e, t) && !t.UndoByKey &&
-				!(w.b.resends > 0 && t.State == saga.Succeeded) &&
-				!(s.IsIgnoredRepeat() && !was.repeat) {
+				!(w.b.resends > 0 && t.State == saga.Succeeded) {
 				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}
@@ -95,6 +98,7 @@ func (w *world) checkForward(m action) {
 		}
 		was := &w.was[e]
 		w.checkTimeout(m, s)
+		w.checkDebt(m, s)
 		if was.past && (was.state == saga.Running || was.state == saga.Completed) &&
 			s.State.BeingCompensated() && m.kind != actCompensate {
 			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)
@@ -125,16 +129,16 @@ func (w *world) published() [maxEvents]publishedKinds {
 // checkPublished checks that every change visible to consumers is published exactly once (G1).
 func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	was := &w.was[e]
-	if s.IsIgnoredRepeat() {
-		if s.Revision != 0 && was.revision == 0 { // it may have been overdue while it was still a create
-			w.violate("e%d is an ignored repeat, but has an outcome", e+1)
+	if s.Kind == saga.Repeat {
+		if s.Revision != was.revision {
+			w.violate("e%d is a repeat, but has an outcome", e+1)
 		}
 		return
 	}
 	if kept := s.Kept() && !was.kept; kept != (sent[saga.SagaKept] == 1) {
 		w.violate("G1: e%d published SagaKept %d times", e+1, sent[saga.SagaKept])
 	}
-	w.checkPendingPublished(s, sent[saga.SagaPending])
+	w.checkPendingPublished(s, sent)
 	turned := func(to saga.State) int {
 		if was.state != to && s.State == to {
 			return 1

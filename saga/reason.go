@@ -23,8 +23,12 @@ const (
 	ReasonRejectedResend ReasonCode = "rejected_resend"
 	// ReasonCanceledFirst marks a parked step of a create that arrived after a cancel which canceled no create.
 	ReasonCanceledFirst ReasonCode = "canceled_first"
-	// ReasonRepeated marks a skipped or parked step of a repeated create.
-	ReasonRepeated ReasonCode = "repeated_create"
+	// ReasonRepeated marks a skipped step of a [Repeat].
+	ReasonRepeated ReasonCode = "repeated"
+	// ReasonUncompared marks a parked step of an event that may or may not be a [Repeat].
+	ReasonUncompared ReasonCode = "uncompared"
+	// ReasonExtraCreate marks a parked step of an [ExtraCreate].
+	ReasonExtraCreate ReasonCode = "extra_create"
 	// ReasonMissingResponse marks a parked step that reads a response which never existed or is no longer stored.
 	ReasonMissingResponse ReasonCode = "missing_response"
 	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
@@ -88,13 +92,17 @@ const (
 	ReasonHandlerError ReasonCode = "handler_error"
 )
 
+// ParksWholeEvent reports whether the code stops all steps of a saga for one reason, which is that its event may
+// have to make no calls at all.
+func (c ReasonCode) ParksWholeEvent() bool { return c == ReasonUncompared || c == ReasonExtraCreate }
+
 // ReasonCodes lists the codes that a step can have while it is unfinished.
 var ReasonCodes = []ReasonCode{
-	ReasonRejected, ReasonHeld, ReasonRejectedResend, ReasonCanceledFirst, ReasonRepeated, ReasonMissingResponse, ReasonUnsafeToResend,
-	ReasonKeyExpired, ReasonCredentialChanged, ReasonUnresolved, ReasonRetriesExhausted, ReasonPendingTimeout, ReasonWorkerCrashed,
-	ReasonHistoryLost, ReasonSuperseded, ReasonNoRequest, ReasonErased, ReasonUnreadableEvent, ReasonEventTooLarge, ReasonUnauthorized,
-	ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout, ReasonConnectionClosed,
-	ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
+	ReasonRejected, ReasonHeld, ReasonRejectedResend, ReasonCanceledFirst, ReasonUncompared, ReasonExtraCreate, ReasonMissingResponse,
+	ReasonUnsafeToResend, ReasonKeyExpired, ReasonCredentialChanged, ReasonUnresolved, ReasonRetriesExhausted, ReasonPendingTimeout,
+	ReasonWorkerCrashed, ReasonHistoryLost, ReasonSuperseded, ReasonNoRequest, ReasonErased, ReasonUnreadableEvent, ReasonEventTooLarge,
+	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
+	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what Ebb did

@@ -127,7 +127,8 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.admitCancel(p.Version, p.Reason)
 	covered := forwardBelow(a.Sagas, p.Version)
-	if !a.meetsPivot(covered) {
+	followsPivotEvent := slices.ContainsFunc(covered, func(s *Saga) bool { return a.followsPivotEvent(s, p.Version) })
+	if !followsPivotEvent && !a.meetsPivot(covered) {
 		a.cancelAll(env, covered, p.Version, p.Reason)
 	}
 }

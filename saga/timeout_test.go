@@ -22,7 +22,7 @@ func awaited(b *bounds) {
 	b.maxElapsedExpires = true
 }
 
-func needsNoAbort(b *bounds) { b.abort = saga.AbortUndoLater }
+func undoLater(b *bounds) { b.abort = saga.AbortUndoLater }
 
 // Whatever the order of payment, timeout, abort, cancel and callback, a compensated saga has no effect.
 func TestG09_TimeoutsAndAborts(t *testing.T) {
@@ -40,9 +40,26 @@ func TestG09_TimeoutsAndAborts(t *testing.T) {
 		"resent":                        orders(single, abortable, faults(1), resends(1)),
 		"callbacks only":                orders(chain, awaited, faults(2)),
 		"callbacks only, hold":          orders(chain, awaited, faults(1), hold, retries(1), compensations(1)),
-		"not needed, polled":            orders(chain, both, abortable, needsNoAbort, faults(2)),
-		"not needed, callbacks only":    orders(chain, awaited, needsNoAbort, faults(2)),
-		"not needed, resent":            orders(single, awaited, needsNoAbort, faults(1), resends(1)),
+	})
+}
+
+// A request that cannot be aborted delays nothing, and is undone if it succeeds after all.
+func TestG07_UndoLater(t *testing.T) {
+	t.Parallel()
+	both := asynchronous(polls | callbacks)
+	checkAll(t, map[string]bounds{
+		"polled":                 orders(chain, both, abortable, undoLater, faults(2)),
+		"callbacks only":         orders(chain, awaited, undoLater, faults(2)),
+		"callbacks only, hold":   orders(awaited, undoLater, faults(1), hold),
+		"no undo":                orders(chain, awaited, undoLater, faults(2), undoNone(1)),
+		"resent":                 orders(single, awaited, undoLater, faults(1), resends(1)),
+		"never ends, resolved":   orders(chain, abortable, undoLater, faults(1), maxElapsedExpires, retries(1), resolutions(1)),
+		"a later event":          orders(abortable, undoLater, faults(2), cancelAt(15)),
+		"another card":           anotherCard(abortable, undoLater, faults(2), cancelAt(15)),
+		"another card, time out": anotherCard(abortable, undoLater, faults(1), cancelAt(0)),
+		"another card, restored": anotherCard(abortable, undoLater, faults(1), cancelAt(15), loss),
+		"shipped":                createdTwice(abortable, undoLater, faults(1), cancelAt(15), pivotEvent),
+		"queue heads only":       orders(headsOnly, plans([]saga.Rules{after()}, []int{0}, []int{0}, []int{0}), abortable, undoLater, faults(2)),
 	})
 }
 
@@ -55,7 +72,7 @@ func TestLifecycle_Timeouts(t *testing.T) {
 		"callbacks only":            checkout(awaited, faults(1)),
 		"beside a pivot":            checkout(pivotInCreate, abortable, faults(1)),
 		"queue heads only":          authorizedTwice(abortable, faults(1), headsOnly, cancelAt(0)),
-		"after a repeat":            createdTwice(abortable, faults(1), samePayloads),
+		"a second attempt":          createdTwice(abortable, faults(1)),
 	})
 }
 
@@ -64,10 +81,10 @@ func TestG12_LostTimeout(t *testing.T) {
 	t.Parallel()
 	twoSteps := func(b *bounds) { b.plans = [][]int{{authorize}, {capture}} }
 	checkAll(t, map[string]bounds{
-		"one event":      orders(chain, abortable, faults(1), loss, cancelAt(0)),
-		"shipped waits":  checkout(twoSteps, abortable, faults(1), loss, cancelAt(0)),
-		"a cancel waits": checkout(twoSteps, abortable, faults(1), loss),
-		"callbacks only": checkout(twoSteps, awaited, faults(1), loss, cancelAt(0)),
-		"after a repeat": createdTwice(abortable, faults(1), loss, samePayloads, cancelAt(0)),
+		"one event":        orders(chain, abortable, faults(1), loss, cancelAt(0)),
+		"shipped waits":    checkout(twoSteps, abortable, faults(1), loss, cancelAt(0)),
+		"a cancel waits":   checkout(twoSteps, abortable, faults(1), loss),
+		"callbacks only":   checkout(twoSteps, awaited, faults(1), loss, cancelAt(0)),
+		"a second attempt": createdTwice(abortable, faults(1), loss, cancelAt(0)),
 	})
 }

@@ -160,16 +160,19 @@ const (
 	Create EventKind = iota + 1
 	Change
 	Canceling
-	// Repeat is a create that arrived while another create was running or completed. It belongs to that
-	// create's lifecycle, like a change. No Event has this kind.
+	// Repeat is an event of any kind that is the same as one that its aggregate has stored before. Its saga
+	// completes at once, makes no calls, has no outcome, and takes no part in any lifecycle.
 	Repeat
+	// ExtraCreate is a create that is not a repeat, but cannot run because another create stands. It belongs
+	// to that create's lifecycle, like a change. No Event has this kind.
+	ExtraCreate
 )
 
-var eventKindNames = [...]string{"", "create", "change", "cancel", "repeat"}
+var eventKindNames = [...]string{"", "create", "change", "cancel", "repeat", "extra_create"}
 
 func (r EventKind) String() string { return name(eventKindNames[:], int(r)) }
 
-// ParseEventKind parses `create`, `change`, `cancel` or `repeat`.
+// ParseEventKind parses `create`, `change`, `cancel`, `repeat` or `extra_create`.
 func ParseEventKind(s string) (EventKind, error) {
 	n, err := parse(eventKindNames[:], s, "event kind")
 	return EventKind(n), err

@@ -34,7 +34,8 @@ const noLimit = 1 << 20
 
 // bounds defines the world to explore and the failure budgets of each history.
 type bounds struct {
-	// plans lists each event's destinations, in version order. roles lists each event's kind.
+	// plans lists each event's destinations, in version order. kinds lists each event's kind. As in the
+	// store, an event is a repeat regardless of what has become of its original.
 	plans [][]int
 	kinds []saga.EventKind
 	// rules holds the rules of destinations A, B, C and D.
@@ -43,6 +44,8 @@ type bounds struct {
 	undoMode [maxEvents][maxDests]saga.UndoMode
 	// skip marks steps that have nothing to send.
 	skip [maxEvents][maxDests]bool
+	// uncompared marks events that lack the value by which repeats are recognized.
+	uncompared [maxEvents]bool
 	// late marks destinations that are in no plan and are added to sagas by an operator.
 	late [maxDests]bool
 	// never marks destinations that never consume an event.
@@ -61,8 +64,6 @@ type bounds struct {
 	// lateCancel lets later events overtake the cancel, as they do while it is a dead letter.
 	lateCancel bool
 	policy     saga.Policy
-	// samePayloads makes all creates equal.
-	samePayloads bool
 	// operatorCancels makes an operator cancel a create instead of compensating it, unless it awaits a
 	// decision. It excludes cancel.
 	operatorCancels bool
@@ -267,9 +268,10 @@ type world struct {
 		held      bool
 		rejected  bool
 		kept      bool
-		repeat    bool
+		extra     bool
 		timedOut  bool
 		pending   uint8
+		debts     uint8
 	}
 	// restoring is set while a recovery ingests events.
 	restoring bool
@@ -288,7 +290,7 @@ func newWorld(b *bounds) *world {
 		if b.maxElapsedExpires {
 			w.rules[d].MaxElapsed = time.Microsecond
 		}
-		if b.timeouts && !w.rules[d].IgnoreRejections {
+		if b.timeouts && !w.rules[d].IgnoreRejections && !w.rules[d].ParkRejections {
 			w.rules[d].PendingTimeout = time.Microsecond
 			w.rules[d].CompensateOnTimeout = true
 		}
@@ -314,7 +316,6 @@ func newWorld(b *bounds) *world {
 func (w *world) env() saga.Env {
 	env := saga.Env{Now: w.now, OnHold: func(*saga.Step) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
 	env.Credential = w.credential()
-	env.SamePayload = func(_, _ saga.ID) bool { return w.b.samePayloads }
 	env.Restoring = w.restoring
 	return env
 }

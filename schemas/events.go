@@ -33,7 +33,7 @@ type SagaEvent struct {
 	SagaID       uuid.UUID          `avro:"sagaId"`
 	AggregateID  string             `avro:"aggregateId"`
 	BegunBy      string             `avro:"eventType"` // type of the event that started the saga
-	EventRole    string             `avro:"eventRole"` // its kind: create, change, cancel or repeat
+	EventRole    string             `avro:"eventRole"` // its kind: create, change, cancel or extra_create
 	Revision     int64              `avro:"revision"`  // increases with each saga event
 	Reason       string             `avro:"reason,omitzero"`
 	Destinations []DestinationState `avro:"destinations"`

@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -64,6 +65,13 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	t.Parallel()
 	c := newWhyFixture(t)
 	cfg := inspectConfig(testkit.Env(c.pool), c.store)
+	uniqueBy := func(rule string) {
+		spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: "+rule+" }"))
+		require.NoError(t, err)
+		_, err = c.store.RegisterSource(t.Context(), spec)
+		require.NoError(t, err)
+	}
+	uniqueBy("$.shopRef")
 	c.apply("stock", schemas.EventOrderCreated, "", saga.Rules{})
 	for _, name := range []string{"crm", "stock"} {
 		c.ingest(name, schemas.EventOrderCreated, "1", 1)
@@ -71,7 +79,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	}
 
 	ignored := c.ingest("crm", schemas.EventOrderCreated, "1", 2)
-	c.requireWhy("order/1", "^order 1: Completed. 2 steps succeeded. A repeated create event was ignored.$", "")
+	c.requireWhy("order/1", "^order 1: Completed. 2 steps succeeded. A repeated event was ignored.$", "")
 	c.requireWhy(ignored.String(), "^matched event ID in order 1: Repeat ignored", "")
 	listed, err := inspect.ListSagas(t.Context(), cfg, inspect.Filter{}, saga.ID{}, 10)
 	require.NoError(t, err)
@@ -80,33 +88,33 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 1, work.Sagas.Finished)
 
-	c.exec(`UPDATE ebb.events SET digest = NULL, body = '{"total":2}' WHERE aggregate_version = 1`)
+	uniqueBy("id")
 	parked := c.ingest("crm", schemas.EventOrderCreated, "1", 3)
 	repeats, err := c.store.CountRepeats(t.Context(), time.Hour)
 	require.NoError(t, err)
-	require.Equal(t, map[string]int64{"order": 2}, repeats)
+	require.Equal(t, map[string]int64{"order": 1}, repeats)
 
 	preview := func(action bulk.Action, f inspect.Filter) bulk.Plan {
 		plan, err := bulk.Preview(t.Context(), cfg, bulk.Selection{Action: action, Filter: f}, 0, nil)
 		require.NoError(t, err)
 		return plan
 	}
-	require.Zero(t, preview(bulk.Retry, inspect.Filter{Destination: "crm"}).Items, "a retry after an outage must not send a repeat")
+	require.Zero(t, preview(bulk.Retry, inspect.Filter{Destination: "crm"}).Items, "a retry after an outage must not send an extra create")
 	c.exec("UPDATE ebb.events SET amount = aggregate_version, currency = 'EUR'")
 	retry := preview(bulk.Retry, inspect.Filter{ID: parked.String()})
 	require.Equal(t, "Retry 2 steps (2 would make a create's call a second time)", retry.Summary)
 	require.Contains(t, retry.Steps[0].Reason, "a second time")
-	require.Equal(t, []bulk.Total{{Aggregates: 1, Currency: "EUR", Amount: "3"}}, retry.Totals, "the amount is that of the repeat")
+	require.Equal(t, []bulk.Total{{Aggregates: 1, Currency: "EUR", Amount: "3"}}, retry.Totals, "the amount is that of the extra create")
 	c.apply("audit", schemas.EventOrderCreated, "", saga.Rules{})
 	require.Len(t, preview(bulk.Replay, inspect.Filter{ID: "order/1", Destination: "audit"}).Steps, 1, "a backfill omits repeats")
 
 	causes, err := inspect.StoppedCauses(t.Context(), cfg)
 	require.NoError(t, err)
-	require.Len(t, causes, 1, "a repeat is one problem, however many destinations it has")
+	require.Len(t, causes, 1, "an extra create is one problem, however many destinations it has")
 	require.Equal(t, "Created twice", causes[0].Headline.Title)
 
 	c.requireWhy("order/1", "^order 1: Created twice",
-		"ebb saga resolve "+parked.String()+" --skip --reason TEXT # to dismiss the repeat; to send it as a change: `ebb saga retry ")
+		"ebb saga resolve "+parked.String()+" --skip --reason TEXT # to dismiss the second event; to send it as a change: `ebb saga retry ")
 	ctx, stop := context.WithCancel(t.Context())
 	var runner sync.WaitGroup
 	defer runner.Wait()
@@ -117,5 +125,5 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	require.Eventually(t, func() bool {
 		v, err := c.store.SagaOf(ctx, parked)
 		return err == nil && v.State == saga.Completed.String() && v.Attention == ""
-	}, time.Minute, 20*time.Millisecond, "one command dismisses all steps of the repeat")
+	}, time.Minute, 20*time.Millisecond, "one command dismisses all steps of the extra create")
 }

@@ -110,7 +110,7 @@ func (d Decision) newRetryPlan(ctx context.Context, cfg inspect.StatusConfig) (P
 	return plan, plan.Require()
 }
 
-// skipsSaga reports whether the decision skips all parked steps of its saga, as for a repeated create.
+// skipsSaga reports whether the decision skips all parked steps of its saga, as for an extra create.
 func (d Decision) skipsSaga() bool { return d.Action == inspect.Skip && d.Destination == "" }
 
 func (d Decision) skipSelection() Selection {

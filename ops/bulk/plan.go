@@ -266,7 +266,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
-	if n := p.repeatedCreateCalls(); n > 0 {
+	if n := p.extraCreateCalls(); n > 0 {
 		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", n)
 	}
 	p.plan.Totals, err = TotalsOf(ctx, p.pool, sagaIDs(steps))
@@ -277,11 +277,11 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	return err
 }
 
-// repeatedCreateCalls returns the number of planned calls whose event repeats a create.
-func (p *planner) repeatedCreateCalls() int {
+// extraCreateCalls returns the number of planned calls whose event is an extra create.
+func (p *planner) extraCreateCalls() int {
 	n := 0
 	for _, entry := range p.plan.Steps {
-		if entry.Reason == reasonRepeatsCreate {
+		if entry.Reason == reasonExtraCreate {
 			n += entry.Steps
 		}
 	}

@@ -39,12 +39,12 @@ func timeBound(t time.Time, unbounded pgtype.InfinityModifier) pgtype.Timestampt
 const sagaSteps = "ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.events e ON e.id = o.id"
 
 // retryQuery also selects a step whose unmatched response is being looked up, which can take hours.
-// It selects a repeated create only by its saga ID or its code. Otherwise a retry after an outage would
-// charge those orders again.
+// It selects an extra create or an uncompared event only by its saga ID or its code. Otherwise a retry after
+// an outage would charge those orders again.
 func retryQuery(p inspect.Predicate) string {
 	condition := `(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')`
-	if p.Target.Saga == (saga.ID{}) && p.Code != saga.ReasonRepeated {
-		condition += ` AND t.reason_code <> '` + string(saga.ReasonRepeated) + `'`
+	if p.Target.Saga == (saga.ID{}) && !p.Code.ParksWholeEvent() {
+		condition += ` AND NOT ` + inspect.WholeEventSQL
 	}
 	return stepsQuery(condition + p.Steps())
 }
@@ -85,7 +85,7 @@ WHERE s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND created.crea
 	AND s.id NOT IN (SELECT unnest(@exceptedSagas::text[])::uuid)` + p.CustomerCondition("created") + `
 	AND EXISTS (SELECT FROM ebb.sagas o JOIN ebb.events e USING (id)
 		WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id AND o.aggregate_version >= s.aggregate_version
-			AND (o.id = s.id OR o.kind <> 'create') AND NOT ` + sagastore.IgnoredRepeatSQL + p.Sagas() + `)`
+			AND (o.id = s.id OR o.kind <> 'create') AND NOT ` + sagastore.RepeatSQL + p.Sagas() + `)`
 }
 
 func replayQuery(p inspect.Predicate) string {
@@ -93,14 +93,14 @@ func replayQuery(p inspect.Predicate) string {
 		subscribedEvents(p) + " AND NOT " + hasReceived
 }
 
-// subscribedEvents selects the events that the destination subscribes to, except repeated creates. An
-// event that no destination has received has no saga.
+// subscribedEvents selects the events that the destination subscribes to, except repeats and extra creates.
+// An event that no destination has received has no saga.
 func subscribedEvents(p inspect.Predicate) string {
 	p.Destination = "" // it is the receiver, which has no step yet
 	return `FROM ebb.events e LEFT JOIN ebb.sagas o ON o.id = e.id
 JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate
 	AND e.type = ANY (d.event_types)
-WHERE coalesce(o.state, 'RUNNING') IN ('RUNNING', 'COMPLETED') AND o.kind IS DISTINCT FROM 'repeat'` + p.Events()
+WHERE coalesce(o.state, 'RUNNING') IN ('RUNNING', 'COMPLETED') AND coalesce(o.kind, '') NOT IN ('repeat', 'extra_create')` + p.Events()
 }
 
 // hasReceived is the condition that the destination has a step for one of subscribedEvents.

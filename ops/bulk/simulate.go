@@ -79,7 +79,7 @@ func (p *planner) describeResult(r sagastore.Released) []PlannedStep {
 // resolves reports whether the plan records an operator's resolution.
 func (p *planner) resolves() bool { return p.action == Resolve || p.action == Decide }
 
-const reasonRepeatsCreate = "the event repeats a create, so this makes the create's call a second time"
+const reasonExtraCreate = "the aggregate was already created, so this makes the create's call a second time"
 
 func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 	entry := newPlannedStep(r.Saga, r.Dest, r.Dir, p.effect(r))
@@ -88,8 +88,8 @@ func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 		entry.Reason = r.Err.Error()
 	case r.Reclassified != 0:
 		entry.Reason = reclassifiedReason(r.Reclassified)
-	case r.RepeatsCreate && entry.Effect == Call:
-		entry.Reason = reasonRepeatsCreate
+	case r.ExtraCreate && entry.Effect == Call:
+		entry.Reason = reasonExtraCreate
 	case p.resolves() && r.Dir == saga.Undo:
 		entry.Reason = "the undo " + p.resolution.Verdict()
 	case p.resolves():

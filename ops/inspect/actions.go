@@ -15,7 +15,7 @@ import (
 type Action string
 
 // Action values. Those before Keep apply to a step, and the rest to a saga. Retry and Skip also apply to the
-// whole saga of a repeated create.
+// whole saga of an extra create or an uncompared event.
 const (
 	Retry           Action = "retry"
 	Happened        Action = "happened"
@@ -134,20 +134,30 @@ func allowedActions(
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, conflicts, parked, others), nil
 	}
-	return slices.Concat(conflicts, repeatActions(s), parked, others, undo), nil
+	return slices.Concat(conflicts, wholeEventActions(a, s), parked, others, undo), nil
 }
 
-// repeatActions returns the actions on all parked steps of a repeated create, most useful first.
-func repeatActions(s *saga.Saga) []AvailableAction {
+// wholeEventActions returns the actions on all parked steps of an event that may have to make no calls, most useful first.
+func wholeEventActions(a *saga.Aggregate, s *saga.Saga) []AvailableAction {
 	parked := slices.DeleteFunc(slices.Clone(s.Steps), func(t *saga.Step) bool { return t.State != saga.Parked })
-	if len(parked) == 0 || slices.ContainsFunc(parked, func(t *saga.Step) bool { return t.Code != saga.ReasonRepeated }) {
+	if len(parked) == 0 || slices.ContainsFunc(parked, func(t *saga.Step) bool { return !t.Code.ParksWholeEvent() }) {
 		return nil
 	}
-	id := s.ID.String()
-	if parked[0].Superseded {
-		return []AvailableAction{skipRepeatAction(id), sendRepeatAction(id)}
+	send := sendEventAction(s.ID.String(), parked[0].Code)
+	skip := skipEventAction(s.ID.String(), parked[0].Code)
+	if isProbablyNew(a, s, parked[0]) {
+		return []AvailableAction{send, skip}
 	}
-	return []AvailableAction{sendRepeatAction(id), skipRepeatAction(id)} // it follows a cancel, so it is probably a new order
+	return []AvailableAction{skip, send}
+}
+
+// isProbablyNew reports whether the event of a step whose code parks the whole event should probably be sent. An extra
+// create that is not superseded follows a cancel. An uncompared event that is the first of its type has nothing to repeat.
+func isProbablyNew(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
+	if t.Code == saga.ReasonExtraCreate {
+		return !t.Superseded
+	}
+	return !slices.ContainsFunc(a.Sagas, func(other *saga.Saga) bool { return other.Version < s.Version && other.EventType == s.EventType })
 }
 
 // stepActions returns the actions that a step allows, most useful first.

@@ -62,8 +62,8 @@ func (x *explainer) command(t sagastore.StepView, action Action) string {
 // parkedAdvice returns the suggested command for a parked step.
 func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 	switch x.storedStep(t).Code {
-	case saga.ReasonRepeated:
-		return x.repeatAdvice(t)
+	case saga.ReasonExtraCreate, saga.ReasonUncompared:
+		return x.wholeEventAdvice(t)
 	case saga.ReasonMissingResponse:
 		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
 			"`; after correcting the file, or if the earlier step has succeeded since: `" +
@@ -97,14 +97,21 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 	return retry
 }
 
-// repeatAdvice returns the suggested command for a parked step of a repeat. One that is not superseded follows a cancel.
-func (x *explainer) repeatAdvice(t sagastore.StepView) string {
+// wholeEventAdvice returns the suggested command for a step whose code parks the whole event.
+func (x *explainer) wholeEventAdvice(t sagastore.StepView) string {
 	retry := suggest.RetrySaga(x.saga.ID)
 	skip := suggest.SkipSaga(x.saga.ID)
-	if x.storedStep(t).Superseded {
-		return skip.String() + " # to dismiss the repeat; to send it as a change: " + retry.Code()
+	step := x.storedStep(t)
+	isNew := isProbablyNew(x.aggregate, x.stored, step)
+	switch {
+	case step.Code == saga.ReasonUncompared && isNew:
+		return retry.String() + " # it is the first event of its type; correct the event or unique_by for later ones"
+	case step.Code == saga.ReasonUncompared:
+		return skip.String() + " # if it repeats an earlier " + x.saga.EventType + " event; if it is new: " + retry.Code()
+	case isNew:
+		return retry.String() + " # if it is a new " + Noun([]string{x.saga.Aggregate}) + "; otherwise: " + skip.Code()
 	}
-	return retry.String() + " # if it is a new " + Noun([]string{x.saga.Aggregate}) + "; otherwise: " + skip.Code()
+	return skip.String() + " # to dismiss the second event; to send it as a change: " + retry.Code()
 }
 
 // abandonCommand returns the command that keeps a step from being called.
@@ -128,7 +135,7 @@ func (x *explainer) dropResendHint(t sagastore.StepView) string {
 func (x *explainer) groupAdvice(t sagastore.StepView) string {
 	step := x.storedStep(t)
 	switch step.Code {
-	case saga.ReasonCanceledFirst, saga.ReasonRepeated: // each needs a decision of its own
+	case saga.ReasonCanceledFirst, saga.ReasonExtraCreate, saga.ReasonUncompared: // each needs a decision of its own
 		return t.Next
 	}
 	group := suggest.Steps{

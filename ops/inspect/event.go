@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -23,14 +24,17 @@ type Event struct {
 	CreatedAt       time.Time
 	// Cancels reports whether the event cancels its aggregate.
 	Cancels bool
-	Body    string // masked JSON with exact numbers, or ""
-	Note    string // why a stored body is masked or not shown
+	// RepeatsCancel reports whether the event is the same as an earlier cancel, and was therefore not applied.
+	RepeatsCancel bool
+	Body          string // masked JSON with exact numbers, or ""
+	Note          string // why a stored body is masked or not shown
 }
 
 // eventsSQL selects the events of the sagas $3, and the latest cancels of the aggregate $1/$2. A cancel has a
 // saga, and a body, only if a destination subscribes to it.
 const eventsSQL = `SELECT coalesce(e.id, c.event_id), coalesce(e.published_id, c.published_id), coalesce(e.type, c.type),
-	coalesce(c.version, e.aggregate_version), coalesce(e.created_at, c.created_at), c.event_id IS NOT NULL,
+	coalesce(c.version, e.aggregate_version), coalesce(e.created_at, c.created_at),
+	coalesce(NOT c.repeats, false), coalesce(c.repeats, false),
 	e.id IS NOT NULL, coalesce(e.encrypted, false), CASE WHEN length(e.body) <= $4 THEN e.body END
 FROM (SELECT * FROM ebb.events WHERE id = ANY ($3::text[]::uuid[])) e
 FULL JOIN (SELECT * FROM ebb.cancels WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY version DESC LIMIT 50) c
@@ -64,7 +68,8 @@ func (m eventMasks) scanEvent(row pgx.CollectableRow, source string, decrypt boo
 	var id saga.ID
 	var stored, encrypted bool
 	var content []byte
-	err := row.Scan((*[16]byte)(&id), &e.PublishedID, &e.Type, &e.Version, &e.CreatedAt, &e.Cancels, &stored, &encrypted, &content)
+	err := row.Scan((*[16]byte)(&id), &e.PublishedID, &e.Type, &e.Version, &e.CreatedAt, &e.Cancels, &e.RepeatsCancel,
+		&stored, &encrypted, &content)
 	if err != nil {
 		return Event{}, err
 	}
@@ -91,4 +96,9 @@ func (m eventMasks) scanEvent(row pgx.CollectableRow, source string, decrypt boo
 		e.Note = "Values that may reach a destination's redacted fields are masked."
 	}
 	return e, nil
+}
+
+// RepeatHeadline returns the headline of an event that is the same as an earlier one.
+func RepeatHeadline(eventType string) wording.Headline {
+	return wording.Headline{Title: titleRepeatIgnored, Detail: "The " + eventType + " event had already been received"}
 }

@@ -47,22 +47,22 @@ func DescribeTotals(totals []Total) string {
 }
 
 // totalsSQL counts each selected create event. An aggregate with only other events counts once,
-// with the amount of the create event that precedes them. If they include repeated creates, which have
+// with the amount of the create event that precedes them. If they include extra creates, which have
 // their own amounts, those count instead. %s selects event IDs.
 const totalsSQL = `WITH selected AS MATERIALIZED (
 	SELECT id, aggregate_type, aggregate_id, aggregate_version, is_create FROM ebb.events WHERE id IN (%s)
 ), others AS (
 	SELECT aggregate_type, aggregate_id, max(aggregate_version) AS version,
-		array_agg(id) FILTER (WHERE NOT is_create AND (SELECT s.kind FROM ebb.sagas s WHERE s.id = selected.id) = 'repeat') AS repeats
+		array_agg(id) FILTER (WHERE NOT is_create AND (SELECT s.kind FROM ebb.sagas s WHERE s.id = selected.id) = 'extra_create') AS extras
 	FROM selected GROUP BY 1, 2 HAVING NOT bool_or(is_create)
 ), creates AS (
 	SELECT id FROM selected WHERE is_create
 	UNION ALL
-	SELECT unnest(repeats) FROM others
+	SELECT unnest(extras) FROM others
 	UNION ALL
 	SELECT (SELECT s.id FROM ebb.sagas s WHERE s.aggregate_type = a.aggregate_type AND s.aggregate_id = a.aggregate_id
 		AND s.aggregate_version <= a.version AND s.kind = 'create' ORDER BY s.aggregate_version DESC LIMIT 1)
-	FROM others a WHERE repeats IS NULL
+	FROM others a WHERE extras IS NULL
 )
 SELECT count(*), coalesce(currency, ''), coalesce(sum(amount)::text, '') FROM (
 	SELECT e.currency, e.amount FROM creates c LEFT JOIN ebb.events e ON e.id = c.id AND e.amount IS NOT NULL

@@ -358,7 +358,7 @@ func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, l
 		}
 	}
 	sql := "SELECT e.id FROM ebb.events e JOIN ebb.sagas o USING (id) WHERE true" + p.Sagas() +
-		when(p.Target.Saga == saga.ID{}, "NOT "+sagastore.IgnoredRepeatSQL) +
+		when(p.Target.Saga == saga.ID{}, "NOT "+sagastore.RepeatSQL) +
 		when(paged, "(e.created_at, e.id) < ((SELECT created_at FROM ebb.events WHERE id = @after::uuid), @after::uuid)") +
 		" ORDER BY " + sortKey("e.created_at", p.sparse()) + " DESC, e.id DESC LIMIT @limit"
 	ids, err := queryFiltered(ctx, cfg.Pool, p, sql, pgx.NamedArgs{"after": after.String(), "limit": limit},

@@ -137,7 +137,7 @@ func whyTarget(ctx context.Context, cfg StatusConfig, t Target) (Explanation, er
 // or else the first waiting one, or else the latest rejected change, or else the latest create if it was compensated, or
 // else the latest saga.
 func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
-	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" && needsAttention(s) && !isRepeat(s) }); i >= 0 {
+	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" && needsAttention(s) && !isSurplus(s) }); i >= 0 {
 		return &sagas[i]
 	}
 	if i := slices.IndexFunc(sagas, needsAttention); i >= 0 {
@@ -152,7 +152,7 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 		}
 	}
 	end := len(sagas) - 1
-	for end > 0 && isRepeat(sagas[end]) {
+	for end > 0 && isSurplus(sagas[end]) {
 		end--
 	}
 	last := &sagas[end]

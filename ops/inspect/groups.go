@@ -25,9 +25,12 @@ const doubtStepsSQL = `SELECT * FROM (
 ) t WHERE in_doubt AND response_kind NOT IN ('polled', 'awaited')
 	AND first_attempt_at < statement_timestamp() - interval '` + doubtThreshold + `'`
 
+// WholeEventSQL is saga.ReasonCode.ParksWholeEvent for the step t.
+const WholeEventSQL = `t.reason_code IN ('` + string(saga.ReasonUncompared) + `', '` + string(saga.ReasonExtraCreate) + `')`
+
 // groupsSQL groups the steps that require operator action or stay in doubt, and the cancels that await a
 // decision. Each group has an example: its oldest saga, preferring one in doubt, whose advice is more cautious.
-// A repeated create stops at all destinations for one reason, so its group has no destination.
+// An extra create or an uncompared event stops at all destinations for one reason, so its group has no destination.
 const groupsSQL = `WITH problems AS ( -- one branch per partial index
 	SELECT '` + string(Decision) + `' AS kind, t.updated_at AS since, t.* FROM ebb.steps t WHERE state = 'PARKED'
 	UNION ALL
@@ -36,7 +39,7 @@ const groupsSQL = `WITH problems AS ( -- one branch per partial index
 	UNION ALL
 	SELECT '` + string(InDoubt) + `', t.first_attempt_at, t.* FROM (` + doubtStepsSQL + `) t
 )
-SELECT t.kind, s.aggregate_type, CASE t.reason_code WHEN '` + string(saga.ReasonRepeated) + `' THEN '' ELSE t.destination END,
+SELECT t.kind, s.aggregate_type, CASE WHEN ` + WholeEventSQL + ` THEN '' ELSE t.destination END,
 	t.direction, ` + codeSQL + `, ` + errorSQL + `, min(t.since),
 	(array_agg(t.saga_id ORDER BY t.in_doubt DESC, t.since))[1], min(t.next_attempt_at) FILTER (WHERE t.state IN ('READY', 'RESOLVING'))
 FROM problems t JOIN ebb.sagas s ON s.id = t.saga_id GROUP BY 1, 2, 3, 4, 5, 6
@@ -162,7 +165,7 @@ func distinct(ids []saga.ID) []saga.ID {
 func (c *Cause) describeLike(v sagastore.SagaView) {
 	dir, _ := saga.ParseDirection(c.Filter.Direction)
 	t := findStep(v.Steps, c.Destination, dir)
-	if c.Filter.Code == saga.ReasonRepeated {
+	if c.Filter.Code.ParksWholeEvent() {
 		t = decidingStep(v.Steps)
 	}
 	if t == nil {

@@ -29,18 +29,28 @@ func compensateAction(sagaID string) AvailableAction {
 	}
 }
 
-func skipRepeatAction(sagaID string) AvailableAction {
-	return AvailableAction{
+func skipEventAction(sagaID string, code saga.ReasonCode) AvailableAction {
+	a := AvailableAction{
 		Action: Skip, Saga: sagaID, Title: "Skip the second event", Command: suggest.SkipSaga(sagaID).String(),
 		Description: "Compare the two events first. If you skip the second, Ebb makes no calls for it.",
 	}
+	if code == saga.ReasonUncompared {
+		a.Title = "Skip it as a repeat"
+		a.Description = "Compare it with the earlier events first. If you skip it, Ebb makes no calls for it."
+	}
+	return a
 }
 
-func sendRepeatAction(sagaID string) AvailableAction {
-	return AvailableAction{
+func sendEventAction(sagaID string, code saga.ReasonCode) AvailableAction {
+	a := AvailableAction{
 		Action: Retry, Saga: sagaID, Title: "Send the second event", Command: suggest.RetrySaga(sagaID).String(),
 		Description: "Compare the two events first. If you send the second, each destination may act a second time.",
 	}
+	if code == saga.ReasonUncompared {
+		a.Title = "Send it as a new event"
+		a.Description = "Compare it with the earlier events first. If it repeats one, each destination may act a second time."
+	}
+	return a
 }
 
 // stepWords describes the actions on a step in the words of its destination's file.
@@ -84,8 +94,10 @@ func (w stepWords) retry() (title, description string) {
 	title = "Retry " + w.noun()
 	fix := "Ebb will not send the " + w.noun() + " again on its own. Fix the cause, then retry."
 	switch {
-	case t.Code == saga.ReasonRepeated:
-		return "Send the repeated " + w.noun(), "Ebb sends the repeated event as a change. " + t.Dest + " may then act a second time."
+	case t.Code == saga.ReasonExtraCreate:
+		return "Send the second " + w.noun(), "Ebb sends the second event as a change. " + t.Dest + " may then act a second time."
+	case t.Code == saga.ReasonUncompared:
+		return "Send the " + w.noun(), "Ebb treats the event as new. If it is a repeat, " + t.Dest + " may act a second time."
 	case t.Code == saga.ReasonCanceledFirst:
 		return "Send the " + w.noun(), "Ebb treats the event as new, and ignores the earlier cancel."
 	case t.Code == saga.ReasonMissingResponse:

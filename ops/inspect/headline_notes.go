@@ -41,6 +41,9 @@ func withheldUndoNote(sagas []sagastore.SagaView, step sagastore.StepView) strin
 		return "Unusually many requests have failed at " + step.Destination + ", so Ebb undoes nothing until an operator decides"
 	}
 	canceled := slices.ContainsFunc(sagas, func(s sagastore.SagaView) bool { return s.CancelWaits || s.AwaitsDecision || s.Kept })
+	if i := slices.IndexFunc(sagas, isPivotEvent); i >= 0 && canceled {
+		return "The " + sagas[i].EventType + " event is a pivot, so a cancel that follows it undoes nothing on its own"
+	}
 	names := pivots(sagas, hasSucceeded)
 	if len(names) == 0 && canceled {
 		names = pivots(sagas, func(t sagastore.StepView) bool { return !isTerminal(t) })
@@ -49,6 +52,10 @@ func withheldUndoNote(sagas []sagastore.SagaView, step sagastore.StepView) strin
 		return ""
 	}
 	return names[0] + " is a pivot, so Ebb undoes nothing on its own once that step has succeeded"
+}
+
+func isPivotEvent(v sagastore.SagaView) bool {
+	return !v.Repeat && slices.ContainsFunc(v.Steps, func(t sagastore.StepView) bool { return t.PivotEvent })
 }
 
 // deadlineNote says what happens if the result of the deciding step is overdue, or returns "".
@@ -66,7 +73,7 @@ func deadlineNote(sagas []sagastore.SagaView, step sagastore.StepView) string {
 func repeatsNote(sagas []sagastore.SagaView, deciding sagastore.SagaView) string {
 	repeats := 0
 	for _, s := range sagas {
-		if s.IgnoredRepeat && s.ID != deciding.ID {
+		if s.Repeat && s.ID != deciding.ID {
 			repeats++
 		}
 	}
@@ -74,7 +81,7 @@ func repeatsNote(sagas []sagastore.SagaView, deciding sagastore.SagaView) string
 	case 0:
 		return ""
 	case 1:
-		return "A repeated create event was ignored"
+		return "A repeated event was ignored"
 	}
-	return fmt.Sprintf("%d repeated create events were ignored", repeats)
+	return fmt.Sprintf("%d repeated events were ignored", repeats)
 }

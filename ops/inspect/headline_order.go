@@ -80,7 +80,8 @@ func isUndoing(v sagastore.SagaView) bool {
 	return v.State != saga.Running.String() && v.State != saga.Completed.String()
 }
 
-func isRepeat(v sagastore.SagaView) bool { return v.Kind == saga.Repeat.String() }
+// isSurplus reports whether the saga is a repeat or an extra create, which says little about its aggregate.
+func isSurplus(v sagastore.SagaView) bool { return v.Repeat || v.Kind == saga.ExtraCreate.String() }
 
 // sagaFacts is everything that a saga's headline depends on. Its steps must have their headlines.
 type sagaFacts struct {
@@ -153,8 +154,8 @@ func (f sagaFacts) finished() wording.Headline {
 	switch {
 	case len(f.RemainingEffects) > 0:
 		return f.partlyUndone()
-	case f.IgnoredRepeat:
-		return wording.Headline{Title: titleRepeatIgnored, Detail: "The " + f.EventType + " event had already been received"}
+	case f.Repeat:
+		return RepeatHeadline(f.EventType)
 	case f.RejectedChange:
 		return undoTrigger(wording.ChangeRejected.Title(), f.SagaView)
 	case isUndoing(f.SagaView):

@@ -176,7 +176,7 @@ func TestOrderHeadline(t *testing.T) {
 			{Kind: "change", EventType: "changed", State: "COMPENSATED", Cause: "pay", RejectedChange: true, Steps: []sagastore.StepView{declined}},
 		}},
 		{"Completed. 1 step succeeded.", payLabels, []view{
-			create("COMPLETED", charged), {Kind: "repeat", State: "COMPLETED", IgnoredRepeat: true},
+			create("COMPLETED", charged), {Kind: "repeat", State: "COMPLETED", Repeat: true},
 		}},
 		{"Kept despite a cancel. The cancel came after the pivot.", nil, []view{
 			{Kind: "create", State: "COMPLETED", Kept: true}, {Kind: "change", State: "COMPLETED"},

@@ -48,7 +48,7 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return onSaga(Compensate)
 	case t.Code == saga.ReasonCanceledFirst:
 		return onStep(Skip)
-	case t.Code == saga.ReasonRepeated && onSaga(Skip) >= 0:
+	case t.Code.ParksWholeEvent() && onSaga(Skip) >= 0:
 		return min(onSaga(Skip), onSaga(Retry))
 	case t.Code == saga.ReasonMissingResponse:
 		return onStep(Manual)
@@ -60,7 +60,7 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 // The actions must not include the recommended one.
 func Alternative(v sagastore.SagaView, actions []AvailableAction) int {
 	t := DecidingStep(v)
-	if !v.AwaitsDecision && (t == nil || !withholdsUndo(*t) && t.Code != saga.ReasonRepeated) {
+	if !v.AwaitsDecision && (t == nil || !withholdsUndo(*t) && !t.Code.ParksWholeEvent()) {
 		return -1
 	}
 	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.isOnSaga(v) })

@@ -219,7 +219,7 @@ const sagaStatsSQL = `SELECT count(*), count(*) FILTER (WHERE s.state = 'COMPENS
 	coalesce(percentile_disc('{0.5,0.99}'::float[]) WITHIN GROUP (ORDER BY ` + latencySQL + `), '{0,0}')
 FROM (SELECT id, created_at FROM ebb.events WHERE created_at > statement_timestamp() - interval '1 hour'
 	ORDER BY created_at DESC LIMIT 2000) e
-JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED') AND NOT ` + sagastore.IgnoredRepeatSQL
+JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED') AND NOT ` + sagastore.RepeatSQL
 
 // openStatsSQL counts the open sagas, and finds the oldest among the oldest of each state.
 const openStatsSQL = `SELECT open.count, oldest.created_at, coalesce(oldest.aggregate_type, ''), coalesce(oldest.aggregate_id, '')

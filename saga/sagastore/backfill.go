@@ -72,26 +72,47 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 				continue
 			}
 			lines.add(e, at)
-			u.saveEvent(e, at)
+			u.saveEvent(e, at, u.identify(e.asBackfilled()).hash) // it is compared once a replay starts its saga
 		}
 		return nil
 	})
 }
 
-// loadStoredEvent loads the type and version of an event stored by StoreEvents. It returns
+// asBackfilled returns a copy of an event that a replay has read from its topic.
+func (e *Event) asBackfilled() *Event {
+	out := *e
+	out.backfilled = true
+	return &out
+}
+
+// storedEventSQL selects an event without a saga. The last column is whether it repeats one that is earlier, or
+// whose saga is not a repeat.
+const storedEventSQL = `SELECT type, aggregate_version, created_at, body, encrypted, EXISTS (
+	SELECT FROM ebb.events o LEFT JOIN ebb.sagas s USING (id) WHERE o.unique_hash = e.unique_hash AND o.id <> e.id AND e.body IS NOT NULL
+		AND coalesce(s.kind <> 'repeat', (o.aggregate_version, o.id) < (e.aggregate_version, e.id)))
+FROM ebb.events e WHERE id = $1`
+
+// loadStoredEvent completes ev, an event of aggregate k that StoreEvents has stored. It returns
 // ErrNoSaga if the event is unknown or its saga may have been purged.
-func (u *unitOfWork) loadStoredEvent(ctx context.Context, ev *saga.Event) error {
+func (u *unitOfWork) loadStoredEvent(ctx context.Context, k Key, ev *saga.Event) error {
 	var at time.Time
-	var aggregate string
-	err := u.tx.QueryRow(ctx, "SELECT type, aggregate_type, aggregate_version, created_at FROM ebb.events WHERE id = $1",
-		[16]byte(ev.ID)).Scan(&ev.Type, &aggregate, &ev.Version, &at)
+	var body []byte
+	var isEncrypted, repeats bool
+	err := u.tx.QueryRow(ctx, storedEventSQL, [16]byte(ev.ID)).Scan(&ev.Type, &ev.Version, &at, &body, &isEncrypted, &repeats)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return ErrNoSaga
 	}
 	if err != nil {
 		return err
 	}
-	ev.Kind = u.store.catalog.kind(aggregate, ev.Type)
+	body, err = u.store.decryptEvent(body, isEncrypted, ev.ID)
+	if err != nil {
+		return err
+	}
+	ev.Kind = u.store.catalog.kind(k.Type, ev.Type)
+	c := u.identify(&Event{Aggregate: k, Type: ev.Type, Body: body, backfilled: true})
+	c.repeats = repeats
+	c.apply(ev)
 	purged, err := u.ignoreIfPurged(ctx, saga.At(at))
 	if err != nil {
 		return errors.Join(ErrNoSaga, err)

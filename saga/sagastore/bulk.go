@@ -24,8 +24,8 @@ type Released struct {
 	SelectedStep
 	State   saga.StepState
 	InDoubt bool
-	// RepeatsCreate reports that the step's event is a repeated create.
-	RepeatsCreate bool
+	// ExtraCreate reports that the step's event is a saga.ExtraCreate.
+	ExtraCreate bool
 	// Reclassified is the new outcome of the step's stored response, if that replaced a retry.
 	Reclassified saga.Outcome
 	Impact       saga.Impact
@@ -49,7 +49,7 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by
 		found := a.Find(p.Saga)
 		if found != nil {
 			ev.Type = found.EventType
-		} else if err := u.loadStoredEvent(ctx, &ev); err != nil {
+		} else if err := u.loadStoredEvent(ctx, Key{a.Type, a.Key}, &ev); err != nil {
 			return err
 		}
 		v := u.store.catalog.latest(p.Dest, ev.Type)
@@ -141,7 +141,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 				t := step(l.agg, p.Saga, p.Dest, p.Dir)
 				result.State = t.State
 				result.InDoubt = t.InDoubt
-				result.RepeatsCreate = l.agg.Find(p.Saga).Kind == saga.Repeat
+				result.ExtraCreate = l.agg.Find(p.Saga).Kind == saga.ExtraCreate
 				result.Undo = u.renderedUndo
 				done.add(action+" "+p.Dest+" "+p.Dir.String(), p.Saga, before, snapshot(l.agg, p.Saga))
 			}

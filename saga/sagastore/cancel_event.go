@@ -35,9 +35,13 @@ const maxCancelReason = 500
 
 // knownCancel is a cancel event that is stored, or that the transaction has stored.
 type knownCancel struct {
-	event   saga.ID
-	digest  []byte
-	version int64
+	event     saga.ID
+	eventType string
+	digest    []byte
+	version   int64
+	// uniqueHash and repeats are the result of comparing it with the earlier cancels.
+	uniqueHash []byte
+	repeats    bool
 }
 
 // knownCancels holds cancels by aggregate.
@@ -49,12 +53,13 @@ func (k knownCancels) queue(b *pgx.Batch, keys []Key) {
 		return
 	}
 	types, ids := columnsOf(keys)
-	b.Queue(`SELECT c.aggregate_type, c.aggregate_id, c.event_id, c.digest, c.version
+	b.Queue(`SELECT c.aggregate_type, c.aggregate_id, c.event_id, c.type, c.digest, c.version, c.unique_hash, c.repeats
 FROM (SELECT DISTINCT * FROM unnest($1::text[], $2::text[])) AS k (t, i)
 JOIN ebb.cancels c ON c.aggregate_type = k.t AND c.aggregate_id = k.i ORDER BY c.version`, types, ids).Query(func(rows pgx.Rows) error {
 		var key Key
 		var c knownCancel
-		_, err := pgx.ForEachRow(rows, []any{&key.Type, &key.ID, (*[16]byte)(&c.event), &c.digest, &c.version}, func() error {
+		into := []any{&key.Type, &key.ID, (*[16]byte)(&c.event), &c.eventType, &c.digest, &c.version, &c.uniqueHash, &c.repeats}
+		_, err := pgx.ForEachRow(rows, into, func() error {
 			k[key] = append(k[key], c)
 			return nil
 		})
@@ -62,7 +67,13 @@ JOIN ebb.cancels c ON c.aggregate_type = k.t AND c.aggregate_id = k.i ORDER BY c
 	})
 }
 
-// placeCancel returns the version of a cancel event and reports whether it is new. A repeated cancel
+// isRepeat reports whether a placed cancel is stored as the repeat of an earlier one. Applying it would cancel
+// the customer's next attempt.
+func (k knownCancels) isRepeat(e *Event) bool {
+	return slices.ContainsFunc(k[e.Aggregate], func(c knownCancel) bool { return c.event == e.ID && c.version == e.Version && c.repeats })
+}
+
+// placeCancel returns the version of a cancel event and reports whether it is new. A redelivered cancel
 // keeps its first position. If the version is doubtful, it also returns the reason.
 func (p priorEvents) placeCancel(e *Event, at saga.Instant, sagas []*saga.Saga) (placed *Event, isNew bool, doubt error) {
 	line := p.timelines[e.Aggregate]
@@ -110,6 +121,7 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 			rec.skip()
 			return nil
 		}
+		compared := u.compareCancel(e, prior.cancels[e.Aggregate])
 		switch rejected, err := u.wasUnordered(ctx, e); {
 		case err != nil:
 			return fmt.Errorf("find dead letter: %w", err)
@@ -121,10 +133,16 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 			return rec.reject(errOldCancel)
 		case prior.holds.mustHold(rec.Event):
 			return u.holdRecord(ctx, rec, prior.holds)
+		case compared.doubt != nil:
+			return rec.reject(compared.doubt)
 		}
-		if err := u.saveCancel(ctx, e, prior); err != nil {
+		if err := u.saveCancel(ctx, e, compared, prior); err != nil {
 			return err
 		}
+	}
+	if prior.cancels.isRepeat(e) {
+		rec.skip()
+		return nil
 	}
 	rec.cancel = u.store.catalog.cancelOf(e)
 	return nil
@@ -143,14 +161,17 @@ func (c *catalog) isOldCancel(e *Event) bool {
 	return e.republished() && e.CreatedAt.Before(first.AppliedAt) || e.occurredBefore(first.AppliedAt)
 }
 
-func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, prior priorEvents) error {
+func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, compared comparison, prior priorEvents) error {
 	at := u.createdAt(e)
-	prior.cancels[e.Aggregate] = append(prior.cancels[e.Aggregate], knownCancel{e.ID, e.digest(), e.Version})
+	prior.cancels[e.Aggregate] = append(prior.cancels[e.Aggregate], knownCancel{
+		event: e.ID, eventType: e.Type, digest: e.digest(), version: e.Version, uniqueHash: compared.hash, repeats: compared.repeats,
+	})
 	prior.timelines.add(e, at)
 	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
-	partition, created_at, published_id, type) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) ON CONFLICT DO NOTHING`,
+	partition, created_at, published_id, type, unique_hash, repeats)
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, e.Version, [16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID),
-		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type))
+		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type), compared.hash, compared.repeats)
 	if err != nil {
 		return fmt.Errorf("save cancel: %w", err)
 	}
@@ -195,16 +216,23 @@ func (u *unitOfWork) redriveCancel(ctx context.Context, e *Event) error {
 	if err != nil {
 		return err
 	}
+	if cancel == nil {
+		return nil
+	}
 	return u.applyCancel(cancel)
 }
 
-// approveCancel stores a cancel event whatever its version, and returns the cancel to apply.
+// approveCancel stores a cancel event whatever its version, and returns the cancel to apply. That is nil for
+// a repeat.
 func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEvents) (*Cancel, error) {
 	e, isNew, _ := prior.placeCancel(e, u.createdAt(e), u.aggs[e.Aggregate].agg.Sagas)
 	if isNew {
-		if err := u.saveCancel(ctx, e, prior); err != nil {
+		if err := u.saveCancel(ctx, e, u.compareCancel(e, prior.cancels[e.Aggregate]), prior); err != nil {
 			return nil, err
 		}
+	}
+	if prior.cancels.isRepeat(e) {
+		return nil, nil
 	}
 	cancel := u.store.catalog.cancelOf(e)
 	u.cancelsToMatch = append(u.cancelsToMatch, cancel)
@@ -213,7 +241,7 @@ func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEve
 
 // deferredCancelSQL matches the rows of ebb.cancels that were stored with Poll.DeferCancels and have
 // not been applied.
-const deferredCancelSQL = `NOT EXISTS (SELECT FROM ebb.cancel_markers m
+const deferredCancelSQL = `NOT c.repeats AND NOT EXISTS (SELECT FROM ebb.cancel_markers m
 	WHERE (m.aggregate_type, m.aggregate_id) = (c.aggregate_type, c.aggregate_id) AND m.version >= c.version)`
 
 // deferredCancels returns the aggregate's deferred cancels.

@@ -33,8 +33,9 @@ BEGIN
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
 		GRANT UPDATE ON ebb.streams, ebb.gaps TO ebb_pipeline;
-		-- For events that are decoded later.
-		GRANT UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search) ON ebb.events TO ebb_pipeline;
+		-- For events that are decoded later, and for creates that prove to be repeats or extra creates.
+		GRANT UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search, unique_hash, is_create)
+			ON ebb.events TO ebb_pipeline;
 	END IF;
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_cdc') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_cdc;

@@ -27,7 +27,7 @@ func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 	for _, sql := range []string{
 		"SELECT nextval('ebb.completion')", "SELECT ebb.calls_make_partitions()", "SELECT ebb.outbox_make_partitions()", "SELECT ebb.uuid7()",
 		"DELETE FROM ebb.offsets", "UPDATE ebb.sagas SET reason = ''", "DELETE FROM ebb.later",
-		"SELECT FROM ebb.calls", "UPDATE ebb.events SET body = ''",
+		"SELECT FROM ebb.calls", "UPDATE ebb.events SET body = '', unique_hash = NULL, is_create = false",
 	} {
 		_, err = conn.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)

@@ -186,7 +186,7 @@ func (u *unitOfWork) releaseEvent(ctx context.Context, e *Event, prior priorEven
 		if err != nil {
 			return err
 		}
-		if !deferCancel {
+		if cancel != nil && !deferCancel {
 			if err := u.applyCancel(cancel); err != nil {
 				return err
 			}

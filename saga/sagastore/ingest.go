@@ -73,6 +73,8 @@ type Event struct {
 	heldAt Origin
 	// replayed is set, along with redriven, for an event that was ignored.
 	replayed bool
+	// backfilled is set for an event that is stored or compared long after it was read.
+	backfilled bool
 }
 
 // Reader identifies a consumer group, whose offsets are kept in the saga store.
@@ -122,7 +124,7 @@ type Poll struct {
 	// Ingest returns ErrSourceChanged.
 	Source *sources.Version
 	// DeferCancels stores cancels without applying them. Restore applies them once it has marked the
-	// steps that may have been sent, and only then recognizes repeated creates.
+	// steps that may have been sent, and only then parks extra creates.
 	DeferCancels bool
 	// CountIgnored counts the records that [Store.Ignores] selects. It requires Source, and only one
 	// of the source's readers may set it.
@@ -244,6 +246,9 @@ func (s *Store) scopeForEvent(e *Event, r Reader) loadScope {
 
 // applyRecords applies one consumer's admitted records in order.
 func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Planned, got *IngestResult) error {
+	if err := u.prepareComparisons(ctx, u.unstoredEvents(p.Records)...); err != nil { // one query instead of one for each event
+		return err
+	}
 	for i, rec := range p.Records {
 		// The compensator does not store creates, so it may read a cancel before anyone has.
 		if rec.cancel != nil && p.Reader.Destination != "" {
@@ -269,6 +274,17 @@ func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Pl
 		}
 	}
 	return nil
+}
+
+// unstoredEvents returns the events among admitted records that have no saga yet.
+func (u *unitOfWork) unstoredEvents(records []Record) []*Event {
+	var events []*Event
+	for _, rec := range records {
+		if rec.Event != nil && u.aggs[rec.Event.Aggregate].agg.Find(rec.Event.ID) == nil {
+			events = append(events, rec.Event)
+		}
+	}
+	return events
 }
 
 // cacheWaiting caches an event whose step is waiting for a result that this process may record.
@@ -324,6 +340,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		return l.err
 	}
 	agg := l.agg
+	ev := saga.Event{ID: e.ID, Type: e.Type, Kind: u.store.catalog.kindOf(e), Version: e.Version, Lost: e.lost}
 	if agg.Find(e.ID) == nil {
 		purged, err := u.ignoreIfPurged(ctx, u.createdAt(e))
 		if err != nil {
@@ -332,18 +349,18 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		if purged {
 			return nil
 		}
-		u.saveEvent(e, u.createdAt(e))
+		compared, err := u.compareNew(ctx, e)
+		if err != nil {
+			return err
+		}
+		compared.apply(&ev)
+		u.saveEvent(e, u.createdAt(e), compared.hash)
 		if u.rows.positions == nil {
 			u.rows.positions = map[saga.ID]Position{}
 		}
 		u.rows.positions[e.ID] = rec.Position
 	}
-	kind := u.store.catalog.kindOf(e)
-	if kind == saga.Create {
-		u.newCreates[e.ID] = e
-	}
-	agg.Ingest(u.env, saga.Event{ID: e.ID, Type: e.Type, Kind: kind, Version: e.Version, Lost: e.lost},
-		plan, dest, u.env.Now.Add(u.store.cfg.ConsumeTimeout))
+	agg.Ingest(u.env, ev, plan, dest, u.env.Now.Add(u.store.cfg.ConsumeTimeout))
 	return nil
 }
 
@@ -360,7 +377,7 @@ func (u *unitOfWork) createdAt(e *Event) saga.Instant {
 	return saga.At(e.CreatedAt)
 }
 
-func (u *unitOfWork) saveEvent(e *Event, at saga.Instant) {
+func (u *unitOfWork) saveEvent(e *Event, at saga.Instant, uniqueHash []byte) {
 	keys := u.store.cfg.Keyring
 	payload := e.Payload
 	if e.Body != nil {
@@ -386,6 +403,7 @@ func (u *unitOfWork) saveEvent(e *Event, at saga.Instant) {
 	w.bool(e.Unversioned)
 	w.uuid(e.Origin.TopicID)
 	w.int32(e.Origin.Partition)
+	w.bytes(uniqueHash)
 }
 
 // advance records the next offset to read in each partition.

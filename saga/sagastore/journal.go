@@ -177,7 +177,7 @@ var restorers = map[EntryKind]restorer{
 				WHERE (t.saga_id, t.destination, t.direction) = (j.saga_id, j.destination, j.direction) AND j.state <> 'EXPECTED'`,
 			`INSERT INTO ebb.steps SELECT * FROM ` + checkpointRows("steps") + ` ON CONFLICT DO NOTHING`,
 			`INSERT INTO ebb.events SELECT * FROM ` + checkpointRows("events") + ` ON CONFLICT DO NOTHING`,
-			`UPDATE ebb.events SET is_create = false WHERE id = ($1::jsonb #>> '{saga,id}')::uuid AND $1::jsonb #>> '{saga,kind}' = 'repeat'`,
+			`UPDATE ebb.events SET is_create = false WHERE id = ($1::jsonb #>> '{saga,id}')::uuid AND $1::jsonb #>> '{saga,kind}' <> 'create'`,
 			`INSERT INTO ebb.requests SELECT * FROM ` + checkpointRows("requests") + ` ON CONFLICT DO NOTHING`,
 			`INSERT INTO ebb.calls SELECT * FROM ` + checkpointRows("calls") + ` WHERE NOT EXISTS (SELECT FROM ebb.calls c
 				WHERE (c.saga_id, c.destination, c.direction, c.epoch, c.outcome) = (j.saga_id, j.destination, j.direction, j.epoch, j.outcome)
@@ -272,9 +272,6 @@ func (u *unitOfWork) checkpoint(id saga.ID) {
 func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	if u.byOperator {
 		return !sameSagaColumns(&was.head, s) || !slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
-	}
-	if was.head.State == saga.Completed && s.State == saga.Running { // a repeat, whose earlier checkpoint is now wrong
-		return true
 	}
 	for i := range was.steps {
 		t := s.Steps[i]

@@ -244,48 +244,19 @@ func TestIngest_RejectsOmittedTypeOfNewSubscription(t *testing.T) {
 	require.ErrorIs(t, err, ErrBodyOmitted)
 }
 
-// otherCreate returns a create with a payload of its own.
-func otherCreate(n int) *Event {
-	e := orderEvent(n, "OrderCreated")
-	e.Payload = []byte("other")
-	e.Body = []byte(`{"orderId":"o-1","total":2}`)
-	return e
-}
-
-func TestIngest_EqualRepeatHasNoEffect(t *testing.T) {
-	t.Parallel()
-	eachLoad(t, func(t *testing.T, b *testBundle) {
-		b.read("authorize", orderEvent(1, "OrderCreated"), orderEvent(2, "OrderCreated"))
-		b.do("authorize", succeeded)
-		reformatted := orderEvent(3, "OrderCreated")
-		reformatted.Payload = []byte("in another envelope")
-		b.read("authorize", reformatted)
-		b.addToSource("repeated_create: ignore\n")
-		b.read("authorize", otherCreate(4))
-
-		require.Empty(t, b.claim("authorize"))
-		require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published())
-		require.Equal(t, []string{"create", "repeat", "repeat", "repeat"}, b.texts("SELECT kind FROM ebb.sagas ORDER BY id"))
-		require.Len(t, b.texts("SELECT type FROM ebb.events WHERE is_create"), 1)
-		outcomes, err := b.SagaStates(t.Context(), Key{"order", "o-1"})
-		require.NoError(t, err)
-		require.Len(t, outcomes, 1)
-	})
-}
-
-func TestIngest_DifferentRepeatParks(t *testing.T) {
+func TestIngest_ExtraCreateParks(t *testing.T) {
 	t.Parallel()
 	eachLoad(t, func(t *testing.T, b *testBundle) {
 		b.authorize(orderEvent(1, "OrderCreated"), "first")
-		b.read("authorize", otherCreate(2))
-		require.Contains(t, b.saga(2).Attention, "whose payload differs")
+		b.read("authorize", orderEvent(2, "OrderCreated"))
+		require.Equal(t, saga.ReasonExtraCreate, b.saga(2).Steps[0].Code)
 		require.Empty(t, b.claim("authorize"))
 
 		require.NoError(t, b.Retry(t.Context(), eventID(2), "authorize", saga.Do, by))
 		b.read("capture", orderEvent(3, "OrderShipped"))
-		require.Empty(t, b.claim("capture"), "a retried repeat is an earlier event like any other")
+		require.Empty(t, b.claim("capture"), "a retried extra create is an earlier event like any other")
 		b.do("authorize", succeeded)
-		b.read("authorize", otherCreate(4))
+		b.read("authorize", orderEvent(4, "OrderCreated"))
 		_, read := b.claimCapture()
 		require.Equal(t, "response of authorize", string(read["authorize"].Body))
 	})
@@ -295,14 +266,13 @@ func TestCancel_LateCancelParksTheNextCreate(t *testing.T) {
 	t.Parallel()
 	eachLoad(t, func(t *testing.T, b *testBundle) {
 		b.authorize(orderEvent(1, "OrderCreated"), "first")
-		b.read("authorize", orderEvent(3, "OrderCreated"), orderEvent(4, "OrderCreated"))
+		b.read("authorize", orderEvent(3, "OrderCreated"))
 		b.read("", orderEvent(2, "OrderCanceled"))
 		b.compensate()
 		b.do("authorize", succeeded)
 		require.Equal(t, "COMPENSATED", b.saga(1).State)
 		require.Equal(t, "RUNNING", b.saga(3).State)
 		require.Contains(t, b.saga(3).Attention, "after a cancel that arrived late")
-		require.True(t, b.saga(4).IgnoredRepeat)
 
 		b.read("capture", orderEvent(5, "OrderShipped"))
 		require.Empty(t, b.claim("capture"), "the second order is not authorized yet")
@@ -315,9 +285,9 @@ func TestCancel_LateCancelParksTheNextCreate(t *testing.T) {
 }
 
 // A recovery reads both creates while the first is running, and learns only afterward how that ended.
-func TestRestore_TellsRepeatsFromCreates(t *testing.T) {
+func TestRestore_TellsExtraCreatesFromSecondAttempts(t *testing.T) {
 	t.Parallel()
-	for want, result := range map[string]saga.EmissionKind{"create": saga.StepFailed, "repeat": saga.StepSucceeded} {
+	for want, result := range map[string]saga.EmissionKind{"create": saga.StepFailed, "extra_create": saga.StepSucceeded} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, checkout()...)
@@ -333,23 +303,15 @@ func TestRestore_TellsRepeatsFromCreates(t *testing.T) {
 	}
 }
 
-// Without its checkpoint, a repeat whose create has since failed would be taken for a new create.
-func TestRestore_RepeatStaysOne(t *testing.T) {
+func TestRecord_SecondAttemptRunsIfFirstFails(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("pay"))
-	b.read("pay", event(1, "OrderCreated", "1", 1), event(2, "OrderCreated", "1", 2))
-	backup := setup(t, dest("pay"))
-	records := []Record{{Event: event(1, "OrderCreated", "1", 1)}, {Event: event(2, "OrderCreated", "1", 2)}}
-	_, err := backup.Ingest(t.Context(), Poll{Reader: reader("pay"), Records: records, DeferCancels: true})
-	require.NoError(t, err)
-	backup.restoreCheckpoints(b)
-	rejected := LostStep{PublishedStep: saga.PublishedStep{Saga: eventID(1), Dest: "pay", Kind: saga.StepFailed}}
-	lost := &Lost{Aggregate: Key{"order", "1"}, Steps: []LostStep{rejected}}
-	_, err = backup.Restore(t.Context(), Loss{From: time.Now().Add(-time.Hour), Until: time.Now()}, []*Lost{lost})
-	require.NoError(t, err)
-	backup.compensate()
-
-	require.Equal(t, "repeat", backup.saga(2).Kind)
-	require.Empty(t, backup.claim("pay"))
-	require.Len(t, backup.texts("SELECT type FROM ebb.events WHERE is_create"), 1)
+	eachLoad(t, func(t *testing.T, b *testBundle) {
+		b.read("authorize", orderEvent(1, "OrderCreated"), orderEvent(2, "OrderCreated"))
+		b.read("capture", orderEvent(3, "OrderShipped"))
+		b.do("authorize", saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"})
+		b.compensate()
+		require.Equal(t, eventID(2), b.do("authorize", succeeded).Saga)
+		claimed, _ := b.claimCapture()
+		require.Equal(t, eventID(3), claimed.Saga)
+	})
 }

@@ -109,7 +109,8 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	// of states does not ensure. OFFSET 0 forces one lookup per aggregate.
 	//
 	// It takes two sagas from each queue besides the targets, because a transaction that claims the
-	// step it has just unblocked may skip that step, which unblocks the next.
+	// step it has just unblocked may skip that step, which unblocks the next. Sagas that
+	// are loaded anyway do not count, because a step that is undone later stays in its queue and blocks nothing.
 	partialLoadSQL = `WITH k AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
 ), concerned AS MATERIALIZED (
@@ -133,7 +134,7 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	CROSS JOIN LATERAL (SELECT DISTINCT name FROM ebb.destinations WHERE aggregate = k.t) AS d
 	CROSS JOIN LATERAL (
 		SELECT saga_id FROM ebb.steps WHERE queue_id = k.i AND destination = d.name AND queue_type = k.t AND ` + queuedCondition + `
-			AND saga_id <> ALL ($4::uuid[])
+			AND saga_id <> ALL ($4::uuid[]) AND saga_id NOT IN (SELECT id FROM concerned)
 		ORDER BY queue_version, saga_id LIMIT 2
 	) AS head
 	UNION
@@ -276,7 +277,6 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 	u.assemble(l)
 	u.env.Reported = u.conflictReports(ctx)
 	u.env.OnHold = u.holdCheck(ctx)
-	u.env.SamePayload = u.payloadCheck(ctx)
 	for _, k := range u.keys {
 		if err := u.loadUndecided(ctx, k); err != nil {
 			return err
@@ -365,7 +365,7 @@ func (u *unitOfWork) assemble(l *load) {
 	for k, a := range u.aggs {
 		source := set.Get(k.Type)
 		a.agg.SeqBase = l.seq
-		a.agg.Policy = saga.Policy{KeepAfterPivot: source.KeepsAfterPivot(), IgnoreRepeats: source.IgnoresRepeats()}
+		a.agg.Policy = saga.Policy{KeepAfterPivot: source.KeepsAfterPivot()}
 	}
 	u.attach(l.rows)
 }

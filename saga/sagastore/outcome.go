@@ -32,7 +32,7 @@ func (s *Store) SagaStates(ctx context.Context, k Key) ([]schemas.SagaEvent, err
 	}
 	var states []schemas.SagaEvent
 	for _, x := range l.agg.Sagas {
-		if !x.IsIgnoredRepeat() {
+		if x.Kind != saga.Repeat {
 			states = append(states, sagaEvent(k, saga.Emission{Saga: *x}))
 		}
 	}

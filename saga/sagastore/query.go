@@ -21,7 +21,7 @@ type SagaView struct {
 	Aggregate   string `json:"source"`
 	AggregateID string `json:"aggregateId"`
 	Version     int64  `json:"version"`
-	Kind        string `json:"-"`     // create, change, cancel or repeat
+	Kind        string `json:"-"`     // see saga.EventKind
 	State       string `json:"state"` // see saga.State.Report
 	Attention   string `json:"attention,omitempty"`
 	Reason      string `json:"reason,omitempty"`
@@ -29,8 +29,8 @@ type SagaView struct {
 	TimedOut    bool   `json:"timedOut,omitempty"`   // a pending step's timeout started compensation
 	// RemainingEffects lists the destinations of the steps whose effect remains.
 	RemainingEffects []string `json:"remainingEffects,omitempty"`
-	// IgnoredRepeat reports that the event repeats a create, and needed neither calls nor an operator.
-	IgnoredRepeat bool `json:"ignoredRepeat,omitempty"`
+	// Repeat reports that the event is the same as an earlier one, and therefore makes no calls.
+	Repeat bool `json:"repeat,omitempty"`
 	// RejectedChange reports that the event was rejected and compensated, while its aggregate stays in effect.
 	RejectedChange bool `json:"rejectedChange,omitempty"`
 	// CancelWaits reports that a cancel of the saga waits for the result of a pivot.
@@ -108,8 +108,8 @@ type StepView struct {
 	// Amount is the value, such as "612.50 EUR", to which the effect label of a do step's destination is known to
 	// apply now. Blocks is the type of a later event that waits for a parked step. Both are empty unless requested.
 	Amount, Blocks string `json:"-"`
-	// Pivot and CompensatesOnTimeout are the rules of a do step's version. Both are false unless requested.
-	Pivot, CompensatesOnTimeout bool `json:"-"`
+	// Pivot, PivotEvent and CompensatesOnTimeout are the rules of a do step's version. All are false unless requested.
+	Pivot, PivotEvent, CompensatesOnTimeout bool `json:"-"`
 	// NextIsRetry reports whether NextForAll retries the parked steps.
 	NextIsRetry bool `json:"-"`
 	// NextForAll replaces Next if several steps are parked for the same reason.
@@ -136,13 +136,13 @@ const RejectedChangeSQL = `(s.state = 'COMPENSATED' AND s.kind <> 'create' AND s
 
 const (
 	// cancelWaitsSQL is saga.Aggregate.HasUndecidedCancel for the saga s.
-	cancelWaitsSQL = `state IN ('RUNNING', 'COMPLETED') AND EXISTS (SELECT FROM ebb.cancel_markers m
+	cancelWaitsSQL = `state IN ('RUNNING', 'COMPLETED') AND NOT ` + RepeatSQL + ` AND EXISTS (SELECT FROM ebb.cancel_markers m
 	WHERE (m.aggregate_type, m.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND m.version > s.aggregate_version
 		AND NOT EXISTS (SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (m.aggregate_type, m.aggregate_id)
 			AND o.state IN ('RUNNING', 'COMPLETED') AND o.pending_cancel_version >= m.version))`
 	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state,
 		attention, reason, CASE WHEN timed_out THEN '' ELSE cause END, created_at, updated_at, kind,
-		` + IgnoredRepeatSQL + `, ` + cancelWaitsSQL + `,
+		` + RepeatSQL + `, ` + cancelWaitsSQL + `,
 		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = '', pending_decision <> '', timed_out,
 		cancel_version, ` + RejectedChangeSQL + `
 FROM ebb.sagas s `
@@ -193,7 +193,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (v SagaView, err error) {
 		var id saga.ID
 		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
-			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.IgnoredRepeat, &v.CancelWaits, &v.Kept,
+			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.Repeat, &v.CancelWaits, &v.Kept,
 			&v.AwaitsDecision, &v.TimedOut, &v.CancelVersion, &v.RejectedChange)
 		v.ID = id.String()
 		v.Steps = []StepView{}

@@ -203,7 +203,7 @@ WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = 
 
 	insertEvents = `INSERT INTO ebb.events (published_id, is_create, amount, currency, customer, search,
 	id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, payload, body, encrypted,
-	traceparent, created_at, occurred_at, digest, reused_id, unversioned, topic_id, partition)
+	traceparent, created_at, occurred_at, digest, reused_id, unversioned, topic_id, partition, unique_hash)
 SELECT * FROM unnest($1::ebb.new_event[])
 ON CONFLICT (id) DO NOTHING`
 

@@ -92,7 +92,7 @@ func TestTimeout_IsNotReportedAsRejection(t *testing.T) {
 	}
 }
 
-func TestTimeout_UndoesSuccessOfAbandonedStep(t *testing.T) {
+func TestTimeout_UndoesLateSuccess(t *testing.T) {
 	t.Parallel()
 	b := setup(t, expiringPay())
 	b.read("pay", event(1, "OrderCreated", "1", 1))
@@ -100,9 +100,28 @@ func TestTimeout_UndoesSuccessOfAbandonedStep(t *testing.T) {
 	b.passDeadline()
 	require.Empty(t, b.claim("pay"))
 	b.beginAll(1)
-	require.Equal(t, []string{"COMPENSATED true pay"}, b.texts(timeoutsSQL))
+	require.Equal(t, []string{"COMPENSATING true pay"}, b.texts(timeoutsSQL))
 
 	b.requireDelivery(byKey(c), saga.OutcomeSucceeded, saga.DeliveryApplied)
 	require.Equal(t, "refund", string(b.do("pay", saga.Result{Outcome: saga.OutcomeSucceeded}).Content))
 	require.Equal(t, []string{"COMPENSATED true pay"}, b.texts(timeoutsSQL))
+}
+
+// Steps that are undone later stay at the head of their destination's queue, and must not hide the next one from a
+// partial load.
+func TestCancel_StepsThatAreUndoneLaterBlockNothing(t *testing.T) {
+	t.Parallel()
+	b := setup(t, expiringPay().on("OrderCreated", "OrderChanged"))
+	b.histories.whole = 0
+	b.read("pay", orderEvent(1, "OrderCreated"))
+	b.do("pay", succeeded)
+	for n := 2; n <= 5; n++ {
+		b.read("pay", orderEvent(n, "OrderChanged"))
+		b.do("pay", saga.Result{Outcome: saga.OutcomePending, Callback: true, Abort: saga.AbortUndoLater})
+		require.NoError(t, b.CompensateSaga(t.Context(), eventID(n), by))
+		b.compensate()
+	}
+	b.read("pay", orderEvent(6, "OrderChanged"), orderEvent(7, "OrderChanged"))
+	require.Equal(t, eventID(6), b.do("pay", succeeded).Saga)
+	require.Equal(t, eventID(7), b.do("pay", succeeded).Saga)
 }

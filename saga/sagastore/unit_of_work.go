@@ -64,10 +64,11 @@ type unitOfWork struct {
 	ready map[queue]bool
 	// renderedUndo is the undo request that an operator's latest action has stored, for its preview.
 	renderedUndo *CorrectedUndo
-	// newCreates holds the create events that this transaction ingests. repeats lists the creates that it
-	// has found to be repeats.
-	newCreates map[saga.ID]*Event
-	repeats    [][16]byte
+	// identities holds the results of identify for the events that this transaction may store. originals holds
+	// the events that they may repeat, by hash.
+	identities map[saga.ID]comparison
+	originals  map[string]original
+	demoted    demotions
 	// err is the first error of a query during a transition; see fail.
 	err error
 }
@@ -148,7 +149,6 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 	// These need the transaction.
 	u.env.Reported = nil
 	u.env.OnHold = nil
-	u.env.SamePayload = nil
 	return u, owners, nil
 }
 
@@ -219,7 +219,7 @@ func (s *Store) newUnitOfWork() *unitOfWork {
 	return &unitOfWork{
 		store: s, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{},
 		waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{}, loadedFrom: map[Key]int64{},
-		newCreates: map[saga.ID]*Event{},
+		identities: map[saga.ID]comparison{}, originals: map[string]original{},
 	}
 }
 
@@ -315,7 +315,7 @@ func (u *unitOfWork) write(ctx context.Context, name string) error {
 	}
 	b := &pgx.Batch{}
 	u.rows.queue(b)
-	u.queueRepeats(b)
+	u.queueDemotions(b)
 	u.queueCheckpoints(b)
 	u.queueMatchedCancels(b)
 	if err := u.queueUnmatchedCancels(ctx, b); err != nil {
@@ -360,8 +360,8 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		if u.needsCheckpoint(was, s) {
 			u.checkpoint(s.ID)
 		}
-		if s.Kind == saga.Repeat && was.head.Kind != saga.Repeat {
-			u.markRepeat(s.ID)
+		if s.Kind != was.head.Kind && (s.Kind == saga.Repeat || s.Kind == saga.ExtraCreate) {
+			u.demote(s)
 		}
 		switch {
 		case !known:

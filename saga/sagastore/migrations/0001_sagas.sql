@@ -14,7 +14,7 @@ DROP FUNCTION ebb.outbox_is_valid;
 CREATE TABLE ebb.sagas (
 	id                     uuid        PRIMARY KEY, -- ID of the event that started the saga
 	event_type             text        NOT NULL,
-	kind                   text        NOT NULL, -- create, change, cancel, repeat
+	kind                   text        NOT NULL, -- create, change, cancel, repeat, extra_create
 	aggregate_type         text        NOT NULL,
 	aggregate_id           text        NOT NULL,
 	aggregate_version      bigint      NOT NULL,
@@ -46,7 +46,7 @@ CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id, state, kin
 	WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened OR (kind = 'create' AND state = 'COMPENSATED');
 -- The creates that sagas_active omits.
 CREATE INDEX sagas_created ON ebb.sagas (aggregate_type, aggregate_id) WHERE kind = 'create' AND state = 'COMPLETED';
--- Counts a source's repeated creates.
+-- Counts a source's repeats.
 CREATE INDEX sagas_repeated ON ebb.sagas (aggregate_type, created_at) WHERE kind = 'repeat';
 -- The compensator's work queue.
 CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
@@ -91,11 +91,11 @@ CREATE TABLE ebb.steps (
 	undo_mode        text        NOT NULL DEFAULT '', -- none, pinned, broken, erased
 	undo_by_key      boolean     NOT NULL DEFAULT false, -- abandoned in doubt; undone by idempotency key
 	park_rejection   boolean     NOT NULL DEFAULT false, -- sent by an operator, so a rejection parks it
-	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first, or this one repeats a create; blocks no other step
+	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first, or this one is an extra create; blocks no other step
 	sent_epoch       bigint      NOT NULL DEFAULT 0, -- latest claim that was not a lookup; vendor IDs from earlier epochs are stale
 	response_kind    text        NOT NULL DEFAULT '', -- unmatched, unmatched_repeat, polled, awaited; see saga.ResponseKind
 	response_epoch   bigint      NOT NULL DEFAULT 0, -- the row of ebb.calls that holds that response
-	abort            text        NOT NULL DEFAULT '', -- due, sent, not_needed: how compensation ends a pending step; see saga.Abort
+	abort            text        NOT NULL DEFAULT '', -- due, sent, undo_later: how compensation ends a pending step; see saga.Abort
 	conflict         text        NOT NULL DEFAULT '', -- open, dismissed: a delivered result contradicts the final one
 	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
 	resolution       text        NOT NULL DEFAULT '', -- how the step finished, for display
@@ -155,15 +155,17 @@ CREATE TABLE ebb.events (
 	reused_id         uuid, -- the ID it was published with, if that was taken and a redrive gave it a new one
 	unversioned       boolean     NOT NULL DEFAULT false, -- aggregate_version is derived from the offset
 	topic_id          uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
-	partition         int         NOT NULL DEFAULT 0
+	partition         int         NOT NULL DEFAULT 0,
+	unique_hash       bytea -- keyed hash of the aggregate, the type and the value of unique_by; an erasure keeps it
 );
-COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later or erased, and a create may prove to be a repeat.';
+COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later or erased, and a create may prove to be a repeat or an extra one.';
 -- Selects events by time, for replay and retention.
 CREATE INDEX events_time ON ebb.events (created_at, id);
 -- Lists and finds aggregates. Other events add no entries to these indexes.
 CREATE INDEX events_created ON ebb.events (aggregate_type, created_at, id) WHERE is_create;
 CREATE INDEX events_customer ON ebb.events (customer, created_at) WHERE customer IS NOT NULL;
 CREATE INDEX events_search ON ebb.events USING gin (search) WHERE search IS NOT NULL;
+CREATE INDEX events_unique ON ebb.events (unique_hash) WHERE unique_hash IS NOT NULL;
 CREATE INDEX events_reused ON ebb.events (reused_id) WHERE reused_id IS NOT NULL;
 CREATE INDEX events_unversioned ON ebb.events (aggregate_type, aggregate_id, aggregate_version) WHERE unversioned;
 
@@ -464,9 +466,11 @@ CREATE TABLE ebb.cancels (
 	topic_id       uuid        NOT NULL, -- zero if unknown
 	partition      int         NOT NULL,
 	created_at     timestamptz NOT NULL,
+	unique_hash    bytea, -- as in ebb.events
+	repeats        boolean     NOT NULL DEFAULT false, -- it is the same event as an earlier cancel, and was not applied
 	PRIMARY KEY (aggregate_type, aggregate_id, version, event_id)
 );
-COMMENT ON TABLE ebb.cancels IS 'The first position of each cancel event, which a repeated record keeps.';
+COMMENT ON TABLE ebb.cancels IS 'The first position of each cancel event, which a redelivered record keeps.';
 -- Finds a cancel by the ID that its service gave it.
 CREATE INDEX cancels_published ON ebb.cancels (published_id);
 
@@ -760,7 +764,8 @@ CREATE TYPE ebb.step_change AS (
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],
 	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, encrypted boolean,
-	traceparent text, created_at timestamptz, occurred_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int
+	traceparent text, created_at timestamptz, occurred_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int,
+	unique_hash bytea
 );
 CREATE TYPE ebb.new_request AS (
 	saga_id uuid, destination text, direction text, since_epoch bigint, spec_version int, renewed_epoch bigint, route int, content bytea

@@ -1,0 +1,125 @@
+package saga
+
+import (
+	"errors"
+	"slices"
+)
+
+// ErrExtraCreate is returned by Join for an [ExtraCreate].
+var ErrExtraCreate = errors.New("event creates an aggregate that already exists")
+
+// Reasons why the steps of an extra create are parked.
+const (
+	reasonAlreadyCreated  = "creates the aggregate again, although an earlier attempt stands"
+	reasonAfterLateCancel = "creates the aggregate again, after a cancel that arrived late"
+	reasonAfterKeptCancel = "creates the aggregate again, although it was kept after its cancel"
+	reasonBetweenCancels  = "creates the aggregate again, and was canceled before the previous cancel was decided"
+)
+
+// parkExtraCreates parks each create that would begin a second live lifecycle. A create that still waits for
+// the end of the previous one is left alone, because it runs if that one is compensated.
+func (a *Aggregate) parkExtraCreates() bool {
+	changed := false
+	for _, s := range slices.Backward(a.Sagas) { // of two creates that have not started, the first one stays
+		live := a.liveCreateBeside(s)
+		if live == nil {
+			continue
+		}
+		followsCancel := a.cancelLiesBetween(live, s)
+		switch {
+		case followsCancel && (!a.holdsDecision(live) || live.PendingDecision != ""):
+			continue // the cancel may yet compensate the live create
+		case followsCancel:
+			s.parkAndBlock(reasonAfterKeptCancel)
+		case live.State == Running && before(live, s):
+			continue // the live create may yet fail
+		default:
+			s.parkAside()
+		}
+		changed = true
+	}
+	return changed
+}
+
+// isSecondAttempt reports whether s is a create that waits for the end of an earlier one, with no cancel
+// between them. For example, the customer has entered a second card while the first one is pending.
+func (a *Aggregate) isSecondAttempt(s *Saga) bool {
+	live := a.liveCreateBeside(s)
+	return live != nil && before(live, s) && !a.cancelLiesBetween(live, s)
+}
+
+func (a *Aggregate) cancelLiesBetween(first, second *Saga) bool {
+	return first.Version < a.CancelMarker && a.CancelMarker <= second.Version
+}
+
+// parkCreatesAwaitingCancel parks the creates that wait for the decision on the latest cancel. It precedes a
+// newer cancel, after which they would pass for second attempts.
+func (a *Aggregate) parkCreatesAwaitingCancel() {
+	for _, s := range a.Sagas {
+		live := a.liveCreateBeside(s)
+		if live != nil && a.cancelLiesBetween(live, s) {
+			s.parkAndBlock(reasonBetweenCancels)
+		}
+	}
+}
+
+// liveCreateBeside returns a running or completed create that takes precedence over s, because it is
+// earlier or has started. It returns nil unless s is a create that has not started.
+func (a *Aggregate) liveCreateBeside(s *Saga) *Saga {
+	if s.Kind != Create || s.State != Running || s.hasStarted() {
+		return nil
+	}
+	for _, c := range a.Sagas {
+		if c.Kind == Create && c.isForward() && (before(c, s) || c.hasStarted()) {
+			return c
+		}
+	}
+	return nil
+}
+
+// hasStarted reports whether a step of the saga has been claimed or has succeeded.
+func (s *Saga) hasStarted() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Epoch > 0 || t.State == Succeeded })
+}
+
+// parkAside leaves an extra create to an operator, who can skip its steps or send them as a change. They
+// block nothing in the meantime, because later events belong to the create that stands.
+func (s *Saga) parkAside() {
+	s.parkAndBlock(reasonAlreadyCreated)
+	for _, t := range s.Steps {
+		t.Superseded = t.State == Parked
+	}
+}
+
+// parkAndBlock is like parkAside, for a create that follows a cancel. Its steps block later events, which
+// would otherwise build on the previous order's payment.
+func (s *Saga) parkAndBlock(reason string) {
+	s.Kind = ExtraCreate
+	for _, t := range s.Steps {
+		if !t.State.Terminal() {
+			t.parkAsExtraCreate(reason)
+		}
+	}
+}
+
+func (t *Step) parkAsExtraCreate(reason string) {
+	t.park(ReasonExtraCreate, reason)
+	t.Superseded = false
+	t.ExpectBy = 0
+}
+
+// blockBehindOvertakingCreate makes the first create after the latest cancel block later events, if it overtook
+// the cancel and was parked aside. It cannot just run, because later events may have built on the previous create.
+func (a *Aggregate) blockBehindOvertakingCreate() {
+	i := slices.IndexFunc(a.Sagas, func(s *Saga) bool {
+		return s.Version >= a.CancelMarker && (s.Kind == Create || s.Kind == ExtraCreate)
+	})
+	if i < 0 || !a.Sagas[i].isForward() {
+		return
+	}
+	for _, t := range a.Sagas[i].Steps {
+		if t.Code == ReasonExtraCreate {
+			t.parkAsExtraCreate(reasonAfterLateCancel)
+		}
+	}
+}
