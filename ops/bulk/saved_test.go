@@ -89,6 +89,7 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 		"Since":         {time.Now().Add(time.Hour), each(0)},
 		"Until":         {time.Unix(2, 0), each(0)},
 		"RejectedSince": {time.Unix(2, 0), each(0)},
+		"RejectedUntil": {time.Now().Add(time.Hour), each(0)},
 		"Status":        {wording.NeedsAction, map[Action]int{Retry: 4, Resolve: 4, Compensate: 4, Cancel: 0, Replay: 0, Resend: 0, Redo: 0}},
 		"Destination":   {"crm", with(each(0), rejected, Cancel)},
 		"Error":         {"no such error", with(each(0), rejected, Replay, Resend, Redo)},
