@@ -287,6 +287,15 @@ func TestHold_SkipsIgnoredRejections(t *testing.T) {
 	require.Equal(t, "0 undone", s.state())
 }
 
+func TestHold_SkipsParkedRejections(t *testing.T) {
+	t.Parallel()
+	s := openShop(t)
+	s.deploy(func(r *saga.Rules) { r.ParkRejections = true })
+	s.answer(s.send(20, ""), declined)
+	require.Equal(t, "0 undone", s.state())
+	require.Equal(t, []string{"20"}, s.texts("SELECT count(*)::text FROM ebb.sagas WHERE attention <> ''"), "each needs action")
+}
+
 func TestHold_EndsAfterCorrectionAndRetry(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
