@@ -49,7 +49,7 @@ run: build ## Run the whole pipeline in one process, with a demo of 20 orders
 	exec ./bin/ebb up --demo $(DEMO) $(UP_FLAGS)
 
 .PHONY: checkout
-checkout: build ## Take five orders through examples/checkout, on free ports and with temporary data
+checkout: build ## Take seven orders through examples/checkout, on free ports and with temporary data
 	@cd examples/checkout && $(GO) run ./demo -ebb ../../bin/ebb
 
 .PHONY: compose-up

@@ -1,8 +1,8 @@
-event: { orderId: order-1, total: 5450, currency: EUR, cardToken: tok_3ds }
+event: { orderId: order-1, attemptId: order-1/1, total: 5450, currency: EUR, cardToken: tok_3ds }
 cases:
   - name: authorized after 3-D Secure, then voided
     calls:
-      - request: { url: /payments, body: { reference: order-1, amount: 5450, currency: EUR, card: tok_3ds } }
+      - request: { url: /payments, body: { reference: order-1, amount: 5450, currency: EUR, card: tok_3ds, description: order-1/1 } }
         response: { status: 200, body: { id: pay_1, status: requires_action } }
         result: pending
       - call: poll
@@ -19,6 +19,14 @@ cases:
       - { call: poll, response: { status: 200, body: { id: pay_1, status: requires_action } }, result: pending }
       - { call: abort, request: { method: POST, url: /payments/pay_1/cancel } }
       - { call: poll, response: { status: 200, body: { id: pay_1, status: canceled } }, result: rejected }
+  - name: 3-D Secure fails
+    calls:
+      - { response: { status: 200, body: { id: pay_1, status: requires_action } }, result: pending }
+      - { call: poll, response: { status: 200, body: { id: pay_1, status: declined } }, result: rejected }
+  - name: a free order needs no payment
+    event: { total: 0 }
+    calls:
+      - { result: skipped }
   - name: a captured payment is undone only if it was refunded
     calls:
       - { response: { status: 200, body: { id: pay_1, status: authorized } }, result: succeeded }

@@ -3,8 +3,9 @@ destination: authorize
 on: order.placed
 labels: { do: authorization, undo: release, effect: authorized }
 after: stock
+when: event.total > 0
 base_url: "${env:PAYMENTS_URL}"
-idempotent: { same_response: true }
+idempotent: { same_response: true } # the API reads the Idempotency-Key header
 retry: { base: 500ms, max: 10s } # also paces the polls, for which the customer waits
 request:
   url: /payments
@@ -13,6 +14,7 @@ request:
     amount: "{{ event.total }}"
     currency: "{{ event.currency }}"
     card: "{{ event.cardToken }}"
+    description: "{{ event.attemptId }}"
 result:
   - rejected: status == 402 && response.error == "card_declined"
   - succeeded: response.status == "authorized"
@@ -22,7 +24,8 @@ poll:
   result:
     - succeeded: response.status == "authorized"
     - pending: response.status == "requires_action"
-    - rejected: response.status in ["canceled", "expired"]
+    - rejected: response.status in ["declined", "canceled", "expired"]
+callback: { id: response.id } # a webhook with this ID makes Ebb poll at once
 pending_timeout: 30m
 on_timeout: compensate
 abort: { method: POST, url: "/payments/{{ response.id }}/cancel" }

@@ -1,4 +1,4 @@
-event: { orderId: order-1 }
+event: { orderId: order-1, total: 5450 }
 from: { authorize: { id: pay_1, status: authorized } }
 cases:
   - name: captured, then the remainder is refunded
@@ -14,6 +14,11 @@ cases:
     calls:
       - { response: { status: 200, body: { id: pay_1, status: captured } }, result: succeeded }
       - { call: undo, response: { status: 422, body: { error: already_refunded } }, result: succeeded }
+  - name: a free order needs no capture
+    event: { total: 0 }
+    from: { authorize: null }
+    calls:
+      - { result: skipped }
   - name: the authorization is gone
     calls:
       - { response: { status: 422, body: { error: payment_expired } }, result: rejected }

@@ -1,9 +1,11 @@
-# Captures the authorization when the order ships. After that, a cancel undoes nothing.
+# Captures the authorization when the order ships. Once the parcel has left, a cancel undoes nothing,
+# whatever becomes of the capture. A rejected capture leaves a debt, so it waits for an operator.
 destination: capture
 on: order.shipped
 labels: { do: capture, undo: refund, effect: charged }
-pivot: true
-on_rejected: compensate
+when: event.total > 0
+pivot: event
+on_rejected: park
 base_url: "${env:PAYMENTS_URL}"
 idempotent: { same_response: true }
 request:

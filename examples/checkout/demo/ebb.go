@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,7 +23,7 @@ type ebbProcess struct {
 	dir    string
 	env    []string
 	up     *exec.Cmd
-	exited chan struct{}
+	exited chan struct{} // closed when up has exited
 }
 
 // startEbb starts `ebb up` with the variables in env, to which the project's files refer.
@@ -41,7 +42,7 @@ func startEbb(binary, project string, env []string) (*ebbProcess, error) {
 	}
 	// The caller's settings could point at another installation.
 	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "EBB_") })
-	e := &ebbProcess{binary: binary, dir: dir, env: slices.Concat(inherited, env), exited: make(chan struct{})}
+	e := &ebbProcess{binary: binary, dir: dir, env: slices.Concat(inherited, env)}
 	if err := e.start(project); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
@@ -58,43 +59,63 @@ func (e *ebbProcess) start(project string) error {
 			return fmt.Errorf("copy %s: %w", filepath.Join(project, name), err)
 		}
 	}
-	log, err := os.Create(filepath.Join(e.dir, "ebb.log"))
+	return e.launch()
+}
+
+// launch starts the process. It continues with the data of a previous one.
+func (e *ebbProcess) launch() error {
+	log, err := os.OpenFile(filepath.Join(e.dir, "ebb.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	e.up = exec.Command(e.binary, "up", "--http", "127.0.0.1:0")
-	e.up.Dir = e.dir
-	e.up.Env = e.env
-	e.up.Stdout = log
-	e.up.Stderr = log
-	e.up.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // after Ctrl-C, the database must outlive the shop
-	if err := e.up.Start(); err != nil {
+	up := exec.Command(e.binary, "up", "--http", "127.0.0.1:0")
+	up.Dir = e.dir
+	up.Env = e.env
+	up.Stdout = log
+	up.Stderr = log
+	up.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // after Ctrl-C, the database must outlive the shop
+	if err := up.Start(); err != nil {
 		return err
 	}
+	exited := make(chan struct{})
 	go func() {
-		_ = e.up.Wait() // the log has the reason
-		close(e.exited)
+		_ = up.Wait() // the log has the reason
+		close(exited)
 	}()
+	e.up = up
+	e.exited = exited
 	return nil
 }
 
-// waitForDatabase returns the connection string of the development database, once Ebb is running.
-func (e *ebbProcess) waitForDatabase(ctx context.Context) (string, error) {
-	var addresses struct {
-		DSN string `json:"dsn"`
+// addresses holds the fields of .ebb/run.json that the demo uses.
+type addresses struct {
+	PID     int    `json:"pid"`
+	DSN     string `json:"dsn"`
+	Console string `json:"http"`
+}
+
+func (e *ebbProcess) readAddresses() (addresses, error) {
+	var a addresses
+	text, err := os.ReadFile(filepath.Join(e.dir, ".ebb", "run.json"))
+	if err != nil {
+		return a, err
 	}
-	err := e.waitFor(ctx, func() (bool, error) {
-		text, err := os.ReadFile(filepath.Join(e.dir, ".ebb", "run.json"))
+	err = json.Unmarshal(text, &a)
+	return a, err
+}
+
+// waitForAddresses returns the addresses of the process, once it is running.
+func (e *ebbProcess) waitForAddresses(ctx context.Context) (addresses, error) {
+	var a addresses
+	err := e.waitFor(ctx, func() (ok bool, err error) {
+		a, err = e.readAddresses()
 		if errors.Is(err, fs.ErrNotExist) {
 			return false, nil
 		}
-		if err != nil {
-			return false, err
-		}
-		return true, json.Unmarshal(text, &addresses)
+		return a.PID == e.up.Process.Pid, err
 	})
-	return addresses.DSN, err
+	return a, err
 }
 
 // waitFor polls until done reports true or fails, Ebb exits, or ctx ends.
@@ -117,16 +138,19 @@ func (e *ebbProcess) waitFor(ctx context.Context, done func() (bool, error)) err
 	}
 }
 
-// run runs an ebb command against this instance.
-func (e *ebbProcess) run(ctx context.Context, args ...string) error {
+// run runs an ebb command against this instance. It returns the standard output, even if the command
+// fails. The error then wraps an *exec.ExitError.
+func (e *ebbProcess) run(ctx context.Context, args ...string) ([]byte, error) {
+	var stderr bytes.Buffer
 	command := exec.CommandContext(ctx, e.binary, args...)
 	command.Dir = e.dir
 	command.Env = e.env
-	output, err := command.CombinedOutput()
+	command.Stderr = &stderr
+	output, err := command.Output()
 	if err != nil {
-		return fmt.Errorf("ebb %s: %w\n%s", strings.Join(args, " "), err, output)
+		return output, fmt.Errorf("ebb %s: %w\n%s%s", strings.Join(args, " "), err, output, &stderr)
 	}
-	return nil
+	return output, nil
 }
 
 var pendingTimeout = regexp.MustCompile(`(?m)^pending_timeout: .*$`)
@@ -146,7 +170,8 @@ func (e *ebbProcess) setPendingTimeout(ctx context.Context, timeout string) erro
 	if err := os.Rename(draft, path); err != nil {
 		return err
 	}
-	return e.run(ctx, "apply")
+	_, err = e.run(ctx, "apply")
+	return err
 }
 
 // withLog adds Ebb's log, which stop deletes, to a failure. An interrupt is returned without it.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"example.com/invoicing/checkout/fakeapi"
 )
 
 const root = "../../.."
@@ -25,6 +28,30 @@ func guideBlocks(t *testing.T, language string) []string {
 	}
 	require.NotEmpty(t, blocks)
 	return blocks
+}
+
+// guideEdits returns the edits of the guide's diff block that contains a word. In such a block, each
+// edit starts with a line "--- FILE".
+func guideEdits(t *testing.T, word string) []edit {
+	t.Helper()
+	blocks := guideBlocks(t, "diff")
+	i := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, word) })
+	require.NotEqual(t, -1, i, "the guide has no diff with %q", word)
+	var edits []edit
+	for line := range strings.Lines(blocks[i]) {
+		if file, ok := strings.CutPrefix(line, "--- "); ok {
+			edits = append(edits, edit{file: strings.TrimSpace(file)})
+			continue
+		}
+		current := &edits[len(edits)-1]
+		if line[0] != '+' {
+			current.old += line[1:]
+		}
+		if line[0] != '-' {
+			current.new += line[1:]
+		}
+	}
+	return edits
 }
 
 // shell runs commands in the repository's root, and returns their output.
@@ -72,4 +99,46 @@ func TestGuide_ExcerptsMatchTheFiles(t *testing.T) {
 			rest = rest[i+1:]
 		}
 	}
+}
+
+func TestGuide_Recipes(t *testing.T) {
+	t.Parallel()
+	in := startInstallation(t, stackConfig{}, guideEdits(t, "order.edited")...)
+
+	t.Run("refund the remainder", func(t *testing.T) {
+		in.playSteps(t, "order-5",
+			step{"place", place(fakeapi.CardValid, "DE"), "confirmed"},
+			step{"ship", ship, "paid"},
+			step{"return the mug", returnItem("mug"), "paid, mug refund done"},
+		)
+		in.writeEvent(t, "order-5", "item.returned", guideBlocks(t, "json")[0])
+		in.awaitLedger(t, "order-5", captured+", refunded 12.50, refunded 42.00")
+	})
+
+	// editOrder places an order, and raises its total to 67.00 with another card.
+	editOrder := func(t *testing.T, orderID, cardToken string) {
+		in.playSteps(t, orderID, step{"place", place(fakeapi.CardValid, "DE"), "confirmed"})
+		in.writeEvent(t, orderID, "order.edited", fmt.Sprintf(
+			`{"orderId": %q, "attemptId": "edit-1", "total": 6700, "currency": "EUR", "cardToken": %q, "previousPaymentId": %q}`,
+			orderID, cardToken, in.apis.Account(orderID).Payments[0].ID))
+		require.Empty(t, in.awaitIdle(t))
+	}
+	const edited = confirmed + ", authorized 67.00, authorization voided"
+
+	t.Run("ship an edited order", func(t *testing.T) {
+		editOrder(t, "edited", fakeapi.CardValid)
+		in.playSteps(t, "edited", step{"ship", ship, "paid"})
+		require.Equal(t, edited+", captured 67.00", in.ledger("edited"))
+	})
+	t.Run("cancel an edited order", func(t *testing.T) {
+		editOrder(t, "canceled", fakeapi.CardValid)
+		in.playSteps(t, "canceled", step{"cancel", cancel, "canceled"})
+		require.Empty(t, in.awaitIdle(t))
+		require.Zero(t, holdingsOf(in.apis.Account("canceled")))
+	})
+	t.Run("ship after a declined edit", func(t *testing.T) {
+		editOrder(t, "declined", cardDeclined)
+		in.playSteps(t, "declined", step{"ship", ship, "paid"})
+		require.Equal(t, confirmed+", refused: card_declined, captured 54.50", in.ledger("declined"))
+	})
 }

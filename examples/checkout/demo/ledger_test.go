@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,11 +14,16 @@ import (
 	"example.com/invoicing/checkout/fakeapi"
 )
 
+// Parts of a ledger that many tests expect.
+const (
+	confirmed  = "stock reserved, authorized 54.50, label bought"
+	captured   = confirmed + ", captured 54.50"
+	undone     = confirmed + ", label voided, authorization voided, stock released"
+	challenged = "stock reserved, 3-D Secure started"
+)
+
 // failures are the stories that the demo does not show.
 var failures = []story{
-	{"declined", "", []step{
-		{"place", place("tok_declined", "DE"), "rejected"},
-	}},
 	{"undeliverable", "", []step{
 		{"place", place(fakeapi.CardValid, fakeapi.UnservedCountry), "rejected"},
 	}},
@@ -28,88 +31,73 @@ var failures = []story{
 		{"place", place(fakeapi.Card3DSecure, "DE"), "awaiting_payment"},
 		{"cancel", cancel, "canceled"},
 	}},
-	{"capture-rejected", "", []step{
+	{"another-card-while-pending", "", []step{
+		{"place", place(fakeapi.Card3DSecure, "DE"), "awaiting_payment"},
+		{"try another card", tryCard(fakeapi.CardValid), "confirmed"},
+		{"repeat the first cancel, and ship", inOrder(repeat("order.canceled"), ship), "paid"},
+	}},
+	{"canceled-while-unpaid", "", []step{
 		{"place", place(fakeapi.CardExpiring, "DE"), "confirmed"},
 		{"ship", ship, "unpaid"},
+		{"cancel", cancel, "unpaid, cancel refused"},
 	}},
 	{"canceled-while-capturing", "", []step{
 		{"place", place(fakeapi.CardValid, "DE"), "confirmed"},
-		{"ship and cancel", inOrder(ship, cancel), "paid, cancel refused"},
-		{"return the mug", returnMug, "paid, cancel refused, mug refund done"},
+		{"ship twice and cancel", inOrder(ship, repeat("order.shipped"), cancel), "paid, cancel refused"},
+		{"return the mug", returnItem("mug"), "paid, cancel refused, mug refund done"},
 	}},
 	{"compensated-after-return", "", []step{
 		{"place", place(fakeapi.CardValid, "DE"), "confirmed"},
 		{"ship", ship, "paid"},
-		{"return the mug", returnMug, "paid, mug refund done"},
+		{"return the mug", returnItem("mug"), "paid, mug refund done"},
 		{"compensate", compensate, "canceled, mug refund done"},
 	}},
 }
 
-func inOrder(actions ...action) action {
-	return func(ctx context.Context, s *stack, orderID string) error {
-		for _, do := range actions {
-			if err := do(ctx, s, orderID); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-}
-
 // compensate cancels an order as an operator, and confirms that despite the capture.
 func compensate(ctx context.Context, s *stack, orderID string) error {
-	err := s.ebb.run(ctx, "saga", "cancel", orderID, "--reason", "the parcel was lost", "--yes", "--wait")
+	_, err := s.ebb.run(ctx, "saga", "cancel", orderID, "--reason", "the parcel was lost", "--yes", "--wait")
 	if err == nil {
 		return errors.New("the cancel did not ask for a decision")
 	}
 	if !strings.Contains(err.Error(), "1 failed") {
 		return err
 	}
-	return s.ebb.run(ctx, "saga", "resolve", orderID, "--compensate", "--reason", "the parcel was lost", "--yes")
+	_, err = s.ebb.run(ctx, "saga", "resolve", orderID, "--compensate", "--reason", "the parcel was lost", "--yes")
+	return err
 }
 
 func TestCheckout_Ledger(t *testing.T) {
-	binary := ebbBinary(t)
 	t.Parallel()
-	s, err := startStack(t.Context(), binary, "..")
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, s.stop()) })
+	in := startInstallation(t, stackConfig{})
 
 	// The failures run first, because the demo shortens the timeout.
-	require.NoError(t, s.play(t.Context(), io.Discard, slices.Concat(failures, stories)))
+	require.NoError(t, in.play(t.Context(), io.Discard, slices.Concat(failures, stories)))
 
-	const confirmed = "stock reserved, authorized 54.50, label bought"
-	const aborted = "stock reserved, 3-D Secure started, payment aborted, stock released"
+	const aborted = challenged + ", payment aborted, stock released"
 	for orderID, want := range map[string]string{
-		"order-1":                  "stock reserved, 3-D Secure started, authorized 54.50, label bought, captured 54.50",
-		"order-2":                  aborted,
-		"order-3":                  confirmed + ", label voided, authorization voided, stock released",
-		"order-4":                  confirmed + ", captured 54.50",
-		"order-5":                  confirmed + ", captured 54.50, refunded 12.50",
-		"declined":                 "stock reserved, refused: card_declined, stock released",
-		"undeliverable":            "stock reserved, authorized 54.50, refused: country_not_served, authorization voided, stock released",
-		"canceled-while-pending":   aborted,
-		"capture-rejected":         confirmed + ", refused: payment_expired",
-		"canceled-while-capturing": confirmed + ", captured 54.50, refunded 12.50",
-		"compensated-after-return": confirmed +
-			", captured 54.50, refunded 12.50, refunded 42.00, label voided, refused: already_refunded, stock released",
+		"order-1":                    challenged + ", authorized 54.50, label bought, captured 54.50",
+		"order-2":                    "stock reserved, refused: card_declined, stock released, " + captured,
+		"order-3":                    undone,
+		"order-4":                    captured,
+		"order-5":                    captured + ", refunded 12.50",
+		"order-6":                    confirmed + ", refused: payment_expired, card renewed, captured 54.50",
+		"order-7":                    aborted,
+		"undeliverable":              "stock reserved, authorized 54.50, refused: country_not_served, authorization voided, stock released",
+		"canceled-while-pending":     aborted,
+		"another-card-while-pending": aborted + ", " + captured,
+		"canceled-while-unpaid":      confirmed + ", refused: payment_expired",
+		"canceled-while-capturing":   captured + ", refunded 12.50",
+		"compensated-after-return":   captured + ", refunded 12.50, refunded 42.00, label voided, refused: already_refunded, stock released",
 	} {
-		assert.Equal(t, want, strings.Join(s.apis.Ledger(orderID), ", "), orderID)
+		assert.Equal(t, want, in.ledger(orderID), orderID)
 	}
 
 	ctx := t.Context()
-	assert.ErrorContains(t, returnMug(ctx, s, "order-5"), "409", "a second return")
-	assert.ErrorContains(t, ship(ctx, s, "order-2"), "409", "shipping an expired order")
-	assert.ErrorContains(t, cancel(ctx, s, "capture-rejected"), "409", "canceling an unpaid order")
-	assert.ErrorContains(t, post(ctx, s.shop.URL+"/outcomes", map[string]any{"aggregateId": "order-1"}), "401", "an unsigned outcome")
-}
-
-// ebbBinary returns the path of the binary that `make examples` has built, or else builds it.
-func ebbBinary(t *testing.T) string {
-	t.Helper()
-	if binary := os.Getenv("EBB_TEST_BINARY"); binary != "" {
-		return binary
-	}
-	shell(t, "make build")
-	return filepath.Join(root, "bin", "ebb")
+	s := in.stack
+	assert.ErrorContains(t, returnItem("mug")(ctx, s, "order-5"), "status 409", "a second return")
+	assert.ErrorContains(t, ship(ctx, s, "order-7"), "status 409", "shipping an expired order")
+	assert.ErrorContains(t, tryCard(fakeapi.CardValid)(ctx, s, "order-1"), "status 409", "another card for a paid order")
+	assert.ErrorContains(t, tryCard(fakeapi.CardValid)(ctx, s, "order-3"), "status 409", "another card for a canceled order")
+	assert.ErrorContains(t, post(ctx, s.shop.URL+"/outcomes", map[string]any{"aggregateId": "order-1"}), "status 401", "an unsigned outcome")
 }

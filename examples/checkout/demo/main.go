@@ -1,4 +1,4 @@
-// Command demo takes five orders through the checkout example and prints what the APIs recorded.
+// Command demo takes seven orders through the checkout example and prints what the APIs recorded.
 // It runs the shop, the fake APIs and Ebb on free ports, and deletes their data when it exits.
 //
 // Run it with `make checkout` in the repository's root.
@@ -28,7 +28,7 @@ func run(ebb, project string) (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	defer stop()
 	fmt.Println("Starting Ebb, the shop and the fake APIs. The first run may download PostgreSQL.")
-	s, err := startStack(ctx, ebb, project)
+	s, err := startStack(ctx, stackConfig{ebbBinary: ebb, project: project})
 	if err != nil {
 		return err
 	}

@@ -90,7 +90,17 @@ func post(ctx context.Context, url string, payload any) error {
 	return err
 }
 
-// send returns the body of a 2xx response, and an error for any other.
+// statusError is a response other than 2xx.
+type statusError struct {
+	status int
+	body   []byte
+}
+
+func (e *statusError) Error() string {
+	return fmt.Sprintf("status %d: %s", e.status, bytes.TrimSpace(e.body))
+}
+
+// send returns the body of a 2xx response, and a *statusError for any other.
 func send(ctx context.Context, method, url string, body []byte) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
@@ -106,7 +116,7 @@ func send(ctx context.Context, method, url string, body []byte) ([]byte, error) 
 		return nil, err
 	}
 	if response.StatusCode/100 != 2 {
-		return nil, fmt.Errorf("%s %s: %s: %s", method, url, response.Status, bytes.TrimSpace(text))
+		return nil, fmt.Errorf("%s %s: %w", method, url, &statusError{response.StatusCode, text})
 	}
 	return text, nil
 }

@@ -13,7 +13,8 @@ import (
 func TestPayments_EnforceTheirRules(t *testing.T) {
 	t.Parallel()
 	const create = `{"reference": "order-1", "amount": 1000, "card": "tok_valid"}`
-	s := New(nil)
+	s := New(Config{})
+	t.Cleanup(s.Close)
 	for _, call := range []struct {
 		key, path, body string
 		status          int

@@ -6,35 +6,51 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
 )
 
+// Config describes the providers.
+type Config struct {
+	// Stock is the number of each SKU in the warehouse.
+	Stock map[string]int
+	// CannotAbort makes the payment API refuse to cancel a payment that awaits 3-D Secure.
+	CannotAbort bool
+	// WebhookURL receives {"paymentId": ID} whenever a payment is created or 3-D Secure ends. If it is
+	// empty, no webhooks are sent.
+	WebhookURL string
+}
+
 // Server serves the three APIs under /stock, /psp (payments) and /shipping.
 type Server struct {
-	mux *http.ServeMux
+	mux         *http.ServeMux
+	cannotAbort bool
+	webhooks    *webhookSender
 
 	mu           sync.Mutex
 	ledger       map[string][]string // by reference
 	replies      map[string]storedReply
 	lastID       int
 	available    map[string]int // by SKU
-	reservations map[string]*reservation
-	payments     map[string]*payment
-	labels       map[string]*label
+	reservations map[string]*Reservation
+	payments     map[string]*Payment
+	labels       map[string]*Label
 }
 
-// New returns a server whose warehouse has the given number of each SKU.
-func New(stock map[string]int) *Server {
+// New returns a server with an empty ledger. The caller must close it.
+func New(cfg Config) *Server {
 	s := &Server{
 		mux:          http.NewServeMux(),
+		cannotAbort:  cfg.CannotAbort,
+		webhooks:     newWebhookSender(cfg.WebhookURL),
 		ledger:       map[string][]string{},
 		replies:      map[string]storedReply{},
-		available:    stock,
-		reservations: map[string]*reservation{},
-		payments:     map[string]*payment{},
-		labels:       map[string]*label{},
+		available:    maps.Clone(cfg.Stock),
+		reservations: map[string]*Reservation{},
+		payments:     map[string]*Payment{},
+		labels:       map[string]*Label{},
 	}
 	s.handle("POST /stock/reservations", s.idempotent(s.reserve))
 	s.handle("POST /stock/reservations/{id}/release", s.idempotent(s.release))
@@ -45,7 +61,8 @@ func New(stock map[string]int) *Server {
 	s.handle("POST /psp/payments/{id}/cancel", s.idempotent(s.withPayment(s.cancelPayment)))
 	s.handle("POST /psp/payments/{id}/capture", s.idempotent(s.withPayment(s.capturePayment)))
 	s.handle("POST /psp/payments/{id}/refunds", s.idempotent(s.withPayment(s.refundPayment)))
-	s.handle("POST /psp/3ds/{id}", s.withPayment(s.completeChallenge))
+	s.handle("POST /psp/3ds/{id}", s.withPayment(s.passChallenge))
+	s.handle("POST /psp/3ds/{id}/fail", s.withPayment(s.failChallenge))
 	return s
 }
 
@@ -53,11 +70,47 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mux.ServeHTTP(w, r)
 }
 
+// Close stops sending webhooks.
+func (s *Server) Close() {
+	s.webhooks.close()
+}
+
 // Ledger returns what the APIs did or refused to do for a reference, oldest first.
 func (s *Server) Ledger(reference string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.ledger[reference])
+}
+
+// Account is the current state of everything that the APIs have created for a reference. Its lists
+// are in no particular order.
+type Account struct {
+	Reservations []Reservation
+	Payments     []Payment
+	Labels       []Label
+}
+
+// Account returns the account of a reference.
+func (s *Server) Account(reference string) Account {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var account Account
+	for _, res := range s.reservations {
+		if res.Reference == reference {
+			account.Reservations = append(account.Reservations, *res)
+		}
+	}
+	for _, p := range s.payments {
+		if p.Reference == reference {
+			account.Payments = append(account.Payments, *p)
+		}
+	}
+	for _, l := range s.labels {
+		if l.Reference == reference {
+			account.Labels = append(account.Labels, *l)
+		}
+	}
+	return account
 }
 
 func (s *Server) record(reference, entry string) {

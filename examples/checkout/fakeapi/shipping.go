@@ -8,7 +8,8 @@ import (
 // UnservedCountry is the country for which the carrier sells no labels.
 const UnservedCountry = "AQ"
 
-type label struct {
+// A Label is purchased until it is voided.
+type Label struct {
 	ID        string `json:"id"`
 	Status    string `json:"status"`
 	Reference string `json:"reference"`
@@ -16,7 +17,7 @@ type label struct {
 }
 
 func (s *Server) buyLabel(_ *http.Request, body []byte) reply {
-	var l label
+	var l Label
 	if err := json.Unmarshal(body, &l); err != nil {
 		return invalid
 	}

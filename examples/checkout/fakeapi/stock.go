@@ -5,7 +5,8 @@ import (
 	"net/http"
 )
 
-type reservation struct {
+// A Reservation is reserved until it is released.
+type Reservation struct {
 	ID        string   `json:"id"`
 	Status    string   `json:"status"`
 	Reference string   `json:"reference"`
@@ -13,7 +14,7 @@ type reservation struct {
 }
 
 func (s *Server) reserve(_ *http.Request, body []byte) reply {
-	var res reservation
+	var res Reservation
 	if err := json.Unmarshal(body, &res); err != nil {
 		return invalid
 	}

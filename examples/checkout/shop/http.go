@@ -16,16 +16,27 @@ const maxBody = 8 << 20
 
 var errSignature = errors.New("invalid signature")
 
-// Handler returns the shop's HTTP API. webhookSecret is the whsec_ secret with which Ebb signs
-// outcomes. The routes under /orders have no authentication, so put your own in front of them.
-func (s *Shop) Handler(webhookSecret string) (http.Handler, error) {
-	webhook, err := standardwebhooks.NewWebhook(webhookSecret)
+// Ebb holds what the shop needs to exchange webhooks with Ebb.
+type Ebb struct {
+	// WebhookSecret is the whsec_ secret with which Ebb signs outcomes.
+	WebhookSecret string
+	// ConsoleURL is the address of Ebb's console, such as http://127.0.0.1:8080.
+	ConsoleURL string
+	// Token has the callback role for the destination authorize. It is empty if the console has no users.
+	Token string
+}
+
+// Handler returns the shop's HTTP API. The routes under /orders have no authentication, so put your
+// own in front of them.
+func (s *Shop) Handler(ebb Ebb) (http.Handler, error) {
+	webhook, err := standardwebhooks.NewWebhook(ebb.WebhookSecret)
 	if err != nil {
 		return nil, fmt.Errorf("webhook secret: %w", err)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /orders/{id}", s.serveOrder)
 	mux.Handle("POST /orders", command(s.placeOrder))
+	mux.Handle("POST /orders/{id}/card", command(s.tryCard))
 	mux.Handle("POST /orders/{id}/ship", command(func(r *http.Request) error {
 		return s.Ship(r.Context(), r.PathValue("id"))
 	}))
@@ -38,6 +49,7 @@ func (s *Shop) Handler(webhookSecret string) (http.Handler, error) {
 	mux.Handle("POST /outcomes", command(func(r *http.Request) error {
 		return s.receiveOutcome(r, webhook)
 	}))
+	mux.Handle("POST /payment-webhooks", command(ebb.forwardPaymentWebhook))
 	return http.MaxBytesHandler(mux, maxBody), nil
 }
 
@@ -58,6 +70,16 @@ func (s *Shop) placeOrder(r *http.Request) error {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	return s.Place(r.Context(), cart)
+}
+
+func (s *Shop) tryCard(r *http.Request) error {
+	var card struct {
+		Token string `json:"cardToken"`
+	}
+	if err := json.NewDecoder(r.Body).Decode(&card); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return s.TryCard(r.Context(), r.PathValue("id"), card.Token)
 }
 
 func (s *Shop) receiveOutcome(r *http.Request, webhook *standardwebhooks.Webhook) error {
@@ -98,6 +120,8 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 		http.Error(w, err.Error(), http.StatusNotFound)
 	case errors.Is(err, ErrConflict):
 		http.Error(w, err.Error(), http.StatusConflict)
+	case errors.Is(err, errTryLater):
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	default:
 		slog.ErrorContext(r.Context(), "request failed", "path", r.URL.Path, "error", err)
 		http.Error(w, "internal error", http.StatusInternalServerError)

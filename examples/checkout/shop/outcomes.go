@@ -9,18 +9,17 @@ import (
 
 // outcome holds the fields of Ebb's webhook that the shop uses. See docs/reference/outcomes.md.
 type outcome struct {
-	OrderID    string `json:"aggregateId"`
-	EventID    string `json:"eventId"`
-	EventType  string `json:"eventType"`
-	EventKind  string `json:"eventKind"`
-	SagaID     string `json:"sagaId"`
-	Revision   int64  `json:"revision"`
-	State      string `json:"state"`
-	Canceled   bool   `json:"canceled"`
-	TimedOut   bool   `json:"timedOut"`
-	Kept       bool   `json:"kept"`
-	RejectedBy string `json:"rejectedBy"`
-	Results    map[string]struct {
+	OrderID        string `json:"aggregateId"`
+	EventID        string `json:"eventId"`
+	EventType      string `json:"eventType"`
+	SagaID         string `json:"sagaId"`
+	Revision       int64  `json:"revision"`
+	State          string `json:"state"`
+	Canceled       bool   `json:"canceled"`
+	TimedOut       bool   `json:"timedOut"`
+	Kept           bool   `json:"kept"`
+	RequiresAction bool   `json:"requiresAction"`
+	Results        map[string]struct {
 		State    string          `json:"state"`
 		Response json.RawMessage `json:"response"`
 	} `json:"results"`
@@ -28,6 +27,10 @@ type outcome struct {
 
 func (o outcome) completed() bool {
 	return o.State == "COMPLETED"
+}
+
+func (o outcome) compensating() bool {
+	return o.State == "FAILING" || o.State == "COMPENSATING"
 }
 
 func (o outcome) compensated() bool {
@@ -46,12 +49,12 @@ func (s *Shop) applyOutcome(ctx context.Context, o outcome) error {
 		if recorded.RowsAffected() == 0 {
 			return nil
 		}
-		switch {
-		case o.EventKind == "create": // not by type, which a repeat of order.placed shares
+		switch o.EventType {
+		case "order.placed":
 			return order.applyPlacement(o)
-		case o.EventType == "order.shipped":
+		case "order.shipped":
 			order.applyCapture(o)
-		case o.EventType == "item.returned":
+		case "item.returned":
 			return saveRefund(ctx, tx, o)
 		}
 		return nil
@@ -60,6 +63,13 @@ func (s *Shop) applyOutcome(ctx context.Context, o outcome) error {
 
 // applyPlacement applies an outcome of order.placed, which also reports what became of a cancel.
 func (order *Order) applyPlacement(o outcome) error {
+	// An abandoned payment can end long after the next attempt was paid. Its outcome must not close
+	// the order.
+	if o.EventID != order.placedEventID {
+		return nil
+	}
+	// Only the last case below offers a payment link. In particular, the link is withdrawn when
+	// compensation starts, although the payment is still pending and the provider would accept it.
 	order.RedirectURL = ""
 	authorization := o.Results["authorize"]
 	switch {
@@ -70,9 +80,11 @@ func (order *Order) applyPlacement(o outcome) error {
 		if order.Cancellation != "" {
 			order.Cancellation = Done
 		}
-	case o.completed() && (order.Status == Placed || order.Status == AwaitingPayment):
+	case o.compensating():
+		order.Status = Closing
+	case o.completed() && order.hasStatus(Placed, AwaitingPayment):
 		order.Status = Confirmed
-	case o.State == "RUNNING" && authorization.State == "PENDING":
+	case o.State == "RUNNING" && authorization.State == "PENDING" && order.Cancellation == "":
 		var payment struct {
 			RedirectURL string `json:"redirectUrl"`
 		}
@@ -95,32 +107,39 @@ func closedStatus(o outcome) Status {
 	return Rejected
 }
 
-// applyCapture applies an outcome of order.shipped. A rejected capture undoes none of the steps of
-// order.placed, so collecting the money from an unpaid order is up to the shop.
+// applyCapture applies an outcome of order.shipped. A rejected capture parks, so the order is unpaid
+// until an operator retries the capture, records a manual payment or gives up.
 func (order *Order) applyCapture(o outcome) {
-	// A paid order stays paid, because the capture of a second order.shipped may be rejected.
-	if order.Status != Shipped && order.Status != Unpaid {
+	if !order.hasStatus(Shipped, Unpaid) {
 		return
 	}
 	switch {
 	case o.completed():
 		order.Status = Paid
-	case o.compensated() && o.RejectedBy != "":
+	case o.compensated():
+		order.Status = WrittenOff
+	case o.RequiresAction:
 		order.Status = Unpaid
 	}
 }
 
 // saveRefund stores the result of item.returned on the item that the event returned.
 func saveRefund(ctx context.Context, tx pgx.Tx, o outcome) error {
-	var refund Progress
-	switch o.Results["refund"].State {
-	case "SUCCEEDED":
-		refund = Done
-	case "REJECTED":
-		refund = Refused
-	default:
-		return nil
-	}
-	_, err := tx.Exec(ctx, `UPDATE shop.items SET refund = $3 WHERE order_id = $1 AND return_event_id = $2`, o.OrderID, o.EventID, refund)
+	const update = `UPDATE shop.items SET refund = $3 WHERE order_id = $1 AND return_event_id = $2`
+	_, err := tx.Exec(ctx, update, o.OrderID, o.EventID, refundProgress(o))
 	return err
+}
+
+func refundProgress(o outcome) Progress {
+	// A refund has no undo, so it stays in effect even if its saga is compensated.
+	state := o.Results["refund"].State
+	switch {
+	case state == "SUCCEEDED" || state == "SKIPPED":
+		return Done
+	case o.compensated():
+		return Refused
+	case o.RequiresAction:
+		return Blocked
+	}
+	return Requested
 }

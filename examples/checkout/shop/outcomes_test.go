@@ -1,20 +1,50 @@
 package shop
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestApplyCapture_SecondShipmentLeavesOrderPaid(t *testing.T) {
+func parseOutcome(t *testing.T, text string) outcome {
+	t.Helper()
+	var o outcome
+	require.NoError(t, json.Unmarshal([]byte(text), &o))
+	return o
+}
+
+const pendingPayment = `"results": {"authorize": {"state": "PENDING", "response": {"redirectUrl": "https://psp.example/3ds"}}}`
+
+func TestApplyPlacement_IgnoresEarlierAttempts(t *testing.T) {
 	t.Parallel()
-	captured := outcome{State: "COMPLETED"}
-	rejected := outcome{State: "COMPENSATED", RejectedBy: "capture"}
-	for _, outcomes := range [][]outcome{{captured, rejected}, {rejected, captured}} {
-		order := Order{Status: Shipped}
-		for _, o := range outcomes {
-			order.applyCapture(o)
-		}
-		require.Equal(t, Paid, order.Status)
+	for _, text := range []string{
+		`{"eventId": "1", "state": "RUNNING", ` + pendingPayment + `}`,
+		`{"eventId": "1", "state": "COMPENSATING", "canceled": true, ` + pendingPayment + `}`,
+		`{"eventId": "1", "state": "COMPENSATED", "canceled": true}`,
+	} {
+		order := Order{Status: Paid, placedEventID: "3"}
+		require.NoError(t, order.applyPlacement(parseOutcome(t, text)))
+		require.Equal(t, Order{Status: Paid, placedEventID: "3"}, order, text)
 	}
+}
+
+func TestApplyPlacement_WithdrawsTheLinkWhenCompensationStarts(t *testing.T) {
+	t.Parallel()
+	for _, state := range []string{"FAILING", "COMPENSATING"} {
+		order := Order{Status: Placed, placedEventID: "1"}
+		require.NoError(t, order.applyPlacement(parseOutcome(t, `{"eventId": "1", "state": "RUNNING", `+pendingPayment+`}`)))
+		require.Equal(t, "https://psp.example/3ds", order.RedirectURL)
+
+		require.NoError(t, order.applyPlacement(parseOutcome(t, `{"eventId": "1", "state": "`+state+`", `+pendingPayment+`}`)))
+		require.Equal(t, Closing, order.Status)
+		require.Empty(t, order.RedirectURL)
+	}
+}
+
+func TestApplyPlacement_OffersNoLinkAfterACancel(t *testing.T) {
+	t.Parallel()
+	order := Order{Status: Placed, Cancellation: Requested, placedEventID: "1"}
+	require.NoError(t, order.applyPlacement(parseOutcome(t, `{"eventId": "1", "state": "RUNNING", `+pendingPayment+`}`)))
+	require.Empty(t, order.RedirectURL)
 }

@@ -5,14 +5,18 @@ CREATE TABLE IF NOT EXISTS shop.products (
     sku   text   PRIMARY KEY,
     price bigint NOT NULL
 );
-INSERT INTO shop.products VALUES ('kettle', 4200), ('mug', 1250) ON CONFLICT DO NOTHING;
+INSERT INTO shop.products VALUES ('kettle', 4200), ('mug', 1250), ('sticker', 0) ON CONFLICT DO NOTHING;
 
 CREATE TABLE IF NOT EXISTS shop.orders (
-    id           text PRIMARY KEY,
-    customer     text NOT NULL,
-    status       text NOT NULL,
-    cancellation text NOT NULL DEFAULT '',
-    redirect_url text NOT NULL DEFAULT ''
+    id              text    PRIMARY KEY,
+    customer        text    NOT NULL,
+    country         text    NOT NULL,
+    status          text    NOT NULL,
+    cancellation    text    NOT NULL DEFAULT '',
+    redirect_url    text    NOT NULL DEFAULT '',
+    -- The latest attempt to pay, and the ID of its order.placed event.
+    attempt         integer NOT NULL DEFAULT 0,
+    placed_event_id text    NOT NULL DEFAULT ''
 );
 
 CREATE TABLE IF NOT EXISTS shop.items (

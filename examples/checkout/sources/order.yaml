@@ -5,8 +5,12 @@ outbox: { table: shop.outbox }
 fields: { key: order_id, type: event_type, time: created_at }
 created_by: order.placed
 canceled_by: order.canceled
-unique_by: { order.placed: $, order.canceled: id, order.shipped: once, item.returned: $.sku }
 cancel_after_pivot: keep
+unique_by:
+  order.placed: $.attemptId
+  order.canceled: $.attemptId
+  order.shipped: once
+  item.returned: $.returnId
 amount: $.total
 amount_unit: minor
 currency: $.currency
