@@ -158,6 +158,30 @@ func TestAggregatePage_OffersBothAnswersAfterPivot(t *testing.T) {
 	require.Equal(t, 1, strings.Count(confirmation, "its pivot"), confirmation)
 }
 
+func TestAggregatePage_OffersToSettleDebt(t *testing.T) {
+	t.Parallel()
+	b := withoutSources(t, keyring.Keyring{})
+	b.registerSource("booking", guestFacts)
+	file := payHead + `labels: { do: charge }
+on_rejected: park
+request: { url: /pay }
+result: [{ succeeded: status == 200 }, { rejected: status == 402 }]
+undo: none`
+	b.charge(b.registerFile(file), paidEvent, 402, `{"code":"expired"}`)
+
+	page := b.get(firstBooking).text
+	require.Contains(t, between(t, page, "<h1", "</h1>"), "Needs action")
+	require.Regexp(t, `^Charge rejected and still open pay returned 402 expired .* Retry charge… Give up on the charge…$`,
+		between(t, page, `id="why"`, "<details"))
+	require.Contains(t, page, "Record a manual charge")
+	require.NotContains(t, page, `value="skip"`)
+	require.Contains(t, b.get("/").text, "Charge rejected and still open")
+
+	giveUp := actionFields(t, page, "compensate")
+	giveUp.Del("reason")
+	require.Contains(t, b.post("/api/actions/preview", giveUp).text, "The rejected call is given up")
+}
+
 func TestAggregatePage_DecidesWholeExtraCreate(t *testing.T) {
 	t.Parallel()
 	b := withoutSources(t, keyring.Keyring{})

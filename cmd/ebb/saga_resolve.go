@@ -51,6 +51,9 @@ the calls that it has in a file, and pass that to --ids with --happened and to -
 source has operators_cancel: false, only a saga that a destination rejected, or whose service canceled it after the
 pivot, can be compensated.
 
+A step that was rejected under on_rejected: park is still owed, so it cannot be skipped. Retry it, settle it yourself and
+use --manual, or give it up with --compensate on its saga.
+
 --compensate with --destination NAME --step HELD releases the destination's compensation hold. First investigate the
 failures, and pause the destination if it is still failing. Sagas that fail after the preview stay on hold. If the
 destination rejected valid requests, fix it and run "ebb saga retry" with the same filters instead.

@@ -127,3 +127,68 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 		return err == nil && v.State == saga.Completed.String() && v.Attention == ""
 	}, time.Minute, 20*time.Millisecond, "one command dismisses all steps of the extra create")
 }
+
+// newDebtFixture returns a fixture in which order 1 has shipped, and its capture was rejected.
+func newDebtFixture(t *testing.T) (c *whyFixture, shipped saga.ID) {
+	t.Helper()
+	c = newWhyFixture(t)
+	c.apply("capture", "OrderShipped", "labels: { do: capture }\n", saga.Rules{After: []string{"crm"}, ParkRejections: true})
+	c.apply("refund", "ItemReturned", "", saga.Rules{After: []string{"capture"}, ParkRejections: true})
+	c.ingest("crm", schemas.EventOrderCreated, "1", 1)
+	c.call("crm", saga.Do, undoableSuccess)
+	shipped = c.ingest("capture", "OrderShipped", "1", 2)
+	c.call("capture", saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Code: saga.ReasonHTTPStatus, Status: 422, Reason: "expired"})
+	return c, shipped
+}
+
+func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
+	t.Parallel()
+	c, shipped := newDebtFixture(t)
+	cfg := inspectConfig(testkit.Env(c.pool), c.store)
+	returned := c.ingest("refund", "ItemReturned", "1", 3)
+	c.requireWhy(returned.String(), "refund waits behind the earlier OrderShipped event, which capture has rejected",
+		"ebb why "+shipped.String())
+
+	why, err := inspect.Why(t.Context(), cfg, "order/1")
+	require.NoError(t, err)
+	require.Regexp(t, `^order 1: Capture rejected and still open\. capture returned 422.* ItemReturned event is blocked behind capture`, why.Why)
+	require.Regexp(t, `^ebb saga retry .* --manual .* --compensate`, why.Next)
+	actions, err := inspect.AvailableActions(t.Context(), cfg, shipped)
+	require.NoError(t, err)
+	var titles []string
+	for _, a := range actions {
+		titles = append(titles, a.Title)
+	}
+	require.Equal(t, []string{"Retry capture", "Record a manual capture", "Give up on the capture"}, titles)
+
+	status, _, stderr := ebb(t, "saga", "resolve", "order/1", "capture", "--skip", "--dry-run", "--dsn", c.dsn, "--registry", c.kafka.Registry())
+	require.Equal(t, exitRejected, status, stderr)
+	skipAll := bulk.Selection{Action: bulk.Resolve, Filter: inspect.Filter{Destination: "capture"}}
+	skipAll.Resolution.Action = inspect.Skip
+	plan, err := bulk.Preview(t.Context(), cfg, skipAll, 0, nil)
+	require.NoError(t, err)
+	require.Zero(t, plan.Items)
+}
+
+func TestResolve_GivesUpRejectedCapture(t *testing.T) {
+	t.Parallel()
+	c, shipped := newDebtFixture(t)
+	spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"operators_cancel: false\n"))
+	require.NoError(t, err)
+	c.exec("UPDATE ebb.sources SET spec = $1", spec.Text)
+
+	giveUp := []string{"saga", "resolve", shipped.String(), "--compensate", "--dsn", c.dsn, "--registry", c.kafka.Registry()}
+	status, stdout, stderr := ebb(t, append(giveUp, "--dry-run")...)
+	require.Equal(t, exitOK, status, stderr)
+	require.Regexp(t, `capture +record +1 +the rejected call is given up`, stdout)
+	require.NotContains(t, stdout, "crm", "the create stays in effect")
+
+	status, _, stderr = ebb(t, append(giveUp, "--reason", "written off", "--yes")...)
+	require.Equal(t, exitOK, status, stderr)
+	c.sweep()
+	c.requireWhy("order/1", "^order 1: Change rejected. capture returned 422", "")
+	_, stdout, _ = ebb(t, "saga", "list", "--status", "completed", "--dsn", c.dsn)
+	require.NotContains(t, stdout, "order/1")
+	_, stdout, _ = ebb(t, "saga", "list", "--status", "change-rejected", "--dsn", c.dsn)
+	require.Contains(t, stdout, "Change rejected")
+}

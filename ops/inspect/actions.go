@@ -129,7 +129,7 @@ func allowedActions(
 		keep = append(keep, keepAction(id.String()))
 	}
 	if a.Clone().Compensate(env, id, "") == nil {
-		undo = append(undo, compensateAction(id.String()))
+		undo = append(undo, compensateAction(s, labels))
 	}
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, conflicts, parked, others), nil

@@ -70,6 +70,9 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 			x.command(t, Retry) + "`"
 	}
 	best := x.bestAction(t)
+	if t.Debt && !t.InDoubt && best.Action == Retry {
+		return best.Command + afterFixHint + "; " + x.settleHint(t)
+	}
 	if best.Action == Happened {
 		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected" +
 			x.dropResendHint(t)
@@ -95,6 +98,11 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 		return retry + "; if it was already undone: `" + x.command(t, Manual) + "`"
 	}
 	return retry
+}
+
+// settleHint returns the part of a shell comment that offers the ways to close a debt without a retry.
+func (x *explainer) settleHint(t sagastore.StepView) string {
+	return "if you have settled it yourself: `" + x.command(t, Manual) + "`; to give up on it: " + suggest.Compensate(x.saga.ID).Code()
 }
 
 // wholeEventAdvice returns the suggested command for a step whose code parks the whole event.
@@ -156,6 +164,8 @@ func (x *explainer) groupAdvice(t sagastore.StepView) string {
 		return t.Next
 	}
 	switch {
+	case t.Debt && !t.InDoubt:
+		return next + "; or decide each one, starting with " + x.saga.Key().String() + ": " + x.settleHint(t)
 	case step.Pending() && x.command(t, Rejected) != "":
 		return next + "; if " + t.Destination + " declined all of them: " + resolve(suggest.Rejected)
 	case x.command(t, NotHappened) != "":

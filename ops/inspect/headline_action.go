@@ -1,6 +1,8 @@
 package inspect
 
 import (
+	"slices"
+
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
@@ -22,11 +24,25 @@ func keepAction(sagaID string) AvailableAction {
 	}
 }
 
-func compensateAction(sagaID string) AvailableAction {
-	return AvailableAction{
-		Action: Compensate, Saga: sagaID, Title: "Undo completed steps", Command: suggest.Compensate(sagaID).String(),
+// compensateAction describes the compensation of a saga. If the saga has a debt, that amounts to giving it up.
+func compensateAction(s *saga.Saga, labels map[string]wording.Labels) AvailableAction {
+	action := AvailableAction{
+		Action: Compensate, Saga: s.ID.String(), Title: "Undo completed steps", Command: suggest.Compensate(s.ID.String()).String(),
 		Description: "Ebb undoes the completed steps in reverse order. This cannot be reversed.",
 	}
+	debt := slices.IndexFunc(s.Steps, s.IsDebt)
+	if debt < 0 || s.PendingDecision != "" {
+		return action
+	}
+	noun := labels[s.Steps[debt].Dest].DoNoun()
+	undone := "the other steps of the " + s.EventType + " event, and what builds on them. Earlier events stay in effect"
+	if s.Kind == saga.Create {
+		undone = "the completed steps in reverse order"
+	}
+	action.Title = "Give up on the " + noun
+	action.Description = "The " + noun + " is never made, and your service is told that it was rejected. Ebb undoes " + undone +
+		". This cannot be reversed."
+	return action
 }
 
 func skipEventAction(sagaID string, code saga.ReasonCode) AvailableAction {
@@ -127,6 +143,9 @@ func (w stepWords) afterNotHappened() string {
 func (w stepWords) afterRejected() string {
 	if w.step.Dir == saga.Undo {
 		return "You can then retry it with a new idempotency key."
+	}
+	if w.step.Rules.ParkRejections && w.saga.State == saga.Running {
+		return "It then stays open until you retry it, settle it manually or give up."
 	}
 	return "As after any rejection, Ebb normally undoes the completed steps."
 }
