@@ -66,8 +66,7 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 		return x.wholeEventAdvice(t)
 	case saga.ReasonMissingResponse:
 		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
-			"`; after correcting the file, or if the earlier step has succeeded since: `" +
-			x.command(t, Retry) + "`"
+			"`; after correcting the file, or if the earlier step has succeeded since: `" + x.command(t, Retry) + "`"
 	}
 	best := x.bestAction(t)
 	if t.Debt && !t.InDoubt && best.Action == Retry {

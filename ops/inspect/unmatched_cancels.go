@@ -12,14 +12,13 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// unmatchedCancelsSQL selects each source's oldest unmatched cancel, and the first $1 aggregates that have one.
-const unmatchedCancelsSQL = `SELECT cancel_source, min(id), min(created_at), count(*), (array_agg(key ORDER BY id))[:$1]
+// unmatchedCancelsSQL selects each source's oldest unmatched cancel, and the aggregates that have one.
+const unmatchedCancelsSQL = `SELECT cancel_source, min(id), min(created_at), array_agg(key ORDER BY id)
 FROM ebb.dead_letters WHERE ` + sagastore.OpenUnmatchedCancelSQL + ` GROUP BY 1 ORDER BY 1`
 
-// unmatchedCancels reports the canceled aggregates whose create event is unknown. They may have no saga, so the
-// causes do not count them in Aggregates.
+// unmatchedCancels reports the canceled aggregates whose create event is unknown.
 func unmatchedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	rows, _ := cfg.Pool.Query(ctx, unmatchedCancelsSQL, maxNamedAggregates) // CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, unmatchedCancelsSQL) // CollectRows returns the error
 	causes, err := pgx.CollectRows(rows, scanUnmatchedCancels)
 	if err != nil {
 		return nil, fmt.Errorf("read unmatched cancels: %w", err)
@@ -31,12 +30,18 @@ func unmatchedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause
 func scanUnmatchedCancels(row pgx.CollectableRow) (Cause, error) {
 	c := Cause{Kind: UnmatchedCancel, Reason: sagastore.UnmatchedCancelReason}
 	var oldest int64
-	var count int
 	var keys [][]byte
-	if err := row.Scan(&c.Source, &oldest, &c.Since, &count, &keys); err != nil {
+	if err := row.Scan(&c.Source, &oldest, &c.Since, &keys); err != nil {
 		return Cause{}, err
 	}
-	names := nameAggregates(c.Source, keys, count)
+	count := len(keys)
+	for _, key := range keys {
+		c.members = append(c.members, member{key: sagastore.Key{Type: c.Source, ID: string(key)}})
+	}
+	// The aggregates may have no saga, so there is neither a page for the oldest nor a total.
+	c.Aggregates = int64(count)
+	c.UnknownAmounts = count
+	names := nameAggregates(c.Source, keys[:min(count, maxNamedAggregates)], count)
 	c.Since = c.Since.UTC()
 	c.Headline = unmatchedCancelsHeadline(c.Source, count)
 	c.Diagnosis = "Canceled: " + strings.Join(names, ", ")
