@@ -176,16 +176,19 @@ func TestResolve_GivesUpRejectedCapture(t *testing.T) {
 	spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"operators_cancel: false\n"))
 	require.NoError(t, err)
 	c.exec("UPDATE ebb.sources SET spec = $1", spec.Text)
+	c.ingest("refund", "ItemReturned", "1", 3)
 
 	giveUp := []string{"saga", "resolve", shipped.String(), "--compensate", "--dsn", c.dsn, "--registry", c.kafka.Registry()}
 	status, stdout, stderr := ebb(t, append(giveUp, "--dry-run")...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Regexp(t, `capture +record +1 +the rejected call is given up`, stdout)
+	require.Regexp(t, `refund +call +1 +it stops waiting behind`, stdout)
 	require.NotContains(t, stdout, "crm", "the create stays in effect")
 
 	status, _, stderr = ebb(t, append(giveUp, "--reason", "written off", "--yes")...)
 	require.Equal(t, exitOK, status, stderr)
 	c.sweep()
+	c.claim("refund", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped})
 	c.requireWhy("order/1", "^order 1: Change rejected. capture returned 422", "")
 	_, stdout, _ = ebb(t, "saga", "list", "--status", "completed", "--dsn", c.dsn)
 	require.NotContains(t, stdout, "order/1")

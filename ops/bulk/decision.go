@@ -67,12 +67,12 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 	}
 	p := newPlanner(cfg, Selection{Action: Decide, Resolution: d.Request})
 	p.aggregates = map[saga.ID]sagastore.Key{d.Saga: v.Key()}
-	abandoned, err := d.abandonedDebts(ctx, cfg.Store)
+	debts, err := d.describeDebts(ctx, cfg.Store)
 	if err != nil {
 		return Plan{}, err
 	}
-	for _, debt := range abandoned {
-		p.addStep(v.Key(), debt)
+	for _, planned := range debts {
+		p.addStep(v.Key(), planned)
 	}
 	if err := p.add(ctx, []sagastore.Released{result}); err != nil {
 		return Plan{}, err
@@ -85,38 +85,6 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 	p.plan.Selection = "saga " + v.ID
 	p.plan.Summary = d.summary(v, step)
 	return p.plan, nil
-}
-
-const reasonDebtAbandoned = "the rejected call is given up: Ebb never makes it, and it no longer needs action"
-
-// abandonedDebts returns the debts that the decision gives up. They need no call, so its impact omits them.
-func (d Decision) abandonedDebts(ctx context.Context, store *sagastore.Store) ([]PlannedStep, error) {
-	if d.Action != inspect.Compensate {
-		return nil, nil
-	}
-	aggregates, env, err := store.Snapshot(ctx, []saga.ID{d.Saga})
-	if err != nil {
-		return nil, err
-	}
-	before := aggregates[d.Saga]
-	if before == nil {
-		return nil, sagastore.ErrNoSaga
-	}
-	after := before.Clone()
-	if err := after.Compensate(env, d.Saga, ""); err != nil {
-		return nil, err
-	}
-	var steps []PlannedStep
-	for _, s := range before.Sagas {
-		for _, t := range s.Steps {
-			if s.IsDebt(t) && !t.InDoubt && after.Find(s.ID).State != saga.Running {
-				step := newPlannedStep(s.ID, t.Dest, t.Dir, Record)
-				step.Reason = reasonDebtAbandoned
-				steps = append(steps, step)
-			}
-		}
-	}
-	return steps, nil
 }
 
 // step returns the step that the decision is about. Its Dest is empty for a whole saga.
