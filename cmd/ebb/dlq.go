@@ -95,7 +95,7 @@ func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 // printDeadLetterHints suggests the commands that apply to the listed dead letters or groups.
 func printDeadLetterHints[T any](w io.Writer, listed []T, isUnmatchedCancel func(T) bool) {
 	if slices.ContainsFunc(listed, isUnmatchedCancel) {
-		fmt.Fprintln(w, "for a cancel without a create event, undo the order at its destinations yourself, then dismiss that dead letter by its ID")
+		fmt.Fprintln(w, "for a cancel without a create event, undo the order at its destinations, then dismiss that dead letter by ID")
 	}
 	if slices.ContainsFunc(listed, func(item T) bool { return !isUnmatchedCancel(item) }) {
 		fmt.Fprintf(w, "to reprocess after fixing the cause: %s; to dismiss: %s\n",

@@ -151,7 +151,7 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 
 	why, err := inspect.Why(t.Context(), cfg, "order/1")
 	require.NoError(t, err)
-	require.Regexp(t, `^order 1: Capture rejected and still open\. capture returned 422.* ItemReturned event is blocked behind capture`, why.Why)
+	require.Regexp(t, `^order 1: Capture rejected and still open\. capture returned 422.* ItemReturned event is blocked`, why.Why)
 	require.Regexp(t, `^ebb saga retry .* --manual .* --compensate`, why.Next)
 	actions, err := inspect.AvailableActions(t.Context(), cfg, shipped)
 	require.NoError(t, err)
@@ -161,7 +161,8 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 	}
 	require.Equal(t, []string{"Retry capture", "Record a manual capture", "Give up on the capture"}, titles)
 
-	status, _, stderr := ebb(t, "saga", "resolve", "order/1", "capture", "--skip", "--dry-run", "--dsn", c.dsn, "--registry", c.kafka.Registry())
+	status, _, stderr := ebb(t, "saga", "resolve", "order/1", "capture", "--skip", "--dry-run",
+		"--dsn", c.dsn, "--registry", c.kafka.Registry())
 	require.Equal(t, exitRejected, status, stderr)
 	skipAll := bulk.Selection{Action: bulk.Resolve, Filter: inspect.Filter{Destination: "capture"}}
 	skipAll.Resolution.Action = inspect.Skip

@@ -38,7 +38,8 @@ func Notes(sagas ...sagastore.SagaView) []string {
 // withheldUndoNote says why a cancel, or the failure of the deciding step, has undone nothing. It may return "".
 func withheldUndoNote(sagas []sagastore.SagaView, step sagastore.StepView) string {
 	if step.Debt {
-		return "Ebb undoes nothing, and keeps the " + step.Destination + " step open until an operator retries it, settles it manually or gives up"
+		return "Ebb undoes nothing, and keeps the " + step.Destination +
+			" step open until an operator retries it, settles it manually or gives up"
 	}
 	if step.Code == saga.ReasonHeld {
 		return "Unusually many requests have failed at " + step.Destination + ", so Ebb undoes nothing until an operator decides"

@@ -181,7 +181,10 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ON CONFLICT DO N
 // cancelOf returns the cancel of a placed event. The body supplies only the reason, so it need not be
 // decoded.
 func (c *catalog) cancelOf(e *Event) *Cancel {
-	out := &Cancel{Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled", lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt)}
+	out := &Cancel{
+		Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled",
+		lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
+	}
 	body, _ := sources.ParseDocument(e.Body)
 	if reason, _ := c.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
 		out.Reason = CancelReasonPrefix + strings.ToValidUTF8(reason[:min(len(reason), maxCancelReason)], "")

@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-var refundedByHand = Action{Who: "ops", Reason: "refunded by hand"}
+var byHand = Action{Who: "ops", Reason: "refunded by hand"}
 
 // unmatched returns each dead letter as "TYPE/ID RESOLUTION".
 func (b *testBundle) unmatched() []string {
@@ -21,7 +21,7 @@ func (b *testBundle) dismissUnmatched() {
 	b.t.Helper()
 	var id int64
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(), "SELECT id FROM ebb.dead_letters").Scan(&id))
-	require.NoError(b.t, b.CloseDeadLetter(b.t.Context(), id, "dismissed", refundedByHand))
+	require.NoError(b.t, b.CloseDeadLetter(b.t.Context(), id, "dismissed", byHand))
 }
 
 // purgeAll runs retention as if all that is stored had expired.
@@ -118,9 +118,9 @@ func TestUnmatchedCancel_LaterCreateIsLeftToOperator(t *testing.T) {
 		decide func(b *testBundle) error
 		want   string
 	}{
-		"new order":   {func(b *testBundle) error { return b.Retry(b.t.Context(), eventID(2), "pay", saga.Do, refundedByHand) }, "order/1 open"},
-		"compensated": {func(b *testBundle) error { return b.CompensateSaga(b.t.Context(), eventID(2), refundedByHand) }, "order/1 matched"},
-		"skipped":     {func(b *testBundle) error { return b.Skip(b.t.Context(), eventID(2), "pay", saga.Do, refundedByHand) }, "order/1 matched"},
+		"new order":   {func(b *testBundle) error { return b.Retry(b.t.Context(), eventID(2), "pay", saga.Do, byHand) }, "order/1 open"},
+		"compensated": {func(b *testBundle) error { return b.CompensateSaga(b.t.Context(), eventID(2), byHand) }, "order/1 matched"},
+		"skipped":     {func(b *testBundle) error { return b.Skip(b.t.Context(), eventID(2), "pay", saga.Do, byHand) }, "order/1 matched"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
