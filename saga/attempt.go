@@ -52,8 +52,8 @@ func (a *Aggregate) cancelLiesBetween(first, second *Saga) bool {
 	return first.Version < a.CancelMarker && a.CancelMarker <= second.Version
 }
 
-// parkCreatesAwaitingCancel parks the creates that wait for the decision on the latest cancel. It precedes a
-// newer cancel, after which they would pass for second attempts.
+// parkCreatesAwaitingCancel parks the creates that wait for the decision on the latest cancel. Call it before
+// admitting a newer cancel. Afterward, they would look like second attempts.
 func (a *Aggregate) parkCreatesAwaitingCancel() {
 	for _, s := range a.Sagas {
 		live := a.liveCreateBeside(s)

@@ -11,7 +11,7 @@ var ErrNoPendingDecision = errors.New("no cancel is waiting for a decision")
 // Cancel cancels every event of the aggregate below version, including those that have not been
 // consumed yet. It is idempotent.
 //
-// The cancel gets one decision for each lifecycle. If a pivot has succeeded, or the cancel follows a pivot
+// The cancel gets one decision for each lifecycle. If a pivot has succeeded, or the lifecycle has a pivot
 // event, the decision is Policy.KeepAfterPivot or an operator's. If a pivot may still succeed, the cancel
 // waits. Otherwise it compensates. Until then it stops no step.
 func (a *Aggregate) Cancel(env Env, version int64, reason string) {
@@ -78,15 +78,11 @@ func (a *Aggregate) decideCancel(env Env) bool {
 	return changed
 }
 
-// isLifecyclePastPivot reports whether a pivot protects the lifecycle of s from the latest cancel. A cancel that is
-// applied late, such as from a dead letter, may find a successful pivot in an event that it does not cover.
+// isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is applied late, such
+// as from a dead letter, may find one in an event that it does not cover.
 func (a *Aggregate) isLifecyclePastPivot(s *Saga) bool {
-	return a.followsPivotEvent(s, a.CancelMarker) || slices.ContainsFunc(forward(a.cancelScopeOf(s)), (*Saga).pastPivot)
-}
-
-// followsPivotEvent reports whether a cancel with the given version follows a pivot event in the lifecycle of s.
-func (a *Aggregate) followsPivotEvent(s *Saga, version int64) bool {
-	return slices.ContainsFunc(a.cancelScopeOf(s), func(e *Saga) bool { return e.Version < version && e.isPivotEvent() })
+	scope := a.cancelScopeOf(s)
+	return slices.ContainsFunc(scope, (*Saga).isPivotEvent) || slices.ContainsFunc(forward(scope), (*Saga).pastPivot)
 }
 
 // isPivotEvent reports whether the saga's event is a point of no return. The state of the saga and its steps does

@@ -43,7 +43,7 @@
 // itself protects the lifecycle from a cancel, even if its step never succeeds.
 //
 // With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. It parks its
-// step, so the later events that follow earlier ones wait for an operator too.
+// step, so a later refund, for example, waits for the operator too.
 //
 // # Steps
 //

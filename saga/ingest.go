@@ -154,6 +154,9 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	if a.claimedAfter(s, t) != nil {
 		return ErrSuperseded
 	}
+	if i := slices.IndexFunc(s.Steps, func(other *Step) bool { return other.Code == ReasonUncompared }); i >= 0 {
+		t.park(ReasonUncompared, s.Steps[i].Reason)
+	}
 	s.Steps = append(s.Steps, t)
 	a.advance(env)
 	return nil

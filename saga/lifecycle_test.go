@@ -90,6 +90,8 @@ func operatorCancels(b *bounds) {
 	b.cancel = 0
 }
 
+func unshipped(b *bounds) { b.plans = b.plans[:2] }
+
 func lateCancel(b *bounds) { b.lateCancel = true }
 
 func compensations(n int) func(*bounds) { return func(b *bounds) { b.compensations = n } }
@@ -198,7 +200,6 @@ func TestLifecycle_RejectionLeavesDebt(t *testing.T) {
 func TestG12_LostLifecycle(t *testing.T) {
 	t.Parallel()
 	once := idempotency(saga.NotIdempotent)
-	unshipped := func(b *bounds) { b.plans = b.plans[:2] }
 	pivotInCreate := func(b *bounds) { b.plans = [][]int{{authorize, capture}} }
 	checkAll(t, map[string]bounds{
 		"checkout":                     checkout(loss),

@@ -1,6 +1,7 @@
 package saga_test
 
 import (
+	"math"
 	"slices"
 
 	"github.com/ebbline/ebb/saga"
@@ -63,12 +64,12 @@ func (w *world) isSecondAttempt(e int) bool {
 	})
 }
 
-// followsPivotEvent reports whether the cancel follows a pivot event that shares its scope with event e.
-func (w *world) followsPivotEvent(e int) bool {
+// hasPivotEvent reports whether a pivot event below the given version shares its cancel scope with event e.
+func (w *world) hasPivotEvent(e int, below int64) bool {
 	first, end := w.cancelScopeOf(e)
-	for x := first; x < end; x++ {
+	for x := first; x < end && version(x) < below; x++ {
 		s := w.saga(x)
-		if s != nil && s.Kind != saga.Repeat && w.cancels(s) && hasPivot(s, func(t *saga.Step) bool { return t.Rules.PivotEvent }) {
+		if s != nil && s.Kind != saga.Repeat && hasPivot(s, func(t *saga.Step) bool { return t.Rules.PivotEvent }) {
 			return true
 		}
 	}
@@ -94,6 +95,7 @@ func (w *world) latestLive(e, d int) int {
 	first, _ := w.lifecycleOf(e)
 	for x := e - 1; x >= first; x-- {
 		switch {
+		case w.step(x, d, do) == nil, w.step(x, d, do).UndoByKey: // no response is known
 		case w.skipped[x][d][undo] && w.step(x, d, undo).State == saga.Skipped: // Ebb must assume that it remains
 			return x
 		case w.isLive(x, d) && w.step(x, d, do).State != saga.Skipped && !w.resultUnknown(x, d):
@@ -163,7 +165,7 @@ func (w *world) checkUndoAllowed(e, d int) {
 	if !w.b.spansEvents || w.loss == lossHappened && w.rejected(w.saga(e)) {
 		return // after a loss, a step of a rejected saga may be sent only to learn its result
 	}
-	if w.saga(e).CancelVersion != 0 && w.compensations == 0 && w.followsPivotEvent(e) && !w.followsRejectedCreate(w.saga(e)) {
+	if w.saga(e).CancelVersion != 0 && w.compensations == 0 && w.hasPivotEvent(e, w.b.cancel) && !w.followsRejectedCreate(w.saga(e)) {
 		w.violate("%s was undone by a cancel that follows a pivot event, without a decision", undoUnit{e, d})
 	}
 	_, end := w.lifecycleOf(e)
@@ -233,7 +235,7 @@ func (w *world) checkCreateAfterCancel(s *saga.Saga) {
 // exactly one decision once that pivot has succeeded.
 func (w *world) checkProtected(s *saga.Saga) {
 	first, end := w.cancelScopeOf(eventIndex(s))
-	past := w.followsPivotEvent(eventIndex(s))
+	past := w.hasPivotEvent(eventIndex(s), math.MaxInt64)
 	awaited := slices.ContainsFunc(w.agg.Sagas, func(x *saga.Saga) bool {
 		if x.TimedOut && x.State.BeingCompensated() {
 			return w.cancels(x) && hasPivot(x, func(t *saga.Step) bool { return t.InDoubt || t.State == saga.Succeeded })
@@ -294,6 +296,15 @@ func (w *world) followsOperatorCompensation(s *saga.Saga) bool {
 	e := eventIndex(s)
 	depends := slices.ContainsFunc(w.b.plans[e], func(d int) bool { return len(w.earlierNames(e, d)) > 0 })
 	return depends && slices.Contains(w.compensated[:e], true)
+}
+
+// checkPivotEvent checks that a cancel compensates nothing that a known pivot event protects, even if that event has
+// overtaken the cancel or follows a second attempt.
+func (w *world) checkPivotEvent(m action, s *saga.Saga) {
+	was := &w.was[eventIndex(s)]
+	if m.kind == actCancel && was.protected && was.state != saga.Failing && s.State == saga.Failing {
+		w.violate("the cancel compensates e%d despite a pivot event", eventIndex(s)+1)
+	}
 }
 
 // checkNotRepeated checks that the API receives nothing for a repeat, or for an event that may be one unless an

@@ -56,7 +56,7 @@ func (w *world) checkPendingPublished(s *saga.Saga, sent *publishedKinds) {
 		}
 	}
 	requested := sent[saga.CompensationRequested] > 0
-	if requested && slices.ContainsFunc(s.Steps, (*saga.Step).InProgress) {
+	if requested && slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Dir == saga.Do && t.Pending() }) {
 		want++
 	}
 	got := sent[saga.SagaPending]

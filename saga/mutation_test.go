@@ -131,13 +131,13 @@ func mutations() []mutation {
 			{"ingest.go", "s.parkUncompared(ev.Uncompared)", "if !MUTATED { $0 }"},
 		}},
 		{"a cancel ignores a pivot event", checkout(pivotEvent, free), []edit{
-			{"cancel.go", "a.followsPivotEvent(s, a.CancelMarker)", "!MUTATED && $0"},
+			{"cancel.go", "return slices.ContainsFunc(scope,", "return !MUTATED && slices.ContainsFunc(scope,"},
 		}},
 		{"a compensated pivot event no longer protects", checkout(pivotEvent), []edit{
-			{"cancel.go", "&& e.isPivotEvent()", "$0 && (!MUTATED || e.isForward())"},
+			{"cancel.go", "return s.Kind != Repeat", "$0 && (!MUTATED || s.isForward())"},
 		}},
 		{"a restored cancel ignores a pivot event", checkout(pivotEvent, free, loss), []edit{
-			{"restore.go", "if !followsPivotEvent", "if (MUTATED || !followsPivotEvent)"},
+			{"restore.go", "if !isProtected", "if (MUTATED || !isProtected)"},
 		}},
 		{"a debt is compensated away", checkout(debts, cancelAt(0)), []edit{
 			{"rejection.go", "case t.Rules.ParkRejections", "$0 && !MUTATED"},

@@ -28,9 +28,8 @@ func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	case !create.isForward():
 		return ErrAlreadyCompensated
 	}
-	scope := a.cancelScopeOf(create)
-	covered := forward(scope)
-	if slices.ContainsFunc(scope, (*Saga).isPivotEvent) || slices.ContainsFunc(covered, (*Saga).mayBePastPivot) {
+	covered := forward(a.cancelScopeOf(create))
+	if a.isLifecyclePastPivot(create) || slices.ContainsFunc(covered, (*Saga).hasPivotInDoubt) {
 		first := covered[0]
 		first.PendingDecision = cmp.Or(first.PendingDecision, reason)
 		first.PendingCancelVersion = OperatorCancel // it covers more than any cancel event
@@ -43,6 +42,19 @@ func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 
 func (s *Saga) hasPendingOperatorCancel() bool {
 	return s.PendingDecision != "" && s.PendingCancelVersion == OperatorCancel
+}
+
+// passOnOperatorCancel moves the undecided operator's cancel of s, which is about to fail, to the second attempt
+// that takes its place.
+func (a *Aggregate) passOnOperatorCancel(s *Saga) {
+	if !s.hasPendingOperatorCancel() {
+		return
+	}
+	scope := a.cancelScopeOf(s)
+	if i := slices.IndexFunc(scope, a.isSecondAttempt); i >= 0 {
+		scope[i].PendingDecision = s.PendingDecision
+		scope[i].PendingCancelVersion = OperatorCancel
+	}
 }
 
 // extendOperatorCancel cancels the rest of the lifecycle if s is a create that an operator canceled.

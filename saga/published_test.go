@@ -1,6 +1,8 @@
 package saga_test
 
 import (
+	"math"
+
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -14,6 +16,7 @@ func (w *world) before() {
 		was.revision = 0
 		was.inDoubt = 0
 		was.past = false
+		was.protected = false
 		was.held = false
 		was.rejected = false
 		was.kept = false
@@ -28,6 +31,7 @@ func (w *world) before() {
 		was.attention = s.Attention != ""
 		was.revision = s.Revision
 		was.past = w.past(s)
+		was.protected = w.hasPivotEvent(e, math.MaxInt64)
 		was.held = s.PendingDecision != ""
 		was.kept = s.Kept()
 		was.timedOut = s.TimedOut
@@ -99,6 +103,7 @@ func (w *world) checkForward(m action) {
 		was := &w.was[e]
 		w.checkTimeout(m, s)
 		w.checkDebt(m, s)
+		w.checkPivotEvent(m, s)
 		if was.past && (was.state == saga.Running || was.state == saga.Completed) &&
 			s.State.BeingCompensated() && m.kind != actCompensate {
 			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)

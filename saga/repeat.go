@@ -8,9 +8,12 @@ import (
 // ErrRepeat is returned by Join and Compensate for a [Repeat].
 var ErrRepeat = errors.New("event repeats an earlier one, and makes no calls")
 
-// MarkRepeat records that two stored events have proved to be the same, after the one named decoded
-// could not be compared at first. The later of the two becomes a [Repeat]. If that one has started
-// in the meantime, the decoded one does instead, because an event makes no calls until it is decoded.
+// MarkRepeat records that an event which has just been decoded is the same as another stored one. The later of
+// the two becomes a [Repeat]. For example, the registry was down when a return was stored, and its duplicate has
+// been queued behind it since.
+//
+// If the later event has started in the meantime, the decoded one becomes the repeat instead, because it cannot
+// have made a call. If an operator has already completed one of its steps, the others park.
 func (a *Aggregate) MarkRepeat(env Env, decoded, same ID) {
 	repeat := a.Find(decoded)
 	if repeat == nil {
@@ -19,7 +22,11 @@ func (a *Aggregate) MarkRepeat(env Env, decoded, same ID) {
 	if other := a.Find(same); other != nil && before(repeat, other) && other.State == Running && !other.hasStarted() {
 		repeat = other
 	}
-	if repeat.State == Running {
+	switch {
+	case repeat.State != Running:
+	case slices.ContainsFunc(repeat.Steps, (*Step).needsUndo):
+		repeat.parkUncompared("repeats an earlier event, although some of its steps have been completed")
+	default:
 		a.turnIntoRepeat(env, repeat)
 	}
 	a.advance(env)
@@ -75,8 +82,8 @@ func (s *Saga) parkUncompared(reason string) {
 	}
 }
 
-// dismissUncompared skips a step because an operator has found its event to be a repeat. The saga becomes one
-// with its last step. If it merely completed, the service would take a create for a paid order.
+// dismissUncompared skips a step because an operator has found its event to be a repeat. Once its last step is
+// skipped, the saga becomes a [Repeat]. If it merely completed, the service would take a create for a paid order.
 func (a *Aggregate) dismissUncompared(env Env, s *Saga, t *Step) {
 	t.skipAsRepeated()
 	if !slices.ContainsFunc(s.Steps, func(other *Step) bool { return other.Code != ReasonRepeated }) {

@@ -127,10 +127,19 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.admitCancel(p.Version, p.Reason)
 	covered := forwardBelow(a.Sagas, p.Version)
-	followsPivotEvent := slices.ContainsFunc(covered, func(s *Saga) bool { return a.followsPivotEvent(s, p.Version) })
-	if !followsPivotEvent && !a.meetsPivot(covered) {
+	isProtected := slices.ContainsFunc(covered, func(s *Saga) bool { return a.wasProtected(s, p.Version) })
+	if !isProtected && !a.meetsPivot(covered) {
 		a.cancelAll(env, covered, p.Version, p.Reason)
 	}
+}
+
+// wasProtected reports whether a pivot event is known to have protected s from the cancel with the given version.
+// A recovery reads all events before it applies any cancel, so an event that follows the cancel counts only if a
+// checkpoint shows that the cancel met it.
+func (a *Aggregate) wasProtected(s *Saga, cancel int64) bool {
+	return slices.ContainsFunc(a.cancelScopeOf(s), func(e *Saga) bool {
+		return e.isPivotEvent() && (e.Version < cancel || s.PendingCancelVersion >= cancel)
+	})
 }
 
 // advanceAfterLoss is like advance, but does not resend the pivot of a canceled create. If the pivot was

@@ -55,11 +55,11 @@ func TestG07_UndoLater(t *testing.T) {
 		"resent":                 orders(single, awaited, undoLater, faults(1), resends(1)),
 		"never ends, resolved":   orders(chain, abortable, undoLater, faults(1), maxElapsedExpires, retries(1), resolutions(1)),
 		"a later event":          orders(abortable, undoLater, faults(2), cancelAt(15)),
-		"another card":           anotherCard(abortable, undoLater, faults(2), cancelAt(15)),
+		"another card":           anotherCard(abortable, undoLater, faults(1), cancelAt(15)),
 		"another card, time out": anotherCard(abortable, undoLater, faults(1), cancelAt(0)),
-		"another card, restored": anotherCard(abortable, undoLater, faults(1), cancelAt(15), loss),
+		"another card, restored": createdTwice(unshipped, abortable, undoLater, faults(1), cancelAt(15), loss),
 		"shipped":                createdTwice(abortable, undoLater, faults(1), cancelAt(15), pivotEvent),
-		"queue heads only":       orders(headsOnly, plans([]saga.Rules{after()}, []int{0}, []int{0}, []int{0}), abortable, undoLater, faults(2)),
+		"queue heads only":       orders(headsOnly, plans([]saga.Rules{after()}, []int{0}, []int{0}, []int{0}), abortable, undoLater, faults(1)),
 	})
 }
 

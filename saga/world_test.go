@@ -265,6 +265,7 @@ type world struct {
 		revision  int64
 		inDoubt   uint8
 		past      bool
+		protected bool
 		held      bool
 		rejected  bool
 		kept      bool

@@ -40,7 +40,7 @@ type Spec struct {
 	CancelAfterPivot string
 	// RepeatedCreate is "compare" or "ignore". See IgnoresRepeats.
 	RepeatedCreate string
-	// UniqueBy holds the rule that recognizes the repeats of each event type. See UniqueValue.
+	// UniqueBy holds the rule that recognizes the repeats of each event type.
 	UniqueBy map[string]UniqueRule
 	// Ignore lists event types and values of Fields.Aggregate that need no delivery. See Ignores.
 	Ignore []string

@@ -37,17 +37,6 @@ func (r UniqueRule) String() string {
 	return r.Path.String()
 }
 
-// UniqueNeedsBody reports whether [Spec.UniqueValue] reads the payload of events of the given type.
-func (s *Spec) UniqueNeedsBody(eventType string) bool {
-	return !s.UniqueBy[eventType].Path.IsZero()
-}
-
-// UniqueValue returns the value that identifies an event among the rows of its aggregate and type,
-// according to unique_by. body is the JSON payload. See [UniqueRule.Value].
-func (s *Spec) UniqueValue(eventType string, body []byte) (string, error) {
-	return s.UniqueBy[eventType].Value(body)
-}
-
 // Value returns a text that is equal for two rows if and only if the rule makes them the same event.
 // It returns "" if the rule compares only event IDs. body is the JSON payload, and is read only if the
 // rule is a path.

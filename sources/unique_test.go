@@ -26,7 +26,7 @@ func parseUnique(t *testing.T) *sources.Spec {
 	return spec
 }
 
-func TestUniqueValue_Compares(t *testing.T) {
+func TestUniqueRule_Compares(t *testing.T) {
 	t.Parallel()
 	spec := parseUnique(t)
 	for name, c := range map[string]struct {
@@ -48,9 +48,9 @@ func TestUniqueValue_Compares(t *testing.T) {
 		"IDs beyond float64":     {"returned", `{"returnId":9007199254740993}`, `{"returnId":9007199254740992}`, false},
 		"once":                   {"shipped", `{"parcel":1}`, ``, true},
 	} {
-		first, err := spec.UniqueValue(c.eventType, []byte(c.first))
+		first, err := spec.UniqueBy[c.eventType].Value([]byte(c.first))
 		require.NoError(t, err, name)
-		second, err := spec.UniqueValue(c.eventType, []byte(c.second))
+		second, err := spec.UniqueBy[c.eventType].Value([]byte(c.second))
 		require.NoError(t, err, name)
 		require.NotEmpty(t, first, name)
 		require.Equal(t, c.same, first == second, name)
@@ -58,7 +58,7 @@ func TestUniqueValue_Compares(t *testing.T) {
 }
 
 // Stores keep hashes of these values, so another format would turn repeats into new events.
-func TestUniqueValue_KeepsItsFormat(t *testing.T) {
+func TestUniqueRule_KeepsItsFormat(t *testing.T) {
 	t.Parallel()
 	spec := parseUnique(t)
 	body := []byte(`{"returnId": 7, "exchangeId": 7, "total": 12.50}`)
@@ -70,18 +70,17 @@ func TestUniqueValue_KeepsItsFormat(t *testing.T) {
 		"noted":      "",
 		"undeclared": "",
 	} {
-		value, err := spec.UniqueValue(eventType, body)
+		value, err := spec.UniqueBy[eventType].Value(body)
 		require.NoError(t, err)
 		require.Equal(t, want, value)
-		require.Equal(t, len(want) > len("once"), spec.UniqueNeedsBody(eventType), eventType)
 	}
 }
 
-func TestUniqueValue_Missing(t *testing.T) {
+func TestUniqueRule_Missing(t *testing.T) {
 	t.Parallel()
 	spec := parseUnique(t)
 	for _, body := range []string{`{"card":"4242"}`, `{"returnId":null}`, `{"returnId":""}`, `{"card":"4242"`, ``} {
-		_, err := spec.UniqueValue("returned", []byte(body))
+		_, err := spec.UniqueBy["returned"].Value([]byte(body))
 		require.ErrorContains(t, err, "unique_by: the event has no value at $.returnId", body)
 		require.NotContains(t, err.Error(), "4242")
 	}

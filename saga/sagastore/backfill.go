@@ -72,33 +72,20 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 				continue
 			}
 			lines.add(e, at)
-			u.saveEvent(e, at, u.identify(e.asBackfilled()).hash) // it is compared once a replay starts its saga
+			u.saveEvent(e, at, u.identify(e.asRedriven()).hash) // it is compared once a replay starts its saga
 		}
 		return nil
 	})
 }
-
-// asBackfilled returns a copy of an event that a replay has read from its topic.
-func (e *Event) asBackfilled() *Event {
-	out := *e
-	out.backfilled = true
-	return &out
-}
-
-// storedEventSQL selects an event without a saga. The last column is whether it repeats one that is earlier, or
-// whose saga is not a repeat.
-const storedEventSQL = `SELECT type, aggregate_version, created_at, body, encrypted, EXISTS (
-	SELECT FROM ebb.events o LEFT JOIN ebb.sagas s USING (id) WHERE o.unique_hash = e.unique_hash AND o.id <> e.id AND e.body IS NOT NULL
-		AND coalesce(s.kind <> 'repeat', (o.aggregate_version, o.id) < (e.aggregate_version, e.id)))
-FROM ebb.events e WHERE id = $1`
 
 // loadStoredEvent completes ev, an event of aggregate k that StoreEvents has stored. It returns
 // ErrNoSaga if the event is unknown or its saga may have been purged.
 func (u *unitOfWork) loadStoredEvent(ctx context.Context, k Key, ev *saga.Event) error {
 	var at time.Time
 	var body []byte
-	var isEncrypted, repeats bool
-	err := u.tx.QueryRow(ctx, storedEventSQL, [16]byte(ev.ID)).Scan(&ev.Type, &ev.Version, &at, &body, &isEncrypted, &repeats)
+	var isEncrypted bool
+	err := u.tx.QueryRow(ctx, "SELECT type, aggregate_version, created_at, body, encrypted FROM ebb.events WHERE id = $1",
+		[16]byte(ev.ID)).Scan(&ev.Type, &ev.Version, &at, &body, &isEncrypted)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return ErrNoSaga
 	}
@@ -110,9 +97,11 @@ func (u *unitOfWork) loadStoredEvent(ctx context.Context, k Key, ev *saga.Event)
 		return err
 	}
 	ev.Kind = u.store.catalog.kind(k.Type, ev.Type)
-	c := u.identify(&Event{Aggregate: k, Type: ev.Type, Body: body, backfilled: true})
-	c.repeats = repeats
-	c.apply(ev)
+	compared, err := u.compareNew(ctx, &Event{ID: ev.ID, Aggregate: k, Type: ev.Type, Body: body})
+	if err != nil {
+		return err
+	}
+	compared.apply(ev)
 	purged, err := u.ignoreIfPurged(ctx, saga.At(at))
 	if err != nil {
 		return errors.Join(ErrNoSaga, err)

@@ -73,8 +73,6 @@ type Event struct {
 	heldAt Origin
 	// replayed is set, along with redriven, for an event that was ignored.
 	replayed bool
-	// backfilled is set for an event that is stored or compared long after it was read.
-	backfilled bool
 }
 
 // Reader identifies a consumer group, whose offsets are kept in the saga store.

@@ -46,12 +46,12 @@ type comparison struct {
 
 // uniqueRuleOf returns the rule that was in effect when the event's record was written, so that reading the
 // topic again gives the same result. An event that had no destination then may have had no rule either. If an
-// operator delivers it later, the latest rule applies.
+// operator delivers it later, the latest rule applies, as it does to an event without an Origin.
 func (c *catalog) uniqueRuleOf(e *Event) sources.UniqueRule {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	then := c.sourceAt(e.Aggregate.Type, e.Origin)
-	if then != nil && !e.redriven && !e.backfilled {
+	if then != nil && !e.redriven {
 		return then.UniqueBy[e.Type]
 	}
 	return c.sources.Get(e.Aggregate.Type).UniqueBy[e.Type]
@@ -64,8 +64,8 @@ func (u *unitOfWork) uniqueHash(e *Event, value string) []byte {
 	return mac.Sum(nil)[:16]
 }
 
-// identify returns the comparison of an event with no others. An undecoded event has the hash of unknownValue
-// until it is decoded.
+// identify returns the hash of an event, or why it has none, without looking for an original. An undecoded
+// event has the hash of unknownValue until it is decoded.
 func (u *unitOfWork) identify(e *Event) comparison {
 	value, err := u.store.catalog.uniqueRuleOf(e).Value(e.Body)
 	switch {
@@ -86,11 +86,12 @@ type original struct {
 	running bool
 }
 
-// originalsSQL finds an event for each of the hashes $1, other than the events $2 and other than repeats. It
-// prefers one that has stopped running.
+// originalsSQL finds an event for each of the hashes $1, other than the events $2 and other than repeats. An event
+// that a replay has stored counts only once it has a saga. Among undecoded events, it prefers one that has stopped
+// running, because that one will never be compared.
 const originalsSQL = `SELECT hash, found.* FROM unnest($1::bytea[]) AS hash CROSS JOIN LATERAL (
-	SELECT e.id, s.state IS NOT DISTINCT FROM 'RUNNING' AS running FROM ebb.events e LEFT JOIN ebb.sagas s USING (id)
-	WHERE e.unique_hash = hash AND e.id <> ALL ($2::uuid[]) AND s.kind IS DISTINCT FROM 'repeat' ORDER BY running LIMIT 1
+	SELECT e.id, s.state = 'RUNNING' AS running FROM ebb.events e JOIN ebb.sagas s USING (id)
+	WHERE e.unique_hash = hash AND e.id <> ALL ($2::uuid[]) AND NOT ` + RepeatSQL + ` ORDER BY running LIMIT 1
 ) AS found`
 
 // findOriginals returns the stored events that have the hashes, by hash. It disregards the given events.
@@ -185,7 +186,7 @@ func (u *unitOfWork) compareDecoded(ctx context.Context, k Key, id saga.ID, body
 	if l.err != nil || l.agg.Find(id) == nil {
 		return nil
 	}
-	e := &Event{ID: id, Aggregate: k, Type: l.agg.Find(id).EventType, Body: body, backfilled: true}
+	e := &Event{ID: id, Aggregate: k, Type: l.agg.Find(id).EventType, Body: body}
 	c := u.identify(e)
 	updated, err := u.tx.Exec(ctx, "UPDATE ebb.events SET unique_hash = $2 WHERE id = $1 AND unique_hash = $3",
 		[16]byte(id), c.hash, u.uniqueHash(e, unknownValue))

@@ -218,3 +218,32 @@ func TestRestore_RepeatStaysOne(t *testing.T) {
 	require.Empty(t, backup.claim("pay"))
 	require.Empty(t, backup.texts("SELECT type FROM ebb.events WHERE is_create"))
 }
+
+// One consumer may fail to decode an event that the next one can.
+func TestIngest_DoesNotClaimEventBeforeItIsCompared(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("pay"), dest("stock"))
+	b.addToSource(uniqueByRef)
+	b.read("pay", undecodedRow(1, "OrderCreated"))
+	claim := ClaimRequest{Destination: "stock", Worker: "w1", Limit: 1, Lease: time.Minute}
+	claim.Prepare = func(context.Context, Claimed, map[string]Response) Prepared {
+		return Prepared{Content: []byte("reserve")}
+	}
+	got, err := b.Ingest(t.Context(), Poll{Reader: reader("stock"), Records: []Record{{Event: row(1, "OrderCreated", "a")}}, Claim: claim})
+	require.NoError(t, err)
+	require.Empty(t, got[0].Claimed)
+}
+
+func TestReplayIgnored_RunsOneOfTwoStoredCopies(t *testing.T) {
+	t.Parallel()
+	b := setup(t, checkout()...)
+	b.addToSource(uniqueByRef)
+	events := []*Event{row(1, "OrderNoted", "a"), row(2, "OrderNoted", "a")}
+	for _, e := range events {
+		e.CreatedAt = time.Now()
+	}
+	require.NoError(t, b.StoreEvents(t.Context(), events))
+	_, err := b.ReplayIgnored(t.Context(), [16]byte{}, []Record{{Event: events[0]}, {Event: events[1]}})
+	require.NoError(t, err)
+	require.Equal(t, []string{"change", "repeat"}, b.kinds())
+}

@@ -41,6 +41,7 @@ type knownEvent struct {
 	digest    []byte
 	version   int64
 	erased    bool   // its payload is gone, so every copy counts as a duplicate
+	undecoded bool   // it has no body yet
 	pending   *Event // set if the event is not stored yet
 }
 
@@ -55,6 +56,9 @@ func (k knownEvent) resolve(duplicate *Event) *Event {
 	}
 	e := *duplicate
 	e.Version = k.version
+	if k.undecoded { // no call may be made before StoreDecoded has checked whether the event is a repeat
+		e.Body = nil
+	}
 	return &e
 }
 
@@ -63,9 +67,9 @@ type knownEvents map[saga.ID][]knownEvent
 
 // An erased event has no row in ebb.events if a restore lost it. Its type is then unknown.
 const knownEventsSQL = `SELECT coalesce(reused_id, id), id, aggregate_type, aggregate_id, type, digest, aggregate_version,
-	digest IS NULL AND EXISTS (SELECT FROM ebb.erased_payloads x WHERE x.id = e.id)
+	digest IS NULL AND EXISTS (SELECT FROM ebb.erased_payloads x WHERE x.id = e.id), body IS NULL
 FROM ebb.events e WHERE id = ANY ($1::uuid[]) OR reused_id = ANY ($1::uuid[])
-UNION ALL SELECT id, id, aggregate_type, aggregate_id, '', NULL, 0, true
+UNION ALL SELECT id, id, aggregate_type, aggregate_id, '', NULL, 0, true, true
 FROM ebb.erased_payloads x WHERE id = ANY ($1::uuid[]) AND NOT EXISTS (SELECT FROM ebb.events e WHERE e.id = x.id)`
 
 // queue queues the statement that loads the stored events with the IDs of events.
@@ -80,14 +84,18 @@ func (k knownEvents) queue(b *pgx.Batch, events []*Event) {
 	b.Queue(knownEventsSQL, ids).Query(func(rows pgx.Rows) error {
 		var published [16]byte
 		var e knownEvent
-		into := []any{&published, (*[16]byte)(&e.id), &e.aggregate.Type, &e.aggregate.ID, &e.eventType, &e.digest, &e.version, &e.erased}
+		into := []any{
+			&published, (*[16]byte)(&e.id), &e.aggregate.Type, &e.aggregate.ID, &e.eventType, &e.digest, &e.version, &e.erased, &e.undecoded,
+		}
 		_, err := pgx.ForEachRow(rows, into, func() error { k[published] = append(k[published], e); return nil })
 		return err
 	})
 }
 
 func (k knownEvents) add(e *Event) {
-	k[e.ID] = append(k[e.ID], knownEvent{e.ID, e.Aggregate, e.Type, e.digest(), e.Version, false, e})
+	k[e.ID] = append(k[e.ID], knownEvent{
+		id: e.ID, aggregate: e.Aggregate, eventType: e.Type, digest: e.digest(), version: e.Version, pending: e,
+	})
 }
 
 // digest identifies byte-identical copies, even if they cannot be decoded.
