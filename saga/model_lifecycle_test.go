@@ -174,7 +174,7 @@ func (w *world) checkUndoAllowed(e, d int) {
 			if !w.isLive(x, y) || w.skippedByOperator(x, y) {
 				continue
 			}
-			if w.rules[y].Pivot && w.compensations == 0 && (x > e || !w.rejected(w.saga(e))) {
+			if w.rules[y].Pivot && w.compensations == 0 && !w.rejected(w.saga(x)) { // a pivot that lost to a rejection protects nothing
 				w.violate("%s was undone after pivot %s, without a decision", undoUnit{e, d}, undoUnit{x, y})
 			}
 			wasFirst := w.step(x, y, do).Seq != 0 && w.step(x, y, do).Seq < w.step(e, d, do).Seq // e was sent later by an operator
