@@ -690,6 +690,7 @@ components:
                     effect: { type: string }
                     reason: { type: string }
                     undo: { type: string, description: The undo request that is sent }
+                    storedUndo: { type: string, description: "The undo request that a resolution stores, which is sent if the saga is compensated later" }
         totals: { type: array, items: { type: object, required: [aggregates], properties: { aggregates: { type: integer }, currency: { type: string }, amount: { type: string } } } }
         seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:

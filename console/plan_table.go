@@ -183,6 +183,11 @@ func (t planTable) Duration() string {
 	return wording.Duration(time.Duration(t.Plan.Seconds) * time.Second)
 }
 
+// HasStoredUndos reports whether a row has an undo request that is stored for later.
+func (t planTable) HasStoredUndos() bool {
+	return slices.ContainsFunc(t.Rows, func(row planRow) bool { return len(row.StoredUndos()) > 0 })
+}
+
 // HasUndos reports whether a row has an undo request to show.
 func (t planTable) HasUndos() bool {
 	return slices.ContainsFunc(t.Rows, func(row planRow) bool { return len(row.Undos()) > 0 })

@@ -43,13 +43,15 @@ func TestPollNow_SkipsTheBackoff(t *testing.T) {
 	require.Equal(t, before, *p.step)
 }
 
-func TestPollNow_WorksDuringCompensation(t *testing.T) {
+func TestPollNow_UndoesLateSuccessWithUndoLater(t *testing.T) {
 	t.Parallel()
-	p := acceptPayment(t, stillPolled)
+	undoLater := saga.Result{Outcome: saga.OutcomePending, Abort: saga.AbortUndoLater}
+	p := acceptPayment(t, undoLater)
 	require.NoError(t, p.agg.Compensate(p.env, p.saga().ID, "test"))
 	p.agg.StartCompensation(p.env, p.saga().ID)
 	require.NoError(t, p.claimWhenDue())
-	p.record(stillPolled)
+	p.record(undoLater)
+	require.Equal(t, saga.Compensating, p.saga().State)
 
 	p.requirePollNow()
 	require.NoError(t, p.claimWhenDue())

@@ -98,6 +98,10 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 		if undos := o.Undos(); len(undos) > 0 {
 			fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(strings.Join(undos, ", ")))
 		}
+		for _, step := range o.StoredUndos() {
+			fmt.Fprintf(w, "%s %s: undo at %s, sent only if needed later: %s\n",
+				o.Aggregate, escape(o.AggregateID), step.Destination, escape(step.StoredUndo))
+		}
 	}
 	for _, x := range plan.Totals {
 		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Aggregates, describeOrderTotal(x.Amount, x.Currency))

@@ -40,6 +40,10 @@ type Ref struct {
 	Header string
 	// Optional is true if the expression may succeed without the value.
 	Optional bool
+	// Shallow is true if the value is only tested for presence, counted or iterated.
+	Shallow bool
+	// InURL is true if another destination reads the value in a URL.
+	InURL bool
 }
 
 // RecordID is the conventional ID of a record. It is used only to tell records apart.
@@ -124,7 +128,10 @@ func (p *fileParser) recordRead(read expr.Read, pos yamlfile.Pos, keyPath string
 			return
 		}
 		p.spec.from = append(p.spec.from, named{first, pos})
-		p.spec.reads = append(p.spec.reads, upstreamRead{named{first, pos}, simplePath(read.String(), read.Steps[1:]), read.Shallow})
+		p.spec.reads = append(p.spec.reads, upstreamRead{
+			named: named{first, pos}, path: simplePath(read.String(), read.Steps[1:]), shallow: read.Shallow,
+			inURL: strings.HasSuffix(keyPath, ".url"),
+		})
 	case expr.Meta:
 		if len(read.Steps) > 0 && !slices.Contains(MetaFields, first) {
 			p.Add(pos, fmt.Sprintf("%s: meta has no field %q", keyPath, yamlfile.Truncate(first)), yamlfile.DidYouMean(first, MetaFields))
@@ -141,7 +148,7 @@ func responseRefs(expressions []*expr.Expr) []*Ref {
 	var required, optional []*Ref
 	for _, e := range expressions {
 		for _, read := range e.Paths() {
-			ref := &Ref{Name: read.String(), Optional: read.Optional}
+			ref := &Ref{Name: read.String(), Optional: read.Optional, Shallow: read.Shallow}
 			switch {
 			case read.Variable == expr.Response:
 				ref.Path = simplePath(ref.Name, read.Steps)

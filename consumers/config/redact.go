@@ -35,6 +35,8 @@ type upstreamRead struct {
 	path Path
 	// shallow is true if the value is only tested for presence, counted or iterated.
 	shallow bool
+	// inURL is true if the value is read in the url of a call.
+	inURL bool
 }
 
 func (p *fileParser) redact(root *yamlfile.Node) {

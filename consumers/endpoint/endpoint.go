@@ -68,11 +68,11 @@ type HTTP struct {
 	mu    sync.Mutex
 	specs map[versionKey]*config.Spec
 
-	// downstreamRefs caches the response values that other destinations read, as of downstreamRefsAt.
+	// downstreamReads caches the response values that other destinations read, as of downstreamReadsAt.
 	// downstreamMu is held while it is refreshed.
-	downstreamMu     sync.Mutex
-	downstreamRefs   []*config.Ref
-	downstreamRefsAt time.Time
+	downstreamMu      sync.Mutex
+	downstreamReads   downstreamReads
+	downstreamReadsAt time.Time
 }
 
 // New returns an endpoint. Call Close to release its idle connections.
@@ -297,6 +297,7 @@ func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagast
 func (h *HTTP) maskedResult(ctx context.Context, t target, x httpcall.Exchange, redactor *httpcall.Redactor) sagastore.AttemptResult {
 	redactor.Learn(t.request)
 	out := sagastore.AttemptResult{SpecHash: t.spec.Hash, Result: x.Result, Released: claimOutdated(x), VendorID: t.vendorID(x)}
+	out.Identity = h.exchangeIdentity(ctx, t, x, out.VendorID)
 	out.Result.Abort = t.abort().Mode()
 	x.Header, x.Body = redactor.Response(x.Header, x.Body)
 	out.Exchange = exchange(x)
@@ -324,30 +325,7 @@ func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, respon
 	if response.IsComplete() {
 		return ""
 	}
-	return response.Unreadable(h.loadDownstreamRefs(ctx))
-}
-
-// loadDownstreamRefs returns the values that other destinations, at their latest versions, read
-// from this destination's responses.
-func (h *HTTP) loadDownstreamRefs(ctx context.Context) []*config.Ref {
-	h.downstreamMu.Lock()
-	defer h.downstreamMu.Unlock()
-	if time.Since(h.downstreamRefsAt) < time.Second {
-		return h.downstreamRefs
-	}
-	list, err := h.cfg.Store.Versions(ctx)
-	h.downstreamRefsAt = time.Now()
-	if err != nil {
-		h.cfg.Logger.WarnContext(ctx, "failed to load destinations", slog.Any("error", err))
-		return h.downstreamRefs
-	}
-	h.downstreamRefs = nil
-	for _, v := range sagastore.Latest(list) {
-		if other, err := config.Parse(v.Name, v.Source); err == nil {
-			h.downstreamRefs = append(h.downstreamRefs, other.ReadFrom(h.cfg.Live.Name)...)
-		}
-	}
-	return h.downstreamRefs
+	return response.Unreadable(slices.Concat(h.downstream(ctx)...))
 }
 
 // undo renders the undo request from the response as soon as the call succeeds (G6). If rendering

@@ -88,6 +88,8 @@ func (v versions) VersionOf(_ context.Context, name string, version int) (*sagas
 func (v versions) Versions(ctx context.Context) ([]*sagastore.Version, error) {
 	reader, err := v.VersionOf(ctx, "billing", 1)
 	if err == nil {
+		reader.Name = "reader"
+		reader.Rules.After = []string{"billing"}
 		reader.Source = []byte(v.reader)
 	}
 	return []*sagastore.Version{reader}, err

@@ -21,11 +21,18 @@ type PlannedStep struct {
 	Reason      string  `json:"reason,omitempty"` // as in PlannedSteps
 	// Undo describes the undo request, such as "refund 467.48 USD (TXN-1)", if the plan sends one.
 	Undo string `json:"undo,omitempty"`
+	// StoredUndo describes the undo request that a resolution stores, if the plan does not send it. It is sent if the
+	// saga is compensated later.
+	StoredUndo string `json:"storedUndo,omitempty"`
 }
 
 // Group returns the entry of Plan.Steps that counts the step, without its count.
 func (s PlannedStep) Group() PlannedSteps {
 	return PlannedSteps{Destination: s.Destination, Effect: s.Effect, Reason: s.Reason}
+}
+
+func (s PlannedStep) call() inspect.Call {
+	return inspect.Call{Saga: s.Saga, Destination: s.Destination}
 }
 
 func (s PlannedStep) undoes() bool {
@@ -59,6 +66,11 @@ func (a PlannedAggregate) Undos() []string {
 		}
 	}
 	return undos
+}
+
+// StoredUndos returns the steps that have a StoredUndo.
+func (a PlannedAggregate) StoredUndos() []PlannedStep {
+	return slices.DeleteFunc(slices.Clone(a.Steps), func(step PlannedStep) bool { return step.StoredUndo == "" })
 }
 
 // include returns the plan's entry for an aggregate, and adds it if there is none. The pointer is valid

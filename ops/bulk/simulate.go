@@ -173,11 +173,15 @@ func (p *planner) effect(r sagastore.Released) Effect {
 	return Call
 }
 
-// setUndos describes the undo requests that the steps send.
+// setUndos describes the undo requests that the steps send, and those that resolutions only store.
 func (p *planner) setUndos(ctx context.Context, steps []PlannedStep, planned map[inspect.Call]*sagastore.CorrectedUndo) error {
 	var sagas []saga.ID
+	sent := map[inspect.Call]bool{}
 	for _, step := range steps {
 		if step.undoes() {
+			sent[step.call()] = true
+		}
+		if step.undoes() || planned[step.call()] != nil {
 			sagas = append(sagas, step.Saga)
 		}
 	}
@@ -186,9 +190,12 @@ func (p *planner) setUndos(ctx context.Context, steps []PlannedStep, planned map
 		return err
 	}
 	for i, step := range steps {
-		if step.undoes() {
-			call := inspect.Call{Saga: step.Saga, Destination: step.Destination}
+		call := step.call()
+		switch {
+		case step.undoes():
 			steps[i].Undo = cmp.Or(descriptions[call], "undo at "+step.Destination) // a call in flight has no undo request yet
+		case step.Effect == Record && planned[call] != nil && !sent[call]:
+			steps[i].StoredUndo = descriptions[call]
 		}
 	}
 	return nil

@@ -169,13 +169,25 @@ func (r *Recovery) groupResults(ctx context.Context, h *history, owners map[saga
 		}
 		return known[k]
 	}
+	reviser := endpoint.NewReviser(r.cfg.Store)
 	for id, k := range owners {
 		for _, step := range h.steps[id] {
+			step.Identity = identityOf(ctx, reviser, step)
 			at(k).Steps = append(at(k).Steps, r.withUndo(ctx, step))
 		}
 		at(k).Sagas = append(at(k).Sagas, h.sagas[id]...)
 	}
 	return known
+}
+
+// identityOf returns the identity of the response to a successful step. A file that cannot be read must
+// not stop a recovery, so the identity may be missing.
+func identityOf(ctx context.Context, reviser *endpoint.Reviser, p sagastore.LostStep) sagastore.Identity {
+	if p.Kind != saga.StepSucceeded || p.Response == nil {
+		return nil
+	}
+	identity, _ := reviser.IdentifyRestored(ctx, p.Dest, *p.Response)
+	return identity
 }
 
 // withUndo returns p with its undo filled in if the step succeeded.

@@ -140,18 +140,33 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 	if err != nil {
 		return err
 	}
-	var response *sagastore.Response
-	if r.Response != "" {
-		response = &sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
-	}
-	resolution, err := endpoint.ResolutionOf(ctx, store, step, response)
+	resolution, err := resolutionOf(ctx, store, step, r)
 	switch {
 	case err != nil:
 		return err
 	case resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse:
 		return ErrUnconfirmed
 	case r.Action == inspect.Manual:
-		return store.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
+		err = store.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
+	default:
+		err = store.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
 	}
-	return store.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
+	if foreign, ok := errors.AsType[*sagastore.ForeignResponseError](err); ok {
+		return foreign // the console shows its text, which needs no context
+	}
+	return err
+}
+
+// resolutionOf renders the step's undo from the response in r, and identifies that response.
+func resolutionOf(ctx context.Context, store *sagastore.Store, step sagastore.OpenStep, r Request) (sagastore.Resolution, error) {
+	if r.Response == "" {
+		return endpoint.ResolutionOf(ctx, store, step, nil)
+	}
+	response := sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
+	resolution, err := endpoint.ResolutionOf(ctx, store, step, &response)
+	if err != nil {
+		return resolution, err
+	}
+	resolution.Identity, resolution.VendorID, err = endpoint.NewReviser(store).Identify(ctx, step, response)
+	return resolution, err
 }

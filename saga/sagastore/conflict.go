@@ -198,11 +198,11 @@ func (u *unitOfWork) accept(ctx context.Context, a *saga.Aggregate, x acceptance
 // its success is a conflict.
 func (u *unitOfWork) saveAcceptedFailure(x acceptance, t *saga.Step, by Action) {
 	m := &AttemptResult{
-		Claimed: x.open.Claimed, Worker: "operator " + by.Who, Result: saga.Result{Outcome: saga.OutcomeRejected},
+		Claimed: x.open.Claimed, Worker: operatorWorker + by.Who, Result: saga.Result{Outcome: saga.OutcomeRejected},
 		Exchange: Exchange{Status: x.payload.Status, Err: "accepted by an operator"}, VendorID: x.reference, delivered: true,
 	}
 	m.Epoch = t.Epoch
-	u.rows.call(u.env, m, false, false)
+	u.saveCall(u.env.Now, m, false, false)
 }
 
 // pinVersion returns a step to the version of an earlier request, which its undo was rendered from.
@@ -223,7 +223,7 @@ func (u *unitOfWork) pinVersion(a *saga.Aggregate, k stepKey, version int) error
 // saveAcceptedSuccess stores the conflicting payload as the response that finished the step.
 func (u *unitOfWork) saveAcceptedSuccess(x acceptance, t *saga.Step, was saga.StepState, by Action) {
 	m := &AttemptResult{
-		Claimed: x.open.Claimed, Worker: "operator " + by.Who, Result: saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: x.undoMode},
+		Claimed: x.open.Claimed, Worker: operatorWorker + by.Who, Result: saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: x.undoMode},
 		Exchange: x.payload, Undo: x.undo, VendorID: x.reference, delivered: true,
 	}
 	m.Epoch = t.Epoch

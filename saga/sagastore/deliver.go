@@ -212,7 +212,7 @@ func (u *unitOfWork) saveConflict(a *saga.Aggregate, d *delivery, t *saga.Step, 
 	if h.stale && m.Result.Outcome == saga.OutcomeRejected {
 		m.Epoch = max(t.Since-1, 0) // so that it cannot be accepted as the failure of a later request
 	}
-	u.rows.call(u.env, m, false, true)
+	u.saveCall(u.env.Now, m, false, true)
 	u.setReported(stepKey{d.saga, d.dest, d.Dir}, m.Result.Outcome)
 	a.OpenConflict(u.env, d.saga, d.dest, d.Dir)
 	u.checkpoint(d.saga)

@@ -251,14 +251,15 @@ func TestDeliver_StaleResultNeverFinishesCurrentRequest(t *testing.T) {
 			require.Empty(t, b.saga(1).Attention)
 			b.requireDelivery(stale, saga.OutcomeSucceeded, saga.DeliveryConflict)
 			require.Equal(t, "RESOLVING", b.saga(1).state("pay", "do"))
-			require.Contains(t, b.saga(1).Attention, "contradicts")
+			require.Contains(t, b.saga(1).Attention, "recorded as failed, now reported as succeeded")
 
-			require.NoError(t, b.DismissConflict(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
 			b.requireDelivery(byID("psp-2"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+			require.Contains(t, b.saga(1).Attention, "a second request is now also reported as succeeded")
+			require.NoError(t, b.DismissConflict(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
 			b.requireDelivery(stale, saga.OutcomeSucceeded, saga.DeliveryConflict)
 			require.Empty(t, b.saga(1).Attention)
 			b.requireDelivery(byID("psp-2"), saga.OutcomeRejected, saga.DeliveryConflict)
-			require.NotEmpty(t, b.saga(1).Attention, "a new contradiction reopens the conflict")
+			require.Contains(t, b.saga(1).Attention, "now reported as failed", "a new contradiction reopens the conflict")
 		})
 	}
 }

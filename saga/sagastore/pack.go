@@ -103,6 +103,19 @@ func (t *table) texts(list []string) {
 	t.encoded(pgtype.TextArrayOID, b)
 }
 
+// int64s writes an array of integers, or NULL if it is empty.
+func (t *table) int64s(list []int64) {
+	var b []byte
+	if len(list) > 0 {
+		b = appendArrayHeader(b, pgtype.Int8OID, len(list))
+	}
+	for _, v := range list {
+		b = binary.BigEndian.AppendUint32(b, 8)
+		b = binary.BigEndian.AppendUint64(b, uint64(v))
+	}
+	t.encoded(pgtype.Int8ArrayOID, b)
+}
+
 func (t *table) numeric(n pgtype.Numeric) {
 	// Encode returns nil for NULL, and does not fail for a Numeric.
 	b, _ := pgtype.NumericCodec{}.PlanEncode(nil, pgtype.NumericOID, pgtype.BinaryFormatCode, n).Encode(n, nil)

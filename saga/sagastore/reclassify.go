@@ -228,7 +228,7 @@ func (u *unitOfWork) reclassify(a *saga.Aggregate, m *AttemptResult, by Action) 
 	}
 	recorded := *m
 	recorded.Epoch = m.Stored.Epoch
-	recorded.Worker = "operator " + by.Who
+	recorded.Worker = operatorWorker + by.Who
 	t := step(a, m.Saga, m.Dest, m.Dir)
 	u.saveResult(&recorded, t, saga.Parked, false)
 	return nil

@@ -33,6 +33,8 @@ type AttemptResult struct {
 	Released bool
 	// VendorID is the value of callback.id for the response, or "". See Store.Deliver.
 	VendorID string
+	// Identity keeps an operator from supplying the response for another step.
+	Identity Identity
 
 	delivered bool
 }
@@ -155,7 +157,7 @@ func (m *AttemptResult) describedResult() saga.Result {
 // needed by later steps and by its undo.
 func (u *unitOfWork) saveResult(m *AttemptResult, t *saga.Step, was saga.StepState, fenced bool) {
 	settled := was != saga.Succeeded && t.State == saga.Succeeded
-	u.rows.call(u.env, m, settled, fenced)
+	u.saveCall(u.env.Now, m, settled, fenced)
 	if (m.VendorID != "" || t.Response.Kind == saga.Awaited) && !m.Polling() {
 		u.checkpoint(m.Saga) // so that a restore recovers the pending response and its vendor ID
 	}
@@ -183,13 +185,14 @@ func step(a *saga.Aggregate, id saga.ID, dest string, dir saga.Direction) *saga.
 	return nil
 }
 
-func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
+// saveCall stores the exchange of an attempt that has ended at now.
+func (u *unitOfWork) saveCall(now saga.Instant, m *AttemptResult, settled, fenced bool) {
 	x := m.Exchange
-	started := env.Now
+	started := now
 	if !x.Started.IsZero() {
-		started = env.Now.Add(-time.Since(x.Started))
+		started = now.Add(-time.Since(x.Started))
 	}
-	w := r.calls.row(newCall)
+	w := u.rows.calls.row(newCall)
 	w.uuid(m.Saga)
 	w.name(m.Dest)
 	w.name(m.Dir.String())
@@ -209,6 +212,7 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 	w.optionalText(pgtype.Text{String: m.VendorID, Valid: validVendorID(m.VendorID)})
 	w.bool(m.delivered)
 	w.bool(m.LookingUp && !m.delivered)
+	w.int64s(u.hashIdentifiers(m.Identity.Values()))
 }
 
 // Minimal returns the result stripped of anything the database could reject: bodies, free text and
@@ -240,7 +244,7 @@ func (u *unitOfWork) releaseClaim(m *AttemptResult) error {
 
 // recordNoResponse stores the exchange of an attempt that received no response.
 func (u *unitOfWork) recordNoResponse(c Claimed, worker, why string) {
-	u.rows.call(u.env, &AttemptResult{
+	u.saveCall(u.env.Now, &AttemptResult{
 		Claimed: c, Worker: worker, Result: saga.Result{Outcome: saga.OutcomeUnknown}, Exchange: Exchange{Sent: true, Err: why},
 	}, false, false)
 }

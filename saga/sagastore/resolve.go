@@ -23,6 +23,9 @@ type Resolution struct {
 	Undo     []byte
 	// Route is the route index of the original request.
 	Route int
+	// Identity is that of Response, and VendorID its value of callback.id. See AttemptResult.
+	Identity Identity
+	VendorID string
 }
 
 // OpenStep is a step loaded for an operator action, with the data needed to render its undo
@@ -115,24 +118,31 @@ UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_a
 
 // ResolveHappened resolves a step that an operator has verified took effect. Like the methods that
 // follow, it returns ErrNoSaga, ErrNoReason or an error from the corresponding saga.Aggregate
-// method.
+// method. It returns a *ForeignResponseError if the response belongs to another step.
 func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) error {
 	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by,
-		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		func(ctx context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			u.saveResolution(a, id, dest, dir, p, by)
-			return a.ResolveHappened(u.env, id, dest, dir, p.UndoMode)
+			if err := a.ResolveHappened(u.env, id, dest, dir, p.UndoMode); err != nil {
+				return err
+			}
+			return u.requireOwnResponse(ctx, a, stepKey{id, dest, dir}, p.Identity)
 		})
 }
 
 // ResolveManually resolves a step that an operator performed manually, outside Ebb. reference
-// identifies where that work is recorded.
+// identifies where that work is recorded. Its errors are those of ResolveHappened.
 func (s *Store) ResolveManually(
 	ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action,
 ) error {
+	p.VendorID = "" // a webhook for the operator's work would pass for a second effect of Ebb's request
 	return s.operate(ctx, id, "complete "+dest+" "+dir.String()+" manually, "+reference, by,
-		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		func(ctx context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			u.saveResolution(a, id, dest, dir, p, by)
-			return a.ResolveManually(u.env, id, dest, dir, p.UndoMode, reference)
+			if err := a.ResolveManually(u.env, id, dest, dir, p.UndoMode, reference); err != nil {
+				return err
+			}
+			return u.requireOwnResponse(ctx, a, stepKey{id, dest, dir}, p.Identity)
 		})
 }
 
@@ -196,10 +206,11 @@ func (u *unitOfWork) saveResolution(a *saga.Aggregate, id saga.ID, dest string, 
 	if p.Response != nil {
 		ev.status = p.Response.Status
 		ev.response = p.Response.Body
-		u.rows.call(u.env, &AttemptResult{
-			Claimed: Claimed{Saga: id, Dest: dest, Dir: dir, Epoch: t.Epoch, Attempt: t.Attempt}, Worker: "operator " + by.Who,
+		u.saveCall(u.env.Now, &AttemptResult{
+			Claimed: Claimed{Saga: id, Dest: dest, Dir: dir, Epoch: t.Epoch, Attempt: t.Attempt}, Worker: operatorWorker + by.Who,
 			Result:   saga.Result{Outcome: saga.OutcomeSucceeded},
 			Exchange: Exchange{Status: p.Response.Status, Body: p.Response.Body, Err: "supplied by an operator: " + by.Reason},
+			Identity: p.Identity, VendorID: p.VendorID,
 		}, true, false)
 	}
 	u.callData[stepKey{id, dest, dir}] = ev

@@ -41,6 +41,8 @@ type LostStep struct {
 	Request  []byte
 	Response *Response
 	Undo     []byte
+	// Identity is that of the response to a successful do step.
+	Identity Identity
 }
 
 // Loss is the period for which data was lost.
@@ -134,17 +136,18 @@ func (u *unitOfWork) saveRestored(p LostStep, t *saga.Step) {
 	}
 	m := AttemptResult{
 		Claimed: Claimed{Saga: p.Saga, Dest: p.Dest, Dir: t.Dir, Epoch: t.Epoch, Attempt: p.Attempt}, Worker: recoveredWorker,
-		Result: saga.Result{Outcome: outcome}, Exchange: Exchange{Sent: true, Err: "restored from the step events topic"},
+		Identity: p.Identity,
+		Result:   saga.Result{Outcome: outcome}, Exchange: Exchange{Sent: true, Err: "restored from the step events topic"},
 	}
 	if p.Response != nil {
 		m.Exchange.Status = p.Response.Status
 		m.Exchange.Body = p.Response.Body
 	}
-	env := u.env
+	at := u.env.Now
 	if id := uuid.UUID(p.Event); id.Version() == 7 {
-		env.Now = saga.At(time.Unix(id.Time().UnixTime()))
+		at = saga.At(time.Unix(id.Time().UnixTime()))
 	}
-	u.rows.call(env, &m, t.State == saga.Succeeded, false)
+	u.saveCall(at, &m, t.State == saga.Succeeded, false)
 }
 
 // restoreRequests stores exactly the requests that claim and saveResult stored for the result. An

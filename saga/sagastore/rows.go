@@ -212,7 +212,7 @@ SELECT * FROM unnest($1::ebb.new_request[])
 ON CONFLICT (saga_id, destination, direction, since_epoch, spec_version, renewed_epoch) DO NOTHING`
 
 	insertCalls = `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, status,
-	response_header, response_body, error, started_at, duration_us, vendor_id, delivered, queried, recorded_at)
+	response_header, response_body, error, started_at, duration_us, vendor_id, delivered, queried, identifiers, recorded_at)
 SELECT *, CASE worker WHEN '` + recoveredWorker + `' THEN started_at ELSE clock_timestamp() END FROM unnest($1::ebb.new_call[])`
 
 	upsertOffsets = `INSERT INTO ebb.offsets AS o (consumer_group, topic, topic_id, partition, next_offset)

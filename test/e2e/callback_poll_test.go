@@ -138,10 +138,12 @@ func TestCallback_IDPollsParkedStep(t *testing.T) {
 	v := startPolledVendor(t, "1s")
 	id := v.create()
 	v.until(func() (bool, string) {
-		v.post(idOnly("pay-1")) // the first poll after the deadline parks the step
-		return strings.Contains(v.saga(id).Attention, "still pending"), "the step is not parked"
+		parked := strings.Contains(v.saga(id).Attention, "still pending")
+		if !parked {
+			v.post(idOnly("pay-1")) // the first poll after the deadline parks the step
+		}
+		return parked, "the step is not parked"
 	})
-	v.awaitStep(id, "payments do", "PARKED")
 
 	v.set("pay-1", "paid")
 	v.deliver(idOnly("pay-1"), "polling")

@@ -227,6 +227,7 @@ CREATE TABLE ebb.calls (
 	vendor_id       text, -- callback.id of the response or delivered payload; the key of a payload without one
 	delivered       boolean     NOT NULL DEFAULT false, -- a result delivered by callback; a conflict if fenced
 	queried         boolean     NOT NULL DEFAULT false, -- a poll, lookup or abort
+	identifiers     bigint[], -- keyed hashes of the IDs that the undo and later steps read from the response; see sagastore.Identity
 	recorded_at     timestamptz NOT NULL DEFAULT clock_timestamp()
 ) PARTITION BY RANGE (saga_id);
 COMMENT ON TABLE ebb.calls IS 'One row per finished attempt or delivered result, with its response; insert only.';
@@ -239,6 +240,8 @@ CREATE INDEX calls_undone ON ebb.calls (destination, recorded_at) WHERE directio
 -- With the previous two indexes, lists a destination's recent calls.
 CREATE INDEX calls_other ON ebb.calls (destination, recorded_at) WHERE NOT (outcome = 'SUCCEEDED' AND settled) AND outcome <> 'SKIPPED';
 CREATE INDEX calls_vendor_id ON ebb.calls (vendor_id) WHERE vendor_id IS NOT NULL;
+-- Finds the step that already has a response which an operator supplies.
+CREATE INDEX calls_identifiers ON ebb.calls USING gin (identifiers) WHERE identifiers IS NOT NULL;
 CREATE TABLE ebb.calls_default PARTITION OF ebb.calls DEFAULT;
 
 CREATE FUNCTION ebb.calls_make_partitions(days integer DEFAULT 14) RETURNS integer
@@ -773,7 +776,7 @@ CREATE TYPE ebb.new_request AS (
 CREATE TYPE ebb.new_call AS (
 	saga_id uuid, destination text, direction text, epoch bigint, attempt int, worker text, sent boolean, settled boolean, fenced boolean,
 	outcome text, status int, response_header bytea, response_body bytea, error text, started_at timestamptz, duration_us bigint,
-	vendor_id text, delivered boolean, queried boolean
+	vendor_id text, delivered boolean, queried boolean, identifiers bigint[]
 );
 CREATE TYPE ebb.new_offset AS (
 	consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint
