@@ -129,7 +129,6 @@ func (p *fileParser) checkEvents() {
 	}
 	p.reject(len(s.CanceledBy) > 0 && len(s.CreatedBy) == 0, "canceled_by", "requires created_by")
 	p.reject(s.KeepsAfterPivot() && len(s.CanceledBy) == 0, "cancel_after_pivot", "requires canceled_by")
-	p.reject(s.IgnoresRepeats() && len(s.CreatedBy) == 0, "repeated_create", "requires created_by")
 	p.reject(!s.CancelReason.IsZero() && len(s.CanceledBy) == 0, "cancel_reason", "requires canceled_by")
 	p.reject(s.CancelReason.Name != "", "cancel_reason", "must be a path into the payload, such as $.reason")
 	p.checkFact("amount", s.Amount)

@@ -20,7 +20,7 @@ func (p *fileParser) readDocument() {
 	p.unreadable = map[string]bool{}
 	s := p.spec
 	m := p.Fields(p.root, "", "aggregate", "aggregate_value", "outbox", "topic", "format", "fields", "created_by", "canceled_by",
-		"ignore", "operators_cancel", "cancel_after_pivot", "repeated_create", "cancel_reason", "amount", "amount_unit", "currency", "customer",
+		"ignore", "operators_cancel", "cancel_after_pivot", "cancel_reason", "amount", "amount_unit", "currency", "customer",
 		"unique_by", "search", "retention", "outcomes")
 	s.Aggregate = p.scalar(m.Get("aggregate"), "aggregate")
 	s.AggregateValue = p.scalar(m.Get("aggregate_value"), "aggregate_value")
@@ -38,7 +38,6 @@ func (p *fileParser) readDocument() {
 	s.Ignore = listOf(m.Get("ignore"), "ignore", p.scalar)
 	s.OperatorsCancel = m.Get("operators_cancel") == nil || p.Boolean(m.Get("operators_cancel"), "operators_cancel")
 	s.CancelAfterPivot = yamlfile.Choice(p.Reader, m.Get("cancel_after_pivot"), "cancel_after_pivot", "ask", "keep")
-	s.RepeatedCreate = yamlfile.Choice(p.Reader, m.Get("repeated_create"), "repeated_create", "compare", "ignore")
 	s.CancelReason = p.field(m.Get("cancel_reason"), "cancel_reason")
 	s.Amount = p.field(m.Get("amount"), "amount")
 	s.AmountUnit = yamlfile.Choice(p.Reader, m.Get("amount_unit"), "amount_unit", Major, Minor)

@@ -38,9 +38,8 @@ type Spec struct {
 	OperatorsCancel bool
 	// CancelAfterPivot is "ask" or "keep". See KeepsAfterPivot.
 	CancelAfterPivot string
-	// RepeatedCreate is "compare" or "ignore". See IgnoresRepeats.
-	RepeatedCreate string
-	// UniqueBy holds the rule that recognizes the repeats of each event type.
+	// UniqueBy holds the rule that recognizes the repeats of each event type. A type without an entry
+	// gets the zero rule.
 	UniqueBy map[string]UniqueRule
 	// Ignore lists event types and values of Fields.Aggregate that need no delivery. See Ignores.
 	Ignore []string
@@ -200,9 +199,6 @@ func (s *Spec) Ignores(name string) bool {
 
 // KeepsAfterPivot reports whether an aggregate that is canceled after a pivot is kept without asking an operator.
 func (s *Spec) KeepsAfterPivot() bool { return s.CancelAfterPivot == "keep" }
-
-// IgnoresRepeats reports whether a repeated create is ignored even if its payload differs.
-func (s *Spec) IgnoresRepeats() bool { return s.RepeatedCreate == "ignore" }
 
 // SharesOrigin reports whether two sources name the same table or topic.
 func (s *Spec) SharesOrigin(other *Spec) bool {

@@ -291,7 +291,7 @@ func sourceSchema(t *testing.T, destination schema) schema {
 	types := map[string]schema{
 		"outcomes": objectOf(webhook, "base_url"), "format": enum(string(sources.CloudEvents)),
 		"amount_unit": enum(string(sources.Major), string(sources.Minor)), "outbox.rows": enum("kept", "deleted"),
-		"outbox.failover": enum("lossy", "lossless"), "cancel_after_pivot": enum("ask", "keep"), "repeated_create": enum("compare", "ignore"),
+		"outbox.failover": enum("lossy", "lossless"), "cancel_after_pivot": enum("ask", "keep"),
 		"unique_by": mapOf(anyOf(enum(sources.UniqueOnce, sources.UniqueID), schema{"type": "string", "pattern": `^\$`})),
 	}
 	var build func(typ reflect.Type, path string) schema

@@ -27,7 +27,7 @@ var (
 	deadLettersDesc = prometheus.NewDesc("ebb_dead_letters", "Number of dead letters that have not been redriven or dismissed.", nil, nil)
 	sagasDesc       = prometheus.NewDesc("ebb_sagas", "Number of sagas that are in progress (open) or require operator action (attention).",
 		[]string{"state"}, nil)
-	repeatsDesc = prometheus.NewDesc("ebb_repeated_creates", "Number of create events in the past hour that repeated an earlier one.",
+	repeatsDesc = prometheus.NewDesc("ebb_repeated_events", "Number of events in the past hour that repeated an earlier one, except cancels.",
 		[]string{"source"}, nil)
 )
 

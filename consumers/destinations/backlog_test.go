@@ -28,7 +28,7 @@ func TestBacklog_OmitsSagasOnQueryError(t *testing.T) {
 		}
 		return names
 	}
-	require.Subset(t, reported(), []string{"ebb_sagas", "ebb_repeated_creates"})
+	require.Subset(t, reported(), []string{"ebb_sagas", "ebb_repeated_events"})
 	_, err = pool.Exec(t.Context(), "ALTER TABLE ebb.dead_letters RENAME TO elsewhere")
 	require.NoError(t, err)
 	require.NotContains(t, reported(), "ebb_sagas")
