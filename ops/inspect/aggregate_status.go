@@ -65,7 +65,7 @@ type sagaSet struct {
 var (
 	allSagas       = &sagaSet{parts: []string{"true"}, large: true}
 	undoneSagas    = &sagaSet{parts: []string{"state = 'COMPENSATED'"}, large: true}
-	rejectedSagas  = &sagaSet{parts: []string{"state = 'COMPENSATED' AND kind <> 'create' AND cause <> ''"}, large: true}
+	rejectedSagas  = &sagaSet{parts: []string{sagastore.FailedChangeSQL}, large: true}
 	remainingSagas = &sagaSet{parts: []string{"id = ANY (ARRAY(SELECT t.saga_id FROM " + remainingSteps + "))"}}
 	stoppedSagas   = &sagaSet{parts: []string{"attention <> ''"}, unfinished: true}
 	openSagas      = &sagaSet{

@@ -17,7 +17,7 @@ const headlineSagasSQL = `SELECT o.id FROM unnest($1::text[], $2::text[]) AS s (
 		ORDER BY o.attention = '', o.aggregate_version LIMIT 5)
 	UNION (` + ownSagasSQL + ` AND o.kind = 'create' ORDER BY o.aggregate_version DESC LIMIT 1)
 	UNION (` + ownSagasSQL + ` AND o.kind NOT IN ('repeat', 'extra_create') ORDER BY o.aggregate_version DESC LIMIT 1)
-	UNION (` + ownSagasSQL + ` AND o.state = 'COMPENSATED' AND o.kind <> 'create' AND o.cause <> '' ORDER BY o.aggregate_version DESC LIMIT 1)
+	UNION (` + ownSagasSQL + ` AND ` + sagastore.FailedChangeSQL + ` ORDER BY o.aggregate_version DESC LIMIT 1)
 	UNION (` + ownSagasSQL + ` AND EXISTS (SELECT FROM ` + remainingSteps + ` AND t.saga_id = o.id) ORDER BY o.aggregate_version LIMIT 1)
 ) AS o ORDER BY o.aggregate_version, o.id`
 

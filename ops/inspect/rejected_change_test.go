@@ -22,6 +22,7 @@ func TestStatus_ChangeRejected(t *testing.T) {
 	}{
 		"plain":            {"create:completed change:completed", wording.Completed},
 		"rejected":         {"create:completed change:rejected", wording.ChangeRejected},
+		"timed out":        {"create:completed change:overdue", wording.ChangeRejected},
 		"then changed":     {"create:completed change:rejected change:completed", wording.ChangeRejected},
 		"rejected twice":   {"create:completed change:rejected change:rejected", wording.ChangeRejected},
 		"from before Ebb":  {"change:rejected", wording.ChangeRejected},
@@ -37,7 +38,7 @@ func TestStatus_ChangeRejected(t *testing.T) {
 			kind, ending, _ := strings.Cut(word, ":")
 			id := in.saga(order, i+1, "state = 'SUCCEEDED'")
 			in.exec(`UPDATE ebb.sagas SET kind = $2, attention = '', cause = CASE $3 WHEN 'rejected' THEN 'pay' ELSE '' END,
-				state = CASE $3 WHEN 'completed' THEN 'COMPLETED' ELSE 'COMPENSATED' END WHERE id = $1`, id, kind, ending)
+				timed_out = $3 = 'overdue', state = CASE $3 WHEN 'completed' THEN 'COMPLETED' ELSE 'COMPENSATED' END WHERE id = $1`, id, kind, ending)
 		}
 	}
 

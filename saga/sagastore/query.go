@@ -123,18 +123,22 @@ type StepView struct {
 // HasConflict reports whether the step has a conflict that requires operator action.
 func (t StepView) HasConflict() bool { return t.Conflict == saga.ConflictOpen.String() }
 
+// FailedChangeSQL is the condition that a row of ebb.sagas is a later event which was rejected or timed out, and has
+// been compensated. It matches the indexes on such sagas.
+const FailedChangeSQL = "state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out)"
+
 // RejectedChangeSQL is the condition that the saga s is a later event which was rejected or timed out and has been
 // compensated, while the rest of its aggregate stays in effect. That is so if:
 //
 //   - the latest create precedes s and has not been compensated, or
 //   - the source has create events but this aggregate's is unknown, so Ebb cannot have undone it, or
 //   - the source has no create events, and another saga of the aggregate has completed.
-const RejectedChangeSQL = `(s.state = 'COMPENSATED' AND s.kind <> 'create' AND s.cause <> '' AND coalesce(
+const RejectedChangeSQL = `(s.state = 'COMPENSATED' AND s.kind <> 'create' AND (s.cause <> '' OR s.timed_out) AND coalesce(
 	(SELECT c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version < s.aggregate_version FROM ebb.sagas c
 		WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create')
 		ORDER BY c.aggregate_version DESC LIMIT 1),
 	EXISTS (SELECT FROM ebb.sources WHERE aggregate = s.aggregate_type AND creates OFFSET 0) OR EXISTS (SELECT FROM ebb.sagas c
-		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') OFFSET 0)))`
+		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0)))`
 
 const (
 	// cancelWaitsSQL is saga.Aggregate.HasUndecidedCancel for the saga s.

@@ -54,10 +54,10 @@ CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
 CREATE INDEX sagas_attention ON ebb.sagas (created_at, id) WHERE attention <> '';
 CREATE INDEX sagas_state ON ebb.sagas (state, created_at, id) WHERE state <> 'COMPLETED';
 CREATE INDEX sagas_reopened ON ebb.sagas (created_at, id) WHERE reopened;
-CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id) WHERE state = 'COMPENSATED' AND kind <> 'create' AND cause <> '';
+CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id) WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out);
 -- Finds an aggregate's rejected changes without reading its history.
 CREATE INDEX sagas_rejected_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version)
-	WHERE state = 'COMPENSATED' AND kind <> 'create' AND cause <> '';
+	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out);
 -- Counts failures per destination for compensation holds.
 CREATE INDEX sagas_cause ON ebb.sagas (cause, failing_since) WHERE cause <> '';
 
