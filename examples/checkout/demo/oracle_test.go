@@ -163,7 +163,7 @@ func judge(i intent, account fakeapi.Account, needsAction bool) (ending, error) 
 			return e, nil
 		}
 	}
-	return ending{}, fmt.Errorf("the providers hold %+v and needsAction is %t, but the order must end as one of %+v", held, needsAction, endings)
+	return ending{}, fmt.Errorf("the providers hold %+v and needsAction is %t; want one of %+v", held, needsAction, endings)
 }
 
 // requireRightEndings waits until Ebb is idle, and then checks every order at the providers and in
