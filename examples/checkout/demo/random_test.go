@@ -117,11 +117,12 @@ func (in *installation) startCustomers(t *testing.T, seed uint64, orders []strin
 		defer close(done)
 		var customers sync.WaitGroup
 		slots := make(chan struct{}, concurrentCustomers)
-		for i, id := range orders {
+		seeds := rand.New(rand.NewPCG(seed, 1))
+		for _, id := range orders {
+			c := &customer{stack: in.stack, orderID: id, random: rand.New(rand.NewPCG(seeds.Uint64(), seeds.Uint64()))}
 			slots <- struct{}{}
 			customers.Go(func() {
 				defer func() { <-slots }()
-				c := &customer{stack: in.stack, orderID: id, random: rand.New(rand.NewPCG(seed, uint64(i+1)))}
 				err := c.shop(ctx)
 				if err != nil && ctx.Err() == nil {
 					sagas, _ := in.ebb.run(ctx, "saga", "show", id) // only to explain the failure
