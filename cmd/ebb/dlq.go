@@ -94,13 +94,18 @@ func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 
 // printDeadLetterHints suggests the commands that apply to the listed dead letters or groups.
 func printDeadLetterHints[T any](w io.Writer, listed []T, isUnmatchedCancel func(T) bool) {
-	if slices.ContainsFunc(listed, isUnmatchedCancel) {
+	hasCancels := slices.ContainsFunc(listed, isUnmatchedCancel)
+	if hasCancels {
 		fmt.Fprintln(w, "for a cancel without a create event, undo the order at its destinations, then dismiss that dead letter by ID")
 	}
-	if slices.ContainsFunc(listed, func(item T) bool { return !isUnmatchedCancel(item) }) {
-		fmt.Fprintf(w, "to reprocess after fixing the cause: %s; to dismiss: %s\n",
-			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters().DryRun())
+	if !slices.ContainsFunc(listed, func(item T) bool { return !isUnmatchedCancel(item) }) {
+		return
 	}
+	hint := "to reprocess after fixing the cause: " + suggest.RetryDeadLetters("").DryRun().String()
+	if !hasCancels { // the command would dismiss those too
+		hint += "; to dismiss: " + suggest.DismissDeadLetters().DryRun().String()
+	}
+	fmt.Fprintln(w, hint)
 }
 
 type dlqShowCmd struct {

@@ -22,7 +22,7 @@ groups:
       - alert: EbbPipelineFailing
         expr: >-
           max by (code, subject) (ebb_findings{severity="error",
-          code!~"destination.(paused|misconfigured|failing|behind|rejecting)|saga.(parked|in-doubt)|(cancel|dlq|file).+|source.unused"})
+          code!~"destination.(paused|misconfigured|failing|behind)|saga.(parked|in-doubt)|(cancel|dlq|file).+|source.unused"})
         for: 2m
         labels: { severity: page }
         annotations:
@@ -31,7 +31,7 @@ groups:
       - alert: EbbActionNeeded
         expr: >-
           max by (code, subject) (ebb_findings{severity="error",
-          code=~"destination.(misconfigured|failing|behind|rejecting)|saga.(parked|in-doubt)|(cancel|dlq|file).+|source.unused"})
+          code=~"destination.(misconfigured|failing|behind)|saga.(parked|in-doubt)|(cancel|dlq|file).+|source.unused"})
         for: 5m
         labels: { severity: ticket }
         annotations:

@@ -37,7 +37,7 @@ WHERE ` + OpenUnmatchedCancelSQL + ` AND cancel_source = $1 AND digest = sha256(
 func (u *unitOfWork) queueUnmatchedCancels(ctx context.Context, b *pgx.Batch) error {
 	for _, c := range u.cancelsToMatch {
 		isItsCreate := func(s *saga.Saga) bool { return s.Kind == saga.Create && s.Version < c.Version }
-		if slices.ContainsFunc(u.aggs[c.Aggregate].agg.Sagas, isItsCreate) {
+		if slices.ContainsFunc(u.aggs[c.Aggregate].agg.Sagas, isItsCreate) || !u.store.catalog.deliversCreates(c.Aggregate.Type) {
 			continue
 		}
 		// Retention may have deleted the create, or the dismissed dead letter, since this record was first read.
@@ -53,6 +53,13 @@ func (u *unitOfWork) queueUnmatchedCancels(ctx context.Context, b *pgx.Batch) er
 			o.Topic, o.Partition, o.Offset, [16]byte(o.TopicID), UnmatchedCancelReason)
 	}
 	return nil
+}
+
+// deliversCreates reports whether a destination has ever received the create events of a source. If none has, as
+// while a team is still writing its first file, they have no sagas and have had no effect.
+func (c *catalog) deliversCreates(source string) bool {
+	isCreate := func(eventType string) bool { return c.kind(source, eventType) == saga.Create }
+	return slices.ContainsFunc(c.list(), func(v *Version) bool { return v.Aggregate == source && slices.ContainsFunc(v.EventTypes, isCreate) })
 }
 
 // queueMatchedCancels closes the dead letters of the cancels whose create this transaction has found.

@@ -160,3 +160,10 @@ func TestUnmatchedCancel_DismissalSurvivesRestore(t *testing.T) {
 		require.Equal(t, []string{"dismissed"}, restored.texts("SELECT resolution FROM ebb.dead_letters"))
 	}
 }
+
+func TestUnmatchedCancel_NotReportedBeforeFirstDestination(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.read("", event(1, "OrderCreated", "1", 1), event(2, "OrderCanceled", "1", 2))
+	require.Empty(t, b.unmatched())
+}

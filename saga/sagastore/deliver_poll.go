@@ -152,8 +152,10 @@ func (u *unitOfWork) pollNow(ctx context.Context, r pollRequest) (pollResult, er
 		}
 		polled, err := l.agg.PollNow(u.env, found.saga, found.dest, found.dir)
 		switch {
-		case errors.Is(err, saga.ErrTooEarly), errors.Is(err, saga.ErrNoPoll):
+		case errors.Is(err, saga.ErrTooEarly):
 			out.refusal = err
+		case errors.Is(err, saga.ErrNoPoll):
+			out.refusal = cmp.Or(out.refusal, err) // a refusal that asks for a retry takes precedence
 		case err != nil:
 			return out, err
 		case polled:

@@ -11,8 +11,8 @@ import (
 )
 
 // A rejectionRun is the sequence of aggregates that one version of a destination has failed since it
-// last succeeded, or since the destination's last hold. It alone decides when a hold starts, and it
-// depends on no period, so it treats five orders a day like five orders a second.
+// last succeeded, or since the destination's last hold. It alone decides when a hold starts, and does
+// not depend on the order rate.
 //
 // Results do not arrive in the order of their requests. If a provider reports its declines an hour
 // after its successes, they arrive in a row although nothing is wrong. A rejection therefore belongs
