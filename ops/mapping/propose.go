@@ -59,10 +59,15 @@ func propose(spec *sources.Spec, events []row) []Proposal {
 		}
 		var rule sources.UniqueRule
 		var reason string
-		if slices.Contains(spec.CanceledBy, eventType) {
-			rule, reason = proposeForCancel(&proposed, ofType(events, eventType))
-		} else {
-			rule, reason = proposeForEvent(eventType, ofType(events, eventType))
+		rows := ofType(events, eventType)
+		switch {
+		case slices.Contains(spec.CanceledBy, eventType):
+			rule, reason = proposeForCancel(&proposed, rows)
+		case slices.Contains(spec.CreatedBy, eventType):
+			// The verb of a create matches names that identify no attempt: placeId in order.placed, for example.
+			rule, reason = proposeForEvent(idRules("", rows), rows)
+		default:
+			rule, reason = proposeForEvent(idRules(verbOf(eventType), rows), rows)
 		}
 		proposed.UniqueBy[eventType] = rule
 		proposals = append(proposals, Proposal{EventType: eventType, Rule: rule.String(), Reason: reason})
@@ -70,9 +75,9 @@ func propose(spec *sources.Spec, events []row) []Proposal {
 	return proposals
 }
 
-// proposeForEvent proposes the rule for a create or a change, given its rows.
-func proposeForEvent(eventType string, rows []row) (rule sources.UniqueRule, reason string) {
-	for _, rule := range idRules(eventType, rows) {
+// proposeForEvent proposes the rule for a create or a change, given its rows. It prefers the first of ids that fits.
+func proposeForEvent(ids []sources.UniqueRule, rows []row) (rule sources.UniqueRule, reason string) {
+	for _, rule := range ids {
 		if fits(rule, rows) {
 			return rule, "all recent rows have this ID; a retry must keep it"
 		}
@@ -119,16 +124,18 @@ var (
 	lastWord = regexp.MustCompile(`(?:[A-Z]?[a-z]+|[A-Z]+)$`)
 )
 
-// idRules returns rules for the top-level members whose names say that they identify the event, such as
-// returnId in item.returned. Any other ID is too likely to be that of a customer or product, which two events
-// can share, or of a message, which a retry replaces.
-func idRules(eventType string, rows []row) []sources.UniqueRule {
+// verbOf returns the last word of an event type in lowercase.
+func verbOf(eventType string) string { return strings.ToLower(lastWord.FindString(eventType)) }
+
+// idRules returns rules for the top-level members whose names say that they identify the event: attemptId,
+// idempotencyKey, or returnId if verb is "returned". Any other ID is too likely to be that of a customer or
+// product, which two events can share, or of a message, which a retry replaces.
+func idRules(verb string, rows []row) []sources.UniqueRule {
 	if len(rows) == 0 {
 		return nil
 	}
 	var members map[string]json.RawMessage
 	_ = json.Unmarshal(rows[0].body, &members) // no members unless it is an object
-	verb := strings.ToLower(lastWord.FindString(eventType))
 	var rules []sources.UniqueRule
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		match := idMember.FindStringSubmatch(name)

@@ -18,6 +18,7 @@ func TestProposeUniqueBy(t *testing.T) {
 		"no rows":          {want: "placed=$ canceled=id"},
 		"declared":         {keys: "unique_by: {placed: once}", want: "canceled=once"},
 		"few orders":       {rows: `VALUES ('a', 'placed', '{"customerId": 1, "messageId": 2}')`, want: "placed=$ canceled=id"},
+		"a place's ID":     {rows: `VALUES ('a', 'placed', '{"placeId": 1}')`, want: "placed=$ canceled=id"},
 		"many orders":      {rows: manyOrders, want: "placed=once canceled=once"},
 		"a second attempt": {rows: manyOrders + ` UNION ALL VALUES ('1', 'placed', '{"card": 2}')`, want: "placed=$ canceled=id"},
 		"attempt IDs": {
