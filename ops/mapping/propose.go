@@ -147,7 +147,7 @@ func idRules(verb string, rows []row) []sources.UniqueRule {
 			continue
 		}
 		rule := pathRule("$." + name)
-		if !repeatsEnvelope(rule.Path, rows[0]) {
+		if !repeatsEnvelope(rule.Path, rows) {
 			rules = append(rules, rule)
 		}
 	}
@@ -160,10 +160,15 @@ func shareStem(a, b string) bool {
 	return len(a) >= stem && strings.HasPrefix(b, a[:stem])
 }
 
-// repeatsEnvelope reports whether a path selects the row's aggregate ID or event ID, which would only be
+// repeatsEnvelope reports whether a path selects each row's aggregate ID or event ID, which would only be
 // another spelling of once or id.
-func repeatsEnvelope(path sources.Field, r row) bool {
-	payload, _ := sources.ParseDocument(r.body) // null if invalid
-	value, _ := path.Text(payload)
-	return value == r.Key || value == r.EventID
+func repeatsEnvelope(path sources.Field, rows []row) bool {
+	for _, r := range rows {
+		payload, _ := sources.ParseDocument(r.body) // null if invalid
+		value, _ := path.Text(payload)
+		if value != r.Key && value != r.EventID {
+			return false
+		}
+	}
+	return true
 }

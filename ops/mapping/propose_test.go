@@ -12,7 +12,8 @@ import (
 func TestProposeUniqueBy(t *testing.T) {
 	t.Parallel()
 	cfg := newDatabase(t)
-	exec(t, cfg, "CREATE TABLE outbox (aggregateid text, type text, payload text, id serial)")
+	// Event IDs start at 1000, so that none equals an ID in a payload.
+	exec(t, cfg, "CREATE TABLE outbox (aggregateid text, type text, payload text, id int GENERATED ALWAYS AS IDENTITY (START 1000))")
 	const manyOrders = `SELECT n::text, 'placed', '{"customerId": ' || n || '}' FROM generate_series(1, 20) n`
 	for name, c := range map[string]struct{ keys, rows, want string }{
 		"no rows":          {want: "placed=$ canceled=id"},
