@@ -6,7 +6,7 @@ import (
 )
 
 // ErrExtraCreate is returned by Join for an [ExtraCreate].
-var ErrExtraCreate = errors.New("event creates an aggregate that already exists")
+var ErrExtraCreate = errors.New("event creates an order that already exists")
 
 // Reasons why the steps of an extra create are parked.
 const (

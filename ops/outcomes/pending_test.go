@@ -40,8 +40,9 @@ on_timeout: compensate`)
 	poll("62 minutes", saga.OutcomeRejected, "{}")
 	b.compensate()
 	b.relay()
-	require.Equal(t, []string{"1 RUNNING 1", "1 COMPENSATED 2"}, service.await(2))
-	require.Contains(t, service.bodies()[1], `"canceled":false,"rejectedBy":null,"timedOut":true`)
+	require.Equal(t, []string{"1 RUNNING 1", "1 FAILING 2", "1 COMPENSATED 3"}, service.await(3))
+	require.Contains(t, service.bodies()[1], `"pay":{"state":"PENDING"`)
+	require.Contains(t, service.bodies()[2], `"canceled":false,"rejectedBy":null,"timedOut":true`)
 }
 
 func TestOf_ReportsKeptCancel(t *testing.T) {
