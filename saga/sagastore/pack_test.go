@@ -31,6 +31,7 @@ func TestTable_RoundTrip(t *testing.T) {
 		Duration              int64
 		VendorID              pgtype.Text
 		Delivered, Queried    bool
+		Identifiers           []int64
 	}
 	at := func(s string) *time.Time {
 		v, err := time.Parse(time.RFC3339Nano, s)
@@ -43,6 +44,7 @@ func TestTable_RoundTrip(t *testing.T) {
 			[16]byte{1, 15: 255}, "naïve ☂", "\\,{}\"()", math.MinInt64, math.MinInt32, "w", true,
 			false, true, "", math.MaxInt32, nil, []byte{0, 255}, " ",
 			at("1969-12-31T23:59:59.999999Z"), math.MaxInt64, pgtype.Text{String: "psp-1", Valid: true}, true, true,
+			[]int64{math.MinInt64, 0, math.MaxInt64},
 		},
 		{Started: at("2026-12-17T06:40:00.123456Z")},
 	}
@@ -72,6 +74,7 @@ func TestTable_RoundTrip(t *testing.T) {
 		w.optionalText(v.VendorID)
 		w.bool(v.Delivered)
 		w.bool(v.Queried)
+		w.int64s(v.Identifiers)
 	}
 	dsn := testkit.DB(t)
 	conn, err := pgx.Connect(t.Context(), dsn)

@@ -37,7 +37,7 @@ func TestPlaceholder_InvalidValueParksStep(t *testing.T) {
 result: [ { succeeded: response.held } ]
 undo: { method: DELETE, url: "/stock/holds/{{ response.holdId }}", result: [ { succeeded: status == 200 } ] }
 `),
-		"late": destinationFile("late", "Held", "after: hold\nrequest: { url: /late }\nundo: none\n"),
+		"late": destinationFile("late", "Held", "after: hold\nrequest: { url: /late }\nundo: none\ncompensation_hold: { count: 100 }\n"),
 	})
 	for name := range values {
 		forward := s.event("do-"+name, "Released", member(name))

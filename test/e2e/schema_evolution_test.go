@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
@@ -123,7 +124,8 @@ func TestSchemaEvolution(t *testing.T) {
 	})
 	require.Equal(t, "CONFIRMED", s.order(id).Status, "an undecodable outcome must not affect the order")
 	require.Nil(t, s.order(id).Attention)
-	require.Equal(t, "0", s.deadLetters(testkit.TopicOrder))
+	require.Equal(t, sagastore.UnmatchedCancelReason, s.text(`SELECT string_agg(reason, ', ') FROM ebb.dead_letters WHERE topic = $1`,
+		testkit.TopicOrder), "every record was read, but the cancel has no create before it")
 	s.orders.AwaitAllFinished(s.n)
 	s.until(func() (bool, string) {
 		for _, found := range harness.Violations(t, s.ebb, s.sim) {
