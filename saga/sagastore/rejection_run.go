@@ -43,7 +43,7 @@ func (r rejectionRun) exceeds(policy saga.HoldPolicy) bool {
 // describe returns the reason for a hold that the run starts, as a sentence without a period.
 func (r rejectionRun) describe(dest string, version int) string {
 	if !r.proven {
-		return fmt.Sprintf("Version %d of %s has never succeeded, and failed %d times in a row", version, dest, r.aggregates)
+		return fmt.Sprintf("Version %d of %s failed %d times in a row, before any success", version, dest, r.aggregates)
 	}
 	return fmt.Sprintf("Version %d of %s used to succeed, but failed %d times in a row", version, dest, r.aggregates)
 }
