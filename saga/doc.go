@@ -40,7 +40,8 @@
 // Only Compensate can compensate a lifecycle past a pivot. A rejection that would undo the pivot parks
 // its step instead. A cancel is decided as [Aggregate.Cancel] describes. That decision needs the sagas
 // of all earlier events, so the caller ingests them before the cancel. With Rules.PivotEvent, the event
-// itself protects the lifecycle from a cancel, even if its step never succeeds.
+// itself protects the lifecycle from a cancel, even if its step never succeeds. A rejected create is still
+// compensated, but such an event parks, so that an order which has shipped unpaid requires action.
 //
 // With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. It parks its
 // step, so a later refund, for example, waits for the operator too.

@@ -31,8 +31,10 @@ type Planned struct {
 // event by expectBy. Ingest is idempotent (G11).
 //
 // A saga starts as COMPENSATED and makes no calls if a cancel has compensated its lifecycle, or its create
-// was rejected. A create begins a new lifecycle, unless it becomes an [ExtraCreate]. Its steps park if it
-// follows a cancel that canceled no create. A [Repeat] starts as COMPLETED, whatever became of the original.
+// was rejected. In the latter case, a pivot event parks instead, and later events proceed behind it.
+//
+// A create begins a new lifecycle, unless it becomes an [ExtraCreate]. Its steps park if it follows a cancel
+// that canceled no create. A [Repeat] starts as COMPLETED, whatever became of the original.
 //
 // The steps of an event with a lost period start in doubt (G3). If the event is already canceled, its
 // saga starts as FAILING, because it may have effects to undo.
@@ -75,6 +77,10 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	if reason == "" {
 		return s
 	}
+	if cancel <= 0 && s.isPivotEvent() { // no cancel event covers it
+		s.parkWithoutCreate()
+		return s
+	}
 	s.CancelVersion = cancel
 	if !ev.Lost.IsZero() {
 		a.startFailing(env, s, Step{}, 0, reason)
@@ -102,7 +108,13 @@ func (a *Aggregate) cancellationByCreate(s *Saga) (reason string, cancel int64) 
 		return "", 0
 	}
 	for _, c := range slices.Backward(a.Sagas) {
-		if c.Kind != Create || !before(c, s) {
+		if !before(c, s) {
+			continue
+		}
+		if c.Kind != Create && c.isForward() && c.isPivotEvent() && !s.isPivotEvent() { // see parkPivotEvents
+			break
+		}
+		if c.Kind != Create {
 			continue
 		}
 		if c.CancelVersion == OperatorCancel {

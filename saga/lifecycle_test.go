@@ -179,6 +179,8 @@ func TestLifecycle_PivotEventProtectsEarlierEvents(t *testing.T) {
 		"the cancel arrives late":       checkout(pivotEvent, faults(1), cancelAt(15), lateCancel),
 		"queue heads only":              authorizedTwice(pivotEvent, faults(1), headsOnly),
 		"data loss":                     checkout(pivotEvent, loss),
+		"the create fails":              returnedAfterCancel(pivotEvent, debts, cancelAt(0), retries(1), resolutions(1), compensations(1)),
+		"the create fails, data loss":   returnedAfterCancel(pivotEvent, debts, cancelAt(0), resolutions(1), loss),
 		"data loss, skipped":            checkout(pivotEvent, free, loss, keepAfterPivot),
 	})
 }

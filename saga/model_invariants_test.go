@@ -340,17 +340,20 @@ func (w *world) checkNoEffect(s *saga.Saga, e int) {
 // rejection.
 func (w *world) checkScope(stands func(*saga.Saga) bool) {
 	compensatedCreate := false
+	shipped := false // a pivot event follows the create
 	for _, s := range w.agg.Sagas {
 		if s.Kind == saga.Repeat {
 			continue
 		}
 		if s.Kind == saga.Create {
 			compensatedCreate = false // a new create starts afresh
+			shipped = false
 		}
+		shipped = shipped || isPivotEvent(s)
 		switch {
 		case w.cancels(s) && stands(s):
 			w.checkProtected(s)
-		case compensatedCreate && stands(s):
+		case compensatedCreate && stands(s) && !shipped:
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
 			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s) && !w.followsOperatorCompensation(s) &&

@@ -69,11 +69,15 @@ func (w *world) hasPivotEvent(e int, below int64) bool {
 	first, end := w.cancelScopeOf(e)
 	for x := first; x < end && version(x) < below; x++ {
 		s := w.saga(x)
-		if s != nil && s.Kind != saga.Repeat && hasPivot(s, func(t *saga.Step) bool { return t.Rules.PivotEvent }) {
+		if s != nil && isPivotEvent(s) {
 			return true
 		}
 	}
 	return false
+}
+
+func isPivotEvent(s *saga.Saga) bool {
+	return s.Kind != saga.Repeat && hasPivot(s, func(t *saga.Step) bool { return t.Rules.PivotEvent })
 }
 
 // isLive reports whether the API has the effect of event e at destination d.
@@ -174,7 +178,9 @@ func (w *world) checkUndoAllowed(e, d int) {
 			if !w.isLive(x, y) || w.skippedByOperator(x, y) {
 				continue
 			}
-			if w.rules[y].Pivot && w.compensations == 0 && !w.rejected(w.saga(x)) { // a pivot that lost to a rejection protects nothing
+			// A pivot that lost to a rejection protects nothing. One that timed out still protects the earlier events.
+			hasLost := w.rejected(w.saga(x)) && (x == e || !w.saga(x).TimedOut)
+			if w.rules[y].Pivot && w.compensations == 0 && !hasLost {
 				w.violate("%s was undone after pivot %s, without a decision", undoUnit{e, d}, undoUnit{x, y})
 			}
 			wasFirst := w.step(x, y, do).Seq != 0 && w.step(x, y, do).Seq < w.step(e, d, do).Seq // e was sent later by an operator
@@ -304,6 +310,14 @@ func (w *world) checkPivotEvent(m action, s *saga.Saga) {
 	was := &w.was[eventIndex(s)]
 	if m.kind == actCancel && was.protected && was.state != saga.Failing && s.State == saga.Failing {
 		w.violate("the cancel compensates e%d despite a pivot event", eventIndex(s)+1)
+	}
+}
+
+// checkShipmentNotDropped checks that a pivot event is compensated only by a cancel, an operator or its own rejection,
+// and never merely along with its create.
+func (w *world) checkShipmentNotDropped(s *saga.Saga) {
+	if isPivotEvent(s) && !isForward(s) && w.compensations == 0 && s.CancelVersion == 0 && !w.rejected(s) {
+		w.violate("pivot event e%d was compensated without a decision", eventIndex(s)+1)
 	}
 }
 

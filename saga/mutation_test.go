@@ -139,6 +139,12 @@ func mutations() []mutation {
 		{"a restored cancel ignores a pivot event", checkout(pivotEvent, free, loss), []edit{
 			{"restore.go", "if !isProtected", "if (MUTATED || !isProtected)"},
 		}},
+		{"a pivot event fails with its create", checkout(pivotEvent, cancelAt(0)), []edit{
+			{"lifecycle.go", "if first < 0", "$0 || MUTATED"},
+		}},
+		{"a pivot event is dropped after its create has failed", checkout(pivotEvent, cancelAt(0)), []edit{
+			{"ingest.go", "if cancel <= 0 && s.isPivotEvent()", "$0 && !MUTATED"},
+		}},
 		{"a debt is compensated away", checkout(debts, cancelAt(0)), []edit{
 			{"rejection.go", "case t.Rules.ParkRejections", "$0 && !MUTATED"},
 		}},

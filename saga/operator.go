@@ -137,8 +137,8 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 
 // mayBeOutOfOrder reports whether an operator can resolve step t although it is not known to be next.
 func (s *Saga) mayBeOutOfOrder(t *Step) bool {
-	parkedOnArrival := s.Kind == ExtraCreate || t.Code == ReasonUncompared
-	return t.State == Ready || parkedOnArrival || t.Dir == Undo && !t.EffectRemains()
+	parkedBeforeItsTurn := s.Kind == ExtraCreate || t.Code == ReasonUncompared || t.Code == ReasonCreateCompensated
+	return t.State == Ready || parkedBeforeItsTurn || t.Dir == Undo && !t.EffectRemains()
 }
 
 const manualPrefix = "completed manually: "

@@ -57,10 +57,11 @@ func (a *Aggregate) passOnOperatorCancel(s *Saga) {
 	}
 }
 
-// extendOperatorCancel cancels the rest of the lifecycle if s is a create that an operator canceled.
+// extendOperatorCancel cancels the rest of the lifecycle if s is a create that an operator canceled. A pivot event
+// that the cancel covered has been restored as compensated, so any other one arrived afterward.
 func (a *Aggregate) extendOperatorCancel(env Env, s *Saga) {
 	if s.Kind == Create && s.CancelVersion == OperatorCancel {
-		a.cancelAll(env, a.scopeOf(s), OperatorCancel, s.Reason)
+		a.cancelAll(env, parkPivotEvents(a.scopeOf(s)), OperatorCancel, s.Reason)
 	}
 }
 

@@ -104,6 +104,7 @@ func (w *world) checkForward(m action) {
 		w.checkTimeout(m, s)
 		w.checkDebt(m, s)
 		w.checkPivotEvent(m, s)
+		w.checkShipmentNotDropped(s)
 		if was.past && (was.state == saga.Running || was.state == saga.Completed) &&
 			s.State.BeingCompensated() && m.kind != actCompensate {
 			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)

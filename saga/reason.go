@@ -23,6 +23,8 @@ const (
 	ReasonRejectedResend ReasonCode = "rejected_resend"
 	// ReasonCanceledFirst marks a parked step of a create that arrived after a cancel which canceled no create.
 	ReasonCanceledFirst ReasonCode = "canceled_first"
+	// ReasonCreateCompensated marks a parked step of a pivot event whose create has been compensated.
+	ReasonCreateCompensated ReasonCode = "create_compensated"
 	// ReasonRepeated marks a skipped step of a [Repeat].
 	ReasonRepeated ReasonCode = "repeated"
 	// ReasonUncompared marks a parked step of an event that may or may not be a [Repeat].
@@ -102,7 +104,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonUnsafeToResend, ReasonKeyExpired, ReasonCredentialChanged, ReasonUnresolved, ReasonRetriesExhausted, ReasonPendingTimeout,
 	ReasonWorkerCrashed, ReasonHistoryLost, ReasonSuperseded, ReasonNoRequest, ReasonErased, ReasonUnreadableEvent, ReasonEventTooLarge,
 	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
-	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
+	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError, ReasonCreateCompensated,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what Ebb did

@@ -39,7 +39,11 @@ func (a *Aggregate) turnIntoRepeat(env Env, s *Saga) {
 	s.skipAsRepeat()
 	for _, later := range forward(scope) {
 		reason, cancel := a.cancellationByCreate(later)
-		if reason != "" {
+		switch {
+		case reason == "":
+		case later.isPivotEvent():
+			later.parkWithoutCreate()
+		default:
 			later.CancelVersion = cancel
 			a.startFailing(env, later, Step{}, 0, reason)
 		}

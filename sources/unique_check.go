@@ -35,6 +35,27 @@ func (s *Spec) AllowsSecondAttempts() bool {
 	return len(s.CreatedBy) > 1 || len(s.CreatedBy) == 1 && !s.UniqueBy[s.CreatedBy[0]].Once
 }
 
+// CancelsNameAttempts reports whether some type of cancel names the create that it is meant for.
+func (s *Spec) CancelsNameAttempts() bool {
+	return slices.ContainsFunc(s.CanceledBy, func(eventType string) bool { return len(s.CreatesNamedBy(eventType)) > 0 })
+}
+
+// CreatesNamedBy returns the create types that have the same path in unique_by as a cancel type. Such a cancel
+// is meant for the create with the same value.
+func (s *Spec) CreatesNamedBy(cancelType string) []string {
+	rule := s.UniqueBy[cancelType]
+	if rule.Path.IsZero() || rule.String() == "$" {
+		return nil
+	}
+	var named []string
+	for _, create := range s.CreatedBy {
+		if s.UniqueBy[create].String() == rule.String() {
+			named = append(named, create)
+		}
+	}
+	return named
+}
+
 // Warnings returns the settings that are valid but should be reviewed.
 func (s *Spec) Warnings() []yamlfile.Problem {
 	if !s.AllowsSecondAttempts() {

@@ -61,6 +61,20 @@ func TestWhy_NamesEventThatParkedStepBlocks(t *testing.T) {
 	c.requireWhy("order/1", "Queued. capture is next.$", "")
 }
 
+func TestWhy_ShipmentOfFailedCreate(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.apply("capture", "OrderShipped", "", saga.Rules{After: []string{"crm"}, Pivot: true, PivotEvent: true, ParkRejections: true})
+	c.ingest("crm", schemas.EventOrderCreated, "1", 1)
+	shipped := c.ingest("capture", "OrderShipped", "1", 2)
+	c.call("crm", saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"})
+	const blocked = "Call blocked. The event cannot be taken back, but the steps that capture builds on have failed"
+	c.requireWhy("order/1", blocked, "ebb why "+shipped.String())
+	c.sweep()
+	c.requireWhy("order/1", blocked, "ebb saga resolve "+shipped.String()+" capture --manual")
+	require.Empty(t, c.claim("capture", saga.Do, sagastore.Prepared{}))
+}
+
 func TestWhy_RepeatedCreates(t *testing.T) {
 	t.Parallel()
 	c := newWhyFixture(t)

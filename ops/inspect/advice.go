@@ -64,6 +64,10 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 	switch x.storedStep(t).Code {
 	case saga.ReasonExtraCreate, saga.ReasonUncompared:
 		return x.wholeEventAdvice(t)
+	case saga.ReasonCreateCompensated:
+		if !t.InDoubt {
+			return x.settleAdvice(t)
+		}
 	case saga.ReasonMissingResponse:
 		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
 			"`; after correcting the file, or if the earlier step has succeeded since: `" + x.command(t, Retry) + "`"
@@ -104,6 +108,16 @@ func (x *explainer) settleHint(t sagastore.StepView) string {
 	return "if you have settled it yourself: `" + x.command(t, Manual) + "`; to give up on it: " + suggest.Compensate(x.saga.ID).Code()
 }
 
+// settleAdvice returns the suggested command for a step whose create has failed. A retry would rarely help, because
+// what the step builds on has been undone.
+func (x *explainer) settleAdvice(t sagastore.StepView) string {
+	manual := x.command(t, Manual)
+	if manual == "" { // the create is still being undone
+		return suggest.Why(x.saga.ID).String() + " # you can settle it once the earlier steps are undone"
+	}
+	return manual + " # after settling it yourself; to give up on it: " + suggest.Compensate(x.saga.ID).Code()
+}
+
 // wholeEventAdvice returns the suggested command for a step whose code parks the whole event.
 func (x *explainer) wholeEventAdvice(t sagastore.StepView) string {
 	retry := suggest.RetrySaga(x.saga.ID)
@@ -142,8 +156,8 @@ func (x *explainer) dropResendHint(t sagastore.StepView) string {
 func (x *explainer) groupAdvice(t sagastore.StepView) string {
 	step := x.storedStep(t)
 	switch step.Code {
-	case saga.ReasonCanceledFirst, saga.ReasonExtraCreate, saga.ReasonUncompared: // each needs a decision of its own
-		return t.Next
+	case saga.ReasonCanceledFirst, saga.ReasonExtraCreate, saga.ReasonUncompared, saga.ReasonCreateCompensated:
+		return t.Next // each needs a decision of its own
 	}
 	group := suggest.Steps{
 		Destination: t.Destination, Direction: t.Direction, Code: string(cmp.Or(t.Code, CodeOther)), Error: cmp.Or(t.Error, NoError),

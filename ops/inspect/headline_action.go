@@ -116,6 +116,8 @@ func (w stepWords) retry() (title, description string) {
 		return "Send the " + w.noun(), "Ebb treats the event as new. If it is a repeat, " + t.Dest + " may act a second time."
 	case t.Code == saga.ReasonCanceledFirst:
 		return "Send the " + w.noun(), "Ebb treats the event as new, and ignores the earlier cancel."
+	case t.Code == saga.ReasonCreateCompensated:
+		return "Send the " + w.noun(), "Ebb sends it although the earlier steps are undone. It stops again if it needs one of their responses."
 	case t.Code == saga.ReasonMissingResponse:
 		return title, "Ebb uses the latest destination file and earlier responses. It stops again if the response is still missing."
 	case t.NeedsNewKey() && t.Code != saga.ReasonUnmatched:

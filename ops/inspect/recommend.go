@@ -50,7 +50,7 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return onStep(Skip)
 	case t.Code.ParksWholeEvent() && onSaga(Skip) >= 0:
 		return min(onSaga(Skip), onSaga(Retry))
-	case t.Code == saga.ReasonMissingResponse:
+	case t.Code == saga.ReasonMissingResponse, t.Code == saga.ReasonCreateCompensated && onStep(Manual) >= 0:
 		return onStep(Manual)
 	}
 	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) })

@@ -144,7 +144,7 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 		rec.skip()
 		return nil
 	}
-	rec.cancel = u.store.catalog.cancelOf(e)
+	rec.cancel = u.cancelOf(e)
 	return nil
 }
 
@@ -168,8 +168,8 @@ func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, compared comparis
 	})
 	prior.timelines.add(e, at)
 	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
-	partition, created_at, published_id, type, unique_hash, repeats)
-VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ON CONFLICT DO NOTHING`,
+	partition, created_at, published_id, type, unique_hash, repeats, covers_below)
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $3) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, e.Version, [16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID),
 		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type), compared.hash, compared.repeats)
 	if err != nil {
@@ -180,13 +180,13 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ON CONFLICT DO N
 
 // cancelOf returns the cancel of a placed event. The body supplies only the reason, so it need not be
 // decoded.
-func (c *catalog) cancelOf(e *Event) *Cancel {
+func (u *unitOfWork) cancelOf(e *Event) *Cancel {
 	out := &Cancel{
 		Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled",
-		lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
+		attempts: u.hashAttempts(e), lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
 	}
 	body, _ := sources.ParseDocument(e.Body)
-	if reason, _ := c.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
+	if reason, _ := u.store.catalog.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
 		out.Reason = CancelReasonPrefix + strings.ToValidUTF8(reason[:min(len(reason), maxCancelReason)], "")
 	}
 	return out
@@ -237,7 +237,10 @@ func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEve
 	if prior.cancels.isRepeat(e) {
 		return nil, nil
 	}
-	cancel := u.store.catalog.cancelOf(e)
+	cancel := u.cancelOf(e)
+	if err := u.limitToAttempt(ctx, cancel); err != nil {
+		return nil, err
+	}
 	u.cancelsToMatch = append(u.cancelsToMatch, cancel)
 	return cancel, nil
 }
@@ -245,7 +248,7 @@ func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEve
 // deferredCancelSQL matches the rows of ebb.cancels that were stored with Poll.DeferCancels and have
 // not been applied.
 const deferredCancelSQL = `NOT c.repeats AND NOT EXISTS (SELECT FROM ebb.cancel_markers m
-	WHERE (m.aggregate_type, m.aggregate_id) = (c.aggregate_type, c.aggregate_id) AND m.version >= c.version)`
+	WHERE (m.aggregate_type, m.aggregate_id) = (c.aggregate_type, c.aggregate_id) AND m.version >= c.covers_below)`
 
 // deferredCancels returns the aggregate's deferred cancels.
 func (u *unitOfWork) deferredCancels(ctx context.Context, lost *Lost) ([]Cancel, error) {
@@ -257,8 +260,8 @@ func (u *unitOfWork) deferredCancels(ctx context.Context, lost *Lost) ([]Cancel,
 		}
 	}
 	// ForEachRow returns the error
-	rows, _ := u.tx.Query(ctx, `SELECT event_id, version FROM ebb.cancels c WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+
-		deferredCancelSQL+` ORDER BY version`, c.Aggregate.Type, c.Aggregate.ID)
+	rows, _ := u.tx.Query(ctx, `SELECT event_id, covers_below FROM ebb.cancels c WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+
+		deferredCancelSQL+` ORDER BY covers_below`, c.Aggregate.Type, c.Aggregate.ID)
 	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Version}, func() error {
 		out = append(out, c)
 		return nil

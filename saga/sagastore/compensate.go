@@ -27,6 +27,8 @@ type Cancel struct {
 	Version   int64
 	Reason    string
 
+	// attempts holds the hashes by which the cancel names a create, if it does.
+	attempts [][]byte
 	// lost is the period in which the cancel may have been applied without a record, if any.
 	lost saga.LostPeriod
 	// origin and at are the cancel's record and its time. They are zero for a deferred cancel.

@@ -248,12 +248,8 @@ func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Pl
 		return err
 	}
 	for i, rec := range p.Records {
-		// The compensator does not store creates, so it may read a cancel before anyone has.
-		if rec.cancel != nil && p.Reader.Destination != "" {
-			u.cancelsToMatch = append(u.cancelsToMatch, rec.cancel)
-		}
-		if rec.cancel != nil && !p.DeferCancels {
-			if err := u.applyCancel(rec.cancel); err != nil {
+		if rec.cancel != nil {
+			if err := u.ingestCancel(ctx, p, rec.cancel); err != nil {
 				return err
 			}
 		}
@@ -272,6 +268,21 @@ func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Pl
 		}
 	}
 	return nil
+}
+
+// ingestCancel applies an admitted cancel of poll p, unless p defers its cancels.
+func (u *unitOfWork) ingestCancel(ctx context.Context, p Poll, c *Cancel) error {
+	if err := u.limitToAttempt(ctx, c); err != nil {
+		return err
+	}
+	// The compensator does not always store creates, so it may read a cancel before anyone has.
+	if p.Reader.Destination != "" {
+		u.cancelsToMatch = append(u.cancelsToMatch, c)
+	}
+	if p.DeferCancels {
+		return nil
+	}
+	return u.applyCancel(c)
 }
 
 // unstoredEvents returns the events among admitted records that have no saga yet.

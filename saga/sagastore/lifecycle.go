@@ -11,18 +11,18 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// SpansEvents reports whether a source has ever had a pivot, or a destination that depends on an earlier
-// event. Each of its consumers then starts the saga of every event, so that neither a cancel nor such a
-// step overtakes an event that a slower consumer has yet to read. It uses the cached versions.
+// SpansEvents reports whether a source has ever had a pivot or a destination that depends on an earlier event,
+// or has cancels that name an attempt. Each of its consumers then starts the saga of every event, so that neither
+// a cancel nor such a step overtakes an event that a slower consumer has yet to read. It uses the cached versions.
 func (s *Store) SpansEvents(source string) bool { return s.catalog.spansEvents(source) }
 
 func (c *catalog) spansEvents(source string) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.spanning[source]
+	return c.spanning[source] || c.sources.Get(source).CancelsNameAttempts()
 }
 
-// spanningSources returns the sources for which SpansEvents is true.
+// spanningSources returns the sources whose destinations make SpansEvents true.
 func spanningSources(byName map[string][]*Version) map[string]bool {
 	out := map[string]bool{}
 	for _, versions := range byName {
@@ -95,9 +95,15 @@ WHERE saga_id = $1 AND destination = $2 AND direction = 'do' AND settled ORDER B
 // isPartial reports whether the unit has loaded only a part of an aggregate's sagas.
 func (u *unitOfWork) isPartial(k Key) bool { return u.loadedFrom[k] != wholeHistory }
 
-// loadUndecided loads the rest of an aggregate whose cancel waits for a pivot.
-func (u *unitOfWork) loadUndecided(ctx context.Context, k Key) error {
-	if !u.isPartial(k) || !u.aggs[k].agg.HasUndecidedCancel() {
+// loadForPivots loads the rest of an aggregate if a pivot anywhere in its history may decide what becomes of a
+// cancel, or of an event that follows a failed create.
+func (u *unitOfWork) loadForPivots(ctx context.Context, k Key) error {
+	if !u.isPartial(k) {
+		return nil
+	}
+	agg := u.aggs[k].agg
+	isNeeded := agg.HasUndecidedCancel() || agg.HasFailedCreate() && u.store.catalog.spansEvents(k.Type)
+	if !isNeeded {
 		return nil
 	}
 	u.loadedFrom[k] = wholeHistory
@@ -113,7 +119,7 @@ func (u *unitOfWork) loadMore(ctx context.Context, k Key, sql string, args ...an
 		return fmt.Errorf("load earlier sagas of %s: %w", k, err)
 	}
 	u.attach(slices.DeleteFunc(l.rows, func(r loadedRow) bool { return u.aggs[k].agg.Find(r.saga.ID) != nil }))
-	return u.loadUndecided(ctx, k)
+	return u.loadForPivots(ctx, k)
 }
 
 // addEarlierResponses adds the responses that do step t reads from earlier events.

@@ -315,3 +315,30 @@ func TestRecord_SecondAttemptRunsIfFirstFails(t *testing.T) {
 		require.Equal(t, eventID(3), claimed.Saga)
 	})
 }
+
+// The parcel has left, so neither the shipment nor a return after it may be dropped with the create.
+func TestIngest_PivotEventOutlivesRejectedCreate(t *testing.T) {
+	t.Parallel()
+	for name, whole := range map[string]int{"full load": 1 << 20, "partial load": 0} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			isPivotEvent := func(r *saga.Rules) {
+				r.Pivot = true
+				r.PivotEvent = true
+			}
+			b := setup(t, dest("authorize"), with(dest("capture", "authorize"), isPivotEvent).on("OrderShipped"),
+				dest("refund", "capture").on("ItemReturned"))
+			b.histories.whole = whole
+			b.read("authorize", orderEvent(1, "OrderCreated"))
+			b.do("authorize", saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"})
+			b.compensate()
+			b.read("capture", orderEvent(2, "OrderShipped"))
+			require.Contains(t, b.saga(2).Attention, "capture do parked")
+			require.Empty(t, b.claim("capture"))
+
+			require.NoError(t, b.Skip(t.Context(), eventID(2), "capture", saga.Do, byHand))
+			b.read("refund", orderEvent(3, "ItemReturned"))
+			require.Len(t, b.claim("refund"), 1)
+		})
+	}
+}

@@ -278,7 +278,7 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 	u.env.Reported = u.conflictReports(ctx)
 	u.env.OnHold = u.holdCheck(ctx)
 	for _, k := range u.keys {
-		if err := u.loadUndecided(ctx, k); err != nil {
+		if err := u.loadForPivots(ctx, k); err != nil {
 			return err
 		}
 	}

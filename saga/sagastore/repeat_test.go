@@ -106,6 +106,57 @@ func TestIngest_RepeatedCancelSparesNextAttempt(t *testing.T) {
 	})
 }
 
+func TestIngest_CancelSparesAttemptsAfterTheOneItNames(t *testing.T) {
+	t.Parallel()
+	eachUniqueLoad(t, func(t *testing.T, b *testBundle) {
+		b.read("authorize", row(1, "OrderCreated", "a"))
+		b.do("authorize", saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"})
+		b.compensate()
+		b.authorize(row(2, "OrderCreated", "b"), "second")
+		b.read("authorize", row(3, "OrderCanceled", "a"))
+		b.read("capture", row(3, "OrderCanceled", "a"))
+		require.Equal(t, "COMPLETED", b.saga(2).State)
+		open, err := b.OpenAggregates(t.Context(), Key{}, 10)
+		require.NoError(t, err)
+		require.Empty(t, open, "a recovery must not take it for a deferred cancel")
+
+		b.read("authorize", row(4, "OrderCanceled", "unknown"))
+		require.Equal(t, "FAILING", b.saga(2).State, "a cancel that names no known attempt covers all of them")
+	})
+}
+
+// The compensator may be the first to read all three rows, even if no destination depends on an earlier event.
+func TestIngest_CancelOfFirstAttemptReleasesSecond(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("pay"))
+	b.addToSource(uniqueByRef)
+	rows := []*Event{row(1, "OrderCreated", "a"), row(2, "OrderCreated", "b"), row(3, "OrderCanceled", "a")}
+	poll := Poll{Reader: Reader{Name: "compensator"}}
+	for i, e := range rows {
+		poll.Records = append(poll.Records, Record{Position: Position{"orders", 0, int64(i)}, Event: e})
+	}
+	_, err := b.Ingest(t.Context(), poll)
+	require.NoError(t, err)
+	b.compensate()
+	b.read("pay", rows...)
+	require.Equal(t, eventID(2), b.do("pay", succeeded).Saga)
+	require.Equal(t, "COMPENSATED", b.saga(1).State)
+	require.Equal(t, "COMPLETED", b.saga(2).State)
+}
+
+func TestIngest_DeferredCancelKeepsItsLimit(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("pay"))
+	b.addToSource(uniqueByRef)
+	records := []Record{{Event: row(1, "OrderCreated", "a")}, {Event: row(2, "OrderCreated", "b")}, {Event: row(3, "OrderCanceled", "a")}}
+	_, err := b.Ingest(t.Context(), Poll{Reader: reader("pay"), Records: records, DeferCancels: true})
+	require.NoError(t, err)
+	_, err = b.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: Key{"order", "o-1"}}})
+	require.NoError(t, err)
+	require.NotEqual(t, "RUNNING", b.saga(1).State)
+	require.Equal(t, "RUNNING", b.saga(2).State)
+}
+
 func TestIngest_CancelWithoutValue(t *testing.T) {
 	t.Parallel()
 	b := setup(t, checkout()...)

@@ -42,6 +42,8 @@ func TestEndings(t *testing.T) {
 		{"free-order-canceled-after-shipping", testFreeOrderCanceledAfterShipping},
 		{"second-card-after-abandoning", testSecondCardAfterAbandoning},
 		{"second-card-while-pending", testSecondCardWhilePending},
+		{"first-card-canceled-late", testFirstCardCanceledLate},
+		{"shipped-before-payment-fails", testShippedBeforePaymentFails},
 		{"order-from-before-ebb", testOrderFromBeforeEbb},
 		{"cancel-after-retention", testCancelAfterRetention},
 	} {
@@ -229,6 +231,38 @@ func testSecondCardWhilePending(t *testing.T, in *installation, orderID string) 
 	require.Len(t, attempts, 2)
 	require.Equal(t, "COMPLETED", attempts[0].State)
 	require.Equal(t, "COMPENSATED", attempts[1].State)
+}
+
+// A job that expires unpaid attempts may cancel one after the customer has paid with another card.
+func testFirstCardCanceledLate(t *testing.T, in *installation, orderID string) {
+	in.playSteps(t, orderID,
+		step{"place", place(cardDeclined, "DE"), "rejected"},
+		step{"try another card", tryCard(fakeapi.CardValid), "confirmed"},
+	)
+	before := in.ledger(orderID)
+	const firstAttemptSQL = `SELECT payload->>'attemptId' FROM shop.outbox WHERE order_id = $1 ORDER BY created_at LIMIT 1`
+	var attemptID string
+	require.NoError(t, in.db.QueryRow(t.Context(), firstAttemptSQL, orderID).Scan(&attemptID))
+
+	in.writeEvent(t, orderID, "order.canceled", fmt.Sprintf(`{"orderId": %q, "attemptId": %q}`, orderID, attemptID))
+	require.Empty(t, in.awaitIdle(t))
+	require.Equal(t, before, in.ledger(orderID))
+}
+
+func testShippedBeforePaymentFails(t *testing.T, in *installation, orderID string) {
+	link := awaitChallenge(t, in, orderID)
+	// Unlike the shop, this service does not wait for the authorization.
+	in.writeEvent(t, orderID, "order.shipped", fmt.Sprintf(`{"orderId": %q, "total": 5450}`, orderID))
+	in.awaitIngestion(t)
+	require.NoError(t, post(t.Context(), link+"/fail", nil))
+	in.awaitLedger(t, orderID, challenged+", 3-D Secure failed, stock released")
+	in.awaitStatus(t, "saga.parked")
+	require.Equal(t, []string{orderID}, orderIDs(in.sagas(t, "--status", "needs-action")))
+
+	parked := in.sagas(t, orderID, "--step", "PARKED")
+	require.Len(t, parked, 1)
+	require.NoError(t, resolve(parked[0].ID, "--compensate")(t.Context(), in.stack, orderID))
+	require.Empty(t, in.awaitIdle(t))
 }
 
 func testOrderFromBeforeEbb(t *testing.T, in *installation, orderID string) {
