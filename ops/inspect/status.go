@@ -104,6 +104,9 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 		if g.Reason == sagastore.ErrReusedID.Error() { // retrying all of them could repeat calls
 			c.Next = suggest.ListDeadLetters().String() + " # retry only those that the service confirms as new events, and dismiss the rest"
 		}
+		if sagastore.IsDoubtfulCancel(g.Reason) { // retrying all of them could undo good orders
+			c.Next = suggest.ListDeadLetters().String() + " # retrying a cancel undoes its order, so retry or dismiss each one by ID"
+		}
 		records += g.Count
 		if g.First.Before(c.Since) {
 			c.Since = g.First

@@ -45,6 +45,9 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	require.Regexp(t, `^1 record could not be read since .*: no header id ebb dlq retry --reason TEXT # after fixing`, problems()[0])
 	exec("UPDATE ebb.dead_letters SET reason = $1", sagastore.ErrReusedID.Error())
 	require.NotContains(t, problems()[0], "ebb dlq retry", "it could repeat calls")
+	const doubtfulCancel = "cancel has no version, but events of its aggregate have one; a redrive cancels all of them"
+	exec("UPDATE ebb.dead_letters SET reason = $1", doubtfulCancel)
+	require.NotContains(t, problems()[0], "ebb dlq retry", "it could undo a good order")
 }
 
 func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {

@@ -27,6 +27,13 @@ var (
 	errUnversionedCancel = errors.New("cancel has no version, but events of its aggregate have one; a redrive cancels all of them")
 )
 
+// IsDoubtfulCancel reports whether a dead letter with the given reason is a cancel that may not be meant for the events
+// that a retry would undo.
+func IsDoubtfulCancel(reason string) bool {
+	doubts := []error{errReusedCancel, errOldCancel, errUnorderedCancel, errMixedCancel, errUnversionedCancel, errUncomparedCancel}
+	return slices.ContainsFunc(doubts, func(err error) bool { return err.Error() == reason })
+}
+
 // CancelReasonPrefix precedes the reason that a cancel event gives in the Reason of a saga.
 const CancelReasonPrefix = "canceled: "
 
