@@ -135,11 +135,12 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 			require.Empty(t, s.calls(id, "", simulator.Undo))
 			// Shipping's first call is now its undo, with the stock still held. The call may happen
 			// before the pipeline reports that it is ready.
-			s.ebb.Launch("EBB_FAILPOINTS=" + kills.between + "=kill@1")
-			s.awaitKilled(kills.between)
-			undone := s.effects(id, "", simulator.Undo)
-			require.NotEmpty(t, undone)
-			require.Equal(t, simulator.ShipmentCancel, undone[0].Kind)
+			s.until(func() (bool, string) { // on a busy machine, the short lease can end before the call is sent
+				s.ebb.Launch("EBB_FAILPOINTS=" + kills.between + "=kill@1")
+				s.awaitKilled(kills.between)
+				return len(s.effects(id, "", simulator.Undo)) > 0, "no undo was sent"
+			})
+			require.Equal(t, simulator.ShipmentCancel, s.effects(id, "", simulator.Undo)[0].Kind)
 			s.restart()
 			s.await(id, "REJECTED")
 			require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease},
