@@ -125,13 +125,13 @@ func (s *step) requireValid(paid, undone string) map[string]exchange {
 	all := map[string]exchange{"request": s.request()}
 	query := func(q *config.Query, sent render.Request, body string) {
 		if q != nil {
-			scope := render.Scope{Destination: s.spec.Name, Input: s.input, Request: sent, Response: response(body)}
+			scope := render.Scope{Destination: s.spec.Name, Input: s.input, Request: sent, Response: response(body), OwnKey: uuid.NewString()}
 			all[q.Name] = s.send(&q.Call, scope.Render(s.spec, &q.Call))
 		}
 	}
 	query(route.Call.Poll, all["request"].request, paid)
 	query(route.Call.Lookup, all["request"].request, paid)
-	if abort := route.Call.Abort; abort != nil {
+	if abort := route.Call.Abort; abort != nil && abort.Call != nil {
 		query(&config.Query{Name: abort.Name, Call: *abort.Call}, all["request"].request, paid)
 	}
 	if route.Undo != nil {
