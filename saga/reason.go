@@ -104,7 +104,8 @@ var ReasonCodes = []ReasonCode{
 	ReasonUnsafeToResend, ReasonKeyExpired, ReasonCredentialChanged, ReasonUnresolved, ReasonRetriesExhausted, ReasonPendingTimeout,
 	ReasonWorkerCrashed, ReasonHistoryLost, ReasonSuperseded, ReasonNoRequest, ReasonErased, ReasonUnreadableEvent, ReasonEventTooLarge,
 	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
-	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError, ReasonCreateCompensated,
+	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
+	ReasonCreateCompensated,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what Ebb did

@@ -41,12 +41,13 @@ undo: none
 func TestParse_TimeoutsAndAborts(t *testing.T) {
 	t.Parallel()
 	const (
-		head      = "destination: pay\non: OrderCreated\n"
-		api       = head + "base_url: https://pay.example.com\nidempotent: true\n"
-		final     = api + "request: { url: /pay }\nundo: none\nresult: [ { succeeded: response.paid } ]\n"
-		pending   = "result: [ { succeeded: response.paid }, { pending: response.open } ]\n"
-		polled    = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay }\n" + pending
-		awaited   = api + "request: { url: /pay }\nundo: none\ncallback: { id: response.id, result: [ { succeeded: response.paid } ] }\n" + pending
+		head    = "destination: pay\non: OrderCreated\n"
+		api     = head + "base_url: https://pay.example.com\nidempotent: true\n"
+		final   = api + "request: { url: /pay }\nundo: none\nresult: [ { succeeded: response.paid } ]\n"
+		pending = "result: [ { succeeded: response.paid }, { pending: response.open } ]\n"
+		polled  = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay }\n" + pending
+		awaited = api + "request: { url: /pay }\nundo: none\n" +
+			"callback: { id: response.id, result: [ { succeeded: response.paid } ] }\n" + pending
 		decisive  = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay, result: [ { succeeded: response.paid } ] }\n" + pending
 		abort     = "abort: { method: POST, url: /cancel }\n"
 		undoLater = "abort: undo_later\n"

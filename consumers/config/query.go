@@ -120,7 +120,8 @@ func (p *fileParser) callback(n *yamlfile.Node, keyPath string) *Callback {
 	case c.HasResult():
 		p.checkPayloadID(c, n, m, keyPath)
 	case m.Get("id") == nil:
-		p.Add(n.Pos, keyPath+" needs id or result", "add id to poll when a webhook arrives, and also result to read the webhook's payload instead")
+		p.Add(n.Pos, keyPath+" needs id or result",
+			"add id to poll when a webhook arrives, and also result to read the webhook's payload instead")
 	default:
 		p.rejectPayloadKeys(m, keyPath)
 	}

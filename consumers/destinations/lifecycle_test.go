@@ -34,7 +34,9 @@ func TestPlan_ChecksLifecycle(t *testing.T) {
 		"pivot that is no follow-up":   {[]files{on("mail", "Returned", "pivot: true")}, ""},
 		"dependency in the same event": {[]files{on("mail", "Returned", ""), on("text", "Returned", "after: mail")}, ""},
 
-		"after without on_rejected":       {[]files{on("capture", "Shipped", "after: pay")}, "on_rejected is required, because capture depends on pay"},
+		"after without on_rejected": {
+			[]files{on("capture", "Shipped", "after: pay")}, "on_rejected is required, because capture depends on pay",
+		},
 		"from without on_rejected":        {[]files{on("capture", "Shipped", "when: has(from.pay.id)")}, "on_rejected is required"},
 		"follow-up in one of its events":  {[]files{on("mail", "[Placed, Shipped]", "after: pay")}, "on_rejected is required"},
 		"pivot event without on_rejected": {[]files{on("capture", "Shipped", "pivot: event")}, "because capture has pivot: event"},

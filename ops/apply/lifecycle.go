@@ -22,7 +22,7 @@ func (p *pass) checkSourcesAgainstDestinations(ctx context.Context, registered s
 		return err
 	}
 	withoutFile := slices.DeleteFunc(cfg.Sources, func(v *sources.Version) bool { return p.specOf(v.Aggregate) != nil })
-	cfg.Sources = append(withoutFile, setOf(p.specs)...)
+	cfg.Sources = slices.Concat(withoutFile, setOf(p.specs))
 	cfg.InactiveSources = nil
 	cfg.Skip = nil
 	active := destinations.NewPlan(cfg).Active

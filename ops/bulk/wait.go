@@ -70,7 +70,8 @@ func TrackOperation(pool *pgxpool.Pool, store *sagastore.Store, id int64) Tracke
 // whether any saga of its aggregate requires operator action.
 const sagaItemsSQL = `SELECT 0, s.id::text, s.aggregate_type, s.aggregate_id, '', '',
 	CASE WHEN s.attention = '' AND s.state IN ('COMPLETED', 'COMPENSATED') AND NOT s.reopened THEN 'SUCCEEDED' ELSE 'RELEASED' END,
-	'', '', EXISTS (SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND o.attention <> '')
+	'', '',
+	EXISTS (SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND o.attention <> '')
 FROM ebb.sagas s WHERE s.id = ANY ($1::text[]::uuid[]) ORDER BY s.created_at`
 
 // sagaItem is a row of sagaItemsSQL.

@@ -84,7 +84,8 @@ func (p *Report) warnOfUniqueBy(spec *sources.Spec, events []row) {
 		c := compare(rule, rows)
 		if len(c.withoutValue) > 0 {
 			p.warnf("unique_by: %d of %d recent rows of %s have no value at %s (key %s), so an operator may have to decide "+
-				"whether such a row is a repeat; the path starts at fields.payload", len(c.withoutValue), len(rows), eventType, rule, keysOf(c.withoutValue))
+				"whether such a row is a repeat; the path starts at fields.payload",
+				len(c.withoutValue), len(rows), eventType, rule, keysOf(c.withoutValue))
 		}
 		switch {
 		case len(c.differing) > 0:

@@ -261,7 +261,8 @@ func TestRestore_RepeatStaysOne(t *testing.T) {
 
 	backup := setup(t, dest("pay"))
 	backup.addToSource(uniqueByRef)
-	_, err := backup.Ingest(t.Context(), Poll{Reader: reader("pay"), Records: []Record{{Event: row(2, "OrderCreated", "a")}}, DeferCancels: true})
+	records := []Record{{Event: row(2, "OrderCreated", "a")}}
+	_, err := backup.Ingest(t.Context(), Poll{Reader: reader("pay"), Records: records, DeferCancels: true})
 	require.NoError(t, err)
 	backup.restoreCheckpoints(b)
 
