@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )
@@ -37,6 +38,11 @@ func (b *testBundle) perform(action string) error {
 		b.register("billing", saga.Rules{Idempotency: saga.SameResponse, Pivot: true})
 	case "capture":
 		b.registerOn("OrderShipped", action, saga.Rules{Idempotency: saga.SameResponse, Pivot: true, After: []string{"billing"}})
+	case "unique":
+		spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: $ }"))
+		require.NoError(b.t, err)
+		_, err = b.store.RegisterSource(b.t.Context(), spec)
+		return err
 	case "repeat":
 		b.addEvent("OrderCreated")
 	case "ship":
@@ -158,7 +164,7 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 		"billing create call cancel rejected retry call",
 		"billing create call compensate call",
 		"pivot create call cancel keep",
-		"billing+capture create call repeat ship+cancel call keep",
+		"unique+billing+capture create call repeat ship+cancel call keep",
 		"pivot create call cancel compensate call",
 	} {
 		t.Run(script, func(t *testing.T) {
