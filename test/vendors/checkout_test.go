@@ -61,7 +61,7 @@ func TestLocalstripe_Checkout(t *testing.T) {
 	})
 	s.checkout(t, "shipped although declined", declinedCard, func(t *testing.T, c *checkout) {
 		c.awaitSaga(t, c.placed, "COMPENSATED")
-		c.awaitSaga(t, c.publish(t, "OrderShipped", `{}`), "COMPENSATED")
+		c.awaitSaga(t, c.publish(t, "OrderShipped", `{}`), "RUNNING, needs attention")
 		c.requireRecords(t, "requires_payment_method", cents{charged: 0, refunded: 0})
 	})
 }
