@@ -99,8 +99,10 @@ func TestPreview_JudgesRows(t *testing.T) {
 		"no cancel yet":  {keys: roles, rows: placed},
 		"shared ID":      {keys: "fields: {id: aggregateid}", rows: placed + "," + canceled, warning: "different events have the ID a"},
 		"wrong customer": {keys: roles + "customer: $.none", rows: placed, warning: "customer ($.none) has no valid value"},
-		"second create":  {keys: roles + "unique_by: {placed: id}", rows: placed + "," + again, warning: "second create without a cancel (key a)"},
-		"repeat":         {keys: roles + "unique_by: {placed: $.ref}", rows: placed + "," + again, warning: "repeat an earlier payload (key a)"},
+		"second create": {
+			keys: roles + "unique_by: {placed: id}", rows: placed + "," + again, warning: "second create without a cancel (key a)",
+		},
+		"repeat": {keys: roles + "unique_by: {placed: $.ref}", rows: placed + "," + again, warning: "repeat an earlier payload (key a)"},
 		"repeat with another payload": {
 			keys: roles + "unique_by: {placed: once}", rows: placed + `, (3, 'a', 'placed', '{}', NULL)`, warning: "payloads differ (key a)",
 		},
