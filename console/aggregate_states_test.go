@@ -179,7 +179,7 @@ undo: none`
 
 	giveUp := actionFields(t, page, "compensate")
 	giveUp.Del("reason")
-	require.Contains(t, b.post("/api/actions/preview", giveUp).text, "The rejected call is given up")
+	require.Contains(t, b.post("/api/actions/preview", giveUp).text, "The call is given up")
 }
 
 func TestAggregatePage_DecidesWholeExtraCreate(t *testing.T) {

@@ -31,7 +31,8 @@ type Planned struct {
 // event by expectBy. Ingest is idempotent (G11).
 //
 // A saga starts as COMPENSATED and makes no calls if a cancel has compensated its lifecycle, or its create
-// was rejected. In the latter case, a pivot event parks instead, and later events proceed behind it.
+// has failed. A pivot event parks instead, because it reports something that cannot be taken back. It also
+// protects the later events from the create's failure, until an operator compensates it.
 //
 // A create begins a new lifecycle, unless it becomes an [ExtraCreate]. Its steps park if it follows a cancel
 // that canceled no create. A [Repeat] starts as COMPLETED, whatever became of the original.
@@ -77,7 +78,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	if reason == "" {
 		return s
 	}
-	if cancel <= 0 && s.isPivotEvent() { // no cancel event covers it
+	if s.isPivotEvent() {
 		s.parkWithoutCreate()
 		return s
 	}
@@ -111,7 +112,7 @@ func (a *Aggregate) cancellationByCreate(s *Saga) (reason string, cancel int64) 
 		if !before(c, s) {
 			continue
 		}
-		if c.Kind != Create && c.isForward() && c.isPivotEvent() && !s.isPivotEvent() { // see parkPivotEvents
+		if c.Kind != Create && c.isForward() && c.isPivotEvent() && !s.isPivotEvent() { // see splitAtPivotEvent
 			break
 		}
 		if c.Kind != Create {

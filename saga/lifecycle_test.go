@@ -46,6 +46,11 @@ func createdTwice(changes ...func(*bounds)) bounds {
 	return lifecycle([][]int{{authorize}, {authorize}, {capture}}, []int{1}, changes)
 }
 
+// returned is placed, shipped and then returned.
+func returned(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize}, {capture}, {refund}}, nil, append(changes, cancelAt(0)))
+}
+
 // returnedAfterCancel is placed, shipped, canceled and then returned.
 func returnedAfterCancel(changes ...func(*bounds)) bounds {
 	return lifecycle([][]int{{authorize}, {capture}, {refund}}, nil, append(changes, cancelAt(25)))
@@ -179,8 +184,9 @@ func TestLifecycle_PivotEventProtectsEarlierEvents(t *testing.T) {
 		"the cancel arrives late":       checkout(pivotEvent, faults(1), cancelAt(15), lateCancel),
 		"queue heads only":              authorizedTwice(pivotEvent, faults(1), headsOnly),
 		"data loss":                     checkout(pivotEvent, loss),
-		"the create fails":              returnedAfterCancel(pivotEvent, debts, cancelAt(0), retries(1), resolutions(1), compensations(1)),
-		"the create fails, data loss":   returnedAfterCancel(pivotEvent, debts, cancelAt(0), resolutions(1), loss),
+		"the create fails":              returned(pivotEvent, debts, retries(1), resolutions(1), compensations(1)),
+		"the create fails, canceled":    returnedAfterCancel(pivotEvent, debts, retries(1), resolutions(1), compensations(1)),
+		"the create fails, data loss":   returnedAfterCancel(pivotEvent, debts, resolutions(1), loss),
 		"data loss, skipped":            checkout(pivotEvent, free, loss, keepAfterPivot),
 	})
 }

@@ -340,7 +340,7 @@ func (w *world) checkNoEffect(s *saga.Saga, e int) {
 // rejection.
 func (w *world) checkScope(stands func(*saga.Saga) bool) {
 	compensatedCreate := false
-	shipped := false // a pivot event follows the create
+	shipped := false // a pivot event that stands follows the create
 	for _, s := range w.agg.Sagas {
 		if s.Kind == saga.Repeat {
 			continue
@@ -349,7 +349,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			compensatedCreate = false // a new create starts afresh
 			shipped = false
 		}
-		shipped = shipped || isPivotEvent(s)
+		shipped = shipped || isPivotEvent(s) && (isForward(s) || !w.compensated[eventIndex(s)])
 		switch {
 		case w.cancels(s) && stands(s):
 			w.checkProtected(s)

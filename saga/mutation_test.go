@@ -143,7 +143,10 @@ func mutations() []mutation {
 			{"lifecycle.go", "if first < 0", "$0 || MUTATED"},
 		}},
 		{"a pivot event is dropped after its create has failed", checkout(pivotEvent, cancelAt(0)), []edit{
-			{"ingest.go", "if cancel <= 0 && s.isPivotEvent()", "$0 && !MUTATED"},
+			{"ingest.go", "if s.isPivotEvent()", "$0 && !MUTATED"},
+		}},
+		{"events outlive the pivot event that protected them", returned(pivotEvent, debts, compensations(1)), []edit{
+			{"operator.go", "if s.isPivotEvent()", "$0 && !MUTATED"},
 		}},
 		{"a debt is compensated away", checkout(debts, cancelAt(0)), []edit{
 			{"rejection.go", "case t.Rules.ParkRejections", "$0 && !MUTATED"},

@@ -29,9 +29,8 @@ var (
 	// ErrNotInDoubt is returned by ResolveNotHappened and ResolveRejected for a step that is known
 	// not to have taken effect.
 	ErrNotInDoubt = errors.New("step is not in doubt")
-	// ErrDebt is returned by SkipStep for a rejection that has left a debt, because the saga would
-	// be reported as completed.
-	ErrDebt = errors.New("the rejected call is still owed; retry it, complete it manually, or give it up by compensating")
+	// ErrDebt is returned by SkipStep for a debt, because the saga would be reported as completed.
+	ErrDebt = errors.New("the call is still owed; retry it, complete it manually, or give it up by compensating")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
 	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")
@@ -277,6 +276,9 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 		a.applyPendingCancel(env, s, reason)
 	} else {
 		a.failWithDependents(env, s, reason)
+	}
+	if s.isPivotEvent() { // it no longer protects the later events
+		a.applyFailedCreates(env, a.lifecycleOf(s))
 	}
 	a.advance(env)
 	return nil

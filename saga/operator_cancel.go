@@ -14,10 +14,10 @@ const OperatorCancel = -1
 var ErrNotCreate = errors.New("the event is not a create event")
 
 // CancelByOperator compensates the lifecycle of a create saga, together with any second attempt that
-// waits for it, or the create that it waits for. Events consumed later do not run, as after a rejected
-// create. If the lifecycle has a pivot event, or a pivot that has succeeded or has an unknown result, all
-// of this waits for an operator's decision. CancelByOperator may return ErrNoStep, ErrNotCreate or
-// ErrAlreadyCompensated.
+// waits for it, or the create that it waits for. Events consumed later do not run, and a pivot event
+// among them parks, as after a rejected create. If the lifecycle already has a pivot event, or a pivot that
+// has succeeded or has an unknown result, all of this waits for an operator's decision. CancelByOperator may
+// return ErrNoStep, ErrNotCreate or ErrAlreadyCompensated.
 func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	create := a.Find(id)
 	switch {
@@ -61,7 +61,9 @@ func (a *Aggregate) passOnOperatorCancel(s *Saga) {
 // that the cancel covered has been restored as compensated, so any other one arrived afterward.
 func (a *Aggregate) extendOperatorCancel(env Env, s *Saga) {
 	if s.Kind == Create && s.CancelVersion == OperatorCancel {
-		a.cancelAll(env, parkPivotEvents(a.scopeOf(s)), OperatorCancel, s.Reason)
+		unprotected, protected := splitAtPivotEvent(a.scopeOf(s))
+		parkPivotEvents(protected)
+		a.cancelAll(env, unprotected, OperatorCancel, s.Reason)
 	}
 }
 
@@ -72,5 +74,5 @@ func (s *Saga) AwaitsCompensation() bool {
 	if s.PendingDecision != "" && !s.hasPendingOperatorCancel() {
 		return true
 	}
-	return s.rejectedStep() != nil
+	return s.rejectedStep() != nil || slices.ContainsFunc(s.Steps, (*Step).isParkedWithoutCreate)
 }

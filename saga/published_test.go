@@ -41,7 +41,8 @@ func (w *world) before() {
 			if t.Pending() {
 				was.pending |= inDoubtBit(t)
 			}
-			if s.State == saga.Running && t.Dir == saga.Do && t.Rules.ParkRejections && isRejected(t) {
+			lacksCreate := t.State == saga.Parked && t.Code == saga.ReasonCreateCompensated
+			if s.State == saga.Running && t.Dir == saga.Do && t.Rules.ParkRejections && (isRejected(t) || lacksCreate) {
 				was.debts |= inDoubtBit(t)
 			}
 			if t.InDoubt {

@@ -37,17 +37,7 @@ func (a *Aggregate) MarkRepeat(env Env, decoded, same ID) {
 func (a *Aggregate) turnIntoRepeat(env Env, s *Saga) {
 	scope := a.scopeOf(s)
 	s.skipAsRepeat()
-	for _, later := range forward(scope) {
-		reason, cancel := a.cancellationByCreate(later)
-		switch {
-		case reason == "":
-		case later.isPivotEvent():
-			later.parkWithoutCreate()
-		default:
-			later.CancelVersion = cancel
-			a.startFailing(env, later, Step{}, 0, reason)
-		}
-	}
+	a.applyFailedCreates(env, scope)
 }
 
 // skipAsRepeat finishes a saga without calls.
@@ -84,6 +74,11 @@ func (s *Saga) parkUncompared(reason string) {
 			t.ExpectBy = 0
 		}
 	}
+}
+
+// isUncompared reports whether an operator has yet to say if the saga's event is a repeat.
+func (s *Saga) isUncompared() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Code == ReasonUncompared })
 }
 
 // dismissUncompared skips a step because an operator has found its event to be a repeat. Once its last step is

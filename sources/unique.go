@@ -37,6 +37,10 @@ func (r UniqueRule) String() string {
 	return r.Path.String()
 }
 
+// CanNameAttempt reports whether the rule selects a value that a create and its cancel can share. The whole payload
+// is no such value.
+func (r UniqueRule) CanNameAttempt() bool { return !r.Path.IsZero() && r.String() != "$" }
+
 // Value returns a text that is equal for two rows if and only if the rule makes them the same event.
 // It returns "" if the rule compares only event IDs. body is the JSON payload, and is read only if the
 // rule is a path.

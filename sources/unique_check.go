@@ -44,7 +44,7 @@ func (s *Spec) CancelsNameAttempts() bool {
 // is meant for the create with the same value.
 func (s *Spec) CreatesNamedBy(cancelType string) []string {
 	rule := s.UniqueBy[cancelType]
-	if rule.Path.IsZero() || rule.String() == "$" {
+	if !rule.CanNameAttempt() {
 		return nil
 	}
 	var named []string

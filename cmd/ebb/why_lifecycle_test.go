@@ -196,7 +196,7 @@ func TestResolve_GivesUpRejectedCapture(t *testing.T) {
 	giveUp := []string{"saga", "resolve", shipped.String(), "--compensate", "--dsn", c.dsn, "--registry", c.kafka.Registry()}
 	status, stdout, stderr := ebb(t, append(giveUp, "--dry-run")...)
 	require.Equal(t, exitOK, status, stderr)
-	require.Regexp(t, `capture +record +1 +the rejected call is given up`, stdout)
+	require.Regexp(t, `capture +record +1 +the call is given up`, stdout)
 	require.Regexp(t, `refund +call +1 +it stops waiting behind`, stdout)
 	require.NotContains(t, stdout, "crm", "the create stays in effect")
 

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	reasonDebtGivenUp = "the rejected call is given up: Ebb never makes it, and it no longer needs action"
-	reasonReleased    = "it stops waiting behind the rejected call, and is sent unless it needs that call's response"
+	reasonDebtGivenUp = "the call is given up: Ebb never makes it, and it no longer needs action"
+	reasonReleased    = "it stops waiting behind the call that is given up, and is sent unless it needs that call's response"
 )
 
 // describeDebts returns the debts that the decision gives up, and the steps that were waiting behind them. The

@@ -3,43 +3,71 @@ package sagastore
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ebbline/ebb/saga"
 )
 
 // If a cancel and a create have the same path in unique_by, the cancel names the attempt that it is meant for. It
-// covers that attempt and the earlier ones, and stops at the next create.
+// covers that attempt and the earlier ones, and stops at the next attempt.
 //
 // For example, a first card is declined and a second one is authorized. A job that expires unpaid attempts then
 // cancels the first. If that cancel covered every earlier event, it would void the second card's payment.
 
-// hashAttempts returns the hashes that the create which a cancel names may have, one for each type of create.
-func (u *unitOfWork) hashAttempts(e *Event) [][]byte {
+// hidesItsAttempt reports whether a cancel may name an attempt, but could not be decoded. A cancel without a
+// payload names none.
+func (c *catalog) hidesItsAttempt(e *Event) bool {
+	return e.Body == nil && e.NoPayload == nil && len(c.sourceSet().Get(e.Aggregate.Type).CreatesNamedBy(e.Type)) > 0
+}
+
+// hashAttempts returns the hash of a cancel's value under each type of create that it can name.
+func (u *unitOfWork) hashAttempts(e *Event) map[string][]byte {
 	value, err := u.store.catalog.uniqueRuleOf(e).Value(e.Body)
-	if err != nil { // compareCancel has dealt with a cancel that lacks the value
+	if err != nil { // a cancel without the value names no attempt
 		return nil
 	}
-	var hashes [][]byte
+	hashes := map[string][]byte{}
 	for _, createType := range u.store.catalog.sourceSet().Get(e.Aggregate.Type).CreatesNamedBy(e.Type) {
-		hashes = append(hashes, u.uniqueHash(&Event{Aggregate: e.Aggregate, Type: createType}, value))
+		hashes[createType] = u.uniqueHash(&Event{Aggregate: e.Aggregate, Type: createType}, value)
 	}
 	return hashes
 }
 
-// limitToAttempt lowers the version of a cancel to that of the create which follows the attempt that it names, and
-// stores that limit for a recovery. It leaves any other cancel as it is. The earlier events must have sagas.
+// limitToAttempt lowers the version of a cancel to that of the next attempt. For a new cancel, it finds that limit and
+// stores it, so the earlier events must have sagas.
 func (u *unitOfWork) limitToAttempt(ctx context.Context, c *Cancel) error {
-	stored, err := u.findOriginals(ctx, c.attempts, nil)
+	next, err := u.findNextAttempt(ctx, c)
 	if err != nil {
 		return err
 	}
+	if next != nil && next.Version < c.stored.version {
+		_, err = u.tx.Exec(ctx, `UPDATE ebb.cancels SET covers_below = $5
+WHERE (aggregate_type, aggregate_id, version, event_id) = ($1, $2, $3, $4)`,
+			c.Aggregate.Type, c.Aggregate.ID, c.stored.version, [16]byte(c.Event), next.Version)
+		if err != nil {
+			return fmt.Errorf("limit cancel to its attempt: %w", err)
+		}
+		c.stored.coversBelow = next.Version
+	}
+	c.Version = c.stored.coversBelow
+	return nil
+}
+
+// findNextAttempt returns the attempt that follows the one which a cancel names, or nil. Only a create of a type that
+// the cancel can name counts. Otherwise the service would have no way to cancel it.
+func (u *unitOfWork) findNextAttempt(ctx context.Context, c *Cancel) (*saga.Saga, error) {
+	hashes := slices.Collect(maps.Values(c.attempts))
+	stored, err := u.findOriginals(ctx, hashes, nil)
+	if err != nil {
+		return nil, err
+	}
 	l := u.aggs[c.Aggregate]
 	if l.err != nil {
-		return l.err
+		return nil, l.err
 	}
 	var named *saga.Saga
-	for _, hash := range c.attempts {
+	for _, hash := range hashes {
 		attempt, found := u.originals[string(hash)] // those of this transaction are not stored yet
 		if !found {
 			attempt = stored[string(hash)]
@@ -50,21 +78,7 @@ func (u *unitOfWork) limitToAttempt(ctx context.Context, c *Cancel) error {
 		}
 	}
 	if named == nil {
-		return nil
+		return nil, nil
 	}
-	next := slices.IndexFunc(l.agg.Sagas, func(s *saga.Saga) bool {
-		return (s.Kind == saga.Create || s.Kind == saga.ExtraCreate) && s.Version > named.Version
-	})
-	if next < 0 || l.agg.Sagas[next].Version >= c.Version {
-		return nil
-	}
-	limit := l.agg.Sagas[next].Version
-	_, err = u.tx.Exec(ctx, `UPDATE ebb.cancels SET covers_below = $5
-WHERE (aggregate_type, aggregate_id, version, event_id) = ($1, $2, $3, $4) AND covers_below <> $5`,
-		c.Aggregate.Type, c.Aggregate.ID, c.Version, [16]byte(c.Event), limit)
-	if err != nil {
-		return fmt.Errorf("limit cancel to its attempt: %w", err)
-	}
-	c.Version = limit
-	return nil
+	return l.agg.NextAttempt(named, c.stored.version, slices.Collect(maps.Keys(c.attempts))), nil
 }

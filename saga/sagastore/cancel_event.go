@@ -25,6 +25,8 @@ var (
 	errMixedCancel = errors.New("cancel has a version, but earlier events of its aggregate are ordered by offset; " +
 		"a redrive cancels the events before its record")
 	errUnversionedCancel = errors.New("cancel has no version, but events of its aggregate have one; a redrive cancels all of them")
+	errUndecodedCancel   = errors.New("cancel names the attempt that it is meant for, but could not be decoded; " +
+		"redrive it once its schema can be read")
 )
 
 // IsDoubtfulCancel reports whether a dead letter with the given reason is a cancel that may not be meant for the events
@@ -49,10 +51,12 @@ type knownCancel struct {
 	// uniqueHash and repeats are the result of comparing it with the earlier cancels.
 	uniqueHash []byte
 	repeats    bool
+	// coversBelow is version, unless limitToAttempt has lowered it.
+	coversBelow int64
 }
 
 // knownCancels holds cancels by aggregate.
-type knownCancels map[Key][]knownCancel
+type knownCancels map[Key][]*knownCancel
 
 // queue queues the statement that loads the cancels of the aggregates.
 func (k knownCancels) queue(b *pgx.Batch, keys []Key) {
@@ -60,24 +64,25 @@ func (k knownCancels) queue(b *pgx.Batch, keys []Key) {
 		return
 	}
 	types, ids := columnsOf(keys)
-	b.Queue(`SELECT c.aggregate_type, c.aggregate_id, c.event_id, c.type, c.digest, c.version, c.unique_hash, c.repeats
+	b.Queue(`SELECT c.aggregate_type, c.aggregate_id, c.event_id, c.type, c.digest, c.version, c.unique_hash, c.repeats, c.covers_below
 FROM (SELECT DISTINCT * FROM unnest($1::text[], $2::text[])) AS k (t, i)
 JOIN ebb.cancels c ON c.aggregate_type = k.t AND c.aggregate_id = k.i ORDER BY c.version`, types, ids).Query(func(rows pgx.Rows) error {
 		var key Key
 		var c knownCancel
-		into := []any{&key.Type, &key.ID, (*[16]byte)(&c.event), &c.eventType, &c.digest, &c.version, &c.uniqueHash, &c.repeats}
+		into := []any{&key.Type, &key.ID, (*[16]byte)(&c.event), &c.eventType, &c.digest, &c.version, &c.uniqueHash, &c.repeats, &c.coversBelow}
 		_, err := pgx.ForEachRow(rows, into, func() error {
-			k[key] = append(k[key], c)
+			row := c
+			k[key] = append(k[key], &row)
 			return nil
 		})
 		return err
 	})
 }
 
-// isRepeat reports whether a placed cancel is stored as the repeat of an earlier one. Applying it would cancel
-// the customer's next attempt.
-func (k knownCancels) isRepeat(e *Event) bool {
-	return slices.ContainsFunc(k[e.Aggregate], func(c knownCancel) bool { return c.event == e.ID && c.version == e.Version && c.repeats })
+// find returns a placed cancel that is stored.
+func (k knownCancels) find(e *Event) *knownCancel {
+	known := k[e.Aggregate]
+	return known[slices.IndexFunc(known, func(c *knownCancel) bool { return c.event == e.ID && c.version == e.Version })]
 }
 
 // placeCancel returns the version of a cancel event and reports whether it is new. A redelivered cancel
@@ -142,16 +147,19 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 			return u.holdRecord(ctx, rec, prior.holds)
 		case compared.doubt != nil:
 			return rec.reject(compared.doubt)
+		case u.store.catalog.hidesItsAttempt(e):
+			return rec.reject(errUndecodedCancel)
 		}
 		if err := u.saveCancel(ctx, e, compared, prior); err != nil {
 			return err
 		}
 	}
-	if prior.cancels.isRepeat(e) {
+	stored := prior.cancels.find(e)
+	if stored.repeats { // applying it would cancel the customer's next attempt
 		rec.skip()
 		return nil
 	}
-	rec.cancel = u.cancelOf(e)
+	rec.cancel = u.cancelOf(e, stored, isNew)
 	return nil
 }
 
@@ -170,8 +178,9 @@ func (c *catalog) isOldCancel(e *Event) bool {
 
 func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, compared comparison, prior priorEvents) error {
 	at := u.createdAt(e)
-	prior.cancels[e.Aggregate] = append(prior.cancels[e.Aggregate], knownCancel{
-		event: e.ID, eventType: e.Type, digest: e.digest(), version: e.Version, uniqueHash: compared.hash, repeats: compared.repeats,
+	prior.cancels[e.Aggregate] = append(prior.cancels[e.Aggregate], &knownCancel{
+		event: e.ID, eventType: e.Type, digest: e.digest(), version: e.Version, coversBelow: e.Version,
+		uniqueHash: compared.hash, repeats: compared.repeats,
 	})
 	prior.timelines.add(e, at)
 	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
@@ -185,12 +194,15 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $3) ON CONFLICT 
 	return nil
 }
 
-// cancelOf returns the cancel of a placed event. The body supplies only the reason, so it need not be
-// decoded.
-func (u *unitOfWork) cancelOf(e *Event) *Cancel {
+// cancelOf returns the cancel of a placed event. Only a new one is searched for the attempt that it names, so
+// that every consumer applies the limit that the first one has stored.
+func (u *unitOfWork) cancelOf(e *Event, stored *knownCancel, isNew bool) *Cancel {
 	out := &Cancel{
 		Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled",
-		attempts: u.hashAttempts(e), lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
+		stored: stored, lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
+	}
+	if isNew {
+		out.attempts = u.hashAttempts(e)
 	}
 	body, _ := sources.ParseDocument(e.Body)
 	if reason, _ := u.store.catalog.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
@@ -241,10 +253,11 @@ func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEve
 			return nil, err
 		}
 	}
-	if prior.cancels.isRepeat(e) {
+	stored := prior.cancels.find(e)
+	if stored.repeats {
 		return nil, nil
 	}
-	cancel := u.cancelOf(e)
+	cancel := u.cancelOf(e, stored, isNew)
 	if err := u.limitToAttempt(ctx, cancel); err != nil {
 		return nil, err
 	}

@@ -27,8 +27,10 @@ type Cancel struct {
 	Version   int64
 	Reason    string
 
-	// attempts holds the hashes by which the cancel names a create, if it does.
-	attempts [][]byte
+	// stored is the cancel's row. It is nil for a deferred cancel.
+	stored *knownCancel
+	// attempts is set if the cancel is new and names an attempt. It holds the hash of that attempt for each type of create.
+	attempts map[string][]byte
 	// lost is the period in which the cancel may have been applied without a record, if any.
 	lost saga.LostPeriod
 	// origin and at are the cancel's record and its time. They are zero for a deferred cancel.

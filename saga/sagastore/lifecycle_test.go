@@ -336,9 +336,9 @@ func TestIngest_PivotEventOutlivesRejectedCreate(t *testing.T) {
 			require.Contains(t, b.saga(2).Attention, "capture do parked")
 			require.Empty(t, b.claim("capture"))
 
-			require.NoError(t, b.Skip(t.Context(), eventID(2), "capture", saga.Do, byHand))
 			b.read("refund", orderEvent(3, "ItemReturned"))
-			require.Len(t, b.claim("refund"), 1)
+			require.Equal(t, "RUNNING", b.saga(3).State)
+			require.Empty(t, b.claim("refund"))
 		})
 	}
 }

@@ -93,7 +93,7 @@ type StepView struct {
 	Conflict string `json:"conflict,omitempty"`
 	// Reported is the outcome of the delivered result while the conflict is open. It is zero if that result was erased.
 	Reported saga.Outcome `json:"-"`
-	// Debt is the result of saga.Saga.IsDebt. It is false unless requested.
+	// Debt reports that the step was rejected and saga.Saga.IsDebt is true. It is false unless requested.
 	Debt bool `json:"debt,omitempty"`
 	// EffectRemains is the result of saga.Step.EffectRemains.
 	EffectRemains bool `json:"effectRemains,omitempty"`

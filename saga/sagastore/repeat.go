@@ -212,19 +212,19 @@ func (u *unitOfWork) compareDecoded(ctx context.Context, k Key, id saga.ID, body
 
 // compareCancel compares a new cancel with the aggregate's stored ones. A cancel cannot wait to be decoded, so the
 // first one of its type is applied even without the value: it has nothing to repeat.
-func (u *unitOfWork) compareCancel(e *Event, stored []knownCancel) comparison {
+func (u *unitOfWork) compareCancel(e *Event, stored []*knownCancel) comparison {
 	c := u.identify(e)
 	unknown := u.uniqueHash(e, unknownValue)
 	if c.doubt != nil {
 		c = comparison{hash: unknown}
 	}
 	hasHash := func(hash []byte) bool {
-		return slices.ContainsFunc(stored, func(k knownCancel) bool { return bytes.Equal(k.uniqueHash, hash) })
+		return slices.ContainsFunc(stored, func(k *knownCancel) bool { return bytes.Equal(k.uniqueHash, hash) })
 	}
 	switch {
 	case c.hash == nil:
 	case bytes.Equal(c.hash, unknown):
-		if slices.ContainsFunc(stored, func(k knownCancel) bool { return k.eventType == e.Type }) {
+		if slices.ContainsFunc(stored, func(k *knownCancel) bool { return k.eventType == e.Type }) {
 			c.doubt = errUncomparedCancel
 		}
 	case hasHash(c.hash):

@@ -125,6 +125,27 @@ func TestIngest_CancelSparesAttemptsAfterTheOneItNames(t *testing.T) {
 	})
 }
 
+func TestIngest_UndecodedCancelNeverLiftsItsLimit(t *testing.T) {
+	t.Parallel()
+	b := setup(t, checkout()...)
+	b.addToSource(uniqueByRef)
+	b.read("authorize", row(1, "OrderCreated", "a"))
+	b.do("authorize", saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"})
+	b.compensate()
+	b.authorize(row(2, "OrderCreated", "b"), "second")
+
+	record := Record{Position: Position{"orders", 0, 100}, Event: undecodedRow(3, "OrderCanceled")}
+	record.Reject = func(reason string) *DeadLetter { return &DeadLetter{Reason: reason} }
+	got, err := b.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{record}})
+	require.NoError(t, err)
+	require.Equal(t, 1, got[0].DeadLetters, "the first reader cannot tell which attempt it names")
+	require.NoError(t, b.redriveOldest(row(3, "OrderCanceled", "a")))
+	require.Equal(t, "COMPLETED", b.saga(2).State)
+
+	b.read("capture", undecodedRow(3, "OrderCanceled"))
+	require.Equal(t, "COMPLETED", b.saga(2).State, "a later reader uses the stored limit")
+}
+
 // The compensator may be the first to read all three rows, even if no destination depends on an earlier event.
 func TestIngest_CancelOfFirstAttemptReleasesSecond(t *testing.T) {
 	t.Parallel()
