@@ -69,8 +69,8 @@ func (s *stack) destinationFaults() []fault {
 		{"EbbWarning", "destination.paused", func() { s.ebb("ebb destination pause paused --reason TEXT") }, s.runFixes},
 		{"EbbPipelineFailing", "destination.held", func() {
 			s.respond("strict", http.StatusUnprocessableEntity)
-			for range 3 {
-				s.order("rejected")
+			for _, customer := range []string{"rejected-1", "rejected-2", "rejected-3"} {
+				s.order(customer)
 			}
 		}, func(a alert) {
 			s.respond("strict", http.StatusOK)
