@@ -82,7 +82,7 @@ func TestPlan_CountsOnlyRefundsThatAreSent(t *testing.T) {
 	require.Equal(t, []string{"Cancel 2 bookings with 10.00 EUR in refunds"}, textsOf(page, confirmButton))
 	require.Contains(t, textsOf(page, anyRow), "3 In progress No calls No refund")
 
-	b.exec("UPDATE ebb.steps SET state = 'RESOLVING', in_doubt = true WHERE state = 'READY'")
+	b.exec("UPDATE ebb.steps SET state = 'RESOLVING', doubt = 'attempt' WHERE state = 'READY'")
 	page = b.get(path).text
 	require.Equal(t, []string{"Cancel 2 bookings worth 510.00 EUR"}, textsOf(page, confirmButton), "the refunds depend on a lookup")
 	require.Contains(t, textsOf(page, anyRow), "Total for 2 bookings Up to 2 refunds 510.00 EUR")
@@ -177,7 +177,7 @@ func TestPlan_SeparatesChargesAndRefundsInDoubt(t *testing.T) {
 	_, err := b.sagas.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
 	b.ingestBooking("pay", `{"price":"500","currency":"EUR"}`)
-	b.exec("UPDATE ebb.steps SET state = 'PARKED', in_doubt = true, first_sent_at = now() WHERE state = 'READY'")
+	b.exec("UPDATE ebb.steps SET state = 'PARKED', doubt = 'attempt', first_sent_at = now() WHERE state = 'READY'")
 	notes := strings.Join(textsOf(b.get("/operations/new?action=retry&source=booking").text, `<li><strong>.*?</li>`), "\n")
 	require.Regexp(t, `(?m)^Check, then refund at pay\..* you\. 1$`, notes)
 	require.Regexp(t, `(?m)^Check, then charge at pay\..* you\. 3$`, notes)
@@ -195,8 +195,8 @@ func TestCancel_SaysThatRefundWaitsForAnswer(t *testing.T) {
 	ship.Source = []byte(strings.Replace(string(pay.Source), "destination: pay", "destination: ship", 1))
 	_, err = storetest.Replace(t.Context(), b.sagas, []sagastore.Destination{pay.Destination, ship})
 	require.NoError(t, err)
-	b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, in_doubt)
-		SELECT id, 'ship', 'do', 1, 'PARKED', 1, true FROM ebb.sagas WHERE aggregate_id = '1'`)
+	b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, doubt)
+		SELECT id, 'ship', 'do', 1, 'PARKED', 1, 'attempt' FROM ebb.sagas WHERE aggregate_id = '1'`)
 	page := b.get("/operations/new?action=cancel&id=booking/1").text
 	require.Contains(t, textsOf(page, `<td class="calls" data-destination="pay">.*?</td>`), "Refund later")
 	require.Contains(t, page, "It waits until you answer whether the call to ship took effect.")

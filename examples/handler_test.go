@@ -172,11 +172,11 @@ func TestHandler_EndToEnd(t *testing.T) {
 	p.query("SELECT pg_advisory_lock(1)::text")
 	create("overdue", "USD")
 	const step = " FROM ebb.steps t JOIN ebb.sagas s ON s.id = saga_id WHERE aggregate_id = $1 AND destination = 'payments'"
-	p.await("true", "SELECT t.in_doubt::text"+step, ids["overdue"])
+	p.await("true", "SELECT (t.doubt <> '')::text"+step, ids["overdue"])
 	cancel("overdue")
 	create("lost", "USD")
 	expect("lost", "CONFIRMED", charged)
-	require.Equal(t, "true", p.query("SELECT t.in_doubt::text"+step, ids["overdue"]))
+	require.Equal(t, "true", p.query("SELECT (t.doubt <> '')::text"+step, ids["overdue"]))
 	p.query("SELECT pg_advisory_unlock(1)::text")
 	expect("overdue", "CANCELED", refunded)
 

@@ -42,7 +42,7 @@ func (s *Saga) reaches(from []string, dest string, depth int) bool {
 // CanCorrectUndo reports whether t is a parked undo of s that may get a new request and key, because
 // no attempt can have taken effect and nothing says otherwise.
 func (s *Saga) CanCorrectUndo(t *Step) bool {
-	return t.Dir == Undo && t.State == Parked && !t.InDoubt && t.Conflict != ConflictOpen && s.State.BeingCompensated() &&
+	return t.Dir == Undo && t.State == Parked && !t.InDoubt() && t.Conflict != ConflictOpen && s.State.BeingCompensated() &&
 		s.Step(t.Dest, Do).UndoMode != UndoErased
 }
 

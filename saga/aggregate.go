@@ -64,6 +64,9 @@ type Saga struct {
 	Cause string
 	// TimedOut is set if the timeout of one of the saga's pending steps triggered compensation.
 	TimedOut bool
+	// FailedWithCreate is set if the saga is compensated because it follows a create that was rejected, timed out
+	// or was compensated by an operator. It is not set if that create was canceled.
+	FailedWithCreate bool
 	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
 	// Only the first saga of a lifecycle has one.
 	PendingDecision string
@@ -82,14 +85,8 @@ type Step struct {
 	Dest  string
 	Dir   Direction
 	State StepState
-	// InDoubt is set once an attempt may have taken effect without a definitive response (G3).
-	InDoubt bool
-	// PriorSuccess marks a step that Resend has reopened, until it finishes or a lookup shows that its
-	// recorded effect is gone. Such a step is always in doubt.
-	PriorSuccess bool
-	// ResendInDoubt is set if an attempt since then may have had an effect of its own, which the
-	// stored undo request does not cover.
-	ResendInDoubt bool
+	// Doubt says which effect of the step is unconfirmed (G3); see [Step.InDoubt].
+	Doubt Doubt
 	// Attempt counts attempts without a definitive response, excluding those due to an outage.
 	// Epoch counts all claims and fences their results.
 	Attempt int
@@ -99,7 +96,7 @@ type Step struct {
 	ExpiredLeases int
 	// Credential is the [Env.Credential] of the attempts that are in doubt or in flight.
 	Credential string
-	// Since is the first valid epoch after the latest restart by Again or Redo, or with a new key.
+	// Since is the first valid epoch after the latest restart by Resend or Redo, or with a new key.
 	// Results from earlier epochs are ignored, even successes.
 	Since  int64
 	Worker string
@@ -130,7 +127,7 @@ type Step struct {
 	// ParkRejection marks a step sent at an operator's request. A rejection parks it instead of
 	// compensating the saga.
 	ParkRejection bool
-	// Response refers to a pending or unmatched response. It is zero for terminal steps.
+	// Response refers to a pending or provisional response. It is zero for terminal steps.
 	Response StoredResponse
 	// Abort applies while the step is pending.
 	Abort Abort
@@ -147,7 +144,7 @@ type Step struct {
 	// parked, rejected or retried.
 	Resolution string
 	Reason     string
-	// Code classifies Reason. CodeArg is the argument of ReasonRejected and ReasonHeld.
+	// Code classifies Reason. CodeArg is the argument of a code that has one, such as ReasonRejected.
 	Code    ReasonCode
 	CodeArg string
 	// Failure describes the latest attempt of an unfinished or rejected step, if it failed.
@@ -365,7 +362,7 @@ func compareSagas(x, y *Saga) int {
 // Sort sorts Sagas into the order that transitions rely on.
 func (a *Aggregate) Sort() { slices.SortFunc(a.Sagas, compareSagas) }
 
-// Reopened reports whether the saga is completed but has an unfinished step from Join, Again or
+// Reopened reports whether the saga is completed but has an unfinished step from Join, Resend or
 // Redo.
 func (s *Saga) Reopened() bool {
 	return s.State == Completed && slices.ContainsFunc(s.Steps, func(t *Step) bool { return !t.State.Terminal() })

@@ -112,7 +112,7 @@ func (a *Aggregate) revokeSuccess(env Env, s *Saga, t *Step, reason string) erro
 }
 
 // mayTakeEffect reports whether the outcome of a request of the step is still unknown.
-func (t *Step) mayTakeEffect() bool { return t.InDoubt || t.State == Calling }
+func (t *Step) mayTakeEffect() bool { return t.InDoubt() || t.State == Calling }
 
 // reopenCompensation returns a compensated saga to COMPENSATING.
 func (s *Saga) reopenCompensation() {

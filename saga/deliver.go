@@ -66,13 +66,13 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 	switch {
 	case succeeded && (t.Reclassifiable() || t.ResultUnknown()): // neither has a final result
 		a.succeed(env, s, t, r)
-	case t.State.Terminal() || t.State == Parked && !t.InDoubt && t.FirstSent != 0:
+	case t.State.Terminal() || t.State == Parked && !t.InDoubt() && t.FirstSent != 0:
 		if succeeded == (t.State == Succeeded) && !t.completedManually() || t.UndoByKey {
 			return DeliveryDuplicate, nil
 		}
 		t.Conflict = max(t.Conflict, ConflictOpen)
 		return DeliveryConflict, nil
-	case !t.InDoubt || t.State == Calling && !t.LookingUp:
+	case !t.InDoubt() || t.State == Calling && !t.LookingUp:
 		return 0, ErrTooEarly
 	case succeeded:
 		a.succeed(env, s, t, r)

@@ -62,21 +62,21 @@
 //	                                                SkipStep → SKIPPED; ResolveHappened,
 //	                                                ResolveManually, any success → SUCCEEDED
 //	SUCCEEDED  done, with receipt and undo request  terminal; compensation adds an undo step;
-//	                                                restarted by Again, or by Redo once undone
+//	                                                restarted by Resend, or by Redo once undone
 //	SKIPPED    nothing to do, or skipped by SkipStep   terminal
 //	REJECTED    rejected by the destination          terminal; late success → SUCCEEDED
-//	ABANDONED  had no effect, unless InDoubt        terminal; late success → SUCCEEDED
+//	ABANDONED  had no effect, unless in doubt       terminal; late success → SUCCEEDED
 //
 // An operator may also resolve a READY or RESOLVING step, skip an EXPECTED step, or compensate a
 // saga.
 //
-// A saga stays COMPLETED while a step started by Join, Again or Redo runs, and a rejection parks
+// A saga stays COMPLETED while a step started by Join, Resend or Redo runs, and a rejection parks
 // that step. When the last such step succeeds, the saga publishes another SagaCompleted. Only a
 // saga reopened by Redo has an undo step without being compensated.
 //
-// A step that Resend has reopened keeps PriorSuccess, and stays in doubt, until it succeeds again or a
-// lookup shows that the effect is gone. Whatever becomes of the resend, compensation undoes that
-// success.
+// A step that Resend has reopened keeps its prior success, and stays in doubt, until it succeeds again
+// or a lookup shows that the effect is gone. Whatever becomes of the resend, compensation undoes that
+// success. See [Doubt].
 //
 // A request that was answered and had no effect is replaced by one with a new key. A delivered
 // result that contradicts a final one is a conflict, and changes the step only through AcceptSuccess
@@ -96,7 +96,7 @@
 // The steps of an event from a [LostPeriod] start in doubt, and so do the undo steps of such a cancel.
 //
 // An in-doubt do step that has no undo becomes ABANDONED instead of PARKED if its rejections are
-// ignored or its saga is being compensated. It keeps InDoubt.
+// ignored or its saga is being compensated. It stays in doubt.
 //
 // During compensation, a do step that is PARKED and in doubt becomes ABANDONED with UndoByKey set,
 // provided that Rules.UndoByKey is true and the step is not pending.
@@ -105,10 +105,10 @@
 //
 // # Invariants
 //
-//   - G3: An attempt that may have sent any data and finishes without a definitive response sets
-//     InDoubt. Only a definitive result clears it, either from the destination or from an operator
-//     who has verified it there. A lookup result of "rejected" or "not found" is definitive once no
-//     request for the step can still be in flight.
+//   - G3: An attempt that may have sent any data and finishes without a definitive response leaves
+//     its step in doubt. Only a definitive result clears the doubt, either from the destination or from
+//     an operator who has verified it there. A lookup result of "rejected" or "not found" is definitive
+//     once no request for the step can still be in flight.
 //   - G5: A result is accepted only from the holder of the step's epoch. The exception is a
 //     success, which is accepted from any worker that has claimed the step since its last restart.
 //   - G7: Undo steps are released in reverse Seq order. A blocked undo delays only the steps it

@@ -1,5 +1,64 @@
 package saga
 
+// Doubt says which effect of a step may or may not exist at its destination.
+//
+// For example, a charge that times out has AttemptInDoubt. A charge that succeeded, and that [Aggregate.Resend]
+// has reopened, has SuccessInDoubt. If the resend then times out, it has ResendInDoubt.
+type Doubt uint8
+
+// Kinds of doubt.
+const (
+	// NoDoubt means that every finished attempt has a definitive result.
+	NoDoubt Doubt = iota
+	// AttemptInDoubt means that an attempt may have taken effect without a definitive response.
+	AttemptInDoubt
+	// SuccessInDoubt means that the destination may have lost the effect of a recorded success. If the effect
+	// still exists, the stored undo request covers it.
+	SuccessInDoubt
+	// ResendInDoubt is like SuccessInDoubt, but a resend may also have had an effect of its own, which the stored
+	// undo request does not cover.
+	ResendInDoubt
+)
+
+var doubtNames = [...]string{"", "attempt", "success", "resend"}
+
+func (d Doubt) String() string { return name(doubtNames[:], int(d)) }
+
+// ParseDoubt parses the result of [Doubt.String].
+func ParseDoubt(s string) (Doubt, error) {
+	if s == "" {
+		return NoDoubt, nil
+	}
+	n, err := parse(doubtNames[:], s, "doubt")
+	return Doubt(n), err
+}
+
+// InDoubt reports whether the step may have an effect that no definitive response confirms (G3).
+func (t *Step) InDoubt() bool { return t.Doubt != NoDoubt }
+
+// HasPriorSuccess reports whether Resend has reopened the step. That lasts until the step finishes, or a lookup
+// shows that its recorded effect is gone. Such a step is always in doubt.
+func (t *Step) HasPriorSuccess() bool { return t.Doubt == SuccessInDoubt || t.Doubt == ResendInDoubt }
+
+// setInDoubt records that an attempt may have had an effect, which no stored undo request covers.
+func (t *Step) setInDoubt() {
+	if t.HasPriorSuccess() {
+		t.Doubt = ResendInDoubt
+		return
+	}
+	t.Doubt = AttemptInDoubt
+}
+
+// clearDoubt records that no attempt of an unfinished step has had an effect. That says nothing about
+// a prior success, so a resent step stays in doubt and cannot end as if it had no effect.
+func (t *Step) clearDoubt() {
+	if t.HasPriorSuccess() {
+		t.Doubt = SuccessInDoubt
+		return
+	}
+	t.Doubt = NoDoubt
+}
+
 // UnprovenFactor is the multiple of the consistency delay after which a destination's index is
 // assumed to have caught up, even if no later call proves it.
 const UnprovenFactor = 10
@@ -12,7 +71,7 @@ const credentialChanged = "changed"
 // has lost the earlier fingerprint, the credential is assumed to be unchanged.
 func (t *Step) trackCredential(fingerprint string) {
 	switch {
-	case !t.InDoubt, t.Credential == "":
+	case !t.InDoubt(), t.Credential == "":
 		t.Credential = fingerprint
 	case fingerprint != t.Credential:
 		t.Credential = credentialChanged
@@ -27,7 +86,7 @@ func (t *Step) deduplicated(env Env) bool {
 
 // mustLookUp reports whether a lookup has to precede the next resend.
 func (t *Step) mustLookUp(env Env) bool {
-	return t.InDoubt && t.Rules.HasLookup(t.Dir) && !t.deduplicated(env)
+	return t.InDoubt() && t.Rules.HasLookup(t.Dir) && !t.deduplicated(env)
 }
 
 // NextIsLookup reports whether a claim would be for a lookup or poll rather than the step's request.
@@ -56,23 +115,23 @@ func (s *Saga) needsResult(t *Step) bool {
 }
 
 // abandonInDoubt abandons the in-doubt steps whose results the saga does not need, instead of
-// leaving them to an operator. An optional step does not delay an undo either. The steps keep InDoubt,
+// leaving them to an operator. An optional step does not delay an undo either. The steps stay in doubt,
 // because they may have taken effect.
 func (s *Saga) abandonInDoubt() bool {
 	changed := false
 	for _, t := range s.Steps {
 		delaysUndo := t.State == Resolving && t.optional() && s.State.BeingCompensated()
-		if !t.InDoubt || t.State != Parked && !delaysUndo || s.needsResult(t) {
+		if !t.InDoubt() || t.State != Parked && !delaysUndo || s.needsResult(t) {
 			continue
 		}
 		reason := t.Reason
 		t.finish(Abandoned, "may have taken effect, and has no undo")
 		t.setReason("result unknown: " + reason)
-		t.InDoubt = true
+		t.Doubt = AttemptInDoubt
 		changed = true
 	}
 	return changed
 }
 
 // ResultUnknown reports whether the step has finished although it may or may not have taken effect.
-func (t *Step) ResultUnknown() bool { return t.State == Abandoned && t.InDoubt }
+func (t *Step) ResultUnknown() bool { return t.State == Abandoned && t.InDoubt() }

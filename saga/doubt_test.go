@@ -63,7 +63,7 @@ func TestG09_InconclusiveLookups(t *testing.T) {
 			require.Equal(t, saga.Resolving, step.State, "the request is not resent")
 			lookUpAfter(t, a, step, saga.UnprovenFactor*time.Minute, unproven)
 			require.Equal(t, c.want, step.State)
-			require.True(t, step.InDoubt)
+			require.True(t, step.InDoubt())
 		})
 	}
 }

@@ -132,7 +132,6 @@ func (w *world) decodePart(in []byte, e, d int) {
 
 // Flags in the step encoding. The low four bits of the first byte hold the state.
 const (
-	flagInDoubt    = 1 << 4
 	flagSuperseded = 1 << 5
 	flagOutage     = 1 << 6
 
@@ -194,9 +193,6 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	bits := byte(t.State)
 	if t.UndoByKey {
 		bits = flagUndoByKey
-	}
-	if t.InDoubt {
-		bits |= flagInDoubt
 	}
 	if t.Superseded {
 		bits |= flagSuperseded
@@ -288,7 +284,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	bits := in[0]
 	t := saga.Step{
-		Dest: destNames[d], Dir: dir, State: saga.StepState(bits & 15), InDoubt: bits&flagInDoubt != 0,
+		Dest: destNames[d], Dir: dir, State: saga.StepState(bits & 15),
 		Superseded: bits&flagSuperseded != 0, Outage: bits&flagOutage != 0,
 		LookingUp: in[1]&flagLookingUp != 0, ParkRejection: in[1]&flagParks != 0, Conflict: saga.Conflict(in[1] & flagConflict / flagConflict),
 		Seq: int64(in[2] & 31), Response: saga.StoredResponse{Kind: saga.ResponseKind(in[2] >> 5)}, SpecVersion: 1, Rules: &w.rules[d],
@@ -307,10 +303,10 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 		t.FirstAttempt = early
 		t.FirstSent = early
 	}
-	if t.InDoubt {
+	w.decodeDoubt(in[4], &t)
+	if t.InDoubt() {
 		t.FirstSent = early
 	}
-	w.decodeDoubt(in[4], &t)
 	if in[3] != 0 {
 		t.Code = codes[in[3]-1]
 	}

@@ -51,7 +51,7 @@ func TestG09_ExpiredLeasesBackOffAndPark(t *testing.T) {
 			}
 			require.NoError(t, a.Expire(env, id, step.Dest, c.dir))
 			require.Equal(t, saga.Parked, step.State)
-			require.True(t, step.InDoubt)
+			require.True(t, step.InDoubt())
 			require.Contains(t, a.Sagas[0].Attention, "5 times in a row")
 
 			require.NoError(t, a.Retry(env, id, step.Dest, c.dir))
@@ -80,7 +80,7 @@ func TestG09_RetryWhilePausedTimesOut(t *testing.T) {
 				state = saga.Compensating
 			}
 			a, step := parked(state, dir, func(step *saga.Step) {
-				step.InDoubt = true
+				step.Doubt = saga.AttemptInDoubt
 				step.Rules = &saga.Rules{Idempotency: saga.SameResponse, MaxElapsed: time.Minute}
 			})
 			env := saga.Env{Now: overdue, Paused: func(string) bool { return true }}

@@ -156,9 +156,9 @@ func (p undoUnit) blocker() Blocker {
 
 // workOf describes an unfinished step.
 func (s *Saga) workOf(t *Step) Work {
-	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt, Compensating: !s.isForward()}
+	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward()}
 	if t.Dir == Do {
-		w.InDoubt = t.InDoubt || w.Compensating // otherwise it would have been abandoned
+		w.InDoubt = t.InDoubt() || w.Compensating // otherwise it would have been abandoned
 		return w
 	}
 	w.since = s.Step(t.Dest, Do).Since
@@ -183,7 +183,7 @@ func (a *Aggregate) settledSince(old *Aggregate) []string {
 		for _, was := range s.Steps {
 			is := sagas[s.ID].Step(was.Dest, was.Dir)
 			finished := is.State != was.State && (is.State == Succeeded || is.State == Skipped)
-			verified := was.InDoubt && !is.InDoubt || was.ResendInDoubt && !is.ResendInDoubt
+			verified := was.InDoubt() && !is.InDoubt() || was.Doubt == ResendInDoubt && is.Doubt != ResendInDoubt
 			if !finished && !verified {
 				continue
 			}
@@ -191,7 +191,7 @@ func (a *Aggregate) settledSince(old *Aggregate) []string {
 			switch {
 			case was.State == Parked:
 				attempt = fmt.Sprint("epoch ", was.Epoch)
-			case was.InDoubt: // polls and lookups change the epoch
+			case was.InDoubt(): // polls and lookups change the epoch
 				attempt = fmt.Sprint("sent until ", was.SentUntil)
 			}
 			settled = append(settled, fmt.Sprintln(s.ID, was.Dest, was.Dir, attempt, is.State == Succeeded))

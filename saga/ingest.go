@@ -83,6 +83,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 		return s
 	}
 	s.CancelVersion = cancel
+	s.FailedWithCreate = cancel == 0
 	if !ev.Lost.IsZero() {
 		a.startFailing(env, s, Step{}, 0, reason)
 		return s
@@ -95,7 +96,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 }
 
 // cancellation returns the reason a newly consumed event must not be executed, or "", and the
-// CancelVersion that results.
+// CancelVersion that results. That version is zero if the event fails with its create.
 func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
 	if s.Version < a.CancelMarker && !a.joinsProtectedLifecycle(s) {
 		return "canceled before the event was consumed", a.CancelMarker
@@ -122,7 +123,7 @@ func (a *Aggregate) cancellationByCreate(s *Saga) (reason string, cancel int64) 
 			return "an operator canceled the aggregate's create event", OperatorCancel
 		}
 		if c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated) {
-			return CreateCompensated, 0
+			return reasonFailedWithCreate, 0
 		}
 		break
 	}

@@ -68,7 +68,7 @@ func (t *Step) crashJitter(env Env) time.Duration {
 func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason string) {
 	wasLookup := t.LookingUp
 	t.release()
-	if !wasLookup || !t.unmatched() {
+	if !wasLookup || !t.Unmatched() {
 		t.setReason(reason)
 	}
 	if sent && !wasLookup {
@@ -78,12 +78,12 @@ func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason st
 		t.setInDoubt()
 	}
 	switch {
-	case wasLookup, t.InDoubt && !t.Rules.canResend(t.Dir) && t.Rules.HasLookup(t.Dir):
+	case wasLookup, t.InDoubt() && !t.Rules.canResend(t.Dir) && t.Rules.HasLookup(t.Dir):
 		t.State = Resolving
 		t.Due = env.Now
-	case t.InDoubt && !t.Rules.canResend(t.Dir):
+	case t.InDoubt() && !t.Rules.canResend(t.Dir):
 		t.park(ReasonUnsafeToResend, "in doubt, and the request is not safe to resend: "+reason)
-	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
+	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt():
 		t.finish(Abandoned, "not sent: "+reason)
 	case t.Dir == Do && s.State.BeingCompensated():
 		t.State = Resolving

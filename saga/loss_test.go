@@ -31,7 +31,7 @@ func (w *world) lossActions(out []action) []action {
 	case w.b.losesTopics:
 		out = append(out, action{kind: actRestore, i: topicsLost})
 	case w.resends+w.retries > 0 && generations(w.visited.all[w.backup]) != generations(w.at):
-		// Again and a retry with a new key publish a checkpoint, which is equivalent to a later
+		// Resend and a retry with a new key publish a checkpoint, which is equivalent to a later
 		// backup.
 	case w.compensatesTimeout():
 		// Known limitation: if the timeout is unrecorded, a success that raced it completes the saga.
@@ -193,7 +193,7 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 		for _, t := range s.Steps {
 			p := saga.PublishedStep{Saga: s.ID, Dest: t.Dest, Since: t.Since}
 			if t.Dir == saga.Do && t.Since > 0 && t.Seq != 0 && w.resends > 0 {
-				stale := p // the success that Again invalidated
+				stale := p // the success that Resend invalidated
 				stale.Kind = saga.StepSucceeded
 				stale.Since = t.Since - generation
 				stale.Seq = t.Seq

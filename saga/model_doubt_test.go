@@ -52,7 +52,7 @@ func (w *world) checkDoubt(s *saga.Saga, t *saga.Step) {
 	compensated := s.State.BeingCompensated() || s.State == saga.Compensated
 	matters := t.Dir == saga.Undo || !t.Rules.UndoNone || !ignored && !compensated
 	switch me := (undoUnit{eventIndex(s), destIndex(t.Dest)}); {
-	case !t.InDoubt:
+	case !t.InDoubt():
 	case t.State.Terminal() && matters:
 		w.violate("G3: %s %s is %s and in doubt", me, t.Dir, t.State)
 	case t.State == saga.Parked && !matters:
@@ -60,21 +60,20 @@ func (w *world) checkDoubt(s *saga.Saga, t *saga.Step) {
 	}
 }
 
-// encodeDoubt returns the byte that encodes a step's credential, expired leases, prior success and abort.
+// encodeDoubt returns the byte that encodes a step's credential, expired leases, doubt and abort.
 func (w *world) encodeDoubt(t *saga.Step) byte {
 	if t.State.Terminal() && (t.State != saga.Succeeded || w.b.resends == 0 || !w.b.rotates) {
-		return 0
+		return byte(t.Doubt) << 3
 	}
 	countsLeases := w.b.crashLoop || t.Rules.MaxAttempts != noLimit
 	credential := byte(slices.Index(credentials, t.Credential))
-	return credential | bit(countsLeases && t.ExpiredLeases > 0, 2) | bit(t.PriorSuccess, 3) | bit(t.ResendInDoubt, 4) | byte(t.Abort)<<5
+	return credential | bit(countsLeases && t.ExpiredLeases > 0, 2) | byte(t.Doubt)<<3 | byte(t.Abort)<<5
 }
 
 func (w *world) decodeDoubt(in byte, t *saga.Step) {
 	t.Credential = credentials[in&3]
 	t.Abort = saga.Abort(in >> 5)
-	t.PriorSuccess = in>>3&1 != 0
-	t.ResendInDoubt = in>>4&1 != 0
+	t.Doubt = saga.Doubt(in >> 3 & 3)
 	switch {
 	case in>>2&1 == 0:
 	case w.b.crashLoop:

@@ -119,7 +119,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 
 // doAllowed checks the order of the aggregate's events at one destination (G8).
 func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
-	if t := stepOf(s, me.d, do); !t.InDoubt && !t.ParkRejection && w.heldUpTo(s) {
+	if t := stepOf(s, me.d, do); !t.InDoubt() && !t.ParkRejection && w.heldUpTo(s) {
 		return "G10: " + me.String() + " is claimed while a rejection is held"
 	}
 	if why := w.checkEarlierEvents(s, me); why != "" {
@@ -287,7 +287,7 @@ func (w *world) checkJournal() {
 		for _, t := range s.Steps {
 			look = look || t.State == saga.Parked || t.State == saga.Expected && w.overdue || t.Conflict == saga.ConflictOpen
 			w.checkDoubt(s, t)
-			if t.Pending() && (!t.InDoubt || t.State != saga.Resolving && t.State != saga.Parked && !t.LookingUp) {
+			if t.Pending() && (!t.InDoubt() || t.State != saga.Resolving && t.State != saga.Parked && !t.LookingUp) {
 				w.violate("G3: %s %s is pending and %s", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
 			}
 		}
@@ -320,7 +320,8 @@ func (w *world) checkNoEffect(s *saga.Saga, e int) {
 		w.checkKeptEffect(t, e)
 		d := destIndex(t.Dest)
 		dir := int(t.Dir - saga.Do)
-		if t.InDoubt || t.UndoByKey || t.State == saga.Calling || t.State == saga.Succeeded || t.State == saga.Skipped && w.skipped[e][d][dir] {
+		if t.InDoubt() || t.UndoByKey || t.State == saga.Calling || t.State == saga.Succeeded ||
+			t.State == saga.Skipped && w.skipped[e][d][dir] {
 			continue
 		}
 		happened := w.effect[e][d] == applied
@@ -507,7 +508,7 @@ func waitsForPause(s *saga.Saga) bool {
 	found := false
 	for _, t := range s.Steps {
 		due := t.State == saga.Ready || t.State == saga.Resolving
-		if due && t.InDoubt && t.Rules.MaxElapsed > 0 {
+		if due && t.InDoubt() && t.Rules.MaxElapsed > 0 {
 			return false
 		}
 		found = found || due

@@ -244,9 +244,9 @@ func (w *world) checkProtected(s *saga.Saga) {
 	past := w.hasPivotEvent(eventIndex(s), math.MaxInt64)
 	awaited := slices.ContainsFunc(w.agg.Sagas, func(x *saga.Saga) bool {
 		if x.TimedOut && x.State.BeingCompensated() {
-			return w.cancels(x) && hasPivot(x, func(t *saga.Step) bool { return t.InDoubt || t.State == saga.Succeeded })
+			return w.cancels(x) && hasPivot(x, func(t *saga.Step) bool { return t.InDoubt() || t.State == saga.Succeeded })
 		}
-		return isForward(x) && w.cancels(x) && hasPivot(x, func(t *saga.Step) bool { return t.InDoubt || t.State == saga.Calling })
+		return isForward(x) && w.cancels(x) && hasPivot(x, func(t *saga.Step) bool { return t.InDoubt() || t.State == saga.Calling })
 	})
 	decisions := 0
 	for e := first; e < end; e++ {
@@ -256,7 +256,7 @@ func (w *world) checkProtected(s *saga.Saga) {
 		}
 		past = past || w.past(x)
 		if !w.cancels(x) { // the cancel was read late
-			awaited = awaited || hasPivot(x, func(t *saga.Step) bool { return t.Epoch > 0 && (t.InDoubt || t.State == saga.Calling) })
+			awaited = awaited || hasPivot(x, func(t *saga.Step) bool { return t.Epoch > 0 && (t.InDoubt() || t.State == saga.Calling) })
 			continue
 		}
 		awaited = awaited || x.Kind != saga.Create && hasPivot(x, w.holds)

@@ -8,12 +8,12 @@ import (
 
 // isRejected reports whether t is parked with a definitive rejection.
 func isRejected(t *saga.Step) bool {
-	return t.State == saga.Parked && !t.InDoubt && (t.Code == saga.ReasonRejected || t.Code == saga.ReasonHeld)
+	return t.State == saga.Parked && !t.InDoubt() && (t.Code == saga.ReasonRejected || t.Code == saga.ReasonHeld)
 }
 
 // wantsNewKey reports whether a retry of t must not reuse its key.
 func wantsNewKey(t *saga.Step) bool {
-	notFound := t.State == saga.Parked && !t.InDoubt && t.Code == saga.ReasonUnmatched
+	notFound := t.State == saga.Parked && !t.InDoubt() && t.Code == saga.ReasonUnmatched
 	return (isRejected(t) || notFound) && (t.Dir == saga.Undo || t.Seq == 0)
 }
 
@@ -29,7 +29,7 @@ func (w *world) denyEffect(m action) error {
 	if renewed := t.Since != before.Since; renewed != renewsAtOnce(&before) {
 		w.violate("G4: %q changed the key: %t", m, renewed)
 	}
-	if t.Dir == saga.Undo && !before.PriorSuccess && wantsNewKey(t) != (before.Response.Kind != 0) {
+	if t.Dir == saga.Undo && !before.HasPriorSuccess() && wantsNewKey(t) != (before.Response.Kind != 0) {
 		w.violate("G4: after %q, a retry changes the key: %t", m, wantsNewKey(t))
 	}
 	return err
@@ -41,7 +41,7 @@ func (w *world) keepsEffect(e, d int) bool { return w.kept&undoUnit{e, d}.bit() 
 // checkKeptEffect checks that a resend does not make Ebb forget an effect that it has to undo.
 func (w *world) checkKeptEffect(t *saga.Step, e int) {
 	d := destIndex(t.Dest)
-	remembered := t.State == saga.Succeeded || t.PriorSuccess || t.UndoByKey || t.Rules.UndoNone
+	remembered := t.State == saga.Succeeded || t.HasPriorSuccess() || t.UndoByKey || t.Rules.UndoNone
 	if t.Dir == saga.Do && w.keepsEffect(e, d) && w.undid[e][d] == 0 && !remembered {
 		w.violate("G9: %s is %s, and its recorded success is forgotten", undoUnit{e, d}, t.State)
 	}
@@ -125,7 +125,7 @@ func (w *world) isQuiet(e, d int) bool {
 		return false
 	}
 	u := w.step(e, d, undo)
-	return u == nil || !u.InDoubt && u.State != saga.Calling
+	return u == nil || !u.InDoubt() && u.State != saga.Calling
 }
 
 // reverse simulates the API reversing a step's result, and an operator accepting that.
@@ -166,7 +166,7 @@ func (w *world) acceptReversal(m action) error {
 // possible effect is the recorded success.
 func (w *world) checkKnownSuccesses(s *saga.Saga, e int) {
 	for _, t := range s.Steps {
-		known := t.Dir == saga.Do && t.PriorSuccess && !t.ResendInDoubt && t.Response.Kind == 0
+		known := t.Dir == saga.Do && t.Doubt == saga.SuccessInDoubt && t.Response.Kind == 0
 		if s.State.BeingCompensated() && t.State == saga.Parked && known {
 			w.violate("G9: %s is parked although its success is known", undoUnit{e, destIndex(t.Dest)})
 		}
@@ -206,7 +206,7 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 		return out
 	}
 	add(actManual)
-	if t.InDoubt {
+	if t.InDoubt() {
 		add(actNotHappened)
 		add(actDeclined)
 	}

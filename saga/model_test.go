@@ -441,7 +441,7 @@ func redos(n int) func(*bounds)   { return func(b *bounds) { b.redos = n } }
 
 // Resending a successful step leaves exactly one effect, whether or not the destination lost the
 // first.
-func TestAgain_LeavesOneEffect(t *testing.T) {
+func TestResend_LeavesOneEffect(t *testing.T) {
 	t.Parallel()
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
 	checkAll(t, map[string]bounds{

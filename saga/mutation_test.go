@@ -90,7 +90,7 @@ func mutations() []mutation {
 		{"a missing response is treated as no effect", faulty, []edit{
 			{"record.go", "if addsDoubt", "$0 && !MUTATED"},
 			{"lease.go", "if sent {\n\t\tt.setInDoubt()", "if sent && !MUTATED {\n t.setInDoubt()"},
-			{"compensate.go", "case !t.InDoubt:", "case !t.InDoubt || MUTATED:"},
+			{"compensate.go", "case !t.InDoubt():", "case !t.InDoubt() || MUTATED:"},
 		}},
 		{"nothing advances after a transition", faulty, []edit{
 			{"advance.go", "func (a *Aggregate) advance(env Env) {", "$0\n if MUTATED { return }"},
@@ -183,7 +183,7 @@ func mutations() []mutation {
 			{"wait.go", "p.do.State == Calling", "$0 && !MUTATED"},
 		}},
 		{"a rejected resend is trusted", orders(faults(2), idempotency(saga.Idempotent)), []edit{
-			{"record.go", "case !t.InDoubt || t.replaysResponse()", "$0 || MUTATED"},
+			{"record.go", "case !t.InDoubt() || t.replaysResponse()", "$0 || MUTATED"},
 		}},
 		{"a paused step stays in doubt forever", orders(faults(1), maxElapsedExpires, pausable), []edit{
 			{"advance.go", "func (a *Aggregate) parkPaused(env Env) bool {", "$0\n if MUTATED { return false }"},
@@ -205,7 +205,7 @@ func mutations() []mutation {
 		{
 			"a result is delivered during a request",
 			orders(single, faults(2), asynchronous(callbacks), idempotency(saga.Idempotent), retries(1)),
-			[]edit{{"deliver.go", "!t.InDoubt || t.State == Calling && !t.LookingUp", "!MUTATED && ($0)"}},
+			[]edit{{"deliver.go", "!t.InDoubt() || t.State == Calling && !t.LookingUp", "!MUTATED && ($0)"}},
 		},
 		{"compensation ignores holds", orders(hold), []edit{
 			{"rejection.go", "env.isOnHold(t)", "!MUTATED && $0"},
@@ -223,7 +223,7 @@ func mutations() []mutation {
 			{"undo_by_key.go", "t.UndoByKey = true", "t.UndoByKey = !MUTATED"},
 		}},
 		{"a resend forgets the earlier success", orders(oneStep, resends(1)), []edit{
-			{"resend.go", "t.PriorSuccess = true\n\tt.InDoubt = true", "t.PriorSuccess = !MUTATED\n t.InDoubt = !MUTATED"},
+			{"resend.go", "t.reopen(env)\n\tt.Doubt = SuccessInDoubt", "$0\n if MUTATED { t.Doubt = NoDoubt }"},
 		}},
 		{"not found is trusted too early", orders(faults(2), lookup, earlyLookups, idempotency(saga.NotIdempotent)), []edit{
 			{"record.go", "consistent := env.Now >= t.consistentAt()", "$0 || MUTATED"},

@@ -1,15 +1,12 @@
 package saga
 
-import (
-	"errors"
-	"strings"
-)
+import "errors"
 
 // Errors returned by operator actions.
 var (
 	// ErrNotParked is returned by Retry for a step that is not parked.
 	ErrNotParked = errors.New("step is not blocked")
-	// ErrUnresolved is returned by Retry and Again if a resend could duplicate the effect, because
+	// ErrUnresolved is returned by Retry and Resend if a resend could duplicate the effect, because
 	// the step may have taken effect and its destination does not guarantee idempotency.
 	ErrUnresolved = errors.New("step is in doubt, and its destination is not idempotent or its idempotency window has passed")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
@@ -51,7 +48,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return err
 	}
 	switch {
-	case t.InDoubt && !t.resolvable(), t.keyExpired(env) && !t.Pending() && !t.Rules.HasLookup(dir):
+	case t.InDoubt() && !t.resolvable(), t.keyExpired(env) && !t.Pending() && !t.Rules.HasLookup(dir):
 		return ErrUnresolved
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		return ErrNoUndo
@@ -61,7 +58,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	}
 	t.restart(env)
 	t.Superseded = false
-	if dir == Do && s.State.BeingCompensated() || t.InDoubt && t.Rules.HasLookup(dir) {
+	if dir == Do && s.State.BeingCompensated() || t.InDoubt() && t.Rules.HasLookup(dir) {
 		t.State = Resolving
 	}
 	t.awaitResult(env)
@@ -107,11 +104,15 @@ func (t *Step) restart(env Env) {
 // ResolveHappened marks a step as succeeded after an operator has verified its effect at the
 // destination. For a do step, undo specifies how to undo it.
 func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, undoMode UndoMode) error {
-	_, t := a.findStep(id, dest, dir)
+	s, t := a.findStep(id, dest, dir)
 	if t == nil {
 		return ErrNoStep
 	}
-	return a.resolveHappened(env, id, t, undoMode, "an operator confirmed that it took effect")
+	if err := a.resolveHappened(env, s, t, undoMode, "an operator confirmed that it took effect"); err != nil {
+		return err
+	}
+	a.advance(env)
+	return nil
 }
 
 // ResolveManually marks a step as succeeded after an operator has performed it manually, outside
@@ -125,12 +126,11 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	case s.mayBeOutOfOrder(t) && !a.mayStart(s, t):
 		return ErrOutOfOrder
 	}
-	if err := a.resolveHappened(env, id, t, undoMode, manualPrefix+reference); err != nil {
+	if err := a.resolveHappened(env, s, t, undoMode, "completed manually: "+reference); err != nil {
 		return err
 	}
-	if t.State == Succeeded && t.Code == "" {
-		t.Code = ReasonCompletedManually
-	}
+	t.markCompletedManually()
+	a.advance(env)
 	return nil
 }
 
@@ -140,21 +140,12 @@ func (s *Saga) mayBeOutOfOrder(t *Step) bool {
 	return t.State == Ready || parkedBeforeItsTurn || t.Dir == Undo && !t.EffectRemains()
 }
 
-const manualPrefix = "completed manually: "
-
-// completedManually reports whether the step's success is an operator's work rather than that of
-// its request. The undo of a Redo has a Code of its own.
-func (t *Step) completedManually() bool {
-	return t.Code == ReasonCompletedManually || strings.HasPrefix(t.Resolution, manualPrefix)
-}
-
-func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, outcome string) error {
+func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode, outcome string) error {
 	if !t.isIdle() && !t.EffectRemains() {
 		return ErrInProgress
 	}
-	a.succeed(env, a.Find(id), t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
+	a.succeed(env, s, t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
 	t.Resolution = outcome
-	a.advance(env)
 	return nil
 }
 
@@ -178,11 +169,11 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		return nil
 	case !t.isIdle():
 		return ErrInProgress
-	case !t.InDoubt:
+	case !t.InDoubt():
 		return ErrNotInDoubt
 	}
 	t.clearDoubt()
-	needsNewKey := t.mayReplayAnswer() && !t.PriorSuccess && !t.isResent()
+	needsNewKey := t.mayReplayAnswer() && !t.HasPriorSuccess() && !t.isResent()
 	t.Response = StoredResponse{}
 	if needsNewKey && dir == Do {
 		t.retireKey()
@@ -222,7 +213,7 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		return ErrInProgress
 	case s.IsDebt(t):
 		return ErrDebt
-	case t.Code == ReasonUncompared && !t.InDoubt:
+	case t.Code == ReasonUncompared && !t.InDoubt():
 		a.dismissUncompared(env, s, t)
 		a.advance(env)
 		return nil
@@ -230,11 +221,11 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		t.dropResend()
 		a.advance(env)
 		return nil
-	case dir == Do && t.PriorSuccess:
+	case dir == Do && t.HasPriorSuccess():
 		return ErrResendInDoubt
 	}
 	remains := s.skipLeavesEffect(t)
-	certain := remains && dir == Undo && !t.InDoubt && !t.Pending()
+	certain := remains && dir == Undo && !t.InDoubt() && !t.Pending()
 	t.finish(Skipped, "skipped")
 	t.setReason(reason)
 	if remains {

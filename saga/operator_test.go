@@ -36,9 +36,9 @@ func TestRetry(t *testing.T) {
 		want   saga.StepState
 	}{
 		"parked step": {state: saga.Running, dir: saga.Do, want: saga.Ready},
-		"in doubt":    {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.InDoubt = true }, want: saga.Ready},
+		"in doubt":    {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Doubt = saga.AttemptInDoubt }, want: saga.Ready},
 		"resolved during compensation": {state: saga.Compensating, dir: saga.Do, change: func(t *saga.Step) {
-			t.InDoubt = true
+			t.Doubt = saga.AttemptInDoubt
 		}, want: saga.Resolving},
 		"late step of a completed saga": {state: saga.Completed, dir: saga.Do, want: saga.Ready},
 		"undo step":                     {state: saga.Compensating, dir: saga.Undo, want: saga.Ready},
@@ -50,17 +50,19 @@ func TestRetry(t *testing.T) {
 			err: saga.ErrSuperseded, want: saga.Parked},
 		"in doubt, not idempotent": {state: saga.Running, dir: saga.Do,
 			change: func(t *saga.Step) {
-				t.InDoubt = true
+				t.Doubt = saga.AttemptInDoubt
 				t.Rules = notIdempotent
 			}, err: saga.ErrUnresolved, want: saga.Parked},
 		"undo in doubt, not idempotent": {state: saga.Compensating, dir: saga.Undo,
 			change: func(t *saga.Step) {
-				t.InDoubt = true
+				t.Doubt = saga.AttemptInDoubt
 				t.Rules = notIdempotent
 			}, err: saga.ErrUnresolved, want: saga.Parked},
-		"unmatched": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Response.Kind = saga.Unmatched }, want: saga.Ready},
+		"provisional response": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) {
+			t.Response.Kind = saga.Provisional
+		}, want: saga.Ready},
 		"idempotency key expired": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) {
-			t.InDoubt = true
+			t.Doubt = saga.AttemptInDoubt
 			t.FirstSent = early
 			t.Rules = &saga.Rules{Idempotency: saga.SameResponse, Window: time.Microsecond}
 		}, err: saga.ErrUnresolved, want: saga.Parked},
@@ -86,7 +88,7 @@ func TestRetry(t *testing.T) {
 			}
 			require.NoError(t, err)
 			require.Zero(t, step.Attempt, "the attempt count is reset")
-			if step.InDoubt { // the timeout starts immediately
+			if step.InDoubt() { // the timeout starts immediately
 				require.Equal(t, overdue, step.FirstAttempt, "the retry timeout is reset")
 			} else {
 				require.Zero(t, step.FirstAttempt, "the retry timeout is reset")
@@ -229,7 +231,7 @@ func TestClaim_RespectsDueTimeAndLease(t *testing.T) {
 	require.ErrorIs(t, err, saga.ErrNotClaimable, "the attempt is in flight")
 	require.ErrorIs(t, w.agg.Expire(saga.Env{Now: lease - 1}, eventID(0), "A", saga.Do), saga.ErrFenced, "the lease has not expired")
 	require.NoError(t, w.agg.Expire(saga.Env{Now: lease}, eventID(0), "A", saga.Do))
-	require.True(t, step.InDoubt)
+	require.True(t, step.InDoubt())
 	require.ErrorIs(t, w.agg.Expire(saga.Env{Now: lease}, eventID(0), "A", saga.Do), saga.ErrFenced)
 	_, err = w.agg.Claim(saga.Env{Now: lease}, eventID(1), "A", saga.Do, "w", lease)
 	require.ErrorIs(t, err, saga.ErrNoStep)
@@ -287,11 +289,11 @@ func skipStep(a *saga.Aggregate, dir saga.Direction) error {
 
 func TestResolve_OperatorActions(t *testing.T) {
 	t.Parallel()
-	inDoubt := func(t *saga.Step) { t.InDoubt = true }
+	inDoubt := func(t *saga.Step) { t.Doubt = saga.AttemptInDoubt }
 	in := func(s saga.StepState) func(*saga.Step) {
 		return func(t *saga.Step) {
 			t.State = s
-			t.InDoubt = true
+			t.Doubt = saga.AttemptInDoubt
 		}
 	}
 	for name, c := range map[string]struct {
@@ -325,7 +327,7 @@ func TestResolve_OperatorActions(t *testing.T) {
 		"undo not happened":          {resolveNotHappened, saga.Compensating, saga.Undo, inDoubt, nil, saga.Ready, ""},
 		"not happened, not in doubt": {resolveNotHappened, saga.Running, saga.Do, nil, saga.ErrNotInDoubt, saga.Parked, ""},
 		"not happened, superseded": {resolveNotHappened, saga.Running, saga.Do, func(t *saga.Step) {
-			t.InDoubt = true
+			t.Doubt = saga.AttemptInDoubt
 			t.Superseded = true
 		},
 			nil, saga.Parked, ""},
@@ -348,7 +350,7 @@ func TestResolve_OperatorActions(t *testing.T) {
 			require.Equal(t, c.step, step.State)
 			require.Equal(t, c.wantText, step.Resolution)
 			if c.err == nil {
-				require.False(t, step.InDoubt)
+				require.False(t, step.InDoubt())
 			}
 		})
 	}

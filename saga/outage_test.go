@@ -60,6 +60,6 @@ func TestG03_MisconfiguredCallStaysInDoubt(t *testing.T) {
 		result := saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "status 303", InDoubt: c.inDoubt}
 		require.NoError(t, a.Record(saga.Env{Now: early}, a.Sagas[0].ID, step.Dest, saga.Do, step.Epoch, result))
 		require.Equal(t, c.want, step.State, "%+v", c)
-		require.Equal(t, c.inDoubt, step.InDoubt)
+		require.Equal(t, c.inDoubt, step.InDoubt())
 	}
 }

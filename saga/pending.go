@@ -176,14 +176,14 @@ func (s *Saga) blocksLaterEvents() bool {
 	return s.State == Failing || s.State == Compensating && !s.isUndoneExcept(s.UndoesLater)
 }
 
-// abandonPending abandons the steps that would be undone later, but have no undo. They keep InDoubt, because
+// abandonPending abandons the steps that would be undone later, but have no undo. They stay in doubt, because
 // they may still succeed.
 func (s *Saga) abandonPending() bool {
 	changed := false
 	for _, t := range s.Steps {
 		if s.UndoesLater(t) && t.Rules.UndoNone && t.State != Calling {
 			t.finish(Abandoned, "was pending, and has no undo")
-			t.InDoubt = true
+			t.Doubt = AttemptInDoubt
 			changed = true
 		}
 	}

@@ -45,7 +45,7 @@ func (w *world) before() {
 			if s.State == saga.Running && t.Dir == saga.Do && t.Rules.ParkRejections && (isRejected(t) || lacksCreate) {
 				was.debts |= inDoubtBit(t)
 			}
-			if t.InDoubt {
+			if t.InDoubt() {
 				was.inDoubt |= inDoubtBit(t)
 			}
 		}
@@ -79,7 +79,7 @@ func (w *world) checkAction(m action) (requested uint8) {
 			if (t.State == saga.Ready || t.State == saga.Resolving) && t.Due == 0 {
 				w.violate("G9: %s %s is %s and never due", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
 			}
-			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip &&
+			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt() && m.kind != actRecord && m.kind != actSkip &&
 				m.kind != actNotFound && m.kind != actReclassify && m.kind != actReclassifyAsRetry &&
 				m.kind != actDeliver && m.kind != actStillPending && !m.resolves(e, t) && !t.UndoByKey &&
 				!(w.b.resends > 0 && t.State == saga.Succeeded) {

@@ -9,7 +9,8 @@ package saga
 type ReasonCode string
 
 const (
-	// ReasonUndoneByRedo marks a successful undo that [Aggregate.Redo] requested.
+	// ReasonUndoneByRedo marks a successful undo that [Aggregate.Redo] requested. CodeArg is
+	// ReasonCompletedManually if an operator carried it out.
 	ReasonUndoneByRedo ReasonCode = "undone_by_redo"
 	// ReasonCompletedManually marks a success that an operator brought about outside Ebb.
 	ReasonCompletedManually ReasonCode = "completed_manually"
@@ -67,7 +68,7 @@ const (
 	ReasonEventTooLarge ReasonCode = "event_too_large"
 	// ReasonUnauthorized means that the destination responded with status 401 or 403.
 	ReasonUnauthorized ReasonCode = "unauthorized"
-	// ReasonUnmatched means that the destination's response matched no result rule.
+	// ReasonUnmatched means that the destination's response matched no result rule; see [Step.Unmatched].
 	ReasonUnmatched ReasonCode = "unmatched"
 	// ReasonHTTPStatus covers all other complete but unsuccessful HTTP responses.
 	ReasonHTTPStatus ReasonCode = "http_status"
@@ -137,4 +138,17 @@ func (t *Step) setReasonFrom(r Result) {
 
 func (t *Step) markUndoneByRedo() {
 	t.setReasonFrom(Result{Code: ReasonUndoneByRedo, Reason: "undone for a redo"})
+}
+
+// markCompletedManually records that the step's success is an operator's work rather than that of its request.
+func (t *Step) markCompletedManually() {
+	if t.Code == ReasonUndoneByRedo { // a restore depends on that code
+		t.CodeArg = string(ReasonCompletedManually)
+		return
+	}
+	t.Code = ReasonCompletedManually
+}
+
+func (t *Step) completedManually() bool {
+	return t.Code == ReasonCompletedManually || t.Code == ReasonUndoneByRedo && t.CodeArg == string(ReasonCompletedManually)
 }

@@ -49,13 +49,13 @@ func TestRestore_ReplacesReasonOfParkedStep(t *testing.T) {
 	s.State = saga.Running
 	step.State = saga.Parked
 	step.Seq = 0
-	step.Response.Kind = saga.Unmatched
+	step.Response.Kind = saga.Provisional
 	step.Reason = "status 400"
 	a.Restore(env, saga.PublishedHistory{Lost: saga.LostPeriod{From: env.Now, Until: env.Now}})
 	require.Equal(t, saga.Parked, step.State)
 	require.Contains(t, step.Reason, "in doubt")
 	require.Contains(t, s.Attention, "in doubt")
-	require.Equal(t, saga.UnmatchedRepeat, step.Response.Kind, "reclassifying it as a rejection must not clear the doubt")
+	require.Equal(t, saga.ProvisionalRepeat, step.Response.Kind, "reclassifying it as a rejection must not clear the doubt")
 }
 
 // The Reason of a parked step decorates the destination's, which must come back unchanged.

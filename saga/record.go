@@ -150,13 +150,11 @@ func (t *Step) finish(st StepState, outcome string) {
 	t.setReason("")
 	t.Failure = Failure{}
 	t.release()
-	t.InDoubt = false
+	t.Doubt = NoDoubt
 	t.Superseded = false
 	t.ParkRejection = false
 	t.Response = StoredResponse{}
 	t.Abort = 0
-	t.PriorSuccess = false
-	t.ResendInDoubt = false
 	t.Due = 0
 	t.ExpectBy = 0
 }
@@ -167,9 +165,9 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
 	t.Failure = r.failure()
-	// An unmatched repeat is in doubt already. It does not set ResendInDoubt, because it may yet
+	// An unmatched repeat is in doubt already. It does not lead to ResendInDoubt, because it may yet
 	// prove to be the rejection of a resend.
-	addsDoubt := r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && !t.InDoubt
+	addsDoubt := r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && !t.InDoubt()
 	if addsDoubt {
 		t.setInDoubt()
 	}
@@ -220,10 +218,10 @@ func (t *Step) resolve(env Env, r Result) {
 }
 
 // handleLookupResult handles a lookup that did not report success. Only a definitive result clears
-// InDoubt: a rejection or "not found" once no attempt can still take effect.
+// the doubt: a rejection or "not found" once no attempt can still take effect.
 func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	t.release()
-	if !t.unmatched() || r.Outcome == OutcomePending {
+	if !t.Unmatched() || r.Outcome == OutcomePending {
 		t.setReasonFrom(r)
 	}
 	if t.Pending() || r.Outcome == OutcomePending || r.Outcome == OutcomeRejected { // other lookups leave the cause of the doubt
@@ -236,9 +234,11 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		a.handlePending(env, s, t, r)
 		a.emitPending(env, s, t)
 	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && !r.InDoubt:
-		t.PriorSuccess = t.PriorSuccess && t.Pending() // a poll is only about the resend
+		if !t.Pending() { // a lookup also covers a prior success, but a poll is only about the resend
+			t.Doubt = NoDoubt
+		}
 		a.reject(env, s, t, r.Outcome, r.Reason)
-	case r.Outcome == OutcomeParked && t.unmatched():
+	case r.Outcome == OutcomeParked && t.Unmatched():
 		t.parkUnmatched(r.Reason)
 	case r.Outcome == OutcomeParked:
 		t.park(ReasonUnresolved, "in doubt, and the result cannot be queried: "+r.Reason)
@@ -260,9 +260,9 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 // that fails, because the next one may find the effect.
 func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
 	caughtUp := env.Now >= t.SentUntil.Add(UnprovenFactor*t.Rules.ConsistencyDelayFor(t.Dir)) && !r.Outage
-	mayResend := t.deduplicated(env) && !t.exhausted() && !t.unmatched() && (t.Dir == Undo || !s.State.BeingCompensated())
+	mayResend := t.deduplicated(env) && !t.exhausted() && !t.Unmatched() && (t.Dir == Undo || !s.State.BeingCompensated())
 	switch {
-	case t.unmatched() && (r.Unmatched || caughtUp && r.Outcome == OutcomeNotFound || t.maxElapsedExceeded(env)):
+	case t.Unmatched() && (r.Unmatched || caughtUp && r.Outcome == OutcomeNotFound || t.maxElapsedExceeded(env)):
 		t.parkUnmatched("the lookup is inconclusive")
 	case t.maxElapsedExceeded(env):
 		t.park(ReasonUnresolved, "in doubt, and the lookup is inconclusive: "+r.Reason)
@@ -298,17 +298,16 @@ func (s *Saga) mayHaveResent(t *Step) bool { return s.LostUntil != 0 && t.SentUn
 // handleNotFound retries or gives up on a step that is known not to have taken effect. An unmatched
 // step keeps its response, so that a new rule can still classify it.
 func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
-	t.PriorSuccess = false
-	t.clearDoubt()
-	if !t.unmatched() {
+	t.Doubt = NoDoubt // even a prior success is gone
+	if !t.Unmatched() {
 		t.Response = StoredResponse{}
 	}
 	switch {
 	case t.Dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "not found at the destination")
-	case t.unmatched() && t.optional():
+	case t.Unmatched() && t.optional():
 		a.reject(env, s, t, OutcomeUnmatched, t.Reason+"; not found at the destination")
-	case t.unmatched():
+	case t.Unmatched():
 		t.parkUnmatched("not found at the destination")
 	case !t.exhausted():
 		a.scheduleRetry(env, s, t, 0)
@@ -330,7 +329,7 @@ func (t *Step) exhaustedReason(lastResult string) string {
 // parkOrAbandon parks a step. During compensation, it instead abandons a do step that is not in
 // doubt.
 func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
-	if t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt {
+	if t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt() {
 		t.finish(Abandoned, r.Reason)
 		return
 	}
@@ -342,7 +341,7 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 // request succeeded.
 func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 	switch {
-	case !t.InDoubt || t.replaysResponse():
+	case !t.InDoubt() || t.replaysResponse():
 		return false
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
@@ -366,11 +365,11 @@ func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reas
 // retries.
 func (a *Aggregate) handleNotProcessed(env Env, s *Saga, t *Step, r Result) {
 	switch {
-	case t.InDoubt && !t.Rules.canResend(t.Dir): // a reclassified response says nothing about other attempts
+	case t.InDoubt() && !t.Rules.canResend(t.Dir): // a reclassified response says nothing about other attempts
 		a.handleUnknown(env, s, t, r)
 	case r.Outcome == OutcomeMisconfigured && r.Healthy:
 		a.parkOrAbandon(s, t, Result{Code: ReasonMisconfigured, Reason: "misconfigured, although other sagas succeed: " + r.Reason})
-	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
+	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt():
 		t.finish(Abandoned, "not processed: "+r.Reason)
 	default:
 		t.Outage = true

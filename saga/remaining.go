@@ -26,7 +26,7 @@ func (s *Saga) skipLeavesEffect(t *Step) bool {
 	if t.Dir == Undo {
 		return !s.isForward()
 	}
-	return (t.InDoubt || t.Conflict == ConflictOpen) && !t.Rules.UndoNone
+	return (t.InDoubt() || t.Conflict == ConflictOpen) && !t.Rules.UndoNone
 }
 
 // republish publishes the outcome of a finished saga again, after its remaining effects have

@@ -16,8 +16,8 @@ func TestSkipLeavesEffect(t *testing.T) {
 		"undo":                      {Compensating, Step{Dir: Undo, Rules: &Rules{}}, true},
 		"undo of a redo":            {Completed, Step{Dir: Undo, Rules: &Rules{}}, false},
 		"call without effect":       {Running, Step{Dir: Do, Rules: &Rules{}}, false},
-		"call in doubt":             {Running, Step{Dir: Do, InDoubt: true, Rules: &Rules{}}, true},
-		"call in doubt, undo: none": {Running, Step{Dir: Do, InDoubt: true, Rules: &Rules{UndoNone: true}}, false},
+		"call in doubt":             {Running, Step{Dir: Do, Doubt: AttemptInDoubt, Rules: &Rules{}}, true},
+		"call in doubt, undo: none": {Running, Step{Dir: Do, Doubt: AttemptInDoubt, Rules: &Rules{UndoNone: true}}, false},
 		"call with a late success":  {Running, Step{Dir: Do, Conflict: ConflictOpen, Rules: &Rules{}}, true},
 	} {
 		s := Saga{State: c.state}

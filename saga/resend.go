@@ -2,7 +2,7 @@ package saga
 
 import "errors"
 
-// Errors returned by Again and Redo.
+// Errors returned by Resend and Redo.
 var (
 	// ErrNotSucceeded is returned for a step that has not succeeded or is being undone. Redo also
 	// returns it if the saga is not completed.
@@ -32,8 +32,7 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 		return ErrUnresolved
 	}
 	t.reopen(env)
-	t.PriorSuccess = true
-	t.InDoubt = true
+	t.Doubt = SuccessInDoubt
 	if t.Rules.HasLookup(dir) {
 		t.State = Resolving
 	}
@@ -123,29 +122,16 @@ func (t *Step) isResent() bool { return t.Dir == Do && t.Seq != 0 }
 
 // hasKnownSuccess reports whether t is a resent step whose only possible effect is the success that
 // was recorded before, so that the stored undo request still covers it. A resend with a pending or
-// unmatched response may have replaced a lost effect with another one.
+// provisional response may have replaced a lost effect with another one.
 func (t *Step) hasKnownSuccess() bool {
-	return t.Dir == Do && t.PriorSuccess && !t.ResendInDoubt && t.Response.Kind == 0
-}
-
-// setInDoubt records that an attempt may have had an effect, which no stored undo request covers.
-func (t *Step) setInDoubt() {
-	t.InDoubt = true
-	t.ResendInDoubt = t.PriorSuccess
-}
-
-// clearDoubt records that no attempt of an unfinished step has had an effect. That says nothing about
-// a prior success, so a resent step stays in doubt and cannot end as if it had no effect.
-func (t *Step) clearDoubt() {
-	t.InDoubt = t.PriorSuccess
-	t.ResendInDoubt = false
+	return t.Dir == Do && t.Doubt == SuccessInDoubt && t.Response.Kind == 0
 }
 
 // resendWouldDuplicate reports whether a claim would repeat a prior success with another credential,
 // under which the destination may not recognize its key.
 func (t *Step) resendWouldDuplicate(env Env) bool {
 	changed := t.Credential != "" && t.Credential != env.Credential
-	return t.PriorSuccess && changed && !t.Pending() && !t.Rules.HasLookup(t.Dir)
+	return t.HasPriorSuccess() && changed && !t.Pending() && !t.Rules.HasLookup(t.Dir)
 }
 
 // dropResend returns a resent do step to its prior success.

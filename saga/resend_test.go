@@ -31,7 +31,7 @@ func claimAndRecord(t *testing.T, a *saga.Aggregate, env saga.Env, dir saga.Dire
 }
 
 // A response sent before the destination lost its data does not prove that the effect still exists.
-func TestAgain_IgnoresEarlierResponses(t *testing.T) {
+func TestResend_IgnoresEarlierResponses(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
 	seq := s.Steps[0].Seq
@@ -43,7 +43,7 @@ func TestAgain_IgnoresEarlierResponses(t *testing.T) {
 	require.Equal(t, seq, s.Steps[0].Seq, "undo order is unchanged")
 }
 
-func TestAgain_RejectsUnsafeResend(t *testing.T) {
+func TestResend_RejectsUnsafeResend(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]saga.Rules{
 		"not idempotent":          {},
@@ -58,7 +58,7 @@ func TestAgain_RejectsUnsafeResend(t *testing.T) {
 
 // The destination may have applied the resend, so the earlier success is undone only once a rule or
 // an operator says that it did not.
-func TestAgain_UnmatchedResendIsUndoneOnceRejected(t *testing.T) {
+func TestResend_UnmatchedResendIsUndoneOnceRejected(t *testing.T) {
 	t.Parallel()
 	for name, reject := range map[string]func(a *saga.Aggregate, env saga.Env, epoch int64) error{
 		"by a rule": func(a *saga.Aggregate, env saga.Env, epoch int64) error {
@@ -89,7 +89,7 @@ func TestAgain_UnmatchedResendIsUndoneOnceRejected(t *testing.T) {
 	}
 }
 
-func TestAgain_ThrottledResendKeepsKnownSuccess(t *testing.T) {
+func TestResend_ThrottledResendKeepsKnownSuccess(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{Idempotency: saga.Idempotent})
 	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
@@ -125,4 +125,19 @@ func TestRedo_CancelUndoesLatestSuccess(t *testing.T) {
 		saga.ErrFenced, "a response to the first undo")
 	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
 	require.Equal(t, saga.Compensated, s.State)
+}
+
+// A success that is delivered for manual work is a second effect, whatever the step's texts say.
+func TestRedo_RemembersManualUndo(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+	require.NoError(t, a.Redo(env, s.ID, saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}))
+	require.NoError(t, a.ResolveManually(env, s.ID, "A", saga.Undo, 0, "ticket 7"))
+	undo := s.Step("A", saga.Undo)
+	require.Equal(t, saga.ReasonUndoneByRedo, undo.Code)
+	undo.Resolution = ""
+
+	delivery, err := a.Deliver(env, s.ID, "A", saga.Undo, saga.Result{Outcome: saga.OutcomeSucceeded})
+	require.NoError(t, err)
+	require.Equal(t, saga.DeliveryConflict, delivery)
 }

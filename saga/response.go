@@ -13,14 +13,18 @@ type StoredResponse struct {
 type ResponseKind uint8
 
 // Response kinds. The zero value means that there is no such response.
+//
+// A response is provisional if a rule that is added later may classify it differently. That does not say whether
+// the step has stopped, which only [Step.Unmatched] does. For example, a 503 and a 422 that no rule covers are both
+// provisional, but Ebb retries after the former and stops at the latter.
 const (
-	Unmatched       ResponseKind = iota + 1 // matched no rule, and no other attempt is in doubt
-	UnmatchedRepeat                         // matched no rule, and another attempt is in doubt
-	Polled                                  // pending; Ebb polls for the result
-	Awaited                                 // pending; the result arrives only by callback
+	Provisional       ResponseKind = iota + 1 // no other attempt is in doubt
+	ProvisionalRepeat                         // another attempt is in doubt
+	Polled                                    // pending; Ebb polls for the result
+	Awaited                                   // pending; the result arrives only by callback
 )
 
-var responseKindNames = [...]string{"", "unmatched", "unmatched_repeat", "polled", "awaited"}
+var responseKindNames = [...]string{"", "provisional", "provisional_repeat", "polled", "awaited"}
 
 func (k ResponseKind) String() string { return name(responseKindNames[:], int(k)) }
 
@@ -35,13 +39,13 @@ func ParseResponseKind(s string) (ResponseKind, error) {
 
 // Reclassifiable reports whether the step has stopped at a response that newer rules may resolve.
 func (t *Step) Reclassifiable() bool {
-	stopped := t.State == Parked || t.State == Resolving && t.unmatched()
+	stopped := t.State == Parked || t.State == Resolving && t.Unmatched()
 	return stopped && t.Response.Kind != 0 && t.Response.Kind != Polled
 }
 
-// unmatched reports whether the step's latest response matched no rule and no operator has retried
+// Unmatched reports whether the step has stopped at a response that needs a rule, and no operator has retried
 // it since. Such a request is not resent automatically, because it would get the same response.
-func (t *Step) unmatched() bool { return t.Code == ReasonUnmatched }
+func (t *Step) Unmatched() bool { return t.Code == ReasonUnmatched }
 
 // parkUnmatched parks an unmatched step after its lookup. The reason still describes the response,
 // which needs a rule.
@@ -59,16 +63,16 @@ func (t *Step) keepResponse(env Env, epoch int64, r Result) {
 		t.FirstAttempt = env.Now // an earlier outage must not use up the pending timeout
 	}
 	// A resend that was only turned away must not cast doubt on the known success.
-	unmatched := r.Outcome == OutcomeUnmatched || r.Unmatched && !t.hasKnownSuccess()
+	provisional := r.Outcome == OutcomeUnmatched || r.Unmatched && !t.hasKnownSuccess()
 	switch {
 	case r.Outcome == OutcomePending && r.Callback:
 		t.Response.Kind = Awaited
 	case r.Outcome == OutcomePending:
 		t.Response.Kind = Polled
-	case unmatched && t.InDoubt:
-		t.Response.Kind = UnmatchedRepeat
-	case unmatched:
-		t.Response.Kind = Unmatched
+	case provisional && t.InDoubt():
+		t.Response.Kind = ProvisionalRepeat
+	case provisional:
+		t.Response.Kind = Provisional
 	default:
 		t.Response.Epoch = 0
 	}
@@ -104,7 +108,7 @@ func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch
 			return err
 		}
 	}
-	if t.Response.Kind == Unmatched {
+	if t.Response.Kind == Provisional {
 		t.clearDoubt() // any doubt came from this response
 	}
 	t.Attempt = 1

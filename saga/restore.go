@@ -33,7 +33,7 @@ type PublishedStep struct {
 	Reason   string
 	// Failure applies to rejected steps.
 	Failure Failure
-	// Since is the step's Since at publication. It distinguishes results before and after Again or
+	// Since is the step's Since at publication. It distinguishes results before and after Resend or
 	// Redo.
 	Since int64
 	// Redo marks an undo that Redo requested.
@@ -54,7 +54,7 @@ type RestoredStep struct {
 	Index int
 	// Step is a copy of the step right after the result was applied.
 	Step Step
-	// Resent marks the result of Again, which reuses the request of an earlier success.
+	// Resent marks the result of Resend, which reuses the request of an earlier success.
 	Resent bool
 }
 
@@ -159,7 +159,7 @@ func (a *Aggregate) advanceAfterLoss(env Env) {
 func (s *Saga) stopPivots(env Env) {
 	for _, t := range s.Steps {
 		switch {
-		case !t.isPivot() || !t.InDoubt || t.Pending() || t.State == Parked || t.State == Calling:
+		case !t.isPivot() || !t.InDoubt() || t.Pending() || t.State == Parked || t.State == Calling:
 		case t.Rules.HasLookup(Do):
 			t.State = Resolving
 			t.Due = max(t.Due, env.Now)
@@ -169,7 +169,7 @@ func (s *Saga) stopPivots(env Env) {
 	}
 }
 
-// currentResults returns the indexes of the results that Again or Redo has not invalidated.
+// currentResults returns the indexes of the results that Resend or Redo has not invalidated.
 func (a *Aggregate) currentResults(results []PublishedStep) []int {
 	var out []int
 	for i, p := range results {
@@ -304,7 +304,15 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 		s.CancelVersion = a.CancelMarker
 		s.abandonPivots()
 	}
+	// Only an operator's compensation also has neither a cause nor a cancel, and that is restored from a checkpoint.
+	s.FailedWithCreate = cause == "" && s.CancelVersion == 0 && a.followsFailedCreate(s)
 	a.startFailing(env, s, Step{Dest: cause}, 0, reason)
+}
+
+// followsFailedCreate reports whether the create of s has been compensated other than by a cancel.
+func (a *Aggregate) followsFailedCreate(s *Saga) bool {
+	reason, cancel := a.cancellationByCreate(s)
+	return reason != "" && cancel == 0
 }
 
 // abandonPivots closes the open pivots of a saga that a cancel is known to have compensated. It would have
@@ -363,7 +371,7 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
 		if t.State.Terminal() {
 			continue
 		}
-		wasInDoubt := t.InDoubt
+		wasInDoubt := t.InDoubt()
 		t.markInDoubt(lost.From, lost.Until)
 		switch {
 		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt:
@@ -391,8 +399,8 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
 // markInDoubt records that the step may have been sent in the lost period.
 func (t *Step) markInDoubt(from, until Instant) {
 	t.setInDoubt()
-	if t.Response.Kind == Unmatched {
-		t.Response.Kind = UnmatchedRepeat
+	if t.Response.Kind == Provisional {
+		t.Response.Kind = ProvisionalRepeat
 	}
 	t.SentUntil = max(t.SentUntil, until)
 	if t.FirstSent == 0 || t.FirstSent > from {
@@ -408,7 +416,7 @@ const reasonHistoryLost = "in doubt after a restore, and the request is not safe
 func (t *Step) resume(env Env) {
 	t.Due = max(t.Due, env.Now)
 	switch {
-	case !t.InDoubt, t.Dir == Undo && t.Rules.canResend(Undo), t.Dir == Do && t.Rules.canResend(Do):
+	case !t.InDoubt(), t.Dir == Undo && t.Rules.canResend(Undo), t.Dir == Do && t.Rules.canResend(Do):
 		t.State = Ready
 	case t.Rules.HasLookup(t.Dir):
 		t.State = Resolving

@@ -38,7 +38,7 @@ func (t *Step) willPark(env Env) string {
 	switch {
 	case t.State == Parked:
 		return t.Reason
-	case !t.InDoubt || t.Rules.HasLookup(t.Dir):
+	case !t.InDoubt() || t.Rules.HasLookup(t.Dir):
 		return ""
 	case !t.Rules.canResend(t.Dir):
 		return "may have been sent before the restore; the destination is not idempotent and has no lookup"
@@ -56,6 +56,9 @@ func (s *Saga) undoWillPark(env Env, t *Step) string {
 	case t.UndoMode.parkReason() != "":
 		return t.UndoMode.parkReason()
 	}
-	undo := Step{Dir: Undo, InDoubt: s.LostUntil != 0, FirstSent: s.LostFrom, Rules: t.Rules}
+	undo := Step{Dir: Undo, Rules: t.Rules}
+	if s.LostUntil != 0 {
+		undo.markInDoubt(s.LostFrom, s.LostUntil)
+	}
 	return undo.willPark(env)
 }

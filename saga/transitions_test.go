@@ -63,10 +63,13 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, inDoubt bool, 
 	} else if state.BeingCompensated() {
 		// Z is never resolved, so the saga cannot finish.
 		other.State = saga.Parked
-		other.InDoubt = true
+		other.Doubt = saga.AttemptInDoubt
 		other.Reason = "kept"
 	}
-	t := &saga.Step{Dest: "A", Dir: dir, State: saga.Calling, InDoubt: inDoubt, Attempt: attempts, Epoch: 5, Rules: r, FirstAttempt: early}
+	t := &saga.Step{Dest: "A", Dir: dir, State: saga.Calling, Attempt: attempts, Epoch: 5, Rules: r, FirstAttempt: early}
+	if inDoubt {
+		t.Doubt = saga.AttemptInDoubt
+	}
 	t.ParkRejection = state == saga.Completed
 	if dir == saga.Undo {
 		t.Seq = 2
@@ -103,7 +106,7 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 	}
 	require.NoError(t, err)
 	out := step.State.String()
-	if step.InDoubt {
+	if step.InDoubt() {
 		out += " in-doubt"
 	}
 	if step.Attempt != attempts {

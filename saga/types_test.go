@@ -123,6 +123,9 @@ func TestNames(t *testing.T) {
 		"EXPECTED": saga.Expected, "WAITING": saga.Waiting, "READY": saga.Ready, "CALLING": saga.Calling, "RESOLVING": saga.Resolving,
 		"PARKED": saga.Parked, "SUCCEEDED": saga.Succeeded, "SKIPPED": saga.Skipped, "REJECTED": saga.Rejected, "ABANDONED": saga.Abandoned,
 	})
+	names(t, saga.ParseDoubt, map[string]saga.Doubt{
+		"": saga.NoDoubt, "attempt": saga.AttemptInDoubt, "success": saga.SuccessInDoubt, "resend": saga.ResendInDoubt,
+	})
 	names(t, saga.ParseDirection, map[string]saga.Direction{"do": saga.Do, "undo": saga.Undo})
 	names(t, saga.ParseEventKind, map[string]saga.EventKind{"create": saga.Create, "change": saga.Change, "cancel": saga.Canceling})
 	names(t, saga.ParseUndoMode, map[string]saga.UndoMode{

@@ -9,7 +9,7 @@ func (a *Aggregate) abandonForUndoByKey(s *Saga) bool {
 	}
 	changed := false
 	for _, t := range s.Steps {
-		if t.Dir == Do && t.State == Parked && t.InDoubt && !t.Pending() && t.Rules.UndoByKey {
+		if t.Dir == Do && t.State == Parked && t.InDoubt() && !t.Pending() && t.Rules.UndoByKey {
 			t.finish(Abandoned, "in doubt: undone by idempotency key")
 			t.UndoByKey = true
 			t.Seq = a.nextSeq()

@@ -395,7 +395,7 @@ func (w *world) String() string {
 		}
 		for _, t := range s.Steps {
 			fmt.Fprintf(&b, "; %s %s %s", t.Dest, t.Dir, t.State)
-			if t.InDoubt {
+			if t.InDoubt() {
 				b.WriteString(" maybe")
 			}
 			if t.Seq > 0 {

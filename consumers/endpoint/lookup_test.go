@@ -102,7 +102,7 @@ func TestLookup_ParksOnlyIfRequestWasAcknowledged(t *testing.T) {
 		c := attempt(saga.Do, b.prepare(h))
 		c.LookingUp = true
 		c.InDoubt = true
-		c.Stored.Kind = saga.Unmatched
+		c.Stored.Kind = saga.Provisional
 		return h.Attempt(t.Context(), c)
 	}
 	require.Equal(t, saga.OutcomeParked, lookUp(202, nil).Result.Outcome)

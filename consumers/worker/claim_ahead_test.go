@@ -72,7 +72,7 @@ func TestG10_ReleasesWaitingClaimsOnShutdown(t *testing.T) {
 	b.awaitAllClaimed()
 	run.stop()
 	b.until(func() (bool, string) {
-		back := b.count("SELECT count(*) FROM ebb.steps WHERE state = 'READY' AND attempt = 0 AND epoch = 1 AND NOT in_doubt")
+		back := b.count("SELECT count(*) FROM ebb.steps WHERE state = 'READY' AND attempt = 0 AND epoch = 1 AND doubt = ''")
 		return back == 8, fmt.Sprintf("%d released", back)
 	})
 	b.fakeEndpoint.unblock()

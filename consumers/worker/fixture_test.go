@@ -182,7 +182,7 @@ type step struct {
 func (b *fixture) step(order int64) step {
 	b.t.Helper()
 	var s step
-	err := b.pool.QueryRow(context.Background(), `SELECT state, reason, attempt, epoch, in_doubt FROM ebb.steps
+	err := b.pool.QueryRow(context.Background(), `SELECT state, reason, attempt, epoch, doubt <> '' FROM ebb.steps
 		WHERE saga_id = $1 AND destination = $2 AND direction = 'do'`, stream.EventID(order), destination).Scan(&s.State,
 		&s.Reason, &s.Attempt, &s.Epoch, &s.Maybe)
 	require.NoError(b.t, err)

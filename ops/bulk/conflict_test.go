@@ -60,7 +60,7 @@ func TestResolve_RejectsStepsAndAcceptsLateSuccess(t *testing.T) {
 func TestResolve_AcceptsDismissedConflictOnlyOnItsOwn(t *testing.T) {
 	t.Parallel()
 	b := setupInDoubt(t, 1)
-	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET in_doubt = false, reason_code = 'rejected'")
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET doubt = '', reason_code = 'rejected'")
 	require.NoError(t, err)
 	require.Equal(t, saga.DeliveryConflict, b.deliverSuccess(1, `{"id":"TXN-9"}`))
 	require.NoError(t, b.store.DismissConflict(t.Context(), eventID(1), "billing", saga.Do, by))

@@ -37,7 +37,7 @@ func (d Decision) describeDebts(ctx context.Context, store *sagastore.Store) ([]
 		continues := after.Find(s.ID).State == saga.Running
 		for _, t := range s.Steps {
 			switch {
-			case !continues && s.IsDebt(t) && !t.InDoubt:
+			case !continues && s.IsDebt(t) && !t.InDoubt():
 				givenUp[t] = true
 				steps = append(steps, describeStep(s, t, Record, reasonDebtGivenUp))
 			case continues && waitsForAny(before, s, t, givenUp):

@@ -193,7 +193,7 @@ func TestRetry_SkipsStepWhoseOrderWasCanceledSincePreview(t *testing.T) {
 	b.read("billing", 1, 3)
 	b.loseResponses()
 	_, err := b.pool.Exec(t.Context(),
-		"UPDATE ebb.steps SET state = 'PARKED', reason_code = 'unmatched', response_kind = 'unmatched', response_epoch = epoch")
+		"UPDATE ebb.steps SET state = 'PARKED', reason_code = 'unmatched', response_kind = 'provisional', response_epoch = epoch")
 	require.NoError(t, err)
 	plan := b.preview(Selection{Action: Retry, Filter: inspect.Filter{Destination: "billing"}})
 	b.cancel(1)

@@ -56,7 +56,7 @@ func (b *bundle) charged(n int) *fakeVendor {
 
 // If a partner loses some charges, only those orders are charged again, under the same keys. A
 // later cancel refunds the new charge.
-func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
+func TestResend_RepeatsOnlyLostCharges(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.repeatsResponses()
@@ -176,7 +176,7 @@ func TestRedo_PlanWarnsAboutCallsWithoutUndo(t *testing.T) {
 }
 
 // A restore would lose calls that were made while nothing was streaming to Kafka.
-func TestAgain_WaitsForChangeStream(t *testing.T) {
+func TestResend_WaitsForChangeStream(t *testing.T) {
 	t.Parallel()
 	for name, sql := range map[string]string{
 		"inactive slot": "SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput')",

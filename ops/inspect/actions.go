@@ -180,7 +180,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 		err = nil
 	}
 	add(Retry, suggest.Retry(s.ID.String(), t.Dest), err)
-	if t.InDoubt || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
+	if t.InDoubt() || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
 		add(Happened, resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
 		add(NotHappened, resolve(suggest.NotHappened), a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}
@@ -192,11 +192,11 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	}
 	// A superseded event is probably obsolete. A step can never be sent if its event is oversized or a
 	// response that it reads is missing.
-	if (t.Superseded || t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse) && !t.InDoubt {
+	if (t.Superseded || t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse) && !t.InDoubt() {
 		slices.Reverse(out)
 	}
 	return out
 }
 
 // isReclassifiable reports whether a retry applies the latest result rules to the step's stored response.
-func isReclassifiable(t *saga.Step) bool { return t.Reclassifiable() && t.Code == saga.ReasonUnmatched }
+func isReclassifiable(t *saga.Step) bool { return t.Reclassifiable() && t.Unmatched() }

@@ -89,7 +89,7 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 	}
 	retry := best.Command + retryHint(step) + x.dropResendHint(t)
 	switch {
-	case step.Code == saga.ReasonUnmatched && !t.InDoubt:
+	case step.Unmatched() && !t.InDoubt:
 		return retry + ", or fixing the request"
 	case step.Pending() && x.command(t, Rejected) != "":
 		return retry + "; if " + t.Destination + " declined it: `" + x.command(t, Rejected) + "`"
@@ -145,7 +145,7 @@ func (x *explainer) abandonCommand(t sagastore.StepView) string {
 // success, or "" if the resend may have had an effect of its own.
 func (x *explainer) dropResendHint(t sagastore.StepView) string {
 	skip := x.command(t, Skip)
-	if skip == "" || !x.storedStep(t).PriorSuccess {
+	if skip == "" || !x.storedStep(t).HasPriorSuccess() {
 		return ""
 	}
 	return "; to keep the result from before the resend: `" + skip + "`"

@@ -25,7 +25,7 @@ LEFT JOIN ebb.steps own ON (own.saga_id, own.destination, own.direction) = (s.id
 WHERE s.kind = 'create' AND NOT EXISTS (
 	SELECT FROM ebb.sagas o JOIN ebb.steps t ON t.saga_id = o.id
 	WHERE ` + sameAggregate + ` AND o.aggregate_version > s.aggregate_version
-		AND (t.state IN ('SUCCEEDED', 'CALLING') OR t.in_doubt OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `')
+		AND (t.state IN ('SUCCEEDED', 'CALLING') OR t.doubt <> '' OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `')
 		AND NOT EXISTS (SELECT FROM ebb.sagas n WHERE (n.aggregate_type, n.aggregate_id) = (s.aggregate_type, s.aggregate_id)
 			AND n.kind = 'create' AND n.aggregate_version > s.aggregate_version AND n.aggregate_version <= o.aggregate_version)
 ) AND NOT EXISTS (

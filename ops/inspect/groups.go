@@ -22,7 +22,7 @@ const doubtThreshold = "1 min"
 // one branch per partial index.
 const doubtStepsSQL = `SELECT * FROM (
 	SELECT * FROM ebb.steps WHERE state IN ('READY', 'RESOLVING') UNION ALL SELECT * FROM ebb.steps WHERE state = 'CALLING'
-) t WHERE in_doubt AND response_kind NOT IN ('polled', 'awaited')
+) t WHERE doubt <> '' AND response_kind NOT IN ('polled', 'awaited')
 	AND first_attempt_at < statement_timestamp() - interval '` + doubtThreshold + `'`
 
 // WholeEventSQL is saga.ReasonCode.ParksWholeEvent for the step t.
@@ -41,7 +41,7 @@ const groupsSQL = `WITH problems AS ( -- one branch per partial index
 )
 SELECT t.kind, s.aggregate_type, CASE WHEN ` + WholeEventSQL + ` THEN '' ELSE t.destination END,
 	t.direction, ` + codeSQL + `, ` + errorSQL + `, min(t.since),
-	(array_agg(t.saga_id ORDER BY t.in_doubt DESC, t.since))[1], min(t.next_attempt_at) FILTER (WHERE t.state IN ('READY', 'RESOLVING'))
+	(array_agg(t.saga_id ORDER BY t.doubt <> '' DESC, t.since))[1], min(t.next_attempt_at) FILTER (WHERE t.state IN ('READY', 'RESOLVING'))
 FROM problems t JOIN ebb.sagas s ON s.id = t.saga_id GROUP BY 1, 2, 3, 4, 5, 6
 UNION ALL
 SELECT '` + string(Decision) + `', aggregate_type, '', '', '` + string(CodeAfterPivot) + `', '', min(updated_at),

@@ -95,7 +95,7 @@ func TestReadWork_GroupsOrdersByError(t *testing.T) {
 	in.saga("held-2", 1, failedWith("held", 422, "retired"))
 	in.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('pay', true, 'too many')")
 	in.saga("late", 1, "reason_code = 'superseded'")
-	in.saga("callback", 1, "state = 'RESOLVING', in_doubt = true, response_kind = 'awaited', "+
+	in.saga("callback", 1, "state = 'RESOLVING', doubt = 'attempt', response_kind = 'awaited', "+
 		"first_attempt_at = now() - interval '1 h', next_attempt_at = now() + interval '1 h'")
 	for i := range 8 {
 		in.saga(fmt.Sprint("other-", i), 1, failedWith("rejected", 409, fmt.Sprint("error", i)))

@@ -120,7 +120,7 @@ func (w stepWords) retry() (title, description string) {
 		return "Send the " + w.noun(), "Ebb sends it although the earlier steps are undone. It stops again if it needs one of their responses."
 	case t.Code == saga.ReasonMissingResponse:
 		return title, "Ebb uses the latest destination file and earlier responses. It stops again if the response is still missing."
-	case t.NeedsNewKey() && t.Code != saga.ReasonUnmatched:
+	case t.NeedsNewKey() && !t.Unmatched():
 		return title, fix + " The retry has a new idempotency key."
 	case t.Pending():
 		return "Keep waiting", "Ebb waits for the result from " + t.Dest + " again. It does not resend the request."
@@ -134,7 +134,7 @@ func (w stepWords) retry() (title, description string) {
 
 func (w stepWords) afterNotHappened() string {
 	switch t := w.step; {
-	case t.PriorSuccess:
+	case t.HasPriorSuccess():
 		return "This applies only to the resend, and the earlier success stays recorded."
 	case t.Dir == saga.Undo && t.Response.Kind != 0:
 		return "You can then retry it with the latest destination file and a new idempotency key."
@@ -158,7 +158,7 @@ func (w stepWords) afterSkip() string {
 		return "Ebb continues without it. What " + t.Dest + " " + w.labels.Effect + " stays " + w.labels.Effect + "."
 	case t.Dir == saga.Undo:
 		return "Ebb continues without it, so " + t.Dest + " stays in effect."
-	case t.InDoubt:
+	case t.InDoubt():
 		return "Ebb continues without knowing the result, so " + t.Dest + " may stay in effect."
 	default:
 		return "Ebb continues without calling " + t.Dest + "."

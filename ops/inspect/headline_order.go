@@ -227,7 +227,7 @@ func undoTrigger(title string, v sagastore.SagaView) wording.Headline {
 		h.Detail = "Canceled by an operator"
 	case v.CancelVersion != 0:
 		h.Detail = "Canceled by your service"
-	case v.Reason == saga.CreateCompensated:
+	case v.FailedWithCreate:
 		h.Detail = "The event that it builds on was undone"
 	default:
 		h.Detail = "An operator requested the undo"

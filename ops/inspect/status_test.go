@@ -68,8 +68,8 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 	exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,
 		state, revision, lock_key, topic, partition, record_offset)
 		VALUES ($1, 'OrderCreated', 'create', 'order', '7', 1, 'RUNNING', 1, 1, 't', 0, 0)`, id)
-	exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, in_doubt, failure_code, first_attempt_at)
-		VALUES ($1, 'billing', 'do', 0, 'CALLING', 1, true, 'interrupted', now())`, id)
+	exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, doubt, failure_code, first_attempt_at)
+		VALUES ($1, 'billing', 'do', 0, 'CALLING', 1, 'attempt', 'interrupted', now())`, id)
 	require.Empty(t, inDoubt(), "a resend may still resolve it")
 
 	exec("UPDATE ebb.steps SET first_attempt_at = now() - interval '2 min'")

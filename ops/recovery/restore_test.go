@@ -132,7 +132,7 @@ func (b *testBundle) finish() []string {
 	// An unmatched response to a resend proves nothing about a call that was lost in the restore, so an
 	// operator must confirm that it had no effect.
 	if b.results["billing do v1"] == (saga.Result{Outcome: saga.OutcomeUnmatched}) &&
-		len(b.query("SELECT destination FROM ebb.steps WHERE state = 'PARKED' AND in_doubt")) > 0 {
+		len(b.query("SELECT destination FROM ebb.steps WHERE state = 'PARKED' AND doubt <> ''")) > 0 {
 		require.NoError(b.t, b.operate("not-happened", saga.Do))
 		b.drain()
 	}

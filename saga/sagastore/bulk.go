@@ -72,7 +72,7 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by
 var ErrVersionUnchanged = errors.New("destination file has not changed, so the request would be the same")
 
 // ResendAll is like RetryAll but resends succeeded steps that their destinations may have lost.
-// Errors from saga.Aggregate.Again are reported in the results.
+// Errors from saga.Aggregate.Resend are reported in the results.
 func (s *Store) ResendAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
 	return s.releaseAll(ctx, "resend", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		return a.Resend(u.env, p.Saga, p.Dest, p.Dir)
@@ -140,7 +140,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 			if result.Err == nil {
 				t := step(l.agg, p.Saga, p.Dest, p.Dir)
 				result.State = t.State
-				result.InDoubt = t.InDoubt
+				result.InDoubt = t.InDoubt()
 				result.ExtraCreate = l.agg.Find(p.Saga).Kind == saga.ExtraCreate
 				result.Undo = u.renderedUndo
 				done.add(action+" "+p.Dest+" "+p.Dir.String(), p.Saga, before, snapshot(l.agg, p.Saga))

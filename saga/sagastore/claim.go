@@ -93,7 +93,7 @@ type Claimed struct {
 	Aborting bool
 	// Credential is the ClaimRequest's. The request must not be sent with another credential.
 	Credential string
-	// Stored refers to the step's pending or unmatched response. See Store.StoredResponse.
+	// Stored refers to the step's pending or provisional response. See Store.StoredResponse.
 	Stored saga.StoredResponse
 	// Deadline is the monotonic time by which the first byte must be sent. It is set by the process
 	// that makes the call.
@@ -302,7 +302,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		return
 	}
 	claimed := Claimed{
-		Saga: c.saga, Aggregate: c.key, Dest: req.Destination, Dir: req.Direction, Epoch: epoch, Attempt: t.Attempt, InDoubt: t.InDoubt,
+		Saga: c.saga, Aggregate: c.key, Dest: req.Destination, Dir: req.Direction, Epoch: epoch, Attempt: t.Attempt, InDoubt: t.InDoubt(),
 		LookingUp: t.LookingUp, SinceSent: time.Duration(u.env.Now-t.SentUntil) * time.Microsecond, SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
 		Credential: req.Credential, LatestVersion: u.store.catalog.latestFile(t.Dest), Successor: u.store.catalog.successor(t.Dest),

@@ -52,7 +52,7 @@ type request struct {
 func (r *request) supersededFor(t *saga.Step) bool {
 	// A step adopts a version only if its old request had no effect, so doubt from a later restore
 	// is about the new request. A success that is being resent keeps its request.
-	resending := t.InDoubt && t.Seq != 0
+	resending := t.InDoubt() && t.Seq != 0
 	return r.version != t.SpecVersion && !resending || r.since < t.Since && t.Seq == 0
 }
 

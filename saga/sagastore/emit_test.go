@@ -10,7 +10,8 @@ import (
 
 func TestSagaEvent_ReportsUnknownResult(t *testing.T) {
 	t.Parallel()
-	completed := saga.Saga{State: saga.Completed, Steps: []*saga.Step{{Dest: "sms", Dir: saga.Do, State: saga.Abandoned, InDoubt: true}}}
+	abandoned := &saga.Step{Dest: "sms", Dir: saga.Do, State: saga.Abandoned, Doubt: saga.AttemptInDoubt}
+	completed := saga.Saga{State: saga.Completed, Steps: []*saga.Step{abandoned}}
 	got := sagaEvent(Key{Type: "order", ID: "7"}, saga.Emission{Kind: saga.SagaCompleted, Saga: completed})
 	require.Equal(t, "UNKNOWN", got.Destinations[0].State)
 }

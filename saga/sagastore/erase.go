@@ -47,8 +47,13 @@ func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
 // the aggregate's lock and have checked that its sagas have finished.
 func QueueErase(b *pgx.Batch, e Erasure) {
 	b.Queue(eraseCopiesSQL, e.Type, e.ID, e.Events)
-	keptCodes := []string{string(saga.ReasonEffectRemains), string(saga.ReasonRepeated)}
-	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateCompensated, keptCodes)
+	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, keptCodes)
+}
+
+// keptCodes lists the codes of finished steps that an erasure keeps, because outcomes and transitions depend on them.
+// Their arguments are constants, which hold no data.
+var keptCodes = []string{
+	string(saga.ReasonEffectRemains), string(saga.ReasonRepeated), string(saga.ReasonCompletedManually), string(saga.ReasonUndoneByRedo),
 }
 
 // QueueErasureAudit queues the journal entry and the audit entry for an erasure.
@@ -112,16 +117,16 @@ const (
 )`
 
 	// Unfinished sagas and steps occur only when a recovery repeats the erasure. They keep the reason
-	// why they are waiting. The reason $5 holds no data, and tells a rejection from a cancel. The
-	// codes $6 decide what the outcome reports.
+	// why they are waiting. $5 is keptCodes.
 	eraseInPlaceSQL = erasedEventsSQL + `, events AS (
 	UPDATE ebb.events e SET payload = NULL, body = NULL, digest = NULL, customer = NULL, search = NULL, traceparent = ''
 	FROM gone WHERE e.id = gone.id
 ), sagas AS (
-	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED') AND s.reason <> $5
+	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED')
 ), steps AS (
-	UPDATE ebb.steps t SET reason = '', reason_arg = '', failure_name = '', undo_mode = replace(undo_mode, 'pinned', 'erased'),
-		reason_code = CASE WHEN t.reason_code = ANY ($6::text[]) THEN t.reason_code ELSE '' END
+	UPDATE ebb.steps t SET reason = '', failure_name = '', undo_mode = replace(undo_mode, 'pinned', 'erased'),
+		reason_code = CASE WHEN t.reason_code = ANY ($5::text[]) THEN t.reason_code ELSE '' END,
+		reason_arg = CASE WHEN t.reason_code = ANY ($5::text[]) THEN t.reason_arg ELSE '' END
 	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')
 ), markers AS (
 	UPDATE ebb.cancel_markers SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2

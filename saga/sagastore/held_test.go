@@ -130,7 +130,7 @@ func TestHeld_ReleaseAfterRestoreIsInDoubt(t *testing.T) {
 
 // inDoubt returns the aggregate ID and direction of each step that is in doubt.
 func (h *hotel) inDoubt() []string {
-	return h.texts(`SELECT aggregate_id || ' ' || direction FROM ebb.steps JOIN ebb.sagas ON id = saga_id WHERE in_doubt ORDER BY id`)
+	return h.texts(`SELECT aggregate_id || ' ' || direction FROM ebb.steps JOIN ebb.sagas ON id = saga_id WHERE doubt <> '' ORDER BY id`)
 }
 
 func TestLostPeriod_StartsItsEventsInDoubt(t *testing.T) {

@@ -79,14 +79,14 @@ const (
 
 	sagaColumns = `s.aggregate_type, s.aggregate_id, s.id, s.event_type, s.kind, s.aggregate_version, s.state, s.revision,
 	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.pending_decision, s.pending_cancel_version,
-	s.lost_from, s.lost_until, s.timed_out`
+	s.lost_from, s.lost_until, s.timed_out, s.failed_with_create`
 
-	stepColumns = `t.destination, t.direction, t.state, t.in_doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
+	stepColumns = `t.destination, t.direction, t.state, t.doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
 	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch,
 	t.superseded, t.response_kind, t.response_epoch, t.conflict, t.outage, t.undo_mode, t.resolution, t.reason,
 	t.reason_code, t.reason_arg, t.failure_code, t.failure_status, t.failure_name,
 	t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection,
-	t.expired_leases, t.credential, t.prior_success, t.resend_in_doubt, t.abort, t.plan_position`
+	t.expired_leases, t.credential, t.abort, t.plan_position`
 
 	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
 	fullLoadSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
@@ -317,7 +317,7 @@ func (l *load) collect(rows pgx.Rows) error {
 // Column indexes of the saga ID and the first step column; see sagaColumns.
 const (
 	sagaIDColumn    = 2
-	firstStepColumn = 18
+	firstStepColumn = 19
 )
 
 func readSaga(r *record) (Key, *saga.Saga) {
@@ -327,13 +327,14 @@ func readSaga(r *record) (Key, *saga.Saga) {
 		State: parseEnum(r, saga.ParseState), Revision: r.int64(),
 		Attention: r.text(), Reason: r.text(), CancelVersion: r.int64(), FailingSince: r.time(), Cause: r.text(),
 		PendingDecision: r.text(), PendingCancelVersion: r.int64(), LostFrom: r.time(), LostUntil: r.time(), TimedOut: r.bool(),
+		FailedWithCreate: r.bool(),
 	}
 }
 
 func readStep(r *record) *saga.Step {
 	return &saga.Step{
 		Dest: r.text(), Dir: parseEnum(r, saga.ParseDirection), State: parseEnum(r, saga.ParseStepState),
-		InDoubt: r.bool(), Attempt: r.int32(), Epoch: r.int64(),
+		Doubt: parseEnum(r, saga.ParseDoubt), Attempt: r.int32(), Epoch: r.int64(),
 		Worker: r.text(), Lease: r.time(), Due: r.time(), FirstAttempt: r.time(), FirstSent: r.time(), ExpectBy: r.time(), Seq: r.int64(),
 		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(),
 		Response: saga.StoredResponse{Kind: parseEnum(r, saga.ParseResponseKind), Epoch: r.int64()}, Conflict: parseEnum(r, saga.ParseConflict),
@@ -341,7 +342,7 @@ func readStep(r *record) *saga.Step {
 		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
 		Failure:   saga.Failure{Code: saga.ReasonCode(r.text()), Status: r.int32(), Name: r.text()},
 		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
-		ExpiredLeases: r.int32(), Credential: r.text(), PriorSuccess: r.bool(), ResendInDoubt: r.bool(),
+		ExpiredLeases: r.int32(), Credential: r.text(),
 		Abort: parseEnum(r, saga.ParseAbort),
 	}
 }

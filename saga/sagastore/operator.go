@@ -53,7 +53,7 @@ func CheckReason(reason string) error {
 // pin moves a do step that is known to have had no effect to its destination's latest version. Claim
 // then re-renders the request, so a corrected file applies to all such steps.
 func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) {
-	if t.Dir == saga.Undo || t.InDoubt {
+	if t.Dir == saga.Undo || t.InDoubt() {
 		return
 	}
 	if v := u.newerVersion(s.EventType, t); v != nil {

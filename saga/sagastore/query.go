@@ -41,6 +41,8 @@ type SagaView struct {
 	Kept bool `json:"kept,omitempty"`
 	// CancelVersion is saga.Saga.CancelVersion.
 	CancelVersion int64 `json:"-"`
+	// FailedWithCreate is saga.Saga.FailedWithCreate.
+	FailedWithCreate bool `json:"-"`
 	// Headline says what happened to the saga. Waits is its text if the saga is unfinished, and Next
 	// suggests a command. All are empty unless requested.
 	Headline  wording.Headline `json:"-"`
@@ -150,10 +152,10 @@ const (
 		attention, reason, CASE WHEN timed_out THEN '' ELSE cause END, created_at, updated_at, kind,
 		` + RepeatSQL + `, ` + cancelWaitsSQL + `,
 		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = '', pending_decision <> '', timed_out,
-		cancel_version, ` + RejectedChangeSQL + `
+		cancel_version, failed_with_create, ` + RejectedChangeSQL + `
 FROM ebb.sagas s `
 	viewSteps = `SELECT saga_id, destination, direction, state,
-	in_doubt AND (response_kind NOT IN ('polled', 'awaited') OR state = 'PARKED'), attempt, CASE direction
+	doubt <> '' AND (response_kind NOT IN ('polled', 'awaited') OR state = 'PARKED'), attempt, CASE direction
 		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
 	next_attempt_at, outage, updated_at, conflict, reason_code = '` + string(saga.ReasonEffectRemains) + `',
 	reason_arg = '` + saga.EffectCertain + `', CASE WHEN response_kind IN ('polled', 'awaited') THEN response_kind ELSE '' END,
@@ -200,7 +202,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 		var id saga.ID
 		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
 			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.Repeat, &v.CancelWaits, &v.Kept,
-			&v.AwaitsDecision, &v.TimedOut, &v.CancelVersion, &v.RejectedChange)
+			&v.AwaitsDecision, &v.TimedOut, &v.CancelVersion, &v.FailedWithCreate, &v.RejectedChange)
 		v.ID = id.String()
 		v.Steps = []StepView{}
 		index[id] = len(ids)

@@ -126,7 +126,7 @@ func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Revise
 			continue
 		}
 		t := step(l.agg, p.Saga, p.Dest, p.Dir)
-		r := revision{unmatched: t.Code == saga.ReasonUnmatched}
+		r := revision{unmatched: t.Unmatched()}
 		if t.Reclassifiable() {
 			r.result, r.err = s.reclassifyOne(ctx, p, reviser)
 		}

@@ -50,7 +50,7 @@ func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.
 	var responseKind string
 	err := s.pool.QueryRow(ctx, `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body, e.encrypted,
 	coalesce(e.occurred_at, e.created_at), e.traceparent,
-	t.spec_version, t.epoch, t.attempt, t.in_doubt, t.response_kind, t.response_epoch, r.route, r.content, count(r) OVER (),
+	t.spec_version, t.epoch, t.attempt, t.doubt <> '', t.response_kind, t.response_epoch, r.route, r.content, count(r) OVER (),
 	(SELECT count(*) FROM ebb.requests WHERE saga_id = s.id AND destination = $2 AND direction = 'undo')
 FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
 JOIN ebb.steps t ON t.saga_id = s.id AND t.destination = $2 AND t.direction = $3

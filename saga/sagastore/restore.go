@@ -196,7 +196,7 @@ func (r *RestoreResult) verify(l *Lost, a *saga.Aggregate, versions []*Version) 
 func (r *RestoreResult) countInDoubt(a *saga.Aggregate) {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			if t.State.Terminal() || !t.InDoubt {
+			if t.State.Terminal() || !t.InDoubt() {
 				continue
 			}
 			r.InDoubt++

@@ -90,6 +90,7 @@ func sagaValues(w *table, s *saga.Saga) {
 	w.time(s.LostFrom)
 	w.time(s.LostUntil)
 	w.bool(s.TimedOut)
+	w.bool(s.FailedWithCreate)
 }
 
 func (r *rows) newStep(k Key, s *saga.Saga, index int, t *saga.Step) {
@@ -114,7 +115,7 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.name(t.Dest)
 	w.name(t.Dir.String())
 	w.name(t.State.String())
-	w.bool(t.InDoubt)
+	w.name(t.Doubt.String())
 	w.int32(int32(t.Attempt))
 	w.int64(t.Epoch)
 	w.text(t.Worker)
@@ -145,8 +146,6 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.int64(t.Since)
 	w.int32(int32(t.ExpiredLeases))
 	w.name(t.Credential)
-	w.bool(t.PriorSuccess)
-	w.bool(t.ResendInDoubt)
 	w.name(t.Abort.String())
 }
 
@@ -167,28 +166,29 @@ func (r *rows) publish(events []outbox.Event) error {
 const (
 	insertSagas = `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, attention,
 	reason, cancel_version, reopened, failing_since, cause, pending_decision, pending_cancel_version, lost_from, lost_until,
-	timed_out, lock_key, topic, partition, record_offset)
+	timed_out, failed_with_create, lock_key, topic, partition, record_offset)
 SELECT * FROM unnest($1::ebb.new_saga[])`
 
 	// A saga without a topic was started by a backfill, long after its event, so it has no latency.
 	updateSagas = `UPDATE ebb.sagas s SET state = u.state, revision = u.revision, attention = u.attention, reason = u.reason,
 	cancel_version = u.cancel_version, reopened = u.reopened, failing_since = u.failing_since,
 	cause = u.cause, pending_decision = u.pending_decision, pending_cancel_version = u.pending_cancel_version,
-	lost_from = u.lost_from, lost_until = u.lost_until, timed_out = u.timed_out, updated_at = clock_timestamp(),
+	lost_from = u.lost_from, lost_until = u.lost_until, timed_out = u.timed_out, failed_with_create = u.failed_with_create,
+	updated_at = clock_timestamp(),
 	outcome_at = CASE WHEN s.outcome_at IS NULL AND s.state <> u.state AND s.topic <> '' AND NOT $2::boolean
 		AND (u.state = 'COMPLETED' OR u.state = 'COMPENSATED' AND u.cause <> '') THEN clock_timestamp() ELSE s.outcome_at END
 FROM unnest($1::ebb.saga_change[]) AS u
 WHERE s.id = u.id`
 
-	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, in_doubt,
+	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, doubt,
 		attempt, epoch, worker, lease_until, next_attempt_at,
 	first_attempt_at, expect_by, first_sent_at, seq, superseded, response_kind, response_epoch, conflict,
 	outage, undo_mode, resolution, reason, reason_code, reason_arg, failure_code, failure_status, failure_name,
 	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, expired_leases, credential,
-	prior_success, resend_in_doubt, abort, plan_position, queue_type, queue_id, queue_version)
+	abort, plan_position, queue_type, queue_id, queue_version)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
-	updateSteps = `UPDATE ebb.steps t SET state = u.state, in_doubt = u.in_doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
+	updateSteps = `UPDATE ebb.steps t SET state = u.state, doubt = u.doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
 	lease_until = u.lease_until, next_attempt_at = u.next_attempt_at, first_attempt_at = u.first_attempt_at, expect_by = u.expect_by,
 	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, response_kind = u.response_kind,
 	response_epoch = u.response_epoch, conflict = u.conflict, outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
@@ -196,7 +196,7 @@ SELECT * FROM unnest($1::ebb.new_step[])`
 	failure_code = u.failure_code, failure_status = u.failure_status, failure_name = u.failure_name,
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
 	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp(),
-	expired_leases = u.expired_leases, credential = u.credential, prior_success = u.prior_success, resend_in_doubt = u.resend_in_doubt,
+	expired_leases = u.expired_leases, credential = u.credential,
 	abort = u.abort, sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
 FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`

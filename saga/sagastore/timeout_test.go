@@ -88,6 +88,7 @@ func TestTimeout_IsNotReportedAsRejection(t *testing.T) {
 		for _, later := range sagas[1:] {
 			require.Empty(t, later.Cause)
 			require.Equal(t, "compensated along with the aggregate's create event", later.Reason)
+			require.True(t, later.FailedWithCreate)
 		}
 	}
 }

@@ -390,5 +390,5 @@ func sameSagaColumns(x, y *saga.Saga) bool {
 	return x.State == y.State && x.Revision == y.Revision && x.Attention == y.Attention && x.Reason == y.Reason &&
 		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause && x.TimedOut == y.TimedOut &&
 		x.PendingDecision == y.PendingDecision && x.PendingCancelVersion == y.PendingCancelVersion &&
-		x.LostFrom == y.LostFrom && x.LostUntil == y.LostUntil
+		x.LostFrom == y.LostFrom && x.LostUntil == y.LostUntil && x.FailedWithCreate == y.FailedWithCreate
 }

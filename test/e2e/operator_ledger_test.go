@@ -32,7 +32,7 @@ func (b *ledgerAPI) requireRefunded(aggregate, id string) {
 }
 
 // Whatever becomes of a resend, the first charge stands until it is refunded.
-func TestAgain_RemembersFirstCharge(t *testing.T) {
+func TestResend_RemembersFirstCharge(t *testing.T) {
 	t.Parallel()
 	const settings = "idempotent: { same_response: true }\n" + ledgerUndo
 	b := startLedger(t, settings)
@@ -75,7 +75,7 @@ func TestAgain_RemembersFirstCharge(t *testing.T) {
 	b.requireRefunded("skipped", id)
 }
 
-func TestAgain_NotSentWithAnotherCredential(t *testing.T) {
+func TestResend_NotSentWithAnotherCredential(t *testing.T) {
 	t.Parallel()
 	b := startLedger(t, "idempotent: true\n"+ledgerUndo)
 	id := b.charge("a")

@@ -36,7 +36,7 @@ func TestRecover_StartsUnknownRowsInDoubtIfKafkaIsLostToo(t *testing.T) {
 	accept := regexp.MustCompile("`ebb (recover --accept-loss.*?)`").FindStringSubmatch(out)
 	s.exits(0, append(strings.Fields(accept[1]), "--in-flight", "1ms")...)
 	s.ebb.Restart()
-	s.awaitRows(2, "ebb.steps WHERE destination = 'psp' AND state = 'PARKED' AND in_doubt")
+	s.awaitRows(2, "ebb.steps WHERE destination = 'psp' AND state = 'PARKED' AND doubt <> ''")
 	s.awaitRows(2, "ebb.sagas WHERE state = 'COMPLETED'")
 
 	ledger := filepath.Join(t.TempDir(), "ledger.txt")

@@ -172,7 +172,7 @@ func (s *stack) step(id, destination, direction string) stepRow {
 	s.t.Helper()
 	var r stepRow
 	err := s.ebb.DB().QueryRow(testkit.Context(s.t),
-		`SELECT t.state, t.in_doubt, t.attempt, t.epoch FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+		`SELECT t.state, t.doubt <> '', t.attempt, t.epoch FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 		WHERE s.kind = 'create' AND s.aggregate_id = $1 AND t.destination = $2 AND t.direction = $3`, id, destination, direction).
 		Scan(&r.State, &r.InDoubt, &r.Attempt, &r.Epoch)
 	if !errors.Is(err, pgx.ErrNoRows) {

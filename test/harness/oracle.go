@@ -100,7 +100,7 @@ const (
 	oracleOrders = `SELECT id::text, status, trim_scale(total_amount)::text, coalesce(attention, ''), created_event::text FROM orders.orders`
 	oracleSagas  = `SELECT id::text, state, attention FROM ebb.sagas WHERE aggregate_type = 'order'`
 	oracleSteps  = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
-	s.state, s.attention, t.seq, t.epoch, t.in_doubt
+	s.state, s.attention, t.seq, t.epoch, t.doubt <> ''
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id WHERE s.aggregate_type = 'order'`
 )
 

@@ -183,7 +183,7 @@ func (s *stack) logDiagnostics(t *testing.T) {
 		"docker compose logs --no-color --tail 15",
 		"uptime; docker compose ps --all",
 		checkStatus,
-		psql + `-d ebb -c "SELECT s.aggregate_id, s.state, s.attention, t.destination, t.direction, t.state, t.attempt, t.in_doubt, t.next_attempt_at,
+		psql + `-d ebb -c "SELECT s.aggregate_id, s.state, s.attention, t.destination, t.direction, t.state, t.attempt, t.doubt, t.next_attempt_at,
 			t.lease_until, t.reason FROM ebb.sagas s LEFT JOIN ebb.steps t ON t.saga_id = s.id AND t.state NOT IN ` + terminalSteps + `
 			WHERE s.state NOT IN ('COMPLETED', 'COMPENSATED') OR s.attention <> '' ORDER BY s.created_at LIMIT 40"`,
 		psql + `-d orders -c "SELECT id, status, created_at FROM orders.orders WHERE ` + orderIsOpen + ` ORDER BY id LIMIT 10"`,
