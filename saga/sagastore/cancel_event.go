@@ -2,6 +2,7 @@ package sagastore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,9 @@ func IsDoubtfulCancel(reason string) bool {
 
 // CancelReasonPrefix precedes the reason that a cancel event gives in the Reason of a saga.
 const CancelReasonPrefix = "canceled: "
+
+// plainCancelReason stands in for a reason that a cancel event does not give, or that was erased.
+const plainCancelReason = "canceled"
 
 // maxCancelReason is the maximum length in bytes of a reason taken from a payload.
 const maxCancelReason = 500
@@ -184,10 +188,11 @@ func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, compared comparis
 	})
 	prior.timelines.add(e, at)
 	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
-	partition, created_at, published_id, type, unique_hash, repeats, covers_below)
-VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $3) ON CONFLICT DO NOTHING`,
+	partition, created_at, published_id, type, unique_hash, repeats, reason, covers_below)
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $3) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, e.Version, [16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID),
-		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type), compared.hash, compared.repeats)
+		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type), compared.hash, compared.repeats,
+		sanitize(u.cancelReason(e)))
 	if err != nil {
 		return fmt.Errorf("save cancel: %w", err)
 	}
@@ -198,17 +203,23 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $3) ON CONFLICT 
 // that every consumer applies the limit that the first one has stored.
 func (u *unitOfWork) cancelOf(e *Event, stored *knownCancel, isNew bool) *Cancel {
 	out := &Cancel{
-		Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled",
+		Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: u.cancelReason(e),
 		stored: stored, lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
 	}
 	if isNew {
 		out.attempts = u.hashAttempts(e)
 	}
-	body, _ := sources.ParseDocument(e.Body)
-	if reason, _ := u.store.catalog.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
-		out.Reason = CancelReasonPrefix + strings.ToValidUTF8(reason[:min(len(reason), maxCancelReason)], "")
-	}
 	return out
+}
+
+// cancelReason returns the Reason of the sagas that a cancel event compensates, such as "canceled: out of stock".
+func (u *unitOfWork) cancelReason(e *Event) string {
+	body, _ := sources.ParseDocument(e.Body)
+	given, _ := u.store.catalog.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body)
+	if given == "" {
+		return plainCancelReason
+	}
+	return CancelReasonPrefix + strings.ToValidUTF8(given[:min(len(given), maxCancelReason)], "")
 }
 
 // applyCancel compensates the sagas that a cancel covers, and leaves a marker for later events.
@@ -271,18 +282,14 @@ const deferredCancelSQL = `NOT c.repeats AND NOT EXISTS (SELECT FROM ebb.cancel_
 	WHERE (m.aggregate_type, m.aggregate_id) = (c.aggregate_type, c.aggregate_id) AND m.version >= c.covers_below)`
 
 // deferredCancels returns the aggregate's deferred cancels.
-func (u *unitOfWork) deferredCancels(ctx context.Context, lost *Lost) ([]Cancel, error) {
+func (u *unitOfWork) deferredCancels(ctx context.Context, k Key) ([]Cancel, error) {
 	var out []Cancel
-	c := Cancel{Aggregate: lost.Aggregate, Reason: "canceled"}
-	for _, p := range lost.Sagas {
-		if p.Kind == saga.CompensationRequested && strings.HasPrefix(p.Reason, "canceled: ") {
-			c.Reason = p.Reason
-		}
-	}
+	c := Cancel{Aggregate: k}
 	// ForEachRow returns the error
-	rows, _ := u.tx.Query(ctx, `SELECT event_id, covers_below FROM ebb.cancels c WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+
-		deferredCancelSQL+` ORDER BY covers_below`, c.Aggregate.Type, c.Aggregate.ID)
-	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Version}, func() error {
+	rows, _ := u.tx.Query(ctx, `SELECT event_id, covers_below, reason FROM ebb.cancels c
+WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+deferredCancelSQL+` ORDER BY covers_below`, k.Type, k.ID)
+	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Version, &c.Reason}, func() error {
+		c.Reason = cmp.Or(c.Reason, plainCancelReason)
 		out = append(out, c)
 		return nil
 	}); err != nil {

@@ -402,3 +402,23 @@ func TestRestore_AppliesDeferredCancels(t *testing.T) {
 	require.Equal(t, []string{"FAILING", "FAILING"}, h.states())
 	require.Equal(t, "RESOLVING", h.saga(3).state("pay", "do"))
 }
+
+func TestRestore_AppliesCancelWithItsOwnReason(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.placeAndCharge(1, "bk")
+	key := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"}).Aggregate
+	p := h.poll("pay", "booking")
+	p.DeferCancels = true
+	_, err := h.Ingest(t.Context(), p)
+	require.NoError(t, err)
+
+	_, err = h.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: key}})
+	require.NoError(t, err)
+	require.Equal(t, "canceled: sick", h.saga(1).Reason)
+
+	b := &pgx.Batch{}
+	QueueErase(b, Erasure{Type: key.Type, ID: key.ID, Events: []uuid.UUID{uuid.UUID(eventID(1))}, At: time.Now()})
+	require.NoError(t, h.pool.SendBatch(t.Context(), b).Close())
+	require.Equal(t, []string{""}, h.texts("SELECT reason FROM ebb.cancels"))
+}

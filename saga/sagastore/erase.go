@@ -128,6 +128,8 @@ const (
 		reason_code = CASE WHEN t.reason_code = ANY ($5::text[]) THEN t.reason_code ELSE '' END,
 		reason_arg = CASE WHEN t.reason_code = ANY ($5::text[]) THEN t.reason_arg ELSE '' END
 	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')
+), cancels AS (
+	UPDATE ebb.cancels SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2
 ), markers AS (
 	UPDATE ebb.cancel_markers SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2
 ) INSERT INTO ebb.erased_payloads (id, aggregate_type, aggregate_id, erased_at) SELECT unnest($3::uuid[]), $1, $2, $4

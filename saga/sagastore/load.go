@@ -360,7 +360,7 @@ func (u *unitOfWork) assemble(l *load) {
 	for _, row := range l.cancelMarkers {
 		agg := u.aggs[row.key].agg
 		agg.CancelMarker = row.version
-		agg.CancelReason = cmp.Or(row.reason, "canceled") // an erasure removes it
+		agg.CancelReason = cmp.Or(row.reason, plainCancelReason)
 	}
 	set := u.store.catalog.sourceSet()
 	for k, a := range u.aggs {

@@ -81,7 +81,7 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 			if at.err != nil {
 				return at.err
 			}
-			cancels, err := u.deferredCancels(ctx, l)
+			cancels, err := u.deferredCancels(ctx, l.Aggregate)
 			if err != nil {
 				return err
 			}
