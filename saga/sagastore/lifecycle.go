@@ -67,8 +67,8 @@ func (c *catalog) allNames(name string) []string {
 	return names
 }
 
-const (
-	selectChosenSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
+var (
+	selectChosenSQL = `SELECT ` + loadedColumns + `
 FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.id`
 
 	wholeHistorySQL = `WITH chosen AS (SELECT id FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2) ` + selectChosenSQL
@@ -86,7 +86,9 @@ FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.
 		ORDER BY queue_version DESC, saga_id DESC LIMIT 1
 	) AS latest
 ) ` + selectChosenSQL
+)
 
+const (
 	// A call with an error and no body stands for a response that could not be stored or restored.
 	earlierResponseSQL = `SELECT status, response_body, response_body IS NULL AND error <> '' FROM ebb.calls
 WHERE saga_id = $1 AND destination = $2 AND direction = 'do' AND settled ORDER BY epoch DESC LIMIT 1`

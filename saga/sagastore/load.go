@@ -49,6 +49,8 @@ type load struct {
 	cancelMarkers []loadedCancelMarker
 	// few tracks the sagas returned for each aggregate that was queried with a limit.
 	few map[Key]map[saga.ID]bool
+	// current is the row that collect is decoding. As a local variable, it would be allocated for each row.
+	current record
 }
 
 // loadedRow is one step with its saga.
@@ -81,27 +83,29 @@ const (
 	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.pending_decision, s.pending_cancel_version,
 	s.lost_from, s.lost_until, s.timed_out, s.failed_with_create`
 
-	stepColumns = `t.destination, t.direction, t.state, t.doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
-	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch,
-	t.superseded, t.response_kind, t.response_epoch, t.conflict, t.outage, t.undo_mode, t.resolution, t.reason,
-	t.reason_code, t.reason_arg, t.failure_code, t.failure_status, t.failure_name,
-	t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection,
-	t.expired_leases, t.credential, t.abort, t.plan_position`
-
-	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
-	fullLoadSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
-FROM unnest($1::text[], $2::text[]) AS k (t, i)
-CROSS JOIN LATERAL (
-	SELECT * FROM ebb.sagas s WHERE s.aggregate_type = k.t AND s.aggregate_id = k.i ORDER BY s.aggregate_version DESC LIMIT $3
-) AS s
-JOIN ebb.steps t ON t.saga_id = s.id`
-
 	// activeCondition matches the index sagas_active.
 	activeCondition = `(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened
 	OR (kind = 'create' AND state = 'COMPENSATED'))`
 
 	// queuedCondition matches the index steps_queue.
 	queuedCondition = `queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED') AND NOT superseded`
+
+	cancelMarkersSQL = `SELECT d.aggregate_type, d.aggregate_id, d.version, d.reason
+FROM unnest($1::text[], $2::text[]) AS k (t, i)
+JOIN ebb.cancel_markers d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
+)
+
+var (
+	// loadedColumns is what load.collect reads.
+	loadedColumns = sagaColumns + `, ` + listColumns(stepColumns, "t.%s") + `, t.plan_position`
+
+	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
+	fullLoadSQL = `SELECT ` + loadedColumns + `
+FROM unnest($1::text[], $2::text[]) AS k (t, i)
+CROSS JOIN LATERAL (
+	SELECT * FROM ebb.sagas s WHERE s.aggregate_type = k.t AND s.aggregate_id = k.i ORDER BY s.aggregate_version DESC LIMIT $3
+) AS s
+JOIN ebb.steps t ON t.saga_id = s.id`
 
 	// partialLoadSQL selects the part of a long history that saga.Aggregate.Sagas requires. Each
 	// part is materialized separately to keep the planner from scanning entire histories. RUNNING
@@ -152,10 +156,6 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 			AND state = 'COMPLETED' AND kind = 'create' OFFSET 0
 	) AS s
 ) ` + selectChosenSQL
-
-	cancelMarkersSQL = `SELECT d.aggregate_type, d.aggregate_id, d.version, d.reason
-FROM unnest($1::text[], $2::text[]) AS k (t, i)
-JOIN ebb.cancel_markers d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
 )
 
 // queueLoad queues the statements that load the unit's aggregates. Histories known to be long are
@@ -293,18 +293,19 @@ func (l *load) collect(rows pgx.Rows) error {
 				return err
 			}
 		}
-		in := record{values: rows.RawValues()}
+		in := &l.current
+		*in = record{values: rows.RawValues()}
 		id := saga.ID(in.values[sagaIDColumn])
 		row, known := l.sagas[id]
 		if !known {
-			row.key, row.saga = readSaga(&in)
+			row.key, row.saga = readSaga(in)
 			l.sagas[id] = row
 			if seen := l.few[row.key]; seen != nil {
 				seen[id] = true
 			}
 		}
 		in.at = firstStepColumn
-		row.step = readStep(&in)
+		row.step = readStep(in)
 		row.position = in.int16()
 		if in.err != nil {
 			return fmt.Errorf("saga %s: %w", id, in.err)
@@ -328,22 +329,6 @@ func readSaga(r *record) (Key, *saga.Saga) {
 		Attention: r.text(), Reason: r.text(), CancelVersion: r.int64(), FailingSince: r.time(), Cause: r.text(),
 		PendingDecision: r.text(), PendingCancelVersion: r.int64(), LostFrom: r.time(), LostUntil: r.time(), TimedOut: r.bool(),
 		FailedWithCreate: r.bool(),
-	}
-}
-
-func readStep(r *record) *saga.Step {
-	return &saga.Step{
-		Dest: r.text(), Dir: parseEnum(r, saga.ParseDirection), State: parseEnum(r, saga.ParseStepState),
-		Doubt: parseEnum(r, saga.ParseDoubt), Attempt: r.int32(), Epoch: r.int64(),
-		Worker: r.text(), Lease: r.time(), Due: r.time(), FirstAttempt: r.time(), FirstSent: r.time(), ExpectBy: r.time(), Seq: r.int64(),
-		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(),
-		Response: saga.StoredResponse{Kind: parseEnum(r, saga.ParseResponseKind), Epoch: r.int64()}, Conflict: parseEnum(r, saga.ParseConflict),
-		Outage: r.bool(), UndoMode: parseEnum(r, saga.ParseUndoMode),
-		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
-		Failure:   saga.Failure{Code: saga.ReasonCode(r.text()), Status: r.int32(), Name: r.text()},
-		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
-		ExpiredLeases: r.int32(), Credential: r.text(),
-		Abort: parseEnum(r, saga.ParseAbort),
 	}
 }
 

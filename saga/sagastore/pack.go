@@ -33,8 +33,7 @@ type table struct {
 const (
 	newSaga         = "new_saga"
 	sagaChange      = "saga_change"
-	newStep         = "new_step"
-	stepChange      = "step_change"
+	stepRow         = "step_row"
 	newEvent        = "new_event"
 	newRequest      = "new_request"
 	newCall         = "new_call"
@@ -202,7 +201,7 @@ func sanitize(s string) string {
 const typesSQL = `SELECT typname, oid, typarray FROM pg_type WHERE typnamespace = 'ebb'::regnamespace
 	AND typtype = 'c' AND typname = ANY ($1::text[])`
 
-var types = []string{newSaga, sagaChange, newStep, stepChange, newEvent, newRequest, newCall, newOffset, newDeadLetter, newCancelMarker}
+var types = []string{newSaga, sagaChange, stepRow, newEvent, newRequest, newCall, newOffset, newDeadLetter, newCancelMarker}
 
 // registerTypes registers the codecs that let conn accept a table as an argument.
 func registerTypes(ctx context.Context, conn *pgx.Conn) error {

@@ -93,60 +93,19 @@ func sagaValues(w *table, s *saga.Saga) {
 	w.bool(s.FailedWithCreate)
 }
 
-func (r *rows) newStep(k Key, s *saga.Saga, index int, t *saga.Step) {
-	w := r.stepInsert.row(newStep)
-	stepValues(w, s.ID, t)
-	w.int16(int16(index))
+// addStepRow adds a row for the step of s with the given index. Its values are those of stepRowColumns.
+func addStepRow(to *table, k Key, s *saga.Saga, index int) {
+	t := s.Steps[index]
 	if s.Kind == saga.Create || t.Dir == saga.Undo { // always loaded, so they need no index entry
 		k = Key{}
 	}
+	w := to.row(stepRow)
+	w.uuid(s.ID)
+	w.int16(int16(index))
 	w.name(k.Type)
 	w.name(k.ID)
 	w.int64(s.Version)
-}
-
-func (r *rows) changedStep(sagaID saga.ID, t *saga.Step) {
-	stepValues(r.stepUpdate.row(stepChange), sagaID, t)
-}
-
-// stepValues writes a step's key and mutable columns.
-func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
-	w.uuid(sagaID)
-	w.name(t.Dest)
-	w.name(t.Dir.String())
-	w.name(t.State.String())
-	w.name(t.Doubt.String())
-	w.int32(int32(t.Attempt))
-	w.int64(t.Epoch)
-	w.text(t.Worker)
-	w.time(t.Lease)
-	w.time(t.Due)
-	w.time(t.FirstAttempt)
-	w.time(t.ExpectBy)
-	w.time(t.FirstSent)
-	w.int64(t.Seq)
-	w.bool(t.Superseded)
-	w.name(t.Response.Kind.String())
-	w.int64(t.Response.Epoch)
-	w.name(t.Conflict.String())
-	w.bool(t.Outage)
-	w.name(t.UndoMode.String())
-	w.text(t.Resolution)
-	w.text(t.Reason)
-	w.name(string(t.Code))
-	w.text(t.CodeArg)
-	w.name(string(t.Failure.Code))
-	w.int32(int32(t.Failure.Status))
-	w.text(t.Failure.Name)
-	w.bool(t.LookingUp)
-	w.time(t.SentUntil)
-	w.bool(t.UndoByKey)
-	w.bool(t.ParkRejection)
-	w.int32(int32(t.SpecVersion))
-	w.int64(t.Since)
-	w.int32(int32(t.ExpiredLeases))
-	w.name(t.Credential)
-	w.name(t.Abort.String())
+	writeStep(w, t)
 }
 
 // publish adds the outbox rows.
@@ -180,27 +139,6 @@ SELECT * FROM unnest($1::ebb.new_saga[])`
 FROM unnest($1::ebb.saga_change[]) AS u
 WHERE s.id = u.id`
 
-	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, doubt,
-		attempt, epoch, worker, lease_until, next_attempt_at,
-	first_attempt_at, expect_by, first_sent_at, seq, superseded, response_kind, response_epoch, conflict,
-	outage, undo_mode, resolution, reason, reason_code, reason_arg, failure_code, failure_status, failure_name,
-	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, expired_leases, credential,
-	abort, plan_position, queue_type, queue_id, queue_version)
-SELECT * FROM unnest($1::ebb.new_step[])`
-
-	updateSteps = `UPDATE ebb.steps t SET state = u.state, doubt = u.doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
-	lease_until = u.lease_until, next_attempt_at = u.next_attempt_at, first_attempt_at = u.first_attempt_at, expect_by = u.expect_by,
-	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, response_kind = u.response_kind,
-	response_epoch = u.response_epoch, conflict = u.conflict, outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
-	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
-	failure_code = u.failure_code, failure_status = u.failure_status, failure_name = u.failure_name,
-	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
-	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp(),
-	expired_leases = u.expired_leases, credential = u.credential,
-	abort = u.abort, sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
-FROM unnest($1::ebb.step_change[]) AS u
-WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`
-
 	insertEvents = `INSERT INTO ebb.events (published_id, is_create, amount, currency, customer, search,
 	id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, payload, body, encrypted,
 	traceparent, created_at, occurred_at, digest, reused_id, unversioned, topic_id, partition, unique_hash)
@@ -232,6 +170,18 @@ ON CONFLICT DO NOTHING`
 SELECT * FROM unnest($1::ebb.new_cancel_marker[])
 ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
 	SET version = excluded.version, cancel_event = excluded.cancel_event, reason = excluded.reason WHERE d.version < excluded.version`
+)
+
+var (
+	// stepRowColumns lists the attributes of ebb.step_row. An update leaves those that precede stepColumns unchanged.
+	stepRowColumns = `saga_id, plan_position, queue_type, queue_id, queue_version, ` + listColumns(stepColumns, "%s")
+
+	insertSteps = `INSERT INTO ebb.steps (` + stepRowColumns + `) SELECT * FROM unnest($1::ebb.step_row[])`
+
+	updateSteps = `UPDATE ebb.steps t SET ` + listColumns(mutableStepColumns, "%s = u.%s") + `, updated_at = clock_timestamp(),
+	sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
+FROM unnest($1::ebb.step_row[]) AS u
+WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`
 )
 
 // queue adds a statement for each nonempty table. Sagas are written before their steps.

@@ -372,9 +372,9 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		for i, t := range s.Steps {
 			switch {
 			case i >= len(was.steps):
-				u.rows.newStep(k, s, i, t)
+				addStepRow(&u.rows.stepInsert, k, s, i)
 			case was.steps[i] != *t:
-				u.rows.changedStep(s.ID, t)
+				addStepRow(&u.rows.stepUpdate, k, s, i)
 			default:
 				continue
 			}
