@@ -148,22 +148,53 @@ const (
 	WHERE (m.aggregate_type, m.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND m.version > s.aggregate_version
 		AND NOT EXISTS (SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (m.aggregate_type, m.aggregate_id)
 			AND o.state IN ('RUNNING', 'COMPLETED') AND o.pending_cancel_version >= m.version))`
-	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state,
-		attention, reason, CASE WHEN timed_out THEN '' ELSE cause END, created_at, updated_at, kind,
-		` + RepeatSQL + `, ` + cancelWaitsSQL + `,
-		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = '', pending_decision <> '', timed_out,
-		cancel_version, failed_with_create, ` + RejectedChangeSQL + `
+	// viewSagas names its columns after the fields of SagaView.
+	viewSagas = `SELECT id, event_type, aggregate_type AS aggregate, aggregate_id, aggregate_version AS version, kind, state,
+	attention, reason, timed_out, cancel_version, failed_with_create, created_at, updated_at,
+	CASE WHEN timed_out THEN '' ELSE cause END AS cause,
+	state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = '' AS kept,
+	pending_decision <> '' AS awaits_decision,
+	` + RepeatSQL + ` AS repeat,
+	` + cancelWaitsSQL + ` AS cancel_waits,
+	` + RejectedChangeSQL + ` AS rejected_change
 FROM ebb.sagas s `
-	viewSteps = `SELECT saga_id, destination, direction, state,
-	doubt <> '' AND (response_kind NOT IN ('polled', 'awaited') OR state = 'PARKED'), attempt, CASE direction
-		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
-	next_attempt_at, outage, updated_at, conflict, reason_code = '` + string(saga.ReasonEffectRemains) + `',
-	reason_arg = '` + saga.EffectCertain + `', CASE WHEN response_kind IN ('polled', 'awaited') THEN response_kind ELSE '' END,
-	reason_code, failure_code, failure_status, failure_name, state = 'SUCCEEDED' AND undo_mode NOT IN ('', 'none'),
-	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction),
-	CASE conflict WHEN 'open' THEN ` + reportedSQL + ` ELSE '' END
+	// viewSteps names its columns after the fields of stepViewRow.
+	viewSteps = `SELECT saga_id, destination, direction, state, attempt, spec_version AS version, resolution, reason, reason_code AS code,
+	failure_code, failure_status, failure_name, next_attempt_at AS due_at, outage, conflict, updated_at,
+	doubt <> '' AND (response_kind NOT IN ('polled', 'awaited') OR state = 'PARKED') AS in_doubt,
+	CASE direction WHEN 'do' THEN seq ELSE 0 END AS seq,
+	reason_code = '` + string(saga.ReasonEffectRemains) + `' AS effect_remains,
+	reason_arg = '` + saga.EffectCertain + `' AS effect_certain,
+	CASE WHEN response_kind IN ('polled', 'awaited') THEN response_kind ELSE '' END AS pending,
+	state = 'SUCCEEDED' AND undo_mode NOT IN ('', 'none') AS undoable,
+	(SELECT count(*) FROM ebb.requests r
+		WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction) AS requests,
+	CASE conflict WHEN 'open' THEN ` + reportedSQL + ` ELSE '' END AS reported_outcome
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
 )
+
+// stepViewRow is a row of viewSteps. Its own fields are the columns that a StepView does not hold as they are.
+type stepViewRow struct {
+	StepView
+	SagaID          [16]byte
+	FailureCode     saga.ReasonCode
+	FailureStatus   int
+	FailureName     string
+	Requests        int
+	ReportedOutcome string
+}
+
+func (r stepViewRow) view(secret saga.KeySecret) (StepView, error) {
+	dir, err := saga.ParseDirection(r.Direction)
+	if err != nil {
+		return StepView{}, err
+	}
+	t := r.StepView
+	t.Key = secret.Key(r.SagaID, t.Destination, dir, r.Requests)
+	t.Failure = saga.Failure{Code: r.FailureCode, Status: r.FailureStatus, Name: r.FailureName}
+	t.Reported = reportedOutcome(r.ReportedOutcome)
+	return t, nil
+}
 
 // SagasOf returns an aggregate's sagas and their steps, ordered by version.
 func (s *Store) SagasOf(ctx context.Context, k Key) ([]SagaView, error) {
@@ -196,66 +227,69 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	if err != nil {
 		return nil, fmt.Errorf("read sagas: %w", err)
 	}
-	var ids []pgtype.UUID
-	index := map[saga.ID]int{}
-	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (v SagaView, err error) {
-		var id saga.ID
-		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
-			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.Repeat, &v.CancelWaits, &v.Kept,
-			&v.AwaitsDecision, &v.TimedOut, &v.CancelVersion, &v.FailedWithCreate, &v.RejectedChange)
-		v.ID = id.String()
-		v.Steps = []StepView{}
-		index[id] = len(ids)
-		ids = append(ids, pgtype.UUID{Bytes: id, Valid: true})
-		return v, err
-	})
+	list, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[SagaView])
 	if err != nil {
-		return list, err
+		return nil, fmt.Errorf("read sagas: %w", err)
 	}
 	if len(list) == 0 {
 		return list, nil
 	}
+	steps, err := s.stepViews(ctx, list)
+	if err != nil {
+		return nil, fmt.Errorf("read steps: %w", err)
+	}
+	for i := range list {
+		if err := list[i].setSteps(steps[list[i].ID]); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
+}
+
+// stepViews returns the steps of the sagas in plan order, by saga ID.
+func (s *Store) stepViews(ctx context.Context, sagas []SagaView) (map[string][]StepView, error) {
 	secret, err := s.KeySecret(ctx)
 	if err != nil {
 		return nil, err
 	}
-	rows, err = s.pool.Query(ctx, viewSteps, ids)
+	ids := make([]pgtype.UUID, len(sagas))
+	for i, v := range sagas {
+		if err := ids[i].Scan(v.ID); err != nil {
+			return nil, err
+		}
+	}
+	rows, _ := s.pool.Query(ctx, viewSteps, ids) // CollectRows returns the error
+	stored, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[stepViewRow])
 	if err != nil {
-		return nil, fmt.Errorf("read steps: %w", err)
+		return nil, err
 	}
-	var id saga.ID
-	var t StepView
-	var requests int
-	var reported string
-	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &t.Destination, &t.Direction, &t.State, &t.InDoubt, &t.Attempt, &t.Seq, &t.Version,
-		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &t.EffectRemains, &t.EffectCertain, &t.Pending,
-		&t.Code, &t.Failure.Code, &t.Failure.Status, &t.Failure.Name, &t.Undoable, &requests, &reported}, func() error {
-		dir, err := saga.ParseDirection(t.Direction)
+	steps := map[string][]StepView{}
+	for _, row := range stored {
+		t, err := row.view(secret)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		t.Key = secret.Key(id, t.Destination, dir, requests)
-		t.Reported = reportedOutcome(reported)
-		at := &list[index[id]]
-		at.Steps = append(at.Steps, t)
-		if !t.EffectRemains {
-			return nil
-		}
-		state, err := saga.ParseState(at.State)
-		if err != nil {
-			return err
-		}
-		at.State = state.Report(true)
-		at.RemainingEffects = append(at.RemainingEffects, t.Destination)
-		return nil
-	})
+		id := saga.ID(row.SagaID).String()
+		steps[id] = append(steps[id], t)
+	}
+	return steps, nil
+}
+
+// setSteps sets the saga's steps, which are in plan order, and the fields that depend on them.
+func (v *SagaView) setSteps(steps []StepView) error {
+	state, err := saga.ParseState(v.State)
 	if err != nil {
-		return nil, fmt.Errorf("read steps: %w", err)
+		return err
 	}
-	for _, v := range list {
-		sortForDisplay(v.Steps)
+	for _, t := range steps {
+		if t.EffectRemains {
+			v.RemainingEffects = append(v.RemainingEffects, t.Destination)
+		}
 	}
-	return list, nil
+	v.State = state.Report(len(v.RemainingEffects) > 0)
+	v.Steps = append([]StepView{}, steps...) // never null in JSON
+	sortForDisplay(v.Steps)
+	return nil
 }
 
 // sortForDisplay sorts steps for display. Completed do steps come first, in completion order,

@@ -40,49 +40,58 @@ type OpenStep struct {
 	Latest *Version
 }
 
-// OpenStep loads a step for an operator action. It returns saga.ErrNoStep if the saga or step does
-// not exist.
-func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.Direction) (OpenStep, error) {
-	out := OpenStep{Claimed: Claimed{Saga: id, Dest: dest, Dir: dir}}
-	var route *int
-	var requests, undos int
-	var isEncrypted bool
-	var responseKind string
-	err := s.pool.QueryRow(ctx, `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body, e.encrypted,
-	coalesce(e.occurred_at, e.created_at), e.traceparent,
-	t.spec_version, t.epoch, t.attempt, t.doubt <> '', t.response_kind, t.response_epoch, r.route, r.content, count(r) OVER (),
-	(SELECT count(*) FROM ebb.requests WHERE saga_id = s.id AND destination = $2 AND direction = 'undo')
+// openStepSQL selects a step with its latest request. It names its columns after the fields of openStepRow.
+const openStepSQL = `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body AS event_body, e.encrypted,
+	coalesce(e.occurred_at, e.created_at) AS event_time, e.traceparent,
+	t.spec_version, t.epoch, t.attempt, t.doubt <> '' AS in_doubt, t.response_kind, t.response_epoch,
+	coalesce(r.route, 0) AS route, r.content, count(r) OVER () AS requests,
+	(SELECT count(*) FROM ebb.requests WHERE saga_id = s.id AND destination = $2 AND direction = 'undo') AS undo_requests
 FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
 JOIN ebb.steps t ON t.saga_id = s.id AND t.destination = $2 AND t.direction = $3
 LEFT JOIN ebb.requests r ON r.saga_id = s.id AND r.destination = $2 AND r.direction = $3
-WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC, r.renewed_epoch DESC LIMIT 1`,
-		[16]byte(id), dest, dir.String()).Scan(&out.Aggregate.Type,
-		&out.Aggregate.ID,
-		&out.EventType, &out.EventBody, &isEncrypted, &out.EventTime, &out.TraceParent,
-		&out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &responseKind, &out.Stored.Epoch, &route,
-		&out.Content, &requests, &undos)
+WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC, r.renewed_epoch DESC LIMIT 1`
+
+// openStepRow is a row of openStepSQL. Its own fields are the columns that a Claimed does not hold as they are.
+type openStepRow struct {
+	Claimed
+	AggregateType string
+	AggregateID   string
+	Encrypted     bool
+	ResponseKind  string
+	ResponseEpoch int64
+	Requests      int
+	UndoRequests  int
+}
+
+// OpenStep loads a step for an operator action. It returns saga.ErrNoStep if the saga or step does
+// not exist.
+func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.Direction) (OpenStep, error) {
+	rows, _ := s.pool.Query(ctx, openStepSQL, [16]byte(id), dest, dir.String()) // CollectOneRow returns the error
+	row, err := pgx.CollectOneRow(rows, pgx.RowToStructByNameLax[openStepRow])
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		return out, fmt.Errorf("saga %s: %w: %s %s", id, saga.ErrNoStep, dest, dir)
+		return OpenStep{}, fmt.Errorf("saga %s: %w: %s %s", id, saga.ErrNoStep, dest, dir)
 	case err != nil:
-		return out, fmt.Errorf("saga %s: %w", id, err)
+		return OpenStep{}, fmt.Errorf("saga %s: %w", id, err)
 	}
-	out.Stored.Kind, err = saga.ParseResponseKind(responseKind)
+	kind, err := saga.ParseResponseKind(row.ResponseKind)
 	if err != nil {
-		return out, fmt.Errorf("saga %s: %w", id, err)
+		return OpenStep{}, fmt.Errorf("saga %s: %w", id, err)
 	}
 	secret, err := s.KeySecret(ctx)
 	if err != nil {
-		return out, err
+		return OpenStep{}, err
 	}
+	out := OpenStep{Claimed: row.Claimed, Sent: row.Requests > 0}
+	out.Saga = id
+	out.Dest = dest
+	out.Dir = dir
+	out.Aggregate = Key{Type: row.AggregateType, ID: row.AggregateID}
+	out.Stored = saga.StoredResponse{Kind: kind, Epoch: row.ResponseEpoch}
 	out.Successor = s.catalog.successor(dest)
-	out.Key = secret.Key(id, dest, dir, requests)
-	out.UndoKey = secret.Key(id, dest, saga.Undo, undos+1)
-	out.Sent = route != nil
-	if out.Sent {
-		out.Route = *route
-	}
-	out.EventBody, err = s.decryptEvent(out.EventBody, isEncrypted, id)
+	out.Key = secret.Key(id, dest, dir, row.Requests)
+	out.UndoKey = secret.Key(id, dest, saga.Undo, row.UndoRequests+1)
+	out.EventBody, err = s.decryptEvent(row.EventBody, row.Encrypted, id)
 	return out, err
 }
 
