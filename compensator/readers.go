@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -25,12 +26,12 @@ const restartDelay = 5 * time.Second
 const cancelPollInterval = 100 * time.Millisecond
 
 // readerConfig returns the settings that all of the compensator's consumer groups share.
-func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer.Config {
+func (c *Compensator) readerConfig(group string, subscribed ...string) groupconsumer.Config {
 	return groupconsumer.Config{
-		Env: c.cfg.Env, Group: group, Topics: topics,
+		Env: c.cfg.Env, Group: group, Topics: subscribed,
 		Budget: c.cfg.Process.Budget(),
 		Losses: inbox.Losses{Store: c.cfg.Store, Group: group},
-		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
 			return inbox.Offsets(ctx, c.cfg.Store, group)
 		},
 	}

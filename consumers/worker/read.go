@@ -10,12 +10,13 @@ import (
 
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
-func (c *Consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+func (c *Consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
 	return inbox.Offsets(ctx, c.calls.cfg.Store, c.group)
 }
 

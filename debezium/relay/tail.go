@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
@@ -51,14 +50,19 @@ func lostTails(ctx context.Context, cfg Config, client *kgo.Client, stored *Posi
 		return nil, nil
 	}
 	topic := cfg.Source.Topic(cfg.Namespace)
-	ends, err := topics.Offsets(ctx, kadm.NewClient(client).ListEndOffsets, topic)
+	observed, err := topics.Observe(ctx, client, topic)
 	if err != nil {
 		return nil, err
 	}
+	now := observed[topic]
 	for partition, tail := range stored.Tails {
-		end := ends[topic][partition].Offset
+		end := now.Partitions[partition].End
 		// The embedded broker restarts a partition at offset 0 once all of its records have expired.
-		if expired := end == 0 && time.Since(tail.At) > eventRetention; end <= tail.Offset && !expired {
+		if end == 0 && time.Since(tail.At) > eventRetention {
+			continue
+		}
+		written := topics.Position{TopicID: now.ID, Next: tail.Offset + 1} // a tail has no topic ID
+		if !topics.Assess(written, now, partition).Resumable() {
 			reason := fmt.Sprintf("topic %s partition %d ends at offset %d, but Kafka had acknowledged offset %d",
 				topic, partition, end, tail.Offset)
 			return cdc.Gaps{{Source: cfg.Source.Aggregate, Cause: cdc.TopicLost, Reason: reason}}, nil

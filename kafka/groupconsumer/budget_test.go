@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // gauge tracks the peak of a number of records. As a hook, it counts those that clients buffer.
@@ -36,7 +37,7 @@ func inGroup(name string, budget *groupconsumer.Budget) func(*groupconsumer.Conf
 	return func(c *groupconsumer.Config) {
 		c.Group = name
 		c.Budget = budget
-		c.Offsets = func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil }
+		c.Offsets = func(context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) { return nil, nil }
 	}
 }
 
@@ -54,7 +55,7 @@ func TestBudget_LimitsRecordsOfAllConsumers(t *testing.T) {
 	var buffered, handled gauge
 	read := make([]*fixture, groups)
 	for i := range read {
-		read[i] = &fixture{stored: map[groupconsumer.TopicPartition]groupconsumer.Offset{}, t: t}
+		read[i] = &fixture{stored: map[groupconsumer.TopicPartition]topics.Position{}, t: t}
 		b.start(inGroup(fmt.Sprint("ebb.g", i), budget), func(c *groupconsumer.Config) {
 			c.Kafka.Options = append(c.Kafka.Options, kgo.WithHooks(&buffered))
 			c.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {

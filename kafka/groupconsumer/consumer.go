@@ -7,27 +7,19 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // TopicPartition identifies a partition.
 type TopicPartition struct {
 	Topic     string
 	Partition int32
-}
-
-// Offset is the next offset to read in a partition. All earlier records have been stored.
-type Offset struct {
-	TopicID [16]byte
-	Next    int64
-	// Invalid is set once the offset has been passed to [Losses.Invalidate].
-	Invalid bool
 }
 
 // Config configures a Consumer.
@@ -45,8 +37,8 @@ type Config struct {
 	// Budget is shared with the process's other consumers. Handle holds part of it, so it must not
 	// wait for a slow external system. If nil, only MaxPoll and the client's defaults apply.
 	Budget *Budget
-	// Offsets returns the stored offsets. Required.
-	Offsets func(ctx context.Context) (map[TopicPartition]Offset, error)
+	// Offsets returns the position in each partition up to which records have been stored. Required.
+	Offsets func(ctx context.Context) (map[TopicPartition]topics.Position, error)
 	// Since returns the timestamp at which to start consuming partitions that have no stored
 	// offset. If nil, they start at their first record.
 	Since func(ctx context.Context) (time.Time, error)
@@ -119,7 +111,6 @@ type Consumer struct {
 	marked chan struct{}
 
 	mu      sync.Mutex
-	admin   *kadm.Client
 	ids     map[string][16]byte // topic IDs as of the last assignment
 	skipped skippedRecords
 	// positions holds the offset that follows the last polled record of each partition.
@@ -255,7 +246,7 @@ func (c *Consumer) handleOnce(ctx context.Context, records []*kgo.Record) error 
 }
 
 // join creates the client, which joins the group immediately. Holding the lock delays the first
-// assignment until c.client and c.admin are set.
+// assignment until c.client is set.
 func (c *Consumer) join() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -269,7 +260,6 @@ func (c *Consumer) join() error {
 		return fmt.Errorf("create Kafka client for %s: %w", c.cfg.Group, err)
 	}
 	c.client = client
-	c.admin = kadm.NewClient(client)
 	clear(c.skipped.latest)
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -107,7 +108,7 @@ func TestConsumer_MistypedGroupRereadsTopic(t *testing.T) {
 	b.read(4)
 	run := b.start(func(c *groupconsumer.Config) {
 		c.Group = "ebb.tset"
-		c.Offsets = func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil }
+		c.Offsets = func(context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) { return nil, nil }
 	})
 	b.awaitCount(8)
 	run.end()
@@ -164,7 +165,7 @@ func TestConsumer_RetriesLoadingOffsets(t *testing.T) {
 	var asked atomic.Int32
 	run := b.start(func(c *groupconsumer.Config) {
 		offsets := c.Offsets
-		c.Offsets = func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+		c.Offsets = func(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
 			if asked.Add(1) < 4 {
 				return nil, errors.New("the database is unavailable")
 			}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -34,7 +35,7 @@ type fixture struct {
 	logs    *testkit.Log
 
 	mu       sync.Mutex
-	stored   map[groupconsumer.TopicPartition]groupconsumer.Offset
+	stored   map[groupconsumer.TopicPartition]topics.Position
 	handled  []*kgo.Record
 	losses   []string
 	attempts int
@@ -46,7 +47,7 @@ func setup(t *testing.T, partitions int32) *fixture {
 	t.Helper()
 	b := &fixture{
 		t: t, brokers: testkit.Kafka(t, map[string]int32{topic: partitions}), logs: &testkit.Log{},
-		stored: map[groupconsumer.TopicPartition]groupconsumer.Offset{},
+		stored: map[groupconsumer.TopicPartition]topics.Position{},
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(50*time.Millisecond))
@@ -74,7 +75,7 @@ func (b *fixture) config() groupconsumer.Config {
 	}
 	return groupconsumer.Config{
 		Env: env, Group: group, Topics: []string{topic}, RetryBackoff: time.Millisecond,
-		Offsets: func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+		Offsets: func(context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
 			b.mu.Lock()
 			defer b.mu.Unlock()
 			return maps.Clone(b.stored), nil
@@ -94,7 +95,7 @@ func (b *fixture) handle(_ context.Context, ids map[string][16]byte, records []*
 	}
 	for _, r := range records {
 		b.handled = append(b.handled, r)
-		b.stored[groupconsumer.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = groupconsumer.Offset{
+		b.stored[groupconsumer.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = topics.Position{
 			TopicID: ids[r.Topic], Next: r.Offset + 1,
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // Fatal errors returned by Run.
@@ -32,16 +32,16 @@ type Losses interface {
 	// SkipExpired is called before the group skips to start, because Kafka has deleted the earlier
 	// records. It is also called for a partition without a stored offset, so the implementation
 	// decides whether the group should have read any of those records.
-	SkipExpired(ctx context.Context, p TopicPartition, start Offset) error
+	SkipExpired(ctx context.Context, p TopicPartition, start topics.Position) error
 	// Invalidate is called before the consumer stops, because the topic was recreated or truncated
-	// below the stored offset. Config.Offsets must set Offset.Invalid from then on, since new records
+	// below the stored offset. Config.Offsets must set its Invalid field from then on, since new records
 	// soon hide a truncation.
-	Invalidate(ctx context.Context, p TopicPartition, stored Offset) error
+	Invalidate(ctx context.Context, p TopicPartition, stored topics.Position) error
 }
 
 // skipExpired stores that the group is about to skip to start. positioned is false if it has neither
 // a stored offset nor read anything, in which case a later start is usually no loss.
-func (c *Consumer) skipExpired(ctx context.Context, p TopicPartition, start Offset, positioned bool) error {
+func (c *Consumer) skipExpired(ctx context.Context, p TopicPartition, start topics.Position, positioned bool) error {
 	if c.cfg.Losses != nil {
 		return c.cfg.Losses.SkipExpired(ctx, p, start)
 	}
@@ -52,20 +52,24 @@ func (c *Consumer) skipExpired(ctx context.Context, p TopicPartition, start Offs
 	return nil
 }
 
-// Check returns ErrTopicRecreated or ErrBeyondEnd unless o is a position in a partition with the
-// given topic ID and end offsets. o must have been read before them.
-func (o Offset) Check(p TopicPartition, topicID [16]byte, ends kadm.ListedOffsets) error {
-	end, listed := ends.Lookup(p.Topic, p.Partition)
-	switch {
-	case o.TopicID != topicID:
+// positionError returns ErrTopicRecreated or ErrBeyondEnd if the group cannot resume at its stored offset.
+// A missing topic is not an error, because it has no records that the group could skip.
+func positionError(p TopicPartition, stored topics.Position, topic topics.Topic) error {
+	switch topics.Assess(stored, topic, p.Partition) {
+	case topics.Recreated:
 		return recreatedError(p.Topic)
-	case listed && end.Err == nil && o.Next > end.Offset:
-		return fmt.Errorf("%w: %s partition %d ends at %d, but the stored offset is %d; run `ebb recover`",
-			ErrBeyondEnd, p.Topic, p.Partition, end.Offset, o.Next)
-	case o.Invalid:
-		return fmt.Errorf("%w: %s partition %d was truncated below offset %d; run `ebb recover`", ErrBeyondEnd, p.Topic, p.Partition, o.Next)
+	case topics.Truncated:
+		return truncatedError(p, stored.Next, topic.Partitions[p.Partition].End)
 	}
 	return nil
+}
+
+func truncatedError(p TopicPartition, next, end int64) error {
+	if end >= next { // the partition has grown again
+		return fmt.Errorf("%w: %s partition %d was truncated below offset %d; run `ebb recover`", ErrBeyondEnd, p.Topic, p.Partition, next)
+	}
+	return fmt.Errorf("%w: %s partition %d ends at %d, but the stored offset is %d; run `ebb recover`",
+		ErrBeyondEnd, p.Topic, p.Partition, end, next)
 }
 
 func recreatedError(topic string) error {
@@ -73,9 +77,9 @@ func recreatedError(topic string) error {
 		ErrTopicRecreated, topic)
 }
 
-// checkOffset is like Offset.Check, but stores the loss before it returns a fatal error.
-func (c *Consumer) checkOffset(ctx context.Context, p TopicPartition, stored Offset, topicID [16]byte, ends kadm.ListedOffsets) error {
-	fatal := stored.Check(p, topicID, ends)
+// checkOffset is like positionError, but stores the loss before it returns a fatal error.
+func (c *Consumer) checkOffset(ctx context.Context, p TopicPartition, stored topics.Position, topic topics.Topic) error {
+	fatal := positionError(p, stored, topic)
 	if fatal == nil || c.cfg.Losses == nil {
 		return fatal
 	}
@@ -100,7 +104,7 @@ func (c *Consumer) setPositions(starts map[string]map[int32]kgo.Offset) {
 // and reports only some of the cases.
 type discontinuity struct {
 	// expired holds the start of each partition whose next records were deleted.
-	expired map[TopicPartition]Offset
+	expired map[TopicPartition]topics.Position
 	// rewound is set if a topic may have been recreated or truncated.
 	rewound bool
 }
@@ -109,7 +113,7 @@ type discontinuity struct {
 func (c *Consumer) advancePositions(fetches kgo.Fetches) discontinuity {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	d := discontinuity{expired: map[TopicPartition]Offset{}}
+	d := discontinuity{expired: map[TopicPartition]topics.Position{}}
 	fetches.EachPartition(func(fetched kgo.FetchTopicPartition) {
 		if _, truncated := errors.AsType[*kgo.ErrDataLoss](fetched.Err); truncated || errors.Is(fetched.Err, kerr.UnknownTopicID) {
 			d.rewound = true
@@ -124,7 +128,7 @@ func (c *Consumer) advancePositions(fetches kgo.Fetches) discontinuity {
 		}
 		// Compaction and aborted transactions also leave holes, but do not move the log's start.
 		if start := min(first, fetched.LogStartOffset); c.positions[p] < start {
-			d.expired[p] = Offset{TopicID: c.ids[p.Topic], Next: start}
+			d.expired[p] = topics.Position{TopicID: c.ids[p.Topic], Next: start}
 		}
 		c.positions[p] = fetched.Records[len(fetched.Records)-1].Offset + 1
 	})
@@ -173,24 +177,17 @@ func (c *Consumer) checkStoredOffsets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	admin := c.adminClient()
-	ends, err := admin.ListEndOffsets(ctx, c.cfg.Topics...)
+	observed, err := topics.Observe(ctx, c.currentClient(), c.cfg.Topics...)
 	if err != nil {
-		return fmt.Errorf("list end offsets: %w", err)
-	}
-	topics, err := admin.ListTopics(ctx, c.cfg.Topics...)
-	if err != nil {
-		return fmt.Errorf("list topics: %w", err)
+		return err
 	}
 	for p, offset := range stored {
-		if t, read := topics[p.Topic]; read && t.Err == nil {
-			if err := c.checkOffset(ctx, p, offset, t.ID, ends); err != nil {
-				return err
-			}
+		if err := c.checkOffset(ctx, p, offset, observed[p.Topic]); err != nil {
+			return err
 		}
 	}
-	for name, t := range topics {
-		if t.Err == nil && t.ID != c.TopicID(name) {
+	for name, topic := range observed {
+		if topics.AssessID(c.TopicID(name), topic) == topics.Recreated {
 			return recreatedError(name)
 		}
 	}

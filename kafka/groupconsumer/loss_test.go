@@ -12,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func (b *fixture) SkipExpired(_ context.Context, _ groupconsumer.TopicPartition, start groupconsumer.Offset) error {
+func (b *fixture) SkipExpired(_ context.Context, _ groupconsumer.TopicPartition, start topics.Position) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.losses = append(b.losses, fmt.Sprintf("skip to %d after %d records", start.Next, len(b.handled)))
@@ -25,7 +26,7 @@ func (b *fixture) SkipExpired(_ context.Context, _ groupconsumer.TopicPartition,
 	return nil
 }
 
-func (b *fixture) Invalidate(_ context.Context, p groupconsumer.TopicPartition, stored groupconsumer.Offset) error {
+func (b *fixture) Invalidate(_ context.Context, p groupconsumer.TopicPartition, stored topics.Position) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.losses = append(b.losses, fmt.Sprintf("invalid %d", stored.Next))

@@ -3,15 +3,16 @@ package groupconsumer
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // TopicID returns the ID of a topic as of the latest assignment. It may be called from Config.Skip.
@@ -46,48 +47,56 @@ func (c *Consumer) adjustOffsets(ctx context.Context, assigned map[string]map[in
 }
 
 func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-	admin := c.adminClient()
-	ids, err := c.loadTopicIDs(ctx, admin)
+	stored, err := c.cfg.Offsets(ctx) // before the observation, as topics.Assess requires
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := c.cfg.Offsets(ctx)
+	observed, err := topics.Observe(ctx, c.currentClient(), c.cfg.Topics...)
 	if err != nil {
 		return nil, err
 	}
-	bounds, err := c.bounds(ctx, admin)
+	if missing := observed.Missing(); len(missing) > 0 {
+		return nil, fmt.Errorf("topic %s: %w; create it with `ebb admin migrate`", missing[0], kerr.UnknownTopicOrPartition)
+	}
+	c.setTopicIDs(observed)
+	since, err := c.offsetsSince(ctx)
 	if err != nil {
 		return nil, err
 	}
 	out := map[string]map[int32]kgo.Offset{}
-	for topic, partitions := range assigned {
-		out[topic] = map[int32]kgo.Offset{}
+	for name, partitions := range assigned {
+		topic := observed[name]
+		out[name] = map[int32]kgo.Offset{}
 		for partition, committed := range partitions {
-			p := TopicPartition{topic, partition}
-			offset, known := offsets[p]
-			if known {
-				if err := c.checkOffset(ctx, p, offset, ids[topic], bounds.end); err != nil {
-					return nil, err
-				}
+			p := TopicPartition{name, partition}
+			bounds, listed := topic.Partitions[partition]
+			if !listed { // the assignment proves that it exists, so the broker's metadata is behind
+				return nil, fmt.Errorf("list offsets for %s partition %d: %w", name, partition, kerr.UnknownTopicOrPartition)
 			}
-			first := Offset{TopicID: ids[topic], Next: bounds.start[topic][partition].Offset}
-			if offset.Next < first.Next {
-				if err := c.skipExpired(ctx, p, first, known); err != nil {
-					return nil, err
-				}
+			offset, known := stored[p]
+			if !known {
+				offset = topics.Position{TopicID: topic.ID}
 			}
-			start, err := startOf(offset, known, committed.EpochOffset().Offset, bounds, p)
-			if err != nil {
+			if err := c.checkOffset(ctx, p, offset, topic); err != nil {
 				return nil, err
 			}
+			if topics.Assess(offset, topic, partition) == topics.Expired {
+				if err := c.skipExpired(ctx, p, topics.Position{TopicID: topic.ID, Next: bounds.Start}, known); err != nil {
+					return nil, err
+				}
+			}
+			// If no record is recent enough, the timestamp lookup returns the end offset, which may already
+			// be past a concurrently produced record. Cap it at the end offset listed earlier.
+			firstRecent := min(since[name][partition].Offset, bounds.End)
+			start := startOf(offset, known, committed.EpochOffset().Offset, firstRecent)
 			if !known && committed.EpochOffset().Offset < 0 && c.cfg.MaxStartOffset != nil {
-				limit, err := c.cfg.MaxStartOffset(ctx, ids[topic], partition)
+				limit, err := c.cfg.MaxStartOffset(ctx, topic.ID, partition)
 				if err != nil {
 					return nil, err
 				}
 				start = min(start, limit)
 			}
-			out[topic][partition] = kgo.NewOffset().At(max(start, first.Next)).WithEpoch(-1)
+			out[name][partition] = kgo.NewOffset().At(max(start, bounds.Start)).WithEpoch(-1)
 		}
 	}
 	return out, nil
@@ -96,78 +105,48 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 // maxClockSkew is how much earlier than Config.Since a record's timestamp may be.
 const maxClockSkew = 10 * time.Minute
 
-// bounds holds each partition's current start and end offsets, and its first offset since
-// [Config.Since].
-type bounds struct{ start, end, since kadm.ListedOffsets }
-
-func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, err error) {
-	b.start, err = admin.ListStartOffsets(ctx, c.cfg.Topics...)
-	if err != nil {
-		return b, fmt.Errorf("list start offsets: %w", err)
-	}
-	b.end, err = admin.ListEndOffsets(ctx, c.cfg.Topics...)
-	if err != nil {
-		return b, fmt.Errorf("list end offsets: %w", err)
-	}
-	b.since = b.start
+// offsetsSince returns each partition's first offset since [Config.Since], or nil if that is not set.
+// A partition that is not in the result is read from its start.
+func (c *Consumer) offsetsSince(ctx context.Context) (kadm.ListedOffsets, error) {
 	if c.cfg.Since == nil {
-		return b, nil
+		return nil, nil
 	}
 	since, err := c.cfg.Since(ctx)
 	if err != nil {
-		return b, err
+		return nil, err
 	}
-	from := max(0, since.Add(-maxClockSkew).UnixMilli()) // negative timestamps have special meanings
-	b.since, err = admin.ListOffsetsAfterMilli(ctx, from, c.cfg.Topics...)
-	if err != nil {
-		return b, fmt.Errorf("list offsets for %s: %w", since.Format(time.RFC3339), err)
-	}
-	return b, nil
+	return topics.OffsetsSince(ctx, kadm.NewClient(c.currentClient()), since.Add(-maxClockSkew), c.cfg.Topics...)
 }
 
 // startOf returns the lower of the stored and group offsets, or whichever exists. If neither
-// exists, it returns the first offset since Config.Since.
-func startOf(offset Offset, known bool, committed int64, b bounds, p TopicPartition) (int64, error) {
+// exists, it returns firstRecent.
+func startOf(offset topics.Position, known bool, committed, firstRecent int64) int64 {
 	switch {
 	case known && committed >= 0:
-		return min(offset.Next, committed), nil
+		return min(offset.Next, committed)
 	case known:
-		return offset.Next, nil
+		return offset.Next
 	case committed >= 0:
-		return committed, nil
+		return committed
 	}
-	first, _ := b.since.Lookup(p.Topic, p.Partition)
-	end, _ := b.end.Lookup(p.Topic, p.Partition)
-	if err := errors.Join(first.Err, end.Err); err != nil {
-		return 0, fmt.Errorf("list offsets for %s partition %d: %w", p.Topic, p.Partition, err)
-	}
-	// If no record is recent enough, the timestamp lookup returns the end offset, which may already
-	// be past a concurrently produced record. Cap it at the end offset listed earlier.
-	return min(first.Offset, end.Offset), nil
+	return firstRecent
 }
 
-func (c *Consumer) loadTopicIDs(ctx context.Context, admin *kadm.Client) (map[string][16]byte, error) {
-	topics, err := admin.ListTopics(ctx, c.cfg.Topics...)
-	if err != nil {
-		return nil, fmt.Errorf("list topics: %w", err)
-	}
+func (c *Consumer) setTopicIDs(observed topics.Observation) {
 	ids := map[string][16]byte{}
-	for name, t := range topics {
-		if t.Err != nil {
-			return nil, fmt.Errorf("topic %s: %w; create it with `ebb admin migrate`", name, t.Err)
-		}
-		ids[name] = t.ID
+	for name, topic := range observed {
+		ids[name] = topic.ID
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ids = ids
-	return ids, nil
 }
 
-func (c *Consumer) adminClient() *kadm.Client {
+// currentClient is for the client's callbacks, which may run before c.client is set.
+func (c *Consumer) currentClient() *kgo.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.admin
+	return c.client
 }
 
 // metadataPrefix precedes the topic ID in the metadata of committed offsets.

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -16,7 +17,7 @@ func TestDeferSkipped_BuffersIgnoredRecords(t *testing.T) {
 	r, err := New(Config{
 		Env: testkit.Env(nil, "127.0.0.1:1"), Group: "g", Topics: []string{"t"},
 		Skip:    func(rec *kgo.Record) bool { return rec.Value == nil },
-		Offsets: func(context.Context) (map[TopicPartition]Offset, error) { return nil, nil },
+		Offsets: func(context.Context) (map[TopicPartition]topics.Position, error) { return nil, nil },
 		Handle:  func(context.Context, map[string][16]byte, []*kgo.Record) error { return nil },
 	})
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // A member that can reach Kafka but cannot store records releases its partitions, and rejoins once
@@ -31,7 +32,7 @@ func TestConsumer_LeavesGroupAfterFailureTimeout(t *testing.T) {
 			}
 			return take(ctx, ids, records)
 		}
-		c.Offsets = func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+		c.Offsets = func(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
 			if cut.Load() {
 				return nil, gone
 			}

@@ -2,14 +2,11 @@ package health
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -40,7 +37,7 @@ type Lag struct {
 type Snapshot struct {
 	Lags []Lag
 	// Missing lists topics that do not exist, except external ones. Reset lists those that were
-	// deleted or recreated, or that end before an offset that has been read.
+	// deleted, recreated or truncated after they were read.
 	Missing, Reset []string
 	// Own lists the topics that `ebb admin migrate` creates.
 	Own []string
@@ -54,33 +51,12 @@ func (s *Snapshot) unread() (records int64) {
 	return records
 }
 
-// position is the next offset that a group reads.
-type position struct {
-	topicID [16]byte
-	next    int64
-}
-
-func positions(ctx context.Context, pool *pgxpool.Pool) (map[GroupPartition]position, error) {
-	out := map[GroupPartition]position{}
-	var p GroupPartition
-	var at position
-	// ForEachRow returns the error
-	rows, _ := pool.Query(ctx, "SELECT consumer_group, topic, partition, topic_id, next_offset FROM ebb.offsets")
-	if _, err := pgx.ForEachRow(rows, []any{&p.Group, &p.Topic, &p.Partition, &at.topicID, &at.next}, func() error {
-		out[p] = at
-		return nil
-	}); err != nil {
-		return nil, fmt.Errorf("read stored offsets: %w", err)
-	}
-	return out, nil
-}
-
 // offsets holds the inputs of a Snapshot.
 type offsets struct {
-	admin        *kadm.Client
-	positions    map[GroupPartition]position
-	topics       kadm.TopicDetails
-	starts, ends kadm.ListedOffsets
+	admin *kadm.Client
+	// stored holds the positions by group.
+	stored map[string]map[sagastore.TopicPartition]topics.Position
+	topics topics.Observation
 }
 
 func ownTopics(ns names.Namespace, set sources.Set) []string {
@@ -118,39 +94,49 @@ func ReadLag(ctx context.Context, env process.Env, store *sagastore.Store, clien
 			required[v.Topic(ns)] = false // checkSourceTopic reports it
 		}
 	}
-	all := slices.Sorted(maps.Keys(required))
 	o := offsets{admin: kadm.NewClient(client)}
 	// Positions are read first, so that one beyond its end offset always means lost records.
-	o.positions, err = positions(ctx, env.Pool)
+	o.stored, err = sagastore.AllOffsets(ctx, env.Pool)
 	if err != nil {
 		return s, err
 	}
-	o.ends, err = topics.Offsets(ctx, o.admin.ListEndOffsets, all...)
+	o.topics, err = topics.Observe(ctx, client, slices.Collect(maps.Keys(required))...)
 	if err != nil {
 		return s, err
 	}
-	o.starts, err = topics.Offsets(ctx, o.admin.ListStartOffsets, all...)
-	if err != nil {
-		return s, err
-	}
-	o.topics, err = o.admin.ListTopics(ctx, all...)
-	if err != nil {
-		return s, fmt.Errorf("list topics: %w", err)
-	}
-	s.Missing = slices.DeleteFunc(all, func(topic string) bool { return !required[topic] || len(o.ends[topic]) > 0 })
-	for p, at := range o.positions {
-		if at.next > 0 && slices.Contains(s.Missing, p.Topic) {
-			s.Reset = append(s.Reset, p.Topic)
+	s.Missing = slices.DeleteFunc(o.topics.Missing(), func(topic string) bool { return !required[topic] })
+	for _, positions := range o.stored {
+		for p, at := range positions {
+			if at.Next > 0 && slices.Contains(s.Missing, p.Topic) {
+				s.Reset = append(s.Reset, p.Topic)
+			}
 		}
 	}
 	for _, sub := range subs {
-		if err := s.add(ctx, o, sub); err != nil {
+		if sub.Until.IsZero() && o.wasReset(sub) {
+			s.Reset = append(s.Reset, sub.Topic)
+		}
+		if err := s.addLags(ctx, o, sub); err != nil {
 			return s, err
 		}
 	}
 	slices.Sort(s.Reset)
 	s.Reset = slices.Compact(s.Reset)
 	return s, nil
+}
+
+// wasReset reports whether a group's topic was recreated, or truncated below one of the group's positions.
+func (o offsets) wasReset(sub sagastore.Subscription) bool {
+	for p, at := range o.stored[sub.Group] {
+		if p.Topic != sub.Topic {
+			continue
+		}
+		switch topics.Assess(at, o.topics[p.Topic], p.Partition) {
+		case topics.Recreated, topics.Truncated:
+			return true
+		}
+	}
+	return false
 }
 
 // rangeOf returns the offsets of a partition that a group has to read. Where a watermark is missing,
@@ -174,19 +160,17 @@ func (o offsets) offsetAt(ctx context.Context, topic string, partition int32, at
 	return since[topic][partition].Offset, err
 }
 
-func (s *Snapshot) add(ctx context.Context, o offsets, sub sagastore.Subscription) error {
-	for _, partition := range slices.Sorted(maps.Keys(o.ends[sub.Topic])) {
+func (s *Snapshot) addLags(ctx context.Context, o offsets, sub sagastore.Subscription) error {
+	topic := o.topics[sub.Topic]
+	for _, partition := range slices.Sorted(maps.Keys(topic.Partitions)) {
 		p := GroupPartition{sub.Group, sub.Topic, partition}
-		start := o.starts[p.Topic][partition].Offset
-		end := o.ends[p.Topic][partition].Offset
-		at, known := o.positions[p]
-		if at.topicID != [16]byte{} && (at.topicID != o.topics[p.Topic].ID || at.next > end) {
-			if sub.Until.IsZero() {
-				s.Reset = append(s.Reset, p.Topic)
-			}
+		start := topic.Partitions[partition].Start
+		end := topic.Partitions[partition].End
+		at, known := o.stored[sub.Group][sagastore.TopicPartition{Topic: sub.Topic, Partition: partition}]
+		if known && !topics.Assess(at, topic, partition).Resumable() {
 			continue
 		}
-		if max(at.next, start) >= end {
+		if max(at.Next, start) >= end {
 			continue
 		}
 		first, limit, err := o.rangeOf(ctx, sub, partition, !known)
@@ -194,10 +178,10 @@ func (s *Snapshot) add(ctx context.Context, o offsets, sub sagastore.Subscriptio
 			return err
 		}
 		if !known {
-			at.next = first
+			at.Next = first
 		}
 		end = min(end, limit)
-		if next := max(at.next, start); next < end {
+		if next := max(at.Next, start); next < end {
 			s.Lags = append(s.Lags, Lag{GroupPartition: p, Next: next, End: end, Destination: sub.Destination})
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -119,7 +120,7 @@ func (w *webhook) run(ctx context.Context) {
 			MaxPoll: maxPoll, Skip: w.predates, Handle: w.handle,
 			Losses: inbox.Losses{Store: w.cfg.Store, Group: w.group},
 			Since:  func(context.Context) (time.Time, error) { return w.since, nil },
-			Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+			Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
 				return inbox.Offsets(ctx, w.cfg.Store, w.group)
 			},
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -98,11 +99,12 @@ func (r *Recovery) hasLostRecords(ctx context.Context, out *Report, source *sour
 	if len(known) == 0 { // only the other topics can tell
 		return len(out.gaps) > 0, nil
 	}
-	listed, err := r.admin.ListTopics(ctx, topic)
+	observed, err := topics.Observe(ctx, r.client, topic)
 	if err != nil {
-		return false, fmt.Errorf("look up topic %s: %w", topic, err)
+		return false, err
 	}
-	return !slices.Contains(known, [16]byte(listed[topic].ID)), nil
+	isCurrent := func(id [16]byte) bool { return topics.AssessID(id, observed[topic]) == topics.Intact }
+	return !slices.ContainsFunc(known, isCurrent), nil
 }
 
 // lostPeriods returns the periods of the sources in doubt, by source.

@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -31,11 +33,10 @@ func TrackEndOffsets(ctx context.Context, env process.Env, store *sagastore.Stor
 		return fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
-	admin := kadm.NewClient(client)
 	recorded := map[sagastore.Position]bool{}
 	polls := loop.Loop{Name: "record end offsets for restore detection", Interval: endOffsetInterval, Timeout: time.Minute, Logger: env.Logger}
 	polls.Run(ctx, func(ctx context.Context) error {
-		now, err := recordEndOffsets(ctx, env.Namespace, store, admin, recorded)
+		now, err := recordEndOffsets(ctx, env.Namespace, store, client, recorded)
 		if err != nil {
 			return err
 		}
@@ -48,32 +49,28 @@ func TrackEndOffsets(ctx context.Context, env process.Env, store *sagastore.Stor
 // recordEndOffsets returns the current end positions, storing and committing them if they differ
 // from noted.
 func recordEndOffsets(
-	ctx context.Context, ns names.Namespace, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool,
+	ctx context.Context, ns names.Namespace, store *sagastore.Store, client *kgo.Client, recorded map[sagastore.Position]bool,
 ) (map[sagastore.Position]bool, error) {
-	topics, err := admin.ListTopics(ctx, schemas.OwnTopics(ns)...)
+	observed, err := topics.Observe(ctx, client, schemas.OwnTopics(ns)...)
 	if err != nil {
-		return nil, fmt.Errorf("list topics: %w", err)
-	}
-	ends, err := admin.ListEndOffsets(ctx, schemas.OwnTopics(ns)...)
-	if err != nil {
-		return nil, fmt.Errorf("list end offsets: %w", err)
+		return nil, err
 	}
 	now := map[sagastore.Position]bool{}
 	ids := map[string][16]byte{}
 	var records []sagastore.Record
 	commit := kadm.Offsets{}
-	ends.Each(func(o kadm.ListedOffset) {
-		if o.Err != nil || o.Offset == 0 {
-			return
+	for name, topic := range observed {
+		for partition, bounds := range topic.Partitions {
+			if bounds.End == 0 {
+				continue
+			}
+			p := sagastore.Position{Topic: name, Partition: partition, Offset: bounds.End - 1} // offset of the last record
+			now[p] = true
+			ids[name] = topic.ID
+			records = append(records, sagastore.Record{Position: p, Skip: true})
+			commit.Add(kadm.Offset{Topic: name, Partition: partition, At: bounds.End, LeaderEpoch: -1, Metadata: groupconsumer.Metadata(topic.ID)})
 		}
-		p := sagastore.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset - 1} // offset of the last record
-		now[p] = true
-		ids[o.Topic] = topics[o.Topic].ID
-		records = append(records, sagastore.Record{Position: p, Skip: true})
-		commit.Add(kadm.Offset{
-			Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: groupconsumer.Metadata(topics[o.Topic].ID),
-		})
-	})
+	}
 	if len(records) == 0 || maps.Equal(now, recorded) {
 		return now, nil
 	}
@@ -84,7 +81,7 @@ func recordEndOffsets(
 		sagastore.Poll{Reader: sagastore.Reader{Name: ns.EndOffsetsGroup(), TopicIDs: ids}, Records: records}); err != nil {
 		return nil, err
 	}
-	if err := admin.CommitAllOffsets(ctx, ns.EndOffsetsGroup(), commit); err != nil {
+	if err := kadm.NewClient(client).CommitAllOffsets(ctx, ns.EndOffsetsGroup(), commit); err != nil {
 		return nil, fmt.Errorf("commit end offsets: %w", err)
 	}
 	return now, nil

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -31,27 +30,29 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) (gaps, dama
 	if err != nil {
 		return nil, nil, err
 	}
-	starts, err := topics.Offsets(ctx, r.admin.ListStartOffsets, state.History.Topics...)
+	observed, err := topics.Observe(ctx, r.client, state.History.Topics...)
 	if err != nil {
 		return nil, nil, err
 	}
-	ends, err := topics.Offsets(ctx, r.admin.ListEndOffsets, state.History.Topics...)
-	if err != nil {
-		return nil, nil, err
-	}
-	ends.Each(func(end kadm.ListedOffset) {
-		start, _ := starts.Lookup(end.Topic, end.Partition)
-		at := fmt.Sprintf("topic %s partition %d", end.Topic, end.Partition)
-		switch next := seen[sagastore.TopicPartition{Topic: end.Topic, Partition: end.Partition}]; {
-		case slices.Contains(state.History.Lost, end.Topic):
-		case next < start.Offset:
-			gaps = append(gaps, fmt.Sprintf("%s no longer has offsets %d to %d", at, next, start.Offset-1))
-			damaged = append(damaged, end.Topic)
-		case next > end.Offset:
-			gaps = append(gaps, fmt.Sprintf("%s was truncated at offset %d", at, end.Offset))
-			damaged = append(damaged, end.Topic)
+	for name, topic := range observed {
+		if slices.Contains(state.History.Lost, name) {
+			continue
 		}
-	})
+		for partition, bounds := range topic.Partitions {
+			// Only a topic that was replaced after the database's last check can have taken lost events with
+			// it. History.Lost lists those, so the stored IDs are not compared again.
+			was := topics.Position{TopicID: topic.ID, Next: seen[sagastore.TopicPartition{Topic: name, Partition: partition}]}
+			at := fmt.Sprintf("topic %s partition %d", name, partition)
+			switch topics.Assess(was, topic, partition) {
+			case topics.Expired:
+				gaps = append(gaps, fmt.Sprintf("%s no longer has offsets %d to %d", at, was.Next, bounds.Start-1))
+				damaged = append(damaged, name)
+			case topics.Truncated:
+				gaps = append(gaps, fmt.Sprintf("%s was truncated at offset %d", at, bounds.End))
+				damaged = append(damaged, name)
+			}
+		}
+	}
 	slices.Sort(gaps)
 	return slices.Compact(gaps), damaged, nil
 }

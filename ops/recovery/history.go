@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -65,14 +65,20 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read retention state: %w", err)
 	}
-	for _, topic := range schemas.OwnTopics(r.cfg.Namespace) {
-		from := func(partition int32) sagastore.StoredOffset {
+	own := schemas.OwnTopics(r.cfg.Namespace)
+	observed, err := topics.Observe(ctx, r.client, own...)
+	if err != nil {
+		return nil, err
+	}
+	for _, topic := range own {
+		stored := func(partition int32) topics.Position {
 			return recorded[sagastore.TopicPartition{Topic: topic, Partition: partition}]
 		}
+		from := func(partition int32) int64 { return resumeOffset(stored(partition), observed[topic], partition) }
 		// A truncated partition is read again from its start. The events that an earlier recovery has
 		// restored are in no outbox, but they are not lost again.
 		restored := func(rec *kgo.Record) bool {
-			return rec.Offset < from(rec.Partition).Next && rec.Timestamp.Before(recoveredAt)
+			return rec.Offset < stored(rec.Partition).Next && rec.Timestamp.Before(recoveredAt)
 		}
 		err := r.read(ctx, topic, from, func(records []*kgo.Record) error {
 			return r.addUnknown(ctx, h, since, slices.DeleteFunc(records, restored))
@@ -98,26 +104,18 @@ func (r *Recovery) addUnknown(ctx context.Context, h *history, since time.Time, 
 	return nil
 }
 
-// read reads a topic in batches from the stored offsets to the end offsets. If a stored offset
-// predates the topic's recreation, it reads that partition from the start.
-func (r *Recovery) read(
-	ctx context.Context, topic string, from func(partition int32) sagastore.StoredOffset, handle func([]*kgo.Record) error,
-) error {
-	topics, err := r.admin.ListTopics(ctx, topic)
-	if errors.Is(topics[topic].Err, kerr.UnknownTopicOrPartition) {
-		return nil
+// resumeOffset returns the offset from which a partition may have records that the database lacks. If the
+// topic was recreated or truncated, that is all of them.
+func resumeOffset(stored topics.Position, topic topics.Topic, partition int32) int64 {
+	if !topics.Assess(stored, topic, partition).Resumable() {
+		return 0
 	}
-	err = errors.Join(err, topics.Error())
-	if err != nil {
-		return fmt.Errorf("look up topic %s: %w", topic, err)
-	}
-	start := func(_ string, partition int32, start, end int64) int64 {
-		stored := from(partition)
-		if stored.TopicID != topics[topic].ID || stored.Next > end {
-			stored.Next = 0
-		}
-		return max(stored.Next, start)
-	}
+	return stored.Next
+}
+
+// read reads a topic in batches from the given offsets to the end offsets. A missing topic has no records.
+func (r *Recovery) read(ctx context.Context, topic string, from func(partition int32) int64, handle func([]*kgo.Record) error) error {
+	start := func(_ string, partition int32, start, _ int64) int64 { return max(from(partition), start) }
 	var records []*kgo.Record
 	var failed error
 	flush := func() {
@@ -126,7 +124,7 @@ func (r *Recovery) read(
 		}
 		records = nil
 	}
-	err = topicread.Each(ctx, r.client, start, func(rec *kgo.Record) {
+	err := topicread.Each(ctx, r.client, start, func(rec *kgo.Record) {
 		records = append(records, rec)
 		if len(records) == batch {
 			flush()

@@ -74,7 +74,7 @@ func TestHistory_TruncationDoesNotRevealRestoredEvents(t *testing.T) {
 	_, err = b.pool.Exec(t.Context(), `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, lost_from, finished_at)
 		VALUES (2, gen_random_uuid(), '1', 1, gen_random_uuid(), 'epoch', $1)`, recoveredAt)
 	require.NoError(t, err)
-	_, err = recordEndOffsets(t.Context(), names.Default, b.store, kafka.Admin, nil)
+	_, err = recordEndOffsets(t.Context(), names.Default, b.store, kafka.Client, nil)
 	require.NoError(t, err)
 	b.query("UPDATE ebb.offsets SET next_offset = next_offset + 5 RETURNING topic") // Kafka has lost five records
 

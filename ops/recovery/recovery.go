@@ -349,7 +349,7 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 		return err
 	}
 	// Restored events are in no outbox, so the next comparison must start after them.
-	_, err := recordEndOffsets(ctx, r.cfg.Namespace, r.cfg.Store, r.admin, nil)
+	_, err := recordEndOffsets(ctx, r.cfg.Namespace, r.cfg.Store, r.client, nil)
 	return err
 }
 

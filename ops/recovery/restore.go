@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -19,7 +20,7 @@ import (
 // reader is a destination's consumer group.
 type reader struct {
 	destination, group string
-	stored             map[sagastore.TopicPartition]sagastore.StoredOffset
+	stored             map[sagastore.TopicPartition]topics.Position
 }
 
 // restoreSagas ingests events up to the end offsets for every destination ever registered, without
@@ -45,16 +46,16 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 	for aggregate, readers := range bySource {
 		source := set.Get(aggregate)
 		topic := source.Topic(r.cfg.Namespace)
-		topics, err := r.admin.ListTopics(ctx, topic)
+		observed, err := topics.Observe(ctx, r.client, topic)
 		if err != nil {
 			return err
 		}
-		ids := map[string][16]byte{topic: topics[topic].ID}
-		earliest := func(partition int32) sagastore.StoredOffset {
-			at := func(d reader) sagastore.StoredOffset {
-				return d.stored[sagastore.TopicPartition{Topic: topic, Partition: partition}]
-			}
-			return at(slices.MinFunc(readers, func(a, b reader) int { return int(at(a).Next - at(b).Next) }))
+		if !observed[topic].Exists {
+			continue
+		}
+		ids := map[string][16]byte{topic: observed[topic].ID}
+		earliest := func(partition int32) int64 {
+			return earliestOffset(readers, sagastore.TopicPartition{Topic: topic, Partition: partition}, observed[topic])
 		}
 		ingest := func(records []*kgo.Record) error { return r.ingest(ctx, source, readers, ids, records) }
 		if err := r.read(ctx, topic, earliest, ingest); err != nil {
@@ -62,6 +63,15 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 		}
 	}
 	return nil
+}
+
+// earliestOffset returns the first offset of a partition that one of the readers may not have stored.
+func earliestOffset(readers []reader, p sagastore.TopicPartition, topic topics.Topic) int64 {
+	offsets := make([]int64, len(readers))
+	for i, d := range readers {
+		offsets[i] = resumeOffset(d.stored[p], topic, p.Partition)
+	}
+	return slices.Min(offsets)
 }
 
 // ingest stores records for all consumers of their source in one transaction.

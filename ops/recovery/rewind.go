@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -25,11 +26,15 @@ func Rewind(ctx context.Context, env process.Env, sync bool) error {
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	ends, err := endOffsets(ctx, admin)
+	listed, err := admin.ListTopics(ctx)
 	if err != nil {
-		return fmt.Errorf("list end offsets: %w", err)
+		return fmt.Errorf("list topics: %w", err)
 	}
-	if err := rewindGroups(ctx, admin, ends); err != nil {
+	observed, err := topics.Observe(ctx, client, listed.Names()...)
+	if err != nil {
+		return err
+	}
+	if err := rewindGroups(ctx, admin, observed); err != nil {
 		return fmt.Errorf("reset consumer group offsets: %w", err)
 	}
 	conn, err := pgsession.Connect(ctx, env.DSN, "ebb-rewind")
@@ -37,36 +42,26 @@ func Rewind(ctx context.Context, env process.Env, sync bool) error {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	n, err := sagastore.Rewind(ctx, conn, ends, sync)
+	n, err := sagastore.Rewind(ctx, conn, endOffsets(observed), sync)
 	if n > 0 {
 		env.Logger.Warn("reset consumer offsets: the embedded broker's records expired or were lost in a power failure", "partitions", n)
 	}
 	return err
 }
 
-func endOffsets(ctx context.Context, admin *kadm.Client) (map[sagastore.TopicPartition]sagastore.StoredOffset, error) {
-	topics, err := admin.ListTopics(ctx)
-	if err != nil {
-		return nil, err
-	}
-	listed, err := admin.ListEndOffsets(ctx, topics.Names()...)
-	if err != nil {
-		return nil, err
-	}
-	out := map[sagastore.TopicPartition]sagastore.StoredOffset{}
-	listed.Each(func(o kadm.ListedOffset) {
-		if o.Err == nil {
-			out[sagastore.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = sagastore.StoredOffset{
-				TopicID: topics[o.Topic].ID, Next: o.Offset,
-			}
+func endOffsets(observed topics.Observation) map[sagastore.TopicPartition]topics.Position {
+	ends := map[sagastore.TopicPartition]topics.Position{}
+	for name, topic := range observed {
+		for partition, bounds := range topic.Partitions {
+			ends[sagastore.TopicPartition{Topic: name, Partition: partition}] = topics.Position{TopicID: topic.ID, Next: bounds.End}
 		}
-	})
-	return out, nil
+	}
+	return ends
 }
 
 // rewindGroups resets the consumer groups' committed offsets in the same way. A committed offset
 // beyond the stored one would otherwise look like a database restore; see package dbidentity.
-func rewindGroups(ctx context.Context, admin *kadm.Client, ends map[sagastore.TopicPartition]sagastore.StoredOffset) error {
+func rewindGroups(ctx context.Context, admin *kadm.Client, observed topics.Observation) error {
 	groups, err := admin.ListGroups(ctx)
 	if err != nil {
 		return err
@@ -80,8 +75,9 @@ func rewindGroups(ctx context.Context, admin *kadm.Client, ends map[sagastore.To
 		}
 		rewound := kadm.Offsets{}
 		committed.Each(func(o kadm.OffsetResponse) {
-			if end, ok := ends[sagastore.TopicPartition{Topic: o.Topic, Partition: o.Partition}]; ok && o.At > end.Next {
-				rewound.AddOffset(o.Topic, o.Partition, end.Next, -1)
+			topic := observed[o.Topic]
+			if topics.Assess(topics.Position{TopicID: topic.ID, Next: o.At}, topic, o.Partition) == topics.Truncated {
+				rewound.AddOffset(o.Topic, o.Partition, topic.Partitions[o.Partition].End, -1)
 			}
 		})
 		if len(rewound) > 0 {

@@ -3,9 +3,9 @@ package republish
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
@@ -23,41 +23,29 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 		return fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
-	admin := kadm.NewClient(client)
-	listed, err := admin.ListTopics(ctx)
-	if err != nil {
-		return fmt.Errorf("list topics: %w", err)
-	}
-	type offset struct {
-		Reader, Topic string
-		ID            [16]byte
-		Partition     int32
-		Next          int64
-		Invalid       bool
-	}
-	// CollectRows returns the error
-	rows, _ := cfg.Pool.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset, invalid FROM ebb.offsets")
-	stored, err := pgx.CollectRows(rows, pgx.RowToStructByPos[offset])
-	if err != nil {
-		return fmt.Errorf("read stored offsets: %w", err)
-	}
-	stored = slices.DeleteFunc(stored, func(o offset) bool { return !include(o.Topic) })
-	if len(stored) == 0 {
-		return nil
-	}
-	var read, lost, groups []string
-	for _, o := range stored {
-		read = append(read, o.Topic)
-	}
-	slices.Sort(read)
-	ends, err := topics.Offsets(ctx, admin.ListEndOffsets, slices.Compact(read)...)
+	stored, err := sagastore.AllOffsets(ctx, cfg.Pool)
 	if err != nil {
 		return err
 	}
-	for _, o := range stored {
-		if end, _ := ends.Lookup(o.Topic, o.Partition); listed[o.Topic].ID != o.ID || o.Next > end.Offset || o.Invalid {
-			lost = append(lost, o.Topic)
-			groups = append(groups, o.Reader)
+	readers := map[string][]string{} // the groups that have read each included topic
+	for group, positions := range stored {
+		for p := range positions {
+			if include(p.Topic) {
+				readers[p.Topic] = append(readers[p.Topic], group)
+			}
+		}
+	}
+	observed, err := topics.Observe(ctx, client, slices.Collect(maps.Keys(readers))...)
+	if err != nil {
+		return err
+	}
+	var lost, groups []string
+	for group, positions := range stored {
+		for p, at := range positions {
+			if include(p.Topic) && !topics.Assess(at, observed[p.Topic], p.Partition).Resumable() {
+				lost = append(lost, p.Topic)
+				groups = append(groups, group)
+			}
 		}
 	}
 	if len(lost) == 0 {
@@ -66,12 +54,12 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 	// A stopped group cannot tell a truncated topic that has grown again from an intact one, so it starts
 	// over too. A running group would have noticed.
 	var others []string
-	for _, o := range stored {
-		if slices.Contains(lost, o.Topic) && !slices.Contains(groups, o.Reader) {
-			others = append(others, o.Reader)
-		}
+	for _, topic := range lost {
+		others = append(others, readers[topic]...)
 	}
+	others = slices.DeleteFunc(others, func(group string) bool { return slices.Contains(groups, group) })
 	slices.Sort(others)
+	admin := kadm.NewClient(client)
 	stopped, err := groupconsumer.Empty(ctx, admin, slices.Compact(others)...)
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package republish
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,13 +9,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -33,15 +31,17 @@ func EnsureTopics(ctx context.Context, env process.Env, specs []topics.Spec) ([]
 		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
-	deleted, _, err := missingTopics(ctx, kadm.NewClient(client), topicNames(specs))
-	if err == nil {
-		deleted, err = withEvents(ctx, db, env.Namespace, deleted)
-	}
-	if err == nil && len(deleted) > 0 {
-		err = fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events", strings.Join(deleted, ", "))
-	}
+	observed, err := topics.ObserveIDs(ctx, client, topicNames(specs)...)
 	if err != nil {
 		return nil, err
+	}
+	deleted, err := withEvents(ctx, db, env.Namespace, observed.Missing())
+	if err != nil {
+		return nil, err
+	}
+	if len(deleted) > 0 {
+		return nil, fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events",
+			strings.Join(deleted, ", "))
 	}
 	return topics.Ensure(ctx, env.Kafka, specs)
 }
@@ -76,13 +76,15 @@ func inspectTopics(ctx context.Context, cfg Config, names ...string) (missing, c
 		return nil, nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
-	admin := kadm.NewClient(client)
-	missing, listed, err := missingTopics(ctx, admin, names)
+	stored, err := sagastore.AllOffsets(ctx, cfg.Pool) // before the observation, as topics.Assess requires
 	if err != nil {
 		return nil, nil, err
 	}
-	changed, err = changedTopics(ctx, cfg.Pool, admin, listed)
-	return missing, changed, err
+	observed, err := topics.Observe(ctx, client, names...)
+	if err != nil {
+		return nil, nil, err
+	}
+	return observed.Missing(), changedTopics(stored, observed), nil
 }
 
 // otherTopics returns the topics that destinations read and that belong to no source file.
@@ -152,20 +154,6 @@ func longestRetention(specs []topics.Spec) (longest time.Duration) {
 	return longest
 }
 
-// missingTopics returns the names of the topics that do not exist, and the details of all.
-func missingTopics(ctx context.Context, admin *kadm.Client, names []string) (missing []string, listed kadm.TopicDetails, err error) {
-	listed, err = admin.ListTopics(ctx, names...)
-	if err != nil {
-		return nil, nil, fmt.Errorf("list topics: %w", err)
-	}
-	for _, t := range listed.Sorted() {
-		if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-			missing = append(missing, t.Topic)
-		}
-	}
-	return missing, listed, nil
-}
-
 // withEvents returns the topics for which Ebb's own outbox has events.
 func withEvents(ctx context.Context, db pgsession.Database, ns names.Namespace, missing []string) ([]string, error) {
 	if len(missing) == 0 {
@@ -181,39 +169,19 @@ func withEvents(ctx context.Context, db pgsession.Database, ns names.Namespace, 
 	return found, nil
 }
 
-// changedTopics describes the topics that were recreated or truncated since consumers read them.
-func changedTopics(ctx context.Context, db pgsession.Database, admin *kadm.Client, listed kadm.TopicDetails) ([]string, error) {
-	ends, err := topics.Offsets(ctx, admin.ListEndOffsets, listed.Names()...)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := db.Query(ctx, "SELECT topic, topic_id, partition, max(next_offset) FROM ebb.offsets GROUP BY 1, 2, 3 ORDER BY 1, 3")
-	if err != nil {
-		return nil, fmt.Errorf("read stored offsets: %w", err)
-	}
-	var changed []string
-	var topic string
-	var id [16]byte
-	var partition int32
-	var next int64
-	_, err = pgx.ForEachRow(rows, []any{&topic, &id, &partition, &next}, func() error {
-		t, known := listed[topic]
-		end, exists := ends.Lookup(topic, partition)
-		reason := ""
-		switch {
-		case !known || t.Err != nil:
-		case t.ID != id:
-			reason = "topic " + topic + " was deleted and recreated"
-		case exists && end.Offset < next:
-			reason = "topic " + topic + " has lost records"
+// changedTopics describes the observed topics that were recreated or truncated since consumers read them.
+// stored holds the positions by group.
+func changedTopics(stored map[string]map[sagastore.TopicPartition]topics.Position, observed topics.Observation) (changed []string) {
+	for _, positions := range stored {
+		for p, at := range positions {
+			switch topics.Assess(at, observed[p.Topic], p.Partition) {
+			case topics.Recreated:
+				changed = append(changed, "topic "+p.Topic+" was deleted and recreated")
+			case topics.Truncated:
+				changed = append(changed, "topic "+p.Topic+" has lost records")
+			}
 		}
-		if reason != "" && !slices.Contains(changed, reason) {
-			changed = append(changed, reason)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read stored offsets: %w", err)
 	}
-	return changed, nil
+	slices.Sort(changed)
+	return slices.Compact(changed)
 }

@@ -7,11 +7,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
@@ -132,15 +130,9 @@ func (s *Stream) describeTopic(ctx context.Context) (id uuid.UUID, complete bool
 	}
 	defer client.Close()
 	topic := s.spec.Topic(s.cfg.Namespace)
-	mark, err := inbox.Watermark(ctx, client, topic)
+	observed, err := topics.Observe(ctx, client, topic)
 	if err != nil {
 		return id, false, err
 	}
-	starts, err := topics.Offsets(ctx, kadm.NewClient(client).ListStartOffsets, topic)
-	if err != nil {
-		return id, false, err
-	}
-	complete = true
-	starts.Each(func(start kadm.ListedOffset) { complete = complete && start.Offset == 0 })
-	return mark.TopicID, complete, nil
+	return observed[topic].ID, observed[topic].Complete(), nil
 }

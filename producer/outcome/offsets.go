@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/loop"
@@ -34,34 +35,32 @@ func (c *consumer) awaitOtherInstance(ctx context.Context, known string) (other 
 
 // storedOffsets returns an offset for every partition, so that the group's offset never applies
 // alone. Without a stored offset that is valid in the current topic, it is the partition's start.
-func (c *consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
-	details, err := c.admin.ListTopics(ctx, c.topic)
+func (c *consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
+	identified, err := topics.ObserveIDs(ctx, c.client, c.topic)
 	if err != nil {
-		return nil, fmt.Errorf("describe topic %s: %w", c.topic, err)
+		return nil, err
 	}
-	if err := details.Error(); err != nil {
-		return nil, fmt.Errorf("describe topic %s: %w", c.topic, err)
-	}
-	topicID := details[c.topic].ID
+	topicID := identified[c.topic].ID
 	stored, err := c.cfg.Store.OutcomeOffsets(ctx, topicID)
 	if err != nil {
 		return nil, err
 	}
-	starts, err := topics.Offsets(ctx, c.admin.ListStartOffsets, c.topic)
+	observed, err := topics.Observe(ctx, c.client, c.topic) // after the offsets, as topics.Assess requires
 	if err != nil {
 		return nil, err
 	}
-	ends, err := topics.Offsets(ctx, c.admin.ListEndOffsets, c.topic)
-	if err != nil {
-		return nil, err
+	topic := observed[c.topic]
+	if !topic.Exists {
+		return nil, fmt.Errorf("describe topic %s: %w", c.topic, kerr.UnknownTopicOrPartition)
 	}
-	offsets := map[groupconsumer.TopicPartition]groupconsumer.Offset{}
-	for partition, start := range starts[c.topic] {
+	offsets := map[groupconsumer.TopicPartition]topics.Position{}
+	for partition, bounds := range topic.Partitions {
 		next, known := stored[partition]
-		if !known || next > ends[c.topic][partition].Offset {
-			next = start.Offset
+		at := topics.Position{TopicID: topicID, Next: next}
+		if !known || !topics.Assess(at, topic, partition).Resumable() {
+			at = topics.Position{TopicID: topic.ID, Next: bounds.Start}
 		}
-		offsets[groupconsumer.TopicPartition{Topic: c.topic, Partition: partition}] = groupconsumer.Offset{TopicID: topicID, Next: next}
+		offsets[groupconsumer.TopicPartition{Topic: c.topic, Partition: partition}] = at
 	}
 	return offsets, nil
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
@@ -70,7 +69,7 @@ func Run(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("outcomes: %w", err)
 	}
 	defer client.Close()
-	c := &consumer{cfg: cfg, admin: kadm.NewClient(client), topic: cfg.Namespace.Topic(schemas.AggregateSaga), missing: map[int]time.Time{}}
+	c := &consumer{cfg: cfg, client: client, topic: cfg.Namespace.Topic(schemas.AggregateSaga), missing: map[int]time.Time{}}
 	for {
 		c.instance = c.awaitOtherInstance(ctx, "")
 		if ctx.Err() != nil {
@@ -84,7 +83,7 @@ func Run(ctx context.Context, cfg Config) error {
 
 type consumer struct {
 	cfg      Config
-	admin    *kadm.Client
+	client   *kgo.Client
 	topic    string
 	instance string            // of the database from whose offsets the consumer started
 	next     time.Time         // earliest start of the next transaction

@@ -2,11 +2,9 @@ package recovery
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/topics"
@@ -18,32 +16,21 @@ const unpublishedIDs = 1000
 
 // topicState describes the order topic. It is the zero value if the topic does not exist.
 type topicState struct {
-	id        string
-	truncated bool // whether records have been deleted
+	topics.Topic
+	// id is the topic's ID as the database stores it.
+	id string
 }
 
 func (c Config) describeTopic(ctx context.Context, client *kgo.Client) (topicState, error) {
-	admin := kadm.NewClient(client)
-	name := c.orderTopic()
-	starts, err := topics.Offsets(ctx, admin.ListStartOffsets, name)
+	observed, err := topics.Observe(ctx, client, c.orderTopic())
 	if err != nil {
 		return topicState{}, err
 	}
-	if len(starts[name]) == 0 {
+	topic := observed[c.orderTopic()]
+	if !topic.Exists {
 		return topicState{}, nil
 	}
-	details, err := admin.ListTopics(ctx, name)
-	if err != nil {
-		return topicState{}, fmt.Errorf("describe topic %s: %w", name, err)
-	}
-	if err := details.Error(); err != nil {
-		return topicState{}, fmt.Errorf("describe topic %s: %w", name, err)
-	}
-	state := topicState{id: uuid.UUID(details[name].ID).String()}
-	for _, start := range starts[name] {
-		state.truncated = state.truncated || start.Offset > 0
-	}
-	return state, nil
+	return topicState{Topic: topic, id: uuid.UUID(topic.ID).String()}, nil
 }
 
 // showsHighestID reports whether the topic has the create event of the latest published order, if
@@ -54,7 +41,11 @@ func (t topicState) showsHighestID(knownID string, creates int) bool {
 	if knownID == "" {
 		return creates > 0
 	}
-	return t.id == knownID && (creates > 0 || !t.truncated)
+	id, err := uuid.Parse(knownID)
+	if err != nil { // an unreadable ID matches no topic
+		return false
+	}
+	return topics.AssessID(id, t.Topic) == topics.Intact && (creates > 0 || t.Complete())
 }
 
 // idCeiling returns a number that exceeds every order ID issued so far: the Unix time in

@@ -2,16 +2,14 @@ package dbidentity
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -73,21 +71,23 @@ func (c *Checker) readHistory(ctx context.Context, server Server) (History, erro
 	if _, err := pgx.ForEachRow(rows, []any{&name, &row.id, &row.instance}, func() error { verified[name] = row; return nil }); err != nil {
 		return History{}, fmt.Errorf("read ebb.verified_topics: %w", err)
 	}
-	ids, err := c.kafka.topicIDs(ctx, slices.Collect(maps.Keys(verified)))
+	observed, err := topics.ObserveIDs(ctx, c.kafka.client, slices.Collect(maps.Keys(verified))...)
 	if err != nil {
 		return History{}, err
 	}
 	h := History{Restarted: verified[c.kafka.topic].instance != server.instance(), changed: map[string][16]byte{}}
-	for _, name := range slices.Sorted(maps.Keys(ids)) {
+	for _, name := range slices.Sorted(maps.Keys(observed)) {
 		was := verified[name]
-		if was != (verifiedTopic{ids[name], server.instance()}) {
-			h.changed[name] = ids[name]
+		topic := observed[name]
+		if was != (verifiedTopic{topic.ID, server.instance()}) {
+			h.changed[name] = topic.ID
 		}
 		if name == c.kafka.topic {
 			continue
 		}
 		h.Topics = append(h.Topics, name)
-		if was.id != [16]byte{} && was.id != ids[name] {
+		existed := was.id != [16]byte{}
+		if existed && topics.AssessID(was.id, topic) != topics.Intact {
 			h.Lost = append(h.Lost, name)
 		}
 	}
@@ -110,27 +110,4 @@ func (c *Checker) saveHistory(ctx context.Context, server Server, h History) err
 		return fmt.Errorf("update ebb.verified_topics: %w", err)
 	}
 	return nil
-}
-
-// topicIDs returns the ID of each topic, or zero if it does not exist. It bypasses the client's
-// metadata cache and omits topics that the client is not authorized to describe.
-func (k *kafka) topicIDs(ctx context.Context, names []string) (map[string][16]byte, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	for _, name := range names {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	resp, err := req.RequestWith(ctx, k.client)
-	if err != nil {
-		return nil, fmt.Errorf("describe topics: %w", err)
-	}
-	ids := map[string][16]byte{}
-	for _, t := range resp.Topics {
-		switch err := kerr.ErrorForCode(t.ErrorCode); {
-		case err == nil, errors.Is(err, kerr.UnknownTopicOrPartition):
-			ids[*t.Topic] = t.TopicID
-		case !errors.Is(err, kerr.TopicAuthorizationFailed):
-			return nil, fmt.Errorf("describe topic %s: %w", *t.Topic, err)
-		}
-	}
-	return ids, nil
 }

@@ -75,12 +75,14 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 
 // id returns a topic's ID, or zero if the topic does not exist.
 func (k *kafka) id(ctx context.Context, topic string) (uuid.UUID, error) {
-	ids, err := k.topicIDs(ctx, []string{topic})
-	id, authorized := ids[topic]
-	if err == nil && !authorized {
-		err = fmt.Errorf("describe topic %s: %w", topic, kerr.TopicAuthorizationFailed)
+	observed, err := topics.ObserveIDs(ctx, k.client, topic)
+	if err != nil {
+		return uuid.Nil, err
 	}
-	return id, err
+	if _, authorized := observed[topic]; !authorized {
+		return uuid.Nil, fmt.Errorf("describe topic %s: %w", topic, kerr.TopicAuthorizationFailed)
+	}
+	return observed[topic].ID, nil
 }
 
 // latest returns the latest published identity, or nil if there is none.

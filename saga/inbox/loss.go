@@ -2,12 +2,7 @@ package inbox
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
@@ -23,13 +18,13 @@ type Losses struct {
 }
 
 // SkipExpired calls [sagastore.Store.SkipExpired].
-func (l Losses) SkipExpired(ctx context.Context, p groupconsumer.TopicPartition, start groupconsumer.Offset) error {
-	return l.Store.SkipExpired(ctx, l.Group, sagastore.TopicPartition(p), sagastore.StoredOffset(start))
+func (l Losses) SkipExpired(ctx context.Context, p groupconsumer.TopicPartition, start topics.Position) error {
+	return l.Store.SkipExpired(ctx, l.Group, sagastore.TopicPartition(p), start)
 }
 
 // Invalidate calls [sagastore.Store.InvalidateOffset].
-func (l Losses) Invalidate(ctx context.Context, p groupconsumer.TopicPartition, stored groupconsumer.Offset) error {
-	return l.Store.InvalidateOffset(ctx, l.Group, sagastore.TopicPartition(p), sagastore.StoredOffset(stored))
+func (l Losses) Invalidate(ctx context.Context, p groupconsumer.TopicPartition, stored topics.Position) error {
+	return l.Store.InvalidateOffset(ctx, l.Group, sagastore.TopicPartition(p), stored)
 }
 
 // Loss is a partition in which a consumer group cannot resume at its stored offset. Equal values
@@ -40,9 +35,9 @@ type Loss struct {
 	// Source is the Source of the gap that Record stores.
 	Source string
 
-	stored sagastore.StoredOffset // zero if there is none
+	stored topics.Position // zero if there is none
 	// start is zero if the topic was recreated or truncated.
-	start sagastore.StoredOffset
+	start topics.Position
 	// deleted is set if the whole topic is missing. The loss then concerns all groups and partitions.
 	deleted bool
 }
@@ -75,57 +70,33 @@ func FindLosses(ctx context.Context, store *sagastore.Store, client *kgo.Client)
 	if err != nil {
 		return nil, err
 	}
-	slices.Sort(names)
-	logs, err := listLogs(ctx, kadm.NewClient(client), slices.Compact(names))
+	observed, err := topics.Observe(ctx, client, names...)
 	if err != nil {
 		return nil, err
 	}
 	var losses []Loss
 	for _, sub := range subs {
-		losses = append(losses, logs.lossesOf(sub, stored[sub.Group])...)
+		losses = append(losses, lossesOf(sub, stored[sub.Group], observed[sub.Topic])...)
 	}
 	return losses, nil
 }
 
-// logs describes the partitions of some topics.
-type logs struct {
-	topics       kadm.TopicDetails
-	starts, ends kadm.ListedOffsets
-}
-
-func listLogs(ctx context.Context, admin *kadm.Client, names []string) (l logs, err error) {
-	l.topics, err = admin.ListTopics(ctx, names...)
-	if err != nil {
-		return l, fmt.Errorf("list topics: %w", err)
-	}
-	l.starts, err = topics.Offsets(ctx, admin.ListStartOffsets, names...)
-	if err != nil {
-		return l, err
-	}
-	l.ends, err = topics.Offsets(ctx, admin.ListEndOffsets, names...)
-	return l, err
-}
-
-func (l logs) lossesOf(sub sagastore.Subscription, offsets map[sagastore.TopicPartition]sagastore.StoredOffset) (losses []Loss) {
-	topic := l.topics[sub.Topic]
-	if topic.Err != nil && !errors.Is(topic.Err, kerr.UnknownTopicOrPartition) {
-		return nil
-	}
+func lossesOf(sub sagastore.Subscription, offsets map[sagastore.TopicPartition]topics.Position, topic topics.Topic) (losses []Loss) {
 	for p, stored := range offsets {
 		if p.Topic != sub.Topic || stored.Invalid || !sub.Active() {
 			continue
 		}
-		if topic.Err != nil {
+		switch topics.Assess(stored, topic, p.Partition) {
+		case topics.Missing:
 			return []Loss{{Source: sub.Source, Partition: sagastore.TopicPartition{Topic: sub.Topic}, deleted: true}}
-		}
-		if groupconsumer.Offset(stored).Check(groupconsumer.TopicPartition(p), topic.ID, l.ends) != nil {
+		case topics.Recreated, topics.Truncated:
 			losses = append(losses, Loss{Group: sub.Group, Source: sub.Source, Partition: p, stored: stored})
 		}
 	}
-	for partition, first := range l.starts[sub.Topic] {
+	for partition, bounds := range topic.Partitions {
 		loss := Loss{Group: sub.Group, Source: sub.Source, Partition: sagastore.TopicPartition{Topic: sub.Topic, Partition: partition}}
-		loss.start = sagastore.StoredOffset{TopicID: topic.ID, Next: first.Offset}
-		var known *sagastore.StoredOffset
+		loss.start = topics.Position{TopicID: topic.ID, Next: bounds.Start}
+		var known *topics.Position
 		if stored, ok := offsets[loss.Partition]; ok {
 			loss.stored = stored
 			known = &stored

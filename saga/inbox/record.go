@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -50,14 +51,14 @@ func DeadLetter(r *kgo.Record, reason string) *sagastore.DeadLetter {
 }
 
 // Offsets returns a reader's offsets from the saga store.
-func Offsets(ctx context.Context, s *sagastore.Store, reader string) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+func Offsets(ctx context.Context, s *sagastore.Store, reader string) (map[groupconsumer.TopicPartition]topics.Position, error) {
 	stored, err := s.Offsets(ctx, reader)
 	if err != nil {
 		return nil, err
 	}
-	out := make(map[groupconsumer.TopicPartition]groupconsumer.Offset, len(stored))
+	out := make(map[groupconsumer.TopicPartition]topics.Position, len(stored))
 	for p, at := range stored {
-		out[groupconsumer.TopicPartition(p)] = groupconsumer.Offset(at)
+		out[groupconsumer.TopicPartition(p)] = at
 	}
 	return out, nil
 }

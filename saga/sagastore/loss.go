@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -20,7 +21,7 @@ import (
 //
 // Both changes are atomic, so a loss is stored once, however many processes see it and even if they
 // see it after a recovery has closed the gap.
-func (s *Store) SkipExpired(ctx context.Context, group string, p TopicPartition, start StoredOffset) error {
+func (s *Store) SkipExpired(ctx context.Context, group string, p TopicPartition, start topics.Position) error {
 	sub, subscribed, err := s.subscription(ctx, group, p.Topic)
 	if err != nil {
 		return err
@@ -57,15 +58,18 @@ func (s *Store) SkipExpired(ctx context.Context, group string, p TopicPartition,
 
 // Expired returns the offsets that the group has lost if a partition begins at start: from the first
 // result up to, but not including, the second. stored is nil if the group has no stored offset.
-func (s Subscription) Expired(partition int32, stored *StoredOffset, start StoredOffset) (from, until int64) {
+func (s Subscription) Expired(partition int32, stored *topics.Position, start topics.Position) (from, until int64) {
 	first, limit := s.Range(start.TopicID, partition)
+	// The partition's end is unknown here. The callers pass a truncation to InvalidateOffset.
+	bounds := topics.Bounds{Start: start.Next, End: math.MaxInt64}
+	topic := topics.Topic{Exists: true, ID: start.TopicID, Partitions: map[int32]topics.Bounds{partition: bounds}}
 	switch {
 	case s.SourceRemoved, stored == nil && first < 0:
 		return 0, 0
 	case stored == nil:
 		return first, min(start.Next, limit)
-	case stored.Invalid || stored.TopicID != start.TopicID:
-		return 0, 0 // see InvalidateOffset
+	case topics.Assess(*stored, topic, partition) != topics.Expired:
+		return 0, 0
 	}
 	return max(first, stored.Next), min(start.Next, limit)
 }
@@ -73,7 +77,7 @@ func (s Subscription) Expired(partition int32, stored *StoredOffset, start Store
 // InvalidateOffset marks a stored offset whose topic was recreated or truncated, and stores a gap,
 // because records that the group had not read may have been lost as well. The group stays stopped
 // until a recovery deletes the offset. It does nothing if the offset is invalid or was reset already.
-func (s *Store) InvalidateOffset(ctx context.Context, group string, p TopicPartition, stored StoredOffset) error {
+func (s *Store) InvalidateOffset(ctx context.Context, group string, p TopicPartition, stored topics.Position) error {
 	sub, subscribed, err := s.subscription(ctx, group, p.Topic)
 	if err != nil {
 		return err
@@ -119,11 +123,11 @@ func (s *Store) subscription(ctx context.Context, group, topic string) (Subscrip
 }
 
 // lockOffset returns nil if the group has no stored offset. It also excludes other callers then.
-func lockOffset(ctx context.Context, tx pgx.Tx, group string, p TopicPartition) (*StoredOffset, error) {
+func lockOffset(ctx context.Context, tx pgx.Tx, group string, p TopicPartition) (*topics.Position, error) {
 	if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended('ebb offsets ' || $1, 0))", group); err != nil {
 		return nil, err
 	}
-	var stored StoredOffset
+	var stored topics.Position
 	err := tx.QueryRow(ctx, `SELECT topic_id, next_offset, invalid FROM ebb.offsets
 		WHERE (consumer_group, topic, partition) = ($1, $2, $3) FOR UPDATE`, group, p.Topic, p.Partition).
 		Scan(&stored.TopicID, &stored.Next, &stored.Invalid)

@@ -7,41 +7,58 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// StoredOffset is a consumer's stored offset in one partition.
-type StoredOffset struct {
-	TopicID [16]byte
-	Next    int64
-	// Invalid is set by [Store.InvalidateOffset].
-	Invalid bool
-}
-
 // Offsets returns the offsets up to which the consumer's records are durable, by partition.
-func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]StoredOffset, error) {
+func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]topics.Position, error) {
 	all, err := s.OffsetsOf(ctx, reader)
 	return all[reader], err
 }
 
 // OffsetsOf returns the Offsets of several consumers by name, in one statement.
-func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]map[TopicPartition]StoredOffset, error) {
-	out := map[string]map[TopicPartition]StoredOffset{}
+func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]map[TopicPartition]topics.Position, error) {
+	out := map[string]map[TopicPartition]topics.Position{}
 	for _, reader := range readers {
-		out[reader] = map[TopicPartition]StoredOffset{}
+		out[reader] = map[TopicPartition]topics.Position{}
 	}
-	// ForEachRow returns the error
-	rows, _ := s.pool.Query(ctx, `SELECT consumer_group, topic, topic_id, partition, next_offset, invalid FROM ebb.offsets
-WHERE consumer_group = ANY ($1)`, readers)
-	var reader string
-	var p TopicPartition
-	var at StoredOffset
-	if _, err := pgx.ForEachRow(rows, []any{&reader, &p.Topic, &at.TopicID, &p.Partition, &at.Next, &at.Invalid}, func() error {
-		out[reader][p] = at
-		return nil
-	}); err != nil {
-		return nil, fmt.Errorf("read offsets: %w", err)
+	if err := readOffsets(ctx, s.pool, out, "WHERE consumer_group = ANY ($1)", readers); err != nil {
+		return nil, err
 	}
 	return out, nil
+}
+
+// AllOffsets returns the Offsets of every consumer that has any, by name.
+func AllOffsets(ctx context.Context, db pgsession.Database) (map[string]map[TopicPartition]topics.Position, error) {
+	out := map[string]map[TopicPartition]topics.Position{}
+	if err := readOffsets(ctx, db, out, ""); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// readOffsets adds the offsets that a WHERE clause selects to out.
+func readOffsets(
+	ctx context.Context, db pgsession.Database, out map[string]map[TopicPartition]topics.Position, where string, args ...any,
+) error {
+	// ForEachRow returns the error
+	rows, _ := db.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset, invalid FROM ebb.offsets "+where, args...)
+	var reader string
+	var p TopicPartition
+	var at topics.Position
+	_, err := pgx.ForEachRow(rows, []any{&reader, &p.Topic, &at.TopicID, &p.Partition, &at.Next, &at.Invalid}, func() error {
+		if out[reader] == nil {
+			out[reader] = map[TopicPartition]topics.Position{}
+		}
+		out[reader][p] = at
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("read offsets: %w", err)
+	}
+	return nil
 }
 
 // rewindSQL resets offsets that are beyond their partition's end offset, provided this cannot hide
@@ -56,18 +73,18 @@ WHERE o.topic = e.topic AND o.topic_id = e.topic_id AND o.partition = e.partitio
 // Rewind resets consumer offsets that exceed the given end offsets and returns the number reset.
 // Set again if the missing records are being republished. Otherwise, only offsets unchanged for an
 // hour are reset.
-func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]StoredOffset, republishing bool) (n int64, err error) {
-	var topics []string
+func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]topics.Position, republishing bool) (n int64, err error) {
+	var names []string
 	var ids []pgtype.UUID
 	var partitions []int32
 	var next []int64
 	for p, end := range ends {
-		topics = append(topics, p.Topic)
+		names = append(names, p.Topic)
 		ids = append(ids, pgtype.UUID{Bytes: end.TopicID, Valid: true})
 		partitions = append(partitions, p.Partition)
 		next = append(next, end.Next)
 	}
-	done, err := conn.Exec(ctx, rewindSQL, topics, ids, partitions, next, republishing)
+	done, err := conn.Exec(ctx, rewindSQL, names, ids, partitions, next, republishing)
 	if err != nil {
 		return 0, fmt.Errorf("reset consumer offsets: %w", err)
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 func TestRewind_ResetsToEndOffsets(t *testing.T) {
@@ -36,7 +38,7 @@ func TestRewind_ResetsToEndOffsets(t *testing.T) {
 			conn, err := pgx.Connect(t.Context(), b.pool.Config().ConnString())
 			require.NoError(t, err)
 			defer func() { _ = conn.Close(context.WithoutCancel(t.Context())) }()
-			ends := map[TopicPartition]StoredOffset{{"orders", 0}: {Next: 4}, {"other", 0}: {Next: 0}}
+			ends := map[TopicPartition]topics.Position{{"orders", 0}: {Next: 4}, {"other", 0}: {Next: 0}}
 			_, err = Rewind(t.Context(), conn, ends, tc.again)
 			require.NoError(t, err)
 			places, err := b.Offsets(t.Context(), "ebb.a")

@@ -1,0 +1,82 @@
+package docs
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	// topicObservation matches the ways in which code can read a topic's ID or the bounds of its partitions.
+	topicObservation = regexp.MustCompile(`\b(ListTopics\w*|List(Start|End|Committed)Offsets|\w*(Metadata|ListOffsets)Request)\b`)
+	// topicIDComparison matches a comparison with a topic ID, in Go or in SQL, except one with an empty ID.
+	topicIDComparison = regexp.MustCompile(`(?i)\btopic_?id\b\S* (==|!=|<>) [^"[]|(==|!=|<>) \S*\btopic_?id\b`)
+)
+
+// A second verdict would soon miss a loss that the first one finds.
+func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
+	t.Parallel()
+	skipped := []string{"kafka/topics", "embedded", "test"}
+	exempt := map[*regexp.Regexp][]string{
+		topicObservation: {
+			"kafka/topicread/read.go",       // finds where a read must stop
+			"ops/audit/expiry.go",           // dates the oldest record, to tell which missing rows may have expired
+			"ops/health/source.go",          // checks that a topic exists
+			"ops/provision/check.go",        // checks that a topic exists, and that it has no unread records
+			"ops/recovery/rewind.go",        // lists the names of the embedded broker's topics
+			"producer/recovery/recovery.go", // rewinds a group to the start of a topic
+			"saga/inbox/follow.go",          // checks that a topic exists
+		},
+		topicIDComparison: {
+			"saga/dbidentity/offsets.go",      // compares a stored offset with a committed one, to detect a restore
+			"saga/sagastore/held_decision.go", // checks whether a consumer will still read one record
+			"saga/sagastore/offset_order.go",  // orders two records
+			"saga/sagastore/rows.go",          // advances a stored offset
+			"saga/sagastore/watermark.go",     // orders a record and the registration of a file
+		},
+	}
+	scanned := 0
+	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if entry.IsDir() && name != "." && (slices.Contains(skipped, name) || strings.HasPrefix(entry.Name(), ".")) {
+			return fs.SkipDir
+		}
+		isCode := path.Ext(name) == ".sql" || path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
+		if !isCode {
+			return nil
+		}
+		scanned++
+		code := linesAboutKafka(read(t, name))
+		for pattern, files := range exempt {
+			if slices.Contains(files, name) {
+				continue
+			}
+			for _, match := range pattern.FindAllString(code, -1) {
+				t.Errorf("%s has %q; call topics.Observe and topics.Assess instead", name, match)
+			}
+		}
+		return nil
+	})
+	require.NoError(t, err)
+	require.Positive(t, scanned)
+}
+
+// linesAboutKafka omits the lines that neither pattern can match, because the patterns are slow.
+func linesAboutKafka(code string) string {
+	var kept strings.Builder
+	for line := range strings.Lines(code) {
+		lower := strings.ToLower(line)
+		if strings.Contains(lower, "topic") || strings.Contains(lower, "offsets") || strings.Contains(lower, "metadata") {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
+}
