@@ -24,7 +24,7 @@ type cursor struct {
 	Position string `json:"position"`
 	// RecordTime is the timestamp near which the records of the next rows are expected, or zero.
 	RecordTime time.Time `json:"recordedAt,omitzero"`
-	// At this moment, the table had no row after Position. It is zero if none is known.
+	// moment is when the table was last seen to have no row after Position. It is zero until then.
 	moment
 }
 
@@ -94,8 +94,11 @@ func (o order) where(after, upTo string) (clause string, args []any) {
 	return "WHERE " + strings.Join(conditions, " AND "), args
 }
 
-// presentPosition returns the position of a row that is written now, or "" if that is unknown. Rows
-// after it are dated in the future, and must not move a cursor past the rows that are yet to come.
+// presentPosition returns the position of a row that is written now, or "" if that is unknown.
+//
+// A cursor must not move beyond it. For example, if the cursor followed a row that is dated
+// tomorrow, all of today's remaining rows would be written behind the cursor, and would never be
+// audited.
 func (s *stream) presentPosition(ctx context.Context) (string, error) {
 	if !s.order.timed() {
 		return "", nil
@@ -254,9 +257,11 @@ func (s *stream) seek(ctx context.Context, since time.Time) (string, error) {
 	}
 }
 
-// precedeRecords reports whether the integer IDs of a batch are all lower than those of the records
-// since the given time. The batch is then either old or lost, and in neither case is there a need to look
-// further back.
+// precedeRecords reports whether every record since the given time has a higher integer ID than the
+// rows. If so, seek does not need to look further back.
+//
+// For example, if the rows have the IDs 100 to 199 and the records start at ID 250, the rows were
+// either published before that time or lost.
 func (s *stream) precedeRecords(ctx context.Context, rows []*row, since time.Time) (before bool, err error) {
 	highest := rows[len(rows)-1].position
 	before = true

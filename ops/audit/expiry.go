@@ -41,8 +41,14 @@ type topicHistory struct {
 	compacted bool
 }
 
-// readTopicHistory disregards the records before the given offsets. Otherwise one partition whose records
-// have all expired would excuse every missing row of a quiet topic.
+// readTopicHistory returns what Kafka may have removed from a topic. It considers only the records
+// from the offsets in after onward, because the records of the rows being audited cannot be
+// earlier.
+//
+// For example, suppose that an idle partition ended at offset 50 when the table was last audited,
+// and that all 50 records have expired since. That does not explain a missing new row, whose record
+// would have offset 50 or higher. Without this limit, one such partition would excuse every missing
+// row of the topic.
 func (s *stream) readTopicHistory(ctx context.Context, topic string, after endOffsets) (h topicHistory, err error) {
 	admin := kadm.NewClient(s.kafka)
 	first, err := topics.OffsetsSince(ctx, admin, time.Time{}, topic)

@@ -163,9 +163,12 @@ func chooseOrder(ctx context.Context, db pgsession.Database, l cdc.Layout) (orde
 	return order{}, needsTime(l, facts)
 }
 
-// issuesHighestIDs reports false if the sequence of the ID column is known to be behind the table, as
-// after a restart or the manual insert of a high ID. New rows would then appear behind a cursor. One
-// increment is tolerated, because some clients take a block of IDs for each value.
+// issuesHighestIDs reports whether new rows can be expected to get the highest IDs. It returns
+// false only if the sequence of the ID column is known to be behind the table.
+//
+// For example, someone inserts ID 9000 by hand while the sequence is at 100. A cursor would move to
+// 9000, and never see row 101. A restarted sequence has the same effect. The table may be ahead by
+// one increment of the sequence, because some clients take a block of IDs for each value.
 func issuesHighestIDs(ctx context.Context, db pgsession.Database, l cdc.Layout) (bool, error) {
 	sql := fmt.Sprintf(`SELECT EXISTS (SELECT FROM pg_sequence WHERE seqrelid = pg_get_serial_sequence($1, $2)::regclass
 		AND CASE WHEN has_sequence_privilege(seqrelid, 'SELECT, USAGE')
@@ -178,8 +181,11 @@ func issuesHighestIDs(ctx context.Context, db pgsession.Database, l cdc.Layout) 
 	return !behind, nil
 }
 
-// hasTimedIDs reports whether a table has rows, and all their IDs are UUIDv7. It looks only at the
-// lowest and the highest, because those IDs span a tiny range that a random ID falls outside of.
+// hasTimedIDs reports whether a table has rows, and all their IDs are UUIDv7.
+//
+// It reads only the lowest and the highest ID. A UUIDv7 starts with a timestamp, so all such IDs
+// lie in a tiny part of the range of UUIDs. A random ID almost certainly lies outside that part,
+// and would therefore be the lowest or the highest.
 func hasTimedIDs(ctx context.Context, db pgsession.Database, l cdc.Layout) (bool, error) {
 	for _, direction := range []string{"ASC", "DESC"} {
 		sql := fmt.Sprintf("SELECT %s FROM %s WHERE %[1]s IS NOT NULL ORDER BY 1 %[3]s LIMIT 1",

@@ -24,7 +24,8 @@ type state struct {
 
 	// Anchor is the last row that was found in the topic, unless the service has deleted it since.
 	Anchor *anchor `json:"anchor,omitempty"`
-	// UnverifiedSince is the record time from which a record's row may yet be lost with its commit.
+	// UnverifiedSince is a record time, usually that of the anchor. After a restart of the server,
+	// the audit checks that every record from this time onward still has its row.
 	UnverifiedSince time.Time `json:"unverifiedSince,omitzero"`
 	// ServerStart is when the server that had the anchor was started.
 	ServerStart time.Time `json:"serverStartedAt,omitzero"`

@@ -244,8 +244,11 @@ func (s *stream) missingRowsGap(missing []Missing, readAt time.Time) *cdc.Gap {
 	return gap
 }
 
-// commit stores the state together with a gap, which may be nil. It returns errSuperseded if a recovery
-// has run during the turn, because that may have repaired the gap or have been about to.
+// commit stores the state together with a gap, which may be nil.
+//
+// It refuses a gap if a recovery has run during the turn, and returns errSuperseded. The rows that
+// the turn did not find may be those that the recovery has sent since, so the next turn looks for
+// them again.
 func (t *turn) commit(ctx context.Context, gap *cdc.Gap) error {
 	if gap == nil {
 		return t.state.save(ctx, t.Pool, t.source, t.stallAfter)

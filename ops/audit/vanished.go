@@ -139,8 +139,14 @@ func (s *stream) vanishedRowsGap(vanished []Vanished) *cdc.Gap {
 	return gap
 }
 
-// findVanished looks up the anchor and the rows of all later records. Pruning removes the oldest rows and
-// a lost commit the latest, so a row has vanished only if the table has an older one.
+// findVanished returns the events whose rows the table has lost. It looks up the anchor and the
+// rows of all later records.
+//
+// An absent row may also have been pruned. Pruning removes the oldest rows, whereas a restore or
+// failover removes the latest, so an absent row has vanished only if the table still has an older
+// one. For example, suppose that rows 1 to 5 reached Kafka. If the table has 1 to 3, then 4 and 5
+// have vanished. If it has 3 to 5, then 1 and 2 were pruned. If it is empty, Ebb cannot tell, and
+// the result is unverified.
 func (s *stream) findVanished(ctx context.Context, st *state) (v Verification, err error) {
 	anchor, since, err := s.unacceptedRange(ctx, st)
 	if err != nil {
@@ -175,8 +181,12 @@ func (s *stream) findVanished(ctx context.Context, st *state) (v Verification, e
 	return v, nil
 }
 
-// unacceptedRange returns the anchor and the record time from which rows must exist, without the part
-// whose loss an operator has accepted.
+// unacceptedRange returns what findVanished must look up: the anchor, which may be nil, and the
+// rows of the records from since onward.
+//
+// It leaves out a loss that an operator has accepted, so that the loss is not reported again. For
+// example, if a gap was accepted at 10:00, only the records from 10:00 onward need a row. The
+// anchor is left out too, unless the audit has checked it since.
 func (s *stream) unacceptedRange(ctx context.Context, st *state) (a *anchor, since time.Time, err error) {
 	accepted, err := cdc.AcceptedGaps(ctx, s.Pool)
 	if err != nil {

@@ -75,9 +75,11 @@ func (c *comparison) close() {
 	}
 }
 
-// load fills the comparison's tables. It reads the rows after the events, so that each event was
-// committed before the snapshot, and the slot after the rows, so that it has every row that it will
-// deliver.
+// load fills the comparison's tables. The order of its reads matters.
+//
+// It reads the events before the rows. Otherwise an event that was committed in between would have
+// no row, and look lost. It reads the slot after the rows, to learn which of them the slot will
+// still deliver. Otherwise a row that was committed in between would look missed.
 func (s *Stream) load(ctx context.Context, c *comparison) error {
 	mapping := inbox.NewMapping(s.cfg.Namespace, s.spec, s.cfg.Decoder)
 	if err := c.loadStored(ctx); err != nil {
@@ -216,8 +218,12 @@ func (c *comparison) loadPending(ctx context.Context, conn *pgx.Conn, mainSlot s
 const fillKeysSQL = `UPDATE pg_temp.sightings s SET aggregate_id = r.aggregate_id FROM pg_temp.table_rows r
 WHERE s.aggregate_id = '' AND s.id <> '' AND r.event = s.event`
 
-// mergeSightingsSQL tells events with the same identity apart by their digests only if IDs are serial
-// ($1), since no others are reused. A sighting without a digest joins one that has it.
+// mergeSightingsSQL merges the sightings of each event, such as its record and its stored copy,
+// into one row.
+//
+// Sightings with the same identity are usually one event. If IDs are serial ($1), their digests
+// must match too, because a restored sequence issues an ID again: two sightings of ID 7 with
+// different payloads are then two events. A sighting without a digest joins one that has a digest.
 const mergeSightingsSQL = `INSERT INTO pg_temp.events
 SELECT row_number() OVER (ORDER BY at, CASE WHEN $1 THEN length(id) END, CASE WHEN $1 THEN id END, written_at NULLS FIRST),
 	event, aggregate_id, id, type, digest, at, in_topic, unmapped, e.key,
@@ -234,7 +240,11 @@ FROM (
 	) merged
 ) e LEFT JOIN pg_temp.accepted x ON x.key = e.key`
 
-// matchRowsSQL matches a row inexactly only if neither it nor the event has an exact match.
+// matchRowsSQL pairs rows with events of the same identity. If IDs are serial ($1) and the payloads
+// differ, the match is inexact.
+//
+// Exact matches take precedence. For example, if Ebb knows two events with ID 7 and the row has the
+// payload of the second, the row does not also match the first, which is left without a row.
 const matchRowsSQL = `WITH pairs AS (
 	SELECT r.n AS row_n, e.n AS event_n, NOT $1 OR coalesce(r.digest = e.digest, true) AS exact,
 		e.expected AND r.type IN (e.type, '') AS alike

@@ -10,9 +10,13 @@ import (
 	"github.com/ebbline/ebb/ops/audit"
 )
 
-// survivedUntil returns a record time before which a failover cannot have lost the commit of an event, or
-// zero. The new primary's history shows whether it has the WAL that was streamed by then. Without this
-// bound, every event whose row the service has ever deleted could be taken for lost.
+// survivedUntil returns a record time such that all earlier events are known to have survived a
+// failover, or zero if there is no such time. Without it, every event whose row the service has
+// ever deleted could be taken for lost.
+//
+// For example, suppose that Ebb had streamed the old primary's WAL up to position X at 10:00. If
+// the new primary's history includes X, it has every commit that was streamed by 10:00. An earlier
+// event without a row was then deleted by the service. The result allows for clock skew.
 func (s *Stream) survivedUntil(ctx context.Context) time.Time {
 	was := s.outbox.Record
 	if !s.outbox.Server.Succeeds(was.Server) || was.StreamedUntil.IsZero() || s.outbox.Gaps.Has(cdc.RowsVanished) {

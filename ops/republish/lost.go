@@ -39,7 +39,8 @@ func integerSQL(column string) string {
 
 // losses describes the events that a table has lost.
 type losses struct {
-	// count is the number of lost events. They are the missing ones that follow position after.
+	// count is the number of lost events. An event without a row is lost if its number, the column
+	// n of pg_temp.events, is greater than after. Earlier ones count as pruned.
 	count int
 	after int64
 	// reused lists the rows that differ from the missing event with their ID.
@@ -80,8 +81,12 @@ func readExcerpt(ctx context.Context, conn *pgx.Conn, query string, args ...any)
 	return e, err
 }
 
-// findLosses finds the events that the table has lost. It drops the inexact matches if there is
-// evidence of a restore, because their rows may then be new events that reuse IDs.
+// findLosses finds the events that the table has lost.
+//
+// An inexact match is a row that has the ID of an event, but another payload. Usually the service
+// has updated the row, and it counts as that event. After a restore, it may instead be a new event
+// to which the sequence has given the ID of a lost one. Inexact matches are therefore dropped if
+// there is evidence of a restore, which includes any other lost event or reused ID.
 func (c *comparison) findLosses(ctx context.Context, restored bool) (l losses, err error) {
 	updated, err := readExcerpt(ctx, c.db.Conn,
 		"SELECT id AS item, n FROM pg_temp.table_rows WHERE n IN (SELECT row_n FROM pg_temp.matches WHERE NOT exact)")
@@ -105,9 +110,12 @@ func (c *comparison) findLosses(ctx context.Context, restored bool) (l losses, e
 }
 
 // countLosses tells lost events from pruned ones. Pruning removes the oldest rows and a restore the
-// latest, so a missing event is lost only if an earlier one remains. If restored is set, new rows may
-// have been streamed since, so any remaining event counts. Otherwise only the latest does, which
-// tolerates a service that deletes single rows.
+// latest.
+//
+// For example, suppose that Ebb knows the events 1 to 6, and the table has the rows 2, 3 and 5.
+// Event 1 was pruned, because no earlier row remains. Event 6 is lost, because no later row does.
+// Event 4 depends on restored. If that is set, 4 is lost too, because 5 may have been written after
+// the restore. Otherwise the service is assumed to have deleted that single row.
 func (c *comparison) countLosses(ctx context.Context, restored bool) (l losses, err error) {
 	if c.outbox.Serial() {
 		l.reused, err = readExcerpt(ctx, c.db.Conn, `SELECT id AS item, n FROM pg_temp.table_rows r

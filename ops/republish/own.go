@@ -22,8 +22,11 @@ const ownTables = `
 CREATE TEMP TABLE records (id uuid, written_at timestamptz);
 CREATE TEMP TABLE sends (id uuid);`
 
-// planOwnSQL selects the rows since $1 that have no record, and all rows since $2. It adds the later rows
-// with the same key, so that the last record of a key is still the latest if its topic is compacted.
+// planOwnSQL selects the rows since $1 that have no record, and all rows since $2.
+//
+// It adds the later rows with the same key. For example, if a key has the rows A and B and only A
+// lacks a record, both are sent. If A were sent alone, it would become the last record of the key,
+// and a compacted topic would keep it instead of B.
 const planOwnSQL = `INSERT INTO pg_temp.sends SELECT id FROM (
 	SELECT o.id, bool_or(r.id IS NULL OR o.created_at >= $2) OVER (PARTITION BY aggregatetype, aggregateid ORDER BY created_at, o.id) AS due
 	FROM ebb.outbox o LEFT JOIN (SELECT DISTINCT id FROM pg_temp.records) r ON r.id = o.id WHERE o.created_at >= $1
@@ -127,8 +130,12 @@ func (s *Stream) ownRowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Tim
 			OR $4 AND NOT coalesce($5::text[], '{}') <@ ARRAY(SELECT DISTINCT aggregateid FROM ebb.outbox WHERE aggregateid = ANY ($5))`,
 			g.From.Add(-time.Second), zeronull.Timestamptz(ownPeriodEnd(g)), horizon, g.Cause == cdc.RowsMissing, g.Aggregates).Scan(&deleted)
 	case cdc.SlotLost, cdc.Unpublished:
-		// As for a source, a table that lacks the row of a record must still have one from before the gap.
-		// A restore explains only the missing rows that are later than the gap's start.
+		// Rows may be gone if the gap starts before the horizon. They may also be gone if someone
+		// else has pruned the table: a record has no row, and no row from before the gap remains.
+		// See prunedDuring.
+		//
+		// While the database is being restored, a record from after the gap's start is no sign of
+		// pruning, because the restore may have removed its row.
 		err = db.QueryRow(ctx, `SELECT coalesce($1::timestamptz < $3, false)
 			OR EXISTS (SELECT FROM pg_temp.records r WHERE written_at >= $3 AND (NOT $4 OR written_at < $1)
 				AND NOT EXISTS (SELECT FROM ebb.outbox WHERE id = r.id))

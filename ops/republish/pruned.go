@@ -20,8 +20,13 @@ func needsRows(g cdc.Gap) bool {
 	return g.Cause != cdc.Moved && g.Cause != cdc.RowsVanished && g.Cause != cdc.Requested
 }
 
-// streamedBefore returns a time such that a row that was written earlier and that Ebb knows precedes the
-// gap's rows.
+// streamedBefore returns a time that separates the events that Ebb has received from the rows of a
+// gap. If Ebb received an event from before that time, its row is older than all of the gap's rows.
+//
+// For example, a slot is dropped at 10:00 and the gap is found at 10:30. Nothing was streamed in
+// between, so any event that Ebb has from before 10:30 precedes the gap. If the audit finds rows of
+// 10:00 missing instead, the stream has continued past them, and only an event from before 10:00
+// precedes the gap.
 func streamedBefore(g cdc.Gap) time.Time {
 	found := cmp.Or(g.FoundAt, time.Now())
 	switch g.Cause {
@@ -80,8 +85,12 @@ func (s *Stream) findVanished(ctx context.Context, c *comparison, g cdc.Gap) err
 	return nil
 }
 
-// prunedDuring returns the evidence that rows of a gap were deleted, or "". Pruning removes the oldest
-// rows first, so a table that is pruned still has the gap's rows if it has an earlier one.
+// prunedDuring returns the evidence that rows of a gap were deleted, or "".
+//
+// Pruning removes the oldest rows first, so one row from before the gap proves that the gap's rows
+// are still there. For example, if a gap starts on Tuesday and the table has a row from Monday,
+// nothing of the gap was pruned. If its oldest row is from Wednesday, the gap's rows may be gone.
+// That is reported only if there is a sign that the service prunes the table at all.
 func (s *Stream) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (string, error) {
 	if g.Cause == cdc.RowsMissing {
 		gone, err := c.aggregatesWithoutRows(ctx, g)
@@ -125,8 +134,12 @@ func (c *comparison) zoneError() time.Duration {
 	return 0
 }
 
-// deletedUnknownRows consults the server's statistics if Ebb knows no event whose absence would show
-// that the table is pruned.
+// deletedUnknownRows reports whether the server's statistics show that rows were deleted from the
+// table.
+//
+// Usually Ebb notices pruning because an event that it knows has no row. That does not work if it
+// knows no events, as when a slot is lost just after the source was added. Only then are the
+// statistics used.
 func (s *Stream) deletedUnknownRows(ctx context.Context, c *comparison) (deleted bool, err error) {
 	var knowsEvents bool
 	if err := c.db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_temp.events WHERE expected)").Scan(&knowsEvents); err != nil {

@@ -82,7 +82,9 @@ func (r *Report) resolution() cdc.Resolution {
 	return cdc.Repaired
 }
 
-// blocked reports whether the stream must stay stopped. A loss that did not stop it is no reason to.
+// blocked reports whether the stream must stay stopped until the operator accepts a loss. Only a
+// gap that has stopped the stream can block it. For example, a lost slot can, but a row that the
+// audit found missing cannot.
 func (r *Report) blocked(acceptLoss bool) bool {
 	return r.losesStoppedEvents() && !acceptLoss
 }

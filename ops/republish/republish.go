@@ -324,8 +324,11 @@ func (s *Stream) resend(ctx context.Context) (err error) {
 	return failpoint.Hit("republish.sent")
 }
 
-// hasTopic reports whether a topic belongs to the stream. Those of no source belong to Ebb's own. So do
-// all others while no service can be reading them, because its database is being recovered.
+// hasTopic reports whether the stream's repair covers a topic. A source's repair covers the
+// source's topic.
+//
+// The repair of Ebb's own stream covers the topics that belong to no source. While Ebb's database
+// is being recovered, it covers the sources' topics too, because no service can be reading them.
 func (s *Stream) hasTopic(topic string) bool {
 	if !s.isOwn() {
 		return topic == s.spec.Topic(s.cfg.Namespace)
