@@ -6,14 +6,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestCrash_AroundCall kills the process at each point around a call. An offset is committed only
 // after its record is durable (G2), the intent is recorded before the effect (G3), and no kill
 // loses or duplicates an effect (G12).
 func TestCrash_AroundCall(t *testing.T) {
-	testkit.Slow(t)
+	smoke(t)
 	t.Parallel()
 	t.Run("consumed, not stored", func(t *testing.T) {
 		t.Parallel()

@@ -16,7 +16,10 @@ package e2e
 
 import (
 	"flag"
+	"fmt"
 	"os"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/ebbline/ebb/test/harness"
@@ -27,20 +30,49 @@ import (
 // processes to start.
 const parallelism = "8"
 
-// smokeTests matches the tests that run with -short. They cover compensation, kill -9 and replay.
-const smokeTests = "^(TestUndo_OrderIgnoresClocks|TestCrash_AroundCall|TestReplay_RedoAndResend)$"
+// smokeTests names the tests that run with -short. They cover compensation, kill -9 and replay.
+var smokeTests = []string{"TestUndo_OrderIgnoresClocks", "TestCrash_AroundCall", "TestReplay_RedoAndResend"}
+
+// finishedSmokeTests holds the names of the smoke tests that have run to their end.
+var finishedSmokeTests sync.Map
+
+// smoke marks a test as one of smokeTests.
+func smoke(t *testing.T) {
+	t.Cleanup(func() {
+		if !t.Skipped() {
+			finishedSmokeTests.Store(t.Name(), true)
+		}
+	})
+}
 
 func TestMain(m *testing.M) {
 	flag.Parse()
 	setDefault("test.parallel", parallelism)
+	smokePattern := "^(" + strings.Join(smokeTests, "|") + ")$"
 	if testing.Short() {
-		setDefault("test.run", smokeTests)
+		setDefault("test.run", smokePattern)
 	}
 	// Use a dedicated server. These tests freeze processes mid-transaction, and creating a
 	// replication slot waits for every open transaction on the server, so they would block tests in
 	// other packages.
 	_ = os.Unsetenv(testkit.DSNVariable)
-	os.Exit(harness.Run(m))
+	code := harness.Run(m)
+	isSmokeRun := flag.Lookup("test.run").Value.String() == smokePattern && flag.Lookup("test.list").Value.String() == ""
+	if code == 0 && isSmokeRun {
+		code = reportMissingSmokeTests()
+	}
+	os.Exit(code)
+}
+
+// reportMissingSmokeTests prints the smoke tests that were skipped or no longer exist, and returns an exit code.
+func reportMissingSmokeTests() (code int) {
+	for _, name := range smokeTests {
+		if _, finished := finishedSmokeTests.Load(name); !finished {
+			fmt.Printf("FAIL: smoke test %s did not run\n", name)
+			code = 1
+		}
+	}
+	return code
 }
 
 // setDefault sets a flag that has its default value.

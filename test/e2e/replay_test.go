@@ -57,6 +57,7 @@ func (s *stack) operation(inProgress func() bool, args ...string) {
 // --mode resend, only the charges that the partner lost take effect again, under their original keys.
 // Both survive a kill -9 midway.
 func TestReplay_RedoAndResend(t *testing.T) {
+	smoke(t)
 	t.Parallel()
 	const n, lost = 6, 3
 	api := &ledger{responses: map[string]string{}, effects: map[string][]string{}}

@@ -15,7 +15,7 @@ import (
 // The steps are independent, so only the sequence determines which completed last. Before
 // compensation, the test rewrites the order's stored timestamps to simulate faulty clocks.
 func TestUndo_OrderIgnoresClocks(t *testing.T) {
-	testkit.Slow(t)
+	smoke(t)
 	t.Parallel()
 	// seq is the step's position in completion order, starting at 1.
 	for name, at := range map[string]string{
