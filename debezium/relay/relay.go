@@ -37,13 +37,16 @@ type Progress struct {
 	Oldest  time.Duration // age of the oldest unacknowledged transaction
 }
 
+// ErrStarting is what Healthy wraps until the first attempt to stream has succeeded or failed.
+var ErrStarting = errors.New("the stream is starting")
+
 // New validates cfg and returns a Relay. It does not connect.
 func New(cfg Config) (*Relay, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	return &Relay{cfg: cfg, health: health{last: errors.New("not started")}}, nil
+	return &Relay{cfg: cfg, health: health{last: ErrStarting}}, nil
 }
 
 // Run creates a Relay and runs it.

@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -58,7 +57,7 @@ func (s *Supervisor) Healthy(aggregate string) error {
 	s.mu.Unlock()
 	switch {
 	case stream == nil:
-		return errors.New("stream has not started")
+		return ErrStarting
 	case stream.err != nil:
 		return stream.err
 	}

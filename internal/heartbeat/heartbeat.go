@@ -267,6 +267,10 @@ const CheckRelay = "relay"
 // CheckSource returns the name of the readiness check with which a relay reports on a source's stream.
 func CheckSource(aggregate string) string { return "source " + aggregate }
 
+// CheckStart returns the name of the readiness check that fails until a relay has tried to stream a source. Unlike
+// a failure of CheckSource, that needs no action.
+func CheckStart(aggregate string) string { return "start of source " + aggregate }
+
 // CheckRecords returns the name of the readiness check with which a consumer reports that it cannot
 // store a destination's records.
 func CheckRecords(destination string) string { return "records for " + destination }

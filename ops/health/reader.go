@@ -49,6 +49,18 @@ func (p *probe) hasRelay() bool {
 	return p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && heartbeat.Streams(in.Service, p.needsRelay()) })
 }
 
+// startTimeout is how long a reader may take to begin streaming a source whose file has just been applied.
+const startTimeout = 30 * time.Second
+
+// isReaderStarting reports whether the subject is a source that was just added or changed, and has a reader that
+// should soon stream it. A reader that fails in the meantime is still reported, with its error.
+func (p *probe) isReaderStarting() bool {
+	if p.source == nil || p.now.Sub(p.source.AppliedAt).Abs() > startTimeout {
+		return false
+	}
+	return p.hasRelay() || p.Connect != nil && !p.needsRelay()
+}
+
 // needsRelay reports whether Debezium cannot read the subject's stream.
 func (p *probe) needsRelay() bool { return p.source != nil && connector.NeedsRelay(p.source.Spec) }
 
@@ -113,6 +125,7 @@ func (p *probe) reportConnectorState(name string, s connector.Status) {
 	case s.IsRunning():
 	case s.Halted():
 		p.fail(ConnectorStopped, restart, "connector %s is %s; the slot retains new events until it resumes", name, s.OverallState())
+	case trace == "" && p.isReaderStarting():
 	case trace == "": // it is starting, and a restart would only delay it
 		wait := Fix{Note: "wait while it starts; if that takes minutes, read the log of Kafka Connect"}
 		p.fail(ConnectorStopped, wait, "connector %s is not running (%s, %d tasks)", name, s.OverallState(), len(s.Tasks))

@@ -45,11 +45,11 @@ func checkServices(ctx context.Context, p *probe) error {
 	return nil
 }
 
-// withoutStreamFailures returns an instance without the failures that checkRelay reports.
+// withoutStreamFailures returns an instance without the failures that the checks of a stream account for.
 func (r *round) withoutStreamFailures(in heartbeat.Instance) heartbeat.Instance {
 	reported := []string{in.Failure(relayCheck(""))}
 	for _, v := range r.sources.Active() {
-		reported = append(reported, in.Failure(relayCheck(v.Aggregate)))
+		reported = append(reported, in.Failure(relayCheck(v.Aggregate)), in.Failure(heartbeat.CheckStart(v.Aggregate)))
 	}
 	in.Failures = slices.DeleteFunc(slices.Clone(in.Failures), func(f string) bool { return slices.Contains(reported, f) })
 	return in

@@ -54,7 +54,7 @@ func checkSlot(ctx context.Context, p *probe) error {
 	}
 	p.slot = &slot
 	isDeadRelay := func(in heartbeat.Instance) bool { return !in.Alive() && heartbeat.Streams(in.Service, p.needsRelay()) }
-	if !slot.Active() && !p.anyInstance(isDeadRelay) {
+	if !slot.Active() && !p.anyInstance(isDeadRelay) && !p.isReaderStarting() {
 		p.fail(SlotInactive, p.startReaderFix(), "replication slot %s has no reader and is retaining %s of WAL",
 			slot.Name, formatBytes(slot.Retained))
 	}

@@ -92,6 +92,29 @@ func TestStatus_ReportsTableSource(t *testing.T) {
 	require.Contains(t, f.source("booking"), "rename it back to public.Events")
 }
 
+func TestStatus_GivesNewSourceTimeToStart(t *testing.T) {
+	t.Parallel()
+	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.events}\nfields: {key: ref, type: name, payload: body}")
+	stream := f.Slot + "_booking"
+	f.exec("CREATE TABLE public.events (id int, ref text, name text, body jsonb); CREATE PUBLICATION " + stream + " FOR TABLE public.events")
+	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", stream)
+	pretendApplied := func(ago time.Duration) {
+		f.exec(`SET LOCAL session_replication_role = replica;
+			UPDATE ebb.sources SET applied_at = now() - interval '` + ago.String() + `'`)
+	}
+	startProblems := func() string { return f.problems(health.SlotInactive, health.RelayStopped, health.ServiceUnready) }
+
+	f.startService(heartbeat.Relay, "none", heartbeat.CheckStart("booking")+": the stream is starting")
+	testkit.Eventually(t, func() (bool, string) {
+		pretendApplied(0)
+		problems := startProblems()
+		return problems == "", problems
+	})
+
+	pretendApplied(time.Minute)
+	require.Contains(t, startProblems(), "has no reader")
+}
+
 // Only the monitor can resolve the source's connection string.
 func TestStatus_UsesMonitorResultsWithoutAccess(t *testing.T) {
 	t.Parallel()

@@ -11,8 +11,7 @@ import (
 )
 
 // awaitStatus waits until `ebb status` exits with the code and its output matches the pattern. It
-// returns that output, because another run may fail: a stream or consumer that has just been added is
-// briefly reported as not started.
+// returns that output.
 func (s *stack) awaitStatus(code int, pattern string) string {
 	s.t.Helper()
 	want := regexp.MustCompile(pattern)

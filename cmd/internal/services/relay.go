@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -57,7 +58,7 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 	return nil
 }
 
-// followStreams keeps a readiness check for each stream that supervisor should run, until ctx is
+// followStreams keeps readiness checks for each stream that supervisor should run, until ctx is
 // canceled.
 func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Supervisor) {
 	var checked []string
@@ -65,13 +66,30 @@ func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Su
 		var wanted []string
 		for _, v := range supervisor.Select(set) {
 			wanted = append(wanted, v.Aggregate)
-			ops.Check(heartbeat.CheckSource(v.Aggregate), func(context.Context) error { return supervisor.Healthy(v.Aggregate) })
+			addStreamChecks(ops, supervisor, v.Aggregate)
 		}
 		for _, name := range checked {
 			if !slices.Contains(wanted, name) {
+				ops.Remove(heartbeat.CheckStart(name))
 				ops.Remove(heartbeat.CheckSource(name))
 			}
 		}
 		checked = wanted
 	}
+}
+
+// addStreamChecks reports a stream that is starting and one that has failed under different names.
+func addStreamChecks(ops *lifecycle.Ops, supervisor *relay.Supervisor, aggregate string) {
+	ops.Check(heartbeat.CheckStart(aggregate), func(context.Context) error {
+		if err := supervisor.Healthy(aggregate); errors.Is(err, relay.ErrStarting) {
+			return err
+		}
+		return nil
+	})
+	ops.Check(heartbeat.CheckSource(aggregate), func(context.Context) error {
+		if err := supervisor.Healthy(aggregate); !errors.Is(err, relay.ErrStarting) {
+			return err
+		}
+		return nil
+	})
 }
