@@ -6,11 +6,9 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -35,7 +33,7 @@ func (v confirmView) Title() string {
 // known, and otherwise the aggregate's value.
 func (v confirmView) Button() string {
 	transfer := v.Table.Transfer.Noun
-	titleNamesTransfer := transfer != "" && v.Action.Action == inspect.Retry && strings.HasSuffix(v.Action.Title, " "+transfer)
+	titleNamesTransfer := transfer != "" && v.Action.Resends == transfer
 	switch {
 	case titleNamesTransfer && v.Table.Totals[0].Currency != "": // as in "Retry refund of 612.50 EUR"
 		return v.Action.Title + " of " + inspect.DescribeTotals(v.Table.Totals)
@@ -98,17 +96,12 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 		return v, err
 	}
 	v.Action = inspect.CancelAction(v.Key)
-	if asksForDecision(plan) {
+	if plan.AsksForDecision {
 		v.Action.Description = "Ebb undoes nothing yet. You then choose whether to keep or undo the completed steps."
 	}
 	v.Submit = "/api" + aggregatePath(v.Type, v.ID) + "/cancel"
 	v.Table, err = c.newPlanTable(ctx, plan)
 	return v, err
-}
-
-// asksForDecision reports whether the cancel in a plan meets a pivot.
-func asksForDecision(plan bulk.Plan) bool {
-	return slices.ContainsFunc(plan.Steps, func(s bulk.PlannedSteps) bool { return s.Reason == saga.ReasonDecisionRequired })
 }
 
 // cancel executes the previewed cancel of an aggregate.

@@ -59,7 +59,7 @@ func operationLook(o bulk.Operation) look {
 		return look{"Running", "busy", "progress"}
 	case o.State == bulk.Paused:
 		return look{"Paused", "idle", "pause"}
-	case o.StoppedByFailures():
+	case o.StoppedByFailures:
 		return look{"Stopped by failures", "bad", "alert"}
 	case o.State == bulk.Stopped:
 		return look{"Stopped", "idle", "cross"}

@@ -23,7 +23,8 @@ WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE
 	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, fingerprint, epoch FROM ebb.operation_items
 WHERE operation = $1 AND state = 'RELEASED' AND response = '' ORDER BY number`
 
-	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
+	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END,
+	reason = $3, changed = $4
 WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND response = ''`
 
 	// A cancel's response is the first response to one of its undo calls. An aggregate with nothing
@@ -91,14 +92,14 @@ func (r *Runner) sendCancels(ctx context.Context, o operation) error {
 		return err
 	}
 	for _, i := range list {
-		rejection, err := r.cancel(ctx, i, o.by)
+		skip, err := r.cancel(ctx, i, o.by)
 		if err != nil {
 			return fmt.Errorf("cancel %s: %w", i.Key, err)
 		}
 		if err := failpoint.Hit("bulk.cancel.sent"); err != nil {
 			return err
 		}
-		if _, err := r.cfg.Pool.Exec(ctx, sentSQL, o.id, i.Number, rejection); err != nil {
+		if _, err := r.cfg.Pool.Exec(ctx, sentSQL, o.id, i.Number, skip.reason, skip.changed); err != nil {
 			return err
 		}
 	}
@@ -110,17 +111,23 @@ func (r *Runner) recordCancelOutcomes(ctx context.Context, o operation) error {
 	return err
 }
 
-func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (rejection string, err error) {
-	err = i.cancel(ctx, r.cfg.Pool, r.cfg.Store, by)
+// skippedCancel says why an item was not canceled. It is zero if the item was.
+type skippedCancel struct {
+	reason  string
+	changed bool // it no longer matches the preview
+}
+
+func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (skippedCancel, error) {
+	err := i.cancel(ctx, r.cfg.Pool, r.cfg.Store, by)
 	switch {
 	case errors.Is(err, saga.ErrAlreadyCompensated): // possibly by this item, before a crash
-		return "", nil
+		return skippedCancel{}, nil
 	case errors.Is(err, ErrChanged):
-		return ErrChanged.Error(), nil
+		return skippedCancel{reason: ErrChanged.Error(), changed: true}, nil
 	case IsRejected(err), IsNotFound(err):
-		return err.Error(), nil
+		return skippedCancel{reason: err.Error()}, nil
 	}
-	return "", err
+	return skippedCancel{}, err
 }
 
 // cancel cancels the item's aggregate, or returns ErrChanged.

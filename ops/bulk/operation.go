@@ -46,11 +46,8 @@ type Operation struct {
 	Succeeded int        `json:"succeeded"`
 	Failed    int        `json:"failed"`
 	Skipped   int        `json:"skipped"`
-}
-
-// StoppedByFailures reports whether the runner stopped the operation, rather than an operator.
-func (o Operation) StoppedByFailures() bool {
-	return o.State == Stopped && strings.HasSuffix(o.Note, stopAdvice) // an operator's note ends with a name in parentheses
+	// StoppedByFailures reports whether the runner stopped the operation, rather than an operator.
+	StoppedByFailures bool `json:"-"`
 }
 
 // LeftToOperator returns the number of failed items that are cancels. Such a cancel is recorded, and
@@ -86,7 +83,7 @@ var (
 	ErrStale = errors.New("the destination has changed since the preview; preview the action again")
 	// ErrChanged is returned for an action that would no longer do what its preview showed. An
 	// operation skips such an item.
-	ErrChanged = errors.New(inspect.ReasonChanged)
+	ErrChanged = errors.New("it has changed since the preview; preview the action again")
 	// ErrNoPlan is returned for an unknown or expired plan ID.
 	ErrNoPlan = errors.New("plan not found or expired; preview the action again")
 	// ErrBlocked is returned by Plan.Blocked.
@@ -96,7 +93,7 @@ var (
 )
 
 const operationsSQL = `SELECT o.id, o.action, o.selection, o.state, o.note, o.who, o.reason, o.created_at, o.finished_at,
-	i.items, i.pending, i.released, i.succeeded, i.failed, i.skipped
+	i.items, i.pending, i.released, i.succeeded, i.failed, i.skipped, o.gave_up
 FROM ebb.operations o CROSS JOIN LATERAL (
 	SELECT count(*) AS items, count(*) FILTER (WHERE state = 'PENDING') AS pending, count(*) FILTER (WHERE state = 'RELEASED') AS released,
 		count(*) FILTER (WHERE state = 'SUCCEEDED') AS succeeded, count(*) FILTER (WHERE state = 'FAILED') AS failed,
@@ -160,8 +157,8 @@ func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 		}
 		p.Examples = append(p.Examples, found...)
 	}
-	err = pool.QueryRow(ctx, "SELECT count(*) FROM ebb.operation_items WHERE operation = $1 AND state = 'SKIPPED' AND reason = $2",
-		id, inspect.ReasonChanged).Scan(&p.Changed)
+	err = pool.QueryRow(ctx, "SELECT count(*) FROM ebb.operation_items WHERE operation = $1 AND state = 'SKIPPED' AND changed",
+		id).Scan(&p.Changed)
 	if err != nil {
 		return p, fmt.Errorf("count changed items of operation %d: %w", id, err)
 	}

@@ -64,6 +64,8 @@ type Plan struct {
 	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
 	// if there are no limits.
 	Seconds int64 `json:"seconds,omitempty"`
+	// AsksForDecision reports that a cancel meets a pivot, so that an operator must then keep or undo the completed steps.
+	AsksForDecision bool `json:"-"`
 
 	items []planItem
 	named inspect.Target // zero unless the selection names one aggregate or saga
@@ -266,8 +268,8 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
-	if n := p.extraCreateCalls(); n > 0 {
-		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", n)
+	if p.repeatedCreates > 0 {
+		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", p.repeatedCreates)
 	}
 	p.plan.Totals, err = TotalsOf(ctx, p.pool, sagaIDs(steps))
 	if err != nil {
@@ -275,17 +277,6 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	}
 	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)
 	return err
-}
-
-// extraCreateCalls returns the number of planned calls whose event is an extra create.
-func (p *planner) extraCreateCalls() int {
-	n := 0
-	for _, entry := range p.plan.Steps {
-		if entry.Reason == reasonExtraCreate {
-			n += entry.Steps
-		}
-	}
-	return n
 }
 
 func sagaIDs(steps []sagastore.SelectedStep) []saga.ID {
@@ -314,6 +305,8 @@ type planner struct {
 	predicate    inspect.Predicate
 	resolution   resolve.Request
 	fingerprints map[sagastore.SelectedStep]string
+	// repeatedCreates counts the planned calls whose event is an extra create.
+	repeatedCreates int
 }
 
 func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {

@@ -254,6 +254,9 @@ func (r *Runner) stop(ctx context.Context, o operation, reason string) error {
 		if !same {
 			return errConflict
 		}
+		if _, err := tx.Exec(ctx, "UPDATE ebb.operations SET gave_up = true WHERE id = $1", o.id); err != nil {
+			return err
+		}
 		return setState(ctx, tx, o.id, Stopped, reason)
 	})
 	if err == nil {

@@ -212,6 +212,9 @@ func (s Selection) describe(aggregates string) string {
 		desc += " with a remaining effect"
 	}
 	f := s.Normalize()
+	if s.Action == Replay { // its destination is the target, not a filter
+		f.Destination = ""
+	}
 	for _, part := range []struct{ text, value string }{
 		{" of ", f.ID}, {" in source ", f.Source}, {" with status ", f.Status.Title()},
 		{" in state ", inspect.FilterWords(f.State)}, {" with a step ", inspect.FilterWords(f.Step)}, {" at ", f.Destination},
@@ -222,7 +225,7 @@ func (s Selection) describe(aggregates string) string {
 		{" rejected since ", formatTime(f.RejectedSince)}, {" rejected before ", formatTime(f.RejectedUntil)},
 		{" for" + sagastore.CustomerLabel, f.Customer}, // last, because inspect.MaskSelection drops what follows
 	} {
-		if part.value != "" && !(s.Action == Replay && part.text == " at ") {
+		if part.value != "" {
 			desc += part.text + part.value
 		}
 	}

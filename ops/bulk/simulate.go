@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -45,6 +46,12 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 	planned := map[inspect.Call]*sagastore.CorrectedUndo{}
 	for _, r := range results {
 		p.fingerprints[r.SelectedStep] = r.Impact.Fingerprint
+		if slices.ContainsFunc(r.Impact.Work, isDecision) {
+			p.plan.AsksForDecision = true
+		}
+		if p.repeatsCreate(r) {
+			p.repeatedCreates++
+		}
 		if r.Undo != nil {
 			planned[inspect.Call{Saga: r.Saga, Destination: r.Dest}] = r.Undo
 		}
@@ -61,6 +68,9 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 	}
 	return nil
 }
+
+// isDecision reports whether w is an operator's decision about a whole saga.
+func isDecision(w saga.Work) bool { return w.Dest == "" }
 
 // describeResult returns what happens to an item, and the work that follows from it.
 func (p *planner) describeResult(r sagastore.Released) []PlannedStep {
@@ -79,6 +89,11 @@ func (p *planner) describeResult(r sagastore.Released) []PlannedStep {
 // resolves reports whether the plan records an operator's resolution.
 func (p *planner) resolves() bool { return p.action == Resolve || p.action == Decide }
 
+// repeatsCreate reports whether the plan sends the call of an extra create.
+func (p *planner) repeatsCreate(r sagastore.Released) bool {
+	return r.Err == nil && r.Reclassified == 0 && r.ExtraCreate && p.effect(r) == Call
+}
+
 const reasonExtraCreate = "the aggregate was already created, so this makes the create's call a second time"
 
 func (p *planner) describeItem(r sagastore.Released) PlannedStep {
@@ -88,7 +103,7 @@ func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 		entry.Reason = r.Err.Error()
 	case r.Reclassified != 0:
 		entry.Reason = reclassifiedReason(r.Reclassified)
-	case r.ExtraCreate && entry.Effect == Call:
+	case p.repeatsCreate(r):
 		entry.Reason = reasonExtraCreate
 	case p.resolves() && r.Dir == saga.Undo:
 		entry.Reason = "the undo " + p.resolution.Verdict()

@@ -84,7 +84,7 @@ FROM unnest($3::int[], $4::text[], $5::text[]) AS x (number, state, reason) WHER
 	changedSQL = `SELECT number FROM unnest($2::int[], $3::text[]) AS x (number, fingerprint) JOIN ebb.operation_items i USING (number)
 WHERE i.operation = $1 AND i.fingerprint <> x.fingerprint`
 
-	skipChangedSQL = `UPDATE ebb.operation_items SET state = 'SKIPPED', reason = $3
+	skipChangedSQL = `UPDATE ebb.operation_items SET state = 'SKIPPED', changed = true, reason = $3
 WHERE operation = $1 AND number = ANY ($2) AND state = 'PENDING'`
 )
 

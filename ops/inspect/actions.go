@@ -40,6 +40,9 @@ type AvailableAction struct {
 	// Title is a short label, and Description says what the action does. Both use the destination's labels.
 	Title       string `json:"title"`
 	Description string `json:"description"`
+	// Resends is the noun for the call that a retry of one step sends, such as "refund". Title ends with it. It is empty
+	// for any other action, including a retry that only keeps waiting.
+	Resends string `json:"-"`
 	// Command performs the action. Package suggest describes its placeholders.
 	Command string `json:"command"`
 }
@@ -165,10 +168,11 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	resolve := func(v suggest.Verdict) suggest.Command {
 		return suggest.Resolve(s.ID.String(), t.Dest, t.Dir.String(), v)
 	}
+	words := stepWords{saga: s, step: t, labels: labels}
 	var out []AvailableAction
 	add := func(action Action, command suggest.Command, err error) {
 		if err == nil {
-			title, description := stepWords{saga: s, step: t, labels: labels}.describe(action)
+			title, description := words.describe(action)
 			out = append(out, AvailableAction{
 				Action: action, Saga: s.ID.String(), Destination: t.Dest, Direction: t.Dir.String(),
 				Title: title, Description: description, Command: command.String(),
@@ -180,6 +184,9 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 		err = nil
 	}
 	add(Retry, suggest.Retry(s.ID.String(), t.Dest), err)
+	if err == nil && !t.Pending() {
+		out[0].Resends = words.noun()
+	}
 	if t.InDoubt() || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
 		add(Happened, resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
 		add(NotHappened, resolve(suggest.NotHappened), a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))

@@ -161,6 +161,7 @@ type DeadLetterGroup struct {
 	// UnmatchedCancels reports that the records are cancels whose create event is unknown.
 	UnmatchedCancels bool `json:"unmatchedCancels,omitempty"`
 
+	code    sagastore.DeadLetterCode
 	delayed bool // the records are outcomes that a webhook retries
 }
 
@@ -171,13 +172,13 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 	if err != nil {
 		return nil, err
 	}
-	rows, err := db.Query(ctx, "SELECT topic, reason, count(*), min(created_at), max(created_at), bool_and(webhook <> ''), "+
-		"bool_and(cancel_source <> '')"+matching+" GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason", args)
+	rows, err := db.Query(ctx, "SELECT topic, reason, code, count(*), min(created_at), max(created_at), bool_and(webhook <> ''), "+
+		"bool_and(cancel_source <> '')"+matching+" GROUP BY topic, reason, code ORDER BY count(*) DESC, topic, reason", args)
 	if err != nil {
 		return nil, fmt.Errorf("count dead letters: %w", err)
 	}
 	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g DeadLetterGroup, err error) {
-		err = row.Scan(&g.Topic, &g.Reason, &g.Count, &g.First, &g.Last, &g.delayed, &g.UnmatchedCancels)
+		err = row.Scan(&g.Topic, &g.Reason, &g.code, &g.Count, &g.First, &g.Last, &g.delayed, &g.UnmatchedCancels)
 		g.First = g.First.UTC()
 		g.Last = g.Last.UTC()
 		return g, err

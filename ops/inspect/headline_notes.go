@@ -18,11 +18,13 @@ func Notes(sagas ...sagastore.SagaView) []string {
 		notes = append(notes, trigger.Clause())
 	}
 	var step sagastore.StepView
+	var headlineSaysSo bool // that a cancel is waiting
 	if t := DecidingStep(v); t != nil {
 		step = *t
+		headlineSaysSo = delaysCancel(v, step)
 	}
 	cancelWaits := slices.ContainsFunc(sagas, func(s sagastore.SagaView) bool { return s.CancelWaits })
-	if cancelWaits && v.Headline.Title != cancelWaitingTitle(step) {
+	if cancelWaits && !headlineSaysSo {
 		notes = append(notes, "A cancel is waiting")
 	}
 	notes = append(notes, withheldUndoNote(sagas, step), deadlineNote(sagas, step))

@@ -134,8 +134,8 @@ var (
 
 func (f sagaFacts) waitingFor(t sagastore.StepView) wording.Headline {
 	h := t.Headline
-	if f.CancelWaits && t.Status != wording.NeedsAction {
-		h.Title = cancelWaitingTitle(t)
+	if delaysCancel(f.SagaView, t) {
+		h.Title = "Cancel waiting for " + t.Destination
 	}
 	if isUndoing(f.SagaView) || f.CancelWaits || withholdsUndo(t) {
 		h.Effect = cmp.Or(f.amountInEffect(), h.Effect)
@@ -143,7 +143,10 @@ func (f sagaFacts) waitingFor(t sagastore.StepView) wording.Headline {
 	return h
 }
 
-func cancelWaitingTitle(t sagastore.StepView) string { return "Cancel waiting for " + t.Destination }
+// delaysCancel reports whether a cancel of v waits for its deciding step t, which needs no operator.
+func delaysCancel(v sagastore.SagaView, t sagastore.StepView) bool {
+	return v.CancelWaits && t.Status != wording.NeedsAction
+}
 
 // withholdsUndo reports whether a step has failed in a way that normally undoes its saga, but is left to an operator.
 func withholdsUndo(t sagastore.StepView) bool {

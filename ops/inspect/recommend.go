@@ -42,7 +42,7 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) && a.Action == action })
 	}
 	switch {
-	case t.Headline.Title == titleUnknown && onStep(Happened) >= 0:
+	case hasUnknownOutcome(*t) && onStep(Happened) >= 0:
 		return onStep(Happened)
 	case t.Code == saga.ReasonCanceledFirst && onSaga(Compensate) >= 0:
 		return onSaga(Compensate)

@@ -11,10 +11,6 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// ReasonChanged is the reason of an item that an operation skipped because the action would no
-// longer do what its preview showed.
-const ReasonChanged = "it has changed since the preview; preview the action again"
-
 // skippedCancelPeriod is how long after the end of its operation a skipped cancel is reported. The
 // operator may decide against canceling, which leaves no record.
 const skippedCancelPeriod = 24 * time.Hour
@@ -24,8 +20,8 @@ const skippedCancelPeriod = 24 * time.Hour
 const skippedCancelsSQL = `SELECT o.id, o.created_at,
 	array_agg(i.aggregate_type ORDER BY i.number), array_agg(i.aggregate_id ORDER BY i.number), array_agg(i.saga_id ORDER BY i.number)
 FROM ebb.operations o
-JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'SKIPPED' AND i.reason = $1
-WHERE o.action = 'cancel' AND coalesce(o.finished_at, 'infinity') > statement_timestamp() - $2::interval AND EXISTS (
+JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'SKIPPED' AND i.changed
+WHERE o.action = 'cancel' AND coalesce(o.finished_at, 'infinity') > statement_timestamp() - $1::interval AND EXISTS (
 	SELECT FROM ebb.sagas s WHERE s.aggregate_type = i.aggregate_type AND s.aggregate_id = i.aggregate_id AND s.kind = 'create'
 		AND s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = '' AND s.created_at < coalesce(o.finished_at, 'infinity')
 		AND NOT EXISTS (SELECT FROM ebb.operation_items later WHERE later.saga_id = s.id AND later.destination = ''
@@ -35,7 +31,7 @@ GROUP BY o.id ORDER BY o.id`
 // skippedCancels reports the aggregates that an operation did not cancel because they had changed.
 // Unlike a step that stays parked, they look healthy.
 func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	rows, _ := cfg.Pool.Query(ctx, skippedCancelsSQL, ReasonChanged, skippedCancelPeriod) // CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, skippedCancelsSQL, skippedCancelPeriod) // CollectRows returns the error
 	causes, err := pgx.CollectRows(rows, scanSkippedCancels)
 	if err != nil {
 		return nil, fmt.Errorf("read skipped cancels: %w", err)

@@ -101,10 +101,10 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	}
 	records := int64(0)
 	for _, g := range groups {
-		if g.Reason == sagastore.ErrReusedID.Error() { // retrying all of them could repeat calls
+		if g.code == sagastore.DeadLetterReusedID { // retrying all of them could repeat calls
 			c.Next = suggest.ListDeadLetters().String() + " # retry only those that the service confirms as new events, and dismiss the rest"
 		}
-		if sagastore.IsDoubtfulCancel(g.Reason) { // retrying all of them could undo good orders
+		if g.code == sagastore.DeadLetterDoubtfulCancel { // retrying all of them could undo good orders
 			c.Next = suggest.ListDeadLetters().String() + " # retrying a cancel undoes its order, so retry or dismiss each one by ID"
 		}
 		records += g.Count

@@ -43,10 +43,9 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	require.Empty(t, problems())
 	exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 7, 'no header id', '[]')")
 	require.Regexp(t, `^1 record could not be read since .*: no header id ebb dlq retry --reason TEXT # after fixing`, problems()[0])
-	exec("UPDATE ebb.dead_letters SET reason = $1", sagastore.ErrReusedID.Error())
+	exec("UPDATE ebb.dead_letters SET code = $1", sagastore.DeadLetterReusedID)
 	require.NotContains(t, problems()[0], "ebb dlq retry", "it could repeat calls")
-	const doubtfulCancel = "cancel has no version, but events of its aggregate have one; a redrive cancels all of them"
-	exec("UPDATE ebb.dead_letters SET reason = $1", doubtfulCancel)
+	exec("UPDATE ebb.dead_letters SET code = $1", sagastore.DeadLetterDoubtfulCancel)
 	require.NotContains(t, problems()[0], "ebb dlq retry", "it could undo a good order")
 }
 

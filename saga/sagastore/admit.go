@@ -206,5 +206,8 @@ func (r *Record) reject(reason error) error {
 	}
 	r.Event = nil
 	r.DeadLetter = r.Reject(reason.Error())
+	if coded, ok := errors.AsType[codedError](reason); ok {
+		r.DeadLetter.Code = coded.code
+	}
 	return nil
 }

@@ -17,25 +17,20 @@ import (
 
 // Reasons why a cancel becomes a dead letter. Applying it could undo work that it was not meant for.
 var (
-	errReusedCancel = errors.New("cancel has the ID of an earlier cancel but other content; " +
+	errReusedCancel = doubtfulCancel("cancel has the ID of an earlier cancel but other content; " +
 		"dismiss it if it is a copy, or redrive it to cancel the events in between")
-	errOldCancel = errors.New("cancel is older than its source's canceled_by and was published again; " +
+	errOldCancel = doubtfulCancel("cancel is older than its source's canceled_by and was published again; " +
 		"dismiss it, or redrive it to cancel the aggregate")
-	errUnorderedCancel = errors.New("cancel has no version and is older than an event of its aggregate in another partition; " +
+	errUnorderedCancel = doubtfulCancel("cancel has no version and is older than an event of its aggregate in another partition; " +
 		"a redrive cancels that event too")
-	errMixedCancel = errors.New("cancel has a version, but earlier events of its aggregate are ordered by offset; " +
+	errMixedCancel = doubtfulCancel("cancel has a version, but earlier events of its aggregate are ordered by offset; " +
 		"a redrive cancels the events before its record")
-	errUnversionedCancel = errors.New("cancel has no version, but events of its aggregate have one; a redrive cancels all of them")
+	errUnversionedCancel = doubtfulCancel("cancel has no version, but events of its aggregate have one; a redrive cancels all of them")
 	errUndecodedCancel   = errors.New("cancel names the attempt that it is meant for, but could not be decoded; " +
 		"redrive it once its schema can be read")
 )
 
-// IsDoubtfulCancel reports whether a dead letter with the given reason is a cancel that may not be meant for the events
-// that a retry would undo.
-func IsDoubtfulCancel(reason string) bool {
-	doubts := []error{errReusedCancel, errOldCancel, errUnorderedCancel, errMixedCancel, errUnversionedCancel, errUncomparedCancel}
-	return slices.ContainsFunc(doubts, func(err error) bool { return err.Error() == reason })
-}
+func doubtfulCancel(reason string) error { return withCode(DeadLetterDoubtfulCancel, reason) }
 
 // CancelReasonPrefix precedes the reason that a cancel event gives in the Reason of a saga.
 const CancelReasonPrefix = "canceled: "

@@ -148,6 +148,7 @@ func TestCancel_FirstPositionCounts(t *testing.T) {
 	reused := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	reused.Payload = []byte(`{"why":"other"}`)
 	require.Equal(t, 1, h.consume(""))
+	require.Equal(t, []string{string(DeadLetterDoubtfulCancel)}, h.texts("SELECT code FROM ebb.dead_letters"))
 	require.Equal(t, []string{"COMPENSATED", "COMPLETED"}, h.states())
 	require.NoError(t, h.redriveOldest(reused))
 	require.Equal(t, []string{"COMPENSATED", "FAILING"}, h.states())

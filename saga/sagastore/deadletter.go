@@ -17,6 +17,7 @@ import (
 // it.
 type DeadLetter struct {
 	Reason  string // why the record is invalid; contains no record data
+	Code    DeadLetterCode
 	Key     []byte
 	Headers []Header
 	Value   []byte
@@ -26,6 +27,29 @@ type DeadLetter struct {
 	// RetryAfter is the minimum wait before the webhook's next attempt.
 	RetryAfter time.Duration
 }
+
+// DeadLetterCode classifies the reason of a dead letter, so that no decision depends on its wording. It is
+// empty for an ordinary dead letter, which is safe to retry once its cause is fixed.
+type DeadLetterCode string
+
+// DeadLetterCode values.
+const (
+	// DeadLetterReusedID marks an event that has the ID of another. A retry may repeat that event's calls.
+	DeadLetterReusedID DeadLetterCode = "reused_id"
+	// DeadLetterDoubtfulCancel marks a cancel that may not be meant for the events that a retry would undo.
+	DeadLetterDoubtfulCancel DeadLetterCode = "doubtful_cancel"
+)
+
+// codedError is a reason for a dead letter that has a code.
+type codedError struct {
+	code   DeadLetterCode
+	reason string
+}
+
+func (e codedError) Error() string { return e.reason }
+
+// withCode returns an error with the given text. A record that is rejected with it becomes a dead letter with the code.
+func withCode(code DeadLetterCode, reason string) error { return codedError{code, reason} }
 
 // Header is a record header.
 type Header struct {
@@ -46,6 +70,7 @@ func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 	w.uuid(topicID)
 	w.text(d.Webhook)
 	w.int64(d.RetryAfter.Microseconds())
+	w.text(string(d.Code))
 }
 
 // encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which

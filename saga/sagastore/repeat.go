@@ -30,7 +30,7 @@ const unknownValue = "unknown"
 // Reasons why a row may or may not be a repeat.
 var (
 	errFollowsUndecoded = errors.New("unique_by: an earlier event of this type was never decoded, so this one may repeat it")
-	errUncomparedCancel = errors.New("cancel may repeat an earlier one, but unique_by cannot compare them because one lacks the value; " +
+	errUncomparedCancel = doubtfulCancel("cancel may repeat an earlier one, but unique_by cannot compare them because one lacks the value; " +
 		"dismiss it if it is a repeat, or redrive it to cancel the events in between")
 )
 
