@@ -55,7 +55,7 @@ func (v aggregateView) Look() wording.Status {
 		return wording.NeedsAction
 	case v.Status != wording.Completed:
 		return v.Status
-	case v.Explanation.Next != "":
+	case !v.Explanation.Next.IsZero():
 		return wording.Waiting
 	case v.changeUndone:
 		return wording.Undone

@@ -45,7 +45,7 @@ func (v destinationView) Retired() bool { return v.Removed && v.Waiting+v.Parked
 
 // CanRetry reports whether a bulk retry would solve one of the destination's problems.
 func (v destinationView) CanRetry() bool {
-	return slices.ContainsFunc(v.Findings, func(f health.Finding) bool { return f.Impact != nil && f.Impact.Cause.BulkRetry })
+	return slices.ContainsFunc(v.Findings, func(f health.Finding) bool { return f.Impact != nil && f.Impact.BulkRetry })
 }
 
 // The list summarizes the calls of recentRange, up to maxRecentCalls for each destination.

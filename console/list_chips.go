@@ -57,15 +57,15 @@ func (c *Console) problemChips(r *http.Request, f listFilter) ([]problemChip, er
 	if err != nil {
 		return nil, err
 	}
-	causes = slices.DeleteFunc(causes, func(cause inspect.Cause) bool { return f.Source != "" && cause.Source != f.Source })
+	causes = slices.DeleteFunc(causes, func(cause inspect.Finding) bool { return f.Source != "" && cause.Impact.Source != f.Source })
 	var chips []problemChip
 	narrowedByOthers := f.Filtered()
 	for i, cause := range causes {
 		var narrowed listFilter
-		narrowed.Filter = cause.Filter
+		narrowed.Filter = cause.Impact.Filter
 		narrowed.Source = f.Source
 		narrowed.Status = f.Status
-		chip := problemChip{Text: chipText(cause, causes), Path: narrowed.path(), Headline: cause.Headline, Count: cause.Aggregates}
+		chip := problemChip{Text: chipText(cause, causes), Path: narrowed.path(), Headline: cause.Headline, Count: cause.Impact.Aggregates}
 		if chip.Path == f.path() {
 			chip.Current = true
 			chip.Path = f.Unfiltered()
@@ -82,17 +82,17 @@ func (c *Console) problemChips(r *http.Request, f listFilter) ([]problemChip, er
 }
 
 // chipText returns the title of a cause, followed by what tells it apart from others with that title.
-func chipText(cause inspect.Cause, all []inspect.Cause) string {
+func chipText(cause inspect.Finding, all []inspect.Finding) string {
 	var otherDestination, sameDestination bool
 	for _, other := range all {
-		if other.Headline.Title == cause.Headline.Title && other.Filter != cause.Filter {
-			otherDestination = otherDestination || other.Destination != cause.Destination
-			sameDestination = sameDestination || other.Destination == cause.Destination
+		if other.Headline.Title == cause.Headline.Title && other.Impact.Filter != cause.Impact.Filter {
+			otherDestination = otherDestination || other.Impact.Destination != cause.Impact.Destination
+			sameDestination = sameDestination || other.Impact.Destination == cause.Impact.Destination
 		}
 	}
 	text := cause.Headline.Title
 	if otherDestination {
-		text += " at " + cause.Destination
+		text += " at " + cause.Impact.Destination
 	}
 	if sameDestination {
 		text += " (" + cmp.Or(cause.Headline.Error, cause.Headline.Detail) + ")"

@@ -31,8 +31,6 @@ type problemRow struct {
 	health.Finding
 	// ID stays the same while the problem lasts, so that its menu stays open when the page updates.
 	ID string
-	// Cause is zero if the finding is not about certain orders.
-	Cause inspect.Cause
 	// Affected counts the orders. It is zero if there are none.
 	Affected figure
 	Age      string // "" if unknown
@@ -65,19 +63,24 @@ func problemGroups(s health.Status, operator bool) []problemGroup {
 func problemRowOf(f health.Finding, now time.Time, operator bool) problemRow {
 	row := problemRow{Finding: f, Age: problemAge(now, f.Since)}
 	if f.Impact != nil {
-		row.Cause = f.Impact.Cause
-		row.Remedies = remediesOf(row.Cause, operator)
-	}
-	if c := row.Cause; c.Aggregates > 0 {
-		row.Affected = figure{Text: c.Affected(), Path: affectedPath(c.Filter)}
-	}
-	if hold := row.Cause.Hold; hold != nil && hold.Undone > 0 {
-		row.Undone = figure{Text: hold.DescribeUndone(), Path: affectedPath(hold.UndoneFilter)}
+		row.Affected, row.Undone = figuresOf(f.Impact)
+		row.Remedies = remediesOf(f, operator)
 	}
 	hash := fnv.New32a()
 	fmt.Fprint(hash, f.Code, f.Subject, row.Affected.Path)
 	row.ID = fmt.Sprintf("problem-%x", hash.Sum32())
 	return row
+}
+
+// figuresOf returns the Affected and Undone of a problemRow.
+func figuresOf(impact *inspect.Impact) (affected, undone figure) {
+	if impact.Aggregates > 0 {
+		affected = figure{Text: impact.Affected(), Path: affectedPath(impact.Filter)}
+	}
+	if hold := impact.Hold; hold != nil && hold.Undone > 0 {
+		undone = figure{Text: hold.DescribeUndone(), Path: affectedPath(hold.UndoneFilter)}
+	}
+	return affected, undone
 }
 
 // problemAge has no unit below a minute, so that a live page rarely changes.
@@ -91,27 +94,27 @@ func problemAge(now, since time.Time) string {
 	return wording.Duration(now.Sub(since))
 }
 
-// remediesOf returns the pages on which a user can best deal with a cause.
-func remediesOf(c inspect.Cause, operator bool) []remedy {
-	destination := destinationPath(c.Destination)
-	selection := listFilter{filterInput: filterInput{Filter: c.Filter}}
-	retry := remedy{"Retry " + wording.Number(c.Aggregates) + "…", selection.operationPath(bulk.Retry)}
+// remediesOf returns the pages on which a user can best deal with a finding that has an Impact.
+func remediesOf(f health.Finding, operator bool) []remedy {
+	destination := destinationPath(f.Impact.Destination)
+	selection := listFilter{filterInput: filterInput{Filter: f.Impact.Filter}}
+	retry := remedy{"Retry " + wording.Number(f.Impact.Aggregates) + "…", selection.operationPath(bulk.Retry)}
 	switch {
-	case operator && c.Kind == inspect.Paused:
+	case operator && f.Code == inspect.DestinationPaused:
 		return []remedy{{"Resume…", destination}}
-	case operator && c.Kind == inspect.Held && c.Aggregates == 0:
+	case operator && f.Code == inspect.DestinationHeld && f.Impact.Aggregates == 0:
 		return []remedy{{"Release…", destination + "/compensate"}}
-	case operator && c.Kind == inspect.Held:
-		return []remedy{retry, {"Undo " + wording.Number(c.Aggregates) + "…", destination + "/compensate"}}
-	case operator && c.BulkRetry:
+	case operator && f.Code == inspect.DestinationHeld:
+		return []remedy{retry, {"Undo " + wording.Number(f.Impact.Aggregates) + "…", destination + "/compensate"}}
+	case operator && f.Impact.BulkRetry:
 		return []remedy{retry}
 	}
-	switch c.Kind {
-	case inspect.Unreadable, inspect.UnmatchedCancel:
+	switch f.Code {
+	case inspect.DeadLettersOpen, inspect.CancelUnmatched:
 		return []remedy{{"Review…", "/deadletters"}}
-	case inspect.Decision, inspect.InDoubt, inspect.NotCanceled:
-		return []remedy{{"Review…", aggregatePath(c.OldestAggregate, c.Oldest)}}
-	case inspect.Paused, inspect.Held, inspect.Failing, inspect.Busy:
+	case inspect.SagaParked, inspect.SagaInDoubt, inspect.CancelSkipped:
+		return []remedy{{"Review…", aggregatePath(f.Impact.OldestSource, f.Impact.OldestID)}}
+	case inspect.DestinationPaused, inspect.DestinationHeld, inspect.DestinationFailing, inspect.DestinationBehind:
 		return []remedy{{"View calls", destination}}
 	}
 	return nil

@@ -44,9 +44,10 @@ func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
 		"clock":          clock,
 		"filterWords":    inspect.FilterWords,
+		"fix":            formatFix,
 		"highlight":      highlight,
 		"lower":          strings.ToLower,
-		"marked":         formatHint,
+		"marked":         formatCode,
 		"operationLook":  operationLook,
 		"page":           aggregatePath,
 		"perMinute":      perMinute,
@@ -79,19 +80,17 @@ func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
 func seconds(s float64) string { return formatDuration(time.Duration(s * float64(time.Second))) }
 
-// formatHint renders a suggested fix as HTML with its commands in code tags. A command is either
-// enclosed in backquotes or makes up the whole text, in which case any shell comment follows it as
-// prose.
-func formatHint(next string) template.HTML {
-	if !strings.HasPrefix(next, "ebb ") {
-		return formatCode(next)
+// formatFix renders a fix as HTML with its commands in code tags. The note of a command follows it as prose,
+// rather than as a shell comment.
+func formatFix(fix suggest.Fix) template.HTML {
+	if len(fix.Args) == 0 || fix.SQL != "" {
+		return formatCode(fix.String())
 	}
-	command, comment := suggest.CutComment(next)
-	html := template.HTML("<code>" + template.HTMLEscapeString(command) + "</code>")
-	if comment == "" {
+	html := template.HTML("<code>" + template.HTMLEscapeString(fix.Command()) + "</code>")
+	if fix.Note == "" {
 		return html
 	}
-	return html + ", " + formatCode(comment)
+	return html + ", " + formatCode(fix.Note)
 }
 
 // formatCode renders text as HTML with its backquoted parts in code tags.

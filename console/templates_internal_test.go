@@ -5,15 +5,18 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
-func TestFormatHint_KeepsCommandsWhole(t *testing.T) {
+func TestFormatFix_KeepsCommandsWhole(t *testing.T) {
 	t.Parallel()
-	for next, want := range map[string]template.HTML{
-		"ebb why 'a # `<b>`'":       "<code>ebb why &#39;a # `&lt;b&gt;`&#39;</code>",
-		"ebb status # then <wait>":  "<code>ebb status</code>, then &lt;wait&gt;",
-		"run `ebb recover` # <now>": "run <code>ebb recover</code> # &lt;now&gt;",
+	for want, fix := range map[template.HTML]suggest.Fix{
+		"<code>ebb why &#39;a # `&lt;b&gt;`&#39;</code>": suggest.Run(suggest.Why("a # `<b>`")),
+		"<code>ebb why 7</code>, then &lt;wait&gt;":      suggest.Why("7").WithNote("then <wait>"),
+		"run <code>ebb recover</code> # &lt;now&gt;":     {Note: "run `ebb recover` # <now>"},
+		"": {},
 	} {
-		require.Equal(t, want, formatHint(next))
+		require.Equal(t, want, formatFix(fix))
 	}
 }

@@ -157,7 +157,7 @@ func (c *dlqShowCmd) Run(e *env) error {
 func printUnmatchedCancel(w io.Writer, l inspect.DeadLetter) {
 	fmt.Fprintf(w, "canceled: %s\n", escape(l.Canceled()))
 	if l.Resolution == "" {
-		fmt.Fprintf(w, "next:     %s\n", escape(inspect.UnmatchedCancelAdvice(l.ID, l.Canceled())))
+		fmt.Fprintf(w, "next:     %s\n", escape(inspect.UnmatchedCancelAdvice(l.ID, l.Canceled()).String()))
 	}
 }
 

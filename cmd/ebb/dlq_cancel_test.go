@@ -33,7 +33,7 @@ func TestDLQ_UnmatchedCancel(t *testing.T) {
 	work, err := inspect.ReadWork(t.Context(), cfg)
 	require.NoError(t, err)
 	require.Len(t, work.Blocked, 1)
-	require.Contains(t, work.Blocked[0].What, "Canceled, but not undone. Ebb has no create event for 2 orders. Canceled: order/1, order/2")
+	require.Contains(t, work.Blocked[0].Message, "Canceled, but not undone. Ebb has no create event for 2 orders. Canceled: order/1, order/2")
 	backlog, err := inspect.ReadBacklog(t.Context(), c.pool, work.Blocked, nil)
 	require.NoError(t, err)
 	require.EqualValues(t, 2, backlog.NeedsAction.Number, "the headline counts them")

@@ -38,8 +38,8 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 		if s.Cause == "" { // otherwise the rejected step has it as its detail
 			printLine(w, "  ", "reason", s.Reason)
 		}
-		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Next == s.Next }) {
-			printLine(w, "  ", "next", s.Next)
+		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Next.String() == s.Next.String() }) {
+			printLine(w, "  ", "next", s.Next.String())
 		}
 		for _, t := range s.Steps {
 			printStep(w, s, t)
@@ -67,7 +67,7 @@ func printStep(w io.Writer, s sagastore.SagaView, t sagastore.StepView) {
 	case t.NextTry != nil:
 		printLine(w, indent, "next try", formatNextTry(*t.NextTry, time.Now()))
 	}
-	printLine(w, indent, "next", t.Next)
+	printLine(w, indent, "next", t.Next.String())
 }
 
 // formatNextTry formats when a call is due. That time passes during an outage, because only a few calls probe the API.

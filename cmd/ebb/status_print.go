@@ -86,8 +86,8 @@ func holdLines(hold *inspect.Hold) []string {
 }
 
 // describeImpact returns phrases such as "5 bookings" and "order total 612.50 EUR".
-func describeImpact(impact *health.Impact) []string {
-	phrases := []string{impact.Cause.Affected()}
+func describeImpact(impact *inspect.Impact) []string {
+	phrases := []string{impact.Affected()}
 	var amounts []string
 	for _, currency := range slices.Sorted(maps.Keys(impact.Amounts)) {
 		amounts = append(amounts, wording.Money(impact.Amounts[currency], currency))

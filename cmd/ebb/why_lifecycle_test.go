@@ -166,7 +166,7 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 	why, err := inspect.Why(t.Context(), cfg, "order/1")
 	require.NoError(t, err)
 	require.Regexp(t, `^order 1: Capture rejected and still open\. capture returned 422.* ItemReturned event is blocked`, why.Why)
-	require.Regexp(t, `^ebb saga retry .* --manual .* --compensate`, why.Next)
+	require.Regexp(t, `^ebb saga retry .* --manual .* --compensate`, why.Next.String())
 	actions, err := inspect.AvailableActions(t.Context(), cfg, shipped)
 	require.NoError(t, err)
 	var titles []string

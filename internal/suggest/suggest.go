@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -72,8 +71,19 @@ func (c Command) Args() []string {
 	return slices.Concat(c.path, c.operands, c.flags)
 }
 
-// String returns the command as one line for a POSIX shell.
-func (c Command) String() string { return Line(c.Args()) }
+// IsZero reports whether c is the zero Command, which stands for none.
+func (c Command) IsZero() bool { return len(c.path) == 0 }
+
+// String returns the command as one line for a POSIX shell, or "" for the zero Command.
+func (c Command) String() string {
+	if c.IsZero() {
+		return ""
+	}
+	return Line(c.Args())
+}
+
+// MarshalText implements encoding.TextMarshaler. It returns the result of String.
+func (c Command) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
 // Line returns the result of [Command.Args] as one line for a POSIX shell.
 func Line(args []string) string {
@@ -115,42 +125,6 @@ func quoteEscaped(text string) string {
 		}
 	}
 	return "$'" + b.String() + "'"
-}
-
-// word matches one argument as Quote writes it, after a space.
-var word = regexp.MustCompile(`^ (?:([A-Za-z0-9_./:@+=,-]+)|\$'([^']*)'|'((?:'\\''|[^'])*)')`)
-
-// ParseLine is the inverse of [Line]. It reports false for any other text.
-func ParseLine(line string) (args []string, ok bool) {
-	rest, ok := strings.CutPrefix(line, "ebb")
-	if !ok {
-		return nil, false
-	}
-	for rest != "" {
-		m := word.FindStringSubmatch(rest)
-		if m == nil {
-			return nil, false
-		}
-		unescaped, err := strconv.Unquote(`"` + strings.ReplaceAll(m[2], `"`, `\"`) + `"`)
-		if err != nil {
-			return nil, false
-		}
-		args = append(args, m[1]+unescaped+strings.ReplaceAll(m[3], `'\''`, "'")) // only one is set
-		rest = rest[len(m[0]):]
-	}
-	return args, len(args) > 0
-}
-
-// commented matches a command as Quote writes it, followed by a shell comment.
-var commented = regexp.MustCompile(`(?s)^((?:'[^']*'|\\'|[^'\\])*?) # (.*)$`)
-
-// CutComment splits a line into a command and the text of its shell comment, if any.
-func CutComment(line string) (command, comment string) {
-	m := commented.FindStringSubmatch(line)
-	if m == nil {
-		return line, ""
-	}
-	return m[1], m[2]
 }
 
 const (

@@ -1,6 +1,7 @@
 package suggest_test
 
 import (
+	"encoding/json"
 	"os/exec"
 	"strings"
 	"testing"
@@ -35,29 +36,33 @@ func TestCommand_ShellPassesArgumentsUnchanged(t *testing.T) {
 	}
 }
 
-func TestCutComment_IgnoresQuotedText(t *testing.T) {
+func TestFix_String(t *testing.T) {
 	t.Parallel()
-	for _, cause := range []string{"timeout", "a # b", "it's # b", `a\`, "a # b\n"} {
-		want := suggest.RetryAll(suggest.Steps{Error: cause}).String()
-		command, comment := suggest.CutComment(want + " # if it's fixed # twice")
-		require.Equal(t, want, command)
-		require.Equal(t, "if it's fixed # twice", comment)
-
-		command, comment = suggest.CutComment(want)
-		require.Equal(t, want, command)
-		require.Empty(t, comment)
+	why := suggest.Why("a # b")
+	for want, f := range map[string]suggest.Fix{
+		"":                                    {},
+		"restart it":                          {Note: "restart it"},
+		"ebb why 'a # b'":                     suggest.Run(why).AddNote(""),
+		"ebb why 'a # b' # first":             suggest.Run(why).AddNote("first"),
+		"ebb why 'a # b' # first; second":     why.WithNote("first").AddNote("second"),
+		"SELECT 1; SELECT 2; -- as the owner": {SQL: "SELECT 1;\nSELECT 2;", Note: "as the owner"},
+	} {
+		require.Equal(t, want, f.String())
 	}
 }
 
-func TestParseLine_InvertsLine(t *testing.T) {
+func TestInline_IsOneLineInJSON(t *testing.T) {
 	t.Parallel()
-	for _, arg := range []string{"plain", "", "two words", "it's # 'quoted'", "'", "\xff\n\"\\'", "$'x'", "é"} {
-		args, ok := suggest.ParseLine(suggest.Line([]string{"why", arg, "--json"}))
-		require.True(t, ok, arg)
-		require.Equal(t, []string{"why", arg, "--json"}, args)
+	type view struct {
+		Next suggest.Inline `json:"next,omitzero"`
 	}
-	for _, text := range []string{"ebb", "restart it", "ebbs and flows", "ebb apply; then wait"} {
-		_, ok := suggest.ParseLine(text)
-		require.False(t, ok, text)
+	for want, f := range map[string]suggest.Fix{`{}`: {}, `{"next":"ebb why 7 # now"}`: suggest.Why("7").WithNote("now")} {
+		encoded, err := json.Marshal(view{suggest.Inline{Fix: f}})
+		require.NoError(t, err)
+		require.JSONEq(t, want, string(encoded))
+
+		var decoded view
+		require.NoError(t, json.Unmarshal(encoded, &decoded))
+		require.Equal(t, f.String(), decoded.Next.String())
 	}
 }

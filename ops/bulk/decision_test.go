@@ -84,11 +84,11 @@ func (b *bundle) requireSkippedAsChanged(o Operation, order string) {
 }
 
 // problems returns the problems of one kind in the status.
-func (b *bundle) problems(kind inspect.Kind) []inspect.Cause {
+func (b *bundle) problems(kind inspect.Code) []inspect.Finding {
 	b.Helper()
 	status, err := inspect.ReadWork(b.Context(), b.config())
 	require.NoError(b, err)
-	return slices.DeleteFunc(status.Blocked, func(c inspect.Cause) bool { return c.Kind != kind })
+	return slices.DeleteFunc(status.Blocked, func(c inspect.Finding) bool { return c.Code != kind })
 }
 
 // loseResponses answers the due billing calls with a timeout, which parks them in doubt unless the
@@ -144,13 +144,13 @@ func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
 	b.requireSkippedAsChanged(b.finish(plan), "7")
 	require.Equal(t, []int{1, 0, 1}, charges.of(101, 102, 103))
 
-	reported := b.problems(inspect.NotCanceled)
+	reported := b.problems(inspect.CancelSkipped)
 	require.Len(t, reported, 1)
-	require.Equal(t, "operation 1 did not cancel 1 booking that changed after the preview", reported[0].What)
-	require.Contains(t, reported[0].Next, "ebb saga cancel booking/7 ")
+	require.Equal(t, "operation 1 did not cancel 1 booking that changed after the preview", reported[0].Message)
+	require.Contains(t, reported[0].Fix.String(), "ebb saga cancel booking/7 ")
 	b.finish(b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}}))
 	require.Equal(t, []int{0, 0, 0}, charges.of(101, 102, 103))
-	require.Empty(t, b.problems(inspect.NotCanceled))
+	require.Empty(t, b.problems(inspect.CancelSkipped))
 }
 
 func TestCancel_SkipsAggregateThatWasCreatedAgain(t *testing.T) {
@@ -167,11 +167,11 @@ func TestCancel_SkipsAggregateThatWasCreatedAgain(t *testing.T) {
 	require.ErrorIs(t, err, ErrChanged)
 	b.requireSkippedAsChanged(b.finish(plan), "7")
 	require.Equal(t, []int{0, 1}, charges.of(101, 102))
-	require.Len(t, b.problems(inspect.NotCanceled), 1)
+	require.Len(t, b.problems(inspect.CancelSkipped), 1)
 
 	b.finish(b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}}))
 	require.Equal(t, []int{0, 0}, charges.of(101, 102))
-	require.Empty(t, b.problems(inspect.NotCanceled))
+	require.Empty(t, b.problems(inspect.CancelSkipped))
 }
 
 func TestCancel_SkipsAggregateThatCompletedSincePreview(t *testing.T) {

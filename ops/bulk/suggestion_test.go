@@ -32,14 +32,14 @@ func TestStatus_SuggestsResolvingAllStepsInDoubt(t *testing.T) {
 			b := setupInDoubt(t, 0)
 			b.read("billing", 1, 4)
 			b.answerDue(saga.Result{Outcome: outcome, Code: saga.ReasonCode(cause)})
-			problem := b.problems(inspect.Decision)[0]
-			require.Contains(t, problem.Next,
-				"ebb saga resolve --destination billing --direction do --step PARKED --code "+string(problem.Filter.Code)+
+			problem := b.problems(inspect.SagaParked)[0]
+			require.Contains(t, problem.Fix.String(),
+				"ebb saga resolve --destination billing --direction do --step PARKED --code "+string(problem.Impact.Filter.Code)+
 					" --error "+cause+" --not-happened --reason TEXT")
 
 			charges := b.keepLedger()
 			b.finish(b.preview(Selection{
-				Action: Resolve, Filter: problem.Filter,
+				Action: Resolve, Filter: problem.Impact.Filter,
 				Resolution: resolve.Request{Action: inspect.NotHappened},
 			}))
 			require.Equal(t, []int{1, 1, 1}, charges.of(1, 2, 3))
@@ -55,9 +55,9 @@ func TestStatus_SuggestsResolvingRejectedResend(t *testing.T) {
 	b.exec("UPDATE ebb.steps SET next_attempt_at = clock_timestamp()")
 	b.answerDue(reject(0))
 
-	problem := b.problems(inspect.Decision)[0]
-	require.Contains(t, problem.Reason, "an earlier attempt is in doubt")
-	require.Regexp(t, `^ebb saga resolve \S+ billing --happened .* --not-happened or --rejected$`, problem.Next)
+	problem := b.problems(inspect.SagaParked)[0]
+	require.Contains(t, problem.Impact.Reason, "an earlier attempt is in doubt")
+	require.Regexp(t, `^ebb saga resolve \S+ billing --happened .* --not-happened or --rejected$`, problem.Fix.String())
 }
 
 func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
@@ -72,6 +72,6 @@ func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
 	b.await(id, func(o Operation) bool { return o.Released == 1 })
 	b.answerDue(reject(0))
 
-	problem := b.problems(inspect.Decision)[0]
-	require.Regexp(t, "to keep the result from before the resend: `ebb saga resolve \\S+ billing --skip", problem.Next)
+	problem := b.problems(inspect.SagaParked)[0]
+	require.Regexp(t, "to keep the result from before the resend: `ebb saga resolve \\S+ billing --skip", problem.Fix.String())
 }

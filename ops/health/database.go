@@ -44,7 +44,7 @@ func (r *round) readRejection(ctx context.Context) (*Finding, error) {
 	case id != nil && !id.Done:
 		return &Finding{
 			Code: RecoveryUnfinished, Message: "a recovery has not finished: services cannot work until it completes",
-			Fix: Run(suggest.Recover("")).WithNote("unless it is still running"),
+			Fix: suggest.Recover("").WithNote("unless it is still running"),
 		}, nil
 	case r.Identity == nil || r.pingKafka() != nil:
 		return nil, errNoKafka
@@ -54,7 +54,10 @@ func (r *round) readRejection(ctx context.Context) (*Finding, error) {
 	if !ok {
 		return nil, err
 	}
-	f := &Finding{Code: DatabaseRejected, Message: "the database does not match Kafka: " + rejected.What, Fix: Run(suggest.Recover(""))}
+	f := &Finding{
+		Code: DatabaseRejected, Message: "the database does not match Kafka: " + rejected.What,
+		Fix: suggest.Run(suggest.Recover("")),
+	}
 	switch rejected.Code {
 	case dbidentity.OtherDatabase, dbidentity.OtherNamespace, dbidentity.InUse: // no recovery helps
 		f.Fix = Fix{Note: rejected.Fix()}
@@ -67,7 +70,7 @@ func (r *round) recoverFix(source string) Fix {
 	if rejection, _ := r.rejection(); rejection != nil { // checkIdentity reports the error
 		return rejection.Fix // a source cannot be recovered on its own until then
 	}
-	return Run(suggest.Recover(source))
+	return suggest.Run(suggest.Recover(source))
 }
 
 // commitOverrideSQL reports whether ALTER DATABASE has turned synchronous_commit off.

@@ -26,7 +26,7 @@ func checkFailovers(ctx context.Context, p *probe) error {
 			Code: FailoverUnreviewed, Severity: Warning, Since: f.To,
 			Message: fmt.Sprintf("Ebb's database failed over and was recovered; commits between %s and %s that had not reached Kafka may be lost",
 				formatTime(f.From), formatTime(f.To)),
-			Fix: Run(suggest.Recover("")).WithNote("clears this warning; first check that the operator actions of that period are in effect"),
+			Fix: suggest.Recover("").WithNote("clears this warning; first check that the operator actions of that period are in effect"),
 		})
 	}
 	return err

@@ -27,7 +27,7 @@ func checkFiles(ctx context.Context, p *probe) error {
 	for _, problem := range problems {
 		p.report(Finding{
 			Code: FileUnapplied, Subject: strings.TrimSpace(string(problem.Kind) + " " + problem.Name),
-			Message: problem.String(), Fix: parseFix(problem.Fix), Since: problem.Since,
+			Message: problem.String(), Fix: Fix{Note: problem.Fix}, Since: problem.Since,
 		})
 	}
 	watchers, since, err := apply.Watchers(ctx, p.Pool)

@@ -15,9 +15,9 @@ const gapPrefix = "gap."
 func gapCode(cause cdc.Cause) Code { return gapPrefix + Code(cause) }
 
 // stopsStream reports whether f is a gap that stops its stream.
-func (f Finding) stopsStream() bool {
-	cause, isGap := strings.CutPrefix(string(f.Code), gapPrefix)
-	return isGap && cdc.Cause(cause).StopsStream()
+func stopsStream(f Finding) bool {
+	cause, ok := strings.CutPrefix(string(f.Code), gapPrefix)
+	return ok && cdc.Cause(cause).StopsStream()
 }
 
 // checkGaps reports each open gap. The probe of Ebb's own outbox also reports those of aggregate types

@@ -25,7 +25,11 @@ func TestHeadline_IsPlainForEveryCode(t *testing.T) {
 	for _, row := range referenceRow.FindAllSubmatch(reference, -1) {
 		codes = append(codes, Code(row[1]))
 	}
-	fromCauses := slices.Collect(maps.Values(causeCodes)) // package inspect writes their headlines
+	fromCauses := []Code{ // package inspect writes their headlines
+		inspect.DestinationPaused, inspect.DestinationMisconfigured, inspect.DestinationFailing, inspect.DestinationBlocked,
+		inspect.DestinationBehind, inspect.DestinationHeld, inspect.SagaUnattended, inspect.SagaInDoubt, inspect.SagaParked,
+		inspect.CancelSkipped, inspect.CancelUnmatched, inspect.DeadLettersOpen,
+	}
 	require.ElementsMatch(t, codes, slices.AppendSeq(fromCauses, maps.Keys(headlines)))
 
 	subjects := slices.AppendSeq([]string{
@@ -35,7 +39,7 @@ func TestHeadline_IsPlainForEveryCode(t *testing.T) {
 	const raw = "read: 859e6c00-22c2-8999-a6d3-78be617ef04e is PARKED: status == 409"
 	for code := range headlines {
 		for _, subject := range subjects {
-			headline := Finding{Code: code, Subject: subject, Message: raw}.withHeadline().Headline
+			headline := withHeadline(Finding{Code: code, Subject: subject, Message: raw}).Headline
 			require.Regexp(t, `^[A-Z][A-Za-z ]{5,26}\. [A-Z].{15,90}[a-zA-Z]\.$`, headline.String(), code)
 			require.NotRegexp(t, `[:={}]|[A-Z]{4}|\d{4}|saga|aggregate|parked`, headline.String(), code)
 		}
@@ -54,29 +58,28 @@ func TestHeadline_SurvivesTheMonitorsReport(t *testing.T) {
 }
 
 // blocked returns the finding for a cause.
-func blocked(kind inspect.Kind, title string) Finding {
-	cause := inspect.Cause{Kind: kind, Headline: wording.Headline{Title: title}}
-	return Finding{Code: causeCodes[kind], Severity: Error, Impact: &Impact{Cause: cause}}.withHeadline()
+func blocked(code Code, title string) Finding {
+	return withHeadline(Finding{Code: code, Severity: Error, Headline: wording.Headline{Title: title}, Impact: &inspect.Impact{}})
 }
 
 func TestDetail_AddsToTheHeadline(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, "dial: refused", Finding{Code: KafkaUnreachable, Message: "dial: refused"}.Detail())
-	f := blocked(inspect.Decision, "Request invalid")
+	f := blocked(inspect.SagaParked, "Request invalid")
 	f.Message = "Request invalid. 2 bookings affected"
-	f.Impact.Cause.Reason = "result[1] matched: response.declined"
+	f.Impact.Reason = "result[1] matched: response.declined"
 	require.Empty(t, f.Detail())
-	f.Impact.Cause.Diagnosis = "connection refused"
+	f.Impact.Diagnosis = "connection refused"
 	require.Equal(t, "connection refused", f.Detail())
 }
 
 func TestSections(t *testing.T) {
 	t.Parallel()
-	warning := Finding{Code: DatabaseVacuum, Severity: Warning}.withHeadline()
-	paused := blocked(inspect.Paused, "Paused")
-	failing := blocked(inspect.Failing, "API down")
-	misconfigured := blocked(inspect.Misconfigured, "Credentials rejected")
-	stopped := Finding{Code: SlotInactive, Severity: Error}.withHeadline()
+	warning := withHeadline(Finding{Code: DatabaseVacuum, Severity: Warning})
+	paused := blocked(inspect.DestinationPaused, "Paused")
+	failing := blocked(inspect.DestinationFailing, "API down")
+	misconfigured := blocked(inspect.DestinationMisconfigured, "Credentials rejected")
+	stopped := withHeadline(Finding{Code: SlotInactive, Severity: Error})
 	require.Equal(t, []Section{
 		{NeedsAction, []Finding{stopped, misconfigured}},
 		{Retrying, []Finding{failing}},

@@ -47,7 +47,7 @@ func checkIgnored(ctx context.Context, p *probe) error {
 		p.report(Finding{
 			Code: EventsUndelivered, Severity: Warning, Since: undelivered[0].First,
 			Message: "events that were ignored have not been delivered since the files changed; they were written " + describeIgnored(undelivered),
-			Fix:     Run(suggest.ReplayIgnored(name)).WithNote("or add --dismiss if they need no delivery"),
+			Fix:     suggest.ReplayIgnored(name).WithNote("or add --dismiss if they need no delivery"),
 		})
 	}
 	return nil

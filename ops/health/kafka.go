@@ -112,7 +112,7 @@ func (r *round) missingTopic(topic string, snapshot Snapshot) Finding {
 		f.Fix = r.recoverFix("")
 	default:
 		f.Message += "streaming will stop at the first event for this topic"
-		f.Fix = Run(suggest.Migrate())
+		f.Fix = suggest.Run(suggest.Migrate())
 	}
 	return f
 }
@@ -255,7 +255,7 @@ func checkSchemas(ctx context.Context, p *probe) error {
 	defer registry.Close()
 	err = registry.Warm(ctx)
 	if _, missing := errors.AsType[*schemas.NotRegisteredError](err); missing {
-		p.fail(RegistrySchemas, Run(suggest.Migrate()), "schemas are missing, so events cannot be published: %s", oneLine(err))
+		p.fail(RegistrySchemas, suggest.Run(suggest.Migrate()), "schemas are missing, so events cannot be published: %s", oneLine(err))
 		return nil
 	}
 	if err != nil {

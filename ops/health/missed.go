@@ -155,7 +155,7 @@ func (m missed) finding(destination string, until time.Time) Finding {
 	}
 	// The period may include other events that the destination has never received.
 	preview := suggest.Replay(destination, m.First, m.Last.Add(time.Second)).DryRun()
-	f.Fix = Run(preview).WithNote("then replace --dry-run with --reason if it needs these events; otherwise " + expiry)
+	f.Fix = preview.WithNote("then replace --dry-run with --reason if it needs these events; otherwise " + expiry)
 	return f
 }
 
@@ -234,7 +234,7 @@ func (p *probe) backfillFix(ctx context.Context, missed interruption) (Fix, erro
 	}
 	if !layout.Dated() {
 		preview := suggest.Backfill(p.sourceName(), time.Time{}).DryRun()
-		return Run(preview).WithNote("this includes all rows from before the source; omit --dry-run to send them; " + expiry), nil
+		return preview.WithNote("this includes all rows from before the source; omit --dry-run to send them; " + expiry), nil
 	}
-	return Run(suggest.Backfill(p.sourceName(), missed.from).DryRun()).WithNote("omit --dry-run to send them; " + expiry), nil
+	return suggest.Backfill(p.sourceName(), missed.from).DryRun().WithNote("omit --dry-run to send them; " + expiry), nil
 }

@@ -89,7 +89,7 @@ func (r *round) kafkaIndicator(all []Finding) Indicator {
 
 // captureIndicator describes the worst of all streams.
 func (r *round) captureIndicator(all []Finding) Indicator {
-	stopped := slices.ContainsFunc(all, Finding.stopsStream) || hasCode(all, streamStoppers...) ||
+	stopped := slices.ContainsFunc(all, stopsStream) || hasCode(all, streamStoppers...) ||
 		hasCode(all, RelayStopped, ConnectorStopped, SlotStalled, KafkaUnreachable)
 	behind := hasCode(all, SlotAtRisk)
 	unknown := false
@@ -107,7 +107,7 @@ func (r *round) captureIndicator(all []Finding) Indicator {
 	switch {
 	case stopped:
 		return Indicator{Text: captureStopped, Tone: Bad}
-	case hasCode(all, PublicationDefect) || slices.ContainsFunc(all, Finding.isGap):
+	case hasCode(all, PublicationDefect) || slices.ContainsFunc(all, isGap):
 		return Indicator{Text: "Change capture needs repair", Tone: Bad}
 	case behind:
 		return Indicator{Text: "Change capture behind", Tone: Warn}
@@ -180,7 +180,7 @@ func (s Status) UnlistedSourceFindings() []Finding {
 // because the audit does not count rows.
 func auditIndicator(c audit.Coverage, findings []Finding) Indicator {
 	switch {
-	case slices.ContainsFunc(findings, Finding.isGap) || hasCode(findings, TopicReset):
+	case slices.ContainsFunc(findings, isGap) || hasCode(findings, TopicReset):
 		return Indicator{Text: eventsMissing, Tone: Bad}
 	case hasCode(findings, EventsMissed):
 		return Indicator{Text: eventsMissing, Tone: Warn}
@@ -202,4 +202,4 @@ func hasCode(findings []Finding, codes ...Code) bool {
 	return slices.ContainsFunc(findings, func(f Finding) bool { return slices.Contains(codes, f.Code) })
 }
 
-func (f Finding) isGap() bool { return strings.HasPrefix(string(f.Code), gapPrefix) }
+func isGap(f Finding) bool { return strings.HasPrefix(string(f.Code), gapPrefix) }

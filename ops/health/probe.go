@@ -107,11 +107,11 @@ func DatabaseFinding(err error) Finding {
 	case isPending:
 		f.Code = DatabaseUnmigrated
 		f.Message = fmt.Sprintf("the schema is at version %d, but this release requires version %d", pending.Have, pending.Want)
-		f.Fix = Run(suggest.Migrate())
+		f.Fix = suggest.Run(suggest.Migrate())
 	case errors.Is(err, errNoTables):
 		f.Code = DatabaseUnmigrated
 		f.Message = err.Error()
-		f.Fix = Run(suggest.Migrate())
+		f.Fix = suggest.Run(suggest.Migrate())
 	default:
 		f.Code = DatabaseUnreachable
 		f.Message = "Ebb's database cannot be read: " + oneLine(err)

@@ -70,13 +70,13 @@ func (p *probe) startReaderFix() Fix {
 	beside := suggest.Start(heartbeat.RelayBesideDebezium)
 	switch {
 	case p.Connect != nil && p.needsRelay():
-		return Run(beside).WithNote(suggest.WithCompose())
+		return beside.WithNote(suggest.WithCompose())
 	case p.Connect != nil:
-		return Run(restart)
+		return suggest.Run(restart)
 	case p.needsRelay():
-		return Run(suggest.Start(heartbeat.Relay)).WithNote("or, with Debezium, " + beside.Code())
+		return suggest.Start(heartbeat.Relay).WithNote("or, with Debezium, " + beside.Code())
 	}
-	return Run(suggest.Start(heartbeat.Relay)).WithNote("or, with Debezium, " + restart.Code())
+	return suggest.Start(heartbeat.Relay).WithNote("or, with Debezium, " + restart.Code())
 }
 
 // checkConnector checks Kafka Connect and the connector of a stream.
@@ -97,7 +97,7 @@ func checkConnector(ctx context.Context, p *probe) error {
 	defer cancel()
 	status, err := p.Connect.Status(contact, name)
 	if _, missing := errors.AsType[*connector.NotFoundError](err); missing {
-		p.fail(ConnectorMissing, Run(suggest.Apply()), "connector %s does not exist, so no events are published", name)
+		p.fail(ConnectorMissing, suggest.Run(suggest.Apply()), "connector %s does not exist, so no events are published", name)
 		return p.reportPlugin(ctx)
 	}
 	if err != nil {
@@ -120,7 +120,7 @@ func checkConnector(ctx context.Context, p *probe) error {
 }
 
 func (p *probe) reportConnectorState(name string, s connector.Status) {
-	restart := Run(suggest.RestartConnector(p.sourceName()))
+	restart := suggest.Run(suggest.RestartConnector(p.sourceName()))
 	switch trace := s.Failure(); {
 	case s.IsRunning():
 	case s.Halted():
@@ -132,7 +132,7 @@ func (p *probe) reportConnectorState(name string, s connector.Status) {
 	case connector.SlotGone(trace):
 		p.fail(ConnectorStopped, p.recoverFix(p.sourceName()), "connector %s has lost its slot: %s", name, connector.Cause(trace))
 	default:
-		p.fail(ConnectorStopped, restart.WithNote("after fixing the cause; the monitor gives up after three identical failures"),
+		p.fail(ConnectorStopped, restart.AddNote("after fixing the cause; the monitor gives up after three identical failures"),
 			"connector %s failed: %s", name, connector.Cause(trace))
 	}
 }
@@ -178,7 +178,8 @@ func (p *probe) reportConnectorOptions(ctx context.Context, name string) error {
 		}
 	}
 	for _, change := range want.UnsafeOptions(have) {
-		p.fail(ConnectorOptions, Run(suggest.Apply()), "option %s of connector %s is %q, expected %q: events may be lost, altered or delayed",
+		p.fail(ConnectorOptions, suggest.Run(suggest.Apply()),
+			"option %s of connector %s is %q, expected %q: events may be lost, altered or delayed",
 			change.Key, name, change.Before, change.After)
 	}
 	return nil

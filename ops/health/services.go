@@ -57,7 +57,7 @@ func (r *round) withoutStreamFailures(in heartbeat.Instance) heartbeat.Instance 
 
 func instanceFinding(in heartbeat.Instance) (f Finding, unhealthy bool) {
 	name := fmt.Sprintf("%s (host %s, pid %d)", heartbeat.Program(in.Service), in.Host, in.PID)
-	f = Finding{Code: ServiceDead, Subject: "service " + in.Service, Since: in.SeenAt, Fix: startFix(in.Service)}
+	f = Finding{Code: ServiceDead, Subject: serviceSubject(in.Service), Since: in.SeenAt, Fix: startFix(in.Service)}
 	f.Fix.Note = "check its log and restart it; if it was removed intentionally, run " + suggest.ForgetStoppedProcesses().Code()
 	switch {
 	case in.ExitError != "":
@@ -79,7 +79,7 @@ func startFix(service string) Fix {
 	if heartbeat.HandlersOf(service) != nil {
 		return Fix{Note: "start the program that registers the handler with `consumers.Add`"}
 	}
-	return Run(suggest.Start(service)).WithNote(suggest.WithCompose())
+	return suggest.Start(service).WithNote(suggest.WithCompose())
 }
 
 // hasStarted reports whether a service has a process, even a dead one.
@@ -100,7 +100,7 @@ func mayRead(service, destination string) bool {
 }
 
 func (p *probe) reportMissing(service, message string) {
-	p.report(Finding{Code: ServiceMissing, Subject: "service " + service, Message: message, Fix: startFix(service)})
+	p.report(Finding{Code: ServiceMissing, Subject: serviceSubject(service), Message: message, Fix: startFix(service)})
 }
 
 func (p *probe) reportMissingServices(latest map[string]*sagastore.Version) {

@@ -99,7 +99,7 @@ func (p *probe) reportAssessment(a cdc.Assessment) {
 			"only the owner of publication %s can repair it", a.Stream.Publication)
 	}
 	if pub := a.Publication; p.source == nil && pub.Includes() && !pub.InsertsOnly && len(a.Found) == 0 {
-		p.fail(PublicationDefect, Run(suggest.Migrate()),
+		p.fail(PublicationDefect, suggest.Run(suggest.Migrate()),
 			"publication %s must publish only inserts, or another change will block the stream", a.Stream.Publication)
 	}
 	for _, g := range a.Found {

@@ -57,7 +57,7 @@ type CheckState struct {
 // StatusOf returns the status of an installation of which only one finding is known.
 func StatusOf(f Finding) Status {
 	return Status{
-		CheckedAt: time.Now().UTC(), Findings: []Finding{f.withHeadline()},
+		CheckedAt: time.Now().UTC(), Findings: []Finding{withHeadline(f)},
 		Pipeline: []Component{}, Destinations: []inspect.DestinationState{},
 	}
 }
@@ -80,7 +80,7 @@ func (r *round) status() Status {
 	var all []Finding
 	for _, got := range r.results {
 		for _, f := range got.Findings {
-			all = append(all, f.withHeadline())
+			all = append(all, withHeadline(f))
 		}
 		s.Checks = append(s.Checks, got.state())
 	}
@@ -106,10 +106,10 @@ func (r *round) status() Status {
 // readBacklog counts the orders of the findings. It takes only those that are shown, because a headline must not
 // count orders that no row accounts for.
 func (r *round) readBacklog(ctx context.Context, findings []Finding) (inspect.Backlog, error) {
-	causes := map[Group][]inspect.Cause{}
+	causes := map[Group][]Finding{}
 	for _, f := range findings {
 		if f.Impact != nil {
-			causes[f.Group] = append(causes[f.Group], f.Impact.Cause)
+			causes[f.Group] = append(causes[f.Group], f)
 		}
 	}
 	return inspect.ReadBacklog(ctx, r.Pool, causes[NeedsAction], causes[Retrying])

@@ -84,7 +84,7 @@ func (s Status) urgentClauses() []string {
 	for _, f := range s.Findings {
 		counted := f.Impact != nil && f.Impact.Aggregates > 0
 		title := f.Headline.Title
-		if f.Code == DeadLetters { // its title is only a name
+		if f.Code == inspect.DeadLettersOpen { // its title is only a name
 			title = f.Headline.Detail
 		}
 		if f.Group == NeedsAction && !counted && !slices.Contains(titles, title) {

@@ -14,11 +14,11 @@ import (
 
 func TestSummary(t *testing.T) {
 	t.Parallel()
-	parked := blocked(inspect.Decision, "Refund blocked")
+	parked := blocked(inspect.SagaParked, "Refund blocked")
 	parked.Impact.Aggregates = 30
-	failing := blocked(inspect.Failing, "API down")
-	gap := Finding{Code: gapCode(cdc.RowsMissing), Severity: Error}.withHeadline()
-	warning := Finding{Code: DatabaseVacuum, Severity: Warning}.withHeadline()
+	failing := blocked(inspect.DestinationFailing, "API down")
+	gap := withHeadline(Finding{Code: gapCode(cdc.RowsMissing), Severity: Error})
+	warning := withHeadline(Finding{Code: DatabaseVacuum, Severity: Warning})
 	down := []inspect.DestinationState{{Name: "fraud", Health: wording.Up}, {Name: "rooms", Health: wording.Down}}
 	incident := inspect.Backlog{
 		NeedsAction: inspect.Population{Tally: inspect.Tally{Number: 30}, Sources: []string{"booking"}},
@@ -48,7 +48,7 @@ func TestSummary(t *testing.T) {
 			Status{Findings: []Finding{failing}, Destinations: down, Backlog: inspect.Backlog{Retrying: one}}, Warn,
 			"rooms is down", "1 booking is retrying automatically.",
 		},
-		"a call in doubt": {Status{Findings: []Finding{blocked(inspect.InDoubt, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
+		"a call in doubt": {Status{Findings: []Finding{blocked(inspect.SagaInDoubt, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
 		"no known amount": {
 			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{NeedsAction: one, Totals: []inspect.Total{{}}}}, Bad,
 			"1 booking needs action", "",

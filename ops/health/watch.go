@@ -44,7 +44,7 @@ type problem struct {
 	severity Severity
 }
 
-func (f Finding) problem() problem { return problem{f.Code, f.Subject, f.Severity} }
+func problemOf(f Finding) problem { return problem{f.Code, f.Subject, f.Severity} }
 
 // NewWatcher returns a Watcher. After each round it calls publish with the report that the process's
 // heartbeat must carry.
@@ -131,8 +131,8 @@ func (w *Watcher) logChanges(ctx context.Context, findings []Finding) {
 	log := w.checker.cfg.Logger
 	seen := map[problem]int{}
 	for _, f := range findings {
-		seen[f.problem()] = w.seen[f.problem()] + 1
-		if seen[f.problem()] == roundsBeforeLog {
+		seen[problemOf(f)] = w.seen[problemOf(f)] + 1
+		if seen[problemOf(f)] == roundsBeforeLog {
 			log.Log(ctx, slog.LevelWarn, "problem found", "code", f.Code, "subject", f.Subject, "problem", f.Message, "fix", f.Fix.String())
 		}
 	}
@@ -171,7 +171,7 @@ func (w *Watcher) Collect(ch chan<- prometheus.Metric) {
 	defer w.mu.Unlock()
 	counts := map[problem]float64{}
 	for _, f := range w.findings {
-		counts[f.problem()]++
+		counts[problemOf(f)]++
 	}
 	for p, n := range counts {
 		gauge(findingsDesc, n, string(p.code), p.subject, string(p.severity))

@@ -44,7 +44,7 @@ type AvailableAction struct {
 	// for any other action, including a retry that only keeps waiting.
 	Resends string `json:"-"`
 	// Command performs the action. Package suggest describes its placeholders.
-	Command string `json:"command"`
+	Command suggest.Command `json:"command"`
 }
 
 // AvailableActions returns the actions that the saga store currently allows for a saga and its
@@ -175,7 +175,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 			title, description := words.describe(action)
 			out = append(out, AvailableAction{
 				Action: action, Saga: s.ID.String(), Destination: t.Dest, Direction: t.Dir.String(),
-				Title: title, Description: description, Command: command.String(),
+				Title: title, Description: description, Command: command,
 			})
 		}
 	}

@@ -211,7 +211,7 @@ func TestAvailableActions_ListsCancelLast(t *testing.T) {
 	require.NoError(t, err)
 	last := actions[len(actions)-1]
 	require.Equal(t, inspect.Cancel, last.Action)
-	require.Equal(t, "ebb saga cancel order/1 --reason TEXT", last.Command)
+	require.Equal(t, "ebb saga cancel order/1 --reason TEXT", last.Command.String())
 
 	h.cancel(2)
 	actions, err = inspect.AvailableActions(t.Context(), h.config(), eventID(11))

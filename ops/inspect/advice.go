@@ -11,16 +11,16 @@ import (
 )
 
 // decisionAdvice returns the suggested command for a saga that requires operator action as a whole.
-func (x *explainer) decisionAdvice() string {
+func (x *explainer) decisionAdvice() suggest.Fix {
 	best := x.firstAction(func(AvailableAction) bool { return true })
 	if best.Action != Keep {
-		return best.Command
+		return suggest.Run(best.Command)
 	}
-	return best.Command + " # to undo nothing; to undo the completed steps: " + suggest.Compensate(x.saga.ID).Code()
+	return best.Command.WithNote("to undo nothing; to undo the completed steps: " + suggest.Compensate(x.saga.ID).Code())
 }
 
-// stepAdvice returns the suggested command for an unfinished step, or "".
-func (x *explainer) stepAdvice(f stepFacts) string {
+// stepAdvice returns the suggested command for an unfinished step, or the zero Fix.
+func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 	switch {
 	case f.HasConflict():
 		return x.conflictAdvice(f.StepView)
@@ -29,13 +29,13 @@ func (x *explainer) stepAdvice(f stepFacts) string {
 	case f.State == saga.Waiting.String():
 		return f.blocker.next()
 	case f.Pending == saga.Awaited.String(), f.State == saga.Calling.String() && !f.Outage:
-		return ""
-	case f.delay != nil && f.delay.Kind != Busy:
-		return f.delay.Next
+		return suggest.Fix{}
+	case f.delay != nil && f.delay.Code != DestinationBehind:
+		return f.delay.Fix
 	case f.overdue:
 		return startHint(heartbeat.Consumer(""))
 	}
-	return ""
+	return suggest.Fix{}
 }
 
 // bestAction returns the most useful action on a step, or the zero AvailableAction.
@@ -44,23 +44,27 @@ func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
 }
 
 // conflictAdvice returns the suggested command for a step with an open conflict.
-func (x *explainer) conflictAdvice(t sagastore.StepView) string {
+func (x *explainer) conflictAdvice(t sagastore.StepView) suggest.Fix {
 	best := x.bestAction(t)
 	if best.Action != AcceptConflict {
-		return best.Command + " # after reconciling it with " + t.Destination
+		return best.Command.WithNote("after reconciling it with " + t.Destination)
 	}
-	return best.Command + " # if " + t.Destination + " confirms the delivered result; otherwise use --dismiss-conflict"
+	return best.Command.WithNote("if " + t.Destination + " confirms the delivered result; otherwise use --dismiss-conflict")
 }
 
-// command returns the command for an action on a step, or "" if the step does not allow it.
-func (x *explainer) command(t sagastore.StepView, action Action) string {
+// command returns the command for an action on a step, or the zero Command if the step does not allow it.
+func (x *explainer) command(t sagastore.StepView, action Action) suggest.Command {
 	return x.firstAction(func(m AvailableAction) bool {
 		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == action
 	}).Command
 }
 
+func (x *explainer) allows(t sagastore.StepView, action Action) bool {
+	return !x.command(t, action).IsZero()
+}
+
 // parkedAdvice returns the suggested command for a parked step.
-func (x *explainer) parkedAdvice(t sagastore.StepView) string {
+func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	switch x.storedStep(t).Code {
 	case saga.ReasonExtraCreate, saga.ReasonUncompared:
 		return x.wholeEventAdvice(t)
@@ -69,141 +73,145 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 			return x.settleAdvice(t)
 		}
 	case saga.ReasonMissingResponse:
-		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
-			"`; after correcting the file, or if the earlier step has succeeded since: `" + x.command(t, Retry) + "`"
+		return x.command(t, Manual).WithNote("after making the call yourself").
+			AddNote("if it is not needed: " + x.command(t, Skip).Code()).
+			AddNote("after correcting the file, or if the earlier step has succeeded since: " + x.command(t, Retry).Code())
 	}
 	best := x.bestAction(t)
 	if t.Debt && !t.InDoubt && best.Action == Retry {
-		return best.Command + afterFixHint + "; " + x.settleHint(t)
+		return best.Command.WithNote(afterFixHint).AddNote(x.settleHint(t))
 	}
 	if best.Action == Happened {
-		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected" +
-			x.dropResendHint(t)
+		return best.Command.WithNote("if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected").
+			AddNote(x.dropResendHint(t))
 	}
 	if best.Action != Retry {
-		return best.Command
+		return suggest.Run(best.Command)
 	}
 	step := x.storedStep(t)
 	if step.Code == saga.ReasonCanceledFirst {
-		return x.abandonCommand(t) + " # if the cancel was meant for this create; if the create is new: `" + best.Command + "`"
+		return x.abandonCommand(t).WithNote("if the cancel was meant for this create; if the create is new: " + best.Command.Code())
 	}
-	retry := best.Command + retryHint(step) + x.dropResendHint(t)
+	retry := best.Command.WithNote(retryHint(step)).AddNote(x.dropResendHint(t))
 	switch {
 	case step.Unmatched() && !t.InDoubt:
-		return retry + ", or fixing the request"
-	case step.Pending() && x.command(t, Rejected) != "":
-		return retry + "; if " + t.Destination + " declined it: `" + x.command(t, Rejected) + "`"
-	case x.command(t, NotHappened) != "":
-		return retry + "; or, if " + t.Destination + " did not process the call: `" + x.command(t, NotHappened) + "`; if it did, use --happened"
+		retry.Note += ", or fixing the request"
+	case step.Pending() && x.allows(t, Rejected):
+		return retry.AddNote("if " + t.Destination + " declined it: " + x.command(t, Rejected).Code())
+	case x.allows(t, NotHappened):
+		return retry.AddNote("or, if " + t.Destination + " did not process the call: " + x.command(t, NotHappened).Code()).
+			AddNote("if it did, use --happened")
 	case t.Direction == saga.Do.String() && step.NeedsNewKey() && x.stored.AwaitsCompensation():
-		return retry + "; if the rejection is valid: " + suggest.Compensate(x.saga.ID).Code()
-	case t.Direction == saga.Undo.String() && x.command(t, Manual) != "":
-		return retry + "; if it was already undone: `" + x.command(t, Manual) + "`"
+		return retry.AddNote("if the rejection is valid: " + suggest.Compensate(x.saga.ID).Code())
+	case t.Direction == saga.Undo.String() && x.allows(t, Manual):
+		return retry.AddNote("if it was already undone: " + x.command(t, Manual).Code())
 	}
 	return retry
 }
 
-// settleHint returns the part of a shell comment that offers the ways to close a debt without a retry.
+// settleHint returns the clause of a note that offers the ways to close a debt without a retry.
 func (x *explainer) settleHint(t sagastore.StepView) string {
-	return "if you have settled it yourself: `" + x.command(t, Manual) + "`; to give up on it: " + suggest.Compensate(x.saga.ID).Code()
+	return "if you have settled it yourself: " + x.command(t, Manual).Code() + "; to give up on it: " + suggest.Compensate(x.saga.ID).Code()
 }
 
 // settleAdvice returns the suggested command for a step whose create has failed. A retry would rarely help, because
 // what the step builds on has been undone.
-func (x *explainer) settleAdvice(t sagastore.StepView) string {
+func (x *explainer) settleAdvice(t sagastore.StepView) suggest.Fix {
 	manual := x.command(t, Manual)
-	if manual == "" { // the create is still being undone
-		return suggest.Why(x.saga.ID).String() + " # you can settle it once the earlier steps are undone"
+	if manual.IsZero() { // the create is still being undone
+		return suggest.Why(x.saga.ID).WithNote("you can settle it once the earlier steps are undone")
 	}
-	return manual + " # after settling it yourself; to give up on it: " + suggest.Compensate(x.saga.ID).Code()
+	return manual.WithNote("after settling it yourself; to give up on it: " + suggest.Compensate(x.saga.ID).Code())
 }
 
 // wholeEventAdvice returns the suggested command for a step whose code parks the whole event.
-func (x *explainer) wholeEventAdvice(t sagastore.StepView) string {
+func (x *explainer) wholeEventAdvice(t sagastore.StepView) suggest.Fix {
 	retry := suggest.RetrySaga(x.saga.ID)
 	skip := suggest.SkipSaga(x.saga.ID)
 	step := x.storedStep(t)
 	isNew := isProbablyNew(x.aggregate, x.stored, step)
 	switch {
 	case step.Code == saga.ReasonUncompared && isNew:
-		return retry.String() + " # it is the first event of its type; correct the event or unique_by for later ones"
+		return retry.WithNote("it is the first event of its type; correct the event or unique_by for later ones")
 	case step.Code == saga.ReasonUncompared:
-		return skip.String() + " # if it repeats an earlier " + x.saga.EventType + " event; if it is new: " + retry.Code()
+		return skip.WithNote("if it repeats an earlier " + x.saga.EventType + " event; if it is new: " + retry.Code())
 	case isNew:
-		return retry.String() + " # if it is a new " + Noun([]string{x.saga.Aggregate}) + "; otherwise: " + skip.Code()
+		return retry.WithNote("if it is a new " + Noun([]string{x.saga.Aggregate}) + "; otherwise: " + skip.Code())
 	}
-	return skip.String() + " # to dismiss the second event; to send it as a change: " + retry.Code()
+	return skip.WithNote("to dismiss the second event; to send it as a change: " + retry.Code())
 }
 
 // abandonCommand returns the command that keeps a step from being called.
-func (x *explainer) abandonCommand(t sagastore.StepView) string {
+func (x *explainer) abandonCommand(t sagastore.StepView) suggest.Command {
 	compensate := x.firstAction(func(m AvailableAction) bool { return m.Action == Compensate })
-	return cmp.Or(compensate.Command, x.command(t, Skip))
+	if compensate.Command.IsZero() {
+		return x.command(t, Skip)
+	}
+	return compensate.Command
 }
 
-// dropResendHint returns the part of a shell comment that offers to return a resent step to its earlier
+// dropResendHint returns the clause of a note that offers to return a resent step to its earlier
 // success, or "" if the resend may have had an effect of its own.
 func (x *explainer) dropResendHint(t sagastore.StepView) string {
 	skip := x.command(t, Skip)
-	if skip == "" || !x.storedStep(t).HasPriorSuccess() {
+	if skip.IsZero() || !x.storedStep(t).HasPriorSuccess() {
 		return ""
 	}
-	return "; to keep the result from before the resend: `" + skip + "`"
+	return "to keep the result from before the resend: " + skip.Code()
 }
 
 // groupAdvice is like parkedAdvice, for all steps that are parked for the same reason as t. An action
 // that needs evidence about each step, such as its response, is suggested only for t.
-func (x *explainer) groupAdvice(t sagastore.StepView) string {
+func (x *explainer) groupAdvice(t sagastore.StepView) suggest.Fix {
 	step := x.storedStep(t)
 	switch step.Code {
 	case saga.ReasonCanceledFirst, saga.ReasonExtraCreate, saga.ReasonUncompared, saga.ReasonCreateCompensated:
-		return t.Next // each needs a decision of its own
+		return t.Next.Fix // each needs a decision of its own
 	}
 	group := suggest.Steps{
 		Destination: t.Destination, Direction: t.Direction, Code: string(cmp.Or(t.Code, CodeOther)), Error: cmp.Or(t.Error, NoError),
 	}
 	resolve := func(v suggest.Verdict) string { return suggest.ResolveAll(group, v).Code() }
 	if step.Code == saga.ReasonMissingResponse { // a retry that still lacks the response sends nothing
-		return suggest.RetryAll(group).String() + " # after correcting the file; or make each call yourself, and record it: `" +
-			x.command(t, Manual) + "`"
+		return suggest.RetryAll(group).WithNote("after correcting the file").
+			AddNote("or make each call yourself, and record it: " + x.command(t, Manual).Code())
 	}
-	var next string
+	var next suggest.Fix
 	switch x.bestAction(t).Action {
 	case Retry:
-		next = suggest.RetryAll(group).String() + retryHint(step)
+		next = suggest.RetryAll(group).WithNote(retryHint(step))
 	case Happened:
 		next = x.parkedAdvice(t)
 	default:
-		return t.Next
+		return t.Next.Fix
 	}
 	switch {
 	case t.Debt && !t.InDoubt:
-		return next + "; or decide each one, starting with " + x.saga.Key().String() + ": " + x.settleHint(t)
-	case step.Pending() && x.command(t, Rejected) != "":
-		return next + "; if " + t.Destination + " declined all of them: " + resolve(suggest.Rejected)
-	case x.command(t, NotHappened) != "":
-		return next + "; if " + t.Destination + " processed none of them: " + resolve(suggest.NotHappened)
+		return next.AddNote("or decide each one, starting with " + x.saga.Key().String() + ": " + x.settleHint(t))
+	case step.Pending() && x.allows(t, Rejected):
+		return next.AddNote("if " + t.Destination + " declined all of them: " + resolve(suggest.Rejected))
+	case x.allows(t, NotHappened):
+		return next.AddNote("if " + t.Destination + " processed none of them: " + resolve(suggest.NotHappened))
 	}
 	return next
 }
 
-// retryHint returns a shell comment that says when a retry of a parked step helps.
+// retryHint returns a note that says when a retry of a parked step helps.
 func retryHint(t *saga.Step) string {
 	switch {
 	case t.Code == saga.ReasonUnmatched:
 		return afterRuleHint
 	case t.Pending():
-		return " # to keep waiting"
+		return "to keep waiting"
 	}
 	return afterFixHint
 }
 
-// afterFixHint is appended to commands that only help once the cause is fixed. It is a shell
-// comment, so the line can be run as is.
-const afterFixHint = " # after fixing the cause"
+// afterFixHint is the note of a command that only helps once the cause is fixed.
+const afterFixHint = "after fixing the cause"
 
 // afterRuleHint is like afterFixHint, for a step with an unmatched response.
-const afterRuleHint = " # after adding a result rule for the response"
+const afterRuleHint = "after adding a result rule for the response"
 
 // firstAction returns the first action that matches, or the zero AvailableAction.
 func (x *explainer) firstAction(match func(AvailableAction) bool) AvailableAction {

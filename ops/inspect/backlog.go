@@ -42,13 +42,13 @@ func (p Population) String() string {
 }
 
 // Retrying reports whether Ebb keeps trying, so that the cause can end without an operator.
-func (c Cause) Retrying() bool {
-	return c.Kind == Failing || c.Kind == Busy || c.Kind == InDoubt || c.delayed
+func (f Finding) Retrying() bool {
+	return f.Code == DestinationFailing || f.Code == DestinationBehind || f.Code == SagaInDoubt || f.Impact != nil && f.Impact.delayed
 }
 
 // resumes reports whether the aggregates of a cause that needs action continue by themselves once it is fixed.
-func (c Cause) resumes() bool {
-	return c.Kind == Misconfigured || c.Kind == Blocked || c.Kind == Unattended
+func (f Finding) resumes() bool {
+	return f.Code == DestinationMisconfigured || f.Code == DestinationBlocked || f.Code == SagaUnattended
 }
 
 // member is an aggregate that a cause counts, with the sagas that are affected.
@@ -74,12 +74,12 @@ func readMembers(ctx context.Context, cfg StatusConfig, p Predicate) ([]member, 
 }
 
 // setMembers sets the aggregates of the cause. The first is the oldest.
-func (c *Cause) setMembers(members []member) {
-	c.members = members
-	c.Aggregates = int64(len(members))
+func (im *Impact) setMembers(members []member) {
+	im.members = members
+	im.Aggregates = int64(len(members))
 	if len(members) > 0 {
-		c.OldestAggregate = members[0].key.Type
-		c.Oldest = members[0].key.ID
+		im.OldestSource = members[0].key.Type
+		im.OldestID = members[0].key.ID
 	}
 }
 
@@ -94,10 +94,10 @@ func totalsOf(ctx context.Context, db Database, members []member) ([]Total, erro
 
 // ReadBacklog counts the aggregates of two lists of causes from [Work.Blocked]: those that are shown as needing
 // action, and those that are shown as retrying. If it returns an error, only the totals are missing.
-func ReadBacklog(ctx context.Context, db Database, needAction, retrying []Cause) (Backlog, error) {
+func ReadBacklog(ctx context.Context, db Database, needAction, retrying []Finding) (Backlog, error) {
 	stopped := keysOf(needAction)
 	delayed := keysOf(retrying)
-	undecided := keysOf(slices.DeleteFunc(slices.Clone(needAction), Cause.resumes))
+	undecided := keysOf(slices.DeleteFunc(slices.Clone(needAction), Finding.resumes))
 	repeated := keysOf(slices.Concat(needAction, retrying))
 	maps.DeleteFunc(delayed, func(k sagastore.Key, _ int) bool { return stopped[k] > 0 })
 	maps.DeleteFunc(repeated, func(_ sagastore.Key, causes int) bool { return causes == 1 })
@@ -112,7 +112,7 @@ func ReadBacklog(ctx context.Context, db Database, needAction, retrying []Cause)
 	b.Resuming = int64(len(stopped) - len(undecided))
 	var members []member
 	for _, c := range needAction {
-		members = append(members, c.members...)
+		members = append(members, c.Impact.members...)
 	}
 	totals, err := totalsOf(ctx, db, members)
 	b.Totals = totals
@@ -120,10 +120,10 @@ func ReadBacklog(ctx context.Context, db Database, needAction, retrying []Cause)
 }
 
 // keysOf returns the aggregates of the causes, each with the number of causes that count it.
-func keysOf(causes []Cause) map[sagastore.Key]int {
+func keysOf(causes []Finding) map[sagastore.Key]int {
 	keys := map[sagastore.Key]int{}
 	for _, c := range causes {
-		for _, m := range c.members {
+		for _, m := range c.Impact.members {
 			keys[m.key]++
 		}
 	}
@@ -132,17 +132,17 @@ func keysOf(causes []Cause) map[sagastore.Key]int {
 
 // populationOf counts aggregates. If one of their causes is too large to read, it may include all the others, so
 // only a lower bound is known.
-func populationOf(keys map[sagastore.Key]int, causes []Cause) Population {
+func populationOf(keys map[sagastore.Key]int, causes []Finding) Population {
 	p := Population{Tally: Tally{Number: int64(len(keys))}}
 	sources := map[string]bool{}
 	for k := range keys {
 		sources[k.Type] = true
 	}
 	for _, c := range causes {
-		if c.Approximate {
+		if c.Impact.Approximate {
 			p.Precision = AtLeast
-			p.Number = max(p.Number, c.Aggregates)
-			sources[c.Source] = true
+			p.Number = max(p.Number, c.Impact.Aggregates)
+			sources[c.Impact.Source] = true
 		}
 	}
 	p.Sources = slices.Sorted(maps.Keys(sources))

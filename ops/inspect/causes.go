@@ -11,95 +11,14 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Kind classifies a Cause.
-type Kind string
-
-// Cause kinds. Those listed before Held are mutually exclusive for a destination.
-const (
-	Paused          Kind = "paused"           // an operator has paused the destination
-	Misconfigured   Kind = "misconfigured"    // calls fail because of a bad file, variable or credential
-	Failing         Kind = "failing"          // calls to the destination fail
-	Blocked         Kind = "blocked"          // events cannot be decoded without the schema registry
-	Unattended      Kind = "unattended"       // no process serves the destination
-	Busy            Kind = "busy"             // calls are queued behind others
-	Held            Kind = "held"             // compensation is on hold after too many failures
-	InDoubt         Kind = "in_doubt"         // resends and lookups have not resolved some calls
-	Decision        Kind = "decision"         // an operator must decide
-	NotCanceled     Kind = "not_canceled"     // an operation skipped aggregates that changed after its preview
-	Unreadable      Kind = "unreadable"       // records or outcomes were dead-lettered
-	UnmatchedCancel Kind = "unmatched_cancel" // aggregates were canceled whose create event is unknown
-)
-
-// Cause is a reason why aggregates are waiting.
-type Cause struct {
-	Kind        Kind      `json:"kind"`
-	Source      string    `json:"source,omitempty"`
-	Destination string    `json:"destination,omitempty"`
-	Since       time.Time `json:"since,omitzero"` // by the database's clock
-	Aggregates  int64     `json:"aggregates"`
-	// Approximate reports that too many steps are waiting to read their aggregates. Aggregates is then the number of
-	// steps, and the amounts and Oldest are not set.
-	Approximate bool `json:"approximate,omitempty"`
-	// NextTry is when the first of the failed calls is due again. It is zero if that is unknown, and may have passed.
-	NextTry time.Time `json:"nextTryAt,omitzero"`
-	// Amounts holds the exact sum of the aggregates' totals by currency, whatever share of them the steps
-	// move. UnknownAmounts counts the aggregates that it omits. Both are set only by ReadWork.
-	Amounts        map[string]string `json:"amounts,omitempty"`
-	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
-	// OldestAggregate is the aggregate type of Oldest.
-	OldestAggregate string `json:"oldestSource,omitempty"`
-	// Oldest is the longest-waiting aggregate. ReadWork sets it.
-	Oldest string `json:"oldestAggregateId,omitempty"`
-	// Reason is the technical detail of one of the steps. It may contain rule text.
-	Reason string `json:"reason,omitempty"`
-	// Diagnosis is Ebb's own account of a failure without a response. It has no rule text.
-	Diagnosis string `json:"-"`
-	// Headline says what happened, without the number of aggregates.
-	Headline wording.Headline `json:"-"`
-	// Filter selects the aggregates that the cause counts. It is zero if they have no saga.
-	Filter Filter `json:"-"`
-	// What is the headline, followed by how many aggregates are affected and since when.
-	What string `json:"what"`
-	// Next is the suggested command or change.
-	Next string `json:"next"`
-	// Alternative is the command to run if Next, which is safer, does not apply. It may be empty.
-	Alternative string `json:"alternative,omitempty"`
-	// Hold is set if Kind is Held.
-	Hold      *Hold `json:"hold,omitempty"`
-	direction string
-	// Late reports whether the oldest aggregate has been due for longer than a running process
-	// should take to claim it.
-	Late bool `json:"late,omitempty"`
-	// BulkRetry reports whether Next retries all of these aggregates.
-	BulkRetry bool `json:"-"`
-
-	delayed     bool    // outcomes wait for a retry of their webhook
-	rateLimited bool    // the oldest failure is a 429
-	example     saga.ID // of a group of steps
-	// members holds the aggregates that Aggregates counts, each with its affected sagas. ReadWork sets it
-	// unless the cause is Approximate.
-	members []member
-}
-
-// Why returns the text of the headline.
-func (c Cause) Why() string { return c.Headline.String() }
-
-// Affected returns the number of aggregates with its noun, such as "5 bookings" or "~49,000 bookings".
-func (c Cause) Affected() string {
-	affected := Population{Tally: Tally{Number: c.Aggregates}, Sources: []string{c.Source}}
-	if c.Approximate {
-		affected.Precision = Estimated
-	}
-	return affected.String()
-}
-
 // isProblem reports whether the cause of a destination is more than a normal wait, which is brief or caused by load.
-func (c Cause) isProblem() bool { return c.Late || c.Kind != Busy && c.Kind != Unattended }
+func (f Finding) isProblem() bool {
+	return f.Impact.Late || f.Code != DestinationBehind && f.Code != SagaUnattended
+}
 
 // Database is a connection, a pool or a transaction.
 type Database interface {
@@ -183,8 +102,8 @@ const (
 const startHandler = "start the program that registers the handler with `consumers.Add`"
 
 // startHint returns the suggestion to start a service.
-func startHint(service string) string {
-	return suggest.Start(service).String() + " # or " + suggest.Start(heartbeat.AllInOne).String() + "; " + suggest.WithCompose()
+func startHint(service string) suggest.Fix {
+	return suggest.Start(service).WithNote("or " + suggest.Start(heartbeat.AllInOne).String()).AddNote(suggest.WithCompose())
 }
 
 // waitRow is a row of causesSQL.
@@ -222,13 +141,13 @@ type waitRow struct {
 
 // Causes reports why aggregates are waiting for each destination. It omits steps that wait for other steps
 // of the same aggregate, and those that wait for an operator unless a compensation hold has parked them.
-func Causes(ctx context.Context, db Database, versions Versions) ([]Cause, error) {
+func Causes(ctx context.Context, db Database, versions Versions) ([]Finding, error) {
 	words, err := loadVocabulary(ctx, versions)
 	if err != nil {
 		return nil, err
 	}
 	rows, _ := db.Query(ctx, causesSQL, lateThreshold, heartbeatTimeout, systemicThreshold) // ForEachRow returns the error
-	var out []Cause
+	var out []Finding
 	var w waitRow
 	_, err = pgx.ForEachRow(rows, []any{
 		&w.name, &w.paused, &w.pausedBy, &w.pausedUntil, &w.pauseReason, &w.held, &w.holdReason, &w.holdVersion, &w.holdFailingSince,
@@ -255,51 +174,52 @@ func Causes(ctx context.Context, db Database, versions Versions) ([]Cause, error
 
 // cause returns the primary reason why the destination's steps are waiting. It counts all of them, whatever their
 // errors, because they have one remedy and most have not been tried.
-func (w *waitRow) cause() Cause {
-	kind, since, next := w.classify()
-	c := Cause{
-		Kind: kind, Source: w.aggregate, Destination: w.name, Since: since.UTC(), Aggregates: w.aggregates, Late: w.late, Next: next,
-		Headline: w.headline(kind), Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepActive},
-		Approximate: w.aggregates > maxMeasured,
+func (w *waitRow) cause() Finding {
+	code, since, fix := w.classify()
+	c := Finding{Code: code, Headline: w.headline(code), Fix: fix, Since: since.UTC()}
+	c.Impact = &Impact{
+		Source: w.aggregate, Destination: w.name, Aggregates: w.aggregates, Approximate: w.aggregates > maxMeasured, Late: w.late,
+		Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepActive},
 	}
 	switch {
-	case kind == Unattended:
-		c.direction = w.unattended
-	case kind != Paused && w.failing != nil:
-		c.Late = c.Late || kind == Busy && w.failingLong
-		c.rateLimited = w.failure.Status == http.StatusTooManyRequests
-		c.Reason = w.reason
-		c.Diagnosis = diagnosis(w.failure, w.reason)
+	case code == SagaUnattended:
+		c.Impact.direction = w.unattended
+	case code != DestinationPaused && w.failing != nil:
+		c.Impact.Late = c.Impact.Late || code == DestinationBehind && w.failingLong
+		c.Impact.rateLimited = w.failure.Status == http.StatusTooManyRequests
+		c.Impact.Reason = w.reason
+		c.Impact.Diagnosis = diagnosis(w.failure, w.reason)
 		if w.due != nil {
-			c.NextTry = w.due.UTC()
+			c.Impact.NextTry = w.due.UTC()
 		}
 	}
 	c.describe()
 	return c
 }
 
-// classify returns the kind of the primary reason, when it began and what to do about it.
-func (w *waitRow) classify() (kind Kind, since *time.Time, next string) {
+// classify returns the code of the primary reason, when it began and what to do about it.
+func (w *waitRow) classify() (code Code, since *time.Time, fix suggest.Fix) {
 	switch {
 	case w.paused != nil:
-		return Paused, w.paused, suggest.ResumeDestination(w.name).String()
+		return DestinationPaused, w.paused, suggest.Run(suggest.ResumeDestination(w.name))
 	case w.failing != nil && w.isMisconfigured:
-		return Misconfigured, w.failing, w.suggestedFix()
+		return DestinationMisconfigured, w.failing, suggest.Fix{Note: w.suggestedFix()}
 	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:
-		return Blocked, w.failing, "start the schema registry, or register the schema; calls resume automatically"
+		return DestinationBlocked, w.failing, suggest.Fix{Note: "start the schema registry, or register the schema; calls resume automatically"}
 	case w.failing != nil && !w.throttled:
-		return Failing, w.failing, "wait for the destination to recover, or run " + suggest.PauseDestination(w.name).Code() + " to stop retrying"
+		pause := suggest.PauseDestination(w.name).Code()
+		return DestinationFailing, w.failing, suggest.Fix{Note: "wait for the destination to recover, or run " + pause + " to stop retrying"}
 	case w.unattended != "" && w.isHandler():
-		return Unattended, w.since, startHandler
+		return SagaUnattended, w.since, suggest.Fix{Note: startHandler}
 	case w.unattended == saga.Undo.String():
-		return Unattended, w.since, startHint(heartbeat.Compensator)
+		return SagaUnattended, w.since, startHint(heartbeat.Compensator)
 	case w.unattended != "":
-		return Unattended, w.since, startHint(heartbeat.Consumer(""))
+		return SagaUnattended, w.since, startHint(heartbeat.Consumer(""))
 	case w.failing != nil:
-		return Busy, w.failing, "wait for the calls to be retried, or check the limits of the destination's API"
+		return DestinationBehind, w.failing, suggest.Fix{Note: "wait for the calls to be retried, or check the limits of the destination's API"}
 	}
 	key, _ := w.limit()
-	return Busy, w.since, "wait for the backlog to drain, or raise " + key + " in the destination file"
+	return DestinationBehind, w.since, suggest.Fix{Note: "wait for the backlog to drain, or raise " + key + " in the destination file"}
 }
 
 func (w *waitRow) isHandler() bool {

@@ -90,39 +90,39 @@ func TestCauses(t *testing.T) {
 	require.NoError(t, err)
 	const since = `since \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 	want := map[string]struct {
-		kind inspect.Kind
+		kind inspect.Code
 		what string
 		next string
 	}{
 		"crm": {
-			inspect.Paused, `^Paused. kim paused crm: “it double-books”. 3 orders affected`, "ebb destination resume crm --reason TEXT",
+			inspect.DestinationPaused, `^Paused. kim paused crm: “it double-books”. 3 orders affected`, "ebb destination resume crm --reason TEXT",
 		},
-		"mail":   {inspect.Failing, `^API down. mail returned 503. 1 order affected ` + since + `$`, "ebb destination pause mail"},
-		"fax":    {inspect.Failing, `^API down. fax could not be reached. .*\(connection refused\)$`, "ebb destination pause fax"},
-		"lone":   {inspect.Busy, `^Queued. lone is busy`, "wait for the backlog"},
-		"hot":    {inspect.Busy, `^Rate limited. hot returned 429. 4 bookings affected`, "to be retried"},
-		"keyed":  {inspect.Busy, `^Rate limited. keyed`, "to be retried"},
-		"quota":  {inspect.Failing, `^Rate limited. quota`, "ebb destination pause quota"},
-		"spent":  {inspect.Failing, `^Rate limited. spent`, "ebb destination pause spent"},
-		"deals":  {inspect.Busy, `^Queued. deals is busy. 2 orders affected ` + since, "wait for the backlog"},
-		"stamps": {inspect.Unattended, `No consumer is running for stamps`, "ebb run consumer"},
-		"gifts":  {inspect.Unattended, `No compensator is running for gifts`, "ebb run compensator"},
+		"mail":   {inspect.DestinationFailing, `^API down. mail returned 503. 1 order affected ` + since + `$`, "ebb destination pause mail"},
+		"fax":    {inspect.DestinationFailing, `^API down. fax could not be reached. .*\(connection refused\)$`, "ebb destination pause fax"},
+		"lone":   {inspect.DestinationBehind, `^Queued. lone is busy`, "wait for the backlog"},
+		"hot":    {inspect.DestinationBehind, `^Rate limited. hot returned 429. 4 bookings affected`, "to be retried"},
+		"keyed":  {inspect.DestinationBehind, `^Rate limited. keyed`, "to be retried"},
+		"quota":  {inspect.DestinationFailing, `^Rate limited. quota`, "ebb destination pause quota"},
+		"spent":  {inspect.DestinationFailing, `^Rate limited. spent`, "ebb destination pause spent"},
+		"deals":  {inspect.DestinationBehind, `^Queued. deals is busy. 2 orders affected ` + since, "wait for the backlog"},
+		"stamps": {inspect.SagaUnattended, `No consumer is running for stamps`, "ebb run consumer"},
+		"gifts":  {inspect.SagaUnattended, `No compensator is running for gifts`, "ebb run compensator"},
 		"loyalty": {
-			inspect.Misconfigured, `^Misconfigured. loyalty needs a valid value in LOYALTY_URL. 2 orders affected`,
+			inspect.DestinationMisconfigured, `^Misconfigured. loyalty needs a valid value in LOYALTY_URL. 2 orders affected`,
 			"set LOYALTY_URL",
 		},
 		"bank": {
-			inspect.Held, `^Undo on hold. bank has failed too many requests. No orders affected`,
+			inspect.DestinationHeld, `^Undo on hold. bank has failed too many requests. No orders affected`,
 			"ebb saga resolve --compensate --destination bank --step HELD --reason TEXT",
 		},
 	}
 	require.Len(t, list, len(want))
 	for _, c := range list {
-		w := want[c.Destination]
-		require.Equal(t, w.kind, c.Kind, c.What)
-		require.Regexp(t, w.what, c.What)
-		require.Contains(t, c.Next, w.next)
-		if c.Destination == "mail" {
+		w := want[c.Impact.Destination]
+		require.Equal(t, w.kind, c.Code, c.Message)
+		require.Regexp(t, w.what, c.Message)
+		require.Contains(t, c.Fix.String(), w.next)
+		if c.Impact.Destination == "mail" {
 			var after bool
 			require.NoError(t, pool.QueryRow(t.Context(), "SELECT $1::timestamptz > now() - interval '45 min'", c.Since).Scan(&after))
 			require.True(t, after, "the outage starts at the last success, not at the order's first attempt")

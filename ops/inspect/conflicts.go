@@ -21,7 +21,7 @@ func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggreg
 		add := func(action Action, title, description string, v suggest.Verdict) {
 			out = append(out, AvailableAction{
 				Action: action, Saga: s.ID.String(), Destination: t.Dest, Direction: t.Dir.String(), Title: title,
-				Description: description, Command: suggest.Resolve(s.ID.String(), t.Dest, t.Dir.String(), v).String(),
+				Description: description, Command: suggest.Resolve(s.ID.String(), t.Dest, t.Dir.String(), v),
 			})
 		}
 		c, err := store.Conflict(ctx, s.ID, t.Dest, t.Dir)

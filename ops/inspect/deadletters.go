@@ -221,7 +221,7 @@ FROM (
 	WHERE webhook <> '' AND resolution = '' ORDER BY webhook, key, id
 ) oldest GROUP BY webhook ORDER BY webhook`
 
-// maxNamedAggregates is the number of aggregates with dead letters that a Cause names.
+// maxNamedAggregates is the number of aggregates with dead letters that a finding names.
 const maxNamedAggregates = 5
 
 // nameAggregates returns the aggregates with the given IDs as TYPE/ID, followed by how many more are in the total.
@@ -237,10 +237,10 @@ func nameAggregates(source string, ids [][]byte, total int) []string {
 }
 
 // delayedOutcomes reports the aggregates whose outcomes wait for a retry of their webhook.
-func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	rows, _ := cfg.Pool.Query(ctx, delayedOutcomesSQL, maxNamedAggregates) // CollectRows returns the error
-	causes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
-		c := Cause{Kind: Unreadable, delayed: true}
+	causes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Finding, error) {
+		c := Finding{Code: DeadLettersOpen, Impact: &Impact{delayed: true}}
 		var source, reason string
 		var id int64
 		var count int
@@ -249,13 +249,13 @@ func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause,
 			return c, err
 		}
 		waiting := nameAggregates(source, keys, count)
-		c.Source = source
-		c.Reason = reason
+		c.Impact.Source = source
+		c.Impact.Reason = reason
 		c.Headline = delayedOutcomesHeadline(source)
-		c.What = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
+		c.Message = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
 			source, reason, formatTime(&c.Since), strings.Join(waiting, ", "))
-		c.Next = fmt.Sprintf("%s # retries now; to skip this outcome of %s: %s",
-			suggest.RetryDeadLetter(id), waiting[0], suggest.DismissDeadLetter(id))
+		c.Fix = suggest.RetryDeadLetter(id).WithNote("retries now").
+			AddNote(fmt.Sprintf("to skip this outcome of %s: %s", waiting[0], suggest.DismissDeadLetter(id)))
 		return c, nil
 	})
 	if err != nil {

@@ -14,13 +14,13 @@ type DestinationState struct {
 
 // health returns what a cause says about its destination's API. Most causes say nothing, because an
 // API that rejects a request or is not being called may be working well.
-func (c Cause) health() wording.Health {
+func (f Finding) health() wording.Health {
 	switch {
-	case c.Kind == Paused:
+	case f.Code == DestinationPaused:
 		return wording.Paused
-	case c.Kind == Misconfigured, c.Kind == Failing && !c.rateLimited:
+	case f.Code == DestinationMisconfigured, f.Code == DestinationFailing && !f.Impact.rateLimited:
 		return wording.Down
-	case c.Kind == Failing, c.Kind == Busy && (c.rateLimited || c.Late):
+	case f.Code == DestinationFailing, f.Code == DestinationBehind && (f.Impact.rateLimited || f.Impact.Late):
 		return wording.Slow
 	}
 	return wording.Up

@@ -56,7 +56,7 @@ func destinationOf(v *sagastore.Version, s DestinationState) Destination {
 // DestinationDetail is a Destination with the causes of its backlog and its registered file.
 type DestinationDetail struct {
 	Destination
-	Causes []Cause `json:"causes"`
+	Causes []Finding `json:"-"`
 	// Definition is the text of the file, in which secrets are references.
 	Definition string `json:"definition"`
 }
@@ -82,7 +82,7 @@ func DestinationByName(ctx context.Context, cfg StatusConfig, name string) (Dest
 			state = s
 		}
 	}
-	causes = slices.DeleteFunc(causes, func(c Cause) bool { return c.Destination != name })
+	causes = slices.DeleteFunc(causes, func(c Finding) bool { return c.Impact.Destination != name })
 	return DestinationDetail{Destination: destinationOf(v, state), Causes: causes, Definition: string(v.Source)}, nil
 }
 

@@ -3,7 +3,7 @@
 //
 //	Causes      why aggregates wait for each destination, since when, and what to do
 //	Explain     the same per saga and step, or the step, saga or operator that blocks it
-//	ReadWork    the blocked aggregates by cause, with their value; package health reports them
+//	ReadWork    the blocked aggregates as findings, with their value; package health reports them
 //	Resolve     the aggregate or saga that a reference such as booking/77 identifies
 //	Why         the explanation for any ID
 //	Details     each step's attempts, with masked requests and responses

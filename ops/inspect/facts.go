@@ -80,14 +80,14 @@ func Totals(ctx context.Context, db Database, events string, args ...any) ([]Tot
 }
 
 // setAmounts sets the totals of the cause's members.
-func (c *Cause) setAmounts(ctx context.Context, db Database) error {
-	totals, err := totalsOf(ctx, db, c.members)
-	c.Amounts = map[string]string{}
+func (im *Impact) setAmounts(ctx context.Context, db Database) error {
+	totals, err := totalsOf(ctx, db, im.members)
+	im.Amounts = map[string]string{}
 	for _, t := range totals {
 		if t.Currency == "" {
-			c.UnknownAmounts = t.Aggregates
+			im.UnknownAmounts = t.Aggregates
 		} else {
-			c.Amounts[t.Currency] = t.Amount
+			im.Amounts[t.Currency] = t.Amount
 		}
 	}
 	return err

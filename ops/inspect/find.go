@@ -18,8 +18,8 @@ import (
 
 // Explanation explains the state of an aggregate.
 type Explanation struct {
-	Why  string `json:"why"`
-	Next string `json:"next,omitempty"` // suggested command, if any
+	Why  string         `json:"why"`
+	Next suggest.Inline `json:"next,omitzero"` // suggested command, if any
 	// Headline says what happened to the matching aggregate.
 	Headline wording.Headline `json:"-"`
 	// Notes are sentences that complete Headline, without their periods. Why includes both.
@@ -245,10 +245,10 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 		return fmt.Errorf("read operations: %w", err)
 	case state == "PAUSED":
 		a.Notes = append(a.Notes, fmt.Sprintf("It is queued in operation %d (%s), which is paused", operation, action))
-		a.Next = suggest.ResumeOperation(operation).String()
+		a.Next.Fix = suggest.Run(suggest.ResumeOperation(operation))
 	default:
 		a.Notes = append(a.Notes, fmt.Sprintf("It is queued in operation %d (%s)", operation, action))
-		a.Next = suggest.ShowOperation(operation).String()
+		a.Next.Fix = suggest.Run(suggest.ShowOperation(operation))
 	}
 	return nil
 }
@@ -274,10 +274,10 @@ func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Exp
 	}
 	if l.Canceled() != "" {
 		a.Why = fmt.Sprintf("%s was canceled, but not undone: its %s (dead letter %d)", l.Canceled(), l.Reason, l.ID)
-		a.Next = UnmatchedCancelAdvice(l.ID, l.Canceled())
+		a.Next.Fix = UnmatchedCancelAdvice(l.ID, l.Canceled())
 		return a, nil
 	}
 	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", l.Topic, l.ID, l.Reason)
-	a.Next = suggest.RetryDeadLetter(l.ID).String() + afterFixHint
+	a.Next.Fix = suggest.RetryDeadLetter(l.ID).WithNote(afterFixHint)
 	return a, nil
 }

@@ -32,26 +32,26 @@ const WholeEventSQL = `t.reason_code IN ('` + string(saga.ReasonUncompared) + `'
 // decision. Each group has an example: its oldest saga, preferring one in doubt, whose advice is more cautious.
 // An extra create or an uncompared event stops at all destinations for one reason, so its group has no destination.
 const groupsSQL = `WITH problems AS ( -- one branch per partial index
-	SELECT '` + string(Decision) + `' AS kind, t.updated_at AS since, t.* FROM ebb.steps t WHERE state = 'PARKED'
+	SELECT '` + string(SagaParked) + `' AS kind, t.updated_at AS since, t.* FROM ebb.steps t WHERE state = 'PARKED'
 	UNION ALL
-	SELECT '` + string(Decision) + `', t.updated_at, t.* FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
+	SELECT '` + string(SagaParked) + `', t.updated_at, t.* FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
 	WHERE s.attention <> '' AND t.state <> 'PARKED' AND (t.conflict = 'open' OR t.state = 'EXPECTED' AND t.expect_by <= statement_timestamp())
 	UNION ALL
-	SELECT '` + string(InDoubt) + `', t.first_attempt_at, t.* FROM (` + doubtStepsSQL + `) t
+	SELECT '` + string(SagaInDoubt) + `', t.first_attempt_at, t.* FROM (` + doubtStepsSQL + `) t
 )
 SELECT t.kind, s.aggregate_type, CASE WHEN ` + WholeEventSQL + ` THEN '' ELSE t.destination END,
 	t.direction, ` + codeSQL + `, ` + errorSQL + `, min(t.since),
 	(array_agg(t.saga_id ORDER BY t.doubt <> '' DESC, t.since))[1], min(t.next_attempt_at) FILTER (WHERE t.state IN ('READY', 'RESOLVING'))
 FROM problems t JOIN ebb.sagas s ON s.id = t.saga_id GROUP BY 1, 2, 3, 4, 5, 6
 UNION ALL
-SELECT '` + string(Decision) + `', aggregate_type, '', '', '` + string(CodeAfterPivot) + `', '', min(updated_at),
+SELECT '` + string(SagaParked) + `', aggregate_type, '', '', '` + string(CodeAfterPivot) + `', '', min(updated_at),
 	(array_agg(id ORDER BY updated_at))[1], NULL
 FROM ebb.sagas WHERE attention <> '' AND pending_decision <> '' GROUP BY 2
-ORDER BY 2, 3, 4, 5, 6, 1`
+ORDER BY 2, 3, 4, 5, 6, 1 DESC`
 
 // stepGroups reports the aggregates that require operator action, and those whose calls stay in doubt although
 // their destination is working. It omits those that one of the destinations' causes counts.
-func stepGroups(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, error) {
+func stepGroups(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Finding, error) {
 	words, err := loadVocabulary(ctx, cfg.Store)
 	if err != nil {
 		return nil, err
@@ -62,11 +62,11 @@ func stepGroups(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause,
 	if err != nil {
 		return nil, fmt.Errorf("group blocked steps: %w", err)
 	}
-	groups = slices.DeleteFunc(groups, func(group Cause) bool {
-		return slices.ContainsFunc(causes, func(c Cause) bool { return c.isProblem() && c.covers(group) })
+	groups = slices.DeleteFunc(groups, func(group Finding) bool {
+		return slices.ContainsFunc(causes, func(c Finding) bool { return c.isProblem() && c.covers(group) })
 	})
 	for i := range groups {
-		if err := groups[i].measure(ctx, cfg, words); err != nil {
+		if err := groups[i].Impact.measure(ctx, cfg, words); err != nil {
 			return nil, err
 		}
 	}
@@ -74,16 +74,16 @@ func stepGroups(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause,
 		return nil, err
 	}
 	// The others were resolved concurrently.
-	return slices.DeleteFunc(groups, func(c Cause) bool { return c.Aggregates == 0 || c.What == "" }), nil
+	return slices.DeleteFunc(groups, func(c Finding) bool { return c.Impact.Aggregates == 0 || c.Message == "" }), nil
 }
 
 // StoppedCauses returns the causes of the aggregates that need action, largest first.
-func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Cause, error) {
+func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Finding, error) {
 	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
 	if err != nil {
 		return nil, err
 	}
-	causes = slices.DeleteFunc(causes, func(c Cause) bool { return c.Kind != Held })
+	causes = slices.DeleteFunc(causes, func(c Finding) bool { return c.Code != DestinationHeld })
 	holds, err := waitingAggregates(ctx, cfg, causes)
 	if err != nil {
 		return nil, err
@@ -92,28 +92,28 @@ func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Cause, error) {
 	if err != nil {
 		return nil, err
 	}
-	stopped := slices.DeleteFunc(append(holds, groups...), func(c Cause) bool { return c.Kind == InDoubt || c.Aggregates == 0 })
-	slices.SortStableFunc(stopped, func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
+	stopped := slices.DeleteFunc(append(holds, groups...), func(c Finding) bool { return c.Code == SagaInDoubt || c.Impact.Aggregates == 0 })
+	slices.SortStableFunc(stopped, func(x, y Finding) int { return cmp.Compare(y.Impact.Aggregates, x.Impact.Aggregates) })
 	return stopped, nil
 }
 
 // scanGroup reads a row of groupsSQL.
-func scanGroup(row pgx.CollectableRow) (Cause, error) {
-	var c Cause
+func scanGroup(row pgx.CollectableRow) (Finding, error) {
+	c := Finding{Impact: &Impact{}}
 	var due *time.Time
-	f := &c.Filter
-	err := row.Scan(&c.Kind, &f.Source, &f.Destination, &f.Direction, &f.Code, &f.Error, &c.Since, (*[16]byte)(&c.example), &due)
+	f := &c.Impact.Filter
+	err := row.Scan(&c.Code, &f.Source, &f.Destination, &f.Direction, &f.Code, &f.Error, &c.Since, (*[16]byte)(&c.Impact.example), &due)
 	if err != nil {
-		return Cause{}, err
+		return Finding{}, err
 	}
-	c.Source = f.Source
-	c.Destination = f.Destination
+	c.Impact.Source = f.Source
+	c.Impact.Destination = f.Destination
 	c.Since = c.Since.UTC()
 	if due != nil {
-		c.NextTry = due.UTC()
+		c.Impact.NextTry = due.UTC()
 	}
 	switch {
-	case c.Kind == InDoubt:
+	case c.Code == SagaInDoubt:
 		f.Step = StepActive
 	case f.Code != CodeConflict && f.Code != CodeNotConsumed && f.Code != CodeAfterPivot:
 		f.Step = StepParked
@@ -122,24 +122,24 @@ func scanGroup(row pgx.CollectableRow) (Cause, error) {
 }
 
 // covers reports whether the cause of a destination counts the steps of a group.
-func (c Cause) covers(group Cause) bool {
+func (f Finding) covers(group Finding) bool {
 	switch {
-	case c.Destination != group.Destination:
+	case f.Impact.Destination != group.Impact.Destination:
 		return false
-	case c.Kind == Held:
-		return group.Filter.Code == saga.ReasonHeld
+	case f.Code == DestinationHeld:
+		return group.Impact.Filter.Code == saga.ReasonHeld
 	}
-	return c.Filter.Step == StepActive && (group.Kind == InDoubt || group.Filter.Code == CodeNotConsumed)
+	return f.Impact.Filter.Step == StepActive && (group.Code == SagaInDoubt || group.Impact.Filter.Code == CodeNotConsumed)
 }
 
 // describeGroups gives each group the headline and the advice of its example.
-func describeGroups(ctx context.Context, cfg StatusConfig, causes, groups []Cause) error {
+func describeGroups(ctx context.Context, cfg StatusConfig, causes, groups []Finding) error {
 	if len(groups) == 0 {
 		return nil
 	}
 	ids := make([]saga.ID, len(groups))
 	for i, c := range groups {
-		ids[i] = c.example
+		ids[i] = c.Impact.example
 	}
 	examples, err := cfg.Store.SagasByID(ctx, distinct(ids))
 	if err != nil {
@@ -150,7 +150,7 @@ func describeGroups(ctx context.Context, cfg StatusConfig, causes, groups []Caus
 	}
 	for i := range groups {
 		c := &groups[i]
-		if j := slices.IndexFunc(examples, func(v sagastore.SagaView) bool { return v.ID == c.example.String() }); j >= 0 {
+		if j := slices.IndexFunc(examples, func(v sagastore.SagaView) bool { return v.ID == c.Impact.example.String() }); j >= 0 {
 			c.describeLike(examples[j])
 		}
 	}
@@ -162,45 +162,45 @@ func distinct(ids []saga.ID) []saga.ID {
 	return slices.Compact(ids)
 }
 
-func (c *Cause) describeLike(v sagastore.SagaView) {
-	dir, _ := saga.ParseDirection(c.Filter.Direction)
-	t := findStep(v.Steps, c.Destination, dir)
-	if c.Filter.Code.ParksWholeEvent() {
+func (f *Finding) describeLike(v sagastore.SagaView) {
+	dir, _ := saga.ParseDirection(f.Impact.Filter.Direction)
+	t := findStep(v.Steps, f.Impact.Destination, dir)
+	if f.Impact.Filter.Code.ParksWholeEvent() {
 		t = decidingStep(v.Steps)
 	}
 	if t == nil {
-		c.Headline = afterPivotHeadline
-		c.Next = v.Next
-		c.describe()
+		f.Headline = afterPivotHeadline
+		f.Fix = v.Next.Fix
+		f.describe()
 		return
 	}
-	c.Headline = t.Headline
-	c.Headline.Effect = "" // it differs between aggregates
-	c.Reason = t.Reason
-	c.Diagnosis = diagnosis(t.Failure, t.Reason)
+	f.Headline = t.Headline
+	f.Headline.Effect = "" // it differs between aggregates
+	f.Impact.Reason = t.Reason
+	f.Impact.Diagnosis = diagnosis(t.Failure, t.Reason)
 	switch {
-	case c.Kind == InDoubt && t.Code == saga.ReasonUnmatched:
-		c.Next = suggest.Retry(v.ID, c.Destination).String() + afterRuleHint
-	case c.Kind == InDoubt:
-		c.Next = suggest.Why(v.ID).String() + " # Ebb keeps trying, and asks for a decision if that does not help"
-	case c.Filter.Step == StepParked && c.Aggregates > 1:
-		c.Next = t.NextForAll
-		c.BulkRetry = t.NextIsRetry
+	case f.Code == SagaInDoubt && t.Code == saga.ReasonUnmatched:
+		f.Fix = suggest.Retry(v.ID, f.Impact.Destination).WithNote(afterRuleHint)
+	case f.Code == SagaInDoubt:
+		f.Fix = suggest.Why(v.ID).WithNote("Ebb keeps trying, and asks for a decision if that does not help")
+	case f.Impact.Filter.Step == StepParked && f.Impact.Aggregates > 1:
+		f.Fix = t.NextForAll
+		f.Impact.BulkRetry = t.NextIsRetry
 	default:
-		c.Next = t.Next
+		f.Fix = t.Next.Fix
 	}
-	c.describe()
+	f.describe()
 }
 
-// measure sets the aggregates that c.Filter selects, their amounts and the oldest of them.
-func (c *Cause) measure(ctx context.Context, cfg StatusConfig, words vocabulary) error {
-	members, err := readMembers(ctx, cfg, Predicate{Filter: c.Filter, words: words})
+// measure sets the aggregates that the filter selects, their amounts and the oldest of them.
+func (im *Impact) measure(ctx context.Context, cfg StatusConfig, words vocabulary) error {
+	members, err := readMembers(ctx, cfg, Predicate{Filter: im.Filter, words: words})
 	if err != nil {
 		return err
 	}
-	c.setMembers(members)
+	im.setMembers(members)
 	if len(members) == 0 {
 		return nil
 	}
-	return c.setAmounts(ctx, cfg.Pool)
+	return im.setAmounts(ctx, cfg.Pool)
 }

@@ -78,8 +78,8 @@ func (in incident) problems() (out []string) {
 	work, err := inspect.ReadWork(in.Context(), in.cfg)
 	require.NoError(in, err)
 	for _, c := range work.Blocked {
-		require.Len(in, in.list(c.Filter), int(c.Aggregates), c.What)
-		out = append(out, fmt.Sprint(c.Aggregates, " ", c.Headline))
+		require.Len(in, in.list(c.Impact.Filter), int(c.Impact.Aggregates), c.Message)
+		out = append(out, fmt.Sprint(c.Impact.Aggregates, " ", c.Headline))
 	}
 	return out
 }
@@ -134,8 +134,9 @@ func TestReadWork_SuggestsRetryOfWhatItCounts(t *testing.T) {
 	causes, err := inspect.StoppedCauses(t.Context(), in.cfg)
 	require.NoError(t, err)
 	require.Len(t, causes, 1)
-	require.EqualValues(t, 2, causes[0].Aggregates)
-	require.Contains(t, causes[0].Next, "ebb saga retry --destination pay --direction do --step PARKED --code unmatched --error '418 teapot'")
+	require.EqualValues(t, 2, causes[0].Impact.Aggregates)
+	require.Contains(t, causes[0].Fix.String(),
+		"ebb saga retry --destination pay --direction do --step PARKED --code unmatched --error '418 teapot'")
 }
 
 func TestAPIError_FollowsRedactionAndErasure(t *testing.T) {

@@ -12,14 +12,14 @@ import (
 // CancelAction describes the cancel of an aggregate, whether or not it is allowed. Saga is empty.
 func CancelAction(key sagastore.Key) AvailableAction {
 	return AvailableAction{
-		Action: Cancel, Title: "Cancel " + Noun([]string{key.Type}), Command: suggest.Cancel(key.String()).String(),
+		Action: Cancel, Title: "Cancel " + Noun([]string{key.Type}), Command: suggest.Cancel(key.String()),
 		Description: "Ebb undoes its completed steps in reverse order. This cannot be reversed.",
 	}
 }
 
 func keepAction(sagaID string) AvailableAction {
 	return AvailableAction{
-		Action: Keep, Saga: sagaID, Title: "Keep completed steps", Command: suggest.Keep(sagaID).String(),
+		Action: Keep, Saga: sagaID, Title: "Keep completed steps", Command: suggest.Keep(sagaID),
 		Description: "Keeping the completed steps dismisses the cancel.",
 	}
 }
@@ -27,7 +27,7 @@ func keepAction(sagaID string) AvailableAction {
 // compensateAction describes the compensation of a saga. If the saga has a debt, that amounts to giving it up.
 func compensateAction(s *saga.Saga, labels map[string]wording.Labels) AvailableAction {
 	action := AvailableAction{
-		Action: Compensate, Saga: s.ID.String(), Title: "Undo completed steps", Command: suggest.Compensate(s.ID.String()).String(),
+		Action: Compensate, Saga: s.ID.String(), Title: "Undo completed steps", Command: suggest.Compensate(s.ID.String()),
 		Description: "Ebb undoes the completed steps in reverse order. This cannot be reversed.",
 	}
 	debt := slices.IndexFunc(s.Steps, s.IsDebt)
@@ -47,7 +47,7 @@ func compensateAction(s *saga.Saga, labels map[string]wording.Labels) AvailableA
 
 func skipEventAction(sagaID string, code saga.ReasonCode) AvailableAction {
 	a := AvailableAction{
-		Action: Skip, Saga: sagaID, Title: "Skip the second event", Command: suggest.SkipSaga(sagaID).String(),
+		Action: Skip, Saga: sagaID, Title: "Skip the second event", Command: suggest.SkipSaga(sagaID),
 		Description: "Compare the two events first. If you skip the second, Ebb makes no calls for it.",
 	}
 	if code == saga.ReasonUncompared {
@@ -59,7 +59,7 @@ func skipEventAction(sagaID string, code saga.ReasonCode) AvailableAction {
 
 func sendEventAction(sagaID string, code saga.ReasonCode) AvailableAction {
 	a := AvailableAction{
-		Action: Retry, Saga: sagaID, Title: "Send the second event", Command: suggest.RetrySaga(sagaID).String(),
+		Action: Retry, Saga: sagaID, Title: "Send the second event", Command: suggest.RetrySaga(sagaID),
 		Description: "Compare the two events first. If you send the second, each destination may act a second time.",
 	}
 	if code == saga.ReasonUncompared {

@@ -10,27 +10,27 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// headline describes the reason of the given kind why a destination's steps are waiting.
-func (w *waitRow) headline(kind Kind) wording.Headline {
+// headline describes the reason with the given code why a destination's steps are waiting.
+func (w *waitRow) headline(code Code) wording.Headline {
 	failure := func(title string) wording.Headline {
 		h := describeFailure(title, w.name, w.failure)
 		h.Detail = cmp.Or(h.Detail, "Calls to "+w.name+" are failing")
 		return h
 	}
 	switch {
-	case kind == Paused:
+	case code == DestinationPaused:
 		return w.pauseHeadline()
-	case kind == Misconfigured && w.code == saga.ReasonUnauthorized:
+	case code == DestinationMisconfigured && w.code == saga.ReasonUnauthorized:
 		return failure("Credentials rejected")
-	case kind == Misconfigured:
+	case code == DestinationMisconfigured:
 		return failure("Misconfigured")
-	case kind == Blocked:
+	case code == DestinationBlocked:
 		return failure("Schema unavailable")
-	case kind == Unattended && w.isHandler():
+	case code == SagaUnattended && w.isHandler():
 		return wording.Headline{Title: "Handler not running", Detail: "No process serves the Go handler " + w.name}
-	case kind == Unattended && w.unattended == saga.Undo.String():
+	case code == SagaUnattended && w.unattended == saga.Undo.String():
 		return wording.Headline{Title: noCompensatorHeadline.Title, Detail: "No compensator is running for " + w.name}
-	case kind == Unattended:
+	case code == SagaUnattended:
 		return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + w.name}
 	case w.failing != nil && w.failure.Status == http.StatusTooManyRequests:
 		return failure("Rate limited")
@@ -98,20 +98,20 @@ func skippedCancelsHeadline(operation int64) wording.Headline {
 	return wording.Headline{Title: "Cancel skipped", Detail: detail}
 }
 
-// describe sets What from the headline, the number of aggregates and the time.
-func (c *Cause) describe() {
-	c.What = c.Headline.String() + " " + c.countAffected() + " since " + formatTime(&c.Since)
-	if c.Diagnosis != "" {
-		c.What += " (" + c.Diagnosis + ")"
+// describe sets Message from the headline, the number of aggregates and the time.
+func (f *Finding) describe() {
+	f.Message = f.Headline.String() + " " + f.countAffected() + " since " + formatTime(&f.Since)
+	if f.Impact.Diagnosis != "" {
+		f.Message += " (" + f.Impact.Diagnosis + ")"
 	}
-	if c.Hold != nil {
-		c.What += ". " + c.Hold.Reason
+	if f.Impact.Hold != nil {
+		f.Message += ". " + f.Impact.Hold.Reason
 	}
 }
 
-func (c Cause) countAffected() string {
-	if c.Aggregates == 0 {
-		return "No " + Nouns([]string{c.Source}) + " affected"
+func (f Finding) countAffected() string {
+	if f.Impact.Aggregates == 0 {
+		return "No " + Nouns([]string{f.Impact.Source}) + " affected"
 	}
-	return c.Affected() + " affected"
+	return f.Impact.Affected() + " affected"
 }

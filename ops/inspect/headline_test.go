@@ -110,7 +110,7 @@ func TestStepHeadline_DescribesEveryCode(t *testing.T) {
 func TestStepHeadline_PendingStepWaits(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1e9, 0)
-	outage := &Cause{Kind: Failing, Headline: wording.Headline{Title: "API down"}}
+	outage := &Finding{Code: DestinationFailing, Impact: &Impact{}, Headline: wording.Headline{Title: "API down"}}
 	for _, state := range []string{"RESOLVING", "CALLING"} {
 		f := stepFacts{StepView: step("insurance", "do", state, 0), now: now, nextIsLookup: true}
 		f.Attempt = 1

@@ -42,16 +42,16 @@ func (h *Hold) countUndone(ctx context.Context, cfg StatusConfig) error {
 
 // hold returns the cause for the destination's active compensation hold. It suggests a retry first, because
 // a retry that is rejected again changes nothing, whereas an undo is final.
-func (w *waitRow) hold() Cause {
-	c := Cause{
-		Kind: Held, Source: w.aggregate, Destination: w.name, Since: w.held.UTC(), Aggregates: w.heldAggregates,
-		Headline: w.holdHeadline(), Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepHeld},
-		Next: suggest.CompensateHeld(w.name).String(), Reason: w.holdReason, Hold: w.holdOrigin(),
+func (w *waitRow) hold() Finding {
+	c := Finding{Code: DestinationHeld, Headline: w.holdHeadline(), Fix: suggest.Run(suggest.CompensateHeld(w.name)), Since: w.held.UTC()}
+	c.Impact = &Impact{
+		Source: w.aggregate, Destination: w.name, Aggregates: w.heldAggregates, Reason: w.holdReason, Hold: w.holdOrigin(),
+		Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepHeld},
 	}
 	if w.heldAggregates > 0 {
-		c.Next = suggest.RetryHeld(w.name).String() + afterFixHint
-		c.Alternative = suggest.CompensateHeld(w.name).String() + " # if the rejections are valid"
-		c.BulkRetry = true
+		c.Fix = suggest.RetryHeld(w.name).WithNote(afterFixHint)
+		c.Alternative = new(suggest.CompensateHeld(w.name).WithNote("if the rejections are valid"))
+		c.Impact.BulkRetry = true
 	}
 	c.describe()
 	return c

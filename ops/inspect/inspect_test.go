@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -32,11 +33,13 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	again.Outage = true
 	parked := step("billing", "do", "PARKED", 0)
 	parked.Failure = saga.Failure{Status: 401, Name: "bad_key"}
-	failing := []Cause{{Kind: Failing, Destination: "billing", Headline: wording.Headline{Title: "API down"}}}
-	busy := []Cause{{Kind: Busy, Destination: "billing", Headline: wording.Headline{Title: "Busy"}, Aggregates: 2}}
-	noUndo := []Cause{{Kind: Unattended, Destination: "billing", What: "no process", direction: "undo"}}
+	failing := []Finding{{Code: DestinationFailing, Headline: wording.Headline{Title: "API down"}, Impact: &Impact{Destination: "billing"}}}
+	busy := []Finding{{
+		Code: DestinationBehind, Headline: wording.Headline{Title: "Busy"}, Impact: &Impact{Destination: "billing", Aggregates: 2},
+	}}
+	noUndo := []Finding{{Code: SagaUnattended, Impact: &Impact{Destination: "billing", direction: "undo"}}}
 	type surroundings struct {
-		causes []Cause
+		causes []Finding
 		rules  *saga.Rules
 	}
 	for name, tt := range map[string]struct {
@@ -105,12 +108,13 @@ func TestExplainer_DoesNotLeadWithRetryAfterCancel(t *testing.T) {
 	x := explainer{
 		stored: &saga.Saga{Steps: []*saga.Step{{Dest: "billing", Dir: saga.Do, State: saga.Parked, Code: saga.ReasonCanceledFirst}}},
 		actions: []AvailableAction{
-			{Action: Retry, Destination: "billing", Direction: "do", Command: "retry"},
-			{Action: Compensate, Command: "compensate"},
+			{Action: Retry, Destination: "billing", Direction: "do", Command: suggest.RetrySaga("1")},
+			{Action: Compensate, Command: suggest.Compensate("1")},
 		},
 	}
 	next := x.parkedAdvice(step("billing", "do", "PARKED", 0))
-	require.Equal(t, "compensate # if the cancel was meant for this create; if the create is new: `retry`", next)
+	require.Equal(t, suggest.Compensate("1").Args(), next.Args)
+	require.Equal(t, "if the cancel was meant for this create; if the create is new: "+suggest.RetrySaga("1").Code(), next.Note)
 }
 
 func TestBytes_MarshalsLosslessly(t *testing.T) {

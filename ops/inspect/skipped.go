@@ -30,14 +30,14 @@ GROUP BY o.id ORDER BY o.id`
 
 // skippedCancels reports the aggregates that an operation did not cancel because they had changed.
 // Unlike a step that stays parked, they look healthy.
-func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	rows, _ := cfg.Pool.Query(ctx, skippedCancelsSQL, skippedCancelPeriod) // CollectRows returns the error
 	causes, err := pgx.CollectRows(rows, scanSkippedCancels)
 	if err != nil {
 		return nil, fmt.Errorf("read skipped cancels: %w", err)
 	}
 	for i := range causes {
-		if err := causes[i].setAmounts(ctx, cfg.Pool); err != nil {
+		if err := causes[i].Impact.setAmounts(ctx, cfg.Pool); err != nil {
 			return nil, err
 		}
 	}
@@ -45,26 +45,25 @@ func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, 
 }
 
 // scanSkippedCancels reads a row of skippedCancelsSQL.
-func scanSkippedCancels(row pgx.CollectableRow) (Cause, error) {
-	c := Cause{Kind: NotCanceled}
+func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
+	c := Finding{Code: CancelSkipped, Impact: &Impact{}}
 	var operation int64
 	var types, ids []string
 	var sagas [][16]byte
 	if err := row.Scan(&operation, &c.Since, &types, &ids, &sagas); err != nil {
-		return Cause{}, err
+		return Finding{}, err
 	}
 	members := make([]member, len(ids))
 	for i, id := range ids {
 		members[i] = member{key: sagastore.Key{Type: types[i], ID: id}, sagas: sagas[i : i+1]}
 	}
-	c.setMembers(members)
+	c.Impact.setMembers(members)
 	c.Since = c.Since.UTC()
-	c.Source = c.OldestAggregate
+	c.Impact.Source = c.Impact.OldestSource
 	c.Headline = skippedCancelsHeadline(operation)
-	c.What = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
-		Count(int(c.Aggregates), []string{c.OldestAggregate}))
-	first := sagastore.Key{Type: c.OldestAggregate, ID: c.Oldest}
-	c.Next = fmt.Sprintf("%s # if it should still be canceled; see also: %s",
-		suggest.Cancel(first.String()), suggest.ShowOperation(operation))
+	c.Message = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
+		Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource}))
+	first := sagastore.Key{Type: c.Impact.OldestSource, ID: c.Impact.OldestID}
+	c.Fix = suggest.Cancel(first.String()).WithNote("if it should still be canceled; see also: " + suggest.ShowOperation(operation).String())
 	return c, nil
 }

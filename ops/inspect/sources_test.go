@@ -102,7 +102,7 @@ func TestResolve_TypeAndID(t *testing.T) {
 
 	actions, err := inspect.AvailableActions(t.Context(), s.StatusConfig, odd)
 	require.NoError(t, err)
-	require.Equal(t, `ebb saga cancel 'booking/it'\''s eu/1' --reason TEXT`, actions[len(actions)-1].Command)
+	require.Equal(t, `ebb saga cancel 'booking/it'\''s eu/1' --reason TEXT`, actions[len(actions)-1].Command.String())
 }
 
 func TestResolve_FindsCloudEventByID(t *testing.T) {
@@ -188,7 +188,7 @@ func TestStatus_TotalsCountUnknownAmounts(t *testing.T) {
 	require.NoError(t, s.Store.Pause(t.Context(), "booking", time.Duration(0), sagastore.Action{Who: "ops", Reason: "maintenance"}))
 	status, err := inspect.ReadWork(t.Context(), s.StatusConfig)
 	require.NoError(t, err)
-	c := status.Blocked[len(status.Blocked)-1]
+	c := status.Blocked[len(status.Blocked)-1].Impact
 	require.Equal(t, []any{map[string]string{"EUR": "0.30"}, 2, "booking", "a"},
-		[]any{c.Amounts, c.UnknownAmounts, c.OldestAggregate, c.Oldest})
+		[]any{c.Amounts, c.UnknownAmounts, c.OldestSource, c.OldestID})
 }

@@ -25,7 +25,7 @@ import (
 type Work struct {
 	// Blocked lists why records and aggregates cannot proceed, with the largest group of aggregates
 	// first. It omits normal waits.
-	Blocked      []Cause
+	Blocked      []Finding
 	Destinations []DestinationState // sorted by name
 	Sagas        SagaStats
 }
@@ -65,7 +65,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	if err != nil {
 		return w, err
 	}
-	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
+	for _, read := range []func(context.Context, StatusConfig, []Finding) ([]Finding, error){
 		unreadable, unmatchedCancels, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
 	} {
 		found, err := read(ctx, cfg, causes)
@@ -74,7 +74,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		}
 		w.Blocked = append(w.Blocked, found...)
 	}
-	slices.SortStableFunc(w.Blocked, func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
+	slices.SortStableFunc(w.Blocked, func(x, y Finding) int { return cmp.Compare(y.Impact.Aggregates, x.Impact.Aggregates) })
 	w.Destinations, err = readDestinationStates(ctx, cfg, causes)
 	if err != nil {
 		return w, err
@@ -84,7 +84,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 }
 
 // unreadable reports dead letters that are neither redriven nor dismissed.
-func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	groups, err := DeadLetterGroups(ctx, cfg.Pool, DeadLetterFilter{})
 	if err != nil {
 		return nil, err
@@ -94,18 +94,18 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	if len(groups) == 0 {
 		return nil, nil
 	}
-	c := Cause{Kind: Unreadable, Since: groups[0].First}
-	c.Next = suggest.RetryDeadLetters("").String() + afterFixHint
+	c := Finding{Code: DeadLettersOpen, Since: groups[0].First, Impact: &Impact{}}
+	c.Fix = suggest.RetryDeadLetters("").WithNote(afterFixHint)
 	if !hasCancels { // the command would dismiss those too
-		c.Next += "; to give up on them: " + suggest.DismissDeadLetters().Code()
+		c.Fix = c.Fix.AddNote("to give up on them: " + suggest.DismissDeadLetters().Code())
 	}
 	records := int64(0)
 	for _, g := range groups {
 		if g.code == sagastore.DeadLetterReusedID { // retrying all of them could repeat calls
-			c.Next = suggest.ListDeadLetters().String() + " # retry only those that the service confirms as new events, and dismiss the rest"
+			c.Fix = suggest.ListDeadLetters().WithNote("retry only those that the service confirms as new events, and dismiss the rest")
 		}
 		if g.code == sagastore.DeadLetterDoubtfulCancel { // retrying all of them could undo good orders
-			c.Next = suggest.ListDeadLetters().String() + " # retrying a cancel undoes its order, so retry or dismiss each one by ID"
+			c.Fix = suggest.ListDeadLetters().WithNote("retrying a cancel undoes its order, so retry or dismiss each one by ID")
 		}
 		records += g.Count
 		if g.First.Before(c.Since) {
@@ -113,30 +113,30 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 		}
 	}
 	c.Headline = deadLettersHeadline(records)
-	c.Reason = groups[0].Reason
-	c.Diagnosis = c.Reason
-	c.What = fmt.Sprintf("%s since %s: %s", c.Headline.Detail, formatTime(&c.Since), c.Reason)
-	return []Cause{c}, nil
+	c.Impact.Reason = groups[0].Reason
+	c.Impact.Diagnosis = c.Impact.Reason
+	c.Message = fmt.Sprintf("%s since %s: %s", c.Headline.Detail, formatTime(&c.Since), c.Impact.Reason)
+	return []Finding{c}, nil
 }
 
 // failingSagas reports rejected or canceled aggregates that are stuck because no compensator is
 // running.
-func failingSagas(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+func failingSagas(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	// CollectRows returns the error
 	rows, _ := cfg.Pool.Query(ctx, `SELECT aggregate_type, min(failing_since) FROM ebb.sagas WHERE state = 'FAILING'
 		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)
 		GROUP BY 1 HAVING min(failing_since) < statement_timestamp() - interval '1 min' ORDER BY 1`, heartbeatTimeout)
-	causes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
-		c := Cause{Kind: Unattended, Headline: noCompensatorHeadline, Next: startHint(heartbeat.Compensator)}
-		err := row.Scan(&c.Source, &c.Since)
-		c.Filter = Filter{Source: c.Source, State: saga.Failing.String()}
+	causes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Finding, error) {
+		c := Finding{Code: SagaUnattended, Headline: noCompensatorHeadline, Fix: startHint(heartbeat.Compensator), Impact: &Impact{}}
+		err := row.Scan(&c.Impact.Source, &c.Since)
+		c.Impact.Filter = Filter{Source: c.Impact.Source, State: saga.Failing.String()}
 		return c, err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read sagas that await compensation: %w", err)
 	}
 	for i := range causes {
-		if err := causes[i].measure(ctx, cfg, vocabulary{}); err != nil {
+		if err := causes[i].Impact.measure(ctx, cfg, vocabulary{}); err != nil {
 			return nil, err
 		}
 		causes[i].describe()
@@ -145,17 +145,18 @@ func failingSagas(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 }
 
 // waitingAggregates reports why aggregates are waiting for destinations. It omits normal waits.
-func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, error) {
-	causes = slices.DeleteFunc(slices.Clone(causes), func(c Cause) bool { return !c.isProblem() })
+func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Finding, error) {
+	causes = slices.DeleteFunc(slices.Clone(causes), func(c Finding) bool { return !c.isProblem() })
 	for i := range causes {
 		c := &causes[i]
-		if c.Approximate {
+		if c.Impact.Approximate {
 			continue
 		}
-		if err := c.measure(ctx, cfg, vocabulary{}); err != nil {
+		c.Impact = new(*c.Impact) // the caller's causes keep counting steps
+		if err := c.Impact.measure(ctx, cfg, vocabulary{}); err != nil {
 			return nil, err
 		}
-		if err := c.Hold.countUndone(ctx, cfg); err != nil {
+		if err := c.Impact.Hold.countUndone(ctx, cfg); err != nil {
 			return nil, err
 		}
 		c.describe()
@@ -174,7 +175,7 @@ func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationStat
 
 // readDestinationStates returns the destinations that receive events or still have unfinished
 // steps.
-func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Cause) ([]DestinationState, error) {
+func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Finding) ([]DestinationState, error) {
 	versions, err := cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err
@@ -184,13 +185,13 @@ func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Cause
 		parts[name] = &DestinationState{Name: name, Health: wording.Up}
 	}
 	for _, c := range causes {
-		p := parts[c.Destination]
+		p := parts[c.Impact.Destination]
 		if p == nil {
 			continue // registered concurrently
 		}
-		if c.Kind != Held { // its steps are not waiting for the API
+		if c.Code != DestinationHeld { // its steps are not waiting for the API
 			p.Health = c.health()
-			p.Waiting = c.Aggregates
+			p.Waiting = c.Impact.Aggregates
 		}
 	}
 	rows, err := cfg.Pool.Query(ctx, "SELECT destination, count(*) FROM ebb.steps WHERE state = 'PARKED' GROUP BY destination")

@@ -29,7 +29,7 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 		s, err := inspect.ReadWork(t.Context(), inspect.StatusConfig{Env: testkit.Env(pool), Store: store})
 		require.NoError(t, err)
 		for _, p := range s.Blocked {
-			out = append(out, p.What+" "+p.Next)
+			out = append(out, p.Message+" "+p.Fix.String())
 		}
 		return out
 	}
@@ -57,11 +57,11 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 		_, err := cfg.Pool.Exec(t.Context(), sql, args...)
 		require.NoError(t, err)
 	}
-	inDoubt := func() []inspect.Cause {
+	inDoubt := func() []inspect.Finding {
 		t.Helper()
 		s, err := inspect.ReadWork(t.Context(), cfg)
 		require.NoError(t, err)
-		return slices.DeleteFunc(s.Blocked, func(c inspect.Cause) bool { return c.Kind != inspect.InDoubt })
+		return slices.DeleteFunc(s.Blocked, func(c inspect.Finding) bool { return c.Code != inspect.SagaInDoubt })
 	}
 	id := uuid.Must(uuid.NewV7())
 	exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,
@@ -74,8 +74,8 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 	exec("UPDATE ebb.steps SET first_attempt_at = now() - interval '2 min'")
 	got := inDoubt()
 	require.Len(t, got, 1)
-	require.Regexp(t, `^Retrying. Ebb was interrupted while calling billing. 1 order affected`, got[0].What)
-	require.Contains(t, got[0].Next, "ebb why "+id.String())
+	require.Regexp(t, `^Retrying. Ebb was interrupted while calling billing. 1 order affected`, got[0].Message)
+	require.Contains(t, got[0].Fix.String(), "ebb why "+id.String())
 
 	exec("UPDATE ebb.steps SET response_kind = 'polled'")
 	require.Empty(t, inDoubt(), "a pending request may take days")
@@ -84,7 +84,7 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 // backlogOf returns the backlog of a status that shows all causes.
 func backlogOf(t *testing.T, cfg inspect.StatusConfig, work inspect.Work) inspect.Backlog {
 	t.Helper()
-	var needAction, retrying []inspect.Cause
+	var needAction, retrying []inspect.Finding
 	for _, c := range work.Blocked {
 		if c.Retrying() {
 			retrying = append(retrying, c)
@@ -120,13 +120,13 @@ func TestReadWork_EstimatesALongBacklog(t *testing.T) {
 	require.NoError(t, err)
 
 	work := addWaiting(2000)
-	require.Equal(t, "2,000 orders", work.Blocked[0].Affected())
+	require.Equal(t, "2,000 orders", work.Blocked[0].Impact.Affected())
 	require.Equal(t, "2,000 orders", backlogOf(t, cfg, work).Retrying.String())
-	require.NotEmpty(t, work.Blocked[0].Oldest)
+	require.NotEmpty(t, work.Blocked[0].Impact.OldestID)
 
 	work = addWaiting(345)
-	require.Contains(t, work.Blocked[0].What, "~2,300 orders affected")
-	require.Empty(t, work.Blocked[0].Amounts, "a partial total would mislead")
+	require.Contains(t, work.Blocked[0].Message, "~2,300 orders affected")
+	require.Empty(t, work.Blocked[0].Impact.Amounts, "a partial total would mislead")
 	require.Equal(t, "2,300+ orders", backlogOf(t, cfg, work).Retrying.String())
 	require.EqualValues(t, 2345, work.Sagas.Open)
 }

@@ -17,7 +17,7 @@ const unmatchedCancelsSQL = `SELECT cancel_source, min(id), min(created_at), arr
 FROM ebb.dead_letters WHERE ` + sagastore.OpenUnmatchedCancelSQL + ` GROUP BY 1 ORDER BY 1`
 
 // unmatchedCancels reports the canceled aggregates whose create event is unknown.
-func unmatchedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+func unmatchedCancels(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	rows, _ := cfg.Pool.Query(ctx, unmatchedCancelsSQL) // CollectRows returns the error
 	causes, err := pgx.CollectRows(rows, scanUnmatchedCancels)
 	if err != nil {
@@ -27,36 +27,36 @@ func unmatchedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause
 }
 
 // scanUnmatchedCancels reads a row of unmatchedCancelsSQL.
-func scanUnmatchedCancels(row pgx.CollectableRow) (Cause, error) {
-	c := Cause{Kind: UnmatchedCancel, Reason: sagastore.UnmatchedCancelReason}
+func scanUnmatchedCancels(row pgx.CollectableRow) (Finding, error) {
+	c := Finding{Code: CancelUnmatched, Impact: &Impact{Reason: sagastore.UnmatchedCancelReason}}
 	var oldest int64
 	var keys [][]byte
-	if err := row.Scan(&c.Source, &oldest, &c.Since, &keys); err != nil {
-		return Cause{}, err
+	if err := row.Scan(&c.Impact.Source, &oldest, &c.Since, &keys); err != nil {
+		return Finding{}, err
 	}
 	count := len(keys)
 	for _, key := range keys {
-		c.members = append(c.members, member{key: sagastore.Key{Type: c.Source, ID: string(key)}})
+		c.Impact.members = append(c.Impact.members, member{key: sagastore.Key{Type: c.Impact.Source, ID: string(key)}})
 	}
 	// The aggregates may have no saga, so there is neither a page for the oldest nor a total.
-	c.Aggregates = int64(count)
-	c.UnknownAmounts = count
-	names := nameAggregates(c.Source, keys[:min(count, maxNamedAggregates)], count)
+	c.Impact.Aggregates = int64(count)
+	c.Impact.UnknownAmounts = count
+	names := nameAggregates(c.Impact.Source, keys[:min(count, maxNamedAggregates)], count)
 	c.Since = c.Since.UTC()
-	c.Headline = unmatchedCancelsHeadline(c.Source, count)
-	c.Diagnosis = "Canceled: " + strings.Join(names, ", ")
-	c.What = fmt.Sprintf("%s %s since %s", c.Headline, c.Diagnosis, formatTime(&c.Since))
-	c.Next = UnmatchedCancelAdvice(oldest, names[0])
+	c.Headline = unmatchedCancelsHeadline(c.Impact.Source, count)
+	c.Impact.Diagnosis = "Canceled: " + strings.Join(names, ", ")
+	c.Message = fmt.Sprintf("%s %s since %s", c.Headline, c.Impact.Diagnosis, formatTime(&c.Since))
+	c.Fix = UnmatchedCancelAdvice(oldest, names[0])
 	if count > 1 {
-		c.Next += "; to list the others: " + suggest.ListDeadLetters().Code()
+		c.Fix = c.Fix.AddNote("to list the others: " + suggest.ListDeadLetters().Code())
 	}
 	return c, nil
 }
 
 // UnmatchedCancelAdvice returns the suggested command for the dead letter of an unmatched cancel. ref is its
 // aggregate as TYPE/ID.
-func UnmatchedCancelAdvice(id int64, ref string) string {
-	return suggest.DismissDeadLetter(id).String() + " # after checking " + ref + " at its destinations, and undoing what is still in effect"
+func UnmatchedCancelAdvice(id int64, ref string) suggest.Fix {
+	return suggest.DismissDeadLetter(id).WithNote("after checking " + ref + " at its destinations, and undoing what is still in effect")
 }
 
 // addUnmatchedCancel adds the open unmatched cancel of the explained aggregate, if it has one.
@@ -72,8 +72,8 @@ func (a *Explanation) addUnmatchedCancel(ctx context.Context, cfg StatusConfig) 
 	}
 	a.UnmatchedCancel = id
 	a.Notes = append(a.Notes, fmt.Sprintf("Its %s (dead letter %d)", sagastore.UnmatchedCancelReason, id))
-	if a.Next == "" {
-		a.Next = UnmatchedCancelAdvice(id, a.Ref())
+	if a.Next.IsZero() {
+		a.Next.Fix = UnmatchedCancelAdvice(id, a.Ref())
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 		a, err := inspect.Why(ctx, inspect.StatusConfig{Env: env, Store: store}, id)
 		require.NoError(t, err, id)
 		require.Contains(t, a.Why, why)
-		require.Contains(t, a.Next, next)
+		require.Contains(t, a.Next.String(), next)
 	}
 
 	publish("100", "placed", "early")

@@ -28,12 +28,12 @@ func (x *explainer) blockerOf(t sagastore.StepView) blocker {
 	return b
 }
 
-// next returns the command that explains the other saga that the step waits for, or "".
-func (b blocker) next() string {
+// next returns the command that explains the other saga that the step waits for, or the zero Fix.
+func (b blocker) next() suggest.Fix {
 	if b.other.Saga == nil || len(b.steps) > 0 {
-		return ""
+		return suggest.Fix{}
 	}
-	return suggest.Why(b.other.Saga.ID.String()).String()
+	return suggest.Run(suggest.Why(b.other.Saga.ID.String()))
 }
 
 // blockedEvent returns the type of the first later event that waits for the parked step t, or "".

@@ -212,11 +212,11 @@ func (b *bundle) awaitDeadLetters(n int64) {
 }
 
 // delayedCause returns what `ebb status` says about dead letters.
-func (b *bundle) delayedCause() inspect.Cause {
+func (b *bundle) delayedCause() inspect.Finding {
 	b.Helper()
 	status, err := inspect.ReadWork(b.Context(), inspect.StatusConfig{Env: testkit.Env(b.pool), Store: b.store})
 	require.NoError(b, err)
-	causes := slices.DeleteFunc(status.Blocked, func(c inspect.Cause) bool { return c.Kind != inspect.Unreadable })
+	causes := slices.DeleteFunc(status.Blocked, func(c inspect.Finding) bool { return c.Code != inspect.DeadLettersOpen })
 	require.Len(b, causes, 1)
 	return causes[0]
 }

@@ -63,7 +63,7 @@ func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
 
 	require.Equal(t, []string{"1 COMPLETED 1"}, up.await(1))
 	testkit.Eventually(t, func() (bool, string) { return len(down.idempotencyKeys()) >= 6, "too few attempts" })
-	require.Contains(t, b.delayedCause().What, "outcomes of source booking are delayed: webhook returned status")
+	require.Contains(t, b.delayedCause().Message, "outcomes of source booking are delayed: webhook returned status")
 	require.Len(t, slices.Compact(down.idempotencyKeys()), 1)
 
 	down.setStatus(http.StatusNoContent)
@@ -112,8 +112,8 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 			require.Equal(t, []string{"before COMPLETED 1", "after COMPLETED 1"}, to.await(2))
 			require.NoError(t, runner.Err())
 			cause := b.delayedCause()
-			require.Regexp(t, "booking/bad$", cause.What)
-			require.Contains(t, cause.Next, "ebb dlq retry 1 ")
+			require.Regexp(t, "booking/bad$", cause.Message)
+			require.Contains(t, cause.Fix.String(), "ebb dlq retry 1 ")
 
 			if action == bulk.Redrive {
 				to.fail("")
@@ -202,7 +202,7 @@ func TestWebhook_RecoversFromOutageWithoutOperator(t *testing.T) {
 	b.relay()
 	b.run()
 	b.awaitDeadLetters(outcomes)
-	require.Contains(t, b.delayedCause().What, "and 35 more")
+	require.Contains(t, b.delayedCause().Message, "and 35 more")
 
 	to.setStatus(http.StatusOK)
 	b.awaitDeadLetters(0)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 )
@@ -47,7 +48,7 @@ type SagaView struct {
 	// suggests a command. All are empty unless requested.
 	Headline  wording.Headline `json:"-"`
 	Waits     string           `json:"waits,omitempty"`
-	Next      string           `json:"next,omitempty"`
+	Next      suggest.Inline   `json:"next,omitzero"`
 	CreatedAt time.Time        `json:"createdAt"`
 	UpdatedAt time.Time        `json:"updatedAt"`
 	Steps     []StepView       `json:"steps"`
@@ -103,8 +104,8 @@ type StepView struct {
 	EffectCertain bool `json:"-"`
 	// Waits is the text of Headline if the step is unfinished, and Next suggests a command. Both are
 	// empty unless requested.
-	Waits string `json:"waits,omitempty"`
-	Next  string `json:"next,omitempty"`
+	Waits string         `json:"waits,omitempty"`
+	Next  suggest.Inline `json:"next,omitzero"`
 	// Status and Headline describe the step to an operator. Both are empty unless requested. Status is
 	// also empty for a step that has not started, or has finished without an effect.
 	Status   wording.Status   `json:"-"`
@@ -117,7 +118,7 @@ type StepView struct {
 	// NextIsRetry reports whether NextForAll retries the parked steps.
 	NextIsRetry bool `json:"-"`
 	// NextForAll replaces Next if several steps are parked for the same reason.
-	NextForAll string `json:"-"`
+	NextForAll suggest.Fix `json:"-"`
 	// StepDetails is nil unless requested.
 	*StepDetails
 }

@@ -72,6 +72,8 @@ func TestIngest_ComparesEventsWithKnownID(t *testing.T) {
 		require.Equal(t, tc.letters, b.offer(tc.event), name)
 		require.Empty(t, b.claim("a"), name)
 	}
+	require.Equal(t, []string{"", string(DeadLetterReusedID)}, b.texts("SELECT DISTINCT code FROM ebb.dead_letters ORDER BY 1"),
+		"only the event that could not be compared is safe to retry")
 }
 
 func TestRedrive_AdmitsReusedIDOnce(t *testing.T) {

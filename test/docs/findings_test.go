@@ -38,6 +38,7 @@ func submatches(t *testing.T, re *regexp.Regexp, files string) (found []string) 
 func TestMonitoring_ListsEveryFindingCode(t *testing.T) {
 	t.Parallel()
 	codes := submatches(t, codeConstant, "ops/health/*.go")
+	codes = append(codes, submatches(t, codeConstant, "ops/inspect/finding.go")...)
 	for _, cause := range submatches(t, causeConstant, "debezium/cdc/*.go") {
 		codes = append(codes, "gap."+cause)
 	}

@@ -18,7 +18,9 @@ import (
 
 // jsonFiles are the files whose types make up the output of --json, the console's API and the
 // outcome webhook.
-var jsonFiles = []string{"cmd/ebb/*.go", "console/*.go", "ops/*/*.go", "saga/sagastore/query.go", "saga/sagastore/details.go"}
+var jsonFiles = []string{
+	"cmd/ebb/*.go", "console/*.go", "ops/*/*.go", "internal/suggest/fix.go", "saga/sagastore/query.go", "saga/sagastore/details.go",
+}
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.
 var storedTypes = []string{"planItem"}

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // A wrong currency in a new version of a file once canceled 50 of 120 orders before anyone was asked.
@@ -74,7 +75,7 @@ func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	out, _ := s.run("status", "--json")
 	var parsed health.Status
 	require.NoError(t, json.NewDecoder(strings.NewReader(out)).Decode(&parsed))
-	i := slices.IndexFunc(parsed.Findings, func(f health.Finding) bool { return f.Code == health.DestinationHeld })
+	i := slices.IndexFunc(parsed.Findings, func(f health.Finding) bool { return f.Code == inspect.DestinationHeld })
 	require.Equal(t, 2, parsed.Findings[i].Impact.Hold.Version)
 	require.Equal(t, strings.Fields(list[1]), parsed.Findings[i].Impact.Hold.ListUndone)
 	require.Contains(t, parsed.Findings[i].Alternative.Args, "--compensate")

@@ -1,0 +1,70 @@
+package suggest
+
+import "strings"
+
+// Fix is the action that solves a problem. The zero value means that there is none.
+type Fix struct {
+	// Args is an ebb command, without the program name. It may contain placeholders.
+	Args []string `json:"args,omitempty"`
+	// SQL holds statements for the subject's database, one per line. They precede Args.
+	SQL string `json:"sql,omitempty"`
+	// Note is a manual step or a condition.
+	Note string `json:"note,omitempty"`
+}
+
+// Run returns the fix that runs a command.
+func Run(c Command) Fix { return Fix{Args: c.Args()} }
+
+// WithNote returns the fix that runs c, with a note such as "after fixing the cause".
+func (c Command) WithNote(note string) Fix { return Fix{Args: c.Args(), Note: note} }
+
+// AddNote returns f with another clause in its note. An empty clause changes nothing.
+func (f Fix) AddNote(clause string) Fix {
+	if f.Note != "" && clause != "" {
+		f.Note += "; "
+	}
+	f.Note += clause
+	return f
+}
+
+// IsZero reports whether f suggests nothing.
+func (f Fix) IsZero() bool { return len(f.Args) == 0 && f.SQL == "" && f.Note == "" }
+
+// Command returns the command line of the fix, or "" if it has none.
+func (f Fix) Command() string {
+	if len(f.Args) == 0 {
+		return ""
+	}
+	return Line(f.Args)
+}
+
+// String returns the fix as one line, in which a note that follows a command is a comment.
+func (f Fix) String() string {
+	var steps []string
+	if f.SQL != "" {
+		steps = append(steps, strings.ReplaceAll(f.SQL, "\n", " "))
+	}
+	if len(f.Args) > 0 {
+		steps = append(steps, Line(f.Args))
+	}
+	action := strings.Join(steps, " then run: ")
+	switch {
+	case action == "" || f.Note == "":
+		return action + f.Note
+	case len(f.Args) == 0:
+		return action + " -- " + f.Note
+	}
+	return action + " # " + f.Note
+}
+
+// Inline is a Fix that JSON represents as one line of text, rather than as an object.
+type Inline struct{ Fix }
+
+// MarshalText implements encoding.TextMarshaler.
+func (i Inline) MarshalText() ([]byte, error) { return []byte(i.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler. It does not parse the line, but keeps all of it as the note.
+func (i *Inline) UnmarshalText(text []byte) error {
+	i.Fix = Fix{Note: string(text)}
+	return nil
+}
