@@ -40,15 +40,19 @@ const causesSQL = `WITH waiting AS NOT MATERIALIZED ( -- one branch per partial 
 		min(due) AS due, min(coalesce(first_attempt_at, created_at)) AS began, max(updated_at) AS updated
 	FROM waiting GROUP BY 1, 2, 3, 4, 5
 )
-SELECT n.name, p.paused_at, coalesce(p.who, ''), p.until,
-	coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''), coalesce(h.version, 0), h.failing_since,
-	coalesce(held.steps, 0), coalesce(held.failure_code, ''), coalesce(held.failure_status, 0), coalesce(held.failure_name, ''),
-	coalesce(held.spec_version, 0), coalesce(held.latest_version, 0),
-	w.steps, w.calling, w.since, w.late, w.idle, n.spec, n.aggregate,
-	w.due, statement_timestamp(), coalesce(failed.failure_code, ''), coalesce(failed.failure_status, 0), coalesce(failed.failure_name, ''),
-	coalesce(failed.spec_version, 0), failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
-	coalesce(failed.reason_code, ''), coalesce(failed.throttled, false),
-	failed.since IS NOT NULL AND w.began < statement_timestamp() - $1::interval
+SELECT n.name, n.spec AS file, n.aggregate, statement_timestamp() AS now,
+	p.paused_at AS paused, coalesce(p.who, '') AS paused_by, p.until AS paused_until, coalesce(p.reason, '') AS pause_reason,
+	h.changed_at AS held, coalesce(h.reason, '') AS hold_reason, coalesce(h.version, 0) AS hold_version,
+	h.failing_since AS hold_failing_since,
+	coalesce(held.steps, 0) AS held_aggregates, coalesce(held.failure_code, '') AS held_failure_code,
+	coalesce(held.failure_status, 0) AS held_failure_status, coalesce(held.failure_name, '') AS held_failure_name,
+	coalesce(held.spec_version, 0) AS held_version, coalesce(held.latest_version, 0) AS latest_held_version,
+	w.steps AS aggregates, w.calling, w.since, w.late, w.idle AS unattended, w.due,
+	failed.since AS failing, coalesce(failed.reason, '') AS reason, coalesce(failed.reason_code, '') AS code,
+	coalesce(failed.failure_code, '') AS failure_code, coalesce(failed.failure_status, 0) AS failure_status,
+	coalesce(failed.failure_name, '') AS failure_name, coalesce(failed.spec_version, 0) AS version,
+	coalesce(failed.outcome = 'MISCONFIGURED', false) AS is_misconfigured, coalesce(failed.throttled, false) AS throttled,
+	failed.since IS NOT NULL AND w.began < statement_timestamp() - $1::interval AS failing_long
 FROM (SELECT DISTINCT ON (name) name, spec, aggregate FROM ebb.destinations ORDER BY name, version DESC) n
 LEFT JOIN ebb.paused_destinations p ON p.name = n.name
 LEFT JOIN ebb.compensation_holds h ON h.destination = n.name AND h.active
@@ -106,37 +110,44 @@ func startHint(service string) suggest.Fix {
 	return suggest.Start(service).WithNote("or " + suggest.Start(heartbeat.AllInOne).String()).AddNote(suggest.WithCompose())
 }
 
-// waitRow is a row of causesSQL.
+// waitRow is a row of causesSQL, whose columns are named after its exported fields.
 type waitRow struct {
-	name                  string
-	paused                *time.Time
-	pausedBy, pauseReason string
-	pausedUntil           *time.Time
-	held                  *time.Time
-	holdReason            string
-	holdVersion           int // started the hold
-	holdFailingSince      *time.Time
-	heldAggregates        int64
-	heldFailure           saga.Failure
-	heldVersion           int // of the steps that have heldFailure
-	latestHeldVersion     int
-	aggregates            int64
-	calling               int64
-	since                 *time.Time
-	late                  bool
-	unattended            string // a direction that no process serves
-	file                  []byte // latest destination file
-	failing               *time.Time
-	reason                string
-	code                  saga.ReasonCode
-	failure               saga.Failure
-	version               int // of the step that has the failure
-	due                   *time.Time
-	now                   time.Time
-	isMisconfigured       bool
-	aggregate             string // the type that the destination subscribes to
-	throttled             bool   // all failures are 429s, and few are for sagas that started after the last success
-	failingLong           bool   // the oldest failure began more than lateThreshold ago
+	Name                  string
+	Paused                *time.Time
+	PausedBy, PauseReason string
+	PausedUntil           *time.Time
+	Held                  *time.Time
+	HoldReason            string
+	HoldVersion           int // started the hold
+	HoldFailingSince      *time.Time
+	HeldAggregates        int64
+	HeldFailureCode       saga.ReasonCode
+	HeldFailureStatus     int
+	HeldFailureName       string
+	HeldVersion           int // of the steps that have heldFailure
+	LatestHeldVersion     int
+	Aggregates            int64
+	Calling               int64
+	Since                 *time.Time
+	Late                  bool
+	Unattended            string // a direction that no process serves
+	File                  []byte // latest destination file
+	Failing               *time.Time
+	Reason                string
+	Code                  saga.ReasonCode
+	FailureCode           saga.ReasonCode
+	FailureStatus         int
+	FailureName           string
+	Version               int // of the step that has the failure
+	Due                   *time.Time
+	Now                   time.Time
+	IsMisconfigured       bool
+	Aggregate             string // the type that the destination subscribes to
+	Throttled             bool   // all failures are 429s, and few are for sagas that started after the last success
+	FailingLong           bool   // the oldest failure began more than lateThreshold ago
+
+	// The failures above, with their names masked.
+	failure, heldFailure saga.Failure
 }
 
 // Causes reports why aggregates are waiting for each destination. It omits steps that wait for other steps
@@ -146,28 +157,22 @@ func Causes(ctx context.Context, db Database, versions Versions) ([]Finding, err
 	if err != nil {
 		return nil, err
 	}
-	rows, _ := db.Query(ctx, causesSQL, lateThreshold, heartbeatTimeout, systemicThreshold) // ForEachRow returns the error
-	var out []Finding
-	var w waitRow
-	_, err = pgx.ForEachRow(rows, []any{
-		&w.name, &w.paused, &w.pausedBy, &w.pausedUntil, &w.pauseReason, &w.held, &w.holdReason, &w.holdVersion, &w.holdFailingSince,
-		&w.heldAggregates, &w.heldFailure.Code, &w.heldFailure.Status, &w.heldFailure.Name, &w.heldVersion, &w.latestHeldVersion,
-		&w.aggregates, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.aggregate, &w.due, &w.now,
-		&w.failure.Code, &w.failure.Status, &w.failure.Name, &w.version, &w.failing, &w.reason, &w.isMisconfigured,
-		&w.code, &w.throttled, &w.failingLong,
-	}, func() error {
-		w.heldFailure = words.mask(w.heldFailure, w.name, w.heldVersion)
-		w.failure = words.mask(w.failure, w.name, w.version)
-		if w.paused != nil || w.aggregates > 0 {
-			out = append(out, w.cause())
-		}
-		if w.held != nil {
-			out = append(out, w.hold())
-		}
-		return nil
-	})
+	rows, _ := db.Query(ctx, causesSQL, lateThreshold, heartbeatTimeout, systemicThreshold) // CollectRows returns the error
+	waits, err := pgx.CollectRows(rows, pgx.RowToStructByName[waitRow])
 	if err != nil {
 		return nil, fmt.Errorf("read wait causes: %w", err)
+	}
+	var out []Finding
+	for _, w := range waits {
+		w.failure = words.mask(saga.Failure{Code: w.FailureCode, Status: w.FailureStatus, Name: w.FailureName}, w.Name, w.Version)
+		held := saga.Failure{Code: w.HeldFailureCode, Status: w.HeldFailureStatus, Name: w.HeldFailureName}
+		w.heldFailure = words.mask(held, w.Name, w.HeldVersion)
+		if w.Paused != nil || w.Aggregates > 0 {
+			out = append(out, w.cause())
+		}
+		if w.Held != nil {
+			out = append(out, w.hold())
+		}
 	}
 	return out, nil
 }
@@ -178,19 +183,19 @@ func (w *waitRow) cause() Finding {
 	code, since, fix := w.classify()
 	c := Finding{Code: code, Headline: w.headline(code), Fix: fix, Since: since.UTC()}
 	c.Impact = &Impact{
-		Source: w.aggregate, Destination: w.name, Aggregates: w.aggregates, Approximate: w.aggregates > maxMeasured, Late: w.late,
-		Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepActive},
+		Source: w.Aggregate, Destination: w.Name, Aggregates: w.Aggregates, Approximate: w.Aggregates > maxMeasured, Late: w.Late,
+		Filter: Filter{Source: w.Aggregate, Destination: w.Name, Step: StepActive},
 	}
 	switch {
 	case code == SagaUnattended:
-		c.Impact.direction = w.unattended
-	case code != DestinationPaused && w.failing != nil:
-		c.Impact.Late = c.Impact.Late || code == DestinationBehind && w.failingLong
+		c.Impact.direction = w.Unattended
+	case code != DestinationPaused && w.Failing != nil:
+		c.Impact.Late = c.Impact.Late || code == DestinationBehind && w.FailingLong
 		c.Impact.rateLimited = w.failure.Status == http.StatusTooManyRequests
-		c.Impact.Reason = w.reason
-		c.Impact.Diagnosis = diagnosis(w.failure, w.reason)
-		if w.due != nil {
-			c.Impact.NextTry = w.due.UTC()
+		c.Impact.Reason = w.Reason
+		c.Impact.Diagnosis = diagnosis(w.failure, w.Reason)
+		if w.Due != nil {
+			c.Impact.NextTry = w.Due.UTC()
 		}
 	}
 	c.describe()
@@ -200,35 +205,35 @@ func (w *waitRow) cause() Finding {
 // classify returns the code of the primary reason, when it began and what to do about it.
 func (w *waitRow) classify() (code Code, since *time.Time, fix suggest.Fix) {
 	switch {
-	case w.paused != nil:
-		return DestinationPaused, w.paused, suggest.Run(suggest.ResumeDestination(w.name))
-	case w.failing != nil && w.isMisconfigured:
-		return DestinationMisconfigured, w.failing, suggest.Fix{Note: w.suggestedFix()}
-	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:
-		return DestinationBlocked, w.failing, suggest.Fix{Note: "start the schema registry, or register the schema; calls resume automatically"}
-	case w.failing != nil && !w.throttled:
-		pause := suggest.PauseDestination(w.name).Code()
-		return DestinationFailing, w.failing, suggest.Fix{Note: "wait for the destination to recover, or run " + pause + " to stop retrying"}
-	case w.unattended != "" && w.isHandler():
-		return SagaUnattended, w.since, suggest.Fix{Note: startHandler}
-	case w.unattended == saga.Undo.String():
-		return SagaUnattended, w.since, startHint(heartbeat.Compensator)
-	case w.unattended != "":
-		return SagaUnattended, w.since, startHint(heartbeat.Consumer(""))
-	case w.failing != nil:
-		return DestinationBehind, w.failing, suggest.Fix{Note: "wait for the calls to be retried, or check the limits of the destination's API"}
+	case w.Paused != nil:
+		return DestinationPaused, w.Paused, suggest.Run(suggest.ResumeDestination(w.Name))
+	case w.Failing != nil && w.IsMisconfigured:
+		return DestinationMisconfigured, w.Failing, suggest.Fix{Note: w.suggestedFix()}
+	case w.Failing != nil && w.Code == saga.ReasonUnreadableEvent:
+		return DestinationBlocked, w.Failing, suggest.Fix{Note: "start the schema registry, or register the schema; calls resume automatically"}
+	case w.Failing != nil && !w.Throttled:
+		pause := suggest.PauseDestination(w.Name).Code()
+		return DestinationFailing, w.Failing, suggest.Fix{Note: "wait for the destination to recover, or run " + pause + " to stop retrying"}
+	case w.Unattended != "" && w.isHandler():
+		return SagaUnattended, w.Since, suggest.Fix{Note: startHandler}
+	case w.Unattended == saga.Undo.String():
+		return SagaUnattended, w.Since, startHint(heartbeat.Compensator)
+	case w.Unattended != "":
+		return SagaUnattended, w.Since, startHint(heartbeat.Consumer(""))
+	case w.Failing != nil:
+		return DestinationBehind, w.Failing, suggest.Fix{Note: "wait for the calls to be retried, or check the limits of the destination's API"}
 	}
 	key, _ := w.limit()
-	return DestinationBehind, w.since, suggest.Fix{Note: "wait for the backlog to drain, or raise " + key + " in the destination file"}
+	return DestinationBehind, w.Since, suggest.Fix{Note: "wait for the backlog to drain, or raise " + key + " in the destination file"}
 }
 
 func (w *waitRow) isHandler() bool {
-	return destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}})
+	return destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.File}})
 }
 
 // suggestedFix returns the suggested fix for a misconfigured destination.
 func (w *waitRow) suggestedFix() string {
-	switch w.code {
+	switch w.Code {
 	case saga.ReasonUnauthorized:
 		return "update the credential that `auth` references in the destination file; calls resume automatically"
 	case saga.ReasonInvalidEnv:

@@ -13,44 +13,44 @@ import (
 // headline describes the reason with the given code why a destination's steps are waiting.
 func (w *waitRow) headline(code Code) wording.Headline {
 	failure := func(title string) wording.Headline {
-		h := describeFailure(title, w.name, w.failure)
-		h.Detail = cmp.Or(h.Detail, "Calls to "+w.name+" are failing")
+		h := describeFailure(title, w.Name, w.failure)
+		h.Detail = cmp.Or(h.Detail, "Calls to "+w.Name+" are failing")
 		return h
 	}
 	switch {
 	case code == DestinationPaused:
 		return w.pauseHeadline()
-	case code == DestinationMisconfigured && w.code == saga.ReasonUnauthorized:
+	case code == DestinationMisconfigured && w.Code == saga.ReasonUnauthorized:
 		return failure("Credentials rejected")
 	case code == DestinationMisconfigured:
 		return failure("Misconfigured")
 	case code == DestinationBlocked:
 		return failure("Schema unavailable")
 	case code == SagaUnattended && w.isHandler():
-		return wording.Headline{Title: "Handler not running", Detail: "No process serves the Go handler " + w.name}
-	case code == SagaUnattended && w.unattended == saga.Undo.String():
-		return wording.Headline{Title: noCompensatorHeadline.Title, Detail: "No compensator is running for " + w.name}
+		return wording.Headline{Title: "Handler not running", Detail: "No process serves the Go handler " + w.Name}
+	case code == SagaUnattended && w.Unattended == saga.Undo.String():
+		return wording.Headline{Title: noCompensatorHeadline.Title, Detail: "No compensator is running for " + w.Name}
 	case code == SagaUnattended:
-		return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + w.name}
-	case w.failing != nil && w.failure.Status == http.StatusTooManyRequests:
+		return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + w.Name}
+	case w.Failing != nil && w.failure.Status == http.StatusTooManyRequests:
 		return failure("Rate limited")
-	case w.failing != nil:
+	case w.Failing != nil:
 		return failure("API down")
 	}
-	h := wording.Headline{Title: "Queued", Detail: w.name + " is busy"}
+	h := wording.Headline{Title: "Queued", Detail: w.Name + " is busy"}
 	switch key, limits := w.limit(); key {
 	case limitConcurrency:
-		h.Detail = fmt.Sprintf("%s is at its concurrency limit (%d in flight)", w.name, w.calling)
+		h.Detail = fmt.Sprintf("%s is at its concurrency limit (%d in flight)", w.Name, w.Calling)
 	case limitRate:
-		h.Detail = fmt.Sprintf("%s is limited to %.3g calls per second", w.name, 1/limits.RateInterval.Seconds())
+		h.Detail = fmt.Sprintf("%s is limited to %.3g calls per second", w.Name, 1/limits.RateInterval.Seconds())
 	}
 	return h
 }
 
 func (w *waitRow) pauseHeadline() wording.Headline {
-	h := wording.Headline{Title: "Paused", Detail: w.pausedBy + " paused " + w.name + ": “" + w.pauseReason + "”"}
-	if w.pausedUntil != nil {
-		h.Title = "Paused for " + timeLeft(w.pausedUntil.Sub(w.now))
+	h := wording.Headline{Title: "Paused", Detail: w.PausedBy + " paused " + w.Name + ": “" + w.PauseReason + "”"}
+	if w.PausedUntil != nil {
+		h.Title = "Paused for " + timeLeft(w.PausedUntil.Sub(w.Now))
 	}
 	return h
 }
@@ -63,10 +63,10 @@ const (
 
 // limit returns the key that is probably making calls queue, and the destination's limits.
 func (w *waitRow) limit() (string, config.Limits) {
-	file, err := config.Parse(w.name, w.file)
+	file, err := config.Parse(w.Name, w.File)
 	switch {
 	case err != nil: // the file is from a different release
-	case w.calling >= int64(file.Limits.Concurrency):
+	case w.Calling >= int64(file.Limits.Concurrency):
 		return limitConcurrency, file.Limits
 	case file.Limits.RateInterval > 0:
 		return limitRate, file.Limits
@@ -76,9 +76,9 @@ func (w *waitRow) limit() (string, config.Limits) {
 
 func (w *waitRow) holdHeadline() wording.Headline {
 	if w.heldFailure == (saga.Failure{}) {
-		return wording.Headline{Title: titleHeld, Detail: w.name + " has failed too many requests"}
+		return wording.Headline{Title: titleHeld, Detail: w.Name + " has failed too many requests"}
 	}
-	return rejectionHeadline(titleHeld, w.name, w.heldFailure)
+	return rejectionHeadline(titleHeld, w.Name, w.heldFailure)
 }
 
 func deadLettersHeadline(records int64) wording.Headline {

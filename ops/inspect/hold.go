@@ -43,14 +43,14 @@ func (h *Hold) countUndone(ctx context.Context, cfg StatusConfig) error {
 // hold returns the cause for the destination's active compensation hold. It suggests a retry first, because
 // a retry that is rejected again changes nothing, whereas an undo is final.
 func (w *waitRow) hold() Finding {
-	c := Finding{Code: DestinationHeld, Headline: w.holdHeadline(), Fix: suggest.Run(suggest.CompensateHeld(w.name)), Since: w.held.UTC()}
+	c := Finding{Code: DestinationHeld, Headline: w.holdHeadline(), Fix: suggest.Run(suggest.CompensateHeld(w.Name)), Since: w.Held.UTC()}
 	c.Impact = &Impact{
-		Source: w.aggregate, Destination: w.name, Aggregates: w.heldAggregates, Reason: w.holdReason, Hold: w.holdOrigin(),
-		Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepHeld},
+		Source: w.Aggregate, Destination: w.Name, Aggregates: w.HeldAggregates, Reason: w.HoldReason, Hold: w.holdOrigin(),
+		Filter: Filter{Source: w.Aggregate, Destination: w.Name, Step: StepHeld},
 	}
-	if w.heldAggregates > 0 {
-		c.Fix = suggest.RetryHeld(w.name).WithNote(afterFixHint)
-		c.Alternative = new(suggest.CompensateHeld(w.name).WithNote("if the rejections are valid"))
+	if w.HeldAggregates > 0 {
+		c.Fix = suggest.RetryHeld(w.Name).WithNote(afterFixHint)
+		c.Alternative = new(suggest.CompensateHeld(w.Name).WithNote("if the rejections are valid"))
 		c.Impact.BulkRetry = true
 	}
 	c.describe()
@@ -58,15 +58,15 @@ func (w *waitRow) hold() Finding {
 }
 
 func (w *waitRow) holdOrigin() *Hold {
-	h := &Hold{Version: w.holdVersion, Reason: w.holdReason + "."}
-	if w.latestHeldVersion > w.holdVersion {
-		h.Reason += fmt.Sprintf(" Version %d has failed too.", w.latestHeldVersion)
+	h := &Hold{Version: w.HoldVersion, Reason: w.HoldReason + "."}
+	if w.LatestHeldVersion > w.HoldVersion {
+		h.Reason += fmt.Sprintf(" Version %d has failed too.", w.LatestHeldVersion)
 	}
-	if w.holdFailingSince != nil {
-		since := w.holdFailingSince.UTC()
-		until := w.held.UTC()
-		h.UndoneFilter = Filter{Source: w.aggregate, Destination: w.name, Step: StepRejected, RejectedSince: since, RejectedUntil: until}
-		h.ListUndone = suggest.ListRejected(w.name, since, until).Args()
+	if w.HoldFailingSince != nil {
+		since := w.HoldFailingSince.UTC()
+		until := w.Held.UTC()
+		h.UndoneFilter = Filter{Source: w.Aggregate, Destination: w.Name, Step: StepRejected, RejectedSince: since, RejectedUntil: until}
+		h.ListUndone = suggest.ListRejected(w.Name, since, until).Args()
 	}
 	return h
 }
