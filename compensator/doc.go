@@ -9,7 +9,8 @@
 //     COMPENSATING.
 //   - readers.go consumes the topic of every source, each in its own consumer group. A cancel
 //     marks the aggregate's earlier sagas FAILING and leaves a cancel marker for events not yet
-//     consumed. As the only group that every source has, it also counts the ignored events.
+//     consumed. As the only group that every source has, it also stores the events that no file
+//     mentions as dead letters.
 //   - undo.go makes each destination's undo calls as package saga releases them, until the saga is
 //     COMPENSATED.
 //   - A sweeper runs every second and applies the same transitions to sagas that have been FAILING

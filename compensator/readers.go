@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -24,6 +25,9 @@ const restartDelay = 5 * time.Second
 // cancelPollInterval saves a fetch for each event of a busy source. It rarely delays a cancel, because
 // the consumers of the destinations also apply them.
 const cancelPollInterval = 100 * time.Millisecond
+
+// limitPollInterval is how often a reader that has paused at sagastore.MaxUnmentioned checks whether it can resume.
+const limitPollInterval = time.Second
 
 // readerConfig returns the settings that all of the compensator's consumer groups share.
 func (c *Compensator) readerConfig(group string, subscribed ...string) groupconsumer.Config {
@@ -110,8 +114,8 @@ func (c *Compensator) setError(r *cancelReader, err error) {
 }
 
 // readCancels consumes a source's topic, starting at the source's registration. It applies the
-// cancels and counts the ignored events. If a pivot may decide a cancel, it also starts the sagas of the
-// events that precede it.
+// cancels, and stores the events that no file mentions as dead letters. If a pivot may decide a cancel, it
+// also starts the sagas of the events that precede it.
 func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *sources.Version) error {
 	set, err := c.cfg.Store.Sources(ctx)
 	if err != nil {
@@ -128,7 +132,12 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 		}
 		return 0, nil
 	}
+	mayBeAtLimit := true // a poll without dead letters saves the query
 	cfg.Ready = func(ctx context.Context, caughtUp bool) error {
+		if mayBeAtLimit {
+			c.awaitRoomForUnmentioned(ctx, source.Aggregate)
+			mayBeAtLimit = false
+		}
 		if caughtUp {
 			sleep.For(ctx, cancelPollInterval)
 		}
@@ -144,7 +153,7 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 		if err != nil {
 			return false
 		}
-		return label == nil || !c.cfg.Store.Ignores(source.Aggregate, label, reader.TopicID(r.Topic))
+		return label == nil || !c.cfg.Store.IsUnmentioned(source.Aggregate, label, reader.TopicID(r.Topic))
 	}
 	cfg.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 		read := mapping.Cancels
@@ -153,9 +162,11 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 		}
 		list, err := read(ctx, records)
 		if err == nil {
-			_, err = c.cfg.Store.Ingest(ctx, sagastore.Poll{
-				Reader: sagastore.Reader{Name: cfg.Group, TopicIDs: ids}, Records: list, Source: source, CountIgnored: true,
+			var got []sagastore.IngestResult
+			got, err = c.cfg.Store.Ingest(ctx, sagastore.Poll{
+				Reader: sagastore.Reader{Name: cfg.Group, TopicIDs: ids}, Records: list, Source: source, RejectUnmentioned: true,
 			})
+			mayBeAtLimit = err != nil || got[0].DeadLetters > 0
 		}
 		err = inbox.AwaitRestart(ctx, err)
 		if ctx.Err() == nil {
@@ -169,6 +180,22 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	}
 	c.setError(r, nil)
 	return reader.Run(ctx)
+}
+
+// awaitRoomForUnmentioned waits until a source is below sagastore.MaxUnmentioned, or ctx is canceled. Its
+// cancels do not wait, because the consumers of the destinations also apply them.
+func (c *Compensator) awaitRoomForUnmentioned(ctx context.Context, source string) {
+	var failures loop.Failure
+	for {
+		reached, err := c.cfg.Store.AtUnmentionedLimit(ctx, source)
+		failures.Observe(ctx, c.cfg.Logger, err, "failed to count dead letters", "source", source)
+		if err == nil && !reached {
+			return
+		}
+		if !sleep.For(ctx, limitPollInterval) {
+			return
+		}
+	}
 }
 
 // SourcesErr is a readiness check. It returns an error while the cancels of some source cannot be

@@ -9,8 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
 // Sources are added while the compensator runs. Two share a topic, and the topic
@@ -68,4 +70,31 @@ cancel_reason: $.why`))
 	write("taxi", "ride", "Canceled")
 	awaitMarkers("booking 2 canceled: sick, invoice 3 canceled: sick, ride 1 canceled: sick")
 	require.NoError(t, run.SourcesErr())
+}
+
+func TestCompensator_LeavesUnmentionedEventsInKafkaAtTheLimit(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, code, source, event_type)
+		SELECT 'earlier', 0, n, '', '[]', 'unmentioned', 'order', 'Noise' FROM generate_series(2, $1) AS n`, sagastore.MaxUnmentioned)
+	require.NoError(t, err)
+	write := func(id int64) {
+		headers := stream.Headers(stream.EventID(id), "Renamed", 1)
+		b.kafka.Write(&kgo.Record{Topic: testkit.TopicOrder, Key: []byte("7"), Value: []byte("{}"), Headers: headers})
+	}
+	stored := func() int { return b.count("SELECT count(*) FROM ebb.dead_letters WHERE event_type = 'Renamed'") }
+	b.start(longInterval)
+	write(101)
+	b.awaitConsumed()
+	require.Equal(t, 1, stored())
+
+	write(102)
+	b.rejected(1) // the compensator's other work continues
+	b.relay(1)
+	b.await(1, "COMPENSATING")
+	require.Equal(t, 1, stored())
+
+	require.NoError(t, b.store.CloseDeadLetter(t.Context(), 1, "dismissed", sagastore.Action{Who: "test", Reason: "noise"}))
+	b.awaitConsumed()
+	require.Equal(t, 2, stored())
 }

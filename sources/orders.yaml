@@ -10,7 +10,7 @@ fields:
 created_by: OrderCreated
 canceled_by: OrderCanceled
 unique_by: { OrderCreated: id, OrderCanceled: id } # the service never writes an event twice
-ignore: OrderStatusUpdated # no warning if no destination subscribes to it
+ignore: OrderStatusUpdated # no dead letters if no destination subscribes to it
 cancel_reason: $.reason
 amount: $.totalAmount
 currency: $.currency

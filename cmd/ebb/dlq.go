@@ -103,7 +103,7 @@ func printDeadLetterHints[T any](w io.Writer, listed []T, isUnmatchedCancel func
 	}
 	hint := "to reprocess after fixing the cause: " + suggest.RetryDeadLetters("").DryRun().String()
 	if !hasCancels { // the command would dismiss those too
-		hint += "; to dismiss: " + suggest.DismissDeadLetters().DryRun().String()
+		hint += "; to dismiss: " + suggest.DismissDeadLetters("").DryRun().String()
 	}
 	fmt.Fprintln(w, hint)
 }

@@ -49,6 +49,9 @@ Prints the ID, key and type that the mapping derives from the latest rows, and w
 cannot support. An unusable table, or a mapping that matches no recent row, is rejected before anything changes. If
 privileges are missing, the file is written, the SQL for an administrator is printed, and the exit code is 1.
 
+Lists the event types of recent rows. Once the source has a destination, an event becomes a dead letter unless a destination
+subscribes to its type, or you pass the type to --canceled-by or --ignore.
+
 Proposes unique_by, which recognizes an event that the service has written twice. Rows cannot prove such a rule, so
 verify each proposal, or choose the rule with --unique-by. Proposals for events other than creates and cancels are written
 as comments.

@@ -94,6 +94,7 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 		}},
 		{"message --aggregate trip", exitOK, []string{
 			`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "reader: Ebb's relay, because fields.key",
+			"# ignore: Placed\n", "or you list them under canceled_by or ignore: Placed\n",
 		}},
 		{"message --aggregate trip --connect http://connect.invalid", exitOK, []string{"reader: Ebb's relay, because fields.key"}},
 		{"Outbox --connect http://connect.invalid", exitOK, []string{"reader: Debezium\n"}},
@@ -103,7 +104,7 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 		{"pickled --aggregate trip --ignore saved", exitOK, []string{"ignore: saved", "skipped"}},
 		{"busy --aggregate trip --created-by placed", exitOK, []string{
 			"1502  k    placed  create", "\nunique_by:\n  placed: $ # a proposal to verify", "verify the proposal `placed: $`",
-			"repeat an earlier payload (key k)",
+			"repeat an earlier payload (key k)", "unless you list them under ignore: other\n",
 		}},
 		{"busy --aggregate trip --created-by placed --unique-by placed=$.try", exitOK, []string{
 			"\nunique_by:\n  placed: $.try\n", "2 of 2 recent rows of placed have no value at $.try",

@@ -68,10 +68,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"RetryDeadLetter":    {suggest.RetryDeadLetter(7)},
 		"DismissDeadLetter":  {suggest.DismissDeadLetter(7)},
 		"Replay":             {suggest.Replay("crm", time.Unix(0, 0), time.Unix(60, 0))},
-		"ReplayIgnored":      {suggest.ReplayIgnored("booking")},
-		"DismissIgnored":     {suggest.DismissIgnored("booking")},
 		"RetryDeadLetters":   {suggest.RetryDeadLetters(""), suggest.RetryDeadLetters("outbox.event.booking")},
-		"DismissDeadLetters": {suggest.DismissDeadLetters()},
+		"DismissDeadLetters": {suggest.DismissDeadLetters(""), suggest.DismissDeadLetters("hotel").WithCause("no file mentions")},
 		"Recover":            forEachStream(suggest.Recover),
 		"Backfill":           {suggest.Backfill("booking", time.Now().Add(-time.Hour)), suggest.Backfill("booking", time.Time{}).DryRun()},
 		"RecoverSince":       {suggest.RecoverSince("booking", time.Now().Add(-time.Hour)), suggest.RecoverSince("", time.Time{})},
@@ -96,7 +94,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		},
 		"DryRun": {
 			suggest.Recover("").DryRun(), suggest.CompensateHeld("billing").DryRun(),
-			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters().DryRun(),
+			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters("").DryRun(),
 		},
 	}
 }

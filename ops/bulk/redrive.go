@@ -256,10 +256,8 @@ func (r Redriver) record(ctx context.Context, id int64) (storedRecord, error) {
 		return out, err
 	}
 	out.Timestamp = at.Time
-	headers, err := sagastore.DecodeHeaders(column)
-	for _, h := range headers {
-		out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
-	}
+	headers, err := inbox.DecodeHeaders(column)
+	out.Headers = headers
 	return out, err
 }
 

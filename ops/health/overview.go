@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/audit"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -182,6 +183,8 @@ func auditIndicator(c audit.Coverage, findings []Finding) Indicator {
 	switch {
 	case slices.ContainsFunc(findings, isGap) || hasCode(findings, TopicReset):
 		return Indicator{Text: eventsMissing, Tone: Bad}
+	case hasCode(findings, inspect.DeadLettersOpen):
+		return Indicator{Text: "Events not delivered", Tone: Bad}
 	case hasCode(findings, EventsMissed):
 		return Indicator{Text: eventsMissing, Tone: Warn}
 	case c.State == audit.Stalled:

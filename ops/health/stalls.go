@@ -139,7 +139,7 @@ func readStalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []s
 }
 
 // checkStalls reports each consumer group with unread records that makes no progress, unless
-// checkServices reports why.
+// another finding reports why.
 func checkStalls(ctx context.Context, p *probe) error {
 	snapshot, err := p.lag()
 	if err != nil {
@@ -161,7 +161,11 @@ func checkStalls(ctx context.Context, p *probe) error {
 		if err != nil {
 			return err
 		}
-		if busy || p.isReportedAsService(s.Destination) {
+		paused, err := p.isAtUnmentionedLimit(ctx, group)
+		if err != nil {
+			return err
+		}
+		if busy || paused || p.isReportedAsService(s.Destination) {
 			continue
 		}
 		p.report(Finding{
@@ -180,6 +184,16 @@ func (r *round) isReportedAsService(destination string) bool {
 	reads := func(in heartbeat.Instance) bool { return in.Alive() && mayRead(in.Service, destination) }
 	fails := func(in heartbeat.Instance) bool { return in.Failure(heartbeat.CheckRecords(destination)) != "" }
 	return !r.anyInstance(reads) || r.anyInstance(fails)
+}
+
+// isAtUnmentionedLimit reports whether a group is the reader of a source that has too many dead letters to store more.
+func (r *round) isAtUnmentionedLimit(ctx context.Context, group string) (bool, error) {
+	for _, source := range r.sources.Active() {
+		if group == r.Namespace.CancelGroup(source.Aggregate) {
+			return r.Store.AtUnmentionedLimit(ctx, source.Aggregate)
+		}
+	}
+	return false, nil
 }
 
 // isDrainingBacklog reports whether a destination's consumer is applying backpressure while its calls

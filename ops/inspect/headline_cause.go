@@ -85,6 +85,11 @@ func deadLettersHeadline(records int64) wording.Headline {
 	return wording.Headline{Title: "Dead letters", Detail: wording.Quantity(records, "record") + " could not be read"}
 }
 
+func unmentionedHeadline(source string, events int64) wording.Headline {
+	detail := wording.Quantity(events, "event") + " of " + source + wording.Agree(events, " was", " were") + " not delivered"
+	return wording.Headline{Title: "Unknown events", Detail: detail}
+}
+
 func unmatchedCancelsHeadline(source string, aggregates int) wording.Headline {
 	return wording.Headline{Title: "Canceled, but not undone", Detail: "Ebb has no create event for " + Count(aggregates, []string{source})}
 }

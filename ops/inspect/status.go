@@ -66,7 +66,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		return w, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Finding) ([]Finding, error){
-		unreadable, unmatchedCancels, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
+		unreadable, unmentionedEvents, unmatchedCancels, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -90,14 +90,20 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, 
 		return nil, err
 	}
 	hasCancels := slices.ContainsFunc(groups, func(g DeadLetterGroup) bool { return g.UnmatchedCancels })
-	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { return g.delayed || g.UnmatchedCancels })
+	isUnmentioned := func(g DeadLetterGroup) bool { return g.code == sagastore.DeadLetterUnmentioned }
+	hasUnmentioned := slices.ContainsFunc(groups, isUnmentioned)
+	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { return g.delayed || g.UnmatchedCancels || isUnmentioned(g) })
 	if len(groups) == 0 {
 		return nil, nil
 	}
 	c := Finding{Code: DeadLettersOpen, Since: groups[0].First, Impact: &Impact{}}
-	c.Fix = suggest.RetryDeadLetters("").WithNote(afterFixHint)
+	cause := ""
+	if hasUnmentioned { // they need a decision of their own
+		cause = groups[0].Reason
+	}
+	c.Fix = suggest.RetryDeadLetters("").WithCause(cause).WithNote(afterFixHint)
 	if !hasCancels { // the command would dismiss those too
-		c.Fix = c.Fix.AddNote("to give up on them: " + suggest.DismissDeadLetters().Code())
+		c.Fix = c.Fix.AddNote("to give up on them: " + suggest.DismissDeadLetters("").WithCause(cause).Code())
 	}
 	records := int64(0)
 	for _, g := range groups {

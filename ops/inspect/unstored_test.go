@@ -71,19 +71,20 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 	require.NoError(t, err)
 	records, err = inbox.NewMapping(names.Default, source.Spec, kafka.Codec).Cancels(ctx, []*kgo.Record{publish("102", "Canceled", "paid")})
 	require.NoError(t, err)
-	_, err = store.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: "counter"}, Records: records, Source: source, CountIgnored: true})
+	poll := sagastore.Poll{Reader: sagastore.Reader{Name: "compensator"}, Records: records, Source: source, RejectUnmentioned: true}
+	_, err = store.Ingest(ctx, poll)
 	require.NoError(t, err)
 	publish("103", "viewed", "")
 	publish("104", "placed", "queued")
 
 	requireWhy("early", "placed event 100 of order early was written before its source", "ebb replay billing --since")
-	requireWhy("102", "Canceled event 102 of order paid was ignored: no file mentions its type Canceled", "after correcting")
+	requireWhy("102", "Canceled event 102 of order paid is dead letter 1: no file mentions type Canceled", "ebb dlq retry 1")
 	requireWhy("103", "needs no delivery", "")
 	requireWhy("order/queued", "no consumer has read it yet", "ebb status")
 	requireWhy("900", "is in public.messages, but neither stored nor", "ebb recover --source order --dry-run")
 
 	apply("canceled_by: Canceled")
-	requireWhy("paid", "Canceled event 102 of order paid was ignored before the files were corrected", "ebb source replay order")
+	requireWhy("paid", "Canceled event 102 of order paid is dead letter 1", "ebb dlq retry 1")
 
 	gap := cdc.Gap{Source: "order", Cause: cdc.RecordsExpired, Reason: "Kafka deleted records", Aggregates: []string{"pruned"}}
 	require.NoError(t, cdc.RecordGap(ctx, env.Pool, gap))

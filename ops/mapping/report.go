@@ -22,6 +22,10 @@ type Report struct {
 	Matched int `json:"matched"`
 	// Rows holds the latest few rows, oldest first. It omits skipped rows if there are others.
 	Rows []Row `json:"rows,omitempty"`
+	// EventTypes lists the types of the rows that are not skipped, and OtherAggregates the values of fields.aggregate
+	// that are neither the source's nor listed under ignore. Both are sorted.
+	EventTypes      []string `json:"eventTypes,omitempty"`
+	OtherAggregates []string `json:"otherAggregates,omitempty"`
 	// Warnings lists the likely mistakes, each with its remedy.
 	Warnings []string `json:"-"`
 	// Err is a [*MismatchError] if the mapping matches none of the rows that it should.
@@ -53,6 +57,9 @@ func (e *MismatchError) Error() string {
 func newReport(spec *sources.Spec, rows []row) *Report {
 	events := filter(rows, row.isEvent)
 	report := &Report{Read: len(rows), Matched: len(events), Rows: latest(rows)}
+	own := filter(rows, func(r row) bool { return r.Result != Skipped })
+	report.EventTypes = distinct(own, func(r row) string { return r.EventType })
+	report.OtherAggregates = slices.DeleteFunc(distinct(rows, func(r row) string { return r.otherAggregate }), spec.Ignores)
 	unchecked := withResult(rows, Unchecked)
 	if mismatched := withResult(rows, Mismatch); len(mismatched) > 0 {
 		err := newMismatchError(spec, mismatched, len(events))
@@ -70,7 +77,7 @@ func newReport(spec *sources.Spec, rows []row) *Report {
 		report.warnf("%d of the recent rows could not be checked: %v", len(unchecked), unchecked[0].registryErr)
 	}
 	report.warnOfOtherAggregates(spec, rows)
-	report.warnOfUnseenTypes(spec, rows)
+	report.warnOfUnseenTypes(spec)
 	report.warnOfSharedIDs(events)
 	report.warnOfUniqueBy(spec, events)
 	report.warnOfMissingFacts(spec, withResult(rows, Create))

@@ -28,8 +28,8 @@ func (p *Report) warnOfOtherAggregates(spec *sources.Spec, rows []row) {
 
 // warnOfUnseenTypes warns of a create or cancel type that no row has, if a row has a type that could
 // be the intended one.
-func (p *Report) warnOfUnseenTypes(spec *sources.Spec, rows []row) {
-	seen := distinct(filter(rows, func(r row) bool { return r.Result != Skipped }), func(r row) string { return r.EventType })
+func (p *Report) warnOfUnseenTypes(spec *sources.Spec) {
+	seen := p.EventTypes
 	named := slices.Concat(spec.CreatedBy, spec.CanceledBy)
 	others := slices.DeleteFunc(slices.Clone(seen), func(eventType string) bool { return slices.Contains(named, eventType) })
 	if len(others) == 0 {

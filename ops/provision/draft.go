@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -64,7 +65,7 @@ func (d *Draft) Text() []byte {
 	}
 	set("created_by", quoteList(d.CreatedBy), "EVENT_TYPE")
 	set("canceled_by", quoteList(d.CanceledBy), "EVENT_TYPE")
-	set("ignore", quoteList(d.Ignore), "")
+	d.writeIgnore(&b)
 	d.writeUniqueBy(&b)
 	b.WriteString("\n# Values in the create event, for status, search and erasure.\n")
 	currency := d.Currency
@@ -84,6 +85,22 @@ func (d *Draft) Text() []byte {
 // most changes need no rule, and a wrong one would ignore events.
 func (d *Draft) Adopts(p mapping.Proposal) bool {
 	return slices.Contains(d.CreatedBy, p.EventType) || slices.Contains(d.CanceledBy, p.EventType)
+}
+
+// writeIgnore proposes the other types in the table, but only as a comment, because one of them may be a cancel.
+func (d *Draft) writeIgnore(b *strings.Builder) {
+	b.WriteString(`
+# The event types that need no delivery. An event becomes a dead letter unless its type is a cancel,
+# is listed here, or has a destination that subscribes to it.
+`)
+	if len(d.Ignore) > 0 {
+		fmt.Fprintf(b, "ignore: %s\n", quoteList(d.Ignore))
+		return
+	}
+	others := slices.DeleteFunc(slices.Clone(d.seenTypes), func(eventType string) bool {
+		return slices.Contains(d.CreatedBy, eventType) || slices.Contains(d.CanceledBy, eventType)
+	})
+	fmt.Fprintf(b, "# ignore: %s\n", cmp.Or(quoteList(others), "EVENT_TYPE"))
 }
 
 func (d *Draft) writeUniqueBy(b *strings.Builder) {

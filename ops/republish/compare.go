@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // comparisonTables creates the temporary tables of a comparison. An event is identified by its columns
@@ -114,7 +115,7 @@ func (c *comparison) loadStored(ctx context.Context) error {
 func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Mapping) error {
 	topic := c.outbox.Spec.Topic(cfg.Namespace)
 	w := c.db.writer("sightings", "event", "aggregate_id", "id", "type", "digest", "at", "written_at", "place", "partition", "record_offset")
-	err := readTopics(ctx, cfg, time.Time{}, []string{topic}, func(r *kgo.Record) error {
+	add := func(r *kgo.Record) error {
 		e, err := audit.EventOf(ctx, mapping, r)
 		if errors.Is(err, inbox.ErrNoEvent) {
 			return nil
@@ -124,17 +125,43 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 		}
 		return w.add(ctx, [16]byte(e.Event), storable(e.AggregateID), storable(e.ID), storable(e.Type), digestOf(e), r.Timestamp,
 			zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset)
-	})
-	if err != nil {
+	}
+	if err := readTopics(ctx, cfg, time.Time{}, []string{topic}, add); err != nil {
+		return err
+	}
+	if err := readUnmentioned(ctx, cfg.Pool, topic, add); err != nil {
 		return err
 	}
 	if err := w.finish(ctx); err != nil {
 		return err
 	}
 	// A recreated topic reuses offsets, so a position can have several dead letters.
-	_, err = c.db.Exec(ctx, `UPDATE pg_temp.sightings SET unmapped = true WHERE type = '' AND (partition, record_offset) IN (
+	_, err := c.db.Exec(ctx, `UPDATE pg_temp.sightings SET unmapped = true WHERE type = '' AND (partition, record_offset) IN (
 		SELECT partition, record_offset FROM ebb.dead_letters WHERE topic = $1 AND cancel_source = ''
 		GROUP BY 1, 2 HAVING bool_and(resolution = ''))`, topic)
+	if err != nil {
+		return fmt.Errorf("read dead letters: %w", err)
+	}
+	return nil
+}
+
+// readUnmentioned calls each for the records of a topic that became dead letters because no file mentioned them.
+// They count as published even if Kafka has deleted them, because only an operator may deliver them. For example,
+// a renamed event that was charged by hand and dismissed must not run once the files have been corrected.
+func readUnmentioned(ctx context.Context, db pgsession.Database, topic string, each func(*kgo.Record) error) error {
+	// ForEachRow returns the error
+	rows, _ := db.Query(ctx, `SELECT partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters
+		WHERE topic = $1 AND code = $2 AND digest IS NULL`, topic, string(sagastore.DeadLetterUnmentioned))
+	r := &kgo.Record{Topic: topic}
+	var headers []byte
+	into := []any{&r.Partition, &r.Offset, &r.Key, &headers, &r.Value, (*zeronull.Timestamptz)(&r.Timestamp)}
+	_, err := pgx.ForEachRow(rows, into, func() (err error) {
+		r.Headers, err = inbox.DecodeHeaders(headers)
+		if err != nil {
+			return err
+		}
+		return each(r)
+	})
 	if err != nil {
 		return fmt.Errorf("read dead letters: %w", err)
 	}

@@ -21,18 +21,20 @@ import (
 // deadLetter is a record that could not be read as an event, so it is matched by whatever parts of
 // it are readable.
 type deadLetter struct {
-	id         int64
-	topic      string
+	id    int64
+	topic string
+	// source is set for an unmentioned event, which may be the source's own under another aggregate value.
+	source     string
 	key, value []byte
 	headers    []sagastore.Header
 }
 
 func forEachDeadLetter(ctx context.Context, tx pgx.Tx, f func(deadLetter)) error {
 	// ForEachRow returns the error
-	rows, _ := tx.Query(ctx, "SELECT id, topic, key, value, headers FROM ebb.dead_letters WHERE digest IS NULL ORDER BY id")
+	rows, _ := tx.Query(ctx, "SELECT id, topic, source, key, value, headers FROM ebb.dead_letters WHERE digest IS NULL ORDER BY id")
 	var d deadLetter
 	var headers []byte
-	_, err := pgx.ForEachRow(rows, []any{&d.id, &d.topic, &d.key, &d.value, &headers}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&d.id, &d.topic, &d.source, &d.key, &d.value, &headers}, func() error {
 		d.headers, _ = sagastore.DecodeHeaders(headers) // the key and value are matched regardless
 		f(d)
 		return nil
@@ -155,7 +157,7 @@ func (p *Plan) ownerOf(d deadLetter) *Aggregate {
 // its source as a match.
 func (p *Plan) matchStray(d deadLetter) (found bool) {
 	for _, v := range p.scope {
-		if !d.belongsTo(p.ns, v) {
+		if !d.belongsTo(p.ns, v) && d.source != v.Aggregate {
 			continue
 		}
 		if customer := d.customer(v); customer == p.customer || customer == "" && d.contains(p.customer) {

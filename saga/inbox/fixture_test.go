@@ -104,7 +104,7 @@ func (h *hotel) read(name string) {
 	poll.Reader = sagastore.Reader{Name: names.Default.Group(name), TopicIDs: map[string][16]byte{hotelTopic: mark.TopicID}}
 	mapping := inbox.NewMapping(names.Default, poll.Source.Spec, h.kafka.Codec)
 	if name == sourceReader {
-		poll.CountIgnored = true
+		poll.RejectUnmentioned = true
 		poll.Records, err = mapping.Cancels(ctx, records)
 	} else {
 		poll.Reader.Destination = name

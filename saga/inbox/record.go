@@ -50,6 +50,16 @@ func DeadLetter(r *kgo.Record, reason string) *sagastore.DeadLetter {
 	return &sagastore.DeadLetter{Reason: reason, Key: r.Key, Headers: headers, Value: r.Value, Time: r.Timestamp}
 }
 
+// DecodeHeaders returns the headers of a dead letter's record, given the headers column of ebb.dead_letters.
+func DecodeHeaders(column []byte) ([]kgo.RecordHeader, error) {
+	stored, err := sagastore.DecodeHeaders(column)
+	var headers []kgo.RecordHeader
+	for _, h := range stored {
+		headers = append(headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
+	}
+	return headers, err
+}
+
 // Offsets returns a reader's offsets from the saga store.
 func Offsets(ctx context.Context, s *sagastore.Store, reader string) (map[groupconsumer.TopicPartition]topics.Position, error) {
 	stored, err := s.Offsets(ctx, reader)

@@ -72,7 +72,7 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 				continue
 			}
 			lines.add(e, at)
-			u.saveEvent(e, at, u.identify(e.asRedriven()).hash) // it is compared once a replay starts its saga
+			u.saveEvent(e, at, u.identify(s.catalog.asRedriven(e)).hash) // it is compared once a replay starts its saga
 		}
 		return nil
 	})

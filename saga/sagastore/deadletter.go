@@ -26,6 +26,10 @@ type DeadLetter struct {
 	Webhook string
 	// RetryAfter is the minimum wait before the webhook's next attempt.
 	RetryAfter time.Duration
+
+	// source and name are set for the code DeadLetterUnmentioned.
+	source string
+	name   EventName
 }
 
 // DeadLetterCode classifies the reason of a dead letter, so that no decision depends on its wording. It is
@@ -38,6 +42,8 @@ const (
 	DeadLetterReusedID DeadLetterCode = "reused_id"
 	// DeadLetterDoubtfulCancel marks a cancel that may not be meant for the events that a retry would undo.
 	DeadLetterDoubtfulCancel DeadLetterCode = "doubtful_cancel"
+	// DeadLetterUnmentioned marks an event whose name no file mentioned. A retry applies it under the latest files.
+	DeadLetterUnmentioned DeadLetterCode = "unmentioned"
 )
 
 // codedError is a reason for a dead letter that has a code.
@@ -71,6 +77,9 @@ func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 	w.text(d.Webhook)
 	w.int64(d.RetryAfter.Microseconds())
 	w.text(string(d.Code))
+	w.text(d.source)
+	w.text(d.name.Aggregate)
+	w.text(d.name.Type)
 }
 
 // encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which
@@ -127,15 +136,16 @@ func closeDeadLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by
 }
 
 // asRedriven returns a copy of a dead letter's event.
-func (e *Event) asRedriven() *Event {
+func (c *catalog) asRedriven(e *Event) *Event {
 	out := *e
 	out.redriven = true
+	out.unmentioned = c.passesOver(e, EventName{Type: e.Type})
 	return &out
 }
 
 // RedriveCancels reports whether Redrive would apply an event as a cancel.
 func (s *Store) RedriveCancels(e *Event) bool {
-	return s.catalog.kindOf(e.asRedriven()) == saga.Canceling
+	return s.catalog.kindOf(s.catalog.asRedriven(e)) == saga.Canceling
 }
 
 // DestinationsOf returns the destinations of a dead letter's event.
@@ -144,7 +154,7 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 		return nil, err
 	}
 	var out []string
-	for _, d := range s.catalog.plan(e.asRedriven()) {
+	for _, d := range s.catalog.plan(s.catalog.asRedriven(e)) {
 		out = append(out, d.Dest)
 	}
 	return out, nil
@@ -165,9 +175,15 @@ func (s *Store) Redrive(ctx context.Context, id int64, p Position, by Action, ev
 		if err != nil {
 			return err
 		}
+		var unmentioned bool // the event alone does not show this if the cause was its aggregate value
+		err = u.tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.dead_letters WHERE id = $1 AND "+openUnmentionedSQL+")", id).Scan(&unmentioned)
+		if err != nil {
+			return fmt.Errorf("read dead letter %d: %w", id, err)
+		}
 		stored := map[saga.ID]bool{}
 		for _, e := range events {
-			e = e.asRedriven()
+			e = s.catalog.asRedriven(e)
+			e.unmentioned = e.unmentioned || unmentioned
 			periods.mark(e)
 			if err := u.redrive(ctx, p, e, stored); err != nil {
 				return err
@@ -215,6 +231,12 @@ func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.I
 }
 
 func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, stored map[saga.ID]bool) error {
+	if e.unmentioned {
+		admitted, err := u.admitUnmentioned(ctx, e)
+		if !admitted {
+			return err
+		}
+	}
 	if u.store.catalog.kindOf(e) == saga.Canceling {
 		if err := u.redriveCancel(ctx, e); err != nil {
 			return err
@@ -236,6 +258,9 @@ func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, stored m
 		if err := u.applyEvent(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
 			return err
 		}
+	}
+	if e.unmentioned {
+		u.joinPlan(e, plan)
 	}
 	return nil
 }

@@ -105,8 +105,8 @@ func (s *Store) eventOf(h heldRow) (*Event, error) {
 	}
 	e := &content.Event
 	label := &Label{EventName: EventName{Type: e.Type}, CreatedAt: e.CreatedAt, Origin: e.Origin}
-	e.replayed = s.Ignores(e.Aggregate.Type, label, e.Origin.TopicID) // a replay leaves it to the release
-	e.redriven = e.replayed
+	e.unmentioned = s.IsUnmentioned(e.Aggregate.Type, label, e.Origin.TopicID) // a redrive leaves it to the release
+	e.redriven = e.unmentioned
 	return e, nil
 }
 

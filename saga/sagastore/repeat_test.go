@@ -307,7 +307,7 @@ func TestIngest_DoesNotClaimEventBeforeItIsCompared(t *testing.T) {
 	require.Empty(t, got[0].Claimed)
 }
 
-func TestReplayIgnored_RunsOneOfTwoStoredCopies(t *testing.T) {
+func TestRedrive_RunsOneOfTwoStoredCopies(t *testing.T) {
 	t.Parallel()
 	b := setup(t, checkout()...)
 	b.addToSource(uniqueByRef)
@@ -316,7 +316,11 @@ func TestReplayIgnored_RunsOneOfTwoStoredCopies(t *testing.T) {
 		e.CreatedAt = time.Now()
 	}
 	require.NoError(t, b.StoreEvents(t.Context(), events))
-	_, err := b.ReplayIgnored(t.Context(), [16]byte{}, []Record{{Event: events[0]}, {Event: events[1]}})
-	require.NoError(t, err)
+	for i, e := range events {
+		at := Position{Topic: "orders", Offset: int64(i)}
+		_, err := b.Ingest(t.Context(), Poll{Reader: reader("stock"), Records: []Record{{Position: at, DeadLetter: &DeadLetter{}}}})
+		require.NoError(t, err)
+		require.NoError(t, b.Redrive(t.Context(), int64(i+1), at, Action{Who: "test", Reason: "corrected"}, e))
+	}
 	require.Equal(t, []string{"change", "repeat"}, b.kinds())
 }

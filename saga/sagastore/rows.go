@@ -160,9 +160,10 @@ ON CONFLICT (consumer_group, topic, partition) DO UPDATE
 	WHERE o.topic_id <> excluded.topic_id OR o.next_offset < excluded.next_offset`
 
 	insertDeadLetters = `INSERT INTO ebb.dead_letters
-	(topic, partition, record_offset, reason, key, headers, value, record_time, topic_id, webhook, code, retry_at)
+	(topic, partition, record_offset, reason, key, headers, value, record_time, topic_id, webhook, code,
+		source, aggregate_value, event_type, retry_at)
 SELECT topic, partition, record_offset, reason, key, headers, value, record_time, topic_id, webhook, code,
-	clock_timestamp() + retry_after_us * interval '1 microsecond'
+	source, aggregate_value, event_type, clock_timestamp() + retry_after_us * interval '1 microsecond'
 FROM unnest($1::ebb.new_dead_letter[])
 ON CONFLICT DO NOTHING`
 

@@ -101,8 +101,8 @@ func (c *catalog) wasReadWithoutFile(aggregate string, o Origin) bool {
 }
 
 // kindOf returns the kind of an event under the source version in effect for its record. History and
-// redriven events follow the latest version, but only a replay makes them cancels if the source had none
-// back then.
+// redriven events follow the latest version, but if the source had no cancels back then, only an
+// unmentioned event becomes one.
 func (c *catalog) kindOf(e *Event) saga.EventKind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -111,7 +111,7 @@ func (c *catalog) kindOf(e *Event) saga.EventKind {
 		return EventKindOf(v.Spec, e.Type)
 	}
 	kind := EventKindOf(c.sources.Get(e.Aggregate.Type).Spec, e.Type)
-	if kind == saga.Canceling && !e.replayed && (v == nil || len(v.CanceledBy) == 0) {
+	if kind == saga.Canceling && !e.unmentioned && (v == nil || len(v.CanceledBy) == 0) {
 		return saga.Change
 	}
 	return kind

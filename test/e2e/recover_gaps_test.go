@@ -130,19 +130,16 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	})
 }
 
-func TestRecover_HoldsDismissedEventWhoseRecordHasExpired(t *testing.T) {
+func TestRecover_OmitsDismissedEventWhoseRecordHasExpired(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, serialID)
 	s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('shop', 'b', 'Renamed', '{"name": "dismissed"}')`)
 	s.requireCalls("live")
-	s.awaitRows(1, "ebb.ignored_events")
-	s.exits(0, "source", "replay", "shop", "--dismiss", "--reason", "charged by hand", "--yes")
-	save(t, s.dir, "renamed", "destination: renamed\naggregate: shop\non: [Renamed]\nbase_url: "+s.api.url+
-		"\nidempotent: false\nundo: none\nrequest: { url: \"/{{ event.name }}\" }\n"+okResult+"\n")
-	s.awaitRows(1, "ebb.destinations WHERE name = 'renamed'")
+	s.awaitRows(1, "ebb.dead_letters")
+	s.exits(0, "dlq", "dismiss", "1", "--reason", "charged by hand", "--yes")
+	s.subscribe("Renamed")
 	s.expireUnread("expired")
-	require.Regexp(t, "HELD .* shop/b .* may have been ignored", s.recover(exitHeld))
-	s.recover(0, "--skip-held")
+	s.recover(0)
 	s.requireCalls("live", "expired", "last")
 }
 

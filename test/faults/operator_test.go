@@ -80,16 +80,17 @@ func (o *operator) fix(f finding) {
 		o.answerParkedSteps()
 		return
 	}
-	if f.Code == "dlq.open" {
-		o.retryDeadLetters(f)
-		return
-	}
 	if f.concernsFiles() && len(o.corrections) > 0 {
 		o.record("the operator corrects the files")
 		for _, correct := range o.corrections {
 			correct(o.installation)
 		}
 		o.corrections = nil
+		o.follow([]string{"apply"}, f.Fix.Note)
+	}
+	if f.Code == "dlq.open" {
+		o.retryDeadLetters(f)
+		return
 	}
 	if f.Code == "slot.inactive" {
 		o.restartedAt = time.Now()

@@ -83,6 +83,7 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 		Reader: describeReader(spec, opts.Debezium, installation.Store != nil), Proposals: proposals,
 	}
 	out.Warnings = append(out.Warnings, repeatWarnings(spec, proposals)...)
+	out.Warnings = append(out.Warnings, unmentionedWarnings(spec, checked.Preview, opts)...)
 	if cmderr.Is[*mapping.MismatchError](checked.Err) {
 		if opts.DryRun {
 			return out, checked.Err
@@ -230,6 +231,30 @@ func repeatWarnings(spec *sources.Spec, proposals []mapping.Proposal) []string {
 	}
 	for _, warning := range spec.Warnings() {
 		warnings = append(warnings, warning.String())
+	}
+	return warnings
+}
+
+// unmentionedWarnings names the event types and aggregate values of recent rows that no file mentions. preview may be nil.
+func unmentionedWarnings(spec *sources.Spec, preview *mapping.Report, opts SourceOptions) []string {
+	if preview == nil {
+		return nil
+	}
+	mentioned := slices.Concat(spec.CreatedBy, spec.CanceledBy)
+	for _, destination := range validDestinations(opts.Destinations) {
+		if destination.Aggregate == spec.Aggregate {
+			mentioned = append(mentioned, destination.EventTypes...)
+		}
+	}
+	var warnings []string
+	types := slices.DeleteFunc(slices.Clone(preview.EventTypes), func(eventType string) bool { return slices.Contains(mentioned, eventType) })
+	if len(types) > 0 {
+		warnings = append(warnings, "events of these types will become dead letters, unless a destination subscribes to them "+
+			"or you list them under canceled_by or ignore: "+strings.Join(types, ", "))
+	}
+	if len(preview.OtherAggregates) > 0 {
+		warnings = append(warnings, "events of these other aggregate types will become dead letters, unless you list them under ignore: "+
+			strings.Join(preview.OtherAggregates, ", "))
 	}
 	return warnings
 }

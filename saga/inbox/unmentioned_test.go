@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -13,41 +14,35 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// ignored describes the counts of ignored events.
-func (h *hotel) ignored() (described []string) {
+// unmentioned describes the open dead letters of unmentioned events.
+func (h *hotel) unmentioned() (described []string) {
 	h.t.Helper()
-	counts, err := h.store.IgnoredEvents(h.t.Context())
+	set, err := h.store.Sources(h.t.Context())
 	require.NoError(h.t, err)
-	for _, i := range counts {
-		text := fmt.Sprintf("%d with %s", i.Events, i.Name())
-		if i.Replayable {
-			text += ", replayable"
-		}
-		described = append(described, text)
+	counts, err := h.store.CountUnmentioned(h.t.Context())
+	require.NoError(h.t, err)
+	for _, c := range counts {
+		described = append(described, fmt.Sprintf("%d with %s", c.Events, c.Describe(set.Get(c.Source).Spec)))
 	}
 	return described
 }
 
-// replayAll replays the replayable counts.
-func (h *hotel) replayAll() inbox.ReplayResult {
+// retryAll redrives the dead letters of unmentioned events in the order of their records.
+func (h *hotel) retryAll() {
 	h.t.Helper()
-	counts, err := h.store.IgnoredEvents(h.t.Context())
+	ctx := h.t.Context()
+	set, err := h.store.Sources(ctx)
 	require.NoError(h.t, err)
-	var selected []sagastore.Ignored
-	for _, i := range counts {
-		if i.Replayable {
-			selected = append(selected, i)
-		}
-	}
-	return h.replay(selected)
-}
-
-func (h *hotel) replay(selected []sagastore.Ignored) inbox.ReplayResult {
-	h.t.Helper()
-	replayer := inbox.Replayer{Namespace: names.Default, Store: h.store, Client: h.client(), Decoder: h.kafka.Codec}
-	result, err := replayer.Replay(h.t.Context(), selected, sagastore.Action{Who: "test", Reason: "renamed"})
+	rows, _ := h.pool.Query(ctx, `SELECT id, record_offset, key, value, record_time FROM ebb.dead_letters
+		WHERE code = 'unmentioned' AND resolution = '' ORDER BY record_offset`)
+	var id int64
+	r := &kgo.Record{Topic: hotelTopic}
+	_, err = pgx.ForEachRow(rows, []any{&id, &r.Offset, &r.Key, &r.Value, &r.Timestamp}, func() error {
+		records, err := inbox.NewMapping(names.Default, set.Get("booking").Spec, h.kafka.Codec).Records(ctx, []*kgo.Record{r})
+		require.NoError(h.t, err)
+		return h.store.Redrive(ctx, id, inbox.PositionOf(r), sagastore.Action{Who: "test", Reason: "renamed"}, records[0].Event)
+	})
 	require.NoError(h.t, err)
-	return result
 }
 
 // steps describes the forward steps as "AGGREGATE DESTINATION STATE".
@@ -60,7 +55,7 @@ func (h *hotel) steps() []string {
 	return steps
 }
 
-func TestReplay_DeliversAndCancelsRenamedTypes(t *testing.T) {
+func TestRedrive_DeliversAndCancelsRenamedTypes(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.publish("booking", "History", "1")
@@ -75,24 +70,20 @@ func TestReplay_DeliversAndCancelsRenamedTypes(t *testing.T) {
 	for _, group := range []string{"room", "payment", sourceReader, sourceReader} {
 		h.read(group)
 	}
-	require.ElementsMatch(t, []string{"2 with type BookingPlaced", "2 with type BookingCanceled"}, h.ignored())
+	require.ElementsMatch(t, []string{"2 with type BookingPlaced", "2 with type BookingCanceled"}, h.unmentioned())
 
 	h.applySource("created_by: BookingPlaced\ncanceled_by: BookingCanceled")
 	h.applyDestinations("BookingPlaced", "room", "payment")
-	require.ElementsMatch(t, []string{"2 with type BookingPlaced, replayable", "2 with type BookingCanceled, replayable"}, h.ignored())
-	counts, err := h.store.IgnoredEvents(t.Context())
-	require.NoError(t, err)
-	for range 2 { // the second run repeats one that crashed
-		require.Equal(t, inbox.ReplayResult{Replayed: 4}, h.replay(counts))
-		require.Equal(t, []string{
-			"1 payment ABANDONED", "1 room ABANDONED", "2 payment READY", "2 room READY", "3 payment ABANDONED", "3 room ABANDONED",
-		}, h.steps())
-	}
-	require.Empty(t, h.ignored())
+	require.Len(t, h.steps(), 2, "correcting the files delivers nothing")
+	h.retryAll()
+	require.Equal(t, []string{
+		"1 payment ABANDONED", "1 room ABANDONED", "2 payment READY", "2 room READY", "3 payment ABANDONED", "3 room ABANDONED",
+	}, h.steps())
+	require.Empty(t, h.unmentioned())
 }
 
 // The destinations skip the events, and the file is corrected before the compensator reads them.
-func TestReplay_DeliversRenamedAggregateValue(t *testing.T) {
+func TestRedrive_DeliversRenamedAggregateValue(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("created_by: Placed")
@@ -101,12 +92,12 @@ func TestReplay_DeliversRenamedAggregateValue(t *testing.T) {
 	h.read("room")
 	h.applySource("created_by: Placed\naggregate_value: Reservation")
 	h.read(sourceReader)
-	require.Equal(t, []string{"1 with type Placed, replayable"}, h.ignored())
-	require.Equal(t, inbox.ReplayResult{Replayed: 1}, h.replayAll())
+	require.Equal(t, []string{"1 with type Placed"}, h.unmentioned())
+	h.retryAll()
 	require.Equal(t, []string{"1 room READY"}, h.steps())
 }
 
-func TestReplay_DeliversEventsFromWhileNoDestinationRemained(t *testing.T) {
+func TestRedrive_DeliversEventsFromWhileNoDestinationRemained(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("")
@@ -116,12 +107,12 @@ func TestReplay_DeliversEventsFromWhileNoDestinationRemained(t *testing.T) {
 	h.applyDestinations("Placed", "room")
 	h.read("room")
 	h.read(sourceReader)
-	require.Equal(t, []string{"1 with type Placed, replayable"}, h.ignored())
-	require.Equal(t, inbox.ReplayResult{Replayed: 1}, h.replayAll())
+	require.Equal(t, []string{"1 with type Placed"}, h.unmentioned())
+	h.retryAll()
 	require.Equal(t, []string{"1 room READY"}, h.steps())
 }
 
-func TestReplay_StoresExpiredEventsAsGap(t *testing.T) {
+func TestRedrive_DeliversEventWhoseRecordHasExpired(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("")
@@ -131,12 +122,44 @@ func TestReplay_StoresExpiredEventsAsGap(t *testing.T) {
 	h.read(sourceReader)
 	h.expire(hotelTopic)
 	h.applyDestinations("Renamed", "room")
+	h.retryAll()
+	require.Equal(t, []string{"1 room READY"}, h.steps())
 	require.Empty(t, h.gaps())
-	require.Equal(t, inbox.ReplayResult{Expired: 1}, h.replayAll())
-	require.Len(t, h.gaps().Of("booking"), 1)
 }
 
-func TestIgnoredEvents_OmitsNamesThatAFileMentions(t *testing.T) {
+func TestRedrive_SendsNoRenamedCreateThatWasCanceledMeanwhile(t *testing.T) {
+	t.Parallel()
+	h := newHotel(t)
+	h.applySource("created_by: Placed\ncanceled_by: Canceled")
+	h.applyDestinations("Placed", "room")
+	h.publish("booking", "Renamed", "1")
+	h.publish("booking", "Canceled", "1")
+	h.read("room")
+	h.read(sourceReader)
+	h.applySource("created_by: Renamed\ncanceled_by: Canceled")
+	h.applyDestinations("Renamed", "room")
+	h.retryAll()
+	require.Equal(t, []string{"1 room ABANDONED"}, h.steps())
+	letters, err := h.store.CountDeadLetters(t.Context())
+	require.NoError(t, err)
+	require.Zero(t, letters, "the cancel has found its create")
+}
+
+func TestRedrive_AppliesTheFirstCancelTypeOfASource(t *testing.T) {
+	t.Parallel()
+	h := newHotel(t)
+	h.applySource("created_by: Placed")
+	h.applyDestinations("Placed", "room")
+	h.publish("booking", "Placed", "1")
+	h.publish("booking", "Canceled", "1")
+	h.read("room")
+	h.read(sourceReader)
+	h.applySource("created_by: Placed\ncanceled_by: Canceled")
+	h.retryAll()
+	require.Equal(t, []string{"1 room ABANDONED"}, h.steps())
+}
+
+func TestUnmentioned_OmitsNamesThatAFileMentions(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("ignore: 'audit.*'")
@@ -149,14 +172,14 @@ func TestIgnoredEvents_OmitsNamesThatAFileMentions(t *testing.T) {
 	h.read(sourceReader)
 	require.ElementsMatch(t, []string{
 		"1 with type Viewed", "1 with aggregate value invoice and type Issued", "1 with aggregate value guest and type Registered",
-	}, h.ignored())
+	}, h.unmentioned())
 
 	invoices, err := sources.Parse("invoice.yaml", []byte("{aggregate: invoice, topic: hotel, fields: {aggregate: $.of}}"))
 	require.NoError(t, err)
 	_, err = h.store.RegisterSource(t.Context(), invoices)
 	require.NoError(t, err)
 	h.applySource("ignore: ['audit.*', Viewed, Guest]")
-	require.Empty(t, h.ignored())
+	require.Empty(t, h.unmentioned())
 
 	h.applySource("ignore: '*'")
 	h.publish("booking", "Placed", "")
@@ -164,26 +187,4 @@ func TestIgnoredEvents_OmitsNamesThatAFileMentions(t *testing.T) {
 	letters, err := h.store.CountDeadLetters(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 1, letters, "only the subscribed event needs a key")
-}
-
-func TestIgnoredEvents_BoundsTheNumberOfNames(t *testing.T) {
-	t.Parallel()
-	h := newHotel(t)
-	h.applySource("")
-	h.applyDestinations("Placed", "room")
-	for i := range sagastore.MaxIgnoredNames + 1 {
-		h.publish("booking", fmt.Sprint("noise.", i), "1")
-	}
-	h.read(sourceReader)
-	h.publish("booking", "Renamed", "2")
-	h.read(sourceReader)
-	require.Len(t, h.ignored(), sagastore.MaxIgnoredNames+1)
-
-	h.applyDestinations("Renamed", "room")
-	require.NotEmpty(t, h.replayAll().Unmentioned)
-	require.Equal(t, []string{"2 room READY"}, h.steps())
-	h.applySource("ignore: 'noise.*'")
-	require.Equal(t, []string{"2 with other names, replayable"}, h.ignored())
-	require.Equal(t, inbox.ReplayResult{Replayed: 1}, h.replayAll())
-	require.Empty(t, h.ignored())
 }

@@ -1,0 +1,94 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+)
+
+// maxListedNames is the number of names of unmentioned events in one finding.
+const maxListedNames = 10
+
+// unmentionedEvents reports the sources that have dead letters because no file mentioned their events.
+func unmentionedEvents(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
+	counts, err := cfg.Store.CountUnmentioned(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(counts) == 0 {
+		return nil, nil
+	}
+	set, err := cfg.Store.Sources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	bySource := map[string][]sagastore.Unmentioned{}
+	for _, c := range counts {
+		bySource[c.Source] = append(bySource[c.Source], c)
+	}
+	var findings []Finding
+	for _, name := range slices.Sorted(maps.Keys(bySource)) {
+		findings = append(findings, unmentionedFinding(cfg, set.Get(name), bySource[name]))
+	}
+	return findings, nil
+}
+
+// unmentionedFinding describes a source's counts, which are earliest first.
+func unmentionedFinding(cfg StatusConfig, source *sources.Version, counts []sagastore.Unmentioned) Finding {
+	var events int64
+	var names []string
+	allHandled := true
+	for _, c := range counts {
+		events += c.Events
+		name := fmt.Sprintf("%d with %s", c.Events, c.Describe(source.Spec))
+		if cfg.Store.Handles(c.Source, c.EventName) {
+			name += " (" + describeHandling(cfg.Store, source, c.Type) + ")"
+		} else {
+			allHandled = false
+		}
+		names = append(names, name)
+	}
+	if more := len(names) - maxListedNames; more > 0 {
+		names = append(names[:maxListedNames], "and "+wording.Quantity(more, "more name"))
+	}
+	diagnosis := "no file mentioned them: " + strings.Join(names, ", ")
+	if events >= sagastore.MaxUnmentioned {
+		diagnosis += "; Ebb stores no more until these are resolved, so later ones wait in Kafka"
+	}
+
+	f := Finding{Code: DeadLettersOpen, Subject: "source " + source.Aggregate, Since: counts[0].Since}
+	f.Headline = unmentionedHeadline(source.Aggregate, events)
+	f.Impact = &Impact{Reason: diagnosis, Diagnosis: diagnosis}
+	f.Message = f.Headline.Detail + ", because " + diagnosis
+	topic := source.Topic(cfg.Namespace)
+	retry := suggest.RetryDeadLetters(topic).WithCause(sagastore.UnmentionedReason)
+	if allHandled {
+		dismiss := suggest.DismissDeadLetters(topic).WithCause(sagastore.UnmentionedReason)
+		f.Fix = retry.WithNote("delivers these earlier events; if they must not take effect: " + dismiss.Code())
+		return f
+	}
+	f.Fix = retry.WithNote("after adding each name to the files that need it, and running " + suggest.Apply().Code() +
+		"; if a name needs no delivery, list it under `ignore` in " + source.File + " instead, which clears its dead letters")
+	return f
+}
+
+// describeHandling says what the latest files do with an event type. It also names the destinations that do not
+// subscribe, because a rename that is corrected in only some files would otherwise go unnoticed.
+func describeHandling(store *sagastore.Store, source *sources.Version, eventType string) string {
+	subscribers, others := store.Subscribers(source.Aggregate, eventType)
+	if slices.Contains(source.CanceledBy, eventType) {
+		return "now a cancel"
+	}
+	text := "now for " + wording.List(subscribers)
+	if len(others) > 0 {
+		text += ", but not for " + wording.List(others)
+	}
+	return text
+}

@@ -1,0 +1,37 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// subscribe adds a destination for one of the shop's event types.
+func (s shop) subscribe(eventType string) {
+	s.t.Helper()
+	save(s.t, s.dir, "late", fmt.Sprintf("destination: late\naggregate: shop\non: [%s]\nbase_url: %s\nidempotent: false\nundo: none\n"+
+		"request: { url: \"/{{ event.name }}\" }\n%s\n", eventType, s.api.url, okResult))
+	s.awaitRows(1, "ebb.destinations WHERE name = 'late'")
+}
+
+func TestStatus_FailsUntilRenamedEventsAreRetried(t *testing.T) {
+	t.Parallel()
+	s, _ := startShop(t, serialID)
+	for _, name := range []string{"first", "second", "third"} {
+		s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('shop', 'b', 'Renamed', jsonb_build_object('name', $1::text))`, name)
+	}
+	status := s.awaitStatus(1, "3 with type Renamed")
+	require.NotContains(t, status, "Nothing needs action")
+	require.Contains(t, status, "Events not delivered")
+	require.Contains(t, status, "ebb dlq retry --topic outbox.event.shop --cause 'no file mentions'")
+	retry := []string{"dlq", "retry", "--topic", "outbox.event.shop", "--cause", "no file mentions", "--reason", "renamed", "--yes", "--wait"}
+	s.exits(1, retry...)
+
+	s.subscribe("Renamed")
+	s.awaitStatus(1, `but\s+not\s+for\s+psp`)
+	s.requireCalls("live") // the new destination receives no earlier event by itself
+	s.exits(0, retry...)
+	require.Equal(t, []string{"live", "first", "second", "third"}, s.awaitCharges(4))
+	s.awaitStatus(0, "")
+}
