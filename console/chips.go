@@ -50,6 +50,8 @@ func describeParameter(name string, values []string) (label, value string) {
 	label = cmp.Or(parameterLabels[name], wording.Capitalize(name))
 	value = values[0]
 	switch name {
+	case "id":
+		value = strings.Join(values, ", ")
 	case "ids":
 		value = inspect.Count(len(values), sourcesOf(values))
 	case "code":

@@ -19,8 +19,10 @@ import (
 type deadLetterTitles struct{ outcomeTopic string }
 
 // Of returns the title for a topic's dead letters.
-func (t deadLetterTitles) Of(topic string, unmatchedCancel bool) string {
+func (t deadLetterTitles) Of(topic string, unmatchedCancel, held bool) string {
 	switch {
+	case held:
+		return "Event on hold"
 	case unmatchedCancel:
 		return "Canceled, but not undone"
 	case topic == t.outcomeTopic:
@@ -91,6 +93,14 @@ type deadLetterView struct {
 	Titles deadLetterTitles `json:"-"`
 }
 
+// maxOrderChoices is the number of held events that the page offers to put in order. It has as many lists of them.
+const maxOrderChoices = 20
+
+// OffersOrder reports whether the page has the form in which an operator states the order of held events.
+func (v deadLetterView) OffersOrder() bool {
+	return v.Held != nil && !v.Held.OrderKnown && len(v.Held.Events) <= maxOrderChoices
+}
+
 // Text returns b unchanged if it is printable text, and a hex dump otherwise.
 func (deadLetterView) Text(b inspect.Bytes) string {
 	binary := func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) }
@@ -106,7 +116,7 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 		return v, err
 	}
 	v.Titles = c.deadLetterTitles()
-	v.FullDeadLetter, err = inspect.DeadLetterByID(r.Context(), c.Pool, id)
+	v.FullDeadLetter, err = inspect.DeadLetterByID(r.Context(), c.Pool, c.Store, id)
 	if err != nil {
 		return v, err
 	}
@@ -120,23 +130,23 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 
 // deadLetterFilter is a dead letter filter. Its field names match the flags of `ebb dlq`.
 type deadLetterFilter struct {
-	ID    *int64 `json:"id,omitempty"`
-	Topic string `json:"topic,omitempty"`
-	Cause string `json:"cause,omitempty"`
-	Since string `json:"since,omitempty"`
-	Until string `json:"until,omitempty"`
+	IDs   []int64 `json:"id,omitempty"`
+	Topic string  `json:"topic,omitempty"`
+	Cause string  `json:"cause,omitempty"`
+	Since string  `json:"since,omitempty"`
+	Until string  `json:"until,omitempty"`
 }
 
 func (in deadLetterFilter) parse() (inspect.DeadLetterFilter, error) {
 	since, until, err := parseTimeRange(in.Since, in.Until)
-	return inspect.DeadLetterFilter{ID: in.ID, Topic: in.Topic, Cause: in.Cause, Since: since, Until: until}, err
+	return inspect.DeadLetterFilter{IDs: in.IDs, Topic: in.Topic, Cause: in.Cause, Since: since, Until: until}, err
 }
 
 // redriveView previews both redriving and dismissing the selected dead letters.
 type redriveView struct {
 	Chips            []chip
 	Redrive, Dismiss bulk.DeadLetterPlan
-	// Totals covers the records that can be redriven, and DismissedTotals all of them.
+	// Totals covers the records that can be redriven, and DismissedTotals those that can be dismissed.
 	Totals, DismissedTotals []bulk.Total
 }
 
@@ -148,6 +158,11 @@ func (v redriveView) OnlyCancels() bool {
 // HasCancels reports whether any of the records is an unmatched cancel.
 func (v redriveView) HasCancels() bool {
 	return slices.ContainsFunc(v.Dismiss.Records, func(record bulk.RecordResult) bool { return record.UnmatchedCancel })
+}
+
+// OnlyHeld reports whether all of the records are events that a recovery has held.
+func (v redriveView) OnlyHeld() bool {
+	return !slices.ContainsFunc(v.Redrive.Records, func(record bulk.RecordResult) bool { return !record.Held })
 }
 
 // Rows returns the records that the page lists.
@@ -180,7 +195,13 @@ func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
 	if err != nil {
 		return v, err
 	}
-	v.DismissedTotals, err = bulk.SumRecords(r.Context(), c.Pool, v.Redrive.Records)
+	dismissed := map[int64]bool{}
+	for _, record := range v.Dismiss.Records {
+		dismissed[record.ID] = !skipped(record)
+	}
+	kept := func(record bulk.RecordResult) bool { return !dismissed[record.ID] }
+	// Only the preview of a redrive reads the amounts.
+	v.DismissedTotals, err = bulk.SumRecords(r.Context(), c.Pool, slices.DeleteFunc(slices.Clone(v.Redrive.Records), kept))
 	return v, err
 }
 

@@ -10,7 +10,7 @@ tags:
   - { name: status, description: "Current problems, diagnostics and operator actions" }
   - { name: operations, description: Bulk operations }
   - { name: destinations }
-  - { name: deadletters, description: Records that could not be read }
+  - { name: deadletters, description: "Records that could not be read, and events that a recovery has held" }
 
 paths:
   /api/status:
@@ -474,9 +474,17 @@ paths:
       summary: Preview a redrive or a dismissal
       x-role: operator
       parameters:
-        - { name: id, in: query, schema: { type: integer } }
+        - name: id
+          in: query
+          description: Repeat it to name several. The held events of an aggregate are released together, in the order given.
+          schema: { type: array, items: { type: integer } }
         - { name: topic, in: query, schema: { type: string } }
-        - { name: cause, in: query, description: A substring of the failure reason, schema: { type: string } }
+        - name: cause
+          in: query
+          description: >-
+            A substring of the failure reason. Without IDs, held events are skipped unless it begins with "held by a recovery".
+            Even then, a redrive skips those whose order is unknown.
+          schema: { type: string }
         - { name: since, in: query, schema: { type: string } }
         - { name: until, in: query, schema: { type: string } }
       responses:
@@ -793,6 +801,29 @@ components:
         unmatchedCancelSource:
           type: string
           description: For a cancel whose create event is unknown, its source. The key is then the aggregate ID, and it can only be dismissed.
+        heldSource:
+          type: string
+          description: For an event that a recovery has held, its source. The key is then the aggregate ID, and a list omits the value's size.
+        held:
+          type: object
+          description: For an open held event that is retrieved by ID, the events of its aggregate that need a decision.
+          required: [events, orderKnown, waiting]
+          properties:
+            orderKnown: { type: boolean, description: "If false, the order of the events means nothing, and neither do their times" }
+            waiting: { type: integer, description: The number of later events that follow by themselves }
+            events:
+              type: array
+              items:
+                type: object
+                required: [id, eventId, eventType, cancels, excerpt]
+                properties:
+                  id: { type: integer, description: The ID of its dead letter }
+                  eventId: { type: string }
+                  eventType: { type: string }
+                  cancels: { type: boolean }
+                  version: { type: integer }
+                  time: { type: string, format: date-time }
+                  excerpt: { type: string }
         valueWithheld: { type: boolean, description: "The value may contain redacted fields, so value is null and valueBytes is 0" }
         createdAt: { type: string, format: date-time }
         headers: { type: [array, "null"] }

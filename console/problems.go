@@ -66,6 +66,9 @@ func problemRowOf(f health.Finding, now time.Time, operator bool) problemRow {
 		row.Affected, row.Undone = figuresOf(f.Impact)
 		row.Remedies = remediesOf(f, operator)
 	}
+	if f.Code == health.EventsHeld {
+		row.Remedies = []remedy{{"Review…", "/deadletters"}}
+	}
 	hash := fnv.New32a()
 	fmt.Fprint(hash, f.Code, f.Subject, row.Affected.Path)
 	row.ID = fmt.Sprintf("problem-%x", hash.Sum32())

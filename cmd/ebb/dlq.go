@@ -28,8 +28,8 @@ type deadLetterFlags struct {
 	Until time.Time `help:"Select records stored before this time." placeholder:"TIME" nonempty:""`
 }
 
-func (f deadLetterFlags) filter(id *int64) inspect.DeadLetterFilter {
-	return inspect.DeadLetterFilter{ID: id, Topic: f.Topic, Cause: f.Cause, Since: f.Since, Until: f.Until}
+func (f deadLetterFlags) filter(ids []int64) inspect.DeadLetterFilter {
+	return inspect.DeadLetterFilter{IDs: ids, Topic: f.Topic, Cause: f.Cause, Since: f.Since, Until: f.Until}
 }
 
 type dlqListCmd struct {
@@ -46,6 +46,9 @@ to reprocess dead letters, or "ebb dlq dismiss" to discard them.
 
 A cancel whose create event Ebb does not have is a dead letter too, with the aggregate's ID as its key. A retry does not
 help. Undo the aggregate at its destinations yourself, and then dismiss the dead letter.
+
+So is an event that "ebb recover" has held. Its aggregate waits until you retry or dismiss it. The order of this list is
+not the order of the commits. "ebb dlq show" lists the held events of one aggregate, and says how to release them.
 
 Examples:
 
@@ -79,7 +82,8 @@ func (c *dlqListCmd) Run(e *env) error {
 		if len(letters) == int(c.Limit) {
 			fmt.Fprintf(w, "more: --after %d\n", letters[len(letters)-1].ID)
 		}
-		printDeadLetterHints(w, letters, func(l inspect.DeadLetter) bool { return l.CancelSource != "" })
+		printDeadLetterHints(w, letters, func(l inspect.DeadLetter) bool { return l.CancelSource != "" },
+			func(l inspect.DeadLetter) bool { return l.HeldSource != "" })
 	})
 }
 
@@ -89,16 +93,19 @@ func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 		rows[i] = []string{strconv.FormatInt(g.Count, 10), g.Topic, formatTime(g.First), formatTime(g.Last), g.Reason}
 	}
 	printTable(w, "dead letters", []string{"COUNT", "TOPIC", "FIRST", "LAST", "REASON"}, rows)
-	printDeadLetterHints(w, groups, func(g inspect.DeadLetterGroup) bool { return g.UnmatchedCancels })
+	printDeadLetterHints(w, groups, func(g inspect.DeadLetterGroup) bool { return g.UnmatchedCancels }, inspect.DeadLetterGroup.Held)
 }
 
 // printDeadLetterHints suggests the commands that apply to the listed dead letters or groups.
-func printDeadLetterHints[T any](w io.Writer, listed []T, isUnmatchedCancel func(T) bool) {
+func printDeadLetterHints[T any](w io.Writer, listed []T, isUnmatchedCancel, isHeld func(T) bool) {
+	if slices.ContainsFunc(listed, isHeld) {
+		fmt.Fprintln(w, "held events are not listed in commit order; show one by ID to see how to release those of its aggregate")
+	}
 	hasCancels := slices.ContainsFunc(listed, isUnmatchedCancel)
 	if hasCancels {
 		fmt.Fprintln(w, "for a cancel without a create event, undo the order at its destinations, then dismiss that dead letter by ID")
 	}
-	if !slices.ContainsFunc(listed, func(item T) bool { return !isUnmatchedCancel(item) }) {
+	if !slices.ContainsFunc(listed, func(item T) bool { return !isUnmatchedCancel(item) && !isHeld(item) }) {
 		return
 	}
 	hint := "to reprocess after fixing the cause: " + suggest.RetryDeadLetters("").DryRun().String()
@@ -127,7 +134,7 @@ func (c *dlqShowCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	l, err := inspect.DeadLetterByID(e.ctx, r.Pool, c.ID)
+	l, err := inspect.DeadLetterByID(e.ctx, r.Pool, r.Store, c.ID)
 	if err != nil {
 		return err
 	}
@@ -151,7 +158,34 @@ func (c *dlqShowCmd) Run(e *env) error {
 			fmt.Fprintf(w, "header:   %s = %s\n", formatBytes(h.Name), formatBytes(h.Value))
 		}
 		fmt.Fprintf(w, "value:    %s bytes\n%s\n", formatSize(l.Size), formatBytes(l.Value))
+		if l.Held != nil {
+			printHeldAggregate(w, *l.Held)
+		}
 	})
+}
+
+func printHeldAggregate(w io.Writer, a inspect.HeldAggregate) {
+	order := "in order"
+	if !a.OrderKnown {
+		order = "in an unknown order: the times may be those at which the transactions began, and not those of their commits"
+	}
+	fmt.Fprintf(w, "\nheld events of this aggregate, %s\n", order)
+	rows := make([][]string, len(a.Events))
+	for i, e := range a.Events {
+		written := "-"
+		if !e.Time.IsZero() {
+			written = e.Time.Format(time.RFC3339Nano)
+		}
+		rows[i] = []string{strconv.FormatInt(e.DeadLetter, 10), e.EventID, e.Type, written, e.Excerpt}
+	}
+	printTable(w, "held events", []string{"ID", "EVENT ID", "EVENT", "TIME", "PAYLOAD"}, rows)
+	if i := slices.IndexFunc(a.Events, func(e inspect.HeldEvent) bool { return e.Cancels }); i >= 0 {
+		fmt.Fprintf(w, "%s is a cancel: an event that is sent after it is not undone\n", escape(a.Events[i].Type))
+	}
+	if a.Waiting > 0 {
+		fmt.Fprintf(w, "later events that follow by themselves: %d\n", a.Waiting)
+	}
+	fmt.Fprintf(w, "next:     %s\n", a.Advice())
 }
 
 func printUnmatchedCancel(w io.Writer, l inspect.DeadLetter) {

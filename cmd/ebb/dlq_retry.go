@@ -1,19 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // deadLetterArgs holds the arguments of the commands that act on dead letters.
 type deadLetterArgs struct {
-	ID              *int64 `arg:"" optional:"" help:"Dead letter ID."`
+	IDs             []int64 `arg:"" optional:"" name:"id" help:"Dead letter IDs, in the order in which to process them."`
 	deadLetterFlags `group:"Filters"`
 	changeFlags
 	Wait bool `help:"Also wait for delayed outcomes, and exit 1 if a selected record is still a dead letter." xor:"dry-run"`
@@ -33,9 +35,15 @@ If it is only another copy of that event, dismiss it instead.
 Ebb retries a delayed outcome by itself. This command retries it now, and it stays a dead letter until it is delivered.
 Dismissing it releases the later outcomes of its aggregate.
 
+An event that a recovery has held is released only if you select it by ID, or with --cause "held by a recovery". All held
+events of an aggregate are released together, and the later events that wait behind them follow. If there are several and
+they have no versions, Ebb does not know their order. Name all of their IDs, in the order in which your service committed
+them. The command exits 5 if a held event that you name stays held.
+
 Examples:
 
   ebb dlq retry --dry-run
+  ebb dlq retry 8 7 --reason "the booking was changed, and then canceled"
   ebb dlq retry --topic outbox.event.booking --reason "corrected fields.id"`
 }
 
@@ -44,7 +52,10 @@ func (c *dlqRetryCmd) Run(e *env) error { return c.run(e, bulk.Redrive) }
 type dlqDismissCmd struct{ deadLetterArgs }
 
 func (dlqDismissCmd) Help() string {
-	return `Example:
+	return `An event that a recovery has held is dismissed only if you select it by ID, or with --cause "held by a recovery". It is
+then never sent. The later events of its aggregate are sent as soon as no held event precedes them.
+
+Example:
 
   ebb dlq dismiss 7 --reason "test record"`
 }
@@ -52,8 +63,8 @@ func (dlqDismissCmd) Help() string {
 func (c *dlqDismissCmd) Run(e *env) error { return c.run(e, bulk.Dismiss) }
 
 func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
-	letters := c.filter(c.ID)
-	if err := c.check(letters != inspect.DeadLetterFilter{}); err != nil {
+	letters := c.filter(c.IDs)
+	if err := c.check(!letters.IsZero()); err != nil {
 		return err
 	}
 	bar := e.newProgressBar()
@@ -68,18 +79,20 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		return err
 	}
 	skipped := 0
+	var refusal error
 	plan, err := c.approve(e, s.Pool, action, target, func() (preview, error) {
 		r.Progress = func(done, total int) { bar.update(done, total, "checking dead letters") }
 		defer bar.clear()
 		plan, err := r.Preview(e.ctx, action, letters)
 		skipped = bulk.CountSkipped(plan.Results)
+		refusal = c.refusal(plan.Records)
 		return preview{plan.Header, plan, func(w io.Writer) { printRedriveResults(w, plan.Results) }}, err
 	})
 	if err != nil {
 		return err
 	}
 	if plan == "" {
-		return c.checkRemaining(skipped)
+		return cmp.Or(refusal, c.checkRemaining(skipped))
 	}
 	r.Progress = func(done, total int) { bar.update(done, total, "processing dead letters") }
 	results, err := r.Execute(e.ctx, action, plan, e.auditInfo(c.Reason))
@@ -91,13 +104,23 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		return err
 	}
 	if !c.Wait {
-		return nil
+		return refusal
 	}
 	failed, err := e.awaitDeadLetters(s.Pool, plan)
 	if err != nil {
 		return fmt.Errorf("the dead letters were processed, but their outcome is unknown: %w; see `ebb dlq list`", err)
 	}
 	return c.checkRemaining(skipped + failed)
+}
+
+// refusal returns an error if a held event that was named by ID stays held, because its aggregate then still waits.
+func (c *deadLetterArgs) refusal(records []bulk.RecordResult) error {
+	for _, r := range records {
+		if r.Held && r.Action == string(bulk.Skip) && len(c.IDs) > 0 {
+			return cmderr.Rejected(fmt.Errorf("dead letter %d stays held: %s; see %s", r.ID, r.Result, suggest.ShowDeadLetter(r.ID).Code()))
+		}
+	}
+	return nil
 }
 
 // awaitDeadLetters waits until no dead letter of an executed plan is being retried, and returns the

@@ -24,8 +24,6 @@ type recoverCmd struct {
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
 	Since       time.Time     `help:"Republish events since this time, even if no loss is detected. Applies to Ebb's own database unless --source is set. With --dry-run, also compare the rows of all outboxes since this time. Accepts ${times}." placeholder:"TIME"`
 	Backfill    []string      `help:"Also send the rows written before this source was added, or with --source only those since --since. Destinations are called as for new events." placeholder:"SOURCE"`
-	Release     []string      `help:"Send held events. Name a source to send all of its held events, or list events in the order to send them." placeholder:"SOURCE[:ID]"`
-	SkipHeld    bool          `help:"Permanently skip the held events that --release does not select."`
 	StoppedAt   time.Time     `help:"Time by which all of Ebb's processes had stopped before the restore. Events written later are not in doubt. Rejected if Kafka shows later activity." placeholder:"TIME" xor:"stopped"`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss,stopped"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set." xor:"loss,dry"`
@@ -53,8 +51,8 @@ database. It lists the events that the service has lost, undoes none of them, an
 --accept-loss. Without --source, it also recovers each source that requires it, but accepts no source's loss.
 
 Rows written before their source was added, or older than the retention period, are not republished. If a row's age or
-its order within its aggregate is unknown, its event is held. The aggregate then waits, with any new events, until you pass
---release or --skip-held. The rest of the source resumes.
+its order within its aggregate is unknown, its event is held. The aggregate then waits, with any new events, until you
+retry or dismiss the event with "ebb dlq". The rest of the source resumes.
 
 If the Kafka Connect URL is set, the stream's connector is stopped, its offsets are deleted, and it is started again
 afterward, unless it was paused or a relay is running. Pass --connect= if you use the relay.
@@ -75,7 +73,6 @@ Examples:
   ebb recover --accept-loss --reason "reconciled with the payment provider"
   ebb recover --nothing-lost --reason "switchover to the standby in zone b"
   ebb recover --source booking
-  ebb recover --source booking --release booking:7,booking:4 --skip-held
   ebb recover --connect http://127.0.0.1:8083`
 }
 
@@ -205,7 +202,7 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 		Stream: republish.Config{
 			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Since: c.Since,
 			Topics:    setup.OwnTopics(c.Namespace, c.partitions(), 0),
-			Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
+			Decisions: republish.Decisions{Backfill: c.Backfill},
 		},
 	}
 	return cfg, nil

@@ -126,9 +126,7 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 	if len(s.Reasons) > 0 {
 		fmt.Fprintf(w, "source %s: %s\n", s.Source, strings.Join(s.Reasons, "; "))
 	}
-	if s.Released+s.Skipped > 0 {
-		fmt.Fprintf(w, "source %s: %d held events released, %d skipped\n", s.Source, s.Released, s.Skipped)
-	} else if len(s.Reasons) == 0 && s.Err() == nil {
+	if len(s.Reasons) == 0 && s.Err() == nil {
 		fmt.Fprintf(w, "source %s: nothing to recover\n", s.Source)
 	}
 	if s.Planned {
@@ -153,10 +151,12 @@ func printUnlisted(w io.Writer, what string, n int) {
 	}
 }
 
-// printRows prints all listed rows, because the operator's decision applies to all.
 func printRows(w io.Writer, label string, rows []republish.ListedRow) {
 	for _, r := range rows {
 		line := fmt.Sprintf("%-11s %s:%s  %s/%s  %s  %s  %s", label, r.Source, r.ID, r.Source, r.AggregateID, r.Type, r.Excerpt, r.Reason)
+		if r.DeadLetter != 0 {
+			line += fmt.Sprintf(" (dead letter %d)", r.DeadLetter)
+		}
 		fmt.Fprintln(w, escape(strings.TrimSpace(line)))
 	}
 }

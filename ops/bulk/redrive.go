@@ -39,7 +39,7 @@ type Redriver struct {
 // RedriveResult counts dead letters with the same outcome.
 type RedriveResult struct {
 	Topic string `json:"topic"`
-	// Action is "redrive", "dismiss", or "skip" for those that stay dead letters.
+	// Action is "redrive", "release" for the redrive of a held event, "dismiss", or "skip" for those that stay dead letters.
 	Action string `json:"action"`
 	// Result names the recipients, or the reason for skipping.
 	Result  string `json:"result"`
@@ -77,6 +77,8 @@ type RecordResult struct {
 	Amount, Currency string
 	// UnmatchedCancel reports that the record is a cancel whose create event is unknown.
 	UnmatchedCancel bool
+	// Held reports that the record is an event that a recovery has held.
+	Held bool
 }
 
 func countResults(records []RecordResult) []RedriveResult {
@@ -141,10 +143,16 @@ func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLett
 	if err != nil {
 		return plan, err
 	}
-	plan.Records, ids, err = r.applyAll(ctx, action, ids, true, sagastore.Action{})
+	plan.Records, err = r.applyAll(ctx, redriveJob{action: action, how: intentOf(l), dryRun: true}, ids)
 	plan.Results = countResults(plan.Records)
 	if err != nil {
 		return plan, err
+	}
+	ids = nil
+	for _, record := range plan.Records {
+		if record.Action != string(Skip) {
+			ids = append(ids, record.ID)
+		}
 	}
 	plan.Items = len(ids)
 	plan.Summary = verb + " " + wording.Quantity(len(ids), "dead letter")
@@ -165,43 +173,72 @@ func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sa
 	if err != nil {
 		return nil, err
 	}
-	records, _, err := r.applyAll(ctx, action, ids, false, by)
+	records, err := r.applyAll(ctx, redriveJob{action: action, how: byID, by: by}, ids)
 	return countResults(records), err
 }
 
-// applyAll applies the action to the dead letters in order. It returns their results and the
-// IDs that were not skipped.
-func (r Redriver) applyAll(ctx context.Context, action Action, ids []int64, dryRun bool, by sagastore.Action,
-) (out []RecordResult, affected []int64, err error) {
-	for done, id := range ids {
-		if r.Progress != nil {
-			r.Progress(done, len(ids))
-		}
-		result, err := r.apply(ctx, action, id, dryRun, by)
-		switch reason, unreadable := errors.AsType[skipError](err); {
-		case unreadable:
-			result.Action = "skip"
-			result.Result = string(reason)
-		case errors.Is(err, sagastore.ErrNotComparable):
-			result.Action = "skip"
-			result.Result = sagastore.ErrNotComparable.Error()
-		case errors.Is(err, sagastore.ErrDeadLetterClosed):
-			result.Action = "skip"
-			result.Result = "already redriven or dismissed"
-		case err != nil:
-			return out, nil, fmt.Errorf("dead letter %d: %w", id, err)
-		default:
-			affected = append(affected, id)
+// redriveJob is one preview or execution of Redrive or Dismiss.
+type redriveJob struct {
+	action Action
+	how    intent
+	dryRun bool
+	by     sagastore.Action // zero in a dry run
+}
+
+// applyAll applies the action to the dead letters in order, and then to the held events among them.
+func (r Redriver) applyAll(ctx context.Context, job redriveJob, ids []int64) (out []RecordResult, err error) {
+	aggregates, others, err := r.selectHeld(ctx, ids, job.how)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range others {
+		r.reportProgress(len(out), len(ids))
+		result, err := r.apply(ctx, job.action, id, job.dryRun, job.by)
+		if reason, skipped := skipReasonOf(err); skipped {
+			result.Action = string(Skip)
+			result.Result = reason
+		} else if err != nil {
+			return out, fmt.Errorf("dead letter %d: %w", id, err)
 		}
 		out = append(out, result)
-		if dryRun {
+		if job.dryRun {
 			continue
 		}
 		if err := failpoint.Hit("bulk.redrive.next"); err != nil {
-			return out, nil, err
+			return out, err
 		}
 	}
-	return out, affected, nil
+	for _, a := range aggregates {
+		r.reportProgress(len(out), len(ids))
+		results, err := r.applyHeld(ctx, job, a)
+		if err != nil {
+			return out, err
+		}
+		out = append(out, results...)
+	}
+	return out, nil
+}
+
+func (r Redriver) reportProgress(done, total int) {
+	if r.Progress != nil {
+		r.Progress(done, total)
+	}
+}
+
+// skipReasonOf reports whether err only means that a record stays a dead letter, and why.
+func skipReasonOf(err error) (reason string, skipped bool) {
+	if skip, ok := errors.AsType[skipError](err); ok {
+		return string(skip), true
+	}
+	switch {
+	case errors.Is(err, sagastore.ErrNotComparable):
+		return sagastore.ErrNotComparable.Error(), true
+	case errors.Is(err, sagastore.ErrHeldChanged):
+		return sagastore.ErrHeldChanged.Error(), true
+	case errors.Is(err, sagastore.ErrDeadLetterClosed):
+		return "already redriven or dismissed", true
+	}
+	return "", false
 }
 
 func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun bool, by sagastore.Action) (RecordResult, error) {

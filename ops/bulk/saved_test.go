@@ -390,14 +390,14 @@ func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 		add(1)
 		add(2)
 		narrowing := map[string]inspect.DeadLetterFilter{
-			"ID": {ID: new(int64(1))}, "Topic": {Topic: "other"}, "Cause": {Cause: "cause 2"}, "Since": {Since: time.Now().Add(time.Hour)},
+			"IDs": {IDs: []int64{1}}, "Topic": {Topic: "other"}, "Cause": {Cause: "cause 2"}, "Since": {Since: time.Now().Add(time.Hour)},
 			"Until": {Until: time.Unix(1, 0)},
 		}
 		for field := range reflect.TypeFor[inspect.DeadLetterFilter]().Fields() {
 			require.Contains(t, slices.Collect(maps.Keys(narrowing)), field.Name, "add a case for the new filter")
 			plan, err := r.Preview(t.Context(), action, narrowing[field.Name])
 			require.NoError(t, err)
-			require.Equal(t, map[string]int{"ID": 1, "Cause": 1}[field.Name], plan.Items, "%s: %+v", field.Name, plan)
+			require.Equal(t, map[string]int{"IDs": 1, "Cause": 1}[field.Name], plan.Items, "%s: %+v", field.Name, plan)
 		}
 
 		plan, err := r.Preview(t.Context(), action, inspect.DeadLetterFilter{})

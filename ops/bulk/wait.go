@@ -148,7 +148,7 @@ func TrackSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 }
 
 // deadLetterCountsSQL counts the open dead letters among some, and the delayed outcomes among those.
-const deadLetterCountsSQL = `SELECT count(*), count(*) FILTER (WHERE webhook <> '') FROM ebb.dead_letters
+const deadLetterCountsSQL = `SELECT count(*), count(*) FILTER (WHERE webhook <> '') FROM ` + sagastore.DeadLettersSQL + `
 WHERE id = ANY ($1) AND resolution = ''`
 
 // TrackDeadLetters tracks the dead letters of a plan after Redriver.Execute. A delayed outcome is in

@@ -19,15 +19,11 @@ func checkHeld(ctx context.Context, p *probe) error {
 		return err
 	}
 	for _, c := range counts {
-		fix := p.recoverFix(c.Source)
-		if fix.Note == "" { // otherwise the database must be dealt with first
-			fix.Note = "lists them; then add --release or --skip-held"
-		}
 		p.report(Finding{
 			Code: EventsHeld, Subject: "source " + c.Source, Since: c.Since,
 			Message: fmt.Sprintf("source %s: %d events are held because a recovery could not tell their order or age; "+
 				"only their %s wait, including %s", c.Source, c.Events, inspect.Nouns([]string{c.Source}), strings.Join(c.Aggregates, ", ")),
-			Fix: fix,
+			Fix: inspect.ListHeld().WithNote("then show one of them to see how to release or dismiss it"),
 		})
 	}
 	return nil

@@ -111,8 +111,9 @@ func TestStatus_DetectsProblems(t *testing.T) {
 			}, "error cancel.unmatched .*Canceled: booking/77 .*-> ebb dlq dismiss"},
 			{func(b *bundle) {
 				b.exec(`INSERT INTO ebb.held_events (aggregate_type, aggregate_id, event_id, digest, published_id, type, reason, encrypted,
-					topic_id, partition, record_offset) VALUES ('order', '7', gen_random_uuid(), '', '', '', '', false, gen_random_uuid(), 0, 0)`)
-			}, "error events.held .*including 7 -> ebb recover --source order"},
+					topic, topic_id, partition, record_offset)
+					VALUES ('order', '7', gen_random_uuid(), '', '', '', '', false, '', gen_random_uuid(), 0, 0)`)
+			}, "error events.held .*including 7 -> ebb dlq list --cause"},
 			{func(b *bundle) { b.kafka.Fail(503) }, "error registry.unreachable .*503"},
 		},
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Precision says how a Tally relates to the true number.
@@ -202,7 +203,8 @@ type ToDo struct {
 // ReadToDo returns the exact numbers of what waits for an operator.
 func ReadToDo(ctx context.Context, cfg StatusConfig) (ToDo, error) {
 	var todo ToDo
-	err := cfg.Pool.QueryRow(ctx, `SELECT (SELECT count(*) FROM ebb.dead_letters WHERE resolution = ''), jsonb_object_agg(aggregate_type, n)
+	err := cfg.Pool.QueryRow(ctx, `SELECT (SELECT count(*) FROM `+sagastore.DeadLettersSQL+` WHERE resolution = ''),
+	jsonb_object_agg(aggregate_type, n)
 FROM (SELECT aggregate_type, count(DISTINCT aggregate_id COLLATE "C") AS n FROM (`+stoppedSagas.query()+`) AS s GROUP BY 1) AS sources`,
 	).Scan(&todo.DeadLetters, &todo.Aggregates)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -37,6 +38,9 @@ type DeadLetter struct {
 	// CancelSource is set for a cancel whose create event is unknown. It is the type of the canceled aggregate, and Key
 	// is its ID. Such a dead letter has no value or headers, and can only be dismissed.
 	CancelSource string `json:"unmatchedCancelSource,omitempty"`
+	// HeldSource is set for an event that a recovery has held. It is the type of the aggregate that waits, and Key is
+	// its ID. Such a dead letter has no headers. Only [DeadLetterByID] reads its value, which is the event as JSON.
+	HeldSource string `json:"heldSource,omitempty"`
 }
 
 // Canceled returns the aggregate of an unmatched cancel as TYPE/ID, or "" for any other dead letter.
@@ -52,6 +56,8 @@ type FullDeadLetter struct {
 	DeadLetter
 	Headers []Header `json:"headers"`
 	Value   Bytes    `json:"value"`
+	// Held is set for an open held event.
+	Held *HeldAggregate `json:"held,omitempty"`
 }
 
 // Header is a record header. The name is text if it is valid UTF-8.
@@ -80,13 +86,13 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 }
 
 const deadLetterColumns = `id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at,
-	cancel_source`
+	cancel_source, held_source`
 
 // DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Lists and actions
 // share it. Its zero value selects all.
 type DeadLetterFilter struct {
-	// ID selects a single dead letter. Nil matches all.
-	ID *int64
+	// IDs selects dead letters in the given order. Empty matches all.
+	IDs []int64
 	// Topic is the records' topic. Empty matches all.
 	Topic string
 	// Cause is a case-insensitive substring of the dead-letter reason.
@@ -95,31 +101,40 @@ type DeadLetterFilter struct {
 	Since, Until time.Time
 }
 
+// IsZero reports whether the filter selects all dead letters.
+func (f DeadLetterFilter) IsZero() bool {
+	return len(f.IDs) == 0 && f.Topic == "" && f.Cause == "" && f.Since.IsZero() && f.Until.IsZero()
+}
+
 // matching returns the FROM and WHERE clauses of the filter and their arguments, or
 // ErrInvalidFilter.
 func (f DeadLetterFilter) matching() (string, pgx.NamedArgs, error) {
 	if err := checkTimeRange(f.Since, f.Until); err != nil {
 		return "", nil, err
 	}
-	sql := " FROM ebb.dead_letters WHERE resolution = ''" + when(f.ID != nil, "id = @id") + when(f.Topic != "", "topic = @topic") +
-		when(f.Cause != "", "strpos(lower(reason), lower(@cause)) > 0") +
+	sql := " FROM " + sagastore.DeadLettersSQL + " WHERE resolution = ''" + when(len(f.IDs) > 0, "id = ANY (@ids)") +
+		when(f.Topic != "", "topic = @topic") + when(f.Cause != "", "strpos(lower(reason), lower(@cause)) > 0") +
 		when(!f.Since.IsZero(), "created_at >= @since") + when(!f.Until.IsZero(), "created_at < @until")
-	return sql, pgx.NamedArgs{"id": f.ID, "topic": f.Topic, "cause": f.Cause, "since": f.Since, "until": f.Until}, nil
+	return sql, pgx.NamedArgs{"ids": f.IDs, "topic": f.Topic, "cause": f.Cause, "since": f.Since, "until": f.Until}, nil
 }
 
-// DeadLetterIDs returns the IDs of the matching dead letters in the order of their records. It may
-// return ErrInvalidFilter, or ErrNoDeadLetter if the filter names one that does not exist.
+// DeadLetterIDs returns the IDs of the matching dead letters in the order of f.IDs, or else in that of their
+// records. It may return ErrInvalidFilter, or ErrNoDeadLetter if the filter names one that does not exist.
 func DeadLetterIDs(ctx context.Context, pool *pgxpool.Pool, f DeadLetterFilter) ([]int64, error) {
 	matching, args, err := f.matching()
 	if err != nil {
 		return nil, err
 	}
-	if f.ID != nil {
-		if _, err := DeadLetterByID(ctx, pool, *f.ID); err != nil {
+	for i, id := range f.IDs {
+		if slices.Contains(f.IDs[:i], id) {
+			return nil, fmt.Errorf("%w: dead letter %d is named twice", ErrInvalidFilter, id)
+		}
+		if _, err := readDeadLetter(ctx, pool, id); err != nil {
 			return nil, err
 		}
 	}
-	rows, _ := pool.Query(ctx, "SELECT id"+matching+" ORDER BY topic, partition, record_offset, id", args) // CollectRows returns the error
+	const order = " ORDER BY array_position(@ids::bigint[], id), topic, partition, record_offset, id"
+	rows, _ := pool.Query(ctx, "SELECT id"+matching+order, args) // CollectRows returns the error
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
 	if err != nil {
 		return nil, fmt.Errorf("select dead letters: %w", err)
@@ -165,6 +180,9 @@ type DeadLetterGroup struct {
 	delayed bool // the records are outcomes that a webhook retries
 }
 
+// Held reports whether the records are events that a recovery has held.
+func (g DeadLetterGroup) Held() bool { return g.code == sagastore.DeadLetterHeld }
+
 // DeadLetterGroups counts the matching dead letters, largest group first. It may return
 // ErrInvalidFilter.
 func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]DeadLetterGroup, error) {
@@ -190,14 +208,27 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 }
 
 func (l *DeadLetter) columns() []any {
-	return []any{&l.ID, &l.Topic, &l.Partition, &l.Offset, &l.Reason, &l.Resolution, (*[]byte)(&l.Key), &l.Size, &l.At, &l.CancelSource}
+	return []any{
+		&l.ID, &l.Topic, &l.Partition, &l.Offset, &l.Reason, &l.Resolution, (*[]byte)(&l.Key), &l.Size, &l.At, &l.CancelSource, &l.HeldSource,
+	}
 }
 
 // DeadLetterByID returns a dead letter with its whole record, or ErrNoDeadLetter.
-func DeadLetterByID(ctx context.Context, pool *pgxpool.Pool, id int64) (FullDeadLetter, error) {
+func DeadLetterByID(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id int64) (FullDeadLetter, error) {
+	l, err := readDeadLetter(ctx, pool, id)
+	if err != nil {
+		return l, err
+	}
+	if l.HeldSource != "" {
+		err = l.addHeld(ctx, store)
+	}
+	return l, err
+}
+
+func readDeadLetter(ctx context.Context, pool *pgxpool.Pool, id int64) (FullDeadLetter, error) {
 	var l FullDeadLetter
 	var headers []byte
-	err := pool.QueryRow(ctx, "SELECT "+deadLetterColumns+", headers, value FROM ebb.dead_letters WHERE id = $1", id).
+	err := pool.QueryRow(ctx, "SELECT "+deadLetterColumns+", headers, value FROM "+sagastore.DeadLettersSQL+" WHERE id = $1", id).
 		Scan(append(l.columns(), &headers, (*[]byte)(&l.Value))...)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):

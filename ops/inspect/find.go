@@ -262,7 +262,7 @@ func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Exp
 	}
 	aggregate, key, _ := strings.Cut(ref, "/")
 	err = cfg.Pool.QueryRow(ctx,
-		`SELECT `+deadLetterColumns+` FROM ebb.dead_letters
+		`SELECT `+deadLetterColumns+` FROM `+sagastore.DeadLettersSQL+`
 		WHERE (key = $1 OR key = $2 AND (convert_to(topic, 'UTF8') = $3 OR convert_to(cancel_source, 'UTF8') = $4 AND cancel_source <> ''))
 		AND resolution = '' ORDER BY id DESC LIMIT 1`,
 		[]byte(ref), []byte(key), []byte(set.Get(aggregate).Topic(cfg.Namespace)), []byte(aggregate)).Scan(l.columns()...)
@@ -279,5 +279,8 @@ func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Exp
 	}
 	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", l.Topic, l.ID, l.Reason)
 	a.Next.Fix = suggest.RetryDeadLetter(l.ID).WithNote(afterFixHint)
+	if l.HeldSource != "" { // it may be one of several whose order is unknown
+		a.Next.Fix = suggest.Run(suggest.ShowDeadLetter(l.ID))
+	}
 	return a, nil
 }

@@ -92,7 +92,9 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, 
 	hasCancels := slices.ContainsFunc(groups, func(g DeadLetterGroup) bool { return g.UnmatchedCancels })
 	isUnmentioned := func(g DeadLetterGroup) bool { return g.code == sagastore.DeadLetterUnmentioned }
 	hasUnmentioned := slices.ContainsFunc(groups, isUnmentioned)
-	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { return g.delayed || g.UnmatchedCancels || isUnmentioned(g) })
+	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool {
+		return g.delayed || g.UnmatchedCancels || g.Held() || isUnmentioned(g)
+	})
 	if len(groups) == 0 {
 		return nil, nil
 	}

@@ -119,7 +119,7 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 				to.fail("")
 			}
 			r := bulk.Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
-			plan, err := r.Preview(t.Context(), action, inspect.DeadLetterFilter{ID: new(int64(1))})
+			plan, err := r.Preview(t.Context(), action, inspect.DeadLetterFilter{IDs: []int64{1}})
 			require.NoError(t, err)
 			_, err = r.Execute(t.Context(), action, plan.ID, by)
 			require.NoError(t, err)

@@ -16,13 +16,9 @@ func (c Config) action() sagastore.Action {
 	return sagastore.Action{Who: cmp.Or(c.Who, "unknown"), Reason: cmp.Or(c.Reason, "no reason given")}
 }
 
-// settleHeld applies the operator's decisions to the source's held events, and lists those that remain.
-func (out *StreamResult) settleHeld(ctx context.Context, cfg Config) {
-	var err error
-	if out.Finished || out.HeldCount == 0 { // otherwise the decisions are about rows that are not stored yet
-		err = out.DecideHeld(ctx, cfg.Stream, out.Source, cfg.action(), cfg.DryRun)
-	}
-	err = cmp.Or(err, out.ListHeld(ctx, cfg.Store, out.Source, out.Finished))
+// listHeld adds the source's held events to the result.
+func (out *StreamResult) listHeld(ctx context.Context, cfg Config) {
+	err := out.ListHeld(ctx, cfg.Store, out.Source, out.Finished)
 	if err != nil {
 		out.held = fmt.Errorf("source %s: %w", out.Source, err)
 	}

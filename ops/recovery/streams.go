@@ -26,7 +26,7 @@ type StreamResult struct {
 	Comparison
 
 	err error
-	// held is set if events are held, or the decision on them has failed.
+	// held is set if events are held, or could not be listed.
 	held error
 }
 
@@ -62,7 +62,7 @@ func RunSource(ctx context.Context, cfg Config, source string) (*StreamResult, e
 	cfg.Stream.NothingLost = cfg.NothingLost
 	cfg.Stream.AcceptLoss = cfg.AcceptLoss
 	out := recoverSource(ctx, cfg, source, true)
-	out.settleHeld(ctx, cfg)
+	out.listHeld(ctx, cfg)
 	if v := cfg.Stream.Sources.Get(source); v.ExternalTopic != "" {
 		out.Notes = append(out.Notes, fmt.Sprintf("it is the external topic %s: Ebb has no slot to renew, no rows to republish and no table in "+
 			"which to find lost events; recover the topic's own publisher instead", v.ExternalTopic))
@@ -91,22 +91,13 @@ func (c Config) validateSource(ctx context.Context, name string) error {
 	return c.validate([]*sources.Spec{v.Spec})
 }
 
-// sourceNames returns the active sources, and any others that have an open gap or held events.
+// sourceNames returns the active sources, and any others that have an open gap.
 func (c Config) sourceNames(ctx context.Context) ([]string, error) {
 	open, err := cdc.OpenGaps(ctx, c.Pool)
 	if err != nil {
 		return nil, err
 	}
-	holds, err := sagastore.CountHeld(ctx, c.Pool)
-	if err != nil {
-		return nil, err
-	}
 	names := c.Stream.Sources.Names()
-	for _, h := range holds {
-		if !slices.Contains(names, h.Source) {
-			names = append(names, h.Source)
-		}
-	}
 	for _, g := range open {
 		if g.Source != "" && !slices.Contains(names, g.Source) {
 			names = append(names, g.Source)
@@ -140,7 +131,7 @@ func (r *Recovery) recoverSources(ctx context.Context) (out []*StreamResult, err
 		if err != nil {
 			return nil, err
 		}
-		if len(s.Reasons) > 0 || s.Released+s.Skipped > 0 || s.Err() != nil {
+		if len(s.Reasons) > 0 || s.Err() != nil {
 			out = append(out, s)
 		}
 	}
@@ -156,7 +147,7 @@ func lockAndRecoverSource(ctx context.Context, cfg Config, source string) (*Stre
 		defer unlock()
 	}
 	out := recoverSource(ctx, cfg, source, false)
-	out.settleHeld(ctx, cfg)
+	out.listHeld(ctx, cfg)
 	return out, nil
 }
 

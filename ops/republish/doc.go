@@ -21,8 +21,8 @@
 // # Held events and rows in doubt
 //
 // A row whose order or age is unknown is sent with a header that makes the saga store hold it, together with
-// the later events of its aggregate, until [DecideHeld]. Another header marks a row that may have been
-// delivered in a period that both the store and the topic have lost.
+// the later events of its aggregate, until an operator retries or dismisses it as a dead letter. Another header
+// marks a row that may have been delivered in a period that both the store and the topic have lost.
 //
 // Ebb does not store the events that it ignores. A row is therefore also held if its record may be gone,
 // and the files have since begun to handle it.

@@ -42,7 +42,7 @@ func (s *Stream) survivedFailover(ctx context.Context) (bool, error) {
 	if otherCause || !o.Slot.Synced || !o.Server.Succeeds(o.Record.Server) {
 		return false, nil
 	}
-	if s.spec.Outbox.RowsDeleted() || len(s.cfg.Release) > 0 {
+	if s.spec.Outbox.RowsDeleted() {
 		return false, nil
 	}
 	v, err := audit.Verify(ctx, audit.Config{Env: s.cfg.Env, Decoder: s.cfg.Decoder}, s.spec.Aggregate)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -31,13 +29,12 @@ type ListedRow struct {
 	Excerpt string `json:"excerpt"`
 	// Reason is why the row is held. It is empty for a row in doubt.
 	Reason string `json:"reason,omitempty"`
+	// DeadLetter is the ID by which `ebb dlq` knows a held event. It is zero until the event is stored.
+	DeadLetter int64 `json:"deadLetter,omitempty"`
 
 	key      []byte
 	location string
 }
-
-// reasonWaiting is the Reason of an event that needs no decision of its own.
-const reasonWaiting = "waits behind the aggregate's held events"
 
 // addExcerpts reads the payloads of the listed rows.
 func (c *comparison) addExcerpts(ctx context.Context, cfg Config, lists ...[]ListedRow) error {
@@ -119,86 +116,6 @@ func (c *comparison) storeHeld(ctx context.Context, cfg Config, since time.Time)
 // holdBatchSize is the number of held events that one transaction stores. It locks their aggregates.
 const holdBatchSize = 100
 
-// DecideHeld applies cfg.Decisions to the stored held events of a source, and counts them in the plan. It
-// decides each aggregate atomically, and changes nothing if the decisions name an unknown event or cover an
-// aggregate only in part. With dryRun, it only checks that.
-func (p *Plan) DecideHeld(ctx context.Context, cfg Config, source string, by sagastore.Action, dryRun bool) error {
-	if len(cfg.Release) == 0 && !cfg.SkipHeld {
-		return nil
-	}
-	events, err := cfg.Store.HeldEvents(ctx, source)
-	if err != nil {
-		return err
-	}
-	decisions, err := cfg.onHeld(source, events)
-	if err != nil {
-		return err
-	}
-	if dryRun {
-		return nil
-	}
-	for _, d := range decisions {
-		if err := cfg.Store.DecideHeld(ctx, d, by); err != nil {
-			return fmt.Errorf("%s: %w", d.Aggregate, err)
-		}
-		p.Released += len(d.Release)
-		p.Skipped += len(d.Skip)
-	}
-	return nil
-}
-
-// onHeld returns the decision on each aggregate among events for which d has one.
-func (d Decisions) onHeld(source string, events []sagastore.HeldEvent) ([]sagastore.HeldDecision, error) {
-	named := d.releasedIDs(source)
-	for _, id := range named { // SkipHeld would turn a mistyped ID into a lost event
-		if !slices.ContainsFunc(events, func(e sagastore.HeldEvent) bool { return e.PublishedID == id }) {
-			return nil, fmt.Errorf("cannot release %s:%s: no such event is held", source, id)
-		}
-	}
-	var decisions []sagastore.HeldDecision
-	for len(events) > 0 {
-		n := 1
-		for n < len(events) && events[n].Aggregate == events[0].Aggregate {
-			n++
-		}
-		decision, err := d.onAggregate(events[:n], named)
-		if err != nil {
-			return nil, err
-		}
-		if len(decision.Release)+len(decision.Skip) > 0 {
-			decisions = append(decisions, decision)
-		}
-		events = events[n:]
-	}
-	return decisions, nil
-}
-
-// onAggregate returns the decision on the held events of one aggregate, which may be empty.
-func (d Decisions) onAggregate(events []sagastore.HeldEvent, named []string) (sagastore.HeldDecision, error) {
-	out := sagastore.HeldDecision{Aggregate: events[0].Aggregate}
-	for _, id := range named {
-		for _, e := range events {
-			if e.PublishedID == id && !slices.Contains(out.Release, e.HeldID) {
-				out.Release = append(out.Release, e.HeldID)
-			}
-		}
-	}
-	for _, e := range events {
-		switch {
-		case slices.Contains(out.Release, e.HeldID):
-		case slices.Contains(d.Release, e.Aggregate.Type):
-			out.Release = append(out.Release, e.HeldID)
-		case e.Reason == "":
-		case d.SkipHeld:
-			out.Skip = append(out.Skip, e.HeldID)
-		case len(out.Release) > 0:
-			return out, fmt.Errorf("nothing was released: %s also has the held event %s:%s; add it to --release, or pass --skip-held",
-				e.Aggregate, e.Aggregate.Type, e.PublishedID)
-		}
-	}
-	return out, nil
-}
-
 // ListHeld adds the stored held events of a source to the plan, before any that it has yet to hold.
 // published reports whether the plan was carried out, so that its own are among them. It returns a
 // [*HeldError] if any are stored.
@@ -219,7 +136,7 @@ func (p *Plan) ListHeld(ctx context.Context, store *sagastore.Store, source stri
 	for _, e := range events[:min(len(events), MaxListed)] {
 		stored = append(stored, ListedRow{
 			ID: e.PublishedID, Source: source, AggregateID: e.Aggregate.ID, Type: e.Type,
-			Excerpt: excerpts.Of(source, e.Body), Reason: cmp.Or(e.Reason, reasonWaiting),
+			Excerpt: excerpts.Of(source, e.Body), Reason: cmp.Or(e.Reason, sagastore.WaitingReason), DeadLetter: e.DeadLetter,
 		})
 	}
 	p.Held = append(stored, p.Held...)
@@ -237,7 +154,6 @@ type HeldError struct {
 }
 
 func (e *HeldError) Error() string {
-	return fmt.Sprintf("%d events are held, and only their aggregates wait: run %s to send them in the listed order, "+
-		"or pass --release %[3]s:ID,%[3]s:ID to choose the events and their order; to never send the rest, run %[4]s",
-		e.Count, suggest.ReleaseHeld(e.Source).Code(), e.Source, suggest.SkipHeld(e.Source).Code())
+	return fmt.Sprintf("%d events are held, and only their aggregates wait; they are not listed in commit order unless they have versions: "+
+		"run %s, and show one of them to see how to release or dismiss it", e.Count, inspect.ListHeld().Code())
 }

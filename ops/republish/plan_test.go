@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -138,47 +137,11 @@ func TestPlan_MayHaveBeenSent(t *testing.T) {
 	require.Equal(t, "12", idsOf(rows, p.mayHaveBeenSent), "the time zone is unknown")
 }
 
-func TestDecisions_OnHeld(t *testing.T) {
-	t.Parallel()
-	held := func(id byte, aggregate, reason string) sagastore.HeldEvent {
-		e := sagastore.HeldEvent{Aggregate: sagastore.Key{Type: "shop", ID: aggregate}, PublishedID: string(id), Reason: reason}
-		e.Event[0] = id
-		return e
-	}
-	events := []sagastore.HeldEvent{held('1', "a", "order"), held('2', "a", "order"), held('3', "a", ""), held('4', "b", "age")}
-	for want, d := range map[string]Decisions{
-		"+1+2+3+4":              {Release: []string{"shop"}},
-		"+2+1":                  {Release: []string{"shop:2", "shop:1"}},
-		"+2-1-4":                {Release: []string{"shop:2"}, SkipHeld: true},
-		"-1-2-4":                {SkipHeld: true},
-		"held event shop:1":     {Release: []string{"shop:2"}},
-		"no such event is held": {Release: []string{"shop:11"}, SkipHeld: true},
-	} {
-		decisions, err := d.onHeld("shop", events)
-		if err != nil {
-			require.ErrorContains(t, err, want)
-			continue
-		}
-		got := ""
-		for _, decision := range decisions {
-			for _, id := range decision.Release {
-				got += "+" + string(id.Event[0])
-			}
-			for _, id := range decision.Skip {
-				got += "-" + string(id.Event[0])
-			}
-		}
-		require.Equal(t, want, got)
-	}
-}
-
 func TestDecisions_Validate(t *testing.T) {
 	t.Parallel()
 	spec, err := sources.Parse("shop.yaml", []byte("aggregate: shop\noutbox: {table: public.outbox, rows: deleted}"))
 	require.NoError(t, err)
 	specs := []*sources.Spec{spec}
-	require.NoError(t, Decisions{Release: []string{"shop", "shop:7"}}.Validate(specs))
-	require.ErrorContains(t, Decisions{Release: []string{"trip:7"}}.Validate(specs), "not a recovered source")
 	require.ErrorContains(t, Decisions{Backfill: []string{"shop"}}.Validate(specs), "keeps its rows")
 }
 

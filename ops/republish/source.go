@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
@@ -105,17 +104,11 @@ func (s *Stream) since() time.Time {
 }
 
 // Validate returns an error if a decision names a source that is not among specs, or if it backfills one
-// that keeps no rows. A release needs no rows, because Ebb has stored the held events.
+// that keeps no rows.
 func (d Decisions) Validate(specs []*sources.Spec) error {
 	for _, name := range d.Backfill {
 		if !slices.ContainsFunc(specs, func(s *sources.Spec) bool { return s.Aggregate == name && s.HasStream() && !s.Outbox.RowsDeleted() }) {
 			return fmt.Errorf("cannot send the rows of %s: it is not a recovered source whose table keeps its rows", name)
-		}
-	}
-	for _, arg := range d.Release {
-		name, _, _ := strings.Cut(arg, ":")
-		if !slices.ContainsFunc(specs, func(s *sources.Spec) bool { return s.Aggregate == name }) {
-			return fmt.Errorf("cannot release the events of %s: it is not a recovered source", name)
 		}
 	}
 	return nil

@@ -129,7 +129,7 @@ func (a *Aggregate) refresh(ctx context.Context, tx pgx.Tx) error {
 		a.SkipReason = "has unfinished steps; see " + suggest.ShowSaga(a.key().String()).Code()
 	}
 	if a.held { // erasing a held cancel would leave its charge in place
-		a.SkipReason = "has held events; release or skip them with " + suggest.Recover(a.Type).Code()
+		a.SkipReason = "has held events; retry or dismiss those that " + suggest.ListDeadLetters().WithCause(sagastore.HeldCause).Code() + " lists"
 	}
 	return nil
 }

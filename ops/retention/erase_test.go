@@ -23,7 +23,7 @@ func TestErase_WaitsForHeldEvents(t *testing.T) {
 	require.NoError(t, store.Hold(t.Context(), [16]byte{}, []sagastore.Record{{Event: e}}))
 	plan, err := retention.Eraser{Env: testkit.Env(b.pool)}.Plan(t.Context(), retention.Selection{Customer: "c-1"})
 	require.NoError(t, err)
-	require.Contains(t, plan.Aggregates[0].SkipReason, "ebb recover --source order")
+	require.Contains(t, plan.Aggregates[0].SkipReason, "ebb dlq list")
 
 	held, err := store.HeldEvents(t.Context(), "order")
 	require.NoError(t, err)

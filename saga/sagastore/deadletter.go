@@ -44,7 +44,21 @@ const (
 	DeadLetterDoubtfulCancel DeadLetterCode = "doubtful_cancel"
 	// DeadLetterUnmentioned marks an event whose name no file mentioned. A retry applies it under the latest files.
 	DeadLetterUnmentioned DeadLetterCode = "unmentioned"
+	// DeadLetterHeld marks a [HeldEvent], which also blocks its aggregate.
+	DeadLetterHeld DeadLetterCode = "held"
 )
+
+// DeadLettersSQL is the table expression for the one list of undelivered records: ebb.dead_letters together with
+// ebb.held_events. The two share a sequence of IDs. For a held event, held_source and key name its aggregate.
+const DeadLettersSQL = `(
+	SELECT id, topic, partition, record_offset, reason, code, resolution, key, headers, value, created_at, webhook, cancel_source,
+		'' AS held_source
+	FROM ebb.dead_letters
+	UNION ALL
+	SELECT id, topic, partition, record_offset, '` + HeldCause + `: ' || coalesce(nullif(reason, ''), '` + WaitingReason + `'),
+		'` + string(DeadLetterHeld) + `', resolution, convert_to(aggregate_id, 'UTF8'), '[]', NULL, held_at, '', '', aggregate_type
+	FROM ebb.held_events
+) AS dead_letters`
 
 // codedError is a reason for a dead letter that has a code.
 type codedError struct {
@@ -267,7 +281,7 @@ func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, stored m
 
 // CountDeadLetters counts the dead letters that were neither redriven nor dismissed.
 func (s *Store) CountDeadLetters(ctx context.Context) (n int64, err error) {
-	if err := s.pool.QueryRow(ctx, "SELECT count(*) FROM ebb.dead_letters WHERE resolution = ''").Scan(&n); err != nil {
+	if err := s.pool.QueryRow(ctx, "SELECT count(*) FROM "+DeadLettersSQL+" WHERE resolution = ''").Scan(&n); err != nil {
 		return 0, fmt.Errorf("count dead letters: %w", err)
 	}
 	return n, nil

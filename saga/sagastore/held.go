@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga"
@@ -19,11 +20,17 @@ import (
 // an event, and every later one of its aggregate, is stored in ebb.held_events instead of being
 // applied. Because the hold is part of the record, reading the topic again after a restore repeats it.
 
-// Resolutions of a held event. It is empty until an operator decides.
+// Resolutions of a held event, which are those of any dead letter. It is empty until an operator decides.
 const (
-	heldReleased = "released"
-	heldSkipped  = "skipped"
+	heldReleased = "redriven"
+	heldSkipped  = "dismissed"
 )
+
+// HeldCause is how the reason of a held event begins in the list of dead letters.
+const HeldCause = "held by a recovery"
+
+// WaitingReason stands for the empty Reason of an event that needs no decision of its own.
+const WaitingReason = "waits behind the held events of its aggregate"
 
 // HeldID identifies a held event within its aggregate.
 type HeldID struct {
@@ -37,13 +44,35 @@ func heldIDOf(e *Event) HeldID { return HeldID{Event: e.ID, Digest: [32]byte(e.d
 // HeldEvent is an event that waits for an operator's decision.
 type HeldEvent struct {
 	HeldID
-	Aggregate         Key
-	PublishedID, Type string
+	// DeadLetter is the event's ID in the list of dead letters.
+	DeadLetter               int64
+	Aggregate                Key
+	Topic, PublishedID, Type string
+	// Version and OccurredAt are the values of the source's fields, or zero.
+	Version    int64
+	OccurredAt time.Time
 	// Reason is why a recovery held the event. It is empty if the event only waits behind such events.
 	Reason string
 	// Body is the event as JSON. It is nil if the event is encrypted or has not been decoded.
-	Body   []byte
-	HeldAt time.Time
+	Body []byte
+}
+
+// NeedDecision returns the events that a recovery has held, without those that only wait behind them.
+func NeedDecision(events []HeldEvent) []HeldEvent {
+	return slices.DeleteFunc(slices.Clone(events), func(e HeldEvent) bool { return e.Reason == "" })
+}
+
+// OrderKnown reports whether an aggregate's held events are known to be in the order of their commits. Only
+// versions show that. A time or a transaction ID does not: a transaction that begins first has the earlier
+// now() and may have the lower ID, but it can still commit last.
+func OrderKnown(events []HeldEvent) bool {
+	held := NeedDecision(events)
+	for i := 1; i < len(held); i++ {
+		if held[i-1].Version == 0 || held[i].Version <= held[i-1].Version {
+			return false
+		}
+	}
+	return true
 }
 
 // heldRow is a row of ebb.held_events.
@@ -64,23 +93,24 @@ type heldContent struct {
 }
 
 // heldOrder sorts the rows h of ebb.held_events in the order of their records.
-const heldOrder = `min(h.number) OVER (PARTITION BY h.aggregate_type, h.aggregate_id, h.topic_id, h.partition), h.record_offset, h.number`
+const heldOrder = `min(h.id) OVER (PARTITION BY h.aggregate_type, h.aggregate_id, h.topic_id, h.partition), h.record_offset, h.id`
 
 // readHeld returns the rows h that match a condition, in order and grouped by aggregate.
 func readHeld(ctx context.Context, db pgsession.Database, condition string, args ...any) ([]heldRow, error) {
 	// CollectRows returns the error
-	rows, _ := db.Query(ctx, `SELECT aggregate_type, aggregate_id, event_id, digest, published_id, type, reason, held_at, resolution,
-			content, encrypted, restores.*
+	rows, _ := db.Query(ctx, `SELECT id, aggregate_type, aggregate_id, event_id, digest, topic, published_id, type, version, occurred_at,
+			reason, resolution, content, encrypted, restores.*
 		FROM ebb.held_events h, LATERAL (SELECT min(lost_from), max(lost_until) FROM ebb.database_identities
 			WHERE lost_from IS NOT NULL AND finished_at >= h.held_at) AS restores
 		WHERE `+condition+` ORDER BY aggregate_type, aggregate_id, `+heldOrder, args...)
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (heldRow, error) {
 		var h heldRow
 		var digest []byte
-		var from, until pgtype.Timestamptz
-		err := row.Scan(&h.Aggregate.Type, &h.Aggregate.ID, (*[16]byte)(&h.Event), &digest, &h.PublishedID, &h.Type, &h.Reason, &h.HeldAt,
-			&h.resolution, &h.content, &h.encrypted, &from, &until)
+		var occurredAt, from, until pgtype.Timestamptz
+		err := row.Scan(&h.DeadLetter, &h.Aggregate.Type, &h.Aggregate.ID, (*[16]byte)(&h.Event), &digest, &h.Topic, &h.PublishedID, &h.Type,
+			&h.Version, &occurredAt, &h.Reason, &h.resolution, &h.content, &h.encrypted, &from, &until)
 		copy(h.Digest[:], digest)
+		h.OccurredAt = occurredAt.Time.UTC()
 		h.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
 		return h, err
 	})
@@ -110,10 +140,20 @@ func (s *Store) eventOf(h heldRow) (*Event, error) {
 	return e, nil
 }
 
-// HeldEvents returns the undecided events of a source, grouped by aggregate and in their most likely
-// order.
+// HeldEvents returns the undecided events of a source, grouped by aggregate and in the order of their records.
+// See [OrderKnown] for whether that order means anything.
 func (s *Store) HeldEvents(ctx context.Context, source string) ([]HeldEvent, error) {
-	rows, err := readHeld(ctx, s.pool, "aggregate_type = $1 AND resolution = ''", source)
+	return s.readUndecided(ctx, "aggregate_type = $1", source)
+}
+
+// HeldWith is like HeldEvents for the aggregates that have a held event among the dead letters.
+func (s *Store) HeldWith(ctx context.Context, deadLetters ...int64) ([]HeldEvent, error) {
+	return s.readUndecided(ctx, `(aggregate_type, aggregate_id) IN
+		(SELECT aggregate_type, aggregate_id FROM ebb.held_events WHERE id = ANY ($1) AND resolution = '')`, deadLetters)
+}
+
+func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([]HeldEvent, error) {
+	rows, err := readHeld(ctx, s.pool, condition+" AND resolution = ''", arg)
 	if err != nil {
 		return nil, err
 	}
@@ -172,13 +212,17 @@ func (u *unitOfWork) saveHeld(ctx context.Context, e *Event) error {
 	if err != nil {
 		return fmt.Errorf("encode held event: %w", err)
 	}
+	version := e.Version
+	if e.Unversioned {
+		version = 0
+	}
 	keys := u.store.cfg.Keyring
 	_, err = u.tx.Exec(ctx, `INSERT INTO ebb.held_events (aggregate_type, aggregate_id, event_id, digest, published_id, type, reason,
-			content, encrypted, customer, topic_id, partition, record_offset)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ON CONFLICT DO NOTHING`,
+			content, encrypted, customer, topic_id, partition, record_offset, topic, version, occurred_at)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, [16]byte(e.ID), e.digest(), sanitize(e.PublishedID), e.Type, sanitize(e.Origin.HoldReason),
 		encryptEvent(keys, plain, e.ID), !keys.IsZero(), u.store.factsOf(e.Aggregate.Type, e.Body).customer,
-		[16]byte(e.Origin.TopicID), e.Origin.Partition, e.Origin.Offset)
+		[16]byte(e.Origin.TopicID), e.Origin.Partition, e.Origin.Offset, e.Origin.Topic, version, zeronull.Timestamptz(e.OccurredAt))
 	if err != nil {
 		return fmt.Errorf("save held event: %w", err)
 	}

@@ -84,6 +84,28 @@ func TestHeld_SkippedEventNeverRuns(t *testing.T) {
 	require.Empty(t, h.heldTypes())
 }
 
+func TestHeld_OneOfSeveralIsSkippedAlone(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	canceled := h.holdReversedCancel().Release[0]
+	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Skip: []HeldID{canceled}}, by))
+	require.Equal(t, []string{"Placed", "Moved"}, h.heldTypes())
+}
+
+// Event 2 was streamed between two recoveries, so its place is known.
+func TestHeld_WaitingEventKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	first := h.publishHeld(1, "Moved")
+	h.publish(hotelEvent{id: 2, eventType: "Moved", booking: "bk"})
+	last := h.publishHeld(3, "Moved")
+	h.consume("crm")
+	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{first, last}}, by))
+	for id := 1; id <= 3; id++ {
+		require.Equal(t, eventID(id), h.do("crm", succeeded).Saga)
+	}
+}
+
 func TestHeld_ReleasedEventWaitsForALaggingConsumer(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)

@@ -155,7 +155,7 @@ func TestPriorRows_AreSentOnlyAsBackfill(t *testing.T) {
 	_, code = s.ebb.CLIWith([]string{"EBB_FAILPOINTS=republish.recorded=kill"}, "recover", "--source", "shop", "--backfill", "shop")
 	require.Equal(t, -1, code)
 	require.Contains(t, s.recover(exitHeld), "a later event of the aggregate has been processed") // finishes the backfill
-	s.recover(0, "--release", "shop")
+	s.decide(0, "retry", "old1", "old2")
 	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next", "old1", "old2", "last")
 }
 
@@ -167,7 +167,7 @@ func TestPriorRows_AreHeldIfTheirKeyWasOverwritten(t *testing.T) {
 	s.dropSlot()
 	s.write("lost")
 	require.Regexp(t, "HELD .* shop/erased .* may predate the source", s.recover(exitHeld))
-	s.recover(0, "--skip-held")
+	s.exits(0, "dlq", "dismiss", "--cause", "held by a recovery", "--reason", "sent before", "--yes")
 	s.requireCalls("live", "lost", "last")
 }
 
@@ -227,13 +227,14 @@ func TestRecoverSource_HoldsRowsOfUnknownOrder(t *testing.T) {
 	s.charge("b", "other")
 	s.awaitCharges(2)
 	require.Regexp(t, `HELD .* shop/a  Due  {"name":"e6"}  waits`, s.recover(exitHeld, "--dry-run"))
-	s.recover(0, "--release", "shop")
+	s.decide(0, "retry", "e1", "e2", "e3", "e4", "e5")
 	s.requireCalls("live", "other", "e1", "e2", "e3", "e4", "e5", "e6", "next")
 
 	s.dropSlot()
 	s.write("released", "skipped")
-	id := s.text("SELECT id::text FROM public.outbox WHERE body ->> 'name' = 'released'")
-	s.recover(0, "--release", "shop:"+id, "--skip-held")
+	s.recover(exitHeld)
+	s.decide(0, "dismiss", "skipped")
+	s.decide(0, "retry", "released")
 	s.requireCalls("live", "other", "e1", "e2", "e3", "e4", "e5", "e6", "next", "released", "last")
 	require.Contains(t, s.recover(0, "--dry-run", "--since", "1h"), "0 new events")
 }
@@ -338,7 +339,7 @@ func TestRecoverSource_RepublishesRowsOfWrongMapping(t *testing.T) {
 	hint := regexp.MustCompile("`ebb recover --source shop (--since \\S+)`").FindStringSubmatch(plan)
 	require.NotNil(t, hint, plan)
 	require.Regexp(t, "HELD .*shop/d.* a later event", s.recover(exitHeld, strings.Fields(hint[1])...))
-	s.recover(0, "--release", "shop")
+	s.exits(0, "dlq", "retry", "--cause", "held by a recovery", "--reason", "not sent yet", "--yes")
 	s.recover(0, strings.Fields(hint[1])...)
 	s.charge("b", "after-b")
 	s.charge("c", "after-c")

@@ -80,6 +80,10 @@ func (o *operator) fix(f finding) {
 		o.answerParkedSteps()
 		return
 	}
+	if f.Code == "events.held" {
+		o.releaseHeldEvents(f)
+		return
+	}
 	if f.concernsFiles() && len(o.corrections) > 0 {
 		o.record("the operator corrects the files")
 		for _, correct := range o.corrections {
@@ -193,8 +197,6 @@ func (o *operator) choose(last []string, r result) []string {
 		return nil
 	case with("connector") != nil: // the recovery needs that first
 		return with("connector")
-	case with("--release") != nil:
-		return o.orderHeldRows(with("--release"), r.output())
 	case with("--nothing-lost") != nil && o.destroyed&ownCommits == 0:
 		return with("--nothing-lost")
 	case with("--accept-loss") != nil:
@@ -239,18 +241,31 @@ func (o *operator) reconcile(report string) {
 	}
 }
 
-// orderHeldRows makes a --release command list the held rows in the order in which the service wrote them.
-func (o *operator) orderHeldRows(args []string, report string) []string {
-	var rows []string
-	for _, e := range o.hotel.events {
-		if strings.Contains(report, "booking:"+e.id) {
-			rows = append(rows, "booking:"+e.id)
+// releaseHeldEvents retries the held events of each aggregate in the order in which the service wrote them.
+func (o *operator) releaseHeldEvents(f finding) {
+	o.t.Helper()
+	type heldEvent struct {
+		ID      json.Number `json:"id"`
+		EventID string      `json:"eventId"`
+	}
+	for line := range strings.Lines(o.run(slices.Concat(f.Fix.Args, []string{"--limit", "1000", "--json"})...).stdout) {
+		var letter struct {
+			ID   json.Number                  `json:"id"`
+			Held struct{ Events []heldEvent } `json:"held"`
+		}
+		require.NoError(o.t, json.Unmarshal([]byte(line), &letter))
+		require.NoError(o.t, json.Unmarshal([]byte(o.run("dlq", "show", letter.ID.String(), "--json").stdout), &letter))
+		var ids []string
+		for _, e := range o.hotel.events {
+			if i := slices.IndexFunc(letter.Held.Events, func(h heldEvent) bool { return h.EventID == e.id }); i >= 0 {
+				ids = append(ids, letter.Held.Events[i].ID.String())
+			}
+		}
+		require.Len(o.t, ids, len(letter.Held.Events), "Ebb holds events that the service did not write")
+		if len(ids) > 0 { // otherwise it was released together with an earlier one
+			o.runAndRecord(o.complete(slices.Concat([]string{"dlq", "retry"}, ids, []string{"--reason", "TEXT"}))...)
 		}
 	}
-	require.NotEmpty(o.t, rows, "Ebb holds rows without listing them:\n%s", report)
-	args = slices.Clone(args)
-	args[slices.Index(args, "--release")+1] = strings.Join(rows, ",")
-	return args
 }
 
 // sagaView is a line of `ebb saga list --json`.

@@ -1,0 +1,87 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// HeldAggregate is what an operator needs to decide on the held events of an aggregate.
+type HeldAggregate struct {
+	// Events lists the events that need a decision. Their order means nothing unless OrderKnown is set.
+	Events     []HeldEvent `json:"events"`
+	OrderKnown bool        `json:"orderKnown"`
+	// Waiting counts the later events, which follow by themselves.
+	Waiting int `json:"waiting"`
+}
+
+// HeldEvent describes an event that a recovery has held.
+type HeldEvent struct {
+	DeadLetter int64 `json:"id"`
+	// EventID is the ID that the service gave the event.
+	EventID string `json:"eventId"`
+	Type    string `json:"eventType"`
+	// Cancels reports that the event is a cancel. It undoes only the events that are applied before it.
+	Cancels bool `json:"cancels"`
+	// Version and Time are the values of the source's fields. Time may be the start of the transaction.
+	Version int64     `json:"version,omitempty"`
+	Time    time.Time `json:"time,omitzero"`
+	// Excerpt is the start of the payload, without the values of redacted fields.
+	Excerpt string `json:"excerpt"`
+}
+
+// Advice returns how to release the events. If their order is unknown it has no command, which would be pasted
+// with a guessed order in it.
+func (a HeldAggregate) Advice() suggest.Fix {
+	if !a.OrderKnown {
+		return suggest.Fix{Note: "find out from the service in which order it committed these events, then pass all of their IDs to " +
+			"`ebb dlq retry` in that order; first dismiss any that must not be sent"}
+	}
+	ids := make([]int64, len(a.Events))
+	for i, e := range a.Events {
+		ids[i] = e.DeadLetter
+	}
+	return suggest.RetryDeadLetter(ids...).WithNote("after checking the destinations; first dismiss any event that must not be sent")
+}
+
+// ListHeld returns the suggested command for an operator who has yet to look at held events.
+func ListHeld() suggest.Command { return suggest.ListDeadLetters().WithCause(sagastore.HeldCause) }
+
+// addHeld sets Held and the value of a held event, unless it has been decided.
+func (l *FullDeadLetter) addHeld(ctx context.Context, store *sagastore.Store) error {
+	events, err := store.HeldWith(ctx, l.ID)
+	if err != nil {
+		return err
+	}
+	if len(events) == 0 {
+		return nil
+	}
+	for _, e := range events {
+		if e.DeadLetter == l.ID && e.Body != nil {
+			l.Value = e.Body
+			l.Size = len(e.Body)
+		}
+	}
+	set, err := store.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	excerpts, err := NewExcerpts(ctx, store)
+	if err != nil {
+		return err
+	}
+	held := sagastore.NeedDecision(events)
+	l.Held = &HeldAggregate{Events: []HeldEvent{}, OrderKnown: sagastore.OrderKnown(events), Waiting: len(events) - len(held)}
+	for _, e := range held {
+		l.Held.Events = append(l.Held.Events, HeldEvent{
+			DeadLetter: e.DeadLetter, EventID: cmp.Or(e.PublishedID, e.Event.String()), Type: e.Type,
+			Cancels: sagastore.EventKindOf(set.Get(l.HeldSource).Spec, e.Type) == saga.Canceling,
+			Version: e.Version, Time: e.OccurredAt, Excerpt: excerpts.Of(l.HeldSource, e.Body),
+		})
+	}
+	return nil
+}
