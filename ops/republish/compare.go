@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // comparisonTables creates the temporary tables of a comparison. An event is identified by its columns
@@ -32,6 +33,7 @@ CREATE TEMP TABLE sightings (
 	written_at timestamptz, -- the source's time field
 	place text, -- events, cancels or topic
 	unmapped boolean DEFAULT false, -- an open dead letter that does not match the mapping
+	held boolean DEFAULT false, -- a record with a hold reason, on which no operator has decided
 	partition int, record_offset bigint
 );
 -- The sightings of each event, merged.
@@ -40,7 +42,8 @@ CREATE TEMP TABLE events (
 	event uuid, aggregate_id text COLLATE "C", id text COLLATE "C", type text, digest bytea, at timestamptz,
 	in_topic boolean, unmapped boolean,
 	key bytea, -- in ebb.excluded_rows
-	expected boolean -- the table should have its row, unless that was pruned
+	expected boolean, -- the table should have its row, unless that was pruned
+	held boolean
 );
 CREATE TEMP TABLE table_rows (
 	n bigint, key bytea, location text, age int,
@@ -114,7 +117,8 @@ func (c *comparison) loadStored(ctx context.Context) error {
 
 func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Mapping) error {
 	topic := c.outbox.Spec.Topic(cfg.Namespace)
-	w := c.db.writer("sightings", "event", "aggregate_id", "id", "type", "digest", "at", "written_at", "place", "partition", "record_offset")
+	w := c.db.writer("sightings", "event", "aggregate_id", "id", "type", "digest", "at", "written_at", "place", "partition", "record_offset",
+		"held")
 	add := func(r *kgo.Record) error {
 		e, err := audit.EventOf(ctx, mapping, r)
 		if errors.Is(err, inbox.ErrNoEvent) {
@@ -124,7 +128,7 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 			return err
 		}
 		return w.add(ctx, [16]byte(e.Event), storable(e.AggregateID), storable(e.ID), storable(e.Type), digestOf(e), r.Timestamp,
-			zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset)
+			zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset, topicread.Header(r, schemas.HeaderHoldReason) != nil)
 	}
 	if err := readTopics(ctx, cfg, time.Time{}, []string{topic}, add); err != nil {
 		return err
@@ -141,6 +145,11 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 		GROUP BY 1, 2 HAVING bool_and(resolution = ''))`, topic)
 	if err != nil {
 		return fmt.Errorf("read dead letters: %w", err)
+	}
+	_, err = c.db.Exec(ctx, `UPDATE pg_temp.sightings SET held = false WHERE held AND (event, aggregate_id) IN (
+		SELECT event_id, aggregate_id FROM ebb.held_events WHERE aggregate_type = $1 AND resolution <> '')`, c.outbox.Spec.Aggregate)
+	if err != nil {
+		return fmt.Errorf("read held events: %w", err)
 	}
 	return nil
 }
@@ -254,12 +263,13 @@ WHERE s.aggregate_id = '' AND s.id <> '' AND r.event = s.event`
 const mergeSightingsSQL = `INSERT INTO pg_temp.events
 SELECT row_number() OVER (ORDER BY at, CASE WHEN $1 THEN length(id) END, CASE WHEN $1 THEN id END, written_at NULLS FIRST),
 	event, aggregate_id, id, type, digest, at, in_topic, unmapped, e.key,
-	x.key IS NULL AND at >= $2 AND NOT cancel_only AND (id, aggregate_id) <> ('', '')
+	x.key IS NULL AND at >= $2 AND NOT cancel_only AND (id, aggregate_id) <> ('', ''), held
 FROM (
 	SELECT *, uuid_send(event) || coalesce(digest, '') || convert_to(aggregate_id, 'UTF8') AS key FROM (
 		SELECT event, aggregate_id, max(id) AS id, max(type) AS type, decode(min(hash), 'hex') AS digest,
 			coalesce(min(at) FILTER (WHERE place <> 'topic'), min(at)) AS at, max(written_at) AS written_at,
-			bool_or(place = 'topic') AS in_topic, bool_and(unmapped) AS unmapped, bool_and(place = 'cancels') AS cancel_only
+			bool_or(place = 'topic') AS in_topic, bool_and(unmapped) AS unmapped, bool_and(place = 'cancels') AS cancel_only,
+			bool_or(held) AS held
 		FROM (
 			SELECT *, coalesce(encode(digest, 'hex'), min(encode(digest, 'hex')) OVER (PARTITION BY event, aggregate_id)) AS hash
 			FROM pg_temp.sightings

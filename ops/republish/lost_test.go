@@ -269,3 +269,35 @@ func TestSource_CannotRepairGapFromBeforeItsStart(t *testing.T) {
 	require.True(t, s.Report.repairs(later))
 	require.True(t, s.Report.repairs(unrecorded))
 }
+
+// Rows 1 and 2 have the times of their transactions' starts, so row 2 may have been committed first.
+func TestPlanner_HoldsRowThatMayPrecedeARecord(t *testing.T) {
+	t.Parallel()
+	dsn := testkit.DB(t, sagastore.Migrate)
+	for name, c := range map[string]struct {
+		gap    cdc.Cause
+		record string // how the record of row 1 differs from an ordinary one
+		held   int
+	}{
+		"the stream stopped after row 1":   {gap: cdc.SlotLost, record: "at = to_timestamp(3)"},
+		"a killed run has held row 1":      {gap: cdc.SlotLost, record: "held = true", held: 1},
+		"row 1 was streamed before row 2":  {gap: cdc.Unpublished, record: "at = to_timestamp(1)"},
+		"row 1 was streamed after the gap": {gap: cdc.Unpublished, record: "at = to_timestamp(3)", held: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, dsn, "uuid")
+			f.outbox.Clocked = nil
+			f.outbox.Gaps = cdc.Gaps{{Cause: c.gap}}
+			f.addEvent(1)
+			f.exec("UPDATE sightings SET " + c.record)
+			f.addRow(1, "Placed", "payload")
+			f.addRow(2, "Placed", "payload")
+			require.NoError(t, f.match(t.Context()))
+			plan := newPlan(f.outbox, time.Time{})
+			p := planner{Plan: &plan, usedTypes: []string{"Placed"}, ebb: f.db.Conn}
+			require.NoError(t, p.run(t.Context(), f.comparison))
+			require.Equal(t, c.held, plan.HeldCount)
+			require.Equal(t, 1-c.held, plan.New)
+		})
+	}
+}

@@ -243,6 +243,8 @@ func TestRecoverSource_SendsGapOfRecreatedOutbox(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, randomID, "old")
 	s.requireCalls("live")
+	// No column orders the rows, so the missed one would be held if the gap could have begun before the last event.
+	s.awaitRows(1, "ebb.streams WHERE source = 'shop' AND streamed_until > (SELECT max(created_at) FROM ebb.events)")
 	s.sql(`CREATE TABLE public.copy (LIKE public.outbox INCLUDING ALL); INSERT INTO public.copy SELECT * FROM public.outbox;
 		DROP TABLE public.outbox; ALTER TABLE public.copy RENAME TO outbox`)
 	s.write("gap")
