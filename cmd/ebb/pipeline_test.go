@@ -1,23 +1,18 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,7 +21,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
@@ -34,10 +28,11 @@ import (
 
 var update = flag.Bool("update", false, "write golden files")
 
-// pipeline is a running `ebb up`. Its methods run commands that locate it by its data directory.
+// pipeline is an `ebb up` in a child process. It and the commands that read its run file set
+// environment variables, so they cannot share the test's process.
 type pipeline struct {
 	t     *testing.T
-	data  string
+	child *harness.Ebb
 	slot  string
 	run   runfile.File
 	store *sagastore.Store
@@ -45,85 +40,36 @@ type pipeline struct {
 
 func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline {
 	t.Helper()
-	p := &pipeline{t: t, data: t.TempDir(), slot: testkit.Name(t, "slot")}
-	dsn := testkit.DB(t, sagastore.Migrate)
-	p.run = startUp(t, p.data, append([]string{
-		"--quiet", "--simulator-http", "127.0.0.1:0", "--destinations", destinations, "--postgres", dsn, "--slot", p.slot, "--log-level", "warn",
-	}, flags...)...).run
+	p := newPipeline(t, harness.Options{BuiltinSim: true, Destinations: destinations, Args: flags})
+	p.start()
 	var err error
-	p.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: dial.NoEncoder{}})
+	p.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(p.child.DB()), Encoder: dial.NoEncoder{}})
 	require.NoError(t, err)
 	return p
 }
 
-// child returns a command that runs the binary. `ebb up` and the commands that read its run file set
-// environment variables, so they cannot share the test's process.
-func child(ctx context.Context, t *testing.T, args ...string) *exec.Cmd {
+func newPipeline(t *testing.T, o harness.Options) *pipeline {
 	t.Helper()
-	return exec.CommandContext(ctx, harness.Build(t), args...)
+	child := harness.New(t, o)
+	return &pipeline{t: t, child: child, slot: child.Slot()}
 }
 
-// runChild runs cmd and returns its exit status and output.
-func runChild(t *testing.T, cmd *exec.Cmd) (status int, stdout, stderr string) {
-	t.Helper()
-	var out, errs bytes.Buffer
-	cmd.Stdout = &out
-	cmd.Stderr = &errs
-	err := cmd.Run()
-	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
-		require.NoError(t, err)
-	}
-	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
-}
-
-// instance is `ebb up` in a child process.
-type instance struct {
-	run runfile.File
-	log testkit.Log
-}
-
-// startUp starts `ebb up` with a database for the sample, and waits until it is ready.
-func startUp(t *testing.T, data string, flags ...string) *instance {
-	t.Helper()
-	up := &instance{}
-	sampleDSN := testkit.DB(t, postgres.Migrate) // created first so that it outlives the cleanup below
-	ctx, stop := context.WithCancel(context.Background())
-	cmd := child(ctx, t, append([]string{"up", "--data", data, "--http", "127.0.0.1:0"}, flags...)...)
-	cmd.Env = append(os.Environ(), "SAMPLE_DSN="+sampleDSN)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.Stderr = &up.log
-	require.NoError(t, cmd.Start())
-	ended := make(chan int, 1)
-	go func() {
-		_ = cmd.Wait() // the exit status tells the result
-		ended <- cmd.ProcessState.ExitCode()
-	}()
-	t.Cleanup(func() {
-		stop()
-		require.Equal(t, exitOK, testkit.Receive(t, ended, "ebb up to exit"), up.log.String())
-		http.DefaultTransport.(*http.Transport).CloseIdleConnections()
+// start starts the pipeline, which must shut down cleanly when the test finishes.
+func (p *pipeline) start() {
+	p.t.Helper()
+	p.child.Restart()
+	p.run, _ = p.child.Addresses()
+	p.t.Cleanup(func() {
+		require.Equal(p.t, exitOK, p.child.Stop())
+		http.DefaultClient.CloseIdleConnections()
 	})
-	testkit.Eventually(t, func() (bool, string) {
-		require.Empty(t, ended, "ebb up exited: %s", up.log.String())
-		r, err := runfile.Read(runfile.Path(data))
-		if err != nil {
-			return false, err.Error()
-		}
-		up.run = r
-		resp, err := http.Get(r.HTTP + "/readyz")
-		if err != nil {
-			return false, err.Error()
-		}
-		defer resp.Body.Close()
-		return resp.StatusCode == http.StatusOK, resp.Status
-	})
-	return up
 }
 
 // ebb runs a command against the pipeline.
 func (p *pipeline) ebb(args ...string) (status int, stdout, stderr string) {
 	p.t.Helper()
-	return runChild(p.t, child(testkit.Context(p.t), p.t, append(args, "--data", p.data)...))
+	r := p.child.Exec(args...)
+	return r.Code, r.Stdout, r.Stderr
 }
 
 // mustRun runs a command that must succeed and returns its output.

@@ -4,13 +4,13 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -84,11 +84,6 @@ func TestApply_RefusesUnrecoveredDatabase(t *testing.T) {
 	_, stderr := requireExit(t, exitRejected, apply...)
 	require.Contains(t, stderr, "ebb recover")
 
-	var log testkit.Log
-	watcher := child(t.Context(), t, append(apply, "--watch")...)
-	watcher.Stderr = &log
-	require.NoError(t, watcher.Start())
-	t.Cleanup(func() { _ = watcher.Wait() })
-	testkit.Eventually(t, func() (bool, string) { return strings.Contains(log.String(), "ebb recover"), log.String() })
+	harness.NewInstallation(t).StartCommand(append(apply, "--watch")...).WaitLine("ebb recover")
 	require.False(t, queryBool(t, testkit.Pool(t, r.args[1]), "SELECT EXISTS (SELECT FROM ebb.destinations)"))
 }

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"errors"
-	"os"
-	"os/exec"
 	"slices"
 	"testing"
 
@@ -61,13 +58,8 @@ func (r *recoveryFixture) recover(args ...string) (status int, stdout, stderr st
 // crashAt runs `ebb recover` in a child process that kills itself at the given failpoint.
 func (r *recoveryFixture) crashAt(point string) {
 	r.t.Helper()
-	binary := harness.Build(r.t) // build before the command's timeout starts
-	cmd := exec.CommandContext(testkit.Context(r.t), binary,
-		append([]string{"recover", "--connect", r.connect.URL, "--reason", "restored"}, r.args...)...)
-	cmd.Env = append(os.Environ(), "EBB_FAILPOINTS="+point+"=kill")
-	out, err := cmd.CombinedOutput()
-	var exit *exec.ExitError
-	require.True(r.t, errors.As(err, &exit) && exit.ExitCode() == -1, "%s: %s", point, out)
+	args := append([]string{"recover", "--connect", r.connect.URL, "--reason", "restored"}, r.args...)
+	harness.NewInstallation(r.t, "EBB_FAILPOINTS="+point+"=kill").StartCommand(args...).AwaitKilled(point)
 }
 
 func (r *recoveryFixture) state() connector.State {

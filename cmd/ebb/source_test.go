@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -18,9 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/project"
-	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -140,28 +139,6 @@ type projectTest struct {
 	dsn     string // of the service
 }
 
-func (p *projectTest) up() {
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan int, 1)
-	var log strings.Builder
-	go func() {
-		ended <- run(ctx, []string{"up", "--data", p.data, "--http", "127.0.0.1:0", "--slot", p.slot, "--log-level", "error",
-			"--sources", p.dir + "/sources", "--destinations", p.dir + "/consumers"}, &log, &log)
-	}()
-	p.t.Cleanup(func() {
-		stop()
-		require.Equal(p.t, exitOK, testkit.Receive(p.t, ended, "ebb up to exit"), log.String())
-		http.DefaultTransport.(*http.Transport).CloseIdleConnections()
-	})
-	testkit.Eventually(p.t, func() (_ bool, state string) {
-		var err error
-		p.run, err = runfile.Read(runfile.Path(p.data))
-		return err == nil || len(ended) > 0, "no run file"
-	})
-	require.Empty(p.t, ended)
-	p.db = testkit.Pool(p.t, p.run.DSN)
-}
-
 func (p *projectTest) awaitSaga(aggregate, id, state string) {
 	p.t.Helper()
 	testkit.Eventually(p.t, func() (bool, string) {
@@ -178,7 +155,10 @@ func (p *projectTest) awaitStatus(want string) {
 func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	p := &projectTest{pipeline: &pipeline{t: t, data: testkit.ServerDir(t), slot: testkit.Name(t, "s")}, dir: t.TempDir(), dsn: testkit.DB(t)}
+	dir := t.TempDir()
+	p := &projectTest{dir: dir, dsn: testkit.DB(t), pipeline: newPipeline(t, harness.Options{
+		Embedded: true, Slot: testkit.Name(t, "s"), Destinations: dir + "/consumers", Args: []string{"--sources", dir + "/sources"},
+	})}
 	p.service = testkit.Pool(t, p.dsn)
 	execSQL(t, p.service, `CREATE TABLE outbox (id bigserial, aggregate_type text, aggregate_id text, event_type text, event_data jsonb);
 		INSERT INTO outbox VALUES (DEFAULT, 'booking', 'old', 'placed', '{}')`)
@@ -188,7 +168,8 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 		"--sources", p.dir + "/sources", "--destinations", p.dir + "/consumers"}
 	require.Contains(t, p.mustRun(add...), "`ebb up` or `ebb apply`")
 	p.requireExit(exitUsage, add...)
-	p.up()
+	p.start()
+	p.db = p.child.DB()
 
 	execSQL(t, p.db, "INSERT INTO public.example_outbox VALUES (DEFAULT, '1', 'example.created', '{}')")
 	execSQL(t, p.service, "INSERT INTO outbox VALUES (DEFAULT, 'booking', 'new', 'placed', '{}')")

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,6 +14,8 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -104,15 +105,13 @@ func TestUp_DemoCreatesNewOrders(t *testing.T) {
 		"up", "--demo", "2", "--exit", "--quiet", "--data", dir, "--http", "127.0.0.1:0", "--simulator-http", "127.0.0.1:0",
 		"--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot"),
 	}
-	sampleDSN := testkit.DB(t)
+	installation := harness.NewInstallation(t, "SAMPLE_DSN="+testkit.DB(t))
 	for _, orders := range []string{"1 +COMPLETED .*\n2 +COMPLETED .*", "3 +COMPLETED .*\n4 +COMPLETED .*"} {
-		cmd := child(testkit.Context(t), t, args...)
-		cmd.Env = append(os.Environ(), "SAMPLE_DSN="+sampleDSN)
-		status, stdout, stderr := runChild(t, cmd)
-		require.Equal(t, exitOK, status, stderr)
+		r := installation.Exec(args...)
+		require.Equal(t, exitOK, r.Code, r.Stderr)
 		require.Regexp(t, "^Logs: "+regexp.QuoteMeta(filepath.Join(dir, "ebb.log"))+"\n\nORDER .*\n"+orders+
-			"\n\n2 orders: 2 completed, 0 compensated, 0 parked; ledger consistent\n$", stdout)
-		require.Equal(t, "stopped: 0 sagas open, 0 parked\n", stderr)
+			"\n\n2 orders: 2 completed, 0 compensated, 0 parked; ledger consistent\n$", r.Stdout)
+		require.Equal(t, "stopped: 0 sagas open, 0 parked\n", r.Stderr)
 	}
 	log, err := os.ReadFile(filepath.Join(dir, "ebb.log"))
 	require.NoError(t, err)
@@ -122,12 +121,14 @@ func TestUp_DemoCreatesNewOrders(t *testing.T) {
 func TestUp_StatusAgreesWithReadyMessage(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	dir := t.TempDir()
-	log := &startUp(t, dir, "--simulator-http", "127.0.0.1:0", "--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot")).log
-	testkit.Eventually(t, func() (bool, string) { return strings.Contains(log.String(), "msg=ready"), log.String() })
-	_, stdout, stderr := runChild(t, child(testkit.Context(t), t, "status", "--data", dir))
-	require.Contains(t, stdout, "1 service ready", stderr)
-	require.NotContains(t, log.String(), "failed to read destination files", "the built-in files need no directory")
+	installation := harness.NewInstallation(t, "EBB_DATA="+t.TempDir(), "SAMPLE_DSN="+testkit.DB(t, postgres.Migrate))
+	up := installation.StartCommand("up", "--http", "127.0.0.1:0", "--simulator-http", "127.0.0.1:0",
+		"--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot"))
+	up.WaitLine("msg=ready")
+	status := installation.Exec("status")
+	require.Contains(t, status.Stdout, "1 service ready", status.Stderr)
+	require.NotContains(t, up.Output(), "failed to read destination files", "the built-in files need no directory")
+	require.Equal(t, exitOK, up.Stop())
 }
 
 func TestSampleDatabase_IsUniquePerInstallation(t *testing.T) {

@@ -80,7 +80,7 @@ func startHotelWith(t *testing.T, typePath string) hotel {
 	h.write(destinations, "payment.yaml", paymentFile)
 	h.Ebb = harness.Start(t, harness.Options{
 		Sim: h.sim, DSN: dsn, Destinations: destinations, Env: []string{"EBB_BY=operator-1"},
-		Args: []string{"--sources", h.sources, "--slot", testkit.Name(t, "slot")},
+		Slot: testkit.Name(t, "slot"), Args: []string{"--sources", h.sources},
 	})
 	return h
 }

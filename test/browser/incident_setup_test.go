@@ -140,7 +140,7 @@ func startIncident(t *testing.T) *incident {
 	}
 	s.Ebb = harness.Start(t, harness.Options{
 		DSN: dsn, Destinations: destinations, Env: []string{"EBB_BY=operator-1", "API=" + api.URL},
-		Args: []string{"--sources", s.sources, "--slot", testkit.Name(t, "slot")},
+		Slot: testkit.Name(t, "slot"), Args: []string{"--sources", s.sources},
 	})
 	s.blockOrders()
 	s.delayOrders()

@@ -36,6 +36,7 @@ func (b *tab) inView(selector string) int {
 func problemRow(text string) string { return fmt.Sprintf(`.problem:has(th[title*=%q])`, text) }
 
 func TestIncident_IsUnderstoodAtAGlance(t *testing.T) {
+	t.Parallel()
 	s := startIncident(t)
 	b := openTab(t, s.API())
 	b.open("/")

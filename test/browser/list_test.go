@@ -14,6 +14,7 @@ import (
 func (b *tab) script(text string) { b.t.Helper(); run(b, chromedp.Evaluate[chromedp.Void](text)) }
 
 func TestConsole_FollowsCountToListAndAudit(t *testing.T) {
+	t.Parallel()
 	s := startHotel(t)
 	b := openTab(t, s.API())
 	ids := s.refundsRejected("ann", "bob")
@@ -66,6 +67,7 @@ func checkSelection(b *tab, s hotel) {
 }
 
 func TestLive_KeepsSelectionAndFocusWithoutID(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/")

@@ -18,6 +18,7 @@ import (
 )
 
 func TestLive_ShowsFailureAndAge(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	b.expect(http.StatusServiceUnavailable)
@@ -45,6 +46,7 @@ func TestLive_ShowsFailureAndAge(t *testing.T) {
 
 // Browsers open at most six HTTP/1.1 connections to a host.
 func TestLive_UpdatesMoreThanSixTabs(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	first := openTab(t, s.API())
 	first.open("/aggregates")
@@ -64,6 +66,7 @@ func TestLive_UpdatesMoreThanSixTabs(t *testing.T) {
 }
 
 func TestLive_StopsForRemovedUser(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.yaml")
 	const token = "0f6c1d7be2a94c58b3d1e07a6f4c9b25"
 	allow := func(name string) {
@@ -92,6 +95,7 @@ func TestLive_StopsForRemovedUser(t *testing.T) {
 
 // An untouched checkbox is not user input, although its value differs from its default value.
 func TestLive_UpdatesPageWithUntouchedCheckbox(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	out, code := s.CLI("destination", "pause", "shipping", "--reason", "maintenance")

@@ -20,6 +20,7 @@ func (s stack) effects(order, destination string, direction simulator.Direction)
 }
 
 func TestConsole_BulkTasks(t *testing.T) {
+	t.Parallel()
 	s := startHotel(t)
 	b := openTab(t, s.API())
 	ids := s.refundsRejected("ann", "bob", "cho")
@@ -92,6 +93,7 @@ func TestConsole_BulkTasks(t *testing.T) {
 
 // The source file has the wrong path for the event type, and is then corrected.
 func TestDeadLetters_RedriveAfterFixingSource(t *testing.T) {
+	t.Parallel()
 	s := startHotelWith(t, "$.kind")
 	id := s.publish("placed", "ann")
 	b := openTab(t, harness.StartService(t, s.Ebb, "console").API())
@@ -123,6 +125,7 @@ func TestDeadLetters_RedriveAfterFixingSource(t *testing.T) {
 }
 
 func TestPlan_ShowsOnlyApplicableFields(t *testing.T) {
+	t.Parallel()
 	b := openTab(t, startHotel(t).API())
 	b.open("/operations/new")
 	b.checkPage("plan-new")
@@ -134,6 +137,7 @@ func TestPlan_ShowsOnlyApplicableFields(t *testing.T) {
 }
 
 func TestPlan_EditingFiltersDisablesStart(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	b.create("customer-1", "10")
@@ -148,6 +152,7 @@ func TestPlan_EditingFiltersDisablesStart(t *testing.T) {
 }
 
 func TestPlan_SkippedRefundsLeaveAnEffect(t *testing.T) {
+	t.Parallel()
 	s := startHotel(t)
 	b := openTab(t, s.API())
 	ids := s.refundsRejected("ann", "bob")

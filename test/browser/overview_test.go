@@ -43,6 +43,7 @@ func (s stack) history(t *testing.T, n int) (rejected []string) {
 }
 
 func TestOverview_ChartsGraphAndCalls(t *testing.T) {
+	t.Parallel()
 	dir := harness.ShippedDestinations(t)
 	harness.RemoveLookup(t, dir, simulator.Billing)
 	s := startWith(t, dir)

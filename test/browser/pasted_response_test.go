@@ -15,6 +15,7 @@ import (
 )
 
 func TestConsole_ChecksPastedResponse(t *testing.T) {
+	t.Parallel()
 	file := strings.NewReplacer("aggregate: booking\n", "", "after: room\n", "", "on: placed", "on: OrderCreated",
 		"event.price", "event.totalAmount", "idempotent: true", "idempotent: false").Replace(paymentFile)
 	s := startWith(t, harness.WriteDestinations(t, map[string]string{"payment": file}))

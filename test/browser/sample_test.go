@@ -62,6 +62,7 @@ func (s stack) followToConsole(b *tab, id string) {
 }
 
 func TestOrder_CreateAndCancel(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/sample/")
@@ -117,6 +118,7 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 }
 
 func TestOrder_ShowsRejectingDestination(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	id := b.create("customer-2-reject-billing", "10")
@@ -129,6 +131,7 @@ func TestOrder_ShowsRejectingDestination(t *testing.T) {
 }
 
 func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
@@ -170,6 +173,7 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 }
 
 func TestOrderForm_ShowsValidationErrors(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/sample/orders/new")
@@ -187,6 +191,7 @@ func TestOrderForm_ShowsValidationErrors(t *testing.T) {
 }
 
 func TestPages_WorkWithoutJavaScript(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	b.disableScripts()
@@ -200,6 +205,7 @@ func TestPages_WorkWithoutJavaScript(t *testing.T) {
 }
 
 func TestPages_KeyboardNavigation(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/sample/")
@@ -228,6 +234,7 @@ func TestPages_KeyboardNavigation(t *testing.T) {
 }
 
 func TestLive_UpdatesListAndKeepsFocus(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	orders := s.Orders()
 	first := orders.Create("first", harness.Order{})
@@ -249,6 +256,7 @@ func TestLive_UpdatesListAndKeepsFocus(t *testing.T) {
 }
 
 func TestOrderPage_KeepsTypedReasonDuringUpdate(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
@@ -261,6 +269,7 @@ func TestOrderPage_KeepsTypedReasonDuringUpdate(t *testing.T) {
 }
 
 func TestLive_DetectsUnresponsiveService(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	for name, path := range map[string]string{"sample-stale": "/sample/", "stale": "/aggregates"} {
@@ -275,6 +284,7 @@ func TestLive_DetectsUnresponsiveService(t *testing.T) {
 }
 
 func TestOrder_ShipAndDeliver(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	b := openTab(t, s.API())
 	id := b.create("customer-4", "10")
@@ -286,7 +296,8 @@ func TestOrder_ShipAndDeliver(t *testing.T) {
 }
 
 func TestSimulator_SetRateAndReadLedger(t *testing.T) {
-	ebb := harness.Start(t, harness.Options{Args: []string{"--no-simulator=false", "--simulator-http", "127.0.0.1:0", "--quiet"}})
+	t.Parallel()
+	ebb := harness.Start(t, harness.Options{BuiltinSim: true})
 	b := openTab(t, ebb.API())
 	b.open("/sample/")
 	b.click(`nav a[href="/sample/simulator"]`)

@@ -82,6 +82,7 @@ func (s stack) book(t *testing.T, id, guest string) {
 }
 
 func TestAggregates_ListAndCancel(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	s.addBookings(t)
 	s.Orders().AwaitOrder(s.Orders().Create("one", harness.Order{}), "CONFIRMED")

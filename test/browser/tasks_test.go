@@ -52,6 +52,7 @@ func (s stack) undos(id string) (names []string) {
 }
 
 func TestConsole_OnCallTasks(t *testing.T) {
+	t.Parallel()
 	s := startHotel(t)
 	b := openTab(t, s.API())
 	ids := s.refundsRejected("ann", "bob")

@@ -67,6 +67,7 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	dir := harness.WriteDestinations(t, map[string]string{
 		"orders": harness.SampleSourceFile(t), "booking": bookingSource, "checkout": checkoutSource,
 	})
+	env = append(env, harness.DefaultPools)
 	p := startPipeline(t, s, b, harness.Options{
 		Embedded: true, Destinations: destinations(t), Env: append(env, b.env()...), Args: []string{"--sources", dir},
 	})

@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 	tcexec "github.com/testcontainers/testcontainers-go/exec"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // Benchmark parameters.
@@ -141,16 +143,16 @@ func containerCPU(t *testing.T) time.Duration {
 
 type relayContender struct {
 	b       *fixture
-	process *relayProcess
+	process *harness.Process
 }
 
 func (*relayContender) name() string         { return "relay" }
 func (r *relayContender) start(t *testing.T) { t.Helper(); r.process = startRelay(t, r.b.spec, "") }
 func (*relayContender) first(*testing.T)     {}
 func (*relayContender) last(*testing.T)      {}
-func (r *relayContender) stop(t *testing.T)  { t.Helper(); r.process.stop(t) }
+func (r *relayContender) stop(t *testing.T)  { t.Helper(); stopRelay(t, r.process) }
 func (r *relayContender) cpu() time.Duration {
-	state := r.process.cmd.ProcessState
+	state := r.process.State()
 	return state.UserTime() + state.SystemTime()
 }
 

@@ -22,13 +22,11 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/harness"
 )
 
-// Containers and temporary directory shared by all tests.
-var (
-	containers *stack
-	dir        string
-)
+// containers is shared by all tests.
+var containers *stack
 
 func TestMain(m *testing.M) {
 	runRelay()
@@ -37,13 +35,8 @@ func TestMain(m *testing.M) {
 
 func run(m *testing.M) int {
 	ctx := context.Background()
+	defer harness.Clean()
 	var err error
-	dir, err = os.MkdirTemp("", "ebb-contract-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "contract:", err)
-		return 1
-	}
-	defer func() { _ = os.RemoveAll(dir) }()
 	containers, err = startStack(ctx)
 	if err == nil {
 		err = migrate(ctx, containers)
@@ -287,11 +280,11 @@ func (b *fixture) debezium(t *testing.T) Stream {
 func (b *fixture) relay(t *testing.T) Stream {
 	t.Helper()
 	if b.crash {
-		startRelay(t, b.spec, fmt.Sprintf("relay.acked=kill@%d", len(b.want)/2)).killed(t)
+		startRelay(t, b.spec, fmt.Sprintf("relay.acked=kill@%d", len(b.want)/2)).AwaitKilled("relay.acked")
 	}
 	p := startRelay(t, b.spec, "")
-	b.reader.await(t, b.want, func(context.Context) string { return "the relay has not caught up:\n" + p.out.String() })
-	p.stop(t)
+	b.reader.await(t, b.want, func(context.Context) string { return "the relay has not caught up:\n" + p.Output() })
+	stopRelay(t, p)
 	return Stream{"relay", b.reader.rest(t)}
 }
 

@@ -29,15 +29,12 @@ func TestFailover_DebeziumResumes(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the worker must share the host's network")
 	}
-	path, err := program()
-	require.NoError(t, err)
-	t.Setenv(harness.BinaryVariable, path)
 	own := testkit.StartCluster(t, testkit.Databases{"ebb": nil})
 	source := testkit.StartCluster(t, testkit.Databases{"orders": nil})
 	registry, err := containers.registry.PortEndpoint(t.Context(), "8080/tcp", "http")
 	require.NoError(t, err)
 	connectURL := startHostWorker(t, own.DSN("ebb"), source.DSN("orders"))
-	i := &installation{Installation: harness.NewInstallation(t,
+	i := &installation{Sample: harness.InstallSample(t,
 		"EBB_NAMESPACE="+failoverNamespace, "EBB_DSN="+own.DSN("ebb"), "SAMPLE_DSN="+source.DSN("orders"), "EBB_FAILOVER=lossless",
 		"EBB_BROKERS="+containers.brokers, "EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7", "EBB_CONNECT_URL="+connectURL)}
 	i.orders = i.Start("monitor")

@@ -27,9 +27,6 @@ import (
 // TestG12_RecoveryLeavesOtherNamespaceUntouched restores one of two installations that share Kafka,
 // Kafka Connect, the registry and the PostgreSQL server.
 func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
-	path, err := program()
-	require.NoError(t, err)
-	t.Setenv(harness.BinaryVariable, path)
 	restored := install(t, namespaces[0])
 	other := install(t, namespaces[1])
 	restored.start()
@@ -73,7 +70,7 @@ const exitRejected = 5
 
 // installation is a namespace whose databases are named after it and are streamed by Debezium.
 type installation struct {
-	*harness.Installation
+	*harness.Sample
 	namespace      string
 	dsn, sampleDSN string
 	connectURL     string
@@ -105,7 +102,7 @@ func install(t *testing.T, namespace string) *installation {
 	i.sampleDSN = dsns[1]
 	i.connect, err = connector.NewClient(connectURL, http.DefaultClient)
 	require.NoError(t, err)
-	i.Installation = harness.NewInstallation(t, "EBB_NAMESPACE="+namespace, "EBB_DSN="+i.dsn, "SAMPLE_DSN="+i.sampleDSN,
+	i.Sample = harness.InstallSample(t, "EBB_NAMESPACE="+namespace, "EBB_DSN="+i.dsn, "SAMPLE_DSN="+i.sampleDSN,
 		"EBB_BROKERS="+containers.brokers, "EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7")
 	i.createConnectors(t)
 	return i

@@ -8,10 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -46,11 +42,12 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 
 	b.otherServer(t)
 	resetTopics(t)
-	startEbb(t, "", "admin", "migrate", "--dsn=").wait(t)
+	ebb := attach(t)
+	ebb.Run(0, "admin", "migrate", "--dsn=")
 	recovery := []string{"recover", "--reason", "restored", "--in-flight", "1ms", "--name", "restored", "--slot", "restored"}
-	startEbb(t, "recover.groups=kill", recovery...).killed(t)
+	ebb.With("EBB_FAILPOINTS=recover.groups=kill").StartCommand(recovery...).AwaitKilled("recover.groups")
 	b.write(t, 10)
-	startEbb(t, "", recovery...).wait(t)
+	ebb.Run(0, recovery...)
 	b.write(t, 10)
 	require.NoError(t, client.Resume(ctx, "restored"))
 	b.write(t, 10)
@@ -119,35 +116,17 @@ func (b *fixture) offsetsAhead(t *testing.T) {
 	require.Equal(t, http.StatusOK, changed.StatusCode)
 }
 
-// program builds ebb on first use, in the directory created by run, and returns its path.
-var program = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv(harness.BinaryVariable); path != "" {
-		return path, nil
-	}
-	path := filepath.Join(dir, "ebb")
-	build := exec.Command("go", "build", "-o", path, "./cmd/ebb")
-	build.Dir = "../.."
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build ./cmd/ebb: %w\n%s", err, out)
-	}
-	return path, nil
-})
-
-// startEbb starts an ebb command against the containers with the given failpoint.
-func startEbb(t *testing.T, failpoint string, args ...string) *relayProcess {
+// attach returns an installation that uses the containers.
+func attach(t *testing.T) *harness.Installation {
 	t.Helper()
-	path, err := program()
-	require.NoError(t, err)
 	dsn, err := containers.dsn(t.Context(), admin)
 	require.NoError(t, err)
 	connect, err := containers.connect.PortEndpoint(t.Context(), "8083/tcp", "http")
 	require.NoError(t, err)
 	registry, err := containers.registry.PortEndpoint(t.Context(), "8080/tcp", "http")
 	require.NoError(t, err)
-	cmd := exec.Command(path, args...)
-	cmd.Env = append(os.Environ(), "EBB_DSN="+dsn, "EBB_BROKERS="+containers.brokers,
+	return harness.NewInstallation(t, "EBB_DSN="+dsn, "EBB_BROKERS="+containers.brokers,
 		"EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7", "EBB_CONNECT_URL="+connect)
-	return startProcess(t, cmd, failpoint)
 }
 
 // write commits rows one by one.

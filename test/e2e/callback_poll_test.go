@@ -31,9 +31,8 @@ func startPolledVendor(t *testing.T, pendingTimeout string) *polledVendor {
 	v := &polledVendor{webhookVendor: &webhookVendor{}, statuses: map[string]string{}}
 	v.api = startFakeAPI(t, v.respondTo)
 	file := strings.Replace(callbackDocs(t, "yaml")[2], "24h", pendingTimeout, 1) + "timeout: 60s\n"
-	v.stack = &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"payments": file})}
-	v.ebb = harness.Start(t, harness.Options{Destinations: v.dir, Partitions: 1, Env: []string{"PAYMENTS_URL=" + v.api.url}})
-	v.orders = v.ebb.Orders()
+	dir := harness.WriteDestinations(t, map[string]string{"payments": file})
+	v.stack = startStack(t, harness.Options{Destinations: dir, Env: []string{"PAYMENTS_URL=" + v.api.url}})
 	return v
 }
 

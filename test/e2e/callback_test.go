@@ -50,11 +50,8 @@ func startWebhookVendor(t *testing.T, pendingTimeout, firstRun string) *webhookV
 		return respondWith(http.StatusCreated, fmt.Sprintf(`{"status":"received","pspReference":%q}`, v.idOf(r)))
 	})
 	file := strings.Replace(callbackDocs(t, "yaml")[0], "24h", pendingTimeout, 1) + "timeout: 20s\n"
-	v.stack = &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"payments": file})}
-	v.ebb = harness.Start(t, harness.Options{
-		Destinations: v.dir, Partitions: 1, Env: []string{"PAYMENTS_URL=" + v.api.url}, Failpoints: firstRun,
-	})
-	v.orders = v.ebb.Orders()
+	dir := harness.WriteDestinations(t, map[string]string{"payments": file})
+	v.stack = startStack(t, harness.Options{Destinations: dir, Env: []string{"PAYMENTS_URL=" + v.api.url}, Failpoints: firstRun})
 	return v
 }
 

@@ -28,11 +28,7 @@ func stopWithCallsInFlight(t *testing.T) {
 	files := flat().with(simulator.Billing, func(d *file) { d.timeout = "1m" }).texts()
 	files["billing.yaml"] = strings.Replace(files["billing.yaml"], "retry_after: { cap: 50ms }", "retry_after: { cap: 10m }", 1)
 	require.Contains(t, files["billing.yaml"], "cap: 10m")
-	s := &stack{t: t, sim: harness.StartSim(t), dir: harness.WriteDestinations(t, files)}
-	s.ebb = harness.Start(t, harness.Options{
-		Sim: s.sim, Destinations: s.dir, Partitions: 1, Args: []string{"--grace", "5s"}, Env: []string{"FIELD_TOKEN=" + canary},
-	})
-	s.orders = s.ebb.Orders()
+	s := startFiles(t, files, "EBB_GRACE=5s")
 	quick := "1"
 	slow := "2"
 	waits := "3"

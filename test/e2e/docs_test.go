@@ -80,7 +80,7 @@ func TestInit_UnimplementedHandlerWaits(t *testing.T) {
 	require.NoError(t, err)
 	sh := newReader(t)
 	sh.Run("ebb init shop --example --handler payments --clone '" + clone + "' && cd shop")
-	sh.Run("cd handlers/payments && go mod tidy && go vet . && go test . && go build -o handler . && cd ../..")
+	sh.Run("cd handlers/payments && go mod tidy && go vet . && go test -vet=off . && go build -o handler . && cd ../..")
 	sh.Start("ebb up")
 	sh.Await("ebb destination list", "…\npayments …\n…")
 	sh.Start("handlers/payments/handler")

@@ -38,12 +38,7 @@ retry: { max_attempts: 4, max_elapsed: 15m, base: 40ms, max: 200ms }
 // across a kill (G12).
 func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 	t.Parallel()
-	s := &stack{t: t, sim: harness.StartSim(t)}
-	s.dir = harness.WriteDestinations(t, map[string]string{"notifications": allEventsFile})
-	s.ebb = harness.Start(t, harness.Options{
-		Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
-	})
-	s.orders = s.ebb.Orders()
+	s := startFiles(t, map[string]string{"notifications": allEventsFile})
 	const orders = 6
 	s.addFaults(simulator.Fault{
 		Destination: simulator.Notifications, Aggregate: "5", Action: simulator.Hang, At: simulator.HangBefore, Next: 1,

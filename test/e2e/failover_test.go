@@ -134,11 +134,8 @@ func TestFailover_OpenStepIsInDoubtUnlessLossless(t *testing.T) {
 func TestFailover_ServicesResumeWithTwoMonitors(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	s := &stack{t: t, dir: chain().write(t), sim: harness.StartSim(t)}
-	s.ebb = harness.StartInfra(t, harness.Options{
-		Sim: s.sim, Destinations: s.dir, Partitions: 1, DSN: server.DSN(), Env: []string{"FIELD_TOKEN=" + canary},
-	})
-	split := &splitStack{stack: s}
+	split := startSplitInfra(t, chain(), harness.Options{DSN: server.DSN()})
+	s := split.stack
 	services := []*harness.Service{
 		split.service("relay"), split.service("consumer"), split.service("compensator"), split.service("monitor"), split.service("monitor"),
 	}

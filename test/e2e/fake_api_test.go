@@ -164,12 +164,7 @@ func (w *fakeAPI) pipeline(t *testing.T, files map[string]string, env ...string)
 	for name, text := range files {
 		set[name] = text
 	}
-	s := &stack{t: t, dir: harness.WriteDestinations(t, set)}
-	s.ebb = harness.Start(t, harness.Options{
-		Destinations: s.dir, Partitions: 1, Env: append([]string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary, "WORLD_URL=" + w.url}, env...),
-	})
-	s.orders = s.ebb.Orders()
-	return s
+	return startStack(t, harness.Options{Destinations: harness.WriteDestinations(t, set), Env: append([]string{"WORLD_URL=" + w.url}, env...)})
 }
 
 // event publishes a plain JSON event and returns its ID. It goes through the outbox because a

@@ -13,6 +13,7 @@ import (
 // proceed (G9). When it resumes, its transaction has been aborted and it causes no duplicate
 // effects (G12).
 func TestG12_FrozenInTransaction(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, failpointName string
 		calls               int // only one has an effect

@@ -39,9 +39,7 @@ func TestKeys_NewInstallationChargesReusedEventID(t *testing.T) {
 	server := startServer(t)
 	for range 2 {
 		server.migrateAgain()
-		s := &stack{t: t, ebb: harness.Start(t, harness.Options{
-			DSN: server.DSN(), Destinations: dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary, "WORLD_URL=" + api.url},
-		})}
+		s := startStack(t, harness.Options{DSN: server.DSN(), Destinations: dir, Env: []string{"WORLD_URL=" + api.url}})
 		require.NoError(t, pgx.BeginFunc(t.Context(), s.ebb.OrdersDB(), func(tx pgx.Tx) error {
 			_, err := outbox.Table{Schema: "orders", Name: "outbox"}.Write(t.Context(), tx, event)
 			return err

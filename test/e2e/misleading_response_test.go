@@ -362,13 +362,11 @@ func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 		}
 		return respondWith(422, `{"code":"duplicate_order"}`)
 	})
-	s := &stack{t: t, dir: harness.ShippedDestinations(t)}
-	env := []string{"EBB_LOG_LEVEL=debug"}
+	var env []string
 	for _, name := range []string{"INVENTORY", "FRAUDCHECK", "SHIPPING", "BILLING", "NOTIFICATIONS"} {
 		env = append(env, name+"_URL="+w.url)
 	}
-	s.ebb = harness.Start(t, harness.Options{Destinations: s.dir, Partitions: 1, Env: env})
-	s.orders = s.ebb.Orders()
+	s := startStack(t, harness.Options{Env: env})
 	found := s.create()
 	lost := s.create()
 	s.await(found, "CONFIRMED")

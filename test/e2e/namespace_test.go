@@ -39,7 +39,7 @@ func TestNamespaces_ShareServers(t *testing.T) {
 		Sim: sim, DSN: testkit.DB(t), Args: []string{"--namespace", first, "--slot="}, Env: []string{traces, "SAMPLE_DSN=" + testkit.DB(t)},
 	})
 	at, _ := up.Addresses()
-	other := harness.NewInstallation(t, traces, "EBB_NAMESPACE="+second, "EBB_DSN="+dsn, "SAMPLE_DSN="+testkit.DB(t),
+	other := harness.InstallSample(t, traces, "EBB_NAMESPACE="+second, "EBB_DSN="+dsn, "SAMPLE_DSN="+testkit.DB(t),
 		"EBB_BROKERS="+at.Brokers[0], "EBB_REGISTRY_URL="+at.Registry[0])
 	db := testkit.Pool(t, dsn)
 	addTripSource(t, other, db, sink.URL)
@@ -98,16 +98,10 @@ func TestNamespaces_ShareServers(t *testing.T) {
 	})
 
 	// For `ebb up`, commands take the namespace from the run file.
-	for foreign, cli := range map[string]func(...string) (string, int){second: up.CLI, first + ".": other.CLI} {
-		testkit.Eventually(t, func() (bool, string) {
-			out, code := cli("status", "--all")
-			return code == 0 && !strings.Contains(out, foreign), out
-		})
+	for foreign, i := range map[string]*harness.Installation{second: up.Installation, first + ".": other.Installation} {
+		i.AwaitCLI(func(out string, code int) bool { return code == 0 && !strings.Contains(out, foreign) }, "status", "--all")
 	}
-	testkit.Eventually(t, func() (bool, string) {
-		out, _ := other.CLI("why", "7007")
-		return strings.Contains(out, "rome"), out
-	})
+	other.AwaitCLI(func(out string, _ int) bool { return strings.Contains(out, "rome") }, "why", "7007")
 	var sagaID string
 	require.NoError(t, db.QueryRow(t.Context(), "SELECT id::text FROM ebb.sagas WHERE aggregate_id = 'rome'").Scan(&sagaID))
 	require.Equal(t, inbox.EventID(names.Namespace(second), "trip", "7007").String(), sagaID)
@@ -116,7 +110,7 @@ func TestNamespaces_ShareServers(t *testing.T) {
 	requireOtherNamespacesRejected(t, other, second, first, sink.URL)
 }
 
-func requireOtherNamespacesRejected(t *testing.T, i *harness.Installation, own, foreign, connectURL string) {
+func requireOtherNamespacesRejected(t *testing.T, i *harness.Sample, own, foreign, connectURL string) {
 	t.Helper()
 	for _, command := range []string{
 		"admin migrate", "run consumer", "run relay", "run monitor", "status", "status --all", "admin retention", "apply",
@@ -143,7 +137,7 @@ undo: { method: POST, url: /unbook, result: [ { succeeded: status == 200 } ] }
 
 // addTripSource adds a source that has its own topic, slot, cancel group and outcome group, and a
 // destination for it. It writes one event, whose ID is not a UUID.
-func addTripSource(t *testing.T, i *harness.Installation, db *pgxpool.Pool, url string) {
+func addTripSource(t *testing.T, i *harness.Sample, db *pgxpool.Pool, url string) {
 	t.Helper()
 	_, err := db.Exec(t.Context(), "CREATE TABLE public.trips (id bigint PRIMARY KEY, aggregateid text, type text, payload jsonb)")
 	require.NoError(t, err)

@@ -22,12 +22,9 @@ import (
 func TestCalls_HoldNoTransaction(t *testing.T) {
 	t.Parallel()
 	const out = 96
-	s := &stack{t: t, sim: harness.StartSim(t)}
 	files := flat().with(simulator.Billing, func(d *file) { d.timeout = "5m" }).texts() // longer than all waits below
 	files["billing.yaml"] += fmt.Sprintf("concurrency: %d\n", out)
-	s.dir = harness.WriteDestinations(t, files)
-	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: s.dir, Env: []string{"FIELD_TOKEN=" + canary}})
-	s.orders = s.ebb.Orders()
+	s := startFiles(t, files, harness.DefaultPools)
 	s.addFaults(simulator.Fault{
 		ID: "hang", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring,
 	})

@@ -14,8 +14,7 @@ import (
 // connection.
 func TestPgBouncer(t *testing.T) {
 	t.Parallel()
-	s := &splitStack{stack: &stack{t: t, dir: chain().write(t), sim: harness.StartSim(t)}}
-	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary}})
+	s := startSplitInfra(t, chain(), harness.Options{})
 	session := testkit.PgBouncer(t, s.ebb.DSN())
 	transaction := testkit.PgBouncer(t, s.ebb.DSN(), "pool_mode = transaction")
 

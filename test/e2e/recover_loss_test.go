@@ -200,9 +200,7 @@ func startWithBackup(t *testing.T) (*stack, *databaseServer, testkit.Backup) {
 // exits runs a command, requires its exit code and returns its output.
 func (s *stack) exits(want int, args ...string) string {
 	s.t.Helper()
-	out, code := s.ebb.CLI(args...)
-	require.Equal(s.t, want, code, out)
-	return out
+	return s.ebb.Run(want, args...)
 }
 
 // withKafka calls f while only the infrastructure of a stopped pipeline is running.

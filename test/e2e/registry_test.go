@@ -69,21 +69,17 @@ func cdcHeaders(id, eventType string) []kgo.RecordHeader {
 // unavailable when the services start.
 func startWithRegistryProxy(t *testing.T, f *fixture, before *testkit.Proxy) *splitStack {
 	t.Helper()
-	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
-	s.ebb = harness.StartInfra(t, harness.Options{
-		Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
-	})
-	addresses, ok := s.ebb.Addresses()
+	a := startSplitInfra(t, f, harness.Options{})
+	addresses, ok := a.ebb.Addresses()
 	require.True(t, ok)
 	before.SetTarget(addresses.Registry[0])
-	a := &splitStack{stack: s, consumers: map[string][]*harness.Service{}}
 	a.producer = a.service("producer", "--registry", before.URL)
 	a.relay = a.service("relay")
 	a.compensator = a.service("compensator", "--registry", before.URL)
 	for name := range f.files {
 		a.consumers[name] = append(a.consumers[name], a.service("consumer", "--destination", name, "--registry", before.URL))
 	}
-	a.orders = harness.OrdersAt(s.ebb, a.producer)
+	a.orders = harness.OrdersAt(a.ebb, a.producer)
 	return a
 }
 

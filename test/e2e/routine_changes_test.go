@@ -88,9 +88,8 @@ func TestRename_AcrossUpRestart(t *testing.T) {
 func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 	t.Parallel()
 	api := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, "{}") })
-	s := &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"ground": destinationFile("ground", "OrderCreated", baselineFile)})}
-	s.ebb = harness.StartInfra(t,
-		harness.Options{Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary, "WORLD_URL=" + api.url}})
+	dir := harness.WriteDestinations(t, map[string]string{"ground": destinationFile("ground", "OrderCreated", baselineFile)})
+	s := startInfraStack(t, harness.Options{Destinations: dir, Env: []string{"WORLD_URL=" + api.url}})
 	client, _ := s.ebb.Kafka()
 	publish := func(key string, skew time.Duration) string {
 		id := uuid.NewString()

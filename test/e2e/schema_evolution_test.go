@@ -69,14 +69,9 @@ func (s *stack) encodeAvro(subject, schema string, values ...any) (payload []byt
 func TestSchemaEvolution(t *testing.T) {
 	t.Parallel()
 	f := chain()
-	s := &stack{t: t, sim: harness.StartSim(t)}
 	files := f.texts()
 	files["pricing.yaml"] = pricing
-	s.dir = harness.WriteDestinations(t, files)
-	s.ebb = harness.Start(t, harness.Options{
-		Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
-	})
-	s.orders = s.ebb.Orders()
+	s := startFiles(t, files)
 	id := s.create()
 	s.awaitCompleted(id, 1)
 

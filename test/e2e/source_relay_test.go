@@ -27,8 +27,7 @@ func TestRelay_BesideDebeziumResumesAfterRecovery(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(`aggregate: booking
 outbox: {database: "${env:BOOKINGS_DSN}", table: public.events}
 fields: {key: "body:$.ref", type: name, payload: body, time: at}`), 0o600))
-	s := &stack{t: t, dir: flat().write(t), sim: harness.StartSim(t)}
-	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"BOOKINGS_DSN=" + dsn}})
+	s := startSplitInfra(t, flat(), harness.Options{Env: []string{"BOOKINGS_DSN=" + dsn}})
 	s.applySource(file)
 	relay := harness.StartService(t, s.ebb, "relay", "--connect", "http://connect.invalid")
 	_, admin := s.ebb.Kafka()

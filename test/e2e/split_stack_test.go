@@ -9,7 +9,6 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/test/harness"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 // splitStack is a stack that runs each service in a separate process, so that services can be
@@ -25,22 +24,26 @@ type splitStack struct {
 // startSplit starts one process per service and destination. Use consumer to add more.
 func startSplit(t *testing.T, f *fixture, partitions int) *splitStack {
 	t.Helper()
-	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
-	s.ebb = harness.StartInfra(t, harness.Options{
-		Sim: s.sim, Destinations: s.dir, Partitions: partitions, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
-	})
-	a := &splitStack{stack: s, consumers: map[string][]*harness.Service{}}
+	a := startSplitInfra(t, f, harness.Options{Partitions: partitions})
 	a.producer = a.service("producer")
 	a.relay = a.service("relay")
 	a.compensator = a.service("compensator")
 	for name := range f.files {
 		a.consumer(name)
 	}
-	a.orders = harness.OrdersAt(s.ebb, a.producer)
+	a.orders = harness.OrdersAt(a.ebb, a.producer)
 	for _, r := range a.all() {
 		r.AwaitReady()
 	}
 	return a
+}
+
+// startSplitInfra starts the infrastructure and the simulator, but no service.
+func startSplitInfra(t *testing.T, f *fixture, o harness.Options) *splitStack {
+	t.Helper()
+	o.Sim = harness.StartSim(t)
+	o.Destinations = f.write(t)
+	return &splitStack{stack: startInfraStack(t, o), consumers: map[string][]*harness.Service{}}
 }
 
 // service launches a service.
@@ -69,16 +72,7 @@ func (a *splitStack) all() []*harness.Service {
 // awaitMembers waits until a destination's consumer group is stable with n members.
 func (a *splitStack) awaitMembers(destination string, n int) {
 	a.t.Helper()
-	admin := a.admin()
-	group := harness.Group(destination)
-	a.until(func() (bool, string) {
-		groups, err := admin.DescribeGroups(testkit.Context(a.t), group)
-		if err != nil {
-			return false, err.Error()
-		}
-		g := groups[group]
-		return g.State == "Stable" && len(g.Members) == n, fmt.Sprintf("group %s is %s with %d members", group, g.State, len(g.Members))
-	})
+	a.awaitGroup(harness.Group(destination), n)
 }
 
 // workerName returns the worker name that a consumer process uses in its claims.

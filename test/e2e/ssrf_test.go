@@ -3,14 +3,12 @@ package e2e
 import (
 	"fmt"
 	"net/http"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/harness"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestSSRFAndRedirects checks that Ebb connects only to the address in base_url, and never to an
@@ -80,7 +78,7 @@ func TestSSRFAndRedirects(t *testing.T) {
 	// A URL taken from the event is rejected during config validation.
 	dir := harness.WriteDestinations(t,
 		map[string]string{"callback": destinationFile("callback", "OrderCreated", "request: { url: \"{{ event.callbackUrl }}\" }\nundo: none\n")})
-	out, err := exec.CommandContext(testkit.Context(t), harness.Build(t), "check", dir).CombinedOutput()
-	require.Error(t, err)
-	require.Contains(t, string(out), fmt.Sprintf("%s/callback.yaml:9:17: request.url must start with a single slash", dir))
+	out, code := harness.NewInstallation(t).CLI("check", dir)
+	require.NotZero(t, code)
+	require.Contains(t, out, fmt.Sprintf("%s/callback.yaml:9:17: request.url must start with a single slash", dir))
 }

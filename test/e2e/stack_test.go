@@ -63,13 +63,40 @@ func startOn(t *testing.T, f *fixture, firstRun string, partitions int) *stack {
 // startWith starts a pipeline with the given options.
 func startWith(t *testing.T, f *fixture, o harness.Options) *stack {
 	t.Helper()
-	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
-	o.Sim = s.sim
-	o.Destinations = s.dir
-	o.Env = append(o.Env, "EBB_LOG_LEVEL=debug", "FIELD_TOKEN="+canary)
-	s.ebb = harness.Start(t, o)
+	o.Sim = harness.StartSim(t)
+	o.Destinations = f.write(t)
+	return startStack(t, o)
+}
+
+// startFiles starts a pipeline with one partition per topic, whose destination files call the
+// simulator.
+func startFiles(t *testing.T, files map[string]string, env ...string) *stack {
+	t.Helper()
+	return startStack(t, harness.Options{Sim: harness.StartSim(t), Destinations: harness.WriteDestinations(t, files), Env: env})
+}
+
+// startStack starts `ebb up`.
+func startStack(t *testing.T, o harness.Options) *stack {
+	t.Helper()
+	s := newStack(t, harness.Start, o)
 	s.orders = s.ebb.Orders()
 	return s
+}
+
+// startInfraStack starts `ebb up --infra`, with one partition per topic unless o sets more. The
+// test starts the services.
+func startInfraStack(t *testing.T, o harness.Options) *stack {
+	t.Helper()
+	o.Partitions = max(o.Partitions, 1)
+	return newStack(t, harness.StartInfra, o)
+}
+
+// newStack calls start with debug logging and the credential that the destination files send.
+func newStack(t *testing.T, start func(testing.TB, harness.Options) *harness.Ebb, o harness.Options) *stack {
+	t.Helper()
+	o.Env = append([]string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary}, o.Env...)
+	ebb := start(t, o)
+	return &stack{t: t, dir: ebb.Destinations(), sim: o.Sim, ebb: ebb}
 }
 
 // startSecond starts another instance of a destination's consumer and waits until both are in the
@@ -84,6 +111,13 @@ func (s *stack) service(group, firstRun, name string, args ...string) *harness.S
 	r := harness.NewService(s.t, s.ebb, name, args...)
 	s.others = append(s.others, r.Process)
 	r.Restart("EBB_FAILPOINTS=" + firstRun)
+	s.awaitGroup(group, 2)
+	return r
+}
+
+// awaitGroup waits until a consumer group is stable with n members.
+func (s *stack) awaitGroup(group string, n int) {
+	s.t.Helper()
 	admin := s.admin()
 	s.until(func() (bool, string) {
 		groups, err := admin.DescribeGroups(testkit.Context(s.t), group)
@@ -91,9 +125,8 @@ func (s *stack) service(group, firstRun, name string, args ...string) *harness.S
 			return false, err.Error()
 		}
 		g := groups[group]
-		return g.State == "Stable" && len(g.Members) == 2, fmt.Sprintf("group %s is %s with %d members", group, g.State, len(g.Members))
+		return g.State == "Stable" && len(g.Members) == n, fmt.Sprintf("group %s is %s with %d members", group, g.State, len(g.Members))
 	})
-	return r
 }
 
 // resume releases everything in p that is paused at a failpoint.
@@ -293,8 +326,7 @@ func (s *stack) reject(destination string, ids ...string) {
 // awaitKilled waits until the first instance is killed at the failpoint.
 func (s *stack) awaitKilled(failpointName string) {
 	s.t.Helper()
-	s.ebb.WaitLine("failpoint " + failpointName + ": kill")
-	require.Equal(s.t, -1, s.ebb.Wait())
+	s.ebb.AwaitKilled(failpointName)
 }
 
 func (s *stack) kill() { s.ebb.Kill() }

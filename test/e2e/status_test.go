@@ -15,13 +15,7 @@ import (
 func (s *stack) awaitStatus(code int, pattern string) string {
 	s.t.Helper()
 	want := regexp.MustCompile(pattern)
-	var last string
-	s.until(func() (bool, string) {
-		out, got := s.run("status")
-		last = out
-		return got == code && want.MatchString(out), out
-	})
-	return last
+	return s.ebb.AwaitCLI(func(out string, got int) bool { return got == code && want.MatchString(out) }, "status")
 }
 
 func TestStatus_SeparateServices(t *testing.T) {

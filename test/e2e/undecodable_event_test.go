@@ -39,14 +39,11 @@ const feeDue = `{"type":"record","name":"FeeDue","namespace":"shop","fields":[{"
 func startFees(t *testing.T, lines ...string) *stack {
 	t.Helper()
 	f := chain()
-	s := &stack{t: t, sim: harness.StartSim(t)}
 	files := f.texts()
 	files["fees.yaml"] = fees + strings.Join(lines, "\n")
-	s.dir = harness.WriteDestinations(t, files)
-	s.sourceDir = harness.WriteDestinations(t, map[string]string{"orders": harness.SampleSourceFile(t)})
-	env := []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary, "EBB_SOURCES=" + s.sourceDir}
-	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: env})
-	s.orders = s.ebb.Orders()
+	sourceDir := harness.WriteDestinations(t, map[string]string{"orders": harness.SampleSourceFile(t)})
+	s := startFiles(t, files, "EBB_SOURCES="+sourceDir)
+	s.sourceDir = sourceDir
 	return s
 }
 

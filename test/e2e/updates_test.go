@@ -15,10 +15,7 @@ import (
 // topics again sends none (G8, G11).
 func TestStatusUpdates_EachNotifiesOnce(t *testing.T) {
 	t.Parallel()
-	files := harness.ShippedDestinations(t)
-	s := &stack{t: t, sim: harness.StartSim(t), dir: files}
-	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: files, Partitions: 2})
-	s.orders = s.ebb.Orders()
+	s := startStack(t, harness.Options{Sim: harness.StartSim(t), Partitions: 2})
 	// Drop the first response so that the second event arrives while the first is unresolved.
 	s.addFaults(simulator.Fault{
 		Destination: simulator.Notifications, Direction: simulator.Do, Attempt: 1, Next: 1, Action: simulator.DropResponse,

@@ -55,10 +55,10 @@ func (in *installation) readStatus() status {
 	in.t.Helper()
 	r := in.run("status", "--json")
 	var s status
-	if err := json.Unmarshal([]byte(r.stdout), &s); err != nil {
-		s.Findings = []finding{{Code: "no status", Message: r.output()}}
+	if err := json.Unmarshal([]byte(r.Stdout), &s); err != nil {
+		s.Findings = []finding{{Code: "no status", Message: r.Output()}}
 	}
-	require.False(in.t, r.code != 0 && len(s.Findings) == 0, "status failed without a finding: %s", r.output())
+	require.False(in.t, r.Code != 0 && len(s.Findings) == 0, "status failed without a finding: %s", r.Output())
 
 	var summary string
 	for _, f := range s.Findings {
@@ -135,10 +135,10 @@ func (in *installation) unreported() string {
 	// Status counts parked sagas and dead letters, and a list names them.
 	var listed string
 	if slices.ContainsFunc(s.Findings, finding.concernsSagas) {
-		listed += in.run("saga", "list", "--status", "needs-action", "--limit", "1000", "--json").stdout
+		listed += in.run("saga", "list", "--status", "needs-action", "--limit", "1000", "--json").Stdout
 	}
 	if slices.ContainsFunc(s.Findings, func(f finding) bool { return f.Code == "dlq.open" }) {
-		listed += in.run("dlq", "list", "--limit", "1000", "--json").stdout
+		listed += in.run("dlq", "list", "--limit", "1000", "--json").Stdout
 	}
 	return describe(slices.DeleteFunc(in.mismatches(), func(m mismatch) bool {
 		return strings.Contains(listed, m.booking.reference) || slices.ContainsFunc(s.Findings, func(f finding) bool { return f.names(m) })

@@ -40,7 +40,7 @@ func (in *installation) startWorker() {
 	w.Process = harness.StartProgram(in.t, "docker", append(args, *debeziumImage))
 	in.t.Cleanup(w.Kill)
 	in.services[reader] = &service{process: w, started: time.Now()}
-	in.env = append(in.env, "EBB_CONNECT_URL="+address)
+	in.ebb.Setenv("EBB_CONNECT_URL=" + address)
 	in.waitFor("Kafka Connect did not start", func() string {
 		resp, err := http.Get(address + "/connectors")
 		if err != nil {

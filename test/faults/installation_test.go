@@ -3,7 +3,6 @@ package faults
 import (
 	"context"
 	"embed"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -93,7 +92,7 @@ type installation struct {
 	registryProxy *testkit.TCPProxy
 
 	dir      string // of the project's files
-	env      []string
+	ebb      *harness.Installation
 	services map[string]*service
 
 	// overlapping is set if another fault may have stopped what a fault waits for.
@@ -107,8 +106,9 @@ type installation struct {
 // newInstallation starts the servers and writes the project's files. Call start to run Ebb.
 func newInstallation(t *testing.T) *installation {
 	in := &installation{t: t, api: startAPI(t), dir: t.TempDir(), services: map[string]*service{}}
-	in.env = []string{"API_URL=" + in.api.url, "EBB_ALLOW_PRIVATE=1", "EBB_AUDIT_INTERVAL=500ms"}
-	in.env = append(in.env, "EBB_SOURCES="+filepath.Join(in.dir, "sources"), "EBB_DESTINATIONS="+filepath.Join(in.dir, "consumers"))
+	in.ebb = harness.NewInstallation(t, "API_URL="+in.api.url, "EBB_ALLOW_PRIVATE=1", "EBB_AUDIT_INTERVAL=500ms")
+	in.ebb.Timeout = *patience
+	in.ebb.Setenv("EBB_SOURCES="+filepath.Join(in.dir, "sources"), "EBB_DESTINATIONS="+filepath.Join(in.dir, "consumers"))
 	in.source = &stream{
 		cluster: testkit.StartCluster(t, testkit.Databases{"hotel": createHotelTables}), database: "hotel", table: "hotel.message_log",
 		topics: []string{testkit.TopicPrefix + "booking"}, readers: []string{consumer, compensator},
@@ -120,7 +120,7 @@ func newInstallation(t *testing.T) *installation {
 	in.connectThroughProxy(in.source, "HOTEL_DSN")
 	in.connectThroughProxy(in.own, "EBB_DSN")
 	in.kafkaProxy = testkit.NewTCPProxy(t, "")
-	in.env = append(in.env, "EBB_BROKERS="+in.kafkaProxy.Addr())
+	in.ebb.Setenv("EBB_BROKERS=" + in.kafkaProxy.Addr())
 	in.replaceBroker(t.TempDir())
 	in.startRegistry()
 
@@ -152,7 +152,7 @@ func (in *installation) connectThroughProxy(s *stream, variable string) {
 	proxy, dsn := testkit.ProxyDSN(in.t, s.cluster.DSN(s.database))
 	s.proxy = proxy
 	s.dsn = dsn
-	in.env = append(in.env, variable+"="+dsn)
+	in.ebb.Setenv(variable + "=" + dsn)
 }
 
 // replaceBroker stops the current broker, if any, and starts one with the data in dir behind the proxy.
@@ -187,18 +187,18 @@ func (in *installation) startRegistry() {
 	in.t.Cleanup(func() { _ = registry.Close() })
 	proxy, url := testkit.ProxyDSN(in.t, registry.URL())
 	in.registryProxy = proxy
-	in.env = append(in.env, "EBB_REGISTRY_URL="+url)
+	in.ebb.Setenv("EBB_REGISTRY_URL=" + url)
 }
 
 // start sets Ebb up and starts its services.
 func (in *installation) start() {
-	in.mustRun("admin", "migrate", "--partitions", strconv.Itoa(partitions))
+	in.ebb.Run(0, "admin", "migrate", "--partitions", strconv.Itoa(partitions))
 	if *debeziumImage != "" {
 		in.startWorker()
 	}
-	in.mustRun("apply", "--partitions", strconv.Itoa(partitions))
+	in.ebb.Run(0, "apply", "--partitions", strconv.Itoa(partitions))
 	for _, name := range ebbServices() {
-		in.services[name] = &service{process: harness.StartCommand(in.t, []string{"run", name}, in.env...), started: time.Now()}
+		in.services[name] = &service{process: in.ebb.StartCommand("run", name), started: time.Now()}
 	}
 }
 
@@ -222,46 +222,21 @@ func (in *installation) editFiles(pattern, from, to string) {
 	}
 }
 
-// result is the outcome of a command.
-type result struct {
-	stdout, stderr string
-	code           int
-}
-
-func (r result) output() string { return r.stdout + r.stderr }
-
 // run runs an ebb command.
-func (in *installation) run(args ...string) result {
+func (in *installation) run(args ...string) harness.Result {
 	in.t.Helper()
-	var stdout, stderr strings.Builder
-	ctx, cancel := context.WithTimeout(in.t.Context(), *patience)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, harness.Build(in.t), args...)
-	cmd.Env = slices.Concat(os.Environ(), in.env)
-	cmd.Stdout = &stdout
-	cmd.Stderr = &stderr
-	err := cmd.Run()
-	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
-		require.NoError(in.t, err)
-	}
-	r := result{stdout: stdout.String(), stderr: stderr.String(), code: cmd.ProcessState.ExitCode()}
-	require.NotEqual(in.t, -1, r.code, "ebb %s did not return: %s", strings.Join(args, " "), r.output())
+	r := in.ebb.Exec(args...)
+	require.NotEqual(in.t, -1, r.Code, "ebb %s was killed: %s", strings.Join(args, " "), r.Output())
 	return r
 }
 
 // runAndRecord is like run, and adds the command and its output to the transcript.
-func (in *installation) runAndRecord(args ...string) result {
+func (in *installation) runAndRecord(args ...string) harness.Result {
 	in.t.Helper()
 	in.record("$ ebb %s", strings.Join(args, " "))
 	r := in.run(args...)
-	in.record("%s(exit code %d)", r.output(), r.code)
+	in.record("%s(exit code %d)", r.Output(), r.Code)
 	return r
-}
-
-func (in *installation) mustRun(args ...string) {
-	in.t.Helper()
-	r := in.run(args...)
-	require.Zero(in.t, r.code, "ebb %s: %s", strings.Join(args, " "), r.output())
 }
 
 // record adds an entry to the transcript.

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -79,7 +78,7 @@ func deleteHalfReadEvents(in *installation) func() { return withHalfReadRecords(
 func withHalfReadRecords(in *installation, damage func([]*event)) (end func()) {
 	earlier := len(in.hotel.events)
 	return withUnreadRecords(in, in.source, func() {
-		payments := harness.StartCommand(in.t, []string{"run", consumer, "--destination", "payment"}, in.env...)
+		payments := in.ebb.StartCommand("run", consumer, "--destination", "payment")
 		events := in.hotel.events[earlier:]
 		in.reach("charges for the bookings", func() string {
 			ledger := in.api.ledger()

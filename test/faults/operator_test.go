@@ -13,6 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // operator repairs an installation by following Ebb's advice. It knows the ledger, the service's
@@ -114,7 +116,7 @@ func (o *operator) fix(f finding) {
 // retryDeadLetters dismisses the dead letters only if Ebb has said to republish their rows instead.
 func (o *operator) retryDeadLetters(f finding) {
 	o.t.Helper()
-	report := o.runAndRecord(o.complete(f.Fix.Args)...).output()
+	report := o.runAndRecord(o.complete(f.Fix.Args)...).Output()
 	if !strings.Contains(strings.Join(strings.Fields(report), " "), "then dismiss the dead letter") {
 		return
 	}
@@ -148,7 +150,7 @@ func (o *operator) follow(args []string, advice string) {
 			defer o.stopServices(ebbServices()...)()
 		}
 		r := o.runAndRecord(o.complete(args)...)
-		advice = r.output()
+		advice = r.Output()
 		next := o.choose(args, r)
 		if next == nil {
 			return
@@ -177,9 +179,9 @@ func (o *operator) complete(args []string) []string {
 }
 
 // choose returns the command to run after another, or nil.
-func (o *operator) choose(last []string, r result) []string {
+func (o *operator) choose(last []string, r harness.Result) []string {
 	o.t.Helper()
-	suggested := commandsIn(r.output())
+	suggested := commandsIn(r.Output())
 	with := func(flag string) []string {
 		i := slices.IndexFunc(suggested, func(args []string) bool { return slices.Contains(args, flag) })
 		if i < 0 {
@@ -193,15 +195,15 @@ func (o *operator) choose(last []string, r result) []string {
 		return with("recover")
 	case preview >= 0 && last[0] != "recover":
 		return append(slices.Delete(slices.Clone(last), preview, preview+1), "--reason", "TEXT")
-	case r.code == 0:
+	case r.Code == 0:
 		return nil
 	case with("connector") != nil: // the recovery needs that first
 		return with("connector")
 	case with("--nothing-lost") != nil && o.destroyed&ownCommits == 0:
 		return with("--nothing-lost")
 	case with("--accept-loss") != nil:
-		require.True(o.t, o.causedLoss(with("--accept-loss")), "Ebb asks to accept a loss, but nothing was lost:\n%s", r.output())
-		o.reconcile(r.output())
+		require.True(o.t, o.causedLoss(with("--accept-loss")), "Ebb asks to accept a loss, but nothing was lost:\n%s", r.Output())
+		o.reconcile(r.Output())
 		return with("--accept-loss")
 	}
 	return with("recover")
@@ -248,13 +250,13 @@ func (o *operator) releaseHeldEvents(f finding) {
 		ID      json.Number `json:"id"`
 		EventID string      `json:"eventId"`
 	}
-	for line := range strings.Lines(o.run(slices.Concat(f.Fix.Args, []string{"--limit", "1000", "--json"})...).stdout) {
+	for line := range strings.Lines(o.run(slices.Concat(f.Fix.Args, []string{"--limit", "1000", "--json"})...).Stdout) {
 		var letter struct {
 			ID   json.Number                  `json:"id"`
 			Held struct{ Events []heldEvent } `json:"held"`
 		}
 		require.NoError(o.t, json.Unmarshal([]byte(line), &letter))
-		require.NoError(o.t, json.Unmarshal([]byte(o.run("dlq", "show", letter.ID.String(), "--json").stdout), &letter))
+		require.NoError(o.t, json.Unmarshal([]byte(o.run("dlq", "show", letter.ID.String(), "--json").Stdout), &letter))
 		var ids []string
 		for _, e := range o.hotel.events {
 			if i := slices.IndexFunc(letter.Held.Events, func(h heldEvent) bool { return h.EventID == e.id }); i >= 0 {
@@ -284,7 +286,7 @@ type stepView struct {
 }
 
 func (in *installation) parkedSagas() (sagas []sagaView) {
-	for line := range strings.Lines(in.run("saga", "list", "--status", "needs-action", "--limit", "1000", "--json").stdout) {
+	for line := range strings.Lines(in.run("saga", "list", "--status", "needs-action", "--limit", "1000", "--json").Stdout) {
 		var v sagaView
 		require.NoError(in.t, json.Unmarshal([]byte(line), &v))
 		sagas = append(sagas, v)

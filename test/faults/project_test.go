@@ -36,9 +36,9 @@ func (in *installation) runBesideFaults(args ...string) bool {
 	in.t.Helper()
 	r := in.runAndRecord(args...)
 	if !in.overlapping {
-		require.Zero(in.t, r.code, r.output())
+		require.Zero(in.t, r.Code, r.Output())
 	}
-	return r.code == 0
+	return r.Code == 0
 }
 
 // mapWrongColumn deploys a source file that reads the event type from a field that does not exist,
@@ -104,8 +104,8 @@ func expireAggregates(in *installation) func() {
 			// The shortest retention is a day, so this is the only fault that has to know Ebb's tables.
 			in.own.cluster.Exec(in.own.database, "UPDATE ebb.sagas SET updated_at = updated_at - interval '100 days'",
 				"UPDATE ebb.events SET created_at = created_at - interval '100 days'")
-			in.mustRun("admin", "retention")
-			return in.run("saga", "list", "--json").stdout
+			in.ebb.Run(0, "admin", "retention")
+			return in.run("saga", "list", "--json").Stdout
 		})
 	}
 }

@@ -72,16 +72,16 @@ func Clean() {
 	}
 }
 
-// moduleRoot returns the nearest enclosing directory that contains go.mod.
+// moduleRoot returns the root of the main module, also for the tests of a nested module.
 func moduleRoot() (string, error) {
 	dir, err := os.Getwd()
 	for err == nil {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "cmd", "ebb")); err == nil {
 			return dir, nil
 		}
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			err = errors.New("no go.mod above the working directory: run the tests with go test")
+			err = errors.New("no cmd/ebb above the working directory: run the tests with go test")
 		}
 		dir = parent
 	}

@@ -8,10 +8,18 @@
 //	┌────────────────────────────┐             ┌──────────────────────────────────────────────┐
 //	│ Sim: destinations, ledgers │◀── HTTP ────│ ebb up --no-simulator (Start)                │
 //	│ Orders: API client         │─── HTTP ───▶│ or ebb up --infra + one process per service  │
-//	│ Oracle, DB: SQL, Kafka     │─── SQL ────▶│ (StartInfra, StartService)                      │
+//	│ Oracle, DB: SQL, Kafka     │─── SQL ────▶│ (StartInfra, StartService)                   │
 //	└────────────────────────────┘             └──────────────────────────────────────────────┘
 //	                                             PostgreSQL: per-test databases from testkit,
 //	                                             or embedded in the child (Options.Embedded)
+//
+// An [Installation] holds the settings of one installation, and runs its commands and services.
+// Every test that runs the binary uses one:
+//
+//   - [Start] runs `ebb up`, and [StartInfra] runs `ebb up --infra`. Both return an [Ebb], which is
+//     an Installation with that process.
+//   - [NewInstallation] starts nothing, for a test that provides the servers. [InstallSample] also
+//     sets the sample up on them.
 //
 // A [Process] is a program that can be run repeatedly. Kill, Stop and Restart preserve its data
 // directory, flags and environment. A failpoint applies to one run only.

@@ -3,13 +3,9 @@ package harness
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
-	"errors"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/producer/orderservice"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -30,6 +27,8 @@ import (
 type Options struct {
 	// Sim provides the destination URLs. If nil, they must be set in Env.
 	Sim *Sim
+	// BuiltinSim makes the child run its own simulator, without random failures, in place of Sim.
+	BuiltinSim bool
 	// Destinations is the directory of destination files. It defaults to the shipped files.
 	Destinations string
 	// Embedded makes the child run its own PostgreSQL server, which stops when the child exits.
@@ -37,6 +36,8 @@ type Options struct {
 	// DSN specifies a database to use instead of a testkit database. The child creates the sample's
 	// database on the same server.
 	DSN string
+	// Slot names the replication slot. It must be unique if DSN is on a server that tests share.
+	Slot string
 	// Batch is the maximum number of claims or results per transaction. Zero selects the default.
 	Batch int
 	// Partitions is the number of partitions for new topics. Zero selects the default.
@@ -52,20 +53,27 @@ type Options struct {
 	NoWait bool
 }
 
-// Ebb is a pipeline in one child process (`ebb up`), or its infrastructure alone (`ebb up
-// --infra`).
+// Ebb is an installation that runs in one child process (`ebb up`), or whose infrastructure alone
+// does (`ebb up --infra`). Its commands and services find it by its data directory.
 type Ebb struct {
+	*Installation
 	*Process
 	t        testing.TB
 	opts     Options
 	data     string
-	slot     string
 	dsn      string // empty for an embedded database
 	services bool   // infrastructure only; services run in separate processes
 	http     *http.Client
 
 	mu    sync.Mutex
 	pools map[string]*pgxpool.Pool
+}
+
+// New returns an `ebb up` that has not started, for commands that must run first. Start it with
+// Restart.
+func New(t testing.TB, o Options) *Ebb {
+	t.Helper()
+	return newEbb(t, o, false)
 }
 
 // Start starts `ebb up` and waits until it is ready.
@@ -87,28 +95,7 @@ func StartInfra(t testing.TB, o Options) *Ebb {
 
 func start(t testing.TB, o Options, services bool) *Ebb {
 	t.Helper()
-	if o.Destinations == "" {
-		o.Destinations = ShippedDestinations(t)
-	}
-	e := &Ebb{t: t, opts: o, services: services, slot: "ebb_outbox", http: client(t), pools: map[string]*pgxpool.Pool{}}
-	env := slices.Clone(o.Env)
-	switch {
-	case o.DSN != "":
-		e.dsn = o.DSN
-	case !o.Embedded:
-		e.dsn = testkit.DB(t, sagastore.Migrate)
-		e.slot = testkit.Name(t, "slot")
-		env = append(env, orderservice.DSNVariable+"="+testkit.DB(t, postgres.Migrate))
-	}
-	e.data = testkit.ServerDir(t)
-	if o.Embedded {
-		t.Cleanup(e.awaitPostgresExit) // before its directory is removed
-	}
-	if o.Sim != nil {
-		env = append(env, o.Sim.URLs()...)
-	}
-	e.Process = newProcess(t, e.command(), e.args(), env)
-	t.Cleanup(e.closePools) // before the database is dropped
+	e := newEbb(t, o, services)
 	var once []string
 	if o.Failpoints != "" {
 		once = append(once, "EBB_FAILPOINTS="+o.Failpoints)
@@ -120,6 +107,35 @@ func start(t testing.TB, o Options, services bool) *Ebb {
 	return e
 }
 
+func newEbb(t testing.TB, o Options, services bool) *Ebb {
+	t.Helper()
+	if o.Destinations == "" {
+		o.Destinations = ShippedDestinations(t)
+	}
+	e := &Ebb{Installation: NewInstallation(t, o.Env...), t: t, opts: o, services: services, http: client(t)}
+	e.pools = map[string]*pgxpool.Pool{}
+	e.slot = cmp.Or(o.Slot, "ebb_outbox")
+	switch {
+	case o.DSN != "":
+		e.dsn = o.DSN
+	case !o.Embedded:
+		e.dsn = testkit.DB(t, sagastore.Migrate)
+		e.slot = cmp.Or(o.Slot, testkit.Name(t, "slot"))
+		e.Setenv(orderservice.DSNVariable + "=" + testkit.DB(t, postgres.Migrate))
+	}
+	e.data = testkit.ServerDir(t)
+	e.flags = []string{"--data", e.data}
+	if o.Embedded {
+		t.Cleanup(e.awaitPostgresExit) // before its directory is removed
+	}
+	if o.Sim != nil {
+		e.Setenv(o.Sim.URLs()...)
+	}
+	e.Process = e.newProcess(e.command(), e.args())
+	t.Cleanup(e.closePools) // before the database is dropped
+	return e
+}
+
 func (e *Ebb) command() string {
 	if e.services {
 		return "infrastructure"
@@ -128,7 +144,7 @@ func (e *Ebb) command() string {
 }
 
 func (e *Ebb) args() []string {
-	args := []string{"up", "--data", e.data, "--slot", e.slot}
+	args := []string{"up", "--slot", e.slot}
 	if e.dsn != "" {
 		args = append(args, "--postgres", e.dsn)
 	}
@@ -141,7 +157,12 @@ func (e *Ebb) args() []string {
 		args = append(args, "--partitions", strconv.Itoa(partitions))
 	}
 	if !e.services {
-		args = append(args, "--no-simulator", "--http", "127.0.0.1:0", "--destinations", e.opts.Destinations)
+		args = append(args, "--http", "127.0.0.1:0", "--destinations", e.opts.Destinations)
+		if e.opts.BuiltinSim {
+			args = append(args, "--quiet", "--simulator-http", "127.0.0.1:0")
+		} else {
+			args = append(args, "--no-simulator")
+		}
 		if e.opts.Batch > 0 {
 			args = append(args, "--batch", strconv.Itoa(e.opts.Batch))
 		}
@@ -157,29 +178,10 @@ func (e *Ebb) Restart(env ...string) {
 	e.AwaitReady()
 }
 
-// Addresses holds the addresses in run.json.
-type Addresses struct {
-	PID      int      `json:"pid"`
-	HTTP     string   `json:"http"`
-	Ops      string   `json:"ops"`
-	DSN      string   `json:"dsn"`
-	Brokers  []string `json:"brokers"`
-	Registry []string `json:"registry"`
-	Postgres string   `json:"postgresDataDir"`
-
-	Variables map[string]string `json:"variables"`
-}
-
 // Addresses reads run.json. ok is false until the latest run has written it.
-func (e *Ebb) Addresses() (a Addresses, ok bool) {
-	text, err := os.ReadFile(filepath.Join(e.data, "run.json"))
-	if err != nil {
-		return a, false
-	}
-	if json.Unmarshal(text, &a) != nil {
-		return a, false
-	}
-	return a, a.PID == e.PID()
+func (e *Ebb) Addresses() (a runfile.File, ok bool) {
+	a, err := runfile.Read(runfile.Path(e.data))
+	return a, err == nil && a.PID == e.PID()
 }
 
 // API returns the base URL of the order API, if it is known.
@@ -301,31 +303,10 @@ func (e *Ebb) closePools() {
 	}
 }
 
-// CLI runs a command against this pipeline, such as CLI("saga", "retry", id, "--reason", "healed"), and
-// returns its output and exit code.
-func (e *Ebb) CLI(args ...string) (out string, code int) {
-	e.t.Helper()
-	return e.CLIWith(nil, args...)
-}
-
-// CLIWith is like CLI but sets additional environment variables.
-func (e *Ebb) CLIWith(env []string, args ...string) (out string, code int) {
-	e.t.Helper()
-	cmd := exec.CommandContext(testkit.Context(e.t), Build(e.t), append(args, "--data", e.data)...)
-	cmd.Env = slices.Concat(os.Environ(), e.env, env)
-	text, err := cmd.CombinedOutput()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		require.NoError(e.t, err)
-	}
-	return string(text), cmd.ProcessState.ExitCode()
-}
-
 // ApplyDestinations registers the destination files, as `ebb up` does automatically.
 func (e *Ebb) ApplyDestinations() {
 	e.t.Helper()
-	out, code := e.CLI("apply", "--slot", e.slot, "--prune", "--destinations", e.opts.Destinations)
-	require.Zero(e.t, code, out)
+	e.Run(0, "apply", "--slot", e.slot, "--prune", "--destinations", e.opts.Destinations)
 }
 
 // PostgresPID returns the process ID of the embedded database, or 0 if there is none.

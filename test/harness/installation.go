@@ -1,45 +1,92 @@
 package harness
 
 import (
+	"context"
 	"errors"
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Installation runs services in separate processes on existing servers, which it may share with
-// other installations. It calls its own simulated destinations.
+// smallPools limits each process's connection pools. The default pool of `ebb up` opens two dozen
+// connections as it starts, and each one authenticates and plans its statements again. That is a
+// third of the processor time of a short test.
+const smallPools = "EBB_POOL_SIZE=4"
+
+// DefaultPools is a setting that gives each service the pool size that it has in production.
+const DefaultPools = "EBB_POOL_SIZE=0"
+
+// Installation runs the commands and services of one installation, all with the same settings.
+//
+// [Start] and [StartInfra] return an installation together with its servers. Use [NewInstallation]
+// if the test provides the servers.
 type Installation struct {
-	Sim *Sim
-	// Sources and Destinations are the directories of its files.
-	Sources, Destinations string
+	// Timeout limits each command. It defaults to testkit.Timeout.
+	Timeout time.Duration
 
 	t        testing.TB
-	env      []string
-	services []*Service
+	settings []string // NAME=value; the last value of a name wins
+	flags    []string // appended to every command line
+	slot     string   // empty for the default
 }
 
-// NewInstallation migrates an installation and applies the sample's files. env holds its namespace
-// and its addresses, including SAMPLE_DSN.
+// NewInstallation returns an installation that is configured by NAME=value environment variables.
+// It starts nothing.
 func NewInstallation(t testing.TB, env ...string) *Installation {
-	t.Helper()
-	i := &Installation{t: t, Sim: StartSim(t), Destinations: ShippedDestinations(t)}
-	i.Sources = WriteDestinations(t, map[string]string{"orders": SampleSourceFile(t)})
-	i.env = slices.Concat(env, i.Sim.URLs(), []string{
-		"EBB_SOURCES=" + i.Sources, "EBB_DESTINATIONS=" + i.Destinations, "EBB_HTTP=127.0.0.1:0",
-	})
-	i.Run(0, "admin", "migrate", "--partitions", "1")
-	i.Run(0, "run", "producer", "migrate")
-	i.Run(0, "apply", "--partitions", "1")
-	return i
+	return &Installation{Timeout: testkit.Timeout, t: t, settings: append([]string{smallPools}, env...)}
 }
 
-// Run runs a command, requires its exit code and returns its output.
+// Setenv adds NAME=value settings. Services that were created earlier do not get them.
+func (i *Installation) Setenv(env ...string) { i.settings = slices.Concat(i.settings, env) }
+
+// With returns a copy of the installation with additional NAME=value settings.
+func (i *Installation) With(env ...string) *Installation {
+	other := *i
+	other.Setenv(env...)
+	return &other
+}
+
+// Result is the outcome of a command.
+type Result struct {
+	Stdout, Stderr string
+	// Code is the exit code, or -1 if a signal killed the command, as a failpoint does.
+	Code int
+}
+
+// Output returns the standard output followed by the standard error.
+func (r Result) Output() string { return r.Stdout + r.Stderr }
+
+// Exec runs a command and returns its two output streams separately.
+func (i *Installation) Exec(args ...string) Result {
+	i.t.Helper()
+	var stdout, stderr strings.Builder
+	code := i.run(args, &stdout, &stderr)
+	return Result{Stdout: stdout.String(), Stderr: stderr.String(), Code: code}
+}
+
+// CLI runs a command, such as CLI("saga", "retry", id, "--reason", "healed"). It returns the output
+// as a terminal would show it, and the exit code.
+func (i *Installation) CLI(args ...string) (out string, code int) {
+	i.t.Helper()
+	var both strings.Builder
+	code = i.run(args, &both, &both)
+	return both.String(), code
+}
+
+// CLIWith is like CLI but sets additional environment variables.
+func (i *Installation) CLIWith(env []string, args ...string) (out string, code int) {
+	i.t.Helper()
+	return i.With(env...).CLI(args...)
+}
+
+// Run is like CLI but requires the exit code.
 func (i *Installation) Run(want int, args ...string) string {
 	i.t.Helper()
 	out, code := i.CLI(args...)
@@ -47,43 +94,52 @@ func (i *Installation) Run(want int, args ...string) string {
 	return out
 }
 
-// CLI runs a command and returns its output and exit code.
-func (i *Installation) CLI(args ...string) (string, int) {
+// AwaitCLI repeats a command until done accepts its output and exit code, and returns that output.
+func (i *Installation) AwaitCLI(done func(out string, code int) bool, args ...string) (out string) {
 	i.t.Helper()
-	cmd := exec.CommandContext(testkit.Context(i.t), Build(i.t), args...)
-	cmd.Env = slices.Concat(os.Environ(), i.env)
-	out, err := cmd.CombinedOutput()
+	var next time.Time
+	testkit.Eventually(i.t, func() (bool, string) {
+		if time.Now().Before(next) {
+			return false, out
+		}
+		began := time.Now()
+		var code int
+		out, code = i.CLI(args...)
+		// A command competes with the services that it waits for, so it rests longer than it runs.
+		next = time.Now().Add(min(3*time.Since(began), 3*time.Second))
+		return done(out, code), out
+	})
+	return out
+}
+
+// run runs a command to its end and returns its exit code. It fails the test after i.Timeout.
+func (i *Installation) run(args []string, stdout, stderr *strings.Builder) int {
+	i.t.Helper()
+	binary := Build(i.t) // before the timeout starts
+	ctx, cancel := context.WithTimeout(context.Background(), i.Timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, binary, slices.Concat(args, i.flags)...)
+	cmd.Env = slices.Concat(os.Environ(), i.settings)
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
+	err := cmd.Run()
+	require.NoError(i.t, ctx.Err(), "ebb %v did not return:\n%s%s", args, stdout, stderr)
 	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
 		require.NoError(i.t, err)
 	}
-	return string(out), cmd.ProcessState.ExitCode()
+	return cmd.ProcessState.ExitCode()
 }
 
-// Start starts the producer, the consumers, the compensator and any further services, waits until
-// they are ready, and returns a client for the order API.
-func (i *Installation) Start(further ...string) *Orders {
+// StartCommand starts a command that keeps running, such as `apply --watch`. It is killed when the
+// test finishes.
+func (i *Installation) StartCommand(args ...string) *Process {
 	i.t.Helper()
-	for _, name := range append([]string{"producer", "consumer", "compensator"}, further...) {
-		s := i.NewService(name)
-		s.Launch()
-		i.services = append(i.services, s)
-	}
-	for _, s := range i.services {
-		s.AwaitReady()
-	}
-	return &Orders{t: i.t, base: i.services[0].API, http: client(i.t)}
+	p := i.newProcess(strings.Join(args, " "), args)
+	p.Launch()
+	return p
 }
 
-// NewService returns an unstarted service.
-func (i *Installation) NewService(name string) *Service {
-	return &Service{Process: newProcess(i.t, name, []string{"run", name}, i.env), http: client(i.t)}
-}
-
-// Stop stops the services.
-func (i *Installation) Stop() {
-	i.t.Helper()
-	for _, s := range i.services {
-		require.Zero(i.t, s.Stop(), s.Name())
-	}
-	i.services = nil
+// newProcess returns an unstarted ebb process with the installation's settings.
+func (i *Installation) newProcess(name string, args []string) *Process {
+	return newProcess(i.t, name, slices.Concat(args, i.flags), i.settings)
 }

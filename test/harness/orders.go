@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -120,21 +121,21 @@ func (o *Orders) Get(id string) OrderView {
 	return o.Await(id, "readable", func(OrderView) bool { return true })
 }
 
-// read makes one attempt to read an order and then its sagas. An Installation's orders have none.
+// read makes one attempt to read an order, without its sagas.
 func (o *Orders) read(ctx context.Context, id string) (OrderView, error) {
-	v, err := o.Try(ctx, http.MethodGet, "/api/orders/"+id, "", nil)
-	if err != nil {
-		return v, err
-	}
+	return o.Try(ctx, http.MethodGet, "/api/orders/"+id, "", nil)
+}
+
+// readSagas makes one attempt to read an order's sagas. A Sample's orders have none.
+func (o *Orders) readSagas(ctx context.Context, id string) ([]sagastore.SagaView, error) {
 	if o.ebb == nil {
-		return v, nil
+		return nil, nil
 	}
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(o.ebb.DB()), Encoder: orders.Encoder{}})
 	if err != nil {
-		return v, err
+		return nil, err
 	}
-	v.Sagas, err = store.SagasOf(ctx, sagastore.Key{Type: "order", ID: id})
-	return v, err
+	return store.SagasOf(ctx, sagastore.Key{Type: "order", ID: id})
 }
 
 // Try makes one request. It returns an *APIError for a non-2xx response.
@@ -219,22 +220,42 @@ func (o Order) body() map[string]any {
 // order status or Attention.
 func (o *Orders) AwaitOrder(id string, states ...string) OrderView {
 	o.t.Helper()
-	return o.Await(id, fmt.Sprint(states), func(v OrderView) bool {
+	inState := func(v OrderView) bool {
 		return slices.Contains(states, v.Status) || v.Attention != nil && slices.Contains(states, Attention)
-	})
+	}
+	return o.await(id, fmt.Sprint(states), inState, inState)
 }
 
 // Await waits until the condition holds for the order.
 func (o *Orders) Await(id, what string, wanted func(OrderView) bool) OrderView {
 	o.t.Helper()
+	return o.await(id, what, func(OrderView) bool { return true }, wanted)
+}
+
+// await waits until wanted holds for the order with its sagas. They cost far more to read than the
+// order, so while likely is false for the order alone, they are read only for the failure message.
+func (o *Orders) await(id, what string, likely, wanted func(OrderView) bool) OrderView {
+	o.t.Helper()
+	const messageInterval = 5 * time.Second
 	var v OrderView
+	message := fmt.Sprintf("order %s is not %s", id, what)
+	described := time.Now()
 	testkit.Eventually(o.t, func() (bool, string) {
-		got, err := o.read(testkit.Context(o.t), id)
+		var err error
+		v, err = o.read(testkit.Context(o.t), id)
 		if err != nil {
 			return false, err.Error()
 		}
-		v = got
-		return wanted(v), fmt.Sprintf("order %s is not %s: %s", id, what, v)
+		if !likely(v) && time.Since(described) < messageInterval {
+			return false, message
+		}
+		v.Sagas, err = o.readSagas(testkit.Context(o.t), id)
+		if err != nil {
+			return false, err.Error()
+		}
+		message = fmt.Sprintf("order %s is not %s: %s", id, what, v)
+		described = time.Now()
+		return wanted(v), message
 	})
 	return v
 }

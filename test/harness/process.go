@@ -41,7 +41,7 @@ type run struct {
 
 // newProcess returns an unstarted process. It is killed when the test finishes.
 func newProcess(t testing.TB, name string, args, env []string) *Process {
-	logs, err := os.MkdirTemp(t.ArtifactDir(), strings.NewReplacer("/", "_", " ", "_").Replace(name)+"-")
+	logs, err := os.MkdirTemp(t.ArtifactDir(), fmt.Sprintf("%.60s-", strings.NewReplacer("/", "_", " ", "_").Replace(name)))
 	require.NoError(t, err)
 	p := &Process{t: t, name: name, args: args, env: env, logs: logs}
 	t.Cleanup(func() {
@@ -59,14 +59,6 @@ func StartProgram(t testing.TB, program string, args []string, env ...string) *P
 	t.Helper()
 	p := newProcess(t, program, args, env)
 	p.program = program
-	p.Launch()
-	return p
-}
-
-// StartCommand starts ebb with the given arguments. It is killed when the test finishes.
-func StartCommand(t testing.TB, args []string, env ...string) *Process {
-	t.Helper()
-	p := newProcess(t, strings.Join(args, " "), args, env)
 	p.Launch()
 	return p
 }
@@ -174,6 +166,9 @@ func (p *Process) Wait() int {
 	return r.cmd.ProcessState.ExitCode()
 }
 
+// State returns the state of the latest run, which must have exited.
+func (p *Process) State() *os.ProcessState { return p.current().cmd.ProcessState }
+
 // WaitLine waits until the current run writes a line containing text, such as "failpoint NAME:
 // kill", and returns the line.
 func (p *Process) WaitLine(text string) (line string) {
@@ -187,6 +182,39 @@ func (p *Process) WaitLine(text string) (line string) {
 		return ok, fmt.Sprintf("%s has not printed %q", p.name, text)
 	})
 	return line
+}
+
+// AwaitKilled waits until the current run has killed itself at a failpoint.
+func (p *Process) AwaitKilled(failpoint string) {
+	p.t.Helper()
+	p.WaitLine("failpoint " + failpoint + ": kill")
+	require.Equal(p.t, -1, p.Wait())
+}
+
+// KillWhen kills the current run at the first hit of a failpoint at which reached returns true. The
+// run must pause at every hit, as it does with EBB_FAILPOINTS=NAME=pause.
+//
+// Use it instead of kill@N if the number of earlier hits depends on the machine's speed. For
+// example, a worker that claims a step too slowly releases it without a call, and the release passes
+// the same failpoints of the store as a result does.
+func (p *Process) KillWhen(failpoint string, reached func() bool) {
+	p.t.Helper()
+	released := 0
+	p.await(func() (bool, string) {
+		log, err := os.ReadFile(p.current().log)
+		require.NoError(p.t, err)
+		hits := strings.Count(string(log), "failpoint "+failpoint+": pause")
+		if hits == released {
+			return false, "has not paused at " + failpoint
+		}
+		if reached() {
+			return true, ""
+		}
+		released = hits
+		p.Signal(syscall.SIGUSR1)
+		return false, "has passed " + failpoint + " too early"
+	})
+	p.Kill()
 }
 
 // AwaitRejection waits until the current run has stopped its work to await a recovery of its

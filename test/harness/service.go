@@ -25,25 +25,32 @@ func StartService(t testing.TB, infra *Ebb, name string, args ...string) *Servic
 	return r
 }
 
-// NewService returns an unstarted service. Start it with Restart or Launch, which accept per-run
-// environment variables such as EBB_FAILPOINTS.
+// NewService is short for infra.NewService.
 func NewService(t testing.TB, infra *Ebb, name string, args ...string) *Service {
 	t.Helper()
-	all := append([]string{"run", name, "--data", infra.data, "--ops", "127.0.0.1:0"}, args...)
+	return infra.NewService(name, args...)
+}
+
+// NewService returns an unstarted service. Start it with Restart or Launch, which accept per-run
+// environment variables such as EBB_FAILPOINTS.
+func (i *Installation) NewService(name string, args ...string) *Service {
+	command := []string{"run", name}
 	if name == "apply" {
-		all[0] = name
-		all[1] = "--watch"
+		command = []string{"apply", "--watch"}
 	}
+	command = slices.Concat(command, []string{"--ops", "127.0.0.1:0"}, args)
 	title := name
 	switch name {
 	case "consumer":
-		if i := slices.Index(args, "--destination"); i >= 0 && i+1 < len(args) {
-			title += " " + args[i+1]
+		if at := slices.Index(args, "--destination"); at >= 0 && at+1 < len(args) {
+			title += " " + args[at+1]
 		}
 	case "relay", "apply", "monitor":
-		all = append(all, "--slot", infra.slot)
+		if i.slot != "" {
+			command = append(command, "--slot", i.slot)
+		}
 	}
-	return &Service{Process: newProcess(t, title, all, infra.env), http: client(t)}
+	return &Service{Process: i.newProcess(title, command), http: client(i.t)}
 }
 
 // Rejection starts a service that must reject its database, stops it again and returns the reason.
@@ -90,7 +97,8 @@ const HandlerDestination = "goHandler"
 // waits until it is ready.
 func StartHandler(t testing.TB, infra *Ebb, env ...string) *Service {
 	t.Helper()
-	r := &Service{Process: newProcess(t, "handler", nil, slices.Concat(infra.env, env, []string{"EBB_DATA=" + infra.data})), http: client(t)}
+	env = slices.Concat(infra.settings, env, []string{"EBB_DATA=" + infra.data})
+	r := &Service{Process: newProcess(t, "handler", nil, env), http: client(t)}
 	r.program = os.Args[0]
 	r.Restart()
 	return r

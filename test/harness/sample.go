@@ -1,0 +1,56 @@
+package harness
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Sample is an installation of the sample on existing servers, which it may share with other
+// installations. It runs each service in its own process and calls its own simulated destinations.
+type Sample struct {
+	*Installation
+	Sim *Sim
+	// Sources and Destinations are the directories of its files.
+	Sources, Destinations string
+
+	services []*Service
+}
+
+// InstallSample migrates an installation and applies the sample's files. env holds its namespace
+// and its addresses, including SAMPLE_DSN.
+func InstallSample(t testing.TB, env ...string) *Sample {
+	t.Helper()
+	s := &Sample{Installation: NewInstallation(t, env...), Sim: StartSim(t), Destinations: ShippedDestinations(t)}
+	s.Sources = WriteDestinations(t, map[string]string{"orders": SampleSourceFile(t)})
+	s.Setenv(s.Sim.URLs()...)
+	s.Setenv("EBB_SOURCES="+s.Sources, "EBB_DESTINATIONS="+s.Destinations, "EBB_HTTP=127.0.0.1:0")
+	s.Run(0, "admin", "migrate", "--partitions", "1")
+	s.Run(0, "run", "producer", "migrate")
+	s.Run(0, "apply", "--partitions", "1")
+	return s
+}
+
+// Start starts the producer, the consumers, the compensator and any further services, waits until
+// they are ready, and returns a client for the order API.
+func (s *Sample) Start(further ...string) *Orders {
+	s.t.Helper()
+	for _, name := range append([]string{"producer", "consumer", "compensator"}, further...) {
+		service := s.NewService(name)
+		service.Launch()
+		s.services = append(s.services, service)
+	}
+	for _, service := range s.services {
+		service.AwaitReady()
+	}
+	return &Orders{t: s.t, base: s.services[0].API, http: client(s.t)}
+}
+
+// Stop stops the services.
+func (s *Sample) Stop() {
+	s.t.Helper()
+	for _, service := range s.services {
+		require.Zero(s.t, service.Stop(), service.Name())
+	}
+	s.services = nil
+}
