@@ -32,8 +32,9 @@ import (
 
 const (
 	// stepTimeout bounds a hung step. It allows for compiling a Go program.
-	stepTimeout  = 5 * time.Minute
-	pollInterval = 200 * time.Millisecond
+	stepTimeout     = 5 * time.Minute
+	pollInterval    = 200 * time.Millisecond
+	maxPollInterval = 3 * time.Second
 )
 
 // Shell is a reader's terminal.
@@ -120,11 +121,10 @@ func (s *Shell) check(st step) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), stepTimeout)
 	defer cancel()
-	poll := time.NewTicker(pollInterval)
-	defer poll.Stop()
 	repeat := st.mode == "eventually"
 	last := ""
 	for {
+		began := time.Now()
 		got, err := s.output(ctx, st.text)
 		if st.output == "" && err == nil || st.output != "" && matches(st.output, got) && (err == nil || repeat) {
 			return
@@ -135,7 +135,8 @@ func (s *Shell) check(st step) {
 		if !repeat || ctx.Err() != nil {
 			s.t.Fatalf("%s\nerror: %v\noutput:\n%s\nwant:\n%s", st.text, err, last, st.output)
 		}
-		<-poll.C
+		// The script competes with the processes that it waits for, so it rests longer than it runs.
+		<-time.After(min(pollInterval+2*time.Since(began), maxPollInterval))
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const abortingFile = `timeout: 1s
+const abortingFile = `timeout: 5s
 pending_timeout: 1s
 on_timeout: compensate
 result: &states

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -215,7 +216,7 @@ func TestCallback_LateResultSurvivesCrash(t *testing.T) {
 	v := startWebhookVendor(t, "1s", beforeCommit+"=kill@1")
 	close(v.respond)
 	id := v.create()
-	v.awaitAttention(id, "still pending")
+	v.awaitParked(id, "payments", "do", saga.ReasonPendingTimeout)
 
 	webhook := v.approve(v.request(id, 0))
 	v.post(webhook)

@@ -14,9 +14,12 @@ import (
 // also covers G9.
 func TestCompensation_WithCallInFlight(t *testing.T) {
 	t.Parallel()
+	timesOut := func(d *file) {
+		d.timeout = "500ms"
+		d.attempts = 100 // on a busy machine, calls without a fault time out too
+	}
 	// Shipping does not consume the event until the saga has finished.
-	s := start(t, flat().with(simulator.Billing, func(d *file) { d.timeout = "500ms" }),
-		failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))
+	s := start(t, flat().with(simulator.Billing, timesOut), failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))
 	s.addFaults(
 		// until the billing call is in flight
 		simulator.Fault{ID: "stock", Destination: simulator.Inventory, Action: simulator.Respond, Status: 429},

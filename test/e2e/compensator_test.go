@@ -12,7 +12,7 @@ import (
 // Other orders proceed while it is down.
 func TestG12_CompensatorKilledDuringUndo(t *testing.T) {
 	t.Parallel()
-	a := startSplit(t, chain().with(simulator.Shipping, withShortLease), 1)
+	a := startSplit(t, chain().with(simulator.Shipping, withShortLease).with(simulator.Inventory, withShortLease), 1)
 	a.reject(simulator.Billing, "1", "2", "3", "4")
 	undone := []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}
 	for _, c := range []struct {
@@ -27,8 +27,7 @@ func TestG12_CompensatorKilledDuringUndo(t *testing.T) {
 		a.compensator.Stop() // leave the group to avoid waiting for the session timeout
 		a.compensator.Launch("EBB_FAILPOINTS=" + c.failpointName + "=kill@1")
 		id := a.create()
-		a.compensator.WaitLine("failpoint " + c.failpointName + ": kill")
-		a.compensator.Wait()
+		a.compensator.AwaitKilled(c.failpointName)
 		a.compensator.Restart()
 		a.await(id, "REJECTED")
 		require.Equal(t, undone, a.kinds(id), c.failpointName)

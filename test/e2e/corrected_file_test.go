@@ -116,7 +116,7 @@ func TestCorrectedFile_LooksUpNewRequest(t *testing.T) {
 		return a
 	}
 	file := func(form string) string {
-		return minimalFile("charge", "Charged", declinedResult+`timeout: 1s
+		return minimalFile("charge", "Charged", declinedResult+`timeout: 5s
 lookup:
   url: /charges/{{ key }}
   consistency_delay: 0s

@@ -65,11 +65,11 @@ func TestCrash_AroundCall(t *testing.T) {
 		s := start(t, chain().with(simulator.Billing, withShortLease), failpoints("worker.before-send.billing=kill@1"))
 		id := s.create()
 		s.awaitKilled("worker.before-send.billing")
-		require.Equal(t, stepRow{State: "CALLING", Attempt: 1, Epoch: 1}, s.step(id, simulator.Billing, "do"))
+		claimed := s.requireClaimed(id, simulator.Billing)
 		require.Empty(t, s.calls(id, simulator.Billing, ""))
 		s.restart()
 		s.awaitCompleted(id, 1)
-		require.EqualValues(t, 2, s.step(id, simulator.Billing, "do").Epoch, "taken over, not skipped")
+		require.Greater(t, s.step(id, simulator.Billing, "do").Epoch, claimed.Epoch, "taken over, not skipped")
 		s.oracle()
 	})
 
@@ -78,7 +78,7 @@ func TestCrash_AroundCall(t *testing.T) {
 		s := start(t, chain().with(simulator.Billing, withShortLease), failpoints("worker.after-response.billing=kill@1"))
 		id := s.create()
 		s.awaitKilled("worker.after-response.billing")
-		require.Equal(t, stepRow{State: "CALLING", Attempt: 1, Epoch: 1}, s.step(id, simulator.Billing, "do"))
+		s.requireClaimed(id, simulator.Billing)
 		require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
 		s.restart()
 		s.awaitCompleted(id, 2)
@@ -149,4 +149,16 @@ func TestCrash_AroundCall(t *testing.T) {
 		s.oracle()
 		s.rerun()
 	})
+}
+
+// requireClaimed checks that a forward step is claimed, with no earlier attempt in doubt. It may not
+// be the step's first claim, because a worker releases a claim that took it too long.
+func (s *stack) requireClaimed(id, destination string) stepRow {
+	s.t.Helper()
+	row := s.step(id, destination, "do")
+	require.Equal(s.t, "CALLING", row.State)
+	require.False(s.t, row.InDoubt)
+	require.Positive(s.t, row.Attempt)
+	require.Positive(s.t, row.Epoch)
+	return row
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/saga"
 )
 
 // wrongPlaceholder refers to a field that no response contains.
@@ -102,7 +103,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		id := s.create()
 		s.await(id, "CONFIRMED") // the step succeeds even if the undo cannot be rendered
 		s.cancel(id)
-		s.awaitAttention(id, "shipping undo parked")
+		s.awaitParked(id, simulator.Shipping, "undo", saga.ReasonNoRequest)
 		s.until(func() (bool, string) { return s.states(id)["billing undo"] == "SUCCEEDED", "not refunded" })
 		out, code := s.run("saga", "retry", s.sagaID(id), "--dry-run")
 		require.Zero(t, code, out)
@@ -118,34 +119,36 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 
 	for _, kills := range []struct {
 		begin, between string
-		cancellations  int
+		state          string // of shipping's undo at the second kill
+		resent         int
 	}{
-		{"sagastore.compensate.before-commit.begin", "worker.after-response.shipping", 2},
-		{"sagastore.compensate.after-commit.begin", "sagastore.record.after-commit.shipping", 1},
+		{"sagastore.compensate.before-commit.begin", "worker.after-response.shipping", "CALLING", 1},
+		{"sagastore.compensate.after-commit.begin", "sagastore.record.after-commit.shipping", "SUCCEEDED", 0},
 	} {
 		t.Run("killed at the start and between two undos, "+kills.between, func(t *testing.T) {
 			t.Parallel()
 			// After the commit, shipping may claim its undo before the signal arrives. Pause its
 			// second call so that the undo is not sent.
-			s := start(t, chain().with(simulator.Shipping, withShortLease),
+			s := start(t, chain().with(simulator.Shipping, withShortLease).with(simulator.Inventory, withShortLease),
 				failpoints(kills.begin+"=kill@1", "worker.before-send.shipping=pause@2"))
 			s.reject(simulator.Billing, "1")
 			id := s.create()
 			s.awaitKilled(kills.begin)
 			require.Empty(t, s.calls(id, "", simulator.Undo))
 			// Shipping's first call is now its undo, with the stock still held. The call may happen
-			// before the pipeline reports that it is ready.
-			s.until(func() (bool, string) { // on a busy machine, the short lease can end before the call is sent
-				s.ebb.Launch("EBB_FAILPOINTS=" + kills.between + "=kill@1")
-				s.awaitKilled(kills.between)
-				return len(s.effects(id, "", simulator.Undo)) > 0, "no undo was sent"
+			// before the pipeline reports that it is ready. A process that is still starting may claim
+			// the undo too slowly to send it, so the failpoint's first hit need not follow a call.
+			s.ebb.Launch("EBB_FAILPOINTS=" + kills.between + "=pause")
+			s.ebb.KillWhen(kills.between, func() bool {
+				return len(s.effects(id, "", simulator.Undo)) > 0 && s.step(id, simulator.Shipping, "undo").State == kills.state
 			})
+			sent := len(s.calls(id, simulator.Shipping, simulator.Undo))
 			require.Equal(t, simulator.ShipmentCancel, s.effects(id, "", simulator.Undo)[0].Kind)
 			s.restart()
 			s.await(id, "REJECTED")
 			require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease},
 				s.kinds(id))
-			s.requireSameCalls(id, simulator.Shipping, simulator.Undo, kills.cancellations)
+			s.requireSameCalls(id, simulator.Shipping, simulator.Undo, sent+kills.resent)
 			s.requireSameCalls(id, simulator.Inventory, simulator.Undo, -1)
 			s.oracle()
 		})

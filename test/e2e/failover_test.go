@@ -244,10 +244,7 @@ func TestFailover_SourceResumes(t *testing.T) {
 			s.ebb.Resume()
 			timeResumption(t, func() { s.requireCalls("delivered", "unread", "new") })
 
-			s.until(func() (bool, string) {
-				out, code := s.ebb.CLI("status")
-				return code == 0, out
-			})
+			s.ebb.AwaitCLI(func(_ string, code int) bool { return code == 0 }, "status")
 		})
 	}
 }

@@ -164,7 +164,8 @@ func (w *fakeAPI) pipeline(t *testing.T, files map[string]string, env ...string)
 	for name, text := range files {
 		set[name] = text
 	}
-	return startStack(t, harness.Options{Destinations: harness.WriteDestinations(t, set), Env: append([]string{"WORLD_URL=" + w.url}, env...)})
+	env = append([]string{"WORLD_URL=" + w.url}, env...)
+	return startStack(t, harness.Options{Destinations: harness.WriteDestinations(t, set), Env: env})
 }
 
 // event publishes a plain JSON event and returns its ID. It goes through the outbox because a

@@ -41,7 +41,8 @@ func flat() *fixture {
 }
 
 // withShortLease shortens the call timeout so that a dead worker's claims expire quickly. A lease
-// lasts a few seconds longer than the timeout.
+// lasts a few seconds longer than the timeout. A busy machine can stall a process for a second or
+// two, so use a shorter timeout only if the test passes when a healthy call times out.
 func withShortLease(d *file) { d.timeout = "5s" }
 
 // with changes one destination.

@@ -123,10 +123,7 @@ func TestCompensationHold(t *testing.T) {
 	for n := range 6 {
 		ids = append(ids, s.event(fmt.Sprint("o", n), "Charged", `{}`))
 	}
-	s.until(func() (bool, string) {
-		out, _ := s.run("status")
-		return strings.Contains(out, "--destination charge --step HELD"), out
-	})
+	s.ebb.AwaitCLI(func(out string, _ int) bool { return strings.Contains(out, "--destination charge --step HELD") }, "status")
 	first := s.text(`SELECT min(saga_id::text) FROM ebb.steps WHERE reason_code = 'held'`)
 	s.awaitSagaState(first, "RUNNING", "held by compensation_hold")
 	out, code := s.run("saga", "resolve", "--destination", "stock", "--step", "HELD", "--compensate", "--yes", "--reason", "wrong name")

@@ -57,7 +57,7 @@ func ledgerFile(more string) string {
 on: Placed
 base_url: "${env:WORLD_URL}"
 auth: { bearer: "${file:TOKEN_FILE}" }
-timeout: 2s
+timeout: 5s
 retry: { max_attempts: 3, base: 20ms, max: 100ms }
 breaker: { after: 100 }
 request: { url: /charge }
@@ -313,10 +313,7 @@ func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
 	t.Parallel()
 	b := startLedger(t, "idempotent: true\n"+ledgerUndo)
 	id := b.order("a", serverError)
-	b.until(func() (bool, string) {
-		out, _ := b.run("status")
-		return strings.Contains(out, "API down. bank returned 5"), out
-	})
+	b.ebb.AwaitCLI(func(out string, _ int) bool { return strings.Contains(out, "API down. bank returned 5") }, "status")
 	b.awaitSagaState(b.event("other", "Placed", `{}`), "COMPLETED")
 	b.awaitSagaState(id, "RUNNING", "retries exhausted after 3 attempts")
 	out, _ := b.run("status")

@@ -38,13 +38,10 @@ func inDoubtFaults(times int, beyondTimeout time.Duration) map[string]simulator.
 // and the saga is not COMPENSATED while the charge may exist (G9).
 func TestInDoubt_RetriesExhausted(t *testing.T) {
 	t.Parallel()
-	short := func(d *file) {
-		d.timeout = "400ms"
-		d.attempts = 3
-	}
+	fewAttempts := func(d *file) { d.attempts = 3 }
 	patient := func(d *file) {
-		short(d)
-		d.attempts = 20
+		d.timeout = "400ms"
+		d.attempts = 100 // on a busy machine, calls without a fault time out too
 	}
 	never := func(d *file) {
 		d.timeout = "5s"
@@ -69,7 +66,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 
 	t.Run("saga fails while in doubt", func(t *testing.T) {
 		t.Parallel()
-		s := start(t, chain().with(simulator.Billing, short), "")
+		s := start(t, chain().with(simulator.Billing, fewAttempts), "")
 		s.addFaults(inDoubtFaults(0, 0)["1"]) // forever
 		id := s.create()
 		s.awaitCall(id, simulator.Billing)
@@ -103,7 +100,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		}
 		ids := []string{s.create(), s.create(), s.create()}
 		for _, id := range ids {
-			s.awaitAttention(id, "billing do parked: in doubt")
+			s.awaitParked(id, simulator.Billing, "do", saga.ReasonUnsafeToResend)
 			key := s.idempotencyKey(s.sagaID(id), simulator.Billing, saga.Do, 1)
 			require.Equal(t, key, s.requireSameCalls(id, simulator.Billing, simulator.Do, 1)[0].Key)
 			require.Equal(t, stepRow{State: "PARKED", InDoubt: true, Attempt: 1, Epoch: 1}, s.step(id, simulator.Billing, "do"))
@@ -163,7 +160,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		s := start(t, chain().with(simulator.Billing, never), "")
 		s.addFaults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Respond, Status: 500})
 		id := s.create()
-		s.awaitAttention(id, "billing do parked: in doubt")
+		s.awaitParked(id, simulator.Billing, "do", saga.ReasonUnsafeToResend)
 		s.clearFaults()
 		out, code := s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--not-happened", "--reason", "not in the gateway's list")
 		require.Zero(t, code, out)

@@ -54,10 +54,9 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 
 	status.Store(http.StatusServiceUnavailable)
 	s.ebb.Launch()
-	s.until(func() (bool, string) {
-		out, _ := s.run("status")
-		return strings.Contains(out, "outcomes of source booking are delayed: webhook returned status 503"), out
-	})
+	s.ebb.AwaitCLI(func(out string, _ int) bool {
+		return strings.Contains(out, "outcomes of source booking are delayed: webhook returned status 503")
+	}, "status")
 	again := service.calls("", "")[1]
 	require.Equal(t, []string{first.Key, first.Body}, []string{again.Key, again.Body})
 	require.Contains(t, s.metrics(), `ebb_outcome_deliveries_total{result="failed",source="booking"}`)

@@ -47,10 +47,9 @@ func (s *stack) operation(inProgress func() bool, args ...string) {
 	s.until(func() (bool, string) { return inProgress(), "nothing is called" })
 	s.kill()
 	s.restart()
-	s.until(func() (bool, string) {
-		out, _ := s.run("operation", "list", "--json")
-		return strings.Count(out, `"FINISHED"`) == strings.Count(out, "\n"), out
-	})
+	s.ebb.AwaitCLI(func(out string, _ int) bool {
+		return strings.Count(out, `"FINISHED"`) == strings.Count(out, "\n")
+	}, "operation", "list", "--json")
 }
 
 // With --mode redo, a charge made by an incorrect file is refunded once and made once more. With
@@ -80,10 +79,9 @@ func TestReplay_RedoAndResend(t *testing.T) {
 	}
 
 	save(t, s.dir, "charge", file("1"))
-	s.until(func() (bool, string) {
-		out, _ := s.run("replay", "charge", "--mode", "redo", "--since", "1h", "--dry-run")
-		return strings.Contains(out, fmt.Sprintf("undo, then call  %d", n)) && strings.Count(out, ": refund CH-") == n, out
-	})
+	s.ebb.AwaitCLI(func(out string, _ int) bool {
+		return strings.Contains(out, fmt.Sprintf("undo, then call  %d", n)) && strings.Count(out, ": refund CH-") == n
+	}, "replay", "charge", "--mode", "redo", "--since", "1h", "--dry-run")
 	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 1 }, "replay", "charge",
 		"--mode", "redo", "--since", "1h", "--yes", "--reason", "wrong amount")
 	for _, order := range orders {

@@ -152,14 +152,9 @@ func (s *sourceSuite) get(path string) (status int, body string) {
 }
 
 // awaitExit repeats a command until it exits with the code, and returns its output.
-func (s *sourceSuite) awaitExit(code int, args ...string) (out string) {
+func (s *sourceSuite) awaitExit(code int, args ...string) string {
 	s.t.Helper()
-	s.until(func() (bool, string) {
-		var got int
-		out, got = s.run(args...)
-		return got == code, out
-	})
-	return out
+	return s.ebb.AwaitCLI(func(_ string, got int) bool { return got == code }, args...)
 }
 
 const undone = "reserve charge refund release"
@@ -268,8 +263,5 @@ func (s *sourceSuite) testRetention() {
 	require.Equal(s.t, "3 4", s.text(oldest))
 	s.server.exec(`UPDATE ebb.sagas SET updated_at = updated_at - interval '100 days' WHERE aggregate_id = '3';
 		UPDATE ebb.events SET created_at = created_at - interval '100 days' WHERE aggregate_id = '3'`)
-	s.until(func() (bool, string) {
-		out, _ := s.run("admin", "retention")
-		return s.text(oldest) == "4", out
-	})
+	s.ebb.AwaitCLI(func(_ string, _ int) bool { return s.text(oldest) == "4" }, "admin", "retention")
 }

@@ -176,6 +176,16 @@ func (s *stack) awaitAttention(id, reason string) {
 	})
 }
 
+// awaitParked waits until a step is parked for the given reason, and the order requires operator
+// attention.
+func (s *stack) awaitParked(id, destination, direction string, reason saga.ReasonCode) {
+	s.t.Helper()
+	s.orders.Await(id, fmt.Sprintf("parked at %s %s as %s", destination, direction, reason), func(v harness.OrderView) bool {
+		step := v.Step(destination, direction)
+		return step.State == "PARKED" && step.Code == reason && v.Attention != nil && strings.Contains(*v.Attention, destination)
+	})
+}
+
 func (s *stack) order(id string) harness.OrderView { return s.orders.Get(id) }
 
 func (s *stack) saga(id string) sagastore.SagaView { return s.orders.Get(id).Saga() }

@@ -1,12 +1,17 @@
 package e2e
 
 import (
+	"encoding/json"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -16,6 +21,25 @@ func (s *stack) awaitStatus(code int, pattern string) string {
 	s.t.Helper()
 	want := regexp.MustCompile(pattern)
 	return s.ebb.AwaitCLI(func(out string, got int) bool { return got == code && want.MatchString(out) }, "status")
+}
+
+// awaitFinding waits until `ebb status` fails with a finding that has the given code, and whose
+// subject contains the given text.
+func (s *stack) awaitFinding(code inspect.Code, subject string) {
+	s.t.Helper()
+	type finding struct {
+		Code    inspect.Code
+		Subject string
+	}
+	matches := func(f finding) bool { return f.Code == code && strings.Contains(f.Subject, subject) }
+	s.ebb.AwaitCLI(func(out string, exit int) bool {
+		var status struct{ Findings []finding }
+		// A failed status may be followed by an error document.
+		if err := json.NewDecoder(strings.NewReader(out)).Decode(&status); err != nil {
+			return false
+		}
+		return exit == exitFailed && slices.ContainsFunc(status.Findings, matches)
+	}, "status", "--json", "--log-level", "error")
 }
 
 func TestStatus_SeparateServices(t *testing.T) {
@@ -36,8 +60,10 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.relay.Pause()
 	monitor.Kill()
 	a.compensator.Kill()
-	a.awaitStatus(1,
-		`(?s)ebb run compensator \([^)]+\) has died.*ebb run monitor \([^)]+\) has died.*ebb run relay \([^)]+\) is not responding`)
+	for _, service := range []string{"compensator", "monitor", "relay"} {
+		a.awaitFinding(health.ServiceDead, service)
+	}
+	a.awaitStatus(1, `ebb run relay \([^)]+\) is not responding`) // unlike the others, it still has its connection
 	a.relay.Resume()
 	a.compensator.Restart()
 	a.awaitStatus(1, "4 of 5 services ready")
@@ -46,9 +72,9 @@ func TestStatus_SeparateServices(t *testing.T) {
 		"# with Docker Compose, run `docker compose up --detach`\n\n", out)
 
 	a.text("UPDATE ebb.database_identities SET timeline = timeline + 1 RETURNING ''")
-	a.awaitStatus(1, "the database does not match Kafka")
+	a.awaitFinding(health.DatabaseRejected, "")
 	a.text("UPDATE ebb.database_identities SET finished_at = NULL RETURNING ''")
-	a.awaitStatus(1, "a recovery has not finished")
+	a.awaitFinding(health.RecoveryUnfinished, "")
 }
 
 // Billing's consumer is in an error loop, which its readiness check reports. The compensator's
@@ -69,7 +95,7 @@ func TestStatus_StuckConsumers(t *testing.T) {
 		return samples == "1", "the lag was not sampled"
 	})
 	exec("UPDATE ebb.consumer_lag SET since = since - interval '1 min'")
-	s.awaitStatus(1, "consumer group "+harness.CancelGroup+" has made no progress")
+	s.awaitFinding(health.ConsumerStalled, harness.CancelGroup)
 
 	exec("ALTER TABLE ebb.offsets DROP CONSTRAINT broken")
 	resume(s.ebb)

@@ -58,19 +58,22 @@ func TestClaim_OwnerKilledOrFrozen(t *testing.T) {
 			id := s.create()
 			s.ebb.WaitLine("failpoint worker.after-response.billing: pause") // the result exists only in memory
 			s.ebb.Pause()
+			frozen := s.requireClaimed(id, simulator.Billing)
 			other.Resume()
 			s.until(func() (bool, string) {
 				row := s.step(id, simulator.Billing, "do")
 				return row.State == "SUCCEEDED", row.State
 			})
 			settled := s.step(id, simulator.Billing, "do")
-			require.EqualValues(t, 2, settled.Epoch, "the takeover raised the fence")
+			require.Greater(t, settled.Epoch, frozen.Epoch, "the takeover raised the fence")
 
 			s.ebb.Resume()
 			resume(s.ebb)
-			const lateRow = `SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND epoch = 1 AND NOT settled
+			const lateRow = `SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND epoch = $2 AND NOT settled
 				AND error <> 'worker lease expired' AND outcome = $1 AND fenced = ($1 <> 'SUCCEEDED')`
-			s.until(func() (bool, string) { return s.text(lateRow, late.outcome) == "1", "the late result has not arrived" })
+			s.until(func() (bool, string) {
+				return s.text(lateRow, late.outcome, frozen.Epoch) == "1", "the late result has not arrived"
+			})
 			s.awaitCompleted(id, 2)
 			require.Equal(t, settled, s.step(id, simulator.Billing, "do"))
 			require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'billing'`))
