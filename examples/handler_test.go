@@ -39,7 +39,7 @@ redact: { body: [$.token] }
 func TestMain(m *testing.M) {
 	dsn := os.Getenv("PAYMENTS_DSN")
 	if dsn == "" {
-		os.Exit(m.Run())
+		os.Exit(runTests(m))
 	}
 	db, err := pgxpool.New(context.Background(), dsn)
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -58,7 +59,7 @@ func TestReadme_Commands(t *testing.T) {
 // script is a running shell script.
 type script struct {
 	t      *testing.T
-	bin    string // exampleDir of the built programs
+	bin    string // directory of the built programs
 	in     io.WriteCloser
 	out    *bufio.Reader
 	cmd    *exec.Cmd
@@ -68,20 +69,14 @@ type script struct {
 // start runs commands in dir, with ebb and this module's programs on the PATH.
 func start(t *testing.T, dir, commands string) *script {
 	t.Helper()
-	bin := filepath.Join(exampleDir(t), "bin")
-	build(t, ".", bin+"/", "./...")
-	if ebb := os.Getenv("EBB_TEST_BINARY"); ebb != "" {
-		require.NoError(t, os.Symlink(ebb, filepath.Join(bin, "ebb")))
-	} else {
-		build(t, "..", filepath.Join(bin, "ebb"), "./cmd/ebb")
-	}
+	bin, err := programs()
+	require.NoError(t, err)
 	s := &script{t: t, bin: bin, cmd: exec.Command("bash", "-e", "-c", commands), stderr: &strings.Builder{}}
 	s.cmd.Dir = dir
 	s.cmd.Stderr = s.stderr
 	s.cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "EBB_DSN=", "EBB_BROKERS=",
 		"EBB_REGISTRY_URL=", "EBB_DATA="+filepath.Join(dir, ".ebb"))
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that no process outlives a failed test
-	var err error
 	s.in, err = s.cmd.StdinPipe()
 	require.NoError(t, err)
 	out, err := s.cmd.StdoutPipe()
@@ -124,15 +119,46 @@ func (s *script) finish() {
 	require.NoError(s.t, s.cmd.Wait(), "the commands failed, or took longer than %s", limit)
 }
 
-func build(t *testing.T, dir, out, what string) {
-	t.Helper()
+// binDir is the directory that programs builds into. runTests creates and removes it.
+var binDir string
+
+// programs builds ebb and this module's programs once, and returns their directory.
+var programs = sync.OnceValues(func() (string, error) {
+	if err := build(".", binDir+"/", "./..."); err != nil {
+		return "", err
+	}
+	if ebb := os.Getenv("EBB_TEST_BINARY"); ebb != "" {
+		return binDir, os.Symlink(ebb, filepath.Join(binDir, "ebb"))
+	}
+	return binDir, build("..", filepath.Join(binDir, "ebb"), "./cmd/ebb")
+})
+
+func build(dir, out, what string) error {
 	cmd := exec.Command("go", "build", "-o", out, what)
 	cmd.Dir = dir
 	text, err := cmd.CombinedOutput()
-	require.NoError(t, err, string(text))
+	if err != nil {
+		return fmt.Errorf("go build %s: %w\n%s", what, err, text)
+	}
+	return nil
 }
 
-// directory returns a temporary directory that, unlike t.TempDir, is accessible to the user that
+// runTests runs the tests with a temporary binDir, and returns the exit code.
+func runTests(m *testing.M) int {
+	var err error
+	binDir, err = os.MkdirTemp("", "ebb-example-bin-")
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = os.RemoveAll(binDir) }()
+	// The user that runs the embedded PostgreSQL also runs ebb, as its supervisor.
+	if err := os.Chmod(binDir, 0o755); err != nil {
+		panic(err)
+	}
+	return m.Run()
+}
+
+// exampleDir returns a temporary directory that, unlike t.TempDir, is accessible to the user that
 // runs the embedded PostgreSQL.
 func exampleDir(t *testing.T) string {
 	t.Helper()

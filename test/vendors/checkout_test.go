@@ -21,7 +21,6 @@ import (
 
 // TestLocalstripe_Checkout runs orders of several events through the files that `ebb destination add` writes.
 func TestLocalstripe_Checkout(t *testing.T) {
-	t.Parallel()
 	files := addDestinations(t, "stripe-capture --on OrderShipped", "stripe-refund --on ItemReturned")
 	files["stripe-authorize"] = replace(t, files["stripe-authorize"], "pending_timeout: 30m", "pending_timeout: 1s")
 	s := startShop(t, files)

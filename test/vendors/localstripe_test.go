@@ -32,7 +32,6 @@ const (
 const held = "held"
 
 func TestLocalstripe_Charge(t *testing.T) {
-	t.Parallel()
 	s := startShop(t, map[string]string{"stripe": shipped(t, "stripe"), "shipping": gate("shipping", "stripe")})
 
 	s.run(t, "paid", validCard, "", func(t *testing.T, o order) {
@@ -75,7 +74,6 @@ func TestLocalstripe_Charge(t *testing.T) {
 }
 
 func TestLocalstripe_AuthorizeAndCapture(t *testing.T) {
-	t.Parallel()
 	s := startShop(t, map[string]string{
 		"stripe-authorize": shipped(t, "stripe-authorize"),
 		"inventory":        gate("inventory", "stripe-authorize"),
@@ -117,7 +115,6 @@ func TestLocalstripe_AuthorizeAndCapture(t *testing.T) {
 // localstripe ignores idempotency keys and rejects a repeated capture, so only the lookup can
 // resolve it.
 func TestLocalstripe_CaptureInDoubt(t *testing.T) {
-	t.Parallel()
 	s := startShop(t, map[string]string{
 		"stripe-authorize": shipped(t, "stripe-authorize"), "stripe-capture": shipped(t, "stripe-capture"),
 		"shipping": gate("shipping", "stripe-capture"),
