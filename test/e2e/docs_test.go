@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -69,7 +70,8 @@ func TestDocs_GoConsumer(t *testing.T) {
 	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
 	sh.Follow("../../docs/guides/go-consumer.md")
 	sh.Await(`find . -name '*.invoice' | wc -l`, "0")
-	sh.Run("go vet . && go mod tidy -diff")
+	sh.Run("go mod tidy -diff")
+	vet(sh, ".")
 }
 
 // A handler that nobody has implemented must neither complete nor compensate an order.
@@ -80,7 +82,8 @@ func TestInit_UnimplementedHandlerWaits(t *testing.T) {
 	require.NoError(t, err)
 	sh := newReader(t)
 	sh.Run("ebb init shop --example --handler payments --clone '" + clone + "' && cd shop")
-	sh.Run("cd handlers/payments && go mod tidy && go vet . && go test -vet=off . && go build -o handler . && cd ../..")
+	sh.Run("cd handlers/payments && go mod tidy && go test -vet=off . && go build -o handler . && cd ../..")
+	vet(sh, "handlers/payments")
 	sh.Start("ebb up")
 	sh.Await("ebb destination list", "…\npayments …\n…")
 	sh.Start("handlers/payments/handler")
@@ -96,6 +99,17 @@ func TestDocs_ProjectExample(t *testing.T) {
 	sh := newReader(t)
 	sh.Run("ebb init shop --example && cd shop")
 	sh.Follow(filepath.Join(sh.Dir, "EXAMPLE.md"))
+}
+
+// vetting is held during `go vet`. The first run analyzes all of Ebb's dependencies, which takes
+// minutes on a slow machine, and later runs find the results in the build cache.
+var vetting sync.Mutex
+
+// vet runs `go vet` on the package in dir.
+func vet(sh *doctest.Shell, dir string) {
+	vetting.Lock()
+	defer vetting.Unlock()
+	sh.Run("go vet -C " + dir + " .")
 }
 
 // requirePrograms skips the test if a program that the page lists as a prerequisite is missing.

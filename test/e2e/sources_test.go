@@ -263,5 +263,5 @@ func (s *sourceSuite) testRetention() {
 	require.Equal(s.t, "3 4", s.text(oldest))
 	s.server.exec(`UPDATE ebb.sagas SET updated_at = updated_at - interval '100 days' WHERE aggregate_id = '3';
 		UPDATE ebb.events SET created_at = created_at - interval '100 days' WHERE aggregate_id = '3'`)
-	s.ebb.AwaitCLI(func(_ string, _ int) bool { return s.text(oldest) == "4" }, "admin", "retention")
+	s.ebb.AwaitCLI(func(string, int) bool { return s.text(oldest) == "4" }, "admin", "retention")
 }
