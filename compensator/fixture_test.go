@@ -213,14 +213,14 @@ func (b *fixture) relay(times int) {
 	require.NoError(b.t, err)
 }
 
-func (b *fixture) saga(order int64) sagastore.SagaView {
+func (b *fixture) saga(order int64) sagastore.SagaJSON {
 	b.t.Helper()
 	list, err := b.store.SagasOf(context.Background(), key(order))
 	require.NoError(b.t, err)
 	if len(list) == 0 {
-		return sagastore.SagaView{}
+		return sagastore.SagaJSON{}
 	}
-	return list[0]
+	return list[0].JSON()
 }
 
 func (b *fixture) state(order int64) string { return b.saga(order).State }

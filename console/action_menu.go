@@ -92,7 +92,7 @@ func (c *Console) newActionMenu(ctx context.Context, order inspect.Summary, saga
 	recommended := inspect.Recommend(deciding, actions)
 	for i, v := range sagas {
 		// The first saga can be compensated even after it finishes.
-		if v.ID == deciding.ID || i > 0 && v.Waits == "" && len(v.RemainingEffects) == 0 {
+		if v.ID == deciding.ID || i > 0 && v.Waits == "" && len(v.RemainingEffects()) == 0 {
 			continue
 		}
 		more, err := c.actionsOn(ctx, v, m.Cancelable)
@@ -116,11 +116,7 @@ func (c *Console) newActionMenu(ctx context.Context, order inspect.Summary, saga
 
 // actionsOn returns the actions on a saga, except for those that a cancel of its aggregate covers.
 func (c *Console) actionsOn(ctx context.Context, v sagastore.SagaView, cancelable bool) ([]inspect.AvailableAction, error) {
-	id, err := saga.ParseID(v.ID)
-	if err != nil {
-		return nil, err
-	}
-	actions, err := inspect.AvailableActions(ctx, c.StatusConfig, id)
+	actions, err := inspect.AvailableActions(ctx, c.StatusConfig, v.ID)
 	if err != nil && !errors.Is(err, sagastore.ErrNoSaga) {
 		return nil, err
 	}
@@ -167,9 +163,9 @@ func (m *actionMenu) take(index int) *actionForm {
 // addHeadings names the subject of each run of actions on the same step or saga.
 func (m *actionMenu) addHeadings(deciding sagastore.SagaView, sagas []sagastore.SagaView) {
 	type subject struct{ saga, destination, direction string }
-	previous := subject{saga: deciding.ID}
+	previous := subject{saga: deciding.ID.String()}
 	if step := inspect.DecidingStep(deciding); step != nil {
-		previous = subject{deciding.ID, step.Destination, step.Direction}
+		previous = subject{deciding.ID.String(), step.Dest, step.Dir.String()}
 	}
 	for i := range m.Others {
 		form := &m.Others[i]
@@ -178,7 +174,7 @@ func (m *actionMenu) addHeadings(deciding sagastore.SagaView, sagas []sagastore.
 			continue
 		}
 		previous = current
-		at := slices.IndexFunc(sagas, func(v sagastore.SagaView) bool { return v.ID == form.Saga })
+		at := slices.IndexFunc(sagas, func(v sagastore.SagaView) bool { return v.ID.String() == form.Saga })
 		switch {
 		case form.Destination == "":
 			form.Heading = sagas[at].EventType

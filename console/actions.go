@@ -88,5 +88,5 @@ func (c *Console) performAction(r *http.Request, in actionInput, by sagastore.Ac
 		return actionResult{}, err
 	}
 	err = d.Apply(r.Context(), c.StatusConfig, in.Plan, by)
-	return actionResult{Result: in, Page: aggregatePath(v.Aggregate, v.AggregateID)}, err
+	return actionResult{Result: in, Page: aggregatePath(v.Aggregate.Type, v.Aggregate.Key)}, err
 }

@@ -124,7 +124,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	v.Effects = inspect.EffectsOf(all)
 	deciding := *inspect.DecidingSaga(all)
 	v.Step = inspect.DecidingStep(deciding)
-	v.changeUndone = deciding.State == saga.Compensated.String()
+	v.changeUndone = deciding.State == saga.Compensated
 	v.Labels, err = inspect.LabelsOf(ctx, c.Store)
 	if err != nil {
 		return v, err
@@ -179,7 +179,7 @@ func (c *Console) sameErrorLink(ctx context.Context, v sagastore.SagaView) (*lin
 	others.Number--
 	var list listFilter
 	list.Filter = filter
-	types := []string{v.Aggregate}
+	types := []string{v.Aggregate.Type}
 	switch {
 	case others.Number < 1:
 		return nil, nil

@@ -7,9 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 func TestHeadlines_IncludeAPIError(t *testing.T) {
@@ -94,20 +92,6 @@ func TestHeadlines_RejectedChangeLeavesAggregateInEffect(t *testing.T) {
 	require.Contains(t, between(t, b.get(page).text, "<h1", "</h1>"), "Change rejected")
 	require.Contains(t, b.get("/aggregates?status=change-rejected").text, `href="`+page+`"`)
 	require.NotContains(t, b.get("/aggregates?status=completed").text, `href="`+page+`"`)
-}
-
-func TestDecidingSaga_PrefersCompensatedCreate(t *testing.T) {
-	t.Parallel()
-	sagas := []sagastore.SagaView{
-		{Version: 1, Kind: "create", State: "COMPENSATED"},
-		{Version: 2, Kind: "change", State: "COMPENSATED"},
-		{Version: 3, Kind: "cancel", State: "COMPLETED"},
-		{Version: 4, Kind: "create", State: "COMPLETED"},
-		{Version: 5, Kind: "change", State: "COMPLETED"},
-	}
-	for known, want := range []int64{1, 1, 1, 4, 5} {
-		require.Equal(t, want, inspect.DecidingSaga(sagas[:known+1]).Version)
-	}
 }
 
 func TestStatus_ShowsFileThatWasNotApplied(t *testing.T) {

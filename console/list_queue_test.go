@@ -104,8 +104,8 @@ func TestList_GivesEachOrderOneStatus(t *testing.T) {
 		require.NoError(t, err)
 		listed := map[string]bool{}
 		for _, v := range sagas {
-			require.Contains(t, strings.Fields(want[status]), v.AggregateID, status)
-			listed[v.AggregateID] = true
+			require.Contains(t, strings.Fields(want[status]), v.Aggregate.Key, status)
+			listed[v.Aggregate.Key] = true
 		}
 		require.Len(t, listed, len(strings.Fields(want[status])), status)
 	}

@@ -87,19 +87,19 @@ func (r *listRow) dropLeastUrgentDot() {
 func dotsOf(steps []sagastore.StepView) []dot {
 	undos := map[string]wording.Status{}
 	for _, t := range steps {
-		if t.Direction == saga.Undo.String() && t.Code != saga.ReasonUndoneByRedo {
-			undos[t.Destination] = t.Status
+		if t.Dir == saga.Undo && t.Code != saga.ReasonUndoneByRedo {
+			undos[t.Dest] = t.Status
 		}
 	}
 	var dots []dot
 	for _, t := range steps {
-		if t.Direction != saga.Do.String() {
+		if t.Dir != saga.Do {
 			continue
 		}
-		if undo := undos[t.Destination]; undo != "" && t.Status != wording.NeedsAction {
+		if undo := undos[t.Dest]; undo != "" && t.Status != wording.NeedsAction {
 			t.Status = undo
 		}
-		dots = append(dots, dot{markOf(t), t.Destination})
+		dots = append(dots, dot{markOf(t), t.Dest})
 	}
 	return dots
 }
@@ -108,9 +108,9 @@ func markOf(t sagastore.StepView) look {
 	switch {
 	case t.Status != "":
 		return statusMarks[t.Status]
-	case t.State == saga.Rejected.String():
+	case t.State == saga.Rejected:
 		return markRejected
-	case t.State == saga.Skipped.String(), t.InDoubt:
+	case t.State == saga.Skipped, t.InDoubt():
 		return markSkipped
 	}
 	return markNotStarted

@@ -76,7 +76,7 @@ func TestList_FiltersLikeSagaList(t *testing.T) {
 		require.NoError(t, err)
 		var ids []string
 		for _, v := range sagas {
-			ids = append(ids, v.AggregateID)
+			ids = append(ids, v.Aggregate.Key)
 		}
 		require.Equal(t, want, strings.Join(ids, " "), query)
 	}

@@ -56,8 +56,8 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	sagas, err := inspect.ListSagas(t.Context(), b.console.StatusConfig, inspect.Filter{EffectRemains: true}, saga.ID{}, 10)
 	require.NoError(t, err)
 	require.Len(t, sagas, 1)
-	require.Equal(t, saga.PartiallyCompensated, sagas[0].State)
-	require.Equal(t, []string{"to-booking"}, sagas[0].RemainingEffects)
+	require.Equal(t, saga.PartiallyCompensated, sagas[0].ReportedState())
+	require.Equal(t, []string{"to-booking"}, sagas[0].RemainingEffects())
 
 	b.erase("booking", "charged")
 	require.Equal(t, "charged", b.ids("/aggregates?state=PARTIALLY_COMPENSATED"), "erasure does not refund the charge")

@@ -149,7 +149,7 @@ func TestConsole_ServesSeveralSources(t *testing.T) {
 	compensate := url.Values{"action": {"compensate"}, "reason": {"guest called"}}
 	sagas, err := b.sagas.SagasOf(t.Context(), sagastore.Key{Type: "order", ID: "1"})
 	require.NoError(t, err)
-	compensate.Set("sagaId", sagas[0].ID)
+	compensate.Set("sagaId", sagas[0].ID.String())
 	for _, a := range []response{b.get(order + "/cancel"), b.act(compensate)} {
 		require.Equal(t, 409, a.status)
 		require.Contains(t, a.text, "operators_cancel: false")

@@ -47,7 +47,7 @@ func (l lane) Open() bool {
 }
 
 // Rejected reports whether the destination rejected the step.
-func (l lane) Rejected() bool { return l.State == saga.Rejected.String() }
+func (l lane) Rejected() bool { return l.State == saga.Rejected }
 
 // Explained reports whether the step's row says why it has made no call. The headline does so if the whole event is parked.
 func (l lane) Explained() bool {
@@ -124,7 +124,7 @@ func timelineOf(events []inspect.Event, sagas []sagastore.SagaView) []eventView 
 	var out []eventView
 	for _, e := range events {
 		v := eventView{Event: e}
-		if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.ID == e.ID }); i >= 0 {
+		if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.ID.String() == e.ID }); i >= 0 {
 			v.addSaga(sagas[i], !cancels[sagas[i].CancelVersion] || sagas[i].CancelVersion == 0)
 		}
 		if e.Cancels {
@@ -140,7 +140,7 @@ func timelineOf(events []inspect.Event, sagas []sagastore.SagaView) []eventView 
 
 // addSaga adds the steps of the event's own saga.
 func (v *eventView) addSaga(s sagastore.SagaView, withUndos bool) {
-	if s.Repeat {
+	if s.Kind == saga.Repeat {
 		v.Remark = s.Headline.String()
 		return
 	}
@@ -174,10 +174,10 @@ func (v *eventView) addCanceled(sagas []sagastore.SagaView) {
 func lanesOf(s sagastore.SagaView, dir saga.Direction) []lane {
 	var lanes []lane
 	for _, t := range s.Steps {
-		if t.Direction != dir.String() {
+		if t.Dir != dir {
 			continue
 		}
-		undoes := func(u sagastore.StepView) bool { return u.Destination == t.Destination && u.Status == wording.Undone }
+		undoes := func(u sagastore.StepView) bool { return u.Dest == t.Dest && u.Status == wording.Undone }
 		lanes = append(lanes, lane{StepView: t, Undone: t.Status == wording.Completed && slices.ContainsFunc(s.Steps, undoes)})
 	}
 	return lanes

@@ -368,6 +368,9 @@ func (s *Saga) Reopened() bool {
 	return s.State == Completed && slices.ContainsFunc(s.Steps, func(t *Step) bool { return !t.State.Terminal() })
 }
 
+// Unfinished reports whether the saga has work left for Ebb or for an operator.
+func (s *Saga) Unfinished() bool { return s.State.Open() || s.Attention != "" || s.Reopened() }
+
 // undoOf returns the step that undoes the latest success of the do step, nil if there is none yet.
 func (s *Saga) undoOf(t *Step) *Step {
 	if u := s.Step(t.Dest, Undo); u != nil && u.Seq == t.Seq && t.Seq != 0 {

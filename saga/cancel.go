@@ -36,6 +36,9 @@ func (a *Aggregate) admitCancel(version int64, reason string) {
 // all sagas must be loaded.
 func (a *Aggregate) HasUndecidedCancel() bool { return len(a.undecided()) > 0 || a.hasTimedOutPivot() }
 
+// UndecidedSagas returns the sagas whose cancel waits for the result of a pivot.
+func (a *Aggregate) UndecidedSagas() []*Saga { return slices.Concat(a.undecided()...) }
+
 // undecided returns the sagas that the latest cancel covers, for each cancel scope that has no decision.
 func (a *Aggregate) undecided() [][]*Saga {
 	if a.CancelMarker == 0 {

@@ -12,6 +12,20 @@ func (s State) Report(effectRemains bool) string {
 	return s.String()
 }
 
+// ReportedState returns the name of the saga's state for services and operators.
+func (s *Saga) ReportedState() string { return s.State.Report(len(s.RemainingEffects()) > 0) }
+
+// RemainingEffects returns the destinations of the steps whose effect remains.
+func (s *Saga) RemainingEffects() []string {
+	var names []string
+	for _, t := range s.Steps {
+		if t.EffectRemains() {
+			names = append(names, t.Dest)
+		}
+	}
+	return names
+}
+
 // EffectRemains reports whether an operator skipped the step and thereby left an effect that Ebb
 // will not undo. For a do step, that effect is possible but not certain. The mark is removed by a
 // late success, or when an operator resolves the step after all.

@@ -65,7 +65,9 @@ func (c *sagaListCmd) Run(e *env) error {
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		rows := make([][]string, len(sagas))
 		for i, s := range sagas {
-			rows[i] = []string{s.Key().String(), s.EventType, s.State, stepProgress(s.Steps), formatTime(s.CreatedAt), s.Headline.String()}
+			rows[i] = []string{
+				s.Key().String(), s.EventType, s.ReportedState(), stepProgress(s.Steps), formatTime(s.CreatedAt), s.Headline.String(),
+			}
 		}
 		printTable(w, "sagas", []string{"AGGREGATE", "EVENT", "STATE", "STEPS", "CREATED", "WHAT HAPPENED"}, rows)
 		if len(sagas) == int(c.Limit) {
@@ -78,7 +80,7 @@ func (c *sagaListCmd) Run(e *env) error {
 func stepProgress(steps []sagastore.StepView) string {
 	finished := 0
 	for _, t := range steps {
-		if state, err := saga.ParseStepState(t.State); err == nil && state.Terminal() {
+		if t.State.Terminal() {
 			finished++
 		}
 	}

@@ -29,13 +29,14 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		fmt.Fprintf(w, "saga %s  %s of %s %s, version %d  %s\n", s.ID, s.EventType, s.Aggregate, escape(s.AggregateID), s.Version, s.State)
+		fmt.Fprintf(w, "saga %s  %s of %s %s, version %d  %s\n",
+			s.ID, s.EventType, s.Aggregate.Type, escape(s.Aggregate.Key), s.Version, s.ReportedState())
 		fmt.Fprintf(w, "  started %s, updated %s\n", formatTime(s.CreatedAt), formatTime(s.UpdatedAt))
 		fmt.Fprintf(w, "  %s\n", escape(s.Headline.String()))
 		for _, note := range inspect.Notes(s) {
 			printLine(w, "  ", "note", note)
 		}
-		if s.Cause == "" { // otherwise the rejected step has it as its detail
+		if s.RejectedBy() == "" { // otherwise the rejected step has it as its detail
 			printLine(w, "  ", "reason", s.Reason)
 		}
 		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Next.String() == s.Next.String() }) {
@@ -60,8 +61,8 @@ func printStep(w io.Writer, s sagastore.SagaView, t sagastore.StepView) {
 		printRequest(w, t.Request)
 	}
 	switch {
-	case t.State == saga.Parked.String():
-		fmt.Fprintf(w, "%sin doubt: %t; Idempotency-Key %s\n", indent, t.InDoubt, t.Key)
+	case t.State == saga.Parked:
+		fmt.Fprintf(w, "%sin doubt: %t; Idempotency-Key %s\n", indent, t.InDoubt(), t.Key)
 	case t.Deadline != nil:
 		printLine(w, indent, "deadline", formatTime(*t.Deadline))
 	case t.NextTry != nil:
@@ -99,15 +100,15 @@ func printRequest(w io.Writer, r *sagastore.RequestView) {
 // printStepLine prints a step and its position in completion order. Steps are undone in the reverse
 // of that order.
 func printStepLine(w io.Writer, all []sagastore.StepView, t sagastore.StepView) {
-	state := t.State
-	if t.Pending != "" && t.State != saga.Parked.String() {
+	state := t.State.String()
+	if t.Pending() && t.State != saga.Parked {
 		state = "PENDING" // as in outcomes
 	}
-	line := fmt.Sprintf("  %-14s %-4s %-10s", t.Destination, t.Direction, state)
-	if t.Seq > 0 {
+	line := fmt.Sprintf("  %-14s %-4s %-10s", t.Dest, t.Dir, state)
+	if t.Dir == saga.Do && t.Seq > 0 {
 		line += "  completed " + ordinal(completionRank(all, t))
 	}
-	if t.Resolution != "" && !strings.EqualFold(t.Resolution, t.State) {
+	if t.Resolution != "" && !strings.EqualFold(t.Resolution, t.State.String()) {
 		line += "  resolution " + escape(t.Resolution)
 	}
 	fmt.Fprintln(w, trimRight(line))
@@ -116,7 +117,7 @@ func printStepLine(w io.Writer, all []sagastore.StepView, t sagastore.StepView) 
 // completionRank returns t's position in completion order among steps with the same direction.
 func completionRank(all []sagastore.StepView, t sagastore.StepView) (n int) {
 	for _, other := range all {
-		if other.Direction == t.Direction && other.Seq > 0 && other.Seq <= t.Seq {
+		if other.Dir == t.Dir && other.Seq > 0 && other.Seq <= t.Seq {
 			n++
 		}
 	}

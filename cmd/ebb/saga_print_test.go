@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -15,14 +16,15 @@ import (
 func TestPrintSagas_ShowsResponses(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 1000)
-	sagas := []sagastore.SagaView{{Steps: []sagastore.StepView{{Destination: "crm", Direction: "do",
-		State: "REJECTED", StepDetails: &sagastore.StepDetails{
-			Request: &sagastore.RequestView{Method: "POST", URL: "/vouchers", Headers: map[string]string{"X-Card": "***"}, Body: `{"order":7}`},
-			Attempts: []sagastore.AttemptView{
-				{Outcome: "UNKNOWN", Status: 500, Response: long}, {Outcome: "REJECTED", Status: 422, Response: "{\"error\":\"no vouchers\x1b[2J\"}"},
-				{Outcome: "SUCCEEDED", Status: 200, Response: `{"id":"v-1"}`},
-			},
-		}}}}}
+	rejected := &saga.Step{Dest: "crm", Dir: saga.Do, State: saga.Rejected, Rules: &saga.Rules{}}
+	sagas := sagastore.ViewsOf(&saga.Aggregate{Sagas: []*saga.Saga{{State: saga.Compensated, Steps: []*saga.Step{rejected}}}}, saga.Env{})
+	sagas[0].Steps[0].StepDetails = &sagastore.StepDetails{
+		Request: &sagastore.RequestView{Method: "POST", URL: "/vouchers", Headers: map[string]string{"X-Card": "***"}, Body: `{"order":7}`},
+		Attempts: []sagastore.AttemptView{
+			{Outcome: "UNKNOWN", Status: 500, Response: long}, {Outcome: "REJECTED", Status: 422, Response: "{\"error\":\"no vouchers\x1b[2J\"}"},
+			{Outcome: "SUCCEEDED", Status: 200, Response: `{"id":"v-1"}`},
+		},
+	}
 	var out strings.Builder
 	printSagas(&out, sagas)
 	require.Contains(t, out.String(), "      request: POST /vouchers {\"order\":7}\n        X-Card: ***\n")

@@ -184,7 +184,7 @@ func withSagaChoices(err error) error {
 	}
 	var choices strings.Builder
 	for _, s := range multiple.Matches {
-		fmt.Fprintf(&choices, "\n  %s  %s, version %d  %s", s.ID, s.EventType, s.Version, s.State)
+		fmt.Fprintf(&choices, "\n  %s  %s, version %d  %s", s.ID, s.EventType, s.Version, s.ReportedState())
 		if s.Attention != "" {
 			fmt.Fprintf(&choices, "  attention: %s", escape(s.Attention))
 		}

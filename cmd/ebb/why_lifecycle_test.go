@@ -138,7 +138,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	})
 	require.Eventually(t, func() bool {
 		v, err := c.store.SagaOf(ctx, parked)
-		return err == nil && v.State == saga.Completed.String() && v.Attention == ""
+		return err == nil && v.State == saga.Completed && v.Attention == ""
 	}, time.Minute, 20*time.Millisecond, "one command dismisses all steps of the extra create")
 }
 

@@ -82,7 +82,7 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 	}
 	p.plan.named = inspect.Target{Key: v.Key(), Saga: d.Saga}
 	p.plan.noun = inspect.Nouns(p.types)
-	p.plan.Selection = "saga " + v.ID
+	p.plan.Selection = "saga " + v.ID.String()
 	p.plan.Summary = d.summary(v, step)
 	return p.plan, nil
 }
@@ -94,7 +94,7 @@ func (d Decision) step() (sagastore.SelectedStep, error) {
 }
 
 func (d Decision) summary(v sagastore.SagaView, step sagastore.SelectedStep) string {
-	of := " of " + v.Aggregate + " " + v.AggregateID
+	of := " of " + v.Aggregate.Type + " " + v.Aggregate.Key
 	switch d.Action {
 	case inspect.Compensate:
 		return "Compensate the " + v.EventType + " saga" + of

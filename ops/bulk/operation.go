@@ -205,7 +205,7 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	}
 	waits := sagas[0].Waits
 	for _, t := range sagas[0].Steps {
-		if t.Waits != "" && t.Destination == item.Destination && t.Direction == item.Direction {
+		if t.Waits != "" && t.Dest == item.Destination && t.Dir.String() == item.Direction {
 			waits = t.Waits
 		}
 	}

@@ -180,7 +180,7 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 		require.Len(t, views, test.sagas, "%+v", test.filter)
 		var listed []string
 		for _, v := range views {
-			listed = append(listed, v.ID)
+			listed = append(listed, v.ID.String())
 		}
 		for _, s := range []Selection{{Action: Retry}, {Action: Cancel}, {Action: Resolve, Resolution: resolve.Request{Action: inspect.Skip}}} {
 			s.Filter = test.filter
@@ -254,7 +254,7 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 			}
 			require.Equal(t, want, p.effects())
 			history, err := inspect.OperatorActions(t.Context(), b.pool, sagastore.Key{Type: "order", ID: "2"},
-				[]sagastore.SagaView{{ID: eventID(2).String()}})
+				[]sagastore.SagaView{{Saga: &saga.Saga{ID: eventID(2)}}})
 			require.NoError(t, err)
 			require.Len(t, history, 1)
 			require.Equal(t, by.Reason, history[0].Reason)

@@ -74,7 +74,7 @@ func (b *bundle) states(ref string) (out []string) {
 	views, err := inspect.Sagas(b.Context(), b.config(), ref)
 	require.NoError(b, err)
 	for _, v := range views {
-		out = append(out, v.State)
+		out = append(out, v.ReportedState())
 	}
 	return out
 }
@@ -156,7 +156,7 @@ func TestCancel_CoversLaterSagasUntilRecreated(t *testing.T) {
 	b.book(107, "placed", "eu/7", `{}`)
 	require.Equal(t, []string{"COMPENSATED", "COMPENSATED", "COMPENSATED", "COMPLETED"}, b.states("booking/eu/7"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.calls WHERE saga_id = $1", [16]byte(eventID(106))))
-	history, err := inspect.OperatorActions(t.Context(), b.pool, sagastore.Key{}, []sagastore.SagaView{{ID: eventID(101).String()}})
+	history, err := inspect.OperatorActions(t.Context(), b.pool, sagastore.Key{}, []sagastore.SagaView{{Saga: &saga.Saga{ID: eventID(101)}}})
 	require.NoError(t, err)
 	require.Len(t, history, 1)
 	require.Equal(t, []string{"cancel", by.Reason}, []string{history[0].Action, history[0].Reason})

@@ -63,11 +63,13 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 	if err != nil {
 		return nil, err
 	}
-	actions, err := allowedActions(ctx, cfg.Store, labels, a, env, id)
+	v := sagastore.SagaView{Saga: a.Find(id), Aggregate: a, Env: env}
+	conflicts, err := conflictActions(ctx, cfg.Store, v)
 	if err != nil {
 		return nil, err
 	}
-	s := a.Find(id)
+	actions := allowedActions(v, labels, conflicts)
+	s := v.Saga
 	set, err := cfg.Store.Sources(ctx)
 	if err != nil {
 		return nil, err
@@ -78,7 +80,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 	if s.Kind != saga.Create || s.State != saga.Running && s.State != saga.Completed {
 		return actions, nil
 	}
-	key := sagastore.Key{Type: a.Type, ID: a.Key}
+	key := v.Key()
 	rejection, err := CancelRejection(ctx, cfg, key)
 	if rejection == "" && err == nil {
 		cancel := CancelAction(key)
@@ -110,34 +112,29 @@ func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (
 	return reason, nil
 }
 
-// allowedActions finds the allowed actions by trying each on a copy of the aggregate.
-func allowedActions(
-	ctx context.Context, store *sagastore.Store, labels map[string]wording.Labels, a *saga.Aggregate, env saga.Env, id saga.ID,
-) ([]AvailableAction, error) {
-	s := a.Find(id)
-	conflicts, err := conflictActions(ctx, store, a, env, s)
-	if err != nil {
-		return nil, err
-	}
+// allowedActions finds the allowed actions by trying each on a copy of the aggregate. conflicts are the saga's conflictActions.
+func allowedActions(v sagastore.SagaView, labels map[string]wording.Labels, conflicts []AvailableAction) []AvailableAction {
+	a := v.Aggregate
+	s := v.Saga
 	var parked, others []AvailableAction
 	for _, t := range s.Steps {
 		if t.State == saga.Parked {
-			parked = append(parked, stepActions(a, env, s, t, labels[t.Dest])...)
+			parked = append(parked, stepActions(a, v.Env, s, t, labels[t.Dest])...)
 		} else if !t.State.Terminal() || t.EffectRemains() {
-			others = append(others, stepActions(a, env, s, t, labels[t.Dest])...)
+			others = append(others, stepActions(a, v.Env, s, t, labels[t.Dest])...)
 		}
 	}
 	var keep, undo []AvailableAction
-	if a.Clone().Keep(env, id) == nil {
-		keep = append(keep, keepAction(id.String()))
+	if a.Clone().Keep(v.Env, s.ID) == nil {
+		keep = append(keep, keepAction(s.ID.String()))
 	}
-	if a.Clone().Compensate(env, id, "") == nil {
+	if a.Clone().Compensate(v.Env, s.ID, "") == nil {
 		undo = append(undo, compensateAction(s, labels))
 	}
 	if s.PendingDecision != "" {
-		return slices.Concat(keep, undo, conflicts, parked, others), nil
+		return slices.Concat(keep, undo, conflicts, parked, others)
 	}
-	return slices.Concat(conflicts, wholeEventActions(a, s), parked, others, undo), nil
+	return slices.Concat(conflicts, wholeEventActions(a, s), parked, others, undo)
 }
 
 // wholeEventActions returns the actions on all parked steps of an event that may have to make no calls, most useful first.

@@ -117,13 +117,18 @@ func (h *history) randomEvent() {
 // read has the named destinations ingest the order's event with the given version.
 func (h *history) read(version int64, names ...string) {
 	h.Helper()
-	h.offset++
 	event := sagastore.Event{
 		ID: eventID(10*h.order + version), Type: "OrderStatusUpdated", Aggregate: h.key(), Version: version, Body: []byte("{}"),
 	}
 	if version == 1 {
 		event.Type = "OrderCreated"
 	}
+	h.ingest(event, names...)
+}
+
+func (h *history) ingest(event sagastore.Event, names ...string) {
+	h.Helper()
+	h.offset++
 	record := sagastore.Record{Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset}, Event: &event}
 	for _, name := range names {
 		_, err := h.store.Ingest(h.Context(),
@@ -262,12 +267,11 @@ var (
 // that is.
 func (h *history) check(v sagastore.SagaView, seen map[inspect.Action]int) {
 	h.Helper()
-	id, err := saga.ParseID(v.ID)
-	require.NoError(h, err)
+	id := v.ID
 	offered, err := inspect.AvailableActions(h.Context(), h.config(), id)
 	require.NoError(h, err)
 	try := []inspect.AvailableAction{{Action: sagaActionTypes[h.IntN(len(sagaActionTypes))]}}
-	for _, t := range v.Steps {
+	for _, t := range v.JSON().Steps {
 		try = append(try, inspect.AvailableAction{
 			Action: stepActionTypes[h.IntN(len(stepActionTypes))], Destination: t.Destination, Direction: t.Direction,
 		})
@@ -280,12 +284,12 @@ func (h *history) check(v sagastore.SagaView, seen map[inspect.Action]int) {
 			return o.Action == m.Action && o.Destination == m.Destination && o.Direction == m.Direction
 		})
 		if !isOffered {
-			require.Error(h, performAction(h.Context(), h.pool, h.store, id, m), "%+v was not offered for %+v", m, v)
+			require.Error(h, performAction(h.Context(), h.pool, h.store, id, m), "%+v was not offered for %+v", m, v.JSON())
 		}
 	}
 	if len(offered) > 0 && h.IntN(3) == 0 {
 		m := slices.MinFunc(offered, func(x, y inspect.AvailableAction) int { return seen[x.Action] - seen[y.Action] })
 		seen[m.Action]++
-		require.NoError(h, performAction(h.Context(), h.pool, h.store, id, m), "%+v was offered for %+v", m, v)
+		require.NoError(h, performAction(h.Context(), h.pool, h.store, id, m), "%+v was offered for %+v", m, v.JSON())
 	}
 }

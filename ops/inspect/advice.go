@@ -16,7 +16,7 @@ func (x *explainer) decisionAdvice() suggest.Fix {
 	if best.Action != Keep {
 		return suggest.Run(best.Command)
 	}
-	return best.Command.WithNote("to undo nothing; to undo the completed steps: " + suggest.Compensate(x.saga.ID).Code())
+	return best.Command.WithNote("to undo nothing; to undo the completed steps: " + suggest.Compensate(x.saga.ID.String()).Code())
 }
 
 // stepAdvice returns the suggested command for an unfinished step, or the zero Fix.
@@ -26,9 +26,9 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 		return x.conflictAdvice(f.StepView)
 	case isParked(f.StepView):
 		return x.parkedAdvice(f.StepView)
-	case f.State == saga.Waiting.String():
+	case f.State == saga.Waiting:
 		return f.blocker.next()
-	case f.Pending == saga.Awaited.String(), f.State == saga.Calling.String() && !f.Outage:
+	case f.Response.Kind == saga.Awaited, f.State == saga.Calling && !f.Outage:
 		return suggest.Fix{}
 	case f.delay != nil && f.delay.Code != DestinationBehind:
 		return f.delay.Fix
@@ -40,23 +40,21 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 
 // bestAction returns the most useful action on a step, or the zero AvailableAction.
 func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
-	return x.firstAction(func(m AvailableAction) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
+	return x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) })
 }
 
 // conflictAdvice returns the suggested command for a step with an open conflict.
 func (x *explainer) conflictAdvice(t sagastore.StepView) suggest.Fix {
 	best := x.bestAction(t)
 	if best.Action != AcceptConflict {
-		return best.Command.WithNote("after reconciling it with " + t.Destination)
+		return best.Command.WithNote("after reconciling it with " + t.Dest)
 	}
-	return best.Command.WithNote("if " + t.Destination + " confirms the delivered result; otherwise use --dismiss-conflict")
+	return best.Command.WithNote("if " + t.Dest + " confirms the delivered result; otherwise use --dismiss-conflict")
 }
 
 // command returns the command for an action on a step, or the zero Command if the step does not allow it.
 func (x *explainer) command(t sagastore.StepView, action Action) suggest.Command {
-	return x.firstAction(func(m AvailableAction) bool {
-		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == action
-	}).Command
+	return x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) && m.Action == action }).Command
 }
 
 func (x *explainer) allows(t sagastore.StepView, action Action) bool {
@@ -65,11 +63,11 @@ func (x *explainer) allows(t sagastore.StepView, action Action) bool {
 
 // parkedAdvice returns the suggested command for a parked step.
 func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
-	switch x.storedStep(t).Code {
+	switch t.Code {
 	case saga.ReasonExtraCreate, saga.ReasonUncompared:
 		return x.wholeEventAdvice(t)
 	case saga.ReasonCreateCompensated:
-		if !t.InDoubt {
+		if !t.InDoubt() {
 			return x.settleAdvice(t)
 		}
 	case saga.ReasonMissingResponse:
@@ -78,32 +76,31 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 			AddNote("after correcting the file, or if the earlier step has succeeded since: " + x.command(t, Retry).Code())
 	}
 	best := x.bestAction(t)
-	if t.Debt && !t.InDoubt && best.Action == Retry {
+	if t.Debt && !t.InDoubt() && best.Action == Retry {
 		return best.Command.WithNote(afterFixHint).AddNote(x.settleHint(t))
 	}
 	if best.Action == Happened {
-		return best.Command.WithNote("if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected").
+		return best.Command.WithNote("if " + t.Dest + " processed the call; otherwise use --not-happened or --rejected").
 			AddNote(x.dropResendHint(t))
 	}
 	if best.Action != Retry {
 		return suggest.Run(best.Command)
 	}
-	step := x.storedStep(t)
-	if step.Code == saga.ReasonCanceledFirst {
+	if t.Code == saga.ReasonCanceledFirst {
 		return x.abandonCommand(t).WithNote("if the cancel was meant for this create; if the create is new: " + best.Command.Code())
 	}
-	retry := best.Command.WithNote(retryHint(step)).AddNote(x.dropResendHint(t))
+	retry := best.Command.WithNote(retryHint(t.Step)).AddNote(x.dropResendHint(t))
 	switch {
-	case step.Unmatched() && !t.InDoubt:
+	case t.Unmatched() && !t.InDoubt():
 		retry.Note += ", or fixing the request"
-	case step.Pending() && x.allows(t, Rejected):
-		return retry.AddNote("if " + t.Destination + " declined it: " + x.command(t, Rejected).Code())
+	case t.Pending() && x.allows(t, Rejected):
+		return retry.AddNote("if " + t.Dest + " declined it: " + x.command(t, Rejected).Code())
 	case x.allows(t, NotHappened):
-		return retry.AddNote("or, if " + t.Destination + " did not process the call: " + x.command(t, NotHappened).Code()).
+		return retry.AddNote("or, if " + t.Dest + " did not process the call: " + x.command(t, NotHappened).Code()).
 			AddNote("if it did, use --happened")
-	case t.Direction == saga.Do.String() && step.NeedsNewKey() && x.stored.AwaitsCompensation():
-		return retry.AddNote("if the rejection is valid: " + suggest.Compensate(x.saga.ID).Code())
-	case t.Direction == saga.Undo.String() && x.allows(t, Manual):
+	case t.Dir == saga.Do && t.NeedsNewKey() && x.saga.AwaitsCompensation():
+		return retry.AddNote("if the rejection is valid: " + suggest.Compensate(x.saga.ID.String()).Code())
+	case t.Dir == saga.Undo && x.allows(t, Manual):
 		return retry.AddNote("if it was already undone: " + x.command(t, Manual).Code())
 	}
 	return retry
@@ -111,7 +108,8 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 
 // settleHint returns the clause of a note that offers the ways to close a debt without a retry.
 func (x *explainer) settleHint(t sagastore.StepView) string {
-	return "if you have settled it yourself: " + x.command(t, Manual).Code() + "; to give up on it: " + suggest.Compensate(x.saga.ID).Code()
+	return "if you have settled it yourself: " + x.command(t, Manual).Code() +
+		"; to give up on it: " + suggest.Compensate(x.saga.ID.String()).Code()
 }
 
 // settleAdvice returns the suggested command for a step whose create has failed. A retry would rarely help, because
@@ -119,24 +117,23 @@ func (x *explainer) settleHint(t sagastore.StepView) string {
 func (x *explainer) settleAdvice(t sagastore.StepView) suggest.Fix {
 	manual := x.command(t, Manual)
 	if manual.IsZero() { // the create is still being undone
-		return suggest.Why(x.saga.ID).WithNote("you can settle it once the earlier steps are undone")
+		return suggest.Why(x.saga.ID.String()).WithNote("you can settle it once the earlier steps are undone")
 	}
-	return manual.WithNote("after settling it yourself; to give up on it: " + suggest.Compensate(x.saga.ID).Code())
+	return manual.WithNote("after settling it yourself; to give up on it: " + suggest.Compensate(x.saga.ID.String()).Code())
 }
 
 // wholeEventAdvice returns the suggested command for a step whose code parks the whole event.
 func (x *explainer) wholeEventAdvice(t sagastore.StepView) suggest.Fix {
-	retry := suggest.RetrySaga(x.saga.ID)
-	skip := suggest.SkipSaga(x.saga.ID)
-	step := x.storedStep(t)
-	isNew := isProbablyNew(x.aggregate, x.stored, step)
+	retry := suggest.RetrySaga(x.saga.ID.String())
+	skip := suggest.SkipSaga(x.saga.ID.String())
+	isNew := isProbablyNew(x.saga.Aggregate, x.saga.Saga, t.Step)
 	switch {
-	case step.Code == saga.ReasonUncompared && isNew:
+	case t.Code == saga.ReasonUncompared && isNew:
 		return retry.WithNote("it is the first event of its type; correct the event or unique_by for later ones")
-	case step.Code == saga.ReasonUncompared:
+	case t.Code == saga.ReasonUncompared:
 		return skip.WithNote("if it repeats an earlier " + x.saga.EventType + " event; if it is new: " + retry.Code())
 	case isNew:
-		return retry.WithNote("if it is a new " + Noun([]string{x.saga.Aggregate}) + "; otherwise: " + skip.Code())
+		return retry.WithNote("if it is a new " + Noun([]string{x.saga.Aggregate.Type}) + "; otherwise: " + skip.Code())
 	}
 	return skip.WithNote("to dismiss the second event; to send it as a change: " + retry.Code())
 }
@@ -154,7 +151,7 @@ func (x *explainer) abandonCommand(t sagastore.StepView) suggest.Command {
 // success, or "" if the resend may have had an effect of its own.
 func (x *explainer) dropResendHint(t sagastore.StepView) string {
 	skip := x.command(t, Skip)
-	if skip.IsZero() || !x.storedStep(t).HasPriorSuccess() {
+	if skip.IsZero() || !t.HasPriorSuccess() {
 		return ""
 	}
 	return "to keep the result from before the resend: " + skip.Code()
@@ -163,35 +160,34 @@ func (x *explainer) dropResendHint(t sagastore.StepView) string {
 // groupAdvice is like parkedAdvice, for all steps that are parked for the same reason as t. An action
 // that needs evidence about each step, such as its response, is suggested only for t.
 func (x *explainer) groupAdvice(t sagastore.StepView) suggest.Fix {
-	step := x.storedStep(t)
-	switch step.Code {
+	switch t.Code {
 	case saga.ReasonCanceledFirst, saga.ReasonExtraCreate, saga.ReasonUncompared, saga.ReasonCreateCompensated:
 		return t.Next.Fix // each needs a decision of its own
 	}
 	group := suggest.Steps{
-		Destination: t.Destination, Direction: t.Direction, Code: string(cmp.Or(t.Code, CodeOther)), Error: cmp.Or(t.Error, NoError),
+		Destination: t.Dest, Direction: t.Dir.String(), Code: string(cmp.Or(t.Code, CodeOther)), Error: cmp.Or(t.Error, NoError),
 	}
 	resolve := func(v suggest.Verdict) string { return suggest.ResolveAll(group, v).Code() }
-	if step.Code == saga.ReasonMissingResponse { // a retry that still lacks the response sends nothing
+	if t.Code == saga.ReasonMissingResponse { // a retry that still lacks the response sends nothing
 		return suggest.RetryAll(group).WithNote("after correcting the file").
 			AddNote("or make each call yourself, and record it: " + x.command(t, Manual).Code())
 	}
 	var next suggest.Fix
 	switch x.bestAction(t).Action {
 	case Retry:
-		next = suggest.RetryAll(group).WithNote(retryHint(step))
+		next = suggest.RetryAll(group).WithNote(retryHint(t.Step))
 	case Happened:
 		next = x.parkedAdvice(t)
 	default:
 		return t.Next.Fix
 	}
 	switch {
-	case t.Debt && !t.InDoubt:
+	case t.Debt && !t.InDoubt():
 		return next.AddNote("or decide each one, starting with " + x.saga.Key().String() + ": " + x.settleHint(t))
-	case step.Pending() && x.allows(t, Rejected):
-		return next.AddNote("if " + t.Destination + " declined all of them: " + resolve(suggest.Rejected))
+	case t.Pending() && x.allows(t, Rejected):
+		return next.AddNote("if " + t.Dest + " declined all of them: " + resolve(suggest.Rejected))
 	case x.allows(t, NotHappened):
-		return next.AddNote("if " + t.Destination + " processed none of them: " + resolve(suggest.NotHappened))
+		return next.AddNote("if " + t.Dest + " processed none of them: " + resolve(suggest.NotHappened))
 	}
 	return next
 }

@@ -89,8 +89,8 @@ func setAmounts(ctx context.Context, db Database, labels map[string]wording.Labe
 	var calls []sagaCall
 	for _, v := range sagas {
 		for _, t := range v.Steps {
-			if labels[t.Destination].Effect != "" && isInEffect(t, v.Steps) {
-				calls = append(calls, sagaCall{v.ID, t.Destination})
+			if labels[t.Dest].Effect != "" && isInEffect(t, v) {
+				calls = append(calls, sagaCall{v.ID.String(), t.Dest})
 			}
 		}
 	}
@@ -101,7 +101,7 @@ func setAmounts(ctx context.Context, db Database, labels map[string]wording.Labe
 	for _, v := range sagas {
 		for i, t := range v.Steps {
 			if !isUndo(t) {
-				v.Steps[i].Amount = amounts[sagaCall{v.ID, t.Destination}]
+				v.Steps[i].Amount = amounts[sagaCall{v.ID.String(), t.Dest}]
 			}
 		}
 	}

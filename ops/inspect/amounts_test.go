@@ -34,7 +34,7 @@ func TestAmounts_SameInEffectsAndPlans(t *testing.T) {
 		var holding []string
 		for _, effect := range inspect.EffectsOf(sagas).Standing {
 			if effect.Do.Amount != "" {
-				holding = append(holding, effect.Do.Destination)
+				holding = append(holding, effect.Do.Dest)
 			}
 		}
 		require.Equal(t, tt.want, holding, order)

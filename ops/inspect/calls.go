@@ -171,7 +171,7 @@ func loadCallDetails(ctx context.Context, cfg StatusConfig, destination string, 
 	for i, c := range calls {
 		calls[i].Aggregate = owners[c.id].Type
 		calls[i].AggregateID = owners[c.id].ID
-		if at := slices.IndexFunc(sagas, func(v sagastore.SagaView) bool { return v.ID == c.Saga }); at >= 0 && c.Group() != "" {
+		if at := slices.IndexFunc(sagas, func(v sagastore.SagaView) bool { return v.ID == c.id }); at >= 0 && c.Group() != "" {
 			calls[i].Error = c.errorIn(sagas[at], destination)
 		}
 	}
@@ -184,7 +184,7 @@ const maxErrorLength = 120
 // errorIn returns the call's error from its saga, which must have been passed to Details.
 func (c RecentCall) errorIn(v sagastore.SagaView, destination string) string {
 	for _, t := range v.Steps {
-		if t.Destination != destination || t.Direction != c.Direction || t.StepDetails == nil {
+		if t.Dest != destination || t.Dir.String() != c.Direction || t.StepDetails == nil {
 			continue
 		}
 		for _, a := range t.Attempts {

@@ -11,8 +11,8 @@ import (
 
 // conflictActions returns the actions for the open conflicts of a saga's steps. Accepting comes
 // before dismissing, if it is possible.
-func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggregate, env saga.Env, s *saga.Saga,
-) ([]AvailableAction, error) {
+func conflictActions(ctx context.Context, store *sagastore.Store, view sagastore.SagaView) ([]AvailableAction, error) {
+	s := view.Saga
 	var out []AvailableAction
 	for _, t := range s.Steps {
 		if t.Conflict != saga.ConflictOpen {
@@ -30,7 +30,7 @@ func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggreg
 			return nil, err
 		}
 		words := stepWords{saga: s, step: t}
-		if !erased && c.Accept(a.Clone(), env, saga.UndoPinned) == nil {
+		if !erased && c.Accept(view.Aggregate.Clone(), view.Env, saga.UndoPinned) == nil {
 			title, description := words.acceptance(c.Outcome)
 			add(AcceptConflict, title, description, suggest.AcceptConflict)
 		}

@@ -24,7 +24,6 @@
 //
 // # Failure behavior
 //
-// A view is built from several queries, so a saga that changes concurrently may show a step from
-// before the change and an attempt from after it. If a destination version is not registered, the
-// wait reason is generic.
+// Sagas and their steps are read as of one moment, but their attempts are read afterward. A saga that
+// changes concurrently may therefore show a step from before the change and an attempt from after it.
 package inspect

@@ -43,27 +43,27 @@ func EffectsOf(sagas []sagastore.SagaView) Effects {
 }
 
 func (all *Effects) add(v sagastore.SagaView, do sagastore.StepView) {
-	e := Effect{Do: do, Undo: findStep(v.Steps, do.Destination, saga.Undo), Record: recordOf(do)}
-	if v.Kind != saga.Create.String() {
+	e := Effect{Do: do, Undo: v.FindStep(do.Dest, saga.Undo), Record: recordOf(do)}
+	if v.Kind != saga.Create {
 		e.EventType = v.EventType
 	}
-	undone := e.Undo != nil && e.Undo.State == saga.Succeeded.String() && !e.Undo.HasConflict()
+	undone := e.Undo != nil && e.Undo.State == saga.Succeeded && !e.Undo.HasConflict()
 	switch {
-	case isInEffect(do, v.Steps):
+	case isInEffect(do, v):
 		all.Standing = append(all.Standing, e)
 	case undone:
 		all.Undone = append(all.Undone, e)
 	case mayTakeEffect(do), e.Undo != nil && mayTakeEffect(*e.Undo):
 		e.Uncertain = true
 		all.Standing = append(all.Standing, e)
-	case do.State == saga.Succeeded.String():
+	case do.State == saga.Succeeded:
 		all.Final = append(all.Final, e)
 	}
 }
 
 // mayTakeEffect reports whether Ebb does not know what a step has done.
 func mayTakeEffect(t sagastore.StepView) bool {
-	return t.InDoubt || t.EffectRemains || t.HasConflict() || t.State == saga.Calling.String() || t.Pending != "" && !isTerminal(t)
+	return t.InDoubt() || t.EffectRemains() || t.HasConflict() || t.State == saga.Calling || t.Pending()
 }
 
 // recordOf returns the ID in the masked response that completed a step, or "".

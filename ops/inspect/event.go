@@ -50,11 +50,11 @@ func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView, d
 	}
 	ids := make([]string, len(sagas))
 	for i, v := range sagas {
-		ids[i] = v.ID
+		ids[i] = v.ID.String()
 	}
-	first := sagas[0]
-	rows, _ := cfg.Pool.Query(ctx, eventsSQL, first.Aggregate, first.AggregateID, ids, maxBodySize) // CollectRows returns the error
-	events, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Event, error) { return m.scanEvent(row, first.Aggregate, decrypt) })
+	key := sagas[0].Key()
+	rows, _ := cfg.Pool.Query(ctx, eventsSQL, key.Type, key.ID, ids, maxBodySize) // CollectRows returns the error
+	events, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Event, error) { return m.scanEvent(row, key.Type, decrypt) })
 	if err != nil {
 		return nil, fmt.Errorf("read events: %w", err)
 	}

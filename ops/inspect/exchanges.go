@@ -17,11 +17,7 @@ import (
 func Details(ctx context.Context, db Database, versions Versions, brief bool, sagas []sagastore.SagaView) error {
 	ids := make([]pgtype.UUID, len(sagas))
 	for i, v := range sagas {
-		id, err := saga.ParseID(v.ID)
-		if err != nil {
-			return err
-		}
-		ids[i] = pgtype.UUID{Bytes: id, Valid: true}
+		ids[i] = pgtype.UUID{Bytes: v.ID, Valid: true}
 	}
 	stored, err := exchanges(ctx, db, ids)
 	if err != nil {
@@ -34,11 +30,10 @@ func Details(ctx context.Context, db Database, versions Versions, brief bool, sa
 	for _, v := range sagas {
 		for i := range v.Steps {
 			t := &v.Steps[i]
-			version, err := versions.VersionOf(ctx, t.Destination, t.Version)
-			t.StepDetails = masked.show(stored[stepKey{v.ID, t.Destination, t.Direction}], t.Destination, version)
+			version, err := versions.VersionOf(ctx, t.Dest, t.SpecVersion)
+			t.StepDetails = masked.show(stored[stepKey{v.ID.String(), t.Dest, t.Dir.String()}], t.Dest, version)
 			if err == nil {
-				dir, _ := saga.ParseDirection(t.Direction)
-				t.MaxAttempts = version.Rules.Attempts(dir)
+				t.MaxAttempts = version.Rules.Attempts(t.Dir)
 			}
 			if brief {
 				shorten(t.StepDetails)

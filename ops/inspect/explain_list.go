@@ -13,7 +13,7 @@ import (
 // headlineSagasSQL selects the sagas on which the headlines of the given aggregates depend, so that a long
 // history costs no more than a short one.
 const headlineSagasSQL = `SELECT o.id FROM unnest($1::text[], $2::text[]) AS s (aggregate_type, aggregate_id) CROSS JOIN LATERAL (
-	(` + ownSagasSQL + ` AND (o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR o.attention <> '' OR o.reopened)
+	(` + ownSagasSQL + ` AND ` + sagastore.UnfinishedSQL + `
 		ORDER BY o.attention = '', o.aggregate_version LIMIT 5)
 	UNION (` + ownSagasSQL + ` AND o.kind = 'create' ORDER BY o.aggregate_version DESC LIMIT 1)
 	UNION (` + ownSagasSQL + ` AND o.kind NOT IN ('repeat', 'extra_create') ORDER BY o.aggregate_version DESC LIMIT 1)

@@ -156,20 +156,16 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 		end--
 	}
 	last := &sagas[end]
-	if create := createOf(*last, sagas); create != nil && isCompensated(*create) {
+	if create := createOf(*last, sagas); create != nil && create.State == saga.Compensated {
 		return create
 	}
 	return last
 }
 
-func isCompensated(v sagastore.SagaView) bool {
-	return v.State == saga.Compensated.String() || v.State == saga.PartiallyCompensated
-}
-
 // createOf returns the latest create saga up to and including v, or nil.
 func createOf(v sagastore.SagaView, sagas []sagastore.SagaView) *sagastore.SagaView {
 	for i, s := range slices.Backward(sagas) {
-		if s.Kind == saga.Create.String() && s.Version <= v.Version {
+		if s.Kind == saga.Create && s.Version <= v.Version {
 			return &sagas[i]
 		}
 	}
@@ -184,14 +180,16 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	if err != nil {
 		return a, err
 	}
-	a = Explanation{Aggregate: v.Aggregate, AggregateID: v.AggregateID, Next: v.Next, Headline: OrderHeadline(sagas), Notes: Notes(sagas...)}
+	a = Explanation{
+		Aggregate: v.Aggregate.Type, AggregateID: v.Aggregate.Key, Next: v.Next, Headline: OrderHeadline(sagas), Notes: Notes(sagas...),
+	}
 	if t := decidingStep(v.Steps); t != nil {
 		a.Reason = diagnosis(t.Failure, t.Reason)
 		a.Deadline = t.Deadline
 		a.NextTry = t.NextTry
 	}
 	if slices.ContainsFunc(v.Steps, isParked) {
-		if err := a.addOperation(ctx, cfg, v.ID); err != nil {
+		if err := a.addOperation(ctx, cfg, v.ID.String()); err != nil {
 			return a, err
 		}
 	}
@@ -201,13 +199,13 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	if err := a.addUnmatchedCancel(ctx, cfg); err != nil {
 		return a, err
 	}
-	a.Why = v.Aggregate + " " + v.AggregateID + ": " + a.Headline.String()
+	a.Why = v.Aggregate.Type + " " + v.Aggregate.Key + ": " + a.Headline.String()
 	for _, note := range a.Notes {
 		a.Why += " " + note + "."
 	}
 	committed := v.CreatedAt
-	if err := cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1::text::uuid", v.ID).Scan(&committed); err != nil &&
-		!errors.Is(err, pgx.ErrNoRows) {
+	err = cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1", [16]byte(v.ID)).Scan(&committed)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return a, fmt.Errorf("read event: %w", err)
 	}
 	a.Event = fmt.Sprintf("%s, committed at %s and read at %s", v.EventType, formatTime(&committed), v.CreatedAt.UTC().Format("15:04:05Z"))
@@ -218,15 +216,16 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 // headline does not suggest that the whole aggregate is undone.
 func withCreate(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) ([]sagastore.SagaView, error) {
 	v := sagas[0]
-	if len(sagas) > 1 || v.Kind == saga.Create.String() || !isUndoing(v) {
+	if len(sagas) > 1 || v.Kind == saga.Create || !isUndoing(v) {
 		return sagas, nil
 	}
 	all, err := cfg.Store.SagasOf(ctx, v.Key())
 	if err != nil {
 		return nil, err
 	}
-	if create := createOf(v, all); create != nil && create.State == saga.Completed.String() {
-		return []sagastore.SagaView{{Kind: create.Kind, State: create.State, Version: create.Version}, v}, nil
+	if create := createOf(v, all); create != nil && create.State == saga.Completed {
+		withoutSteps := &saga.Saga{Kind: create.Kind, State: create.State, Version: create.Version}
+		return []sagastore.SagaView{{Saga: withoutSteps, Aggregate: v.Aggregate}, v}, nil
 	}
 	return sagas, nil
 }

@@ -150,7 +150,7 @@ func describeGroups(ctx context.Context, cfg StatusConfig, causes, groups []Find
 	}
 	for i := range groups {
 		c := &groups[i]
-		if j := slices.IndexFunc(examples, func(v sagastore.SagaView) bool { return v.ID == c.Impact.example.String() }); j >= 0 {
+		if j := slices.IndexFunc(examples, func(v sagastore.SagaView) bool { return v.ID == c.Impact.example }); j >= 0 {
 			c.describeLike(examples[j])
 		}
 	}
@@ -164,7 +164,7 @@ func distinct(ids []saga.ID) []saga.ID {
 
 func (f *Finding) describeLike(v sagastore.SagaView) {
 	dir, _ := saga.ParseDirection(f.Impact.Filter.Direction)
-	t := findStep(v.Steps, f.Impact.Destination, dir)
+	t := v.FindStep(f.Impact.Destination, dir)
 	if f.Impact.Filter.Code.ParksWholeEvent() {
 		t = decidingStep(v.Steps)
 	}
@@ -180,9 +180,9 @@ func (f *Finding) describeLike(v sagastore.SagaView) {
 	f.Impact.Diagnosis = diagnosis(t.Failure, t.Reason)
 	switch {
 	case f.Code == SagaInDoubt && t.Code == saga.ReasonUnmatched:
-		f.Fix = suggest.Retry(v.ID, f.Impact.Destination).WithNote(afterRuleHint)
+		f.Fix = suggest.Retry(v.ID.String(), f.Impact.Destination).WithNote(afterRuleHint)
 	case f.Code == SagaInDoubt:
-		f.Fix = suggest.Why(v.ID).WithNote("Ebb keeps trying, and asks for a decision if that does not help")
+		f.Fix = suggest.Why(v.ID.String()).WithNote("Ebb keeps trying, and asks for a decision if that does not help")
 	case f.Impact.Filter.Step == StepParked && f.Impact.Aggregates > 1:
 		f.Fix = t.NextForAll
 		f.Impact.BulkRetry = t.NextIsRetry

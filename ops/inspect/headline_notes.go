@@ -17,7 +17,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	if isUndoing(v) && trigger.Clause() != v.Headline.Clause() {
 		notes = append(notes, trigger.Clause())
 	}
-	var step sagastore.StepView
+	step := sagastore.StepView{Step: &saga.Step{}}
 	var headlineSaysSo bool // that a cancel is waiting
 	if t := DecidingStep(v); t != nil {
 		step = *t
@@ -30,7 +30,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	notes = append(notes, withheldUndoNote(sagas, step), deadlineNote(sagas, step))
 	for _, t := range v.Steps {
 		if t.Blocks != "" {
-			notes = append(notes, "The later "+t.Blocks+" event is blocked behind "+t.Destination)
+			notes = append(notes, "The later "+t.Blocks+" event is blocked behind "+t.Dest)
 		}
 	}
 	notes = append(notes, repeatsNote(sagas, v))
@@ -40,19 +40,19 @@ func Notes(sagas ...sagastore.SagaView) []string {
 // withheldUndoNote says why a cancel, or the failure of the deciding step, has undone nothing. It may return "".
 func withheldUndoNote(sagas []sagastore.SagaView, step sagastore.StepView) string {
 	if step.Debt {
-		return "Ebb undoes nothing, and keeps the " + step.Destination +
+		return "Ebb undoes nothing, and keeps the " + step.Dest +
 			" step open until an operator retries it, settles it manually or gives up"
 	}
 	if step.Code == saga.ReasonHeld {
-		return "Unusually many requests have failed at " + step.Destination + ", so Ebb undoes nothing until an operator decides"
+		return "Unusually many requests have failed at " + step.Dest + ", so Ebb undoes nothing until an operator decides"
 	}
-	canceled := slices.ContainsFunc(sagas, func(s sagastore.SagaView) bool { return s.CancelWaits || s.AwaitsDecision || s.Kept })
+	canceled := slices.ContainsFunc(sagas, func(s sagastore.SagaView) bool { return s.CancelWaits || s.AwaitsDecision() || s.Kept() })
 	if i := slices.IndexFunc(sagas, isPivotEvent); i >= 0 && canceled {
 		return "The " + sagas[i].EventType + " event is a pivot, so a cancel that follows it undoes nothing on its own"
 	}
 	names := pivots(sagas, hasSucceeded)
 	if len(names) == 0 && canceled {
-		names = pivots(sagas, func(t sagastore.StepView) bool { return !isTerminal(t) })
+		names = pivots(sagas, func(t sagastore.StepView) bool { return !t.State.Terminal() })
 	}
 	if len(names) == 0 || !canceled && !withholdsUndo(step) {
 		return ""
@@ -61,7 +61,7 @@ func withheldUndoNote(sagas []sagastore.SagaView, step sagastore.StepView) strin
 }
 
 func isPivotEvent(v sagastore.SagaView) bool {
-	return !v.Repeat && slices.ContainsFunc(v.Steps, func(t sagastore.StepView) bool { return t.PivotEvent })
+	return v.Kind != saga.Repeat && slices.ContainsFunc(v.Steps, func(t sagastore.StepView) bool { return isPivot(t) && t.Rules.PivotEvent })
 }
 
 // deadlineNote says what happens if the result of the deciding step is overdue, or returns "".
@@ -69,7 +69,7 @@ func deadlineNote(sagas []sagastore.SagaView, step sagastore.StepView) string {
 	switch {
 	case step.Deadline == nil:
 		return ""
-	case step.CompensatesOnTimeout && !isUndoing(*DecidingSaga(sagas)) && len(pivots(sagas, hasSucceeded)) == 0:
+	case compensatesOnTimeout(step) && !isUndoing(*DecidingSaga(sagas)) && len(pivots(sagas, hasSucceeded)) == 0:
 		return "If no result arrives in time, Ebb normally undoes the completed steps"
 	}
 	return "If no result arrives in time, Ebb asks an operator"
@@ -79,7 +79,7 @@ func deadlineNote(sagas []sagastore.SagaView, step sagastore.StepView) string {
 func repeatsNote(sagas []sagastore.SagaView, deciding sagastore.SagaView) string {
 	repeats := 0
 	for _, s := range sagas {
-		if s.Repeat && s.ID != deciding.ID {
+		if s.Kind == saga.Repeat && s.ID != deciding.ID {
 			repeats++
 		}
 	}

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -9,76 +8,85 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 	t.Parallel()
-	type view = sagastore.SagaView
-	type stepView = sagastore.StepView
+	type steps = []*saga.Step
 	labels := map[string]wording.Labels{"authorize": {Effect: "authorized"}, "capture": {Do: "capture", Effect: "charged"}}
-	authorized := stepView{Destination: "authorize", Direction: "do", State: "SUCCEEDED", Undoable: true}
-	withAmount := authorized
-	withAmount.Amount = "5.00 EUR"
-	pending := stepView{Destination: "authorize", Direction: "do", State: "RESOLVING", Pending: "polled", Deadline: &time.Time{}}
-	expiring := pending
-	expiring.CompensatesOnTimeout = true
-	expired := stepView{Destination: "authorize", Direction: "do", State: "REJECTED", CompensatesOnTimeout: true}
-	capture := func(state string) stepView {
-		return stepView{Destination: "capture", Direction: "do", State: state, Pivot: true}
+	authorized := with(doStep("authorize", saga.Succeeded), func(t *saga.Step) { t.UndoMode = saga.UndoPinned })
+	pending := with(doStep("authorize", saga.Resolving), func(t *saga.Step) {
+		t.Response.Kind = saga.Polled
+		t.FirstAttempt = testEnv.Now.Add(-time.Hour)
+		t.Rules.PendingTimeout = time.Minute
+	})
+	compensateOnTimeout := func(t *saga.Step) { t.Rules.CompensateOnTimeout = true }
+	expired := with(doStep("authorize", saga.Rejected), compensateOnTimeout)
+	capture := func(state saga.StepState) *saga.Step {
+		return with(doStep("capture", state), func(t *saga.Step) { t.Rules.Pivot = true })
 	}
-	inDoubt := capture("PARKED")
-	inDoubt.InDoubt = true
-	label := func(code saga.ReasonCode) stepView {
-		return stepView{Destination: "label", Direction: "do", State: "PARKED", Code: code}
+	inDoubt := with(capture(saga.Parked), func(t *saga.Step) { t.Doubt = saga.AttemptInDoubt })
+	label := func(code saga.ReasonCode) *saga.Step {
+		return with(doStep("label", saga.Parked), func(t *saga.Step) { t.Code = code })
 	}
-	placed := view{Kind: "create", State: "COMPLETED", Steps: []stepView{authorized}}
-	shipped := view{Kind: "change", EventType: "shipped", State: "COMPLETED", Steps: []stepView{capture("SUCCEEDED")}}
+	canceled := func(s *saga.Saga) *saga.Aggregate {
+		a := aggregateOf(s)
+		a.CancelMarker = 2
+		return a
+	}
+	placed := createSaga(saga.Completed, authorized)
+	shipped := &saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Completed, Steps: steps{capture(saga.Succeeded)}}
 	const pivot = " capture is a pivot, so Ebb undoes nothing on its own once that step has succeeded."
 
-	for want, sagas := range map[string][]view{
-		"Completed. 1 step succeeded for shipped.": {placed, shipped},
-		"Change rejected. capture rejected the request. Only the shipped event is affected.": {
+	for _, tt := range []struct {
+		want      string
+		aggregate *saga.Aggregate
+	}{
+		{"Completed. 1 step succeeded for shipped.", aggregateOf(placed, shipped)},
+		{"Change rejected. capture rejected the request. Only the shipped event is affected.", aggregateOf(
 			placed,
-			{EventType: "shipped", State: "COMPENSATED", Cause: "capture", RejectedChange: true, Steps: []stepView{capture("REJECTED")}},
-			{Kind: "change", EventType: "noted", State: "COMPLETED"},
+			&saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Cause: "capture", Steps: steps{capture(saga.Rejected)}},
+			&saga.Saga{Kind: saga.Change, EventType: "noted", State: saga.Completed},
+		)},
+		{"Change undone. An operator requested the undo. Only the shipped event is affected.", aggregateOf(
+			placed, &saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Steps: steps{authorized}},
+		)},
+		{"Kept despite a cancel. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
+			&saga.Saga{Kind: saga.Create, State: saga.Completed, PendingCancelVersion: 3}, shipped,
+		)},
+		{"Decision needed. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
+			&saga.Saga{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x"}, shipped,
+		)},
+		{
+			"Cancel waiting for capture. capture is next. 5.00 EUR is still authorized." + pivot,
+			canceled(createSaga(saga.Running, authorized, capture(saga.Ready))),
 		},
-		"Change undone. An operator requested the undo. Only the shipped event is affected.": {
-			placed, {Kind: "change", EventType: "shipped", State: "COMPENSATED", Steps: []stepView{authorized}},
+		{ // The capture may have taken the amount.
+			"Outcome unknown. capture has not confirmed the request. A cancel is waiting." + pivot,
+			canceled(createSaga(saga.Running, authorized, inDoubt)),
 		},
-		"Kept despite a cancel. The cancel came after the pivot. capture is still in effect." + pivot: {
-			{Kind: "create", State: "COMPLETED", Kept: true}, shipped,
+		{
+			"Call blocked. label rejected the request." + pivot,
+			aggregateOf(createSaga(saga.Running, capture(saga.Succeeded), label(saga.ReasonRejected))),
 		},
-		"Decision needed. The cancel came after the pivot. capture is still in effect." + pivot: {
-			{Kind: "create", State: "COMPLETED", Attention: "x", AwaitsDecision: true}, shipped,
+		{
+			"Undo on hold. label rejected the request. 5.00 EUR is still authorized. " +
+				"Unusually many requests have failed at label, so Ebb undoes nothing until an operator decides.",
+			aggregateOf(createSaga(saga.Running, authorized, label(saga.ReasonHeld))),
 		},
-		"Cancel waiting for capture. capture is next. 5.00 EUR is still authorized." + pivot: {
-			{State: "RUNNING", CancelWaits: true, Steps: []stepView{withAmount, capture("READY")}},
+		{
+			"Waiting for a result. authorize has no time left. If no result arrives in time, Ebb asks an operator.",
+			aggregateOf(createSaga(saga.Running, pending)),
 		},
-		// The capture may have taken the amount.
-		"Outcome unknown. capture has not confirmed the request. A cancel is waiting." + pivot: {
-			{State: "RUNNING", CancelWaits: true, Steps: []stepView{withAmount, inDoubt}},
+		{
+			"Waiting for a result. authorize has no time left. If no result arrives in time, Ebb normally undoes the completed steps.",
+			aggregateOf(createSaga(saga.Running, with(pending, compensateOnTimeout))),
 		},
-		"Call blocked. label rejected the request." + pivot: {
-			{State: "RUNNING", Steps: []stepView{capture("SUCCEEDED"), label(saga.ReasonRejected)}},
+		{
+			"Undone. authorize did not report a result in time.",
+			aggregateOf(&saga.Saga{State: saga.Compensated, TimedOut: true, Steps: steps{expired}}),
 		},
-		"Undo on hold. label rejected the request. 5.00 EUR is still authorized. " +
-			"Unusually many requests have failed at label, so Ebb undoes nothing until an operator decides.": {
-			{State: "RUNNING", Steps: []stepView{withAmount, label(saga.ReasonHeld)}},
-		},
-		"Waiting for a result. authorize has no time left. If no result arrives in time, Ebb asks an operator.": {
-			{State: "RUNNING", Steps: []stepView{pending}},
-		},
-		"Waiting for a result. authorize has no time left. If no result arrives in time, Ebb normally undoes the completed steps.": {
-			{State: "RUNNING", Steps: []stepView{expiring}},
-		},
-		"Undone. authorize did not report a result in time.": {{State: "COMPENSATED", TimedOut: true, Steps: []stepView{expired}}},
 	} {
-		explainViews(labels, sagas...)
-		got := []string{OrderHeadline(sagas).String()}
-		for _, note := range Notes(sagas...) {
-			got = append(got, note+".")
-		}
-		assert.Equal(t, want, strings.Join(got, " "))
+		assert.Equal(t, tt.want, headlineWithNotes(headlines(labels, tt.aggregate)))
 	}
 }

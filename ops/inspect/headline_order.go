@@ -19,12 +19,12 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 	v := DecidingSaga(sagas)
 	h := headlineAmong(*v, sagas)
 	create := createOf(*v, sagas)
-	remaining := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return len(s.RemainingEffects) > 0 })
-	kept := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Kept })
+	remaining := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return len(s.RemainingEffects()) > 0 })
+	kept := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Kept() })
 	switch {
 	case v.Waits == "" && remaining >= 0:
 		return headlineAmong(sagas[remaining], sagas)
-	case v.RejectedChange, isUndoing(*v) && create != nil && create.State == saga.Completed.String():
+	case v.RejectedChange, isUndoing(*v) && create != nil && create.State == saga.Completed:
 		if v.Waits == "" && !v.RejectedChange {
 			h.Title = "Change undone"
 		}
@@ -32,7 +32,7 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 	case v.Waits == "" && kept >= 0 && !isUndoing(*v):
 		h = sagas[kept].Headline
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
-	case v.AwaitsDecision:
+	case v.AwaitsDecision():
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
 	}
 	return h
@@ -44,13 +44,19 @@ func headlineAmong(v sagastore.SagaView, sagas []sagastore.SagaView) wording.Hea
 	h := v.Headline
 	latest := createOf(sagas[len(sagas)-1], sagas)
 	if h.Effect != "" && latest != nil && latest.Version > v.Version {
-		h.Effect += " for an earlier " + Noun([]string{v.Aggregate}) + " with this ID"
+		h.Effect += " for an earlier " + Noun([]string{v.Aggregate.Type}) + " with this ID"
 	}
 	return h
 }
 
 func hasSucceeded(t sagastore.StepView) bool {
-	return t.State == saga.Succeeded.String() && !t.HasConflict()
+	return t.State == saga.Succeeded && !t.HasConflict()
+}
+
+func isPivot(t sagastore.StepView) bool { return !isUndo(t) && t.Rules.Pivot }
+
+func compensatesOnTimeout(t sagastore.StepView) bool {
+	return !isUndo(t) && t.Rules.CompensateOnTimeout
 }
 
 // pivots returns the destinations of the pivots that match, in the sagas that are not being undone.
@@ -58,8 +64,8 @@ func pivots(sagas []sagastore.SagaView, match func(sagastore.StepView) bool) []s
 	var names []string
 	for _, v := range sagas {
 		for _, t := range v.Steps {
-			if t.Pivot && !isUndoing(v) && match(t) && !slices.Contains(names, t.Destination) {
-				names = append(names, t.Destination)
+			if isPivot(t) && !isUndoing(v) && match(t) && !slices.Contains(names, t.Dest) {
+				names = append(names, t.Dest)
 			}
 		}
 	}
@@ -77,11 +83,11 @@ func pivotInEffect(sagas []sagastore.SagaView) string {
 
 // isUndoing reports whether the saga is being compensated or has been.
 func isUndoing(v sagastore.SagaView) bool {
-	return v.State != saga.Running.String() && v.State != saga.Completed.String()
+	return v.State != saga.Running && v.State != saga.Completed
 }
 
 // isSurplus reports whether the saga is a repeat or an extra create, which says little about its aggregate.
-func isSurplus(v sagastore.SagaView) bool { return v.Repeat || v.Kind == saga.ExtraCreate.String() }
+func isSurplus(v sagastore.SagaView) bool { return v.Kind == saga.Repeat || v.Kind == saga.ExtraCreate }
 
 // sagaFacts is everything that a saga's headline depends on. Its steps must have their headlines.
 type sagaFacts struct {
@@ -111,17 +117,17 @@ func decidingStep(steps []sagastore.StepView) *sagastore.StepView {
 func (f sagaFacts) describe() wording.Headline {
 	t := decidingStep(f.Steps)
 	switch {
-	case f.AwaitsDecision:
+	case f.AwaitsDecision():
 		h := afterPivotHeadline
 		h.Effect = f.amountInEffect()
 		return h
 	case t != nil:
 		return f.waitingFor(*t)
-	case f.State == saga.Failing.String() && f.noCompensator:
+	case f.State == saga.Failing && f.noCompensator:
 		return noCompensatorHeadline
-	case unfinished(f.SagaView) && isUndoing(f.SagaView):
+	case f.Unfinished() && isUndoing(f.SagaView):
 		return undoTrigger("Undo starting", f.SagaView)
-	case unfinished(f.SagaView):
+	case f.Unfinished():
 		return wording.Headline{Title: wording.InProgress.Title()}
 	}
 	return f.finished()
@@ -135,7 +141,7 @@ var (
 func (f sagaFacts) waitingFor(t sagastore.StepView) wording.Headline {
 	h := t.Headline
 	if delaysCancel(f.SagaView, t) {
-		h.Title = "Cancel waiting for " + t.Destination
+		h.Title = "Cancel waiting for " + t.Dest
 	}
 	if isUndoing(f.SagaView) || f.CancelWaits || withholdsUndo(t) {
 		h.Effect = cmp.Or(f.amountInEffect(), h.Effect)
@@ -155,15 +161,15 @@ func withholdsUndo(t sagastore.StepView) bool {
 
 func (f sagaFacts) finished() wording.Headline {
 	switch {
-	case len(f.RemainingEffects) > 0:
+	case len(f.RemainingEffects()) > 0:
 		return f.partlyUndone()
-	case f.Repeat:
+	case f.Kind == saga.Repeat:
 		return RepeatHeadline(f.EventType)
 	case f.RejectedChange:
 		return undoTrigger(wording.ChangeRejected.Title(), f.SagaView)
 	case isUndoing(f.SagaView):
 		return undoTrigger(wording.Undone.Title(), f.SagaView)
-	case f.Kept:
+	case f.Kept():
 		return wording.Headline{Title: "Kept despite a cancel", Detail: afterPivotHeadline.Detail, Effect: f.amountInEffect()}
 	}
 	h := wording.Headline{Title: wording.Completed.Title(), Detail: "No calls were needed"}
@@ -171,11 +177,11 @@ func (f sagaFacts) finished() wording.Headline {
 	for _, t := range f.Steps {
 		switch {
 		case isUndo(t):
-		case t.State == saga.Succeeded.String():
-			succeeded = append(succeeded, t.Destination)
-		case t.InDoubt:
-			unknown = append(unknown, t.Destination)
-		case t.State == saga.Rejected.String(): // its destination has on_rejected: ignore
+		case t.State == saga.Succeeded:
+			succeeded = append(succeeded, t.Dest)
+		case t.InDoubt():
+			unknown = append(unknown, t.Dest)
+		case t.State == saga.Rejected: // its destination has on_rejected: ignore
 			h.Detail = t.Headline.Detail
 			h.Error = t.Headline.Error
 			return h
@@ -189,7 +195,7 @@ func (f sagaFacts) finished() wording.Headline {
 	case len(succeeded) > 1:
 		h.Detail = fmt.Sprintf("%d steps succeeded", len(succeeded))
 	}
-	if f.Kind == saga.Change.String() && f.EventType != "" { // the order has had other steps
+	if f.Kind == saga.Change && f.EventType != "" { // the order has had other steps
 		h.Detail += " for " + f.EventType
 	}
 	return h
@@ -202,7 +208,7 @@ func (f sagaFacts) partlyUndone() wording.Headline {
 	}
 	for _, t := range f.Steps {
 		switch {
-		case !t.EffectRemains:
+		case !t.EffectRemains():
 		case h.Detail == "":
 			h.Detail = t.Headline.Detail
 			h.Effect = t.Headline.Effect
@@ -217,11 +223,11 @@ func (f sagaFacts) partlyUndone() wording.Headline {
 // undoTrigger says why a saga is compensated.
 func undoTrigger(title string, v sagastore.SagaView) wording.Headline {
 	h := wording.Headline{Title: title}
-	rejected := findStep(v.Steps, v.Cause, saga.Do)
+	rejected := v.FindStep(v.Cause, saga.Do)
 	switch {
 	case v.TimedOut:
 		h.Detail = timeoutDetail(v.Steps)
-	case rejected != nil && rejected.State == saga.Rejected.String() && !rejected.HasConflict():
+	case rejected != nil && rejected.State == saga.Rejected && !rejected.HasConflict():
 		h.Detail = rejected.Headline.Detail
 		h.Error = rejected.Headline.Error
 	case v.Cause != "":
@@ -240,71 +246,57 @@ func undoTrigger(title string, v sagastore.SagaView) wording.Headline {
 
 // timeoutDetail names the step that has timed out if only one can have, because the saga does not record it.
 func timeoutDetail(steps []sagastore.StepView) string {
-	candidates := slices.DeleteFunc(slices.Clone(steps), func(t sagastore.StepView) bool { return !t.CompensatesOnTimeout })
+	candidates := slices.DeleteFunc(slices.Clone(steps), func(t sagastore.StepView) bool { return !compensatesOnTimeout(t) })
 	if len(candidates) != 1 {
 		return "A result did not arrive in time"
 	}
-	return candidates[0].Destination + " did not report a result in time"
-}
-
-func findStep(steps []sagastore.StepView, destination string, dir saga.Direction) *sagastore.StepView {
-	for i, t := range steps {
-		if t.Destination == destination && t.Direction == dir.String() {
-			return &steps[i]
-		}
-	}
-	return nil
+	return candidates[0].Dest + " did not report a result in time"
 }
 
 // amountInEffect returns a sentence such as "612.50 EUR is still charged" for the step that completed last among
 // those with a known amount. It returns "" if there is none, or if an unconfirmed call may have moved the amount.
 func (f sagaFacts) amountInEffect() string {
 	mayHaveMoved := func(t sagastore.StepView) bool {
-		return !isUndo(t) && f.labels[t.Destination].Effect != "" && mayTakeEffect(t)
+		return !isUndo(t) && f.labels[t.Dest].Effect != "" && mayTakeEffect(t)
 	}
 	if slices.ContainsFunc(f.Steps, mayHaveMoved) {
 		return ""
 	}
 	for _, t := range slices.Backward(f.Steps) {
 		if t.Amount != "" {
-			return t.Amount + " is still " + f.labels[t.Destination].Effect
+			return t.Amount + " is still " + f.labels[t.Dest].Effect
 		}
 	}
 	return ""
 }
 
-// effectOf says what remains at the destination of step t while t is unfinished or skipped, or returns "".
-func effectOf(t sagastore.StepView, steps []sagastore.StepView, labels wording.Labels) string {
-	do := findStep(steps, t.Destination, saga.Do)
+// effectOf says what remains at the destination of step t of v while t is unfinished or skipped, or returns "".
+func effectOf(t sagastore.StepView, v sagastore.SagaView, labels wording.Labels) string {
+	do := v.FindStep(t.Dest, saga.Do)
 	switch {
-	case !isUndo(t) && t.EffectRemains:
-		return t.Destination + " may still be in effect"
-	case !isUndo(t) || do == nil || !t.EffectRemains && isTerminal(t):
+	case !isUndo(t) && t.EffectRemains():
+		return t.Dest + " may still be in effect"
+	case !isUndo(t) || do == nil || !t.EffectRemains() && t.State.Terminal():
 		return ""
 	case do.Amount != "":
 		return do.Amount + " is still " + labels.Effect
-	case isInEffect(*do, steps):
-		return t.Destination + " is still in effect"
+	case isInEffect(*do, v):
+		return t.Dest + " is still in effect"
 	}
-	return t.Destination + " may still be in effect"
+	return t.Dest + " may still be in effect"
 }
 
-// isInEffect reports whether a do step is certain to have an effect that an undo would remove.
-func isInEffect(do sagastore.StepView, steps []sagastore.StepView) bool {
-	if isUndo(do) || !do.Undoable || do.HasConflict() {
+// isInEffect reports whether a do step of v is certain to have an effect that an undo would remove.
+func isInEffect(do sagastore.StepView, v sagastore.SagaView) bool {
+	if isUndo(do) || !hasSucceeded(do) || do.UndoMode == 0 || do.UndoMode == saga.UndoNone {
 		return false
 	}
-	undo := findStep(steps, do.Destination, saga.Undo)
+	undo := v.FindStep(do.Dest, saga.Undo)
 	switch {
 	case undo == nil, undo.Code == saga.ReasonUndoneByRedo:
 		return true
-	case undo.InDoubt, undo.Pending != "", undo.HasConflict(), undo.State == saga.Calling.String():
+	case undo.InDoubt(), undo.Pending(), undo.HasConflict(), undo.State == saga.Calling:
 		return false
 	}
-	return undo.EffectRemains && undo.EffectCertain || !isTerminal(*undo)
-}
-
-func isTerminal(t sagastore.StepView) bool {
-	state, err := saga.ParseStepState(t.State)
-	return err == nil && state.Terminal()
+	return undo.EffectRemains() && undo.CodeArg == saga.EffectCertain || !undo.State.Terminal()
 }

@@ -31,7 +31,7 @@ WHERE target = ANY ($1) ORDER BY at DESC, id DESC LIMIT 50`
 func OperatorActions(ctx context.Context, db Database, key sagastore.Key, sagas []sagastore.SagaView) ([]OperatorAction, error) {
 	targets := []string{key.Type + " " + key.ID}
 	for _, v := range sagas {
-		targets = append(targets, v.ID)
+		targets = append(targets, v.ID.String())
 	}
 	rows, err := db.Query(ctx, historySQL, targets)
 	if err != nil {

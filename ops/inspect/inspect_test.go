@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,90 +13,47 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-func step(dest, dir, state string, seq int64) sagastore.StepView {
-	return sagastore.StepView{Destination: dest, Direction: dir, State: state, Seq: seq}
-}
-
 func TestExplainer_StepWaitReasons(t *testing.T) {
 	t.Parallel()
-	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	later := step("billing", "do", "READY", 0)
-	later.Attempt = 2
-	later.DueAt = &at
-	later.Failure = saga.Failure{Status: 503, Name: "busy"}
-	inDoubt := step("billing", "do", "RESOLVING", 0)
-	inDoubt.DueAt = &at
-	inDoubtUndo := step("billing", "undo", "RESOLVING", 0)
-	inDoubtUndo.DueAt = &at
-	again := step("billing", "do", "CALLING", 0)
-	again.Outage = true
-	parked := step("billing", "do", "PARKED", 0)
-	parked.Failure = saga.Failure{Status: 401, Name: "bad_key"}
+	later := with(doStep("billing", saga.Ready), func(t *saga.Step) {
+		t.Attempt = 2
+		t.Failure = saga.Failure{Status: 503, Name: "busy"}
+	})
+	inDoubt := doStep("billing", saga.Resolving)
+	lookedUp := with(inDoubt, func(t *saga.Step) { t.Rules.Lookup = true })
+	undoLookedUp := with(undoStep("billing", saga.Resolving), func(t *saga.Step) { t.Rules.UndoLookup = true })
+	again := with(doStep("billing", saga.Calling), func(t *saga.Step) { t.Outage = true })
+	parked := with(doStep("billing", saga.Parked), func(t *saga.Step) { t.Failure = saga.Failure{Status: 401, Name: "bad_key"} })
 	failing := []Finding{{Code: DestinationFailing, Headline: wording.Headline{Title: "API down"}, Impact: &Impact{Destination: "billing"}}}
 	busy := []Finding{{
 		Code: DestinationBehind, Headline: wording.Headline{Title: "Busy"}, Impact: &Impact{Destination: "billing", Aggregates: 2},
 	}}
 	noUndo := []Finding{{Code: SagaUnattended, Impact: &Impact{Destination: "billing", direction: "undo"}}}
-	type surroundings struct {
-		causes []Finding
-		rules  *saga.Rules
-	}
 	for name, tt := range map[string]struct {
-		state  string
-		steps  []sagastore.StepView // the first is the step under test
-		around surroundings
+		step   *saga.Step
+		causes []Finding
 		want   string
 	}{
-		"unread": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, surroundings{causes: busy},
-			"Queued. billing has not read the event yet.",
-		},
-		"unread during outage": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, surroundings{causes: failing}, "API down.",
-		},
-		"destination busy": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, surroundings{causes: busy}, "Busy.",
-		},
-		"queued": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, surroundings{}, "Queued. billing is next.",
-		},
-		"queued during outage": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, surroundings{causes: failing}, "API down.",
-		},
-		"retry during outage": {"RUNNING", []sagastore.StepView{again}, surroundings{causes: failing}, "API down."},
-		"no compensator": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, surroundings{causes: noUndo}, "Queued. billing is next.",
-		},
-		"next attempt": {
-			"RUNNING", []sagastore.StepView{later}, surroundings{}, "Retrying. billing returned 503 busy.",
-		},
-		"in flight": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, surroundings{causes: busy}, "Calling billing.",
-		},
-		"in doubt without lookup": {
-			"RUNNING", []sagastore.StepView{inDoubt}, surroundings{}, "Retrying. billing has not confirmed the request.",
-		},
-		"looked up": {
-			"RUNNING", []sagastore.StepView{inDoubt}, surroundings{rules: &saga.Rules{Lookup: true}},
-			"Checking the outcome. billing has not confirmed the request.",
-		},
-		"undo looked up": {
-			"COMPENSATING", []sagastore.StepView{inDoubtUndo}, surroundings{rules: &saga.Rules{UndoLookup: true}},
-			"Checking the outcome. billing has not confirmed the request.",
-		},
-		"parked": {
-			"RUNNING", []sagastore.StepView{parked}, surroundings{causes: failing}, "Call blocked. billing returned 401 bad_key.",
-		},
-		"settled": {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, surroundings{}, ""},
+		"unread":                  {doStep("billing", saga.Expected), busy, "Queued. billing has not read the event yet."},
+		"unread during outage":    {doStep("billing", saga.Expected), failing, "API down."},
+		"destination busy":        {doStep("billing", saga.Ready), busy, "Busy."},
+		"queued":                  {doStep("billing", saga.Ready), nil, "Queued. billing is next."},
+		"queued during outage":    {doStep("billing", saga.Ready), failing, "API down."},
+		"retry during outage":     {again, failing, "API down."},
+		"no compensator":          {doStep("billing", saga.Ready), noUndo, "Queued. billing is next."},
+		"next attempt":            {later, nil, "Retrying. billing returned 503 busy."},
+		"in flight":               {doStep("billing", saga.Calling), busy, "Calling billing."},
+		"in doubt without lookup": {inDoubt, nil, "Retrying. billing has not confirmed the request."},
+		"looked up":               {lookedUp, nil, "Checking the outcome. billing has not confirmed the request."},
+		"undo looked up":          {undoLookedUp, nil, "Checking the outcome. billing has not confirmed the request."},
+		"parked":                  {parked, failing, "Call blocked. billing returned 401 bad_key."},
+		"settled":                 {doStep("billing", saga.Succeeded), nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			x := explainer{saga: sagastore.SagaView{State: tt.state, Steps: tt.steps}, causes: tt.around.causes}
-			for i := range tt.steps {
-				tt.steps[i].Undoable = tt.steps[i].State == "SUCCEEDED"
-			}
-			x.annotateStep(&tt.steps[0], tt.around.rules)
-			require.Equal(t, tt.want, tt.steps[0].Waits)
+			views := sagastore.ViewsOf(aggregateOf(createSaga(saga.Running, tt.step)), testEnv)
+			surroundings{causes: tt.causes}.explain(views)
+			require.Equal(t, tt.want, views[0].Steps[0].Waits)
 		})
 	}
 }
@@ -105,14 +61,13 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 // Retrying would charge a booking whose cancel is already spent.
 func TestExplainer_DoesNotLeadWithRetryAfterCancel(t *testing.T) {
 	t.Parallel()
-	x := explainer{
-		stored: &saga.Saga{Steps: []*saga.Step{{Dest: "billing", Dir: saga.Do, State: saga.Parked, Code: saga.ReasonCanceledFirst}}},
-		actions: []AvailableAction{
-			{Action: Retry, Destination: "billing", Direction: "do", Command: suggest.RetrySaga("1")},
-			{Action: Compensate, Command: suggest.Compensate("1")},
-		},
-	}
-	next := x.parkedAdvice(step("billing", "do", "PARKED", 0))
+	parked := with(doStep("billing", saga.Parked), func(t *saga.Step) { t.Code = saga.ReasonCanceledFirst })
+	v := sagastore.ViewsOf(aggregateOf(createSaga(saga.Running, parked)), testEnv)[0]
+	x := explainer{saga: v, actions: []AvailableAction{
+		{Action: Retry, Saga: v.ID.String(), Destination: "billing", Direction: "do", Command: suggest.RetrySaga("1")},
+		{Action: Compensate, Saga: v.ID.String(), Command: suggest.Compensate("1")},
+	}}
+	next := x.parkedAdvice(v.Steps[0])
 	require.Equal(t, suggest.Compensate("1").Args(), next.Args)
 	require.Equal(t, "if the cancel was meant for this create; if the create is new: "+suggest.RetrySaga("1").Code(), next.Note)
 }

@@ -10,7 +10,7 @@ import (
 
 // DecidingStep returns the step that the headline of an explained saga is about, or nil.
 func DecidingStep(v sagastore.SagaView) *sagastore.StepView {
-	if v.AwaitsDecision {
+	if v.AwaitsDecision() {
 		return nil
 	}
 	return decidingStep(v.Steps)
@@ -18,11 +18,11 @@ func DecidingStep(v sagastore.SagaView) *sagastore.StepView {
 
 // AppliesTo reports whether the action is one on step t of saga v.
 func (a AvailableAction) AppliesTo(v sagastore.SagaView, t sagastore.StepView) bool {
-	return a.Saga == v.ID && a.Destination == t.Destination && a.Direction == t.Direction
+	return a.Saga == v.ID.String() && a.Destination == t.Dest && a.Direction == t.Dir.String()
 }
 
 func (a AvailableAction) isOnSaga(v sagastore.SagaView) bool {
-	return a.Saga == v.ID && a.Destination == ""
+	return a.Saga == v.ID.String() && a.Destination == ""
 }
 
 // Recommend returns the index of the action that answers the headline of an explained saga, or -1 if it needs
@@ -31,7 +31,7 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 	onSaga := func(action Action) int {
 		return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.isOnSaga(v) && a.Action == action })
 	}
-	if v.AwaitsDecision {
+	if v.AwaitsDecision() {
 		return onSaga(Keep)
 	}
 	t := decidingStep(v.Steps)
@@ -60,7 +60,7 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 // The actions must not include the recommended one.
 func Alternative(v sagastore.SagaView, actions []AvailableAction) int {
 	t := DecidingStep(v)
-	if !v.AwaitsDecision && (t == nil || !withholdsUndo(*t) && !t.Code.ParksWholeEvent()) {
+	if !v.AwaitsDecision() && (t == nil || !withholdsUndo(*t) && !t.Code.ParksWholeEvent()) {
 		return -1
 	}
 	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.isOnSaga(v) })
@@ -70,10 +70,10 @@ func Alternative(v sagastore.SagaView, actions []AvailableAction) int {
 // saga. It reports false if there is no such error.
 func SameError(v sagastore.SagaView) (Filter, bool) {
 	t := DecidingStep(v)
-	if t == nil || t.Error == "" || isTerminal(*t) || t.Pending != "" {
+	if t == nil || t.Error == "" || t.State.Terminal() || t.Pending() {
 		return Filter{}, false
 	}
-	f := Filter{Source: v.Aggregate, Destination: t.Destination, Direction: t.Direction, Step: StepParked, Error: t.Error}
+	f := Filter{Source: v.Aggregate.Type, Destination: t.Dest, Direction: t.Dir.String(), Step: StepParked, Error: t.Error}
 	if t.Status != wording.NeedsAction {
 		f.Step = StepActive
 	}

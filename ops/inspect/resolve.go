@@ -284,11 +284,11 @@ func ResolveSaga(ctx context.Context, cfg StatusConfig, ref, destination, direct
 	key := sagas[0].Key()
 	total := len(sagas)
 	if total > 1 && destination != "" {
-		isStep := func(t sagastore.StepView) bool { return t.Destination == destination && t.Direction == direction }
+		isStep := func(t sagastore.StepView) bool { return t.Dest == destination && t.Dir.String() == direction }
 		sagas = slices.DeleteFunc(sagas, func(s sagastore.SagaView) bool { return !slices.ContainsFunc(s.Steps, isStep) })
 	}
 	if destination == "" {
-		undecided := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return !s.AwaitsDecision })
+		undecided := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return !s.AwaitsDecision() })
 		if len(undecided) == 1 {
 			sagas = undecided
 		}
@@ -298,7 +298,7 @@ func ResolveSaga(ctx context.Context, cfg StatusConfig, ref, destination, direct
 		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of %s %s; see %s",
 			saga.ErrNoStep, total, key.Type, suggest.Quote(key.ID), suggest.ShowSaga(key.String()).Code())
 	case 1:
-		return saga.ParseID(sagas[0].ID)
+		return sagas[0].ID, nil
 	}
 	return saga.ID{}, &MultipleSagasError{Key: key, Matches: sagas}
 }

@@ -144,9 +144,8 @@ func TestList_SortsByTime(t *testing.T) {
 			if len(found) == 0 {
 				break
 			}
-			ids += found[0].AggregateID
-			after, err = saga.ParseID(found[0].ID)
-			require.NoError(t, err)
+			ids += found[0].Aggregate.Key
+			after = found[0].ID
 		}
 		require.Equal(t, "420", ids)
 	}

@@ -8,20 +8,17 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// blockerOf returns what the state machine makes a WAITING step wait for. Of the other sagas, it names the first.
-func (x *explainer) blockerOf(t sagastore.StepView) blocker {
+// blockerOf returns what the state machine makes the WAITING step t of v wait for. Of the other sagas, it names
+// the first.
+func blockerOf(v sagastore.SagaView, t sagastore.StepView) blocker {
 	var b blocker
-	step := x.storedStep(t)
-	if step.Rules == nil {
-		return b
-	}
-	for w := range x.aggregate.Waits(x.stored, step) {
+	for w := range v.Aggregate.Waits(v.Saga, t.Step) {
 		switch {
 		case w.Kind == saga.ForHold:
 			b.held = true
-		case w.Saga == x.stored && w.Step != nil && !slices.Contains(b.steps, w.Step.Dest):
+		case w.Saga == v.Saga && w.Step != nil && !slices.Contains(b.steps, w.Step.Dest):
 			b.steps = append(b.steps, w.Step.Dest)
-		case w.Saga != x.stored && b.other.Saga == nil:
+		case w.Saga != v.Saga && b.other.Saga == nil:
 			b.other = w
 		}
 	}
@@ -36,20 +33,19 @@ func (b blocker) next() suggest.Fix {
 	return suggest.Run(suggest.Why(b.other.Saga.ID.String()))
 }
 
-// blockedEvent returns the type of the first later event that waits for the parked step t, or "".
-func (x *explainer) blockedEvent(t sagastore.StepView) string {
-	parked := x.storedStep(t)
-	if x.aggregate == nil || parked.Dir != saga.Do {
+// blockedEvent returns the type of the first later event that waits for a parked step of v, or "".
+func blockedEvent(v sagastore.SagaView, parked sagastore.StepView) string {
+	if parked.Dir != saga.Do {
 		return ""
 	}
-	sagas := x.aggregate.Sagas
-	for _, later := range sagas[slices.Index(sagas, x.stored)+1:] {
+	sagas := v.Aggregate.Sagas
+	for _, later := range sagas[slices.Index(sagas, v.Saga)+1:] {
 		for _, step := range later.Steps {
 			if step.Dir != saga.Do || step.State != saga.Waiting {
 				continue
 			}
-			for w := range x.aggregate.Waits(later, step) {
-				if w.Step == parked || w.Saga == x.stored && w.Step == nil {
+			for w := range v.Aggregate.Waits(later, step) {
+				if w.Step == parked.Step || w.Saga == v.Saga && w.Step == nil {
 					return later.EventType
 				}
 			}

@@ -101,11 +101,9 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 		}
 		out.Destinations = append(out.Destinations,
 			schemas.DestinationState{Name: t.Dest, State: state, Reason: sanitize(t.Reason), Undone: e.Saga.Undone(t)})
-		if t.EffectRemains() {
-			out.RemainingEffects = append(out.RemainingEffects, t.Dest)
-		}
 	}
-	out.State = e.Saga.State.Report(len(out.RemainingEffects) > 0)
+	out.RemainingEffects = e.Saga.RemainingEffects()
+	out.State = e.Saga.ReportedState()
 	return out
 }
 

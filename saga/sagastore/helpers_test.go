@@ -140,7 +140,12 @@ func (b *testBundle) do(dest string, r saga.Result) Claimed {
 	return got[0]
 }
 
-func (b *testBundle) saga(n int) SagaView {
+func (b *testBundle) saga(n int) SagaJSON {
+	b.t.Helper()
+	return b.view(n).JSON()
+}
+
+func (b *testBundle) view(n int) SagaView {
 	b.t.Helper()
 	v, err := b.SagaOf(b.t.Context(), eventID(n))
 	require.NoError(b.t, err)
@@ -148,7 +153,7 @@ func (b *testBundle) saga(n int) SagaView {
 }
 
 // state returns the "STATE" of a saga's step.
-func (v SagaView) state(dest, dir string) string {
+func (v SagaJSON) state(dest, dir string) string {
 	for _, s := range v.Steps {
 		if s.Destination == dest && s.Direction == dir {
 			return s.State

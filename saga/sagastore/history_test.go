@@ -40,7 +40,7 @@ func shape(t *testing.T, b *testBundle) string {
 	out := ""
 	for _, v := range list {
 		out += fmt.Sprintf("%d %s %q %q\n", v.Version, v.State, v.Attention, v.Reason)
-		for _, s := range v.Steps {
+		for _, s := range v.JSON().Steps {
 			out += fmt.Sprintf("    %s %s %s in doubt %t attempt %d %q %q\n",
 				s.Destination, s.Direction, s.State, s.InDoubt, s.Attempt, s.Resolution, s.Reason)
 		}

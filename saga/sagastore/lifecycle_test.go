@@ -298,7 +298,7 @@ func TestRestore_TellsExtraCreatesFromSecondAttempts(t *testing.T) {
 			lost := &Lost{Aggregate: Key{"order", "o-1"}, Steps: []LostStep{{PublishedStep: published}}}
 			_, err = b.Restore(t.Context(), Loss{From: time.Now().Add(-time.Hour), Until: time.Now()}, []*Lost{lost})
 			require.NoError(t, err)
-			require.Equal(t, want, b.saga(2).Kind)
+			require.Equal(t, want, b.view(2).Kind.String())
 		})
 	}
 }

@@ -287,7 +287,7 @@ func TestRestore_RepeatStaysOne(t *testing.T) {
 	require.NoError(t, err)
 	backup.restoreCheckpoints(b)
 
-	require.Equal(t, "repeat", backup.saga(2).Kind)
+	require.Equal(t, saga.Repeat, backup.view(2).Kind)
 	require.Empty(t, backup.claim("pay"))
 	require.Empty(t, backup.texts("SELECT type FROM ebb.events WHERE is_create"))
 }

@@ -84,9 +84,9 @@ func TestTimeout_IsNotReportedAsRejection(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, sagas, 3)
 		require.True(t, sagas[0].TimedOut)
-		require.Empty(t, sagas[0].Cause)
+		require.Empty(t, sagas[0].RejectedBy())
 		for _, later := range sagas[1:] {
-			require.Empty(t, later.Cause)
+			require.Empty(t, later.RejectedBy())
 			require.Equal(t, "compensated along with the aggregate's create event", later.Reason)
 			require.True(t, later.FailedWithCreate)
 		}

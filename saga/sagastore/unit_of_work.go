@@ -146,10 +146,16 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 		return nil, nil, err
 	}
 	u.rollback(ctx)
-	// These need the transaction.
-	u.env.Reported = nil
-	u.env.OnHold = nil
+	u.env = u.detachedEnv()
 	return u, owners, nil
+}
+
+// detachedEnv returns the environment without the functions that need the transaction.
+func (u *unitOfWork) detachedEnv() saga.Env {
+	env := u.env
+	env.Reported = nil
+	env.OnHold = nil
+	return env
 }
 
 // beginSnapshot loads aggregates in a read-only transaction, which the caller must roll back.

@@ -19,7 +19,7 @@ import (
 // jsonFiles are the files whose types make up the output of --json, the console's API and the
 // outcome webhook.
 var jsonFiles = []string{
-	"cmd/ebb/*.go", "console/*.go", "ops/*/*.go", "internal/suggest/fix.go", "saga/sagastore/query.go", "saga/sagastore/details.go",
+	"cmd/ebb/*.go", "console/*.go", "ops/*/*.go", "internal/suggest/fix.go", "saga/sagastore/view_json.go", "saga/sagastore/details.go",
 }
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.

@@ -188,7 +188,7 @@ func (s *stack) awaitParked(id, destination, direction string, reason saga.Reaso
 
 func (s *stack) order(id string) harness.OrderView { return s.orders.Get(id) }
 
-func (s *stack) saga(id string) sagastore.SagaView { return s.orders.Get(id).Saga() }
+func (s *stack) saga(id string) sagastore.SagaJSON { return s.orders.Get(id).Saga() }
 
 func (s *stack) sagaID(id string) string { return s.orders.Get(id).Event }
 

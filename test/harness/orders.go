@@ -43,28 +43,28 @@ type OrderView struct {
 	Attention   *string              `json:"attention"`
 	Version     int64                `json:"version"`
 	Event       string               `json:"createdEvent"`
-	Sagas       []sagastore.SagaView `json:"-"`
+	Sagas       []sagastore.SagaJSON `json:"-"`
 }
 
 // Saga returns the saga of the order's create event, or the zero value if the event has not been
 // consumed.
-func (v OrderView) Saga() sagastore.SagaView {
+func (v OrderView) Saga() sagastore.SagaJSON {
 	for _, s := range v.Sagas {
 		if s.ID == v.Event {
 			return s
 		}
 	}
-	return sagastore.SagaView{}
+	return sagastore.SagaJSON{}
 }
 
 // Step returns a step of the create event's saga, or the zero value if there is none.
-func (v OrderView) Step(destination, direction string) sagastore.StepView {
+func (v OrderView) Step(destination, direction string) sagastore.StepJSON {
 	for _, s := range v.Saga().Steps {
 		if s.Destination == destination && s.Direction == direction {
 			return s
 		}
 	}
-	return sagastore.StepView{}
+	return sagastore.StepJSON{}
 }
 
 // APIError is a non-2xx response from the order API.
@@ -127,7 +127,7 @@ func (o *Orders) read(ctx context.Context, id string) (OrderView, error) {
 }
 
 // readSagas makes one attempt to read an order's sagas. A Sample's orders have none.
-func (o *Orders) readSagas(ctx context.Context, id string) ([]sagastore.SagaView, error) {
+func (o *Orders) readSagas(ctx context.Context, id string) ([]sagastore.SagaJSON, error) {
 	if o.ebb == nil {
 		return nil, nil
 	}
@@ -135,7 +135,15 @@ func (o *Orders) readSagas(ctx context.Context, id string) ([]sagastore.SagaView
 	if err != nil {
 		return nil, err
 	}
-	return store.SagasOf(ctx, sagastore.Key{Type: "order", ID: id})
+	views, err := store.SagasOf(ctx, sagastore.Key{Type: "order", ID: id})
+	if err != nil {
+		return nil, err
+	}
+	var sagas []sagastore.SagaJSON
+	for _, v := range views {
+		sagas = append(sagas, v.JSON())
+	}
+	return sagas, nil
 }
 
 // Try makes one request. It returns an *APIError for a non-2xx response.

@@ -102,7 +102,7 @@ func demoOrder(n int) NewOrder {
 // Result is an order with its finished or parked saga.
 type Result struct {
 	Order Order
-	Saga  sagastore.SagaView
+	Saga  sagastore.SagaJSON
 }
 
 // Await waits until the order's saga finishes or requires operator action. It outlasts a restart of
@@ -115,8 +115,8 @@ func Await(ctx context.Context, store Sagas, o Order) (Result, error) {
 			return Result{}, err
 		}
 		for _, v := range sagas {
-			if v.EventType == schemas.EventOrderCreated && (isFinished(v) || v.Attention != "") {
-				return Result{o, v}, nil
+			if v.EventType == schemas.EventOrderCreated && (!v.State.Open() || v.Attention != "") {
+				return Result{o, v.JSON()}, nil
 			}
 		}
 		if !sleep.For(ctx, 20*time.Millisecond) {
@@ -156,7 +156,7 @@ func (d *Demo) checkLedger(ctx context.Context, results []Result) (summary strin
 
 // ledgerMismatch describes the mismatch between an order's remaining effects and its saga's state.
 // It returns "" if they match.
-func ledgerMismatch(v sagastore.SagaView, s simulator.Summary) string {
+func ledgerMismatch(v sagastore.SagaJSON, s simulator.Summary) string {
 	complete := s.Charges.Live == 1 && s.Holds.Live == 1 && s.Shipments.Live == 1
 	switch {
 	case v.State == "COMPLETED" && !complete:
@@ -165,8 +165,4 @@ func ledgerMismatch(v sagastore.SagaView, s simulator.Summary) string {
 		return "is compensated but has remaining effects"
 	}
 	return ""
-}
-
-func isFinished(v sagastore.SagaView) bool {
-	return v.State == "COMPLETED" || v.State == "COMPENSATED" || len(v.RemainingEffects) > 0
 }

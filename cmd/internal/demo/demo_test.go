@@ -60,6 +60,6 @@ func TestDemo_DetectsLedgerMismatch(t *testing.T) {
 		{"COMPENSATED", simulator.Summary{}, ""},
 		{"COMPENSATED", summary(0, 1, 0), "is compensated but has remaining effects"},
 	} {
-		require.Equal(t, c.want, ledgerMismatch(sagastore.SagaView{State: c.state}, c.live), "%+v", c)
+		require.Equal(t, c.want, ledgerMismatch(sagastore.SagaJSON{State: c.state}, c.live), "%+v", c)
 	}
 }

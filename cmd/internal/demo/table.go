@@ -60,8 +60,8 @@ func formatDuration(d time.Duration) string {
 
 // describeSteps groups the destinations of a saga by outcome. Failures come first, so that they
 // survive truncation. Undone steps are listed in the order in which they were undone.
-func describeSteps(v sagastore.SagaView) string {
-	steps := map[string][]sagastore.StepView{}
+func describeSteps(v sagastore.SagaJSON) string {
+	steps := map[string][]sagastore.StepJSON{}
 	for _, s := range v.Steps {
 		outcome := strings.ToLower(s.State)
 		if s.Direction == "undo" && s.State == "SUCCEEDED" {
@@ -69,7 +69,7 @@ func describeSteps(v sagastore.SagaView) string {
 		}
 		steps[outcome] = append(steps[outcome], s)
 	}
-	slices.SortStableFunc(steps["undone"], func(x, y sagastore.StepView) int { return x.UpdatedAt.Compare(y.UpdatedAt) })
+	slices.SortStableFunc(steps["undone"], func(x, y sagastore.StepJSON) int { return x.UpdatedAt.Compare(y.UpdatedAt) })
 	outcomes := []string{"parked", "rejected", "undone"}
 	if v.State == "COMPLETED" {
 		outcomes = append(outcomes, "succeeded")

@@ -14,11 +14,11 @@ import (
 func TestTable(t *testing.T) {
 	t.Parallel()
 	start := time.Unix(0, 0)
-	step := func(destination, direction, state string, second time.Duration) sagastore.StepView {
-		return sagastore.StepView{Destination: destination, Direction: direction, State: state, UpdatedAt: start.Add(second * time.Second)}
+	step := func(destination, direction, state string, second time.Duration) sagastore.StepJSON {
+		return sagastore.StepJSON{Destination: destination, Direction: direction, State: state, UpdatedAt: start.Add(second * time.Second)}
 	}
-	result := func(id int64, state, attention string, d time.Duration, steps ...sagastore.StepView) Result {
-		return Result{Order{ID: id}, sagastore.SagaView{
+	result := func(id int64, state, attention string, d time.Duration, steps ...sagastore.StepJSON) Result {
+		return Result{Order{ID: id}, sagastore.SagaJSON{
 			State: state, Attention: attention, CreatedAt: start, UpdatedAt: start.Add(d), Steps: steps,
 		}}
 	}

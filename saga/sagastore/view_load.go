@@ -1,0 +1,184 @@
+package sagastore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// FailedChangeSQL is the condition that a row of ebb.sagas is a later event which was rejected or timed out, and has
+// been compensated. It matches the indexes on such sagas.
+const FailedChangeSQL = "state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out)"
+
+// RejectedChangeSQL is the condition that the saga s is a failed change, while the rest of its aggregate stays in
+// effect. The query must select from s alone. The rest stays in effect if:
+//
+//   - the latest create precedes s and has not been compensated, or
+//   - the source has create events but this aggregate's is unknown, so Ebb cannot have undone it, or
+//   - the source has no create events, and another saga of the aggregate has completed.
+const RejectedChangeSQL = `(` + FailedChangeSQL + ` AND coalesce(
+	(SELECT c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version < s.aggregate_version FROM ebb.sagas c
+		WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create')
+		ORDER BY c.aggregate_version DESC LIMIT 1),
+	EXISTS (SELECT FROM ebb.sources WHERE aggregate = s.aggregate_type AND creates OFFSET 0) OR EXISTS (SELECT FROM ebb.sagas c
+		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0)))`
+
+// UnfinishedSQL is saga.Saga.Unfinished for a row of ebb.sagas.
+const UnfinishedSQL = "(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened)"
+
+// SagasOf returns an aggregate's sagas, ordered by version.
+func (s *Store) SagasOf(ctx context.Context, k Key) ([]SagaView, error) {
+	return s.views(ctx, "WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY aggregate_version, id", k.Type, k.ID)
+}
+
+// SagaOf returns one saga, or ErrNoSaga.
+func (s *Store) SagaOf(ctx context.Context, id saga.ID) (SagaView, error) {
+	list, err := s.SagasByID(ctx, []saga.ID{id})
+	switch {
+	case err != nil:
+		return SagaView{}, err
+	case len(list) == 0:
+		return SagaView{}, fmt.Errorf("%w: %s", ErrNoSaga, id)
+	}
+	return list[0], nil
+}
+
+// SagasByID returns the sagas that exist, in the order of ids. It reads them together, and reads no events, requests or
+// responses.
+func (s *Store) SagasByID(ctx context.Context, ids []saga.ID) ([]SagaView, error) {
+	return s.views(ctx, "JOIN unnest($1::uuid[]) WITH ORDINALITY AS page (id, n) USING (id) ORDER BY n", uuidsOf(ids))
+}
+
+// views returns the sagas that a clause selects from ebb.sagas, in its order.
+func (s *Store) views(ctx context.Context, clause string, args ...any) ([]SagaView, error) {
+	// CollectRows returns the error
+	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id, "+UnfinishedSQL+" FROM ebb.sagas "+clause, args...)
+	scopes, err := pgx.CollectRows(rows, scanViewScope)
+	if err != nil {
+		return nil, fmt.Errorf("select sagas: %w", err)
+	}
+	if len(scopes) == 0 {
+		return nil, nil
+	}
+	views, err := s.loadViews(ctx, scopes)
+	if err != nil {
+		return nil, fmt.Errorf("read sagas: %w", err)
+	}
+	return views, nil
+}
+
+// scanViewScope returns what the view of a saga requires. Only an unfinished one requires its whole history, because
+// operator actions are tried on it.
+func scanViewScope(row pgx.CollectableRow) (loadScope, error) {
+	scope := loadScope{from: noHistory}
+	var unfinished bool
+	err := row.Scan((*[16]byte)(&scope.saga), &scope.key.Type, &scope.key.ID, &unfinished)
+	if unfinished {
+		scope.from = wholeHistory
+	}
+	return scope, err
+}
+
+// loadViews returns a view of each scope's saga, all as of one moment. It omits those that have been deleted.
+func (s *Store) loadViews(ctx context.Context, scopes []loadScope) ([]SagaView, error) {
+	secret, err := s.KeySecret(ctx)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := s.pool.Acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Release()
+	u, err := s.beginSnapshot(ctx, conn, scopes)
+	if err != nil {
+		return nil, err
+	}
+	defer u.rollback(ctx)
+
+	loaded := u.views()
+	ids := make([]saga.ID, len(scopes))
+	for i, scope := range scopes {
+		ids[i] = scope.saga
+	}
+	rows, _ := u.tx.Query(ctx, storedFactsSQL, uuidsOf(ids)) // CollectRows returns the error
+	facts, err := pgx.CollectRows(rows, pgx.RowToStructByName[storedFacts])
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range facts {
+		if err := f.addTo(loaded[f.SagaID], secret); err != nil {
+			return nil, err
+		}
+	}
+
+	var views []SagaView
+	for _, id := range ids {
+		if v := loaded[id]; v != nil {
+			views = append(views, *v)
+		}
+	}
+	return views, nil
+}
+
+// views returns a view of each saga of a snapshot.
+func (u *unitOfWork) views() map[saga.ID]*SagaView {
+	views := map[saga.ID]*SagaView{}
+	for _, l := range u.aggs {
+		fillMissingRules(l.agg)
+		for _, v := range ViewsOf(l.agg, u.detachedEnv()) {
+			views[v.ID] = &v
+		}
+	}
+	return views
+}
+
+// fillMissingRules gives empty rules to the steps whose destination version is not registered. Transitions refuse such
+// an aggregate, but an operator must still be able to see it.
+func fillMissingRules(a *saga.Aggregate) {
+	for _, s := range a.Sagas {
+		for _, t := range s.Steps {
+			if t.Rules == nil {
+				t.Rules = &saga.Rules{}
+			}
+		}
+	}
+}
+
+const storedFactsSQL = `SELECT s.*, t.destination, t.direction, t.updated_at AS step_updated_at,
+	(SELECT count(*) FROM ebb.requests r
+		WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction) AS requests,
+	CASE t.conflict WHEN 'open' THEN ` + reportedSQL + ` ELSE '' END AS reported
+FROM (
+	SELECT id AS saga_id, created_at, updated_at, ` + RejectedChangeSQL + ` AS rejected_change FROM ebb.sagas s WHERE id = ANY ($1::uuid[])
+) AS s JOIN ebb.steps t USING (saga_id)`
+
+// storedFacts is what the store knows about a step and its saga, and the state machine does not.
+type storedFacts struct {
+	SagaID                 [16]byte
+	CreatedAt, UpdatedAt   time.Time
+	RejectedChange         bool
+	Destination, Direction string
+	StepUpdatedAt          time.Time
+	Requests               int
+	Reported               string
+}
+
+func (f storedFacts) addTo(v *SagaView, secret saga.KeySecret) error {
+	dir, err := saga.ParseDirection(f.Direction)
+	if err != nil {
+		return err
+	}
+	v.CreatedAt = f.CreatedAt
+	v.UpdatedAt = f.UpdatedAt
+	v.RejectedChange = f.RejectedChange
+	t := v.FindStep(f.Destination, dir)
+	t.Key = secret.Key(v.ID, t.Dest, dir, f.Requests)
+	t.UpdatedAt = f.StepUpdatedAt
+	t.Reported = reportedOutcome(f.Reported)
+	return nil
+}
