@@ -26,38 +26,6 @@ WHERE operation = $1 AND state = 'RELEASED' AND response = '' ORDER BY number`
 	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END,
 	reason = $3, changed = $4
 WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND response = ''`
-
-	// A cancel's response is the first response to one of its undo calls. An aggregate with nothing
-	// to undo has none. A cancel is blocked if no undo is due or parked, which says nothing about
-	// whether undos work. It fails once an undo is parked, or only an operator can make it continue.
-	cancelOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason, blocked = x.blocked
-FROM (
-	SELECT i.number, CASE WHEN i.response = 'ACCEPTED' THEN coalesce(c.response, i.response) ELSE i.response END AS response,
-		CASE WHEN s.state = 'COMPENSATED' THEN 'SUCCEEDED' WHEN s.state IS NULL OR f.kept THEN 'SKIPPED'
-			WHEN s.pending_decision <> '' OR undos.parked OR undos.attention <> '' AND NOT undos.due THEN 'FAILED'
-			ELSE 'RELEASED' END AS state,
-		CASE WHEN s.state IS NULL THEN 'its history has been deleted' WHEN f.kept THEN 'an operator chose to keep it'
-			WHEN s.state <> 'COMPENSATED' THEN coalesce(nullif(s.attention, ''), undos.attention) ELSE '' END AS reason,
-		NOT undos.due AND NOT undos.parked AS blocked
-	FROM ebb.operation_items i
-	LEFT JOIN ebb.sagas s ON s.id = i.saga_id
-	CROSS JOIN LATERAL (SELECT s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = '' AS kept) AS f
-	CROSS JOIN LATERAL (
-		SELECT coalesce(max(o.attention), '') AS attention, count(*) FILTER (WHERE u.state = 'PARKED') > 0 AS parked,
-			count(*) FILTER (WHERE o.state = 'FAILING'
-				OR u.state IN ('READY', 'CALLING', 'RESOLVING') AND u.response_kind NOT IN ('polled', 'awaited')) > 0 AS due
-		FROM ebb.sagas o LEFT JOIN ebb.steps u ON u.saga_id = o.id AND u.direction = 'undo'
-		WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id AND o.aggregate_version >= s.aggregate_version
-			AND o.state IN ('FAILING', 'COMPENSATING')
-	) AS undos
-	LEFT JOIN LATERAL (
-		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS response FROM ebb.calls
-		WHERE saga_id = i.saga_id AND direction = 'undo' AND outcome <> 'NOT_FOUND' ORDER BY recorded_at LIMIT 1
-	) AS c ON true
-	WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.response <> ''
-) AS x
-WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED'
-	AND (i.response, i.state, i.blocked) IS DISTINCT FROM (x.response, x.state, x.blocked)`
 )
 
 // releaseCancels only marks items as released, so that a stop can tell which aggregates may have
@@ -104,11 +72,6 @@ func (r *Runner) sendCancels(ctx context.Context, o operation) error {
 		}
 	}
 	return nil
-}
-
-func (r *Runner) recordCancelOutcomes(ctx context.Context, o operation) error {
-	_, err := r.cfg.Pool.Exec(ctx, cancelOutcomesSQL, o.id)
-	return err
 }
 
 // skippedCancel says why an item was not canceled. It is zero if the item was.
