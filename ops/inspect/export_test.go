@@ -1,0 +1,91 @@
+package inspect
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Twin is a rule that is stated in SQL, to select and count, and also in Go.
+type Twin struct {
+	// SQL is an expression over a saga s and its step t.
+	SQL string
+	// Go returns the same value. It is a bool or a string.
+	Go func(v sagastore.SagaView, t sagastore.StepView) any
+}
+
+// redacting is a vocabulary by which the errors of the destination "once" are masked.
+var redacting = vocabulary{redactsSince: map[string]int{"once": 2}}
+
+// TwinArgs are the arguments of the twins' SQL.
+var TwinArgs = pgx.NamedArgs{"redacts_since": redacting.redactsSinceArg()}
+
+// ofSaga returns a condition on the columns of ebb.sagas as one on s.
+func ofSaga(condition string) string {
+	return "(SELECT " + condition + " FROM ebb.sagas WHERE id = s.id)"
+}
+
+func anySaga(v sagaView, match func(*saga.Saga) bool) bool {
+	return slices.ContainsFunc(v.Aggregate.Sagas, match)
+}
+
+type (
+	sagaView = sagastore.SagaView
+	stepView = sagastore.StepView
+)
+
+// SagaTwins hold only in the states that the state machine reaches. The views must have whole aggregates.
+var SagaTwins = map[string]Twin{
+	"unfinished": {ofSaga(sagastore.UnfinishedSQL), func(v sagaView, _ stepView) any { return v.Unfinished() }},
+	"open set": {
+		ofSaga(strings.Join(openSagas.parts, " OR ")), func(v sagaView, _ stepView) any { return v.State.Open() || v.Reopened() },
+	},
+	"stopped set": {ofSaga(stoppedSagas.parts[0]), func(v sagaView, _ stepView) any { return needsAttention(v) }},
+	"remaining set": {
+		ofSaga(remainingSagas.parts[0]), func(v sagaView, _ stepView) any { return len(v.RemainingEffects()) > 0 },
+	},
+	"repeat": {ofSaga(sagastore.RepeatSQL), func(v sagaView, _ stepView) any { return v.Kind == saga.Repeat }},
+	"status needs action": {
+		statusSQL("s") + " = 'needs-action'",
+		func(v sagaView, _ stepView) any {
+			return anySaga(v, func(s *saga.Saga) bool { return s.Attention != "" })
+		},
+	},
+	"status is unfinished": {
+		statusSQL("s") + " IN ('needs-action', 'waiting', 'in-progress')",
+		func(v sagaView, _ stepView) any { return anySaga(v, (*saga.Saga).Unfinished) },
+	},
+	"status partly undone": {
+		statusSQL("s") + " = 'partly-undone'",
+		func(v sagaView, _ stepView) any {
+			isPartial := func(s *saga.Saga) bool { return s.ReportedState() == saga.PartiallyCompensated }
+			return anySaga(v, isPartial) && !anySaga(v, (*saga.Saga).Unfinished)
+		},
+	},
+}
+
+// StepTwins hold for any values of a step's columns.
+var StepTwins = map[string]Twin{
+	"held":        {heldStep, func(_ sagaView, t stepView) any { return t.Held() }},
+	"whole event": {WholeEventSQL, func(_ sagaView, t stepView) any { return t.Code.ParksWholeEvent() }},
+	"effect remains": {
+		"(t.saga_id, t.destination, t.direction) IN (SELECT saga_id, destination, direction FROM " + remainingSteps + ")",
+		func(_ sagaView, t stepView) any { return t.EffectRemains() },
+	},
+	"awaits Ebb": {
+		"coalesce(" + awaitsEbb + ", false)",
+		func(v sagaView, t stepView) any { return !t.Pending() || t.Due != 0 && t.Due <= v.Env.Now },
+	},
+	"failure name": {failureNameSQL, func(_ sagaView, t stepView) any { return redacting.mask(t.Failure, t.Dest, t.SpecVersion).Name }},
+	"error": {
+		errorSQL,
+		func(_ sagaView, t stepView) any {
+			return cmp.Or(errorOf(redacting.mask(t.Failure, t.Dest, t.SpecVersion)), NoError)
+		},
+	},
+}
