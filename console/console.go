@@ -40,7 +40,7 @@ func New(cfg Config) (*Console, error) {
 	if cfg.Pool == nil || cfg.Store == nil || cfg.Backfill == nil {
 		return nil, errors.New("console: Config requires Pool, Store and Backfill")
 	}
-	templates, err := loadTemplates()
+	templates, err := pageTemplates()
 	if err != nil {
 		return nil, fmt.Errorf("console: %w", err)
 	}

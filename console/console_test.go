@@ -122,9 +122,20 @@ func call(t *testing.T, h http.Handler, method, path string, form url.Values, he
 	return a
 }
 
+// Each pattern begins with a literal, which makes it many times faster than an alternation. They expect lowercase text
+// in which all white space is spaces.
 var (
-	inlineScript = regexp.MustCompile(`(?i)<script[^>]*>[^<]|<style|\sstyle=|\son[a-z]+=|javascript:`)
-	reference    = regexp.MustCompile(`\s(?:src|href|action|formaction)="([^"]*)"`)
+	inlineCode = []*regexp.Regexp{
+		regexp.MustCompile(`<script[^>]*>[^<]`), regexp.MustCompile(`<style`), regexp.MustCompile(` style=`),
+		regexp.MustCompile(` on[a-z]+=`), regexp.MustCompile(`javascript:`),
+	}
+	references = []*regexp.Regexp{
+		regexp.MustCompile(` src="([^"]*)"`), regexp.MustCompile(` href="([^"]*)"`),
+		regexp.MustCompile(` action="([^"]*)"`), regexp.MustCompile(` formaction="([^"]*)"`),
+	}
+	localReference  = regexp.MustCompile(`^(/($|[^/])|#)`)
+	prefilledReason = regexp.MustCompile(`name="reason"[^>]* value=`)
+	toSpaces        = strings.NewReplacer("\n", " ", "\r", " ", "\t", " ", "\f", " ")
 )
 
 // requireSecure checks that a response has the security headers, no inline scripts or styles, and
@@ -140,12 +151,17 @@ func (a response) requireSecure(t *testing.T) {
 		return
 	}
 	require.Equal(t, "no-store", a.header.Get("Cache-Control"))
-	require.NotRegexp(t, inlineScript, a.text)
-	for _, m := range reference.FindAllStringSubmatch(a.text, -1) {
-		require.Regexp(t, `^(/($|[^/])|#)`, m[1], "reference to an external host")
+	page := toSpaces.Replace(strings.ToLower(a.text))
+	for _, pattern := range inlineCode {
+		require.NotRegexp(t, pattern, page)
+	}
+	for _, pattern := range references {
+		for _, m := range pattern.FindAllStringSubmatch(page, -1) {
+			require.Regexp(t, localReference, m[1], "reference to an external host")
+		}
 	}
 	require.NotContains(t, a.text, "ZgotmplZ")
-	require.NotRegexp(t, `name="reason"[^>]* value=`, a.text, "the audit reason is prefilled")
+	require.NotRegexp(t, prefilledReason, page, "the audit reason is prefilled")
 }
 
 func (b fixture) get(path string) response { b.Helper(); return call(b.T, b.console, "GET", path, nil) }

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ebbline/ebb/internal/suggest"
@@ -37,6 +38,9 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 	write(w, http.StatusOK, "application/yaml", text)
 	return err
 }
+
+// pageTemplates returns the templates by page. They never change, so all consoles of a process share them.
+var pageTemplates = sync.OnceValues(loadTemplates)
 
 // loadTemplates parses each page together with the layout and the shared parts. A page is a file that
 // defines "title" and "content".

@@ -43,7 +43,7 @@ func (m eventMasks) pathsOf(source string) []config.Path {
 		if v.Aggregate != source {
 			continue
 		}
-		file, err := m.file(v)
+		file, err := parsedFile(v)
 		if err != nil {
 			paths = append(paths, config.WholeEvent)
 			break

@@ -78,7 +78,7 @@ func Redacts(ctx context.Context, versions Versions) (bool, error) {
 
 func (m masks) redacts() bool {
 	for _, v := range m.all {
-		file, err := m.file(v)
+		file, err := parsedFile(v)
 		if err != nil {
 			return true
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/ebbline/ebb/consumers/config"
@@ -29,24 +30,30 @@ const (
 type masks struct {
 	all    []*sagastore.Version
 	latest map[string]*sagastore.Version
-	files  map[*sagastore.Version]*config.Spec
 }
 
 func loadMasks(ctx context.Context, from Versions) (masks, error) {
 	list, err := from.Versions(ctx)
-	return masks{list, sagastore.Latest(list), map[*sagastore.Version]*config.Spec{}}, err
+	return masks{list, sagastore.Latest(list)}, err
 }
 
-// file returns a version's parsed file.
-func (m masks) file(v *sagastore.Version) (*config.Spec, error) {
-	if file, ok := m.files[v]; ok {
-		return file, nil
+// fileKey identifies a destination file by its content.
+type fileKey struct{ name, source string }
+
+// parsedFiles maps a fileKey to its *config.Spec, because live pages cannot parse every version each second.
+var parsedFiles sync.Map
+
+// parsedFile returns a version's file, which callers share and must not change.
+func parsedFile(v *sagastore.Version) (*config.Spec, error) {
+	key := fileKey{v.Name, string(v.Source)}
+	if file, ok := parsedFiles.Load(key); ok {
+		return file.(*config.Spec), nil
 	}
 	file, err := config.Parse(v.Name, v.Source)
 	if err != nil {
 		return nil, fmt.Errorf("this release cannot parse %s version %d", v.Name, v.Version)
 	}
-	m.files[v] = file
+	parsedFiles.Store(key, file)
 	return file, nil
 }
 
@@ -93,7 +100,7 @@ func (m masks) apply(x *exchange, versions ...*sagastore.Version) (*render.Reque
 		if v == nil {
 			return nil, errors.New("destination version is not registered")
 		}
-		file, err := m.file(v)
+		file, err := parsedFile(v)
 		if err != nil {
 			return nil, err
 		}

@@ -6,9 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
@@ -58,23 +56,15 @@ type fileSummary struct {
 	unreadable bool     // the file is from a different release
 }
 
-// fileSummaries caches summaries by content, because live pages cannot parse every version each second.
-var fileSummaries sync.Map
-
 func summarizeFile(v *sagastore.Version) fileSummary {
-	if cached, ok := fileSummaries.Load(string(v.Source)); ok {
-		return cached.(fileSummary)
+	file, err := parsedFile(v)
+	if err != nil {
+		return fileSummary{unreadable: true}
 	}
-	file, err := config.Parse(v.Name, v.Source)
-	summary := fileSummary{unreadable: err != nil}
-	if err == nil {
-		summary.labels = file.Labels
-		summary.redacted = slices.Clone(file.Redact.Headers)
-		for _, path := range file.Redact.Body {
-			summary.redacted = append(summary.redacted, path.String())
-		}
+	summary := fileSummary{labels: file.Labels, redacted: slices.Clone(file.Redact.Headers)}
+	for _, path := range file.Redact.Body {
+		summary.redacted = append(summary.redacted, path.String())
 	}
-	fileSummaries.Store(string(v.Source), summary)
 	return summary
 }
 
