@@ -35,7 +35,7 @@ func TestHeldEvents_AreReleasedOnlyInAStatedOrder(t *testing.T) {
 	b.hold("canceled", "changed")
 	require.Contains(t, b.get("/deadletters").text, "Event on hold")
 	require.Contains(t, b.get("/api/deadletters").text, `"heldSource":"booking"`)
-	require.Contains(t, b.get("/api/deadletters/1").text, `"orderKnown":false`)
+	require.Contains(t, b.get("/api/deadletters/1").text, `"sequenceKnown":false`)
 	page := b.get("/deadletters/1").text
 	require.Contains(t, page, `id="order"`)
 	require.NotContains(t, page, " selected", "no order is proposed")

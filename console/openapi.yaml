@@ -807,22 +807,22 @@ components:
         held:
           type: object
           description: For an open held event that is retrieved by ID, the events of its aggregate that need a decision.
-          required: [events, orderKnown, waiting]
+          required: [events, sequenceKnown, waiting]
           properties:
-            orderKnown: { type: boolean, description: "If false, the order of the events means nothing, and neither do their times" }
+            sequenceKnown: { type: boolean, description: "If false, the order of the events means nothing, and neither do their times" }
             waiting: { type: integer, description: The number of later events that follow by themselves }
             events:
               type: array
               items:
                 type: object
-                required: [id, eventId, eventType, cancels, excerpt]
+                required: [deadLetter, eventId, eventType, cancels, excerpt]
                 properties:
-                  id: { type: integer, description: The ID of its dead letter }
+                  deadLetter: { type: integer, description: The ID of its dead letter }
                   eventId: { type: string }
                   eventType: { type: string }
                   cancels: { type: boolean }
                   version: { type: integer }
-                  time: { type: string, format: date-time }
+                  occurredAt: { type: string, format: date-time }
                   excerpt: { type: string }
         valueWithheld: { type: boolean, description: "The value may contain redacted fields, so value is null and valueBytes is 0" }
         createdAt: { type: string, format: date-time }

@@ -14,14 +14,14 @@ import (
 type HeldAggregate struct {
 	// Events lists the events that need a decision. Their order means nothing unless OrderKnown is set.
 	Events     []HeldEvent `json:"events"`
-	OrderKnown bool        `json:"orderKnown"`
+	OrderKnown bool        `json:"sequenceKnown"`
 	// Waiting counts the later events, which follow by themselves.
 	Waiting int `json:"waiting"`
 }
 
 // HeldEvent describes an event that a recovery has held.
 type HeldEvent struct {
-	DeadLetter int64 `json:"id"`
+	DeadLetter int64 `json:"deadLetter"`
 	// EventID is the ID that the service gave the event.
 	EventID string `json:"eventId"`
 	Type    string `json:"eventType"`
@@ -29,7 +29,7 @@ type HeldEvent struct {
 	Cancels bool `json:"cancels"`
 	// Version and Time are the values of the source's fields. Time may be the start of the transaction.
 	Version int64     `json:"version,omitempty"`
-	Time    time.Time `json:"time,omitzero"`
+	Time    time.Time `json:"occurredAt,omitzero"`
 	// Excerpt is the start of the payload, without the values of redacted fields.
 	Excerpt string `json:"excerpt"`
 }

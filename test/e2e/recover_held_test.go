@@ -42,7 +42,7 @@ func TestRecoverSource_NeverGuessesOrder(t *testing.T) {
 	s.applySource(file)
 	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\n"+
 		"request: { url: \"/{{ event.name }}\" }\n%s\n"+
-		"undo: { url: \"/refund-{{ event.name }}\", result: [ { succeeded: status == 200 } ] }\n", s.api.url, okResult))
+		"undo: { method: POST, url: \"/refund-{{ event.name }}\", result: [ { succeeded: status == 200 } ] }\n", s.api.url, okResult))
 	s.awaitText("2", "SELECT max(version)::text FROM ebb.destinations WHERE name = 'psp'")
 	const insert = `INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('shop', 'a', $1, jsonb_build_object('name', $2::text))`
 	s.sql("CREATE TABLE public.notes (text text)")
@@ -69,9 +69,9 @@ func TestRecoverSource_NeverGuessesOrder(t *testing.T) {
 	advice += status + why + s.exits(0, "dlq", "list") + s.exits(0, "dlq", "show", cancel)
 	t.Log(advice)
 	require.NotRegexp(t, "dlq retry [^`]", advice, "a command that can be pasted")
-	var shown struct{ Held struct{ OrderKnown *bool } }
+	var shown struct{ Held struct{ SequenceKnown *bool } }
 	require.NoError(t, json.Unmarshal([]byte(s.exits(0, "dlq", "show", cancel, "--json")), &shown))
-	require.False(t, *shown.Held.OrderKnown)
+	require.False(t, *shown.Held.SequenceKnown)
 
 	s.exits(0, "dlq", "retry", "--reason", "everything", "--yes")
 	s.exits(0, "dlq", "retry", "--cause", "held by a recovery", "--reason", "all held events", "--yes")

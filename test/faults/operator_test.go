@@ -247,7 +247,7 @@ func (o *operator) reconcile(report string) {
 func (o *operator) releaseHeldEvents(f finding) {
 	o.t.Helper()
 	type heldEvent struct {
-		ID      json.Number `json:"id"`
+		ID      json.Number `json:"deadLetter"`
 		EventID string      `json:"eventId"`
 	}
 	for line := range strings.Lines(o.run(slices.Concat(f.Fix.Args, []string{"--limit", "1000", "--json"})...).Stdout) {
