@@ -52,18 +52,6 @@ func (c *Consumer) skipExpired(ctx context.Context, p TopicPartition, start topi
 	return nil
 }
 
-// positionError returns ErrTopicRecreated or ErrBeyondEnd if the group cannot resume at its stored offset.
-// A missing topic is not an error, because it has no records that the group could skip.
-func positionError(p TopicPartition, stored topics.Position, topic topics.Topic) error {
-	switch topics.Assess(stored, topic, p.Partition) {
-	case topics.Recreated:
-		return recreatedError(p.Topic)
-	case topics.Truncated:
-		return truncatedError(p, stored.Next, topic.Partitions[p.Partition].End)
-	}
-	return nil
-}
-
 func truncatedError(p TopicPartition, next, end int64) error {
 	if end >= next { // the partition has grown again
 		return fmt.Errorf("%w: %s partition %d was truncated below offset %d; run `ebb recover`", ErrBeyondEnd, p.Topic, p.Partition, next)
@@ -77,16 +65,25 @@ func recreatedError(topic string) error {
 		ErrTopicRecreated, topic)
 }
 
-// checkOffset is like positionError, but stores the loss before it returns a fatal error.
-func (c *Consumer) checkOffset(ctx context.Context, p TopicPartition, stored topics.Position, topic topics.Topic) error {
-	fatal := positionError(p, stored, topic)
+// checkOffset returns the verdict on a stored offset. If the group cannot resume there, it stores the loss
+// and returns ErrTopicRecreated or ErrBeyondEnd. A missing topic is not an error, because it has no records
+// that the group could skip.
+func (c *Consumer) checkOffset(ctx context.Context, p TopicPartition, stored topics.Position, topic topics.Topic) (topics.Verdict, error) {
+	verdict := topics.Assess(stored, topic, p.Partition)
+	var fatal error
+	switch verdict {
+	case topics.Recreated:
+		fatal = recreatedError(p.Topic)
+	case topics.Truncated:
+		fatal = truncatedError(p, stored.Next, topic.Partitions[p.Partition].End)
+	}
 	if fatal == nil || c.cfg.Losses == nil {
-		return fatal
+		return verdict, fatal
 	}
 	if err := c.cfg.Losses.Invalidate(ctx, p, stored); err != nil {
-		return err
+		return verdict, err
 	}
-	return fatal
+	return verdict, fatal
 }
 
 // setPositions records where newly assigned partitions start.
@@ -123,14 +120,16 @@ func (c *Consumer) advancePositions(fetches kgo.Fetches) discontinuity {
 		}
 		p := TopicPartition{fetched.Topic, fetched.Partition}
 		first := fetched.Records[0].Offset
-		if first < c.positions[p] {
+		if first < c.positions[p] { // only a reason to observe the topic, since the client may have reset itself
 			d.rewound = true
 		}
 		// Compaction and aborted transactions also leave holes, but do not move the log's start.
-		if start := min(first, fetched.LogStartOffset); c.positions[p] < start {
-			d.expired[p] = topics.Position{TopicID: c.ids[p.Topic], Next: start}
+		bounds := topics.Bounds{Start: min(first, fetched.LogStartOffset), End: fetched.Records[len(fetched.Records)-1].Offset + 1}
+		seen := topics.Topic{Exists: true, ID: c.ids[p.Topic], Partitions: map[int32]topics.Bounds{p.Partition: bounds}}
+		if topics.Assess(topics.Position{TopicID: seen.ID, Next: c.positions[p]}, seen, p.Partition) == topics.Expired {
+			d.expired[p] = topics.Position{TopicID: seen.ID, Next: bounds.Start}
 		}
-		c.positions[p] = fetched.Records[len(fetched.Records)-1].Offset + 1
+		c.positions[p] = bounds.End
 	})
 	return d
 }
@@ -182,7 +181,7 @@ func (c *Consumer) checkStoredOffsets(ctx context.Context) error {
 		return err
 	}
 	for p, offset := range stored {
-		if err := c.checkOffset(ctx, p, offset, observed[p.Topic]); err != nil {
+		if _, err := c.checkOffset(ctx, p, offset, observed[p.Topic]); err != nil {
 			return err
 		}
 	}

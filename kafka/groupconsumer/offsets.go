@@ -77,10 +77,11 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 			if !known {
 				offset = topics.Position{TopicID: topic.ID}
 			}
-			if err := c.checkOffset(ctx, p, offset, topic); err != nil {
+			verdict, err := c.checkOffset(ctx, p, offset, topic)
+			if err != nil {
 				return nil, err
 			}
-			if topics.Assess(offset, topic, partition) == topics.Expired {
+			if verdict == topics.Expired {
 				if err := c.skipExpired(ctx, p, topics.Position{TopicID: topic.ID, Next: bounds.Start}, known); err != nil {
 					return nil, err
 				}

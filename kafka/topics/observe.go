@@ -57,10 +57,8 @@ func Observe(ctx context.Context, client *kgo.Client, names ...string) (Observat
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
-		if _, authorized := observed[name]; !authorized {
-			return nil, fmt.Errorf("describe topic %s: %w", name, kerr.TopicAuthorizationFailed)
-		}
+	if err := observed.checkAuthorized(names...); err != nil {
+		return nil, err
 	}
 	existing := slices.DeleteFunc(slices.Sorted(maps.Keys(observed)), func(name string) bool { return !observed[name].Exists })
 	if len(existing) == 0 { // kadm would list every topic
@@ -87,6 +85,26 @@ func Observe(ctx context.Context, client *kgo.Client, names ...string) (Observat
 		observed[name] = Topic{Exists: true, ID: observed[name].ID, Partitions: partitions}
 	}
 	return observed, nil
+}
+
+// checkAuthorized returns an error if [ObserveIDs] has omitted one of the named topics.
+func (o Observation) checkAuthorized(names ...string) error {
+	for _, name := range names {
+		if _, authorized := o[name]; !authorized {
+			return fmt.Errorf("describe topic %s: %w", name, kerr.TopicAuthorizationFailed)
+		}
+	}
+	return nil
+}
+
+// ObserveID returns the ID of a topic, or zero if the topic does not exist. It fails like [Observe], but
+// works while a partition is offline.
+func ObserveID(ctx context.Context, client *kgo.Client, name string) ([16]byte, error) {
+	observed, err := ObserveIDs(ctx, client, name)
+	if err != nil {
+		return [16]byte{}, err
+	}
+	return observed[name].ID, observed.checkAuthorized(name)
 }
 
 // ObserveIDs is like [Observe], but leaves out the partitions, so its result is only for [AssessID]. It

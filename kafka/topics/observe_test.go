@@ -112,3 +112,11 @@ func TestObserveIDs_OmitsUnauthorizedTopics(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, observed)
 }
+
+func TestObserveID_DoesNotTakeAnUnauthorizedTopicForMissing(t *testing.T) {
+	t.Parallel()
+	cluster, client := setup(t)
+	failMetadata(cluster, kerr.TopicAuthorizationFailed)
+	_, err := topics.ObserveID(t.Context(), client, events)
+	require.ErrorIs(t, err, kerr.TopicAuthorizationFailed)
+}

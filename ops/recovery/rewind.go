@@ -42,21 +42,11 @@ func Rewind(ctx context.Context, env process.Env, sync bool) error {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	n, err := sagastore.Rewind(ctx, conn, endOffsets(observed), sync)
+	n, err := sagastore.Rewind(ctx, conn, observed, sync)
 	if n > 0 {
 		env.Logger.Warn("reset consumer offsets: the embedded broker's records expired or were lost in a power failure", "partitions", n)
 	}
 	return err
-}
-
-func endOffsets(observed topics.Observation) map[sagastore.TopicPartition]topics.Position {
-	ends := map[sagastore.TopicPartition]topics.Position{}
-	for name, topic := range observed {
-		for partition, bounds := range topic.Partitions {
-			ends[sagastore.TopicPartition{Topic: name, Partition: partition}] = topics.Position{TopicID: topic.ID, Next: bounds.End}
-		}
-	}
-	return ends
 }
 
 // rewindGroups resets the consumer groups' committed offsets in the same way. A committed offset

@@ -36,11 +36,10 @@ func (c *consumer) awaitOtherInstance(ctx context.Context, known string) (other 
 // storedOffsets returns an offset for every partition, so that the group's offset never applies
 // alone. Without a stored offset that is valid in the current topic, it is the partition's start.
 func (c *consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
-	identified, err := topics.ObserveIDs(ctx, c.client, c.topic)
+	topicID, err := topics.ObserveID(ctx, c.client, c.topic)
 	if err != nil {
 		return nil, err
 	}
-	topicID := identified[c.topic].ID
 	stored, err := c.cfg.Store.OutcomeOffsets(ctx, topicID)
 	if err != nil {
 		return nil, err

@@ -75,14 +75,7 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 
 // id returns a topic's ID, or zero if the topic does not exist.
 func (k *kafka) id(ctx context.Context, topic string) (uuid.UUID, error) {
-	observed, err := topics.ObserveIDs(ctx, k.client, topic)
-	if err != nil {
-		return uuid.Nil, err
-	}
-	if _, authorized := observed[topic]; !authorized {
-		return uuid.Nil, fmt.Errorf("describe topic %s: %w", topic, kerr.TopicAuthorizationFailed)
-	}
-	return observed[topic].ID, nil
+	return topics.ObserveID(ctx, k.client, topic)
 }
 
 // latest returns the latest published identity, or nil if there is none.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -61,34 +60,36 @@ func readOffsets(
 	return nil
 }
 
-// rewindSQL resets offsets that are beyond their partition's end offset, provided this cannot hide
-// data loss that an operator must investigate. Either $5 indicates that the records are being
-// republished, or nothing has been read for an hour, in which case the records were kept for their
-// retention period.
-const rewindSQL = `UPDATE ebb.offsets o SET next_offset = e.next, invalid = false, updated_at = clock_timestamp()
-FROM unnest($1::text[], $2::uuid[], $3::integer[], $4::bigint[]) AS e (topic, topic_id, partition, next)
-WHERE o.topic = e.topic AND o.topic_id = e.topic_id AND o.partition = e.partition AND o.next_offset > e.next
-	AND ($5 OR o.updated_at < statement_timestamp() - interval '1 hour')`
+// rewindSQL moves an offset from $4 back to $5, provided this cannot hide data loss that an operator
+// must investigate. Either $6 indicates that the records are being republished, or nothing has been
+// read for an hour, in which case the records were kept for their retention period.
+const rewindSQL = `UPDATE ebb.offsets SET next_offset = $5, invalid = false, updated_at = clock_timestamp()
+WHERE (consumer_group, topic, partition, next_offset) = ($1, $2, $3, $4)
+	AND ($6 OR updated_at < statement_timestamp() - interval '1 hour')`
 
-// Rewind resets consumer offsets that exceed the given end offsets and returns the number reset.
-// Set again if the missing records are being republished. Otherwise, only offsets unchanged for an
-// hour are reset.
-func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]topics.Position, republishing bool) (n int64, err error) {
-	var names []string
-	var ids []pgtype.UUID
-	var partitions []int32
-	var next []int64
-	for p, end := range ends {
-		names = append(names, p.Topic)
-		ids = append(ids, pgtype.UUID{Bytes: end.TopicID, Valid: true})
-		partitions = append(partitions, p.Partition)
-		next = append(next, end.Next)
-	}
-	done, err := conn.Exec(ctx, rewindSQL, names, ids, partitions, next, republishing)
+// Rewind resets the consumer offsets that are beyond the end of their partition, and returns the number
+// reset. Unless the missing records are being republished, it resets only those unchanged for an hour.
+// No consumer may have run since the topics were observed.
+func Rewind(ctx context.Context, conn *pgx.Conn, observed topics.Observation, republishing bool) (n int64, err error) {
+	stored, err := AllOffsets(ctx, conn)
 	if err != nil {
-		return 0, fmt.Errorf("reset consumer offsets: %w", err)
+		return 0, err
 	}
-	return done.RowsAffected(), nil
+	for group, positions := range stored {
+		for p, at := range positions {
+			bounds, listed := observed[p.Topic].Partitions[p.Partition]
+			at.Invalid = false // a partition that has grown again after a truncation is left to a recovery
+			if !listed || topics.Assess(at, observed[p.Topic], p.Partition) != topics.Truncated {
+				continue
+			}
+			done, err := conn.Exec(ctx, rewindSQL, group, p.Topic, p.Partition, at.Next, bounds.End, republishing)
+			if err != nil {
+				return n, fmt.Errorf("reset consumer offsets: %w", err)
+			}
+			n += done.RowsAffected()
+		}
+	}
+	return n, nil
 }
 
 // DeleteOffsets deletes the offsets of consumer groups for the lost topics.

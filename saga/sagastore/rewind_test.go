@@ -13,12 +13,13 @@ import (
 func TestRewind_ResetsToEndOffsets(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		again, old bool
-		want       int64
+		republishing, old, invalid bool
+		end, want                  int64
 	}{
-		"republished":                  {again: true, want: 4},
-		"offset unchanged long enough": {old: true, want: 4},
-		"possibly truncated":           {want: 11},
+		"republished":                  {republishing: true, end: 4, want: 4},
+		"offset unchanged long enough": {old: true, end: 4, want: 4},
+		"possibly truncated":           {end: 4, want: 11},
+		"truncated and grown again":    {republishing: true, invalid: true, end: 20, want: 11},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -34,16 +35,19 @@ func TestRewind_ResetsToEndOffsets(t *testing.T) {
 				_, err := b.pool.Exec(t.Context(), "UPDATE ebb.offsets SET updated_at = updated_at - interval '2 hours'")
 				require.NoError(t, err)
 			}
+			_, err := b.pool.Exec(t.Context(), "UPDATE ebb.offsets SET invalid = $1", tc.invalid)
+			require.NoError(t, err)
 
 			conn, err := pgx.Connect(t.Context(), b.pool.Config().ConnString())
 			require.NoError(t, err)
 			defer func() { _ = conn.Close(context.WithoutCancel(t.Context())) }()
-			ends := map[TopicPartition]topics.Position{{"orders", 0}: {Next: 4}, {"other", 0}: {Next: 0}}
-			_, err = Rewind(t.Context(), conn, ends, tc.again)
+			observed := topics.Observation{"orders": {Exists: true, Partitions: map[int32]topics.Bounds{0: {End: tc.end}}}}
+			_, err = Rewind(t.Context(), conn, observed, tc.republishing)
 			require.NoError(t, err)
 			places, err := b.Offsets(t.Context(), "ebb.a")
 			require.NoError(t, err)
 			require.Equal(t, tc.want, places[TopicPartition{"orders", 0}].Next)
+			require.Equal(t, tc.invalid, places[TopicPartition{"orders", 0}].Invalid)
 
 			// A different dead letter at the same offset is stored too.
 			letter.DeadLetter.Value = []byte("second")

@@ -26,12 +26,14 @@ func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
 	exempt := map[*regexp.Regexp][]string{
 		topicObservation: {
 			"kafka/topicread/read.go",       // finds where a read must stop
-			"ops/audit/expiry.go",           // dates the oldest record, to tell which missing rows may have expired
 			"ops/health/source.go",          // checks that a topic exists
 			"ops/provision/check.go",        // checks that a topic exists, and that it has no unread records
 			"ops/recovery/rewind.go",        // lists the names of the embedded broker's topics
 			"producer/recovery/recovery.go", // rewinds a group to the start of a topic
 			"saga/inbox/follow.go",          // checks that a topic exists
+			// Finds and dates the oldest record that remains. That is not the partition's start, by which
+			// topics.Assess judges: compaction removes records without moving the start.
+			"ops/audit/expiry.go",
 		},
 		topicIDComparison: {
 			"saga/dbidentity/offsets.go",      // compares a stored offset with a committed one, to detect a restore
