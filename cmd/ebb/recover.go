@@ -1,7 +1,10 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"runtime/debug"
 	"time"
@@ -11,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
 )
@@ -117,28 +121,52 @@ func (c *recoverCmd) Run(e *env) error {
 	if e.live {
 		cfg.Progress = c.bar.update
 	}
+	r, err := recovery.Open(e.ctx, cfg)
+	if err != nil {
+		return e.dialer(c.connFlags).KafkaError(err)
+	}
+	defer r.Close()
+	decisions := recovery.Decisions{AcceptLoss: c.AcceptLoss, Who: e.operator, Reason: c.Reason}
 	if c.Source != "" {
-		return c.recoverSource(e, cfg)
+		out, err := c.recoverSource(e.ctx, r, decisions)
+		return reportRecovery(e, c, out, err, c.printSource)
 	}
-	return c.recoverAll(e, cfg)
+	out, err := c.recoverAll(e.ctx, r, decisions)
+	return reportRecovery(e, c, out, err, c.print)
 }
 
-func (c *recoverCmd) recoverAll(e *env, cfg recovery.Config) error {
-	out, err := recovery.Run(e.ctx, cfg)
+func (c *recoverCmd) recoverAll(ctx context.Context, r *recovery.Recovery, d recovery.Decisions) (recovery.Result, error) {
+	plan, err := r.Plan(ctx)
+	if cmderr.Is[*dbidentity.RejectedError](err) {
+		err = fmt.Errorf("%w. Nothing was changed. To permanently fence off the other database, pass --takeover", err)
+	}
+	if err != nil {
+		return recovery.Result{}, err
+	}
+	if c.DryRun {
+		return plan.Preview(ctx)
+	}
+	return plan.Apply(ctx, d)
+}
+
+func (c *recoverCmd) recoverSource(ctx context.Context, r *recovery.Recovery, d recovery.Decisions) (*recovery.StreamResult, error) {
+	plan, err := r.PlanSource(ctx, c.Source)
+	if err != nil {
+		return nil, err
+	}
+	if c.DryRun {
+		return plan.Preview(ctx), nil
+	}
+	return plan.Apply(ctx, d)
+}
+
+// reportRecovery prints out unless the recovery has failed with err, and returns the command's error.
+func reportRecovery[R recoveryResult](e *env, c *recoverCmd, out R, err error, printText func(io.Writer, R)) error {
 	c.bar.clear()
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	return errors.Join(printOne(e, out, c.print), recoveryError(out))
-}
-
-func (c *recoverCmd) recoverSource(e *env, cfg recovery.Config) error {
-	out, err := recovery.RunSource(e.ctx, cfg, c.Source)
-	c.bar.clear()
-	if err != nil {
-		return e.dialer(c.connFlags).KafkaError(err)
-	}
-	return errors.Join(printOne(e, out, c.printSource), recoveryError(out))
+	return errors.Join(printOne(e, out, printText), recoveryError(out))
 }
 
 // recoveryResult is the result of recovering the installation or one source.
@@ -178,7 +206,7 @@ func (c *recoverCmd) connector(e *env) (*connector.Client, *recovery.Connector, 
 	if c.Source != "" {
 		return client, nil, nil
 	}
-	own, err := recovery.FindConnector(e.ctx, client, c.mainConnector(c.Namespace))
+	own, err := recovery.FindConnector(e.ctx, client, c.mainConnector(c.Namespace), "")
 	return client, own, err
 }
 
@@ -197,12 +225,10 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 	}
 	cfg = recovery.Config{
 		Env: s.Env, Store: s.Store, Codec: s.Codec,
-		DryRun: c.DryRun, InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
-		Who: e.operator, Reason: c.Reason, StoppedAt: c.StoppedAt,
+		InFlight: c.InFlight, Takeover: c.Takeover, StoppedAt: c.StoppedAt,
 		Stream: republish.Config{
-			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Since: c.Since,
-			Topics:    setup.OwnTopics(c.Namespace, c.partitions(), 0),
-			Decisions: republish.Decisions{Backfill: c.Backfill},
+			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: setup.OwnTopics(c.Namespace, c.partitions(), 0),
+			Since: c.Since, Backfill: c.Backfill, NothingLost: c.NothingLost,
 		},
 	}
 	return cfg, nil

@@ -105,34 +105,53 @@ func (r *Recoverer) recoverDatabase(ctx context.Context, cfg recovery.Config) er
 	if !state.FailedOver() { // another process held the lock
 		return nil
 	}
-	cfg.Reason = "failover to " + state.Server.String()
-	if cfg.Connect != nil { // before the costly dry run, because this is repeated while Kafka Connect is down
-		cfg.Connector, err = recovery.FindConnector(ctx, cfg.Connect, r.cfg.Connector)
+	if cfg.Connect != nil { // before the costly plan, because this is repeated while Kafka Connect is down
+		cfg.Connector, err = recovery.FindConnector(ctx, cfg.Connect, r.cfg.Connector, "")
 		if err != nil {
 			return err
 		}
 	}
 	if r.cfg.Lossless {
-		cfg.NothingLost, err = declarationApplies(ctx, relay.Config{Env: cfg.Env})
+		cfg.Stream.NothingLost, err = declarationApplies(ctx, relay.Config{Env: cfg.Env})
 		if err != nil {
 			return err
 		}
 	}
-	err = dryRun(ctx, cfg)
-	if errors.Is(err, recovery.ErrContradicted) {
+	err = planAndApply(ctx, cfg, state.Server)
+	if errors.Is(err, recovery.ErrContradicted) { // nothing was changed
 		cfg.Logger.WarnContext(ctx, "the failover was declared lossless, but Kafka shows that commits were lost")
-		cfg.NothingLost = false
-		err = dryRun(ctx, cfg)
+		cfg.Stream.NothingLost = false
+		return planAndApply(ctx, cfg, state.Server)
 	}
+	return err
+}
+
+// planAndApply recovers Ebb's database, unless the plan lists a loss. Beginning the recovery would fence off
+// the old primary, which the operator may then prefer to bring back.
+func planAndApply(ctx context.Context, cfg recovery.Config, server dbidentity.Server) error {
+	run, err := recovery.Open(ctx, cfg)
 	if err != nil {
 		return err
 	}
-	cfg.Logger.InfoContext(ctx, "recovering the database after a failover", "server", state.Server.String(), "lossless", cfg.NothingLost)
-	out, err := recovery.Run(ctx, cfg)
+	defer run.Close()
+	plan, err := run.Plan(ctx)
+	if err != nil {
+		return err
+	}
+	if err := plan.Err(); err != nil {
+		return err
+	}
+	cfg.Logger.InfoContext(ctx, "recovering the database after a failover", "server", server.String(), "lossless", cfg.Stream.NothingLost)
+	out, err := plan.Apply(ctx, monitorDecisions("failover to "+server.String()))
 	if err != nil {
 		return err
 	}
 	return errors.Join(out.Report.Err(), out.Stream.Err()) // WatchSources takes over the sources that are unfinished
+}
+
+// monitorDecisions returns the decisions of a recovery without an operator, which never accept a loss.
+func monitorDecisions(reason string) recovery.Decisions {
+	return recovery.Decisions{Automatic: true, Who: "monitor", Reason: reason}
 }
 
 // needsDecision reports whether only an operator can finish the recovery that returned err.
@@ -140,24 +159,6 @@ func needsDecision(err error) bool {
 	_, lost := errors.AsType[*recovery.LossError](err)
 	_, pending := errors.AsType[republish.PendingError](err)
 	return lost || pending
-}
-
-// dryRun returns an error if the recovery of Ebb's database would stop at a loss. Beginning it would
-// fence off the old primary, which the operator may then prefer to bring back.
-func dryRun(ctx context.Context, cfg recovery.Config) error {
-	run, err := recovery.Open(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	defer run.Close()
-	if err := run.CheckOwner(ctx); err != nil { // services on the old primary may still add to Kafka
-		return err
-	}
-	report, err := run.Inspect(ctx)
-	if err != nil {
-		return err
-	}
-	return report.Err()
 }
 
 // withRecovery calls f with new connections, while it holds the lock on the recovery of a source, or
@@ -181,8 +182,7 @@ func (r *Recoverer) withRecovery(ctx context.Context, source string, f func(reco
 		return err
 	}
 	return f(recovery.Config{
-		Env: s.Env, Store: s.Store, Codec: s.Codec, Connect: r.cfg.Connect,
-		InFlight: recovery.DefaultInFlight, Automatic: true, Who: "monitor", Reason: "failover",
+		Env: s.Env, Store: s.Store, Codec: s.Codec, Connect: r.cfg.Connect, InFlight: recovery.DefaultInFlight,
 		Stream: republish.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: r.cfg.Topics},
 	})
 }

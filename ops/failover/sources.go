@@ -66,7 +66,7 @@ func (r *Recoverer) recoverSources(ctx context.Context, pool *pgxpool.Pool) erro
 	return errors.Join(errs...)
 }
 
-// recoverSource needs no dry run, because a recovery that finds a loss stops before it sends
+// recoverSource applies its plan unseen, because a recovery that finds a loss stops before it sends
 // anything.
 func (r *Recoverer) recoverSource(ctx context.Context, pool *pgxpool.Pool, v *sources.Version) error {
 	dsn, err := v.Outbox.DSN(r.env.DSN)
@@ -113,13 +113,22 @@ func (r *Recoverer) runSource(ctx context.Context, cfg recovery.Config, spec *so
 		if err != nil {
 			return nil, err
 		}
-		cfg.NothingLost, err = declarationApplies(ctx, stream)
+		cfg.Stream.NothingLost, err = declarationApplies(ctx, stream)
 		if err != nil {
 			return nil, err
 		}
 	}
-	cfg.Logger.InfoContext(ctx, "recovering a source after a failover", "source", spec.Aggregate, "lossless", cfg.NothingLost)
-	return recovery.RunSource(ctx, cfg, spec.Aggregate)
+	cfg.Logger.InfoContext(ctx, "recovering a source after a failover", "source", spec.Aggregate, "lossless", cfg.Stream.NothingLost)
+	run, err := recovery.Open(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer run.Close()
+	plan, err := run.PlanSource(ctx, spec.Aggregate)
+	if err != nil {
+		return nil, err
+	}
+	return plan.Apply(ctx, monitorDecisions("failover"))
 }
 
 func readServer(ctx context.Context, dsn string) (cdc.Server, error) {

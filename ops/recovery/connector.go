@@ -42,14 +42,9 @@ func (e *NoConnectorError) Error() string {
 		e.Name, suggest.StopConnector(e.Source).Code(), suggest.Recover(e.Source).Code())
 }
 
-// FindConnector reads the state and position of a connector. It returns a [*NoConnectorError] if
-// the connector does not exist.
-func FindConnector(ctx context.Context, client *connector.Client, name string) (*Connector, error) {
-	return FindSourceConnector(ctx, client, name, "")
-}
-
-// FindSourceConnector is like [FindConnector] for the connector of a source.
-func FindSourceConnector(ctx context.Context, client *connector.Client, name, source string) (*Connector, error) {
+// FindConnector reads the state and position of the connector of a source, or of Ebb's own stream if source
+// is "". It returns a [*NoConnectorError] if the connector does not exist.
+func FindConnector(ctx context.Context, client *connector.Client, name, source string) (*Connector, error) {
 	status, err := client.Status(ctx, name)
 	if _, ok := errors.AsType[*connector.NotFoundError](err); ok {
 		// A running connector would recreate the slot and topics, and publish ahead of the lost

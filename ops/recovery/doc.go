@@ -1,6 +1,12 @@
 // Package recovery repairs a database that was rewound by a restore, a failover to a lagging
 // standby, or a copy. It rebuilds the lost data from Kafka and calls no external system.
 //
+// # Plan and apply
+//
+// [Recovery.Plan] and [Recovery.PlanSource] only read. A dry run prints the plan's Preview, which only reads
+// too. Apply takes the operator's [Decisions] and is the only method that writes. It reads again whatever
+// may have changed since the plan, so a stale plan cannot make it restore or resend the wrong events.
+//
 // # Model
 //
 //	owner     reject another installation's database, or a copy of a running one (read-only)

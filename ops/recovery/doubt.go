@@ -160,7 +160,6 @@ func (r *Recovery) previewSourcesInDoubt(ctx context.Context, out *Report) ([]*S
 		return nil, err
 	}
 	cfg := r.cfg
-	cfg.DryRun = true
 	cfg.Stream.Sources = set
 	cfg.Stream.Since = time.Time{}
 	cfg.Stream.LostPeriods = r.lostPeriods(out)
@@ -169,12 +168,12 @@ func (r *Recovery) previewSourcesInDoubt(ctx context.Context, out *Report) ([]*S
 		if !slices.Contains(out.SourcesInDoubt, v.Aggregate) {
 			continue
 		}
-		s := recoverSource(ctx, cfg, v.Aggregate, false)
-		if errors.Is(s.err, errRequired) { // the report's own error names the next step
-			s.err = nil
-			s.Error = ""
+		plan := planSourceStream(ctx, cfg, v.Aggregate)
+		err := plan.preview(ctx)
+		if errors.Is(err, errRequired) { // the report's own error names the next step
+			err = nil
 		}
-		results = append(results, s)
+		results = append(results, plan.close(withNextStep(v.Aggregate, err)))
 	}
 	return results, nil
 }

@@ -1,25 +1,17 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// action returns who runs the recovery and why, for the audit log.
-func (c Config) action() sagastore.Action {
-	return sagastore.Action{Who: cmp.Or(c.Who, "unknown"), Reason: cmp.Or(c.Reason, "no reason given")}
-}
-
-// listHeld adds the source's held events to the result.
+// listHeld lists the source's held events.
 func (out *StreamResult) listHeld(ctx context.Context, cfg Config) {
-	err := out.ListHeld(ctx, cfg.Store, out.Source, out.Finished)
-	if err != nil {
+	if err := out.ListHeld(ctx, cfg.Store, out.Source, out.Finished); err != nil {
 		out.held = fmt.Errorf("source %s: %w", out.Source, err)
 	}
 }

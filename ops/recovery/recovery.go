@@ -29,35 +29,36 @@ type Config struct {
 	process.Env
 	Store *sagastore.Store
 	Codec *schemas.Codec
-	// Stream describes the change stream from the outboxes to Kafka.
+	// Stream describes the change streams from the outboxes to Kafka. Its NothingLost applies to Ebb's
+	// database, so that no step is in doubt, unless a single source is recovered.
 	Stream republish.Config
 	// Connector is nil if only the relay streams.
 	Connector *Connector
 	// Connect is the client for the connectors of sources. It is nil if only the relay streams.
 	Connect *connector.Client
-	// DryRun makes Run report what was lost without changing anything.
-	DryRun bool
 	// InFlight is how long a request that was sent may still take effect.
 	InFlight time.Duration
 	// StoppedAt is when Ebb's last process stopped before the restore. Events written later were never
 	// sent. If it is zero, the lost period ends at the recovery.
 	StoppedAt time.Time
-	// NothingLost asserts that the server kept every commit, so no step is in doubt. Apply rejects
-	// it if Kafka shows otherwise.
-	NothingLost bool
-	// AcceptLoss finishes the recovery even if the report lists losses. Only RunSource applies it to a source.
-	AcceptLoss bool
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation or
 	// services are running on another copy. Those services stop.
 	Takeover bool
-	// Automatic means that no operator sees the report; see [dbidentity.UnreviewedFailovers]. Run then
-	// recovers only the sources whose table is in Ebb's database.
-	Automatic bool
-	// Who and Reason are recorded with the recovery.
-	Who, Reason string
 	// Progress, if set, is called at the start of each phase with the number of finished phases.
 	// The count restarts for each source, and total is 0 until it is known that recovery is required.
 	Progress func(done, total int, phase string)
+}
+
+// Decisions are what an operator adds to a plan in order to apply it.
+type Decisions struct {
+	// AcceptLoss finishes the recovery even if the report lists losses. Only [SourcePlan.Apply] accepts
+	// those of a source.
+	AcceptLoss bool
+	// Automatic means that no operator sees the report; see [dbidentity.UnreviewedFailovers]. [Plan.Apply]
+	// then recovers only the sources whose table is in Ebb's database.
+	Automatic bool
+	// Who and Reason are recorded with the recovery.
+	Who, Reason string
 }
 
 func (c Config) progress(done, total int, phase string) {
@@ -66,7 +67,7 @@ func (c Config) progress(done, total int, phase string) {
 	}
 }
 
-// ErrContradicted means that Config.NothingLost is set but the database has lost commits.
+// ErrContradicted means that Config.Stream.NothingLost is set but the database has lost commits.
 var ErrContradicted = errors.New("the database has lost commits; run `ebb recover` without --nothing-lost")
 
 // Report is the result of a comparison or a recovery.
@@ -95,6 +96,8 @@ type Report struct {
 	// damagedTopics lists the topics that have gaps.
 	damagedTopics []string
 	stoppedAt     time.Time // see Config.StoppedAt
+	// stream is what the phase "stream" has done.
+	stream republish.Report
 }
 
 // Changes summarizes the changes that Apply made.
@@ -110,15 +113,12 @@ type Changes struct {
 	Manual []ManualStep `json:"manual"`
 }
 
-// Recovery compares the database with Kafka and restores it. See [Run].
+// Recovery compares the database with Kafka and restores it. See [Recovery.Plan].
 type Recovery struct {
 	cfg      Config
 	identity *dbidentity.Recovery
 	client   *kgo.Client
 	admin    *kadm.Client
-
-	// stream is the repair of Ebb's own stream.
-	stream *StreamResult
 }
 
 // Open connects to the database and to Kafka.
@@ -135,8 +135,7 @@ func Open(ctx context.Context, cfg Config) (*Recovery, error) {
 		client.Close()
 		return nil, err
 	}
-	stream := &StreamResult{Connector: cfg.Connector}
-	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client), stream: stream}, nil
+	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client)}, nil
 }
 
 // Close releases the lock on the database.
@@ -145,10 +144,10 @@ func (r *Recovery) Close() {
 	r.identity.Close()
 }
 
-// CheckOwner returns a [*dbidentity.RejectedError] if recovering this database would take Kafka
+// checkOwner returns a [*dbidentity.RejectedError] if recovering this database would take Kafka
 // away from another installation or from a running copy, unless Config.Takeover is set. Call it
 // before anything else. It changes nothing.
-func (r *Recovery) CheckOwner(ctx context.Context) error {
+func (r *Recovery) checkOwner(ctx context.Context) error {
 	state, err := r.identity.Inspect(ctx)
 	if err != nil {
 		return err
@@ -162,8 +161,8 @@ func (r *Recovery) CheckOwner(ctx context.Context) error {
 	return r.identity.WaitForServices(ctx, state.Server)
 }
 
-// Inspect compares the database with Kafka. It changes nothing.
-func (r *Recovery) Inspect(ctx context.Context) (*Report, error) {
+// inspect compares the database with Kafka. It changes nothing.
+func (r *Recovery) inspect(ctx context.Context) (*Report, error) {
 	out, err := r.compare(ctx)
 	if err != nil {
 		return out, err
@@ -199,9 +198,9 @@ func (r *Recovery) compare(ctx context.Context) (*Report, error) {
 	}
 	out.Events = out.lost.events
 	switch {
-	case r.cfg.NothingLost && out.provesLoss():
+	case r.cfg.Stream.NothingLost && out.provesLoss():
 		return nil, ErrContradicted
-	case r.cfg.NothingLost, state.Intact() && !out.provesLoss():
+	case r.cfg.Stream.NothingLost, state.Intact() && !out.provesLoss():
 		return out, nil
 	}
 	return out, r.assessLoss(ctx, out)
@@ -237,51 +236,56 @@ func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
 	return nil
 }
 
-// Apply runs the recovery described in the package comment, if one is needed. The recovery remains
+// restoreDatabase runs the recovery described in the package comment, if one is needed. The recovery remains
 // unfinished if the report lists losses that were not accepted. See [Report.Err].
-func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
-	out, err := r.Inspect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if out.Reason == "" {
-		return out, r.identity.AcceptTopics(ctx)
+//
+// Services may have written since the plan was made, so the plan only decides whether to stop them. What is
+// restored comes from a second comparison, once they have stopped.
+func (r *Recovery) restoreDatabase(ctx context.Context, planned *Report, d Decisions) (*Report, error) {
+	if planned.Reason == "" {
+		state, err := r.identity.Inspect(ctx) // AcceptTopics would destroy the evidence of a later loss
+		if err != nil {
+			return nil, err
+		}
+		if state.Rejected == nil {
+			return planned, r.identity.AcceptTopics(ctx)
+		}
 	}
 	if err := r.identity.Lock(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.CheckOwner(ctx); err != nil { // a service may have started during the wait
+	if err := r.checkOwner(ctx); err != nil { // a service may have started during the wait
 		return nil, err
 	}
-	out, err = r.Inspect(ctx) // includes the last writes of the services
+	out, err := r.inspect(ctx)
 	if err != nil {
 		return out, err
 	}
 	if out.Reason == "" {
 		return out, nil
 	}
-	if len(out.Losses) > 0 && !out.provesLoss() && !r.cfg.AcceptLoss {
+	if len(out.Losses) > 0 && !out.provesLoss() && !d.AcceptLoss {
 		return out, nil // change nothing, so that the operator can still choose --nothing-lost
 	}
-	out, id, err := r.start(ctx, out)
+	out, id, err := r.start(ctx, out, d)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.restore(ctx, out, id); err != nil {
+	if err := r.restore(ctx, out, id, d); err != nil {
 		return out, err
 	}
-	return out, r.finish(ctx, out, id)
+	return out, r.finish(ctx, out, id, d)
 }
 
 // restore runs the phases of the recovery. Each is idempotent.
-func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Identity, d Decisions) error {
 	out.Changes = &Changes{Decisions: []string{}, Manual: []ManualStep{}}
 	phases := []struct {
 		name string
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
 	}{
-		{"stream", func(ctx context.Context, _ *Report, id *dbidentity.Identity) error {
-			return r.restoreStream(ctx, !id.From.IsZero())
+		{"stream", func(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+			return r.restoreStream(ctx, out, id, d)
 		}},
 		{"ids", r.advanceSequence}, {"destinations", r.restoreDestinations}, {"doubt", r.restoreDoubt},
 		{"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
@@ -303,12 +307,12 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 
 // start records the recovery. After a takeover it waits for the displaced services to exit and
 // returns a new report, which includes what they published in the meantime.
-func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity.Identity, error) {
+func (r *Recovery) start(ctx context.Context, out *Report, d Decisions) (*Report, *dbidentity.Identity, error) {
 	if err := r.saveLostPeriods(ctx, out); err != nil { // before Begin accepts the current topics
 		return nil, nil, err
 	}
 	plan := dbidentity.Plan{
-		From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Automatic: r.cfg.Automatic, Who: r.cfg.Who, Reason: r.cfg.Reason,
+		From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Automatic: d.Automatic, Who: d.Who, Reason: d.Reason,
 	}
 	id, err := r.identity.Begin(ctx, out.state, plan)
 	if err == nil {
@@ -323,7 +327,7 @@ func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity
 	if err := r.identity.WaitForServices(ctx, out.state.Server); err != nil {
 		return nil, nil, err
 	}
-	latest, err := r.Inspect(ctx)
+	latest, err := r.inspect(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -336,20 +340,39 @@ func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity
 
 // finish allows services to start again, unless there are losses that the operator has not
 // accepted.
-func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Identity, d Decisions) error {
 	var accepted any
 	if len(out.Losses) > 0 {
-		if !r.cfg.AcceptLoss {
+		if !d.AcceptLoss {
 			return nil
 		}
 		out.Accepted = true
-		accepted = map[string]any{"by": r.cfg.Who, "reason": r.cfg.Reason, "losses": out.Losses}
+		accepted = map[string]any{"by": d.Who, "reason": d.Reason, "losses": out.Losses}
 	}
 	if err := r.identity.Finish(ctx, *id, accepted); err != nil {
 		return err
 	}
 	// Restored events are in no outbox, so the next comparison must start after them.
 	_, err := recordEndOffsets(ctx, r.cfg.Namespace, r.cfg.Store, r.client, nil)
+	return err
+}
+
+// restoreStream repairs Ebb's own stream as a phase of the database's recovery. It resets the stream's reader
+// even if there is no gap, and leaves it stopped.
+func (r *Recovery) restoreStream(ctx context.Context, out *Report, id *dbidentity.Identity, d Decisions) error {
+	if err := republish.MarkSources(ctx, r.cfg.Stream, !id.From.IsZero()); err != nil {
+		return err
+	}
+	s := republish.ForRestoredOutbox(r.cfg.Stream)
+	defer s.Close()
+	if err := s.Find(ctx, r.cfg.Connector.Offset()); err != nil {
+		return err
+	}
+	err := s.Apply(ctx, d.AcceptLoss, func() error { return r.cfg.Connector.reset(ctx) })
+	out.stream = s.Report
+	if isPending(err) && s.Report.Finished { // the remaining gaps do not stop the stream
+		return nil
+	}
 	return err
 }
 

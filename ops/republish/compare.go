@@ -84,7 +84,7 @@ func (c *comparison) close() {
 // It reads the events before the rows. Otherwise an event that was committed in between would have
 // no row, and look lost. It reads the slot after the rows, to learn which of them the slot will
 // still deliver. Otherwise a row that was committed in between would look missed.
-func (s *Stream) load(ctx context.Context, c *comparison) error {
+func (s *sourceStream) load(ctx context.Context, c *comparison) error {
 	mapping := inbox.NewMapping(s.cfg.Namespace, s.spec, s.cfg.Decoder)
 	if err := c.loadStored(ctx); err != nil {
 		return err

@@ -1,4 +1,4 @@
-// Package republish repairs the stream from an outbox to Kafka. One sequence, [Stream.Run], serves every
+// Package republish repairs the stream from an outbox to Kafka. One sequence, [Stream.Apply], serves every
 // cause of a [cdc.Gap], for sources and for Ebb's own outbox, while services keep running:
 //
 //	record   the gaps in Ebb's database; this stops the relay's stream and survives a killed run
@@ -10,6 +10,9 @@
 //
 // Nothing reads the slot during a run, so new rows cannot overtake the missed ones. Records keep their
 // IDs and consumers ignore duplicates, so a killed run is repeated from the start.
+//
+// The sequence does not know whose stream it repairs. What differs is behind the interface kind, which
+// source.go and own.go implement.
 //
 // # Losses
 //

@@ -17,7 +17,7 @@ import (
 // For example, suppose that Ebb had streamed the old primary's WAL up to position X at 10:00. If
 // the new primary's history includes X, it has every commit that was streamed by 10:00. An earlier
 // event without a row was then deleted by the service. The result allows for clock skew.
-func (s *Stream) survivedUntil(ctx context.Context) time.Time {
+func (s *sourceStream) survivedUntil(ctx context.Context) time.Time {
 	was := s.outbox.Record
 	if !s.outbox.Server.Succeeds(was.Server) || was.StreamedUntil.IsZero() || s.outbox.Gaps.Has(cdc.RowsVanished) {
 		return time.Time{}
@@ -36,7 +36,7 @@ func (s *Stream) survivedUntil(ctx context.Context) time.Time {
 // survivedFailover reports whether a source has failed over with its slot and with every commit that
 // reached Kafka. The slot then holds all rows that are still to be sent. Unlike a comparison, this reads
 // only the rows since the audit's cursor.
-func (s *Stream) survivedFailover(ctx context.Context) (bool, error) {
+func (s *sourceStream) survivedFailover(ctx context.Context) (bool, error) {
 	o := s.outbox
 	otherCause := slices.ContainsFunc(o.Gaps, func(g cdc.Gap) bool { return g.Cause != cdc.Moved })
 	if otherCause || !o.Slot.Synced || !o.Server.Succeeds(o.Record.Server) {

@@ -37,23 +37,20 @@ func requestedBackfill(gaps cdc.Gaps) (since time.Time, requested bool) {
 // Find sets Report.Reasons from the stream's open gaps and the state of its table, slot and topics. It
 // reads no rows and changes nothing. connectorLSN is the offset of the stream's Debezium connector, or 0.
 func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
-	s.outbox, err = s.readOutbox(ctx)
+	if err := s.connect(ctx); err != nil {
+		return err
+	}
+	s.outbox, err = s.kind.readOutbox(ctx)
 	if err != nil {
 		return err
 	}
 	s.Report.Reasons = s.outbox.Gaps.Reasons()
 	s.Report.Detected = len(s.outbox.Gaps) > 0
-	if err := s.findLostTopics(ctx); err != nil {
-		return err
-	}
-	if err := s.findExpiredRecords(ctx); err != nil {
+	if err := s.kind.find(ctx); err != nil {
 		return err
 	}
 	if !s.HasTable() {
 		return nil
-	}
-	if err := s.checkTable(ctx); err != nil {
-		return err
 	}
 	if err := s.findUnusableSlot(ctx); err != nil {
 		return err
@@ -95,45 +92,9 @@ func (s *Stream) lose(g cdc.Gap) {
 	s.Report.Detected = s.Report.Detected || g.Key != keySince
 }
 
-func (s *Stream) readOutbox(ctx context.Context) (o cdc.Outbox, err error) {
-	switch {
-	case s.isOwn():
-		o.Assessment, err = cdc.Check(ctx, s.cfg.Pool, s.conn, cdc.OwnStream(s.cfg.Slot), nil)
-	case s.HasTable():
-		o, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
-	default:
-		o.Gaps, err = s.openGaps(ctx)
-	}
-	return o, err
-}
-
-// checkTable returns an error if a source's table is missing or does not match its mapping.
-func (s *Stream) checkTable(ctx context.Context) error {
-	if s.isOwn() {
-		return nil
-	}
-	if !s.outbox.Exists() {
-		return fmt.Errorf("table %s does not exist; recreate it, or run %s if it is retired",
-			s.spec.Outbox.Table, suggest.ForceRemoveSource(s.spec.Aggregate).Code())
-	}
-	return relay.CheckTable(ctx, s.conn, s.spec)
-}
-
-func (s *Stream) findLostTopics(ctx context.Context) (err error) {
-	var reason string
-	switch {
-	case s.isOwn():
-		reason, err = lostOwnTopics(ctx, s.cfg)
-	case s.registered():
-		reason, err = lostSourceTopic(ctx, s.cfg, s.spec)
-	}
-	s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: reason})
-	return err
-}
-
 // findExpiredRecords finds the records that Kafka has deleted while no service was running to see it.
 func (s *Stream) findExpiredRecords(ctx context.Context) error {
-	if s.cfg.Restoring || s.outbox.Gaps.Has(cdc.TopicLost) {
+	if s.outbox.Gaps.Has(cdc.TopicLost) {
 		return nil
 	}
 	client, err := s.cfg.Kafka.NewClient()
@@ -181,8 +142,10 @@ func (s *Stream) compareWithReader(ctx context.Context, connectorLSN uint64) err
 
 // Verify compares the rows of a source in which Find saw nothing wrong with its events. It finds
 // losses that left no other trace, such as a restore after which the WAL has caught up.
-func (s *Stream) Verify(ctx context.Context) error {
-	if s.isOwn() || !s.HasTable() || s.spec.Outbox.RowsDeleted() || len(s.Report.Reasons) > 0 {
+func (s *Stream) Verify(ctx context.Context) error { return s.kind.verify(ctx) }
+
+func (s *sourceStream) verify(ctx context.Context) error {
+	if !s.HasTable() || s.spec.Outbox.RowsDeleted() || len(s.Report.Reasons) > 0 {
 		return nil
 	}
 	if err := s.Preview(ctx); err != nil {
@@ -211,7 +174,7 @@ func (s *Stream) Verify(ctx context.Context) error {
 	}
 	missing := slices.DeleteFunc(report.Missing, func(m audit.Missing) bool { return m.Expired })
 	if len(missing) > 0 { // they are in order
-		reason := "rows are missing from topic " + s.spec.Topic(s.cfg.Namespace)
+		reason := "rows are missing from topic " + s.topic()
 		s.lose(cdc.Gap{Cause: cdc.RowsMissing, Reason: reason, From: missing[0].CreatedAt})
 	}
 	return nil
@@ -239,15 +202,6 @@ func lostSourceTopic(ctx context.Context, cfg Config, spec *sources.Spec) (strin
 		return "", nil
 	}
 	return "topic " + spec.Topic(cfg.Namespace) + " is missing", nil
-}
-
-// lostOwnTopics describes the loss of the topics that belong to no source, or returns "".
-func lostOwnTopics(ctx context.Context, cfg Config) (string, error) {
-	deleted, changed, err := lostTopics(ctx, cfg)
-	if len(deleted) > 0 {
-		changed = append(changed, "missing topics: "+strings.Join(deleted, ", "))
-	}
-	return strings.Join(changed, "; "), err
 }
 
 // MarkSources records the gaps of sources before a recovery of Ebb's database removes the evidence:

@@ -25,7 +25,7 @@ func (l lateTypes) mayPrecede(eventType string, earliest, latest time.Time) bool
 }
 
 // findLateTypes returns the event types whose first use followed records that Kafka may no longer have.
-func (s *Stream) findLateTypes(ctx context.Context) (lateTypes, error) {
+func (s *sourceStream) findLateTypes(ctx context.Context) (lateTypes, error) {
 	versions, err := s.cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err

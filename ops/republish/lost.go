@@ -172,7 +172,7 @@ func (c *comparison) listLost(ctx context.Context, l losses) ([]LostEvent, error
 
 // sequence returns the quoted name of the sequence of the ID column, or "". last is its latest value,
 // or -1 if this role cannot read it.
-func (s *Stream) sequence(ctx context.Context) (name string, last int64, err error) {
+func (s *sourceStream) sequence(ctx context.Context) (name string, last int64, err error) {
 	if !s.outbox.Serial() {
 		return "", -1, nil
 	}
@@ -186,8 +186,8 @@ func (s *Stream) sequence(ctx context.Context) (name string, last int64, err err
 }
 
 // findLost adds the events that the table has lost to the report. sequence and last are the results of
-// [Stream.sequence].
-func (s *Stream) findLost(ctx context.Context, c *comparison, sequence string, last int64) error {
+// [sourceStream.sequence].
+func (s *sourceStream) findLost(ctx context.Context, c *comparison, sequence string, last int64) error {
 	r := &s.Report
 	restored := !s.cfg.NothingLost && (s.outbox.Gaps.Restored() || s.outbox.PublicationReplaced())
 	var rewound bool

@@ -243,7 +243,7 @@ func TestSource_FindPruned(t *testing.T) {
 			require.NoError(t, f.match(t.Context()))
 			f.outbox.Spec.Outbox = &sources.Outbox{Table: "public.log"}
 			f.outbox.Gaps = cdc.Gaps{c.gap}
-			s := Stream{conn: conn, spec: f.outbox.Spec, outbox: f.outbox}
+			s := sourceStream{Stream: &Stream{conn: conn, outbox: f.outbox}, spec: f.outbox.Spec}
 			require.NoError(t, s.findPruned(t.Context(), f.comparison, c.last))
 			require.NoError(t, s.Report.pending(true))
 			if c.want == "" {
@@ -262,7 +262,7 @@ func TestSource_CannotRepairGapFromBeforeItsStart(t *testing.T) {
 	earlier := cdc.Gap{Cause: cdc.RecordsExpired, Key: "0", FoundAt: start.Add(-time.Hour)}
 	later := cdc.Gap{Cause: cdc.RecordsExpired, Key: "1", FoundAt: start.Add(time.Hour)}
 	unrecorded := cdc.Gap{Cause: cdc.SlotLost}
-	s := Stream{outbox: outbox(start, "uuid", "")}
+	s := sourceStream{Stream: &Stream{outbox: outbox(start, "uuid", "")}}
 	s.outbox.Gaps = cdc.Gaps{earlier, later, unrecorded}
 	s.findEarlierGaps()
 	require.False(t, s.Report.repairs(earlier))

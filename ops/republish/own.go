@@ -4,17 +4,93 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype/zeronull"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
+
+// ownStream is the [kind] of the stream from Ebb's own outbox.
+type ownStream struct {
+	*Stream
+	// restoring is set while Ebb's database is being recovered.
+	restoring bool
+}
+
+// ForOwnOutbox returns the repair of Ebb's own stream.
+func ForOwnOutbox(cfg Config) *Stream { return newOwnStream(cfg, false) }
+
+// ForRestoredOutbox is like [ForOwnOutbox], as a phase of the recovery of Ebb's database. Its offsets and its
+// outbox may then be behind Kafka, which that recovery accounts for.
+func ForRestoredOutbox(cfg Config) *Stream { return newOwnStream(cfg, true) }
+
+func newOwnStream(cfg Config, restoring bool) *Stream {
+	s := newStream(cfg, "")
+	s.kind = &ownStream{Stream: s, restoring: restoring}
+	s.hasTable = true
+	return s
+}
+
+func (s *ownStream) relayConfig() (relay.Config, error) { return relay.Config{Env: s.cfg.Env}, nil }
+
+func (s *ownStream) readOutbox(ctx context.Context) (cdc.Outbox, error) {
+	assessment, err := cdc.Check(ctx, s.cfg.Pool, s.conn, cdc.OwnStream(s.cfg.Slot), nil)
+	return cdc.Outbox{Assessment: assessment}, err
+}
+
+func (s *ownStream) find(ctx context.Context) error {
+	deleted, changed, err := lostTopics(ctx, s.cfg)
+	if err != nil {
+		return err
+	}
+	if len(deleted) > 0 {
+		changed = append(changed, "missing topics: "+strings.Join(deleted, ", "))
+	}
+	s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: strings.Join(changed, "; ")})
+	if s.restoring {
+		return nil
+	}
+	return s.findExpiredRecords(ctx)
+}
+
+func (*ownStream) verify(context.Context) error { return nil }
+
+// coversTopic is true of the topics that belong to no source. While Ebb's database is being recovered, it is
+// true of the sources' topics too, because that recovery reads them and no service can.
+func (s *ownStream) coversTopic(topic string) bool {
+	return s.restoring || !slices.ContainsFunc(s.cfg.SourceSpecs(), func(spec *sources.Spec) bool {
+		return spec.Topic(s.cfg.Namespace) == topic
+	})
+}
+
+// topicSpecs includes the topics for which the outbox has no events.
+func (s *ownStream) topicSpecs(ctx context.Context) ([]topics.Spec, error) {
+	specs, err := otherTopics(ctx, s.cfg)
+	if err != nil {
+		return nil, err
+	}
+	specs = append(specs, s.cfg.Topics...)
+	for _, spec := range s.cfg.SourceSpecs() {
+		if topic := spec.Topic(s.cfg.Namespace); spec.HasStream() && s.coversTopic(topic) {
+			specs = append(specs, s.cfg.eventTopic(topic))
+		}
+	}
+	return specs, nil
+}
+
+func (s *ownStream) saveRecord(ctx context.Context, tx pgx.Tx) error {
+	return cdc.Accept(ctx, tx, s.outbox.Observation, s.Report.resolution())
+}
 
 // ownTables creates the temporary tables of a comparison of Ebb's own outbox. Its rows need no
 // decisions: their IDs are unique, and their readers ignore duplicates and tolerate any order.
@@ -32,11 +108,11 @@ const planOwnSQL = `INSERT INTO pg_temp.sends SELECT id FROM (
 	FROM ebb.outbox o LEFT JOIN (SELECT DISTINCT id FROM pg_temp.records) r ON r.id = o.id WHERE o.created_at >= $1
 ) planned WHERE due`
 
-// compareOwn selects the rows of Ebb's own outbox to resend, and lists the gaps whose rows are gone.
-func (s *Stream) compareOwn(ctx context.Context) error {
+// compare selects the rows of Ebb's own outbox to resend, and lists the gaps whose rows are gone.
+func (s *ownStream) compare(ctx context.Context) error {
 	r := &s.Report
 	r.Planned = true
-	since, needed := s.ownSince()
+	since, needed := s.since()
 	if !needed {
 		return nil
 	}
@@ -62,7 +138,7 @@ func (s *Stream) compareOwn(ctx context.Context) error {
 			horizon.UTC().Format(time.RFC3339))
 	}
 	for _, g := range s.outbox.Gaps {
-		deleted, err := s.ownRowsDeleted(ctx, g, horizon)
+		deleted, err := s.rowsDeleted(ctx, g, horizon)
 		if err != nil {
 			return fmt.Errorf("look for deleted rows: %w", err)
 		}
@@ -73,8 +149,8 @@ func (s *Stream) compareOwn(ctx context.Context) error {
 	return nil
 }
 
-// ownSince returns the time of the oldest row that a gap may affect, or false if there is none.
-func (s *Stream) ownSince() (since time.Time, needed bool) {
+// since returns the time of the oldest row that a gap may affect, or false if there is none.
+func (s *ownStream) since() (since time.Time, needed bool) {
 	var starts []time.Time
 	for _, g := range s.outbox.Gaps {
 		switch {
@@ -114,8 +190,8 @@ func loadOwnRecords(ctx context.Context, db scratch, cfg Config, since time.Time
 	return w.finish(ctx)
 }
 
-// ownRowsDeleted reports whether rows of a gap may be gone. Retention has dropped those before horizon.
-func (s *Stream) ownRowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Time) (deleted bool, err error) {
+// rowsDeleted reports whether rows of a gap may be gone. Retention has dropped those before horizon.
+func (s *ownStream) rowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Time) (deleted bool, err error) {
 	db := s.compared.db
 	switch g.Cause {
 	case cdc.TopicLost:
@@ -141,7 +217,7 @@ func (s *Stream) ownRowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Tim
 				AND NOT EXISTS (SELECT FROM ebb.outbox WHERE id = r.id))
 			AND NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at <= $1)
 			AND NOT EXISTS (SELECT FROM ebb.outbox JOIN pg_temp.records USING (id) WHERE created_at <= $2)`,
-			zeronull.Timestamptz(g.From), streamedBefore(g), horizon, s.cfg.Restoring).Scan(&deleted)
+			zeronull.Timestamptz(g.From), streamedBefore(g), horizon, s.restoring).Scan(&deleted)
 	}
 	return deleted, err
 }
@@ -154,7 +230,7 @@ func ownPeriodEnd(g cdc.Gap) time.Time {
 	return g.To.Add(time.Second)
 }
 
-func (s *Stream) resendOwn(ctx context.Context) error {
+func (s *ownStream) resend(ctx context.Context) error {
 	if s.Report.Events == 0 {
 		return nil
 	}

@@ -15,13 +15,13 @@ func TestOwnRowsDeleted_RestoreExplainsOnlyLaterRows(t *testing.T) {
 	t.Parallel()
 	db, err := openScratch(t.Context(), testkit.DB(t, sagastore.Migrate), ownTables)
 	require.NoError(t, err)
-	s := &Stream{cfg: Config{Restoring: true}, compared: &comparison{db: db}}
+	s := &ownStream{Stream: &Stream{compared: &comparison{db: db}}, restoring: true}
 	defer s.Close()
 	gap := cdc.Gap{Cause: cdc.Unpublished, From: time.Now().Add(-time.Hour)}
 	deletedAfterRecord := func(writtenAt time.Time) bool {
 		_, err := db.Exec(t.Context(), "INSERT INTO pg_temp.records VALUES (gen_random_uuid(), $1)", writtenAt)
 		require.NoError(t, err)
-		deleted, err := s.ownRowsDeleted(t.Context(), gap, time.Unix(0, 0))
+		deleted, err := s.rowsDeleted(t.Context(), gap, time.Unix(0, 0))
 		require.NoError(t, err)
 		return deleted
 	}

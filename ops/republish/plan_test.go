@@ -137,12 +137,12 @@ func TestPlan_MayHaveBeenSent(t *testing.T) {
 	require.Equal(t, "12", idsOf(rows, p.mayHaveBeenSent), "the time zone is unknown")
 }
 
-func TestDecisions_Validate(t *testing.T) {
+func TestConfig_ValidateBackfill(t *testing.T) {
 	t.Parallel()
 	spec, err := sources.Parse("shop.yaml", []byte("aggregate: shop\noutbox: {table: public.outbox, rows: deleted}"))
 	require.NoError(t, err)
 	specs := []*sources.Spec{spec}
-	require.ErrorContains(t, Decisions{Backfill: []string{"shop"}}.Validate(specs), "keeps its rows")
+	require.ErrorContains(t, Config{Backfill: []string{"shop"}}.ValidateBackfill(specs), "keeps its rows")
 }
 
 func TestRowTimes(t *testing.T) {

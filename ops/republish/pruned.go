@@ -40,7 +40,7 @@ func streamedBefore(g cdc.Gap) time.Time {
 
 // findPruned adds a period to the report for each gap whose rows the service may have deleted. last is
 // the latest value of the ID sequence, or -1.
-func (s *Stream) findPruned(ctx context.Context, c *comparison, last int64) error {
+func (s *sourceStream) findPruned(ctx context.Context, c *comparison, last int64) error {
 	gaps := s.outbox.Gaps
 	// A sequence skips up to 32 values in a failover, because PostgreSQL logs them in advance.
 	bySequence := s.outbox.Serial() && gaps.Bypassed() && !gaps.Has(cdc.Moved)
@@ -73,7 +73,7 @@ func (s *Stream) findPruned(ctx context.Context, c *comparison, last int64) erro
 
 // findVanished lists the period of a gap if the aggregates that it names still lack rows. The comparison
 // takes those for pruned if no earlier row remains.
-func (s *Stream) findVanished(ctx context.Context, c *comparison, g cdc.Gap) error {
+func (s *sourceStream) findVanished(ctx context.Context, c *comparison, g cdc.Gap) error {
 	named, err := readExcerpt(ctx, c.db.Conn, `SELECT aggregate_id AS item, min(n) AS n FROM pg_temp.events e
 		WHERE aggregate_id = ANY ($1) AND coalesce(at <= $2, true) AND `+missingSQL+" GROUP BY 1", g.Aggregates, zeronull.Timestamptz(g.To))
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *Stream) findVanished(ctx context.Context, c *comparison, g cdc.Gap) err
 // are still there. For example, if a gap starts on Tuesday and the table has a row from Monday,
 // nothing of the gap was pruned. If its oldest row is from Wednesday, the gap's rows may be gone.
 // That is reported only if there is a sign that the service prunes the table at all.
-func (s *Stream) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (string, error) {
+func (s *sourceStream) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (string, error) {
 	if g.Cause == cdc.RowsMissing {
 		gone, err := c.aggregatesWithoutRows(ctx, g)
 		if err != nil {
@@ -140,7 +140,7 @@ func (c *comparison) zoneError() time.Duration {
 // Usually Ebb notices pruning because an event that it knows has no row. That does not work if it
 // knows no events, as when a slot is lost just after the source was added. Only then are the
 // statistics used.
-func (s *Stream) deletedUnknownRows(ctx context.Context, c *comparison) (deleted bool, err error) {
+func (s *sourceStream) deletedUnknownRows(ctx context.Context, c *comparison) (deleted bool, err error) {
 	var knowsEvents bool
 	if err := c.db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_temp.events WHERE expected)").Scan(&knowsEvents); err != nil {
 		return false, err
@@ -163,7 +163,7 @@ func (c *comparison) aggregatesWithoutRows(ctx context.Context, g cdc.Gap) (exce
 
 // findMissingIDs reports the IDs above the highest known one that the table lacks, up to last or its
 // highest ID. It includes the rows of all aggregate types, which share the sequence.
-func (s *Stream) findMissingIDs(ctx context.Context, c *comparison, last int64) error {
+func (s *sourceStream) findMissingIDs(ctx context.Context, c *comparison, last int64) error {
 	var known int64
 	err := c.db.QueryRow(ctx, `SELECT coalesce(max(`+integerSQL("id")+`), 0) FROM (SELECT id FROM pg_temp.events
 		UNION ALL SELECT id FROM pg_temp.table_rows JOIN pg_temp.prior_rows USING (key)) ids`).Scan(&known)
@@ -203,7 +203,7 @@ func (c *comparison) latest(ctx context.Context, start time.Time) (time.Time, er
 }
 
 // findDeletedPeriods reports the periods whose rows existed only in the WAL or the topic.
-func (s *Stream) findDeletedPeriods(ctx context.Context, c *comparison, horizon time.Time) error {
+func (s *sourceStream) findDeletedPeriods(ctx context.Context, c *comparison, horizon time.Time) error {
 	gaps := s.outbox.Gaps
 	start := s.outbox.Start
 	if horizon.After(start) { // consumers no longer recognize earlier events as duplicates

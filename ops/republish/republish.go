@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
@@ -36,72 +35,94 @@ type Config struct {
 	Topics []topics.Spec
 	// Since, unless it is zero, requests that rows from this time on be republished even without a gap.
 	Since time.Time
-	Decisions
+	// Backfill lists the sources whose prior rows are sent, which no repair does on its own. Since limits them.
+	Backfill []string
 	// LostPeriods replaces the stored periods of these sources, to preview a recovery that has not stored
 	// them yet.
 	LostPeriods map[string]sagastore.LostPeriod
-	// NothingLost asserts that the table's database has kept every commit, and AcceptLoss finishes the
-	// repair despite the listed losses.
-	NothingLost, AcceptLoss bool
-	// Restoring is set while Ebb's database is being recovered. Its offsets and its outbox may then be
-	// behind Kafka, which that recovery accounts for.
-	Restoring bool
+	// NothingLost asserts that the database of a source's table has kept every commit.
+	NothingLost bool
 }
 
 // commitMargin allows for long-running transactions, whose rows are older than their commit.
 const commitMargin = 24 * time.Hour
 
-// Stream is the repair of one stream: a source's, or that of Ebb's own outbox. Call Find, and then
-// Preview or Run if Report has reasons.
+// Stream is the repair of one stream. Create it with [ForSource], [ForOwnOutbox] or [ForRestoredOutbox].
+// Call Find, and then Preview or Apply if Report has reasons. Only Apply changes anything.
 type Stream struct {
 	Report Report
 
-	cfg   Config
-	spec  *sources.Spec // nil for Ebb's own outbox
+	cfg  Config
+	kind kind
+	// hasTable is false for an external topic, and for a source that is not registered.
+	hasTable bool
+	// foreign is set if the table is in another database than Ebb's, where Ebb grants no privileges.
+	foreign bool
+
 	relay relay.Config
-	conn  *pgx.Conn // to the table's database; nil if there is no table
+	conn  *pgx.Conn // to the table's database
 	// outbox has no Layout for Ebb's own outbox, and only Gaps if there is no table.
 	outbox cdc.Outbox
 
 	dropSlot bool
 	expired  []inbox.Loss // not yet stored as gaps
 	compared *comparison
-	lost     losses
 }
 
-// Open connects to the database of a source's table, or to that of Ebb's own outbox if source is "". A
-// source that is not registered has no table.
-func Open(ctx context.Context, cfg Config, source string) (s *Stream, err error) {
-	s = &Stream{cfg: cfg, relay: relay.Config{Env: cfg.Env}, Report: Report{Source: source, Reasons: []string{}}}
+// kind is what differs between the repair of a source ([sourceStream]) and that of Ebb's own outbox
+// ([ownStream]).
+type kind interface {
+	// relayConfig returns the configuration of the relay that reads the table.
+	relayConfig() (relay.Config, error)
+	// readOutbox returns the open gaps, and the state of the table, its publication and its slot.
+	readOutbox(ctx context.Context) (cdc.Outbox, error)
+	// find adds a gap for each loss that the topics show. It returns an error if the table is unusable.
+	find(ctx context.Context) error
+	// verify implements [Stream.Verify].
+	verify(ctx context.Context) error
+	// coversTopic reports whether the repair is responsible for a topic and for its consumers' offsets.
+	coversTopic(topic string) bool
+	// topicSpecs returns the topics that must exist before rows are resent.
+	topicSpecs(ctx context.Context) ([]topics.Spec, error)
+	// compare selects the rows to resend, and adds them and the losses to the report.
+	compare(ctx context.Context) error
+	// resend sends the rows that compare has selected.
+	resend(ctx context.Context) error
+	// saveRecord stores the stream's new baseline, in the transaction that closes its gaps.
+	saveRecord(ctx context.Context, tx pgx.Tx) error
+}
+
+func newStream(cfg Config, source string) *Stream {
+	s := &Stream{cfg: cfg, Report: Report{Source: source, Reasons: []string{}}}
 	s.resetReport()
-	if source != "" {
-		s.spec = cfg.Sources.Get(source).Spec
-		if !s.registered() || !s.spec.HasStream() {
-			return s, nil
-		}
-		s.relay, err = s.relay.ForSource(s.spec)
-		if err != nil {
-			return nil, err
-		}
-	}
-	s.conn, err = pgsession.Connect(ctx, s.relay.DSN, "ebb-recover")
-	if err != nil {
-		return nil, fmt.Errorf("connect to its database: %w", err)
-	}
-	return s, nil
+	return s
 }
-
-func (s *Stream) isOwn() bool { return s.spec == nil }
 
 func (s *Stream) registered() bool { return slices.Contains(s.cfg.Sources.Names(), s.Report.Source) }
 
 // HasTable reports whether the stream has a table, and therefore a slot and a reader.
-func (s *Stream) HasTable() bool { return s.conn != nil }
+func (s *Stream) HasTable() bool { return s.hasTable }
+
+// connect connects to the database of the table, if there is one.
+func (s *Stream) connect(ctx context.Context) (err error) {
+	if !s.HasTable() {
+		return nil
+	}
+	s.relay, err = s.kind.relayConfig()
+	if err != nil {
+		return err
+	}
+	s.conn, err = pgsession.Connect(ctx, s.relay.DSN, "ebb-recover")
+	if err != nil {
+		return fmt.Errorf("connect to its database: %w", err)
+	}
+	return nil
+}
 
 // Close closes the connections.
 func (s *Stream) Close() {
 	s.closeComparison()
-	if s.HasTable() {
+	if s.conn != nil {
 		_ = s.conn.Close(context.Background())
 	}
 }
@@ -120,13 +141,14 @@ func (s *Stream) resetReport() {
 	}
 }
 
-// Run repairs the stream, and returns a [PendingError] if a gap remains open. Report.Finished tells
-// whether the stream may be read again. stopConnector is called once the gaps are recorded, and must leave
-// no Debezium connector reading the slot.
+// Apply repairs the stream, and returns a [PendingError] if a gap remains open. Report.Finished tells
+// whether the stream may be read again. acceptLoss finishes the repair despite the listed losses.
+// stopConnector is called once the gaps are recorded, and must leave no Debezium connector reading the slot.
 //
-// The caller must exclude other repairs of the stream from before Find, because they could republish
-// after it has resumed.
-func (s *Stream) Run(ctx context.Context, stopConnector func() error) error {
+// Apply never sends what an earlier Preview has selected. It reads the gaps again, and compares the rows
+// once nothing reads the slot. The caller must still exclude other repairs of the stream from before Find,
+// because they could republish after it has resumed.
+func (s *Stream) Apply(ctx context.Context, acceptLoss bool, stopConnector func() error) error {
 	unlock, err := s.lockSource(ctx)
 	if err != nil {
 		return err
@@ -147,17 +169,17 @@ func (s *Stream) Run(ctx context.Context, stopConnector func() error) error {
 	if err := s.Preview(ctx); err != nil {
 		return err
 	}
-	if s.Report.blocked(s.cfg.AcceptLoss) {
-		return s.Report.pending(s.cfg.AcceptLoss)
+	if s.Report.blocked(acceptLoss) {
+		return s.Report.pending(acceptLoss)
 	}
-	if err := s.resend(ctx); err != nil {
+	if err := s.resendRows(ctx); err != nil {
 		return err
 	}
-	if err := s.accept(ctx); err != nil {
+	if err := s.accept(ctx, acceptLoss); err != nil {
 		return err
 	}
 	s.Report.Finished = true
-	if err := s.Report.pending(s.cfg.AcceptLoss); err != nil {
+	if err := s.Report.pending(acceptLoss); err != nil {
 		return err
 	}
 	return s.checkClosed(ctx)
@@ -183,11 +205,12 @@ func (s *Stream) lockSource(ctx context.Context) (unlock func(), err error) {
 // excludeChanges blocks `ebb apply` and `ebb source remove` until conn is closed, and verifies
 // that neither has changed the source since it was read.
 func (s *Stream) excludeChanges(ctx context.Context, conn *pgx.Conn) error {
-	if err := sources.Lock(ctx, conn, s.spec.Aggregate); err != nil {
+	spec := s.cfg.Sources.Get(s.Report.Source).Spec
+	if err := sources.Lock(ctx, conn, spec.Aggregate); err != nil {
 		return err
 	}
 	set, err := sources.Load(ctx, conn)
-	if err == nil && !set.Unchanged(s.spec) {
+	if err == nil && !set.Unchanged(spec) {
 		return errors.New("the source was changed or removed while the recovery was starting; check `ebb source list` and try again")
 	}
 	return err
@@ -248,7 +271,11 @@ func (s *Stream) stopReader(ctx context.Context, stopConnector func() error) err
 // renew recreates the topics, the publication and the slot as needed. From then on every row is in the
 // slot or visible in the table.
 func (s *Stream) renew(ctx context.Context) error {
-	if err := s.createTopics(ctx); err != nil {
+	specs, err := s.kind.topicSpecs(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := topics.Ensure(ctx, s.cfg.Kafka, specs); err != nil {
 		return err
 	}
 	if s.dropSlot {
@@ -263,7 +290,7 @@ func (s *Stream) renew(ctx context.Context) error {
 		return err
 	}
 	s.dropSlot = false
-	renewed, err := s.readOutbox(ctx)
+	renewed, err := s.kind.readOutbox(ctx)
 	if err != nil {
 		return err
 	}
@@ -277,9 +304,7 @@ func (s *Stream) renew(ctx context.Context) error {
 
 func (s *Stream) ensureSlot(ctx context.Context) error {
 	stream := s.outbox.Stream
-	_, err := cdc.Setup(ctx, s.conn, cdc.Config{
-		Slot: stream.Slot, Publication: stream.Publication, Table: stream.Table, NoGrants: !s.isOwn() && s.spec.Outbox.Database != "",
-	})
+	_, err := cdc.Setup(ctx, s.conn, cdc.Config{Slot: stream.Slot, Publication: stream.Publication, Table: stream.Table, NoGrants: s.foreign})
 	if !isDenied(err) || s.outbox.Publication.Includes() {
 		return err
 	}
@@ -291,57 +316,28 @@ func (s *Stream) ensureSlot(ctx context.Context) error {
 	return fmt.Errorf("%w; have the table's owner run this, then repeat the command: %s", err, sql)
 }
 
-// Preview fills in what Run would republish, hold and list as lost. It changes nothing.
+// Preview fills in what Apply would republish, hold and list as lost. It changes nothing.
 func (s *Stream) Preview(ctx context.Context) error {
 	s.resetReport()
 	s.closeComparison()
-	switch {
-	case s.isOwn():
-		return s.compareOwn(ctx)
-	case s.HasTable():
-		return s.compareSource(ctx)
-	}
-	for _, g := range s.outbox.Gaps {
-		s.Report.addPeriod("Ebb has no table from which to republish the records of topic "+s.spec.Topic(s.cfg.Namespace), g)
-	}
-	return nil
+	return s.kind.compare(ctx)
 }
 
-// resend sends what Preview has planned, and lets the consumers of a lost topic start over.
-func (s *Stream) resend(ctx context.Context) (err error) {
-	switch {
-	case s.isOwn():
-		err = s.resendOwn(ctx)
-	case s.HasTable():
-		err = s.resendSource(ctx)
-	}
-	if err != nil {
+// resendRows sends what Preview has selected, and lets the consumers of a lost topic start over.
+func (s *Stream) resendRows(ctx context.Context) error {
+	if err := s.kind.resend(ctx); err != nil {
 		return err
 	}
-	if err := resetOffsets(ctx, s.cfg, s.hasTopic); err != nil {
+	if err := resetOffsets(ctx, s.cfg, s.kind.coversTopic); err != nil {
 		return err
 	}
 	return failpoint.Hit("republish.sent")
 }
 
-// hasTopic reports whether the stream's repair covers a topic. A source's repair covers the
-// source's topic.
-//
-// The repair of Ebb's own stream covers the topics that belong to no source. While Ebb's database
-// is being recovered, it covers the sources' topics too, because no service can be reading them.
-func (s *Stream) hasTopic(topic string) bool {
-	if !s.isOwn() {
-		return topic == s.spec.Topic(s.cfg.Namespace)
-	}
-	return s.cfg.Restoring || !slices.ContainsFunc(s.cfg.SourceSpecs(), func(spec *sources.Spec) bool {
-		return spec.Topic(s.cfg.Namespace) == topic
-	})
-}
-
 // accept lets the reader resume from the slot, and closes the gaps other than those whose loss the
 // operator has yet to accept.
-func (s *Stream) accept(ctx context.Context) error {
-	gaps, err := s.handledGaps(ctx)
+func (s *Stream) accept(ctx context.Context, acceptLoss bool) error {
+	gaps, err := s.handledGaps(ctx, acceptLoss)
 	if err != nil {
 		return err
 	}
@@ -358,7 +354,7 @@ func (s *Stream) accept(ctx context.Context) error {
 		db = s.compared.db // it has the exclusions
 	}
 	return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
-		if s.cfg.AcceptLoss {
+		if acceptLoss {
 			if err := cdc.CloseGaps(ctx, tx, gaps.unrepaired, cdc.Accepted); err != nil {
 				return err
 			}
@@ -366,37 +362,14 @@ func (s *Stream) accept(ctx context.Context) error {
 		if err := cdc.CloseGaps(ctx, tx, gaps.repaired, cdc.Repaired); err != nil {
 			return err
 		}
-		switch how := s.Report.resolution(); {
-		case s.isOwn():
-			return cdc.Accept(ctx, tx, s.outbox.Observation, how)
-		case s.HasTable():
-			if err := s.includeBackfilled(ctx, tx); err != nil {
-				return err
-			}
-			return s.outbox.Recovered(ctx, tx, how, "SELECT key FROM pg_temp.exclusions")
-		}
-		return nil
+		return s.kind.saveRecord(ctx, tx)
 	})
-}
-
-// includeBackfilled makes the prior rows that were sent ordinary ones, which later recoveries account for.
-func (s *Stream) includeBackfilled(ctx context.Context, tx pgx.Tx) error {
-	since, requested := requestedBackfill(s.outbox.Gaps)
-	if !requested {
-		return nil
-	}
-	_, err := tx.Exec(ctx, `DELETE FROM pg_temp.prior_rows p USING pg_temp.table_rows r
-		WHERE r.key = p.key AND (r.written_at >= $1 OR $1 IS NULL)`, zeronull.Timestamptz(since))
-	if err != nil {
-		return fmt.Errorf("select the backfilled rows: %w", err)
-	}
-	return s.outbox.KeepPriorRows(ctx, tx, "SELECT key FROM pg_temp.prior_rows")
 }
 
 // handled holds the gaps that a run has dealt with.
 type handled struct{ repaired, unrepaired cdc.Gaps }
 
-func (s *Stream) handledGaps(ctx context.Context) (h handled, err error) {
+func (s *Stream) handledGaps(ctx context.Context, acceptLoss bool) (h handled, err error) {
 	for _, g := range s.outbox.Gaps {
 		if s.Report.repairs(g) {
 			h.repaired = append(h.repaired, g)
@@ -413,7 +386,7 @@ func (s *Stream) handledGaps(ctx context.Context) (h handled, err error) {
 	if err != nil {
 		return h, err
 	}
-	late := slices.DeleteFunc(open.With(cdc.RecordsExpired), func(g cdc.Gap) bool { return !s.Report.repairs(g) && !s.cfg.AcceptLoss })
+	late := slices.DeleteFunc(open.With(cdc.RecordsExpired), func(g cdc.Gap) bool { return !s.Report.repairs(g) && !acceptLoss })
 	if s.Report.resolution() == cdc.Accepted {
 		h.unrepaired = append(h.unrepaired, late...)
 	} else {

@@ -6,12 +6,82 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
+
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/sources"
 )
 
-// compareSource compares a source's table with the stored events and the topic, and plans its rows.
-func (s *Stream) compareSource(ctx context.Context) error {
+// sourceStream is the [kind] of a source's stream.
+type sourceStream struct {
+	*Stream
+	spec *sources.Spec
+	lost losses
+}
+
+// ForSource returns the repair of a source's stream. The source need not be registered.
+func ForSource(cfg Config, source string) *Stream {
+	s := newStream(cfg, source)
+	spec := cfg.Sources.Get(source).Spec
+	s.kind = &sourceStream{Stream: s, spec: spec}
+	s.hasTable = s.registered() && spec.HasStream()
+	s.foreign = s.hasTable && spec.Outbox.Database != ""
+	return s
+}
+
+func (s *sourceStream) topic() string { return s.spec.Topic(s.cfg.Namespace) }
+
+func (s *sourceStream) relayConfig() (relay.Config, error) {
+	return relay.Config{Env: s.cfg.Env}.ForSource(s.spec)
+}
+
+func (s *sourceStream) readOutbox(ctx context.Context) (cdc.Outbox, error) {
+	if s.HasTable() {
+		return cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
+	}
+	gaps, err := s.openGaps(ctx)
+	return cdc.Outbox{Assessment: cdc.Assessment{Gaps: gaps}}, err
+}
+
+func (s *sourceStream) find(ctx context.Context) error {
+	if s.registered() {
+		reason, err := lostSourceTopic(ctx, s.cfg, s.spec)
+		if err != nil {
+			return err
+		}
+		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: reason})
+	}
+	if err := s.findExpiredRecords(ctx); err != nil {
+		return err
+	}
+	if !s.HasTable() {
+		return nil
+	}
+	if !s.outbox.Exists() {
+		return fmt.Errorf("table %s does not exist; recreate it, or run %s if it is retired",
+			s.spec.Outbox.Table, suggest.ForceRemoveSource(s.spec.Aggregate).Code())
+	}
+	return relay.CheckTable(ctx, s.conn, s.spec)
+}
+
+func (s *sourceStream) coversTopic(topic string) bool { return topic == s.topic() }
+
+func (s *sourceStream) topicSpecs(context.Context) ([]topics.Spec, error) {
+	return []topics.Spec{s.cfg.eventTopic(s.topic())}, nil
+}
+
+// compare compares the table with the stored events and the topic, and plans its rows.
+func (s *sourceStream) compare(ctx context.Context) error {
+	if !s.HasTable() {
+		for _, g := range s.outbox.Gaps {
+			s.Report.addPeriod("Ebb has no table from which to republish the records of topic "+s.topic(), g)
+		}
+		return nil
+	}
 	s.Report.Planned = true
 	s.findEarlierGaps()
 	db, err := openScratch(ctx, s.cfg.DSN, comparisonTables)
@@ -53,7 +123,7 @@ func (s *Stream) compareSource(ctx context.Context) error {
 
 // findEarlierGaps lists the gaps that were found before the source's stream began. Any rows that the table
 // has for them predate the source, and are not sent.
-func (s *Stream) findEarlierGaps() {
+func (s *sourceStream) findEarlierGaps() {
 	for _, g := range s.outbox.Gaps {
 		if g.Cause != cdc.Requested && !g.FoundAt.IsZero() && g.FoundAt.Before(s.outbox.Start) {
 			s.Report.addPeriod("the events of this period predate the source, so Ebb cannot republish them", g)
@@ -62,7 +132,7 @@ func (s *Stream) findEarlierGaps() {
 }
 
 // findLosses adds what cannot be republished to the report.
-func (s *Stream) findLosses(ctx context.Context, c *comparison, horizon time.Time) error {
+func (s *sourceStream) findLosses(ctx context.Context, c *comparison, horizon time.Time) error {
 	if s.spec.Outbox.RowsDeleted() {
 		return s.findDeletedPeriods(ctx, c, horizon)
 	}
@@ -77,8 +147,11 @@ func (s *Stream) findLosses(ctx context.Context, c *comparison, horizon time.Tim
 	return s.findPruned(ctx, c, last)
 }
 
-// resendSource sends the planned rows, and the outcomes that a restored service may have lost.
-func (s *Stream) resendSource(ctx context.Context) (err error) {
+// resend sends the planned rows, and the outcomes that a restored service may have lost.
+func (s *sourceStream) resend(ctx context.Context) (err error) {
+	if !s.HasTable() {
+		return nil
+	}
 	r := &s.Report
 	if err := s.compared.send(ctx, s.cfg, s.relay, &r.Plan); err != nil {
 		return err
@@ -94,8 +167,32 @@ func (s *Stream) resendSource(ctx context.Context) (err error) {
 	return err
 }
 
+func (s *sourceStream) saveRecord(ctx context.Context, tx pgx.Tx) error {
+	if !s.HasTable() {
+		return nil
+	}
+	if err := s.includeBackfilled(ctx, tx); err != nil {
+		return err
+	}
+	return s.outbox.Recovered(ctx, tx, s.Report.resolution(), "SELECT key FROM pg_temp.exclusions")
+}
+
+// includeBackfilled makes the prior rows that were sent ordinary ones, which later recoveries account for.
+func (s *sourceStream) includeBackfilled(ctx context.Context, tx pgx.Tx) error {
+	since, requested := requestedBackfill(s.outbox.Gaps)
+	if !requested {
+		return nil
+	}
+	_, err := tx.Exec(ctx, `DELETE FROM pg_temp.prior_rows p USING pg_temp.table_rows r
+		WHERE r.key = p.key AND (r.written_at >= $1 OR $1 IS NULL)`, zeronull.Timestamptz(since))
+	if err != nil {
+		return fmt.Errorf("select the backfilled rows: %w", err)
+	}
+	return s.outbox.KeepPriorRows(ctx, tx, "SELECT key FROM pg_temp.prior_rows")
+}
+
 // since returns the time of the oldest row to consider, or zero for all rows.
-func (s *Stream) since() time.Time {
+func (s *sourceStream) since() time.Time {
 	gaps := s.outbox.Gaps
 	if len(gaps) > 1 || s.outbox.Start.IsZero() { // every row may then require a decision
 		return time.Time{}
@@ -103,10 +200,9 @@ func (s *Stream) since() time.Time {
 	return requestedSince(gaps)
 }
 
-// Validate returns an error if a decision names a source that is not among specs, or if it backfills one
-// that keeps no rows.
-func (d Decisions) Validate(specs []*sources.Spec) error {
-	for _, name := range d.Backfill {
+// ValidateBackfill returns an error if Backfill names a source that is not among specs, or that keeps no rows.
+func (c Config) ValidateBackfill(specs []*sources.Spec) error {
+	for _, name := range c.Backfill {
 		if !slices.ContainsFunc(specs, func(s *sources.Spec) bool { return s.Aggregate == name && s.HasStream() && !s.Outbox.RowsDeleted() }) {
 			return fmt.Errorf("cannot send the rows of %s: it is not a recovered source whose table keeps its rows", name)
 		}

@@ -107,26 +107,6 @@ func otherTopics(ctx context.Context, cfg Config) ([]topics.Spec, error) {
 	return specs, nil
 }
 
-// createTopics creates the stream's missing topics, including those for which its outbox has no events.
-// A recovery of Ebb's database reads the sources' topics, so it creates those too.
-func (s *Stream) createTopics(ctx context.Context) (err error) {
-	var specs []topics.Spec
-	if s.isOwn() {
-		specs, err = otherTopics(ctx, s.cfg)
-		specs = append(specs, s.cfg.Topics...)
-	}
-	if err != nil {
-		return err
-	}
-	for _, spec := range s.cfg.SourceSpecs() {
-		if topic := spec.Topic(s.cfg.Namespace); spec.HasStream() && s.hasTopic(topic) {
-			specs = append(specs, s.cfg.eventTopic(topic))
-		}
-	}
-	_, err = topics.Ensure(ctx, s.cfg.Kafka, specs)
-	return err
-}
-
 // eventTopic returns the spec of a source's topic, which has the settings of the compensation topic.
 func (c Config) eventTopic(name string) (spec topics.Spec) {
 	for _, t := range c.Topics {
