@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -86,10 +85,9 @@ func (v *activityView) approximate(text string) string {
 
 // count returns the number of orders in b that belong to a series, with the list of them.
 func (v *activityView) count(s statusSeries, b inspect.Bucket) figure {
-	var list listFilter
-	list.Filter = s.filter
-	list.SinceText = b.From.Format(time.RFC3339)
-	list.UntilText = b.Until.Format(time.RFC3339)
+	list := listFilter{Filter: s.filter}
+	list.Since = b.From
+	list.Until = b.Until
 	return figure{Text: v.approximate(wording.Number(s.count(b))), Path: list.path()}
 }
 

@@ -39,16 +39,22 @@ func chipsOf(page *url.URL, except ...string) []chip {
 	return chips
 }
 
-// parameterLabels has the labels that differ from the parameter's name.
+// parameterLabels has the labels of the parameters that are not filters of sagas, unless the name will do.
 var parameterLabels = map[string]string{
-	"id": "ID", "ids": "Selected", "cause": "Cause contains", "code": "Reason", "rate": "Per second, at most",
-	"rejectedSince": "Rejected since", "rejectedUntil": "Rejected before", "effectRemains": "Only if an effect remains",
+	"cause": "Cause contains", "rate": "Per second, at most",
 	"resolution": "Record that each step", "withoutResponse": "Accept a manual undo",
 }
 
 func describeParameter(name string, values []string) (label, value string) {
-	label = cmp.Or(parameterLabels[name], wording.Capitalize(name))
-	value = values[0]
+	term := inspect.TermNamed(name)
+	label = cmp.Or(term.Label, parameterLabels[name], wording.Capitalize(name))
+	value = term.Words(values[0])
+	if term.IsTime() {
+		return label, describeTime(value)
+	}
+	if _, isBool := term.Value.(bool); isBool || name == "withoutResponse" {
+		return label, cmp.Or(map[string]string{"true": "yes", "false": "no"}[value], value)
+	}
 	switch name {
 	case "id":
 		value = strings.Join(values, ", ")
@@ -56,18 +62,10 @@ func describeParameter(name string, values []string) (label, value string) {
 		value = inspect.Count(len(values), sourcesOf(values))
 	case "code":
 		value = wording.Noun(value)
-	case "status":
-		value = wording.Status(value).Title()
-	case "state", "step":
-		value = inspect.FilterWords(value)
 	case "direction":
 		value = cmp.Or(map[string]string{"do": "calls", "undo": "undos"}[value], value)
 	case "resolution":
 		value = cmp.Or(resolve.Request{Action: inspect.Action(value)}.Verdict(), value)
-	case "effectRemains", "withoutResponse":
-		value = cmp.Or(map[string]string{"true": "yes", "false": "no"}[value], value)
-	case "since", "until", "rejectedSince", "rejectedUntil":
-		value = describeTime(value)
 	}
 	return label, value
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -10,8 +11,29 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-playground/form/v4"
+
 	"github.com/ebbline/ebb/internal/timetext"
+	"github.com/ebbline/ebb/internal/wording"
 )
+
+var formDecoder, formEncoder = func() (*form.Decoder, *form.Encoder) {
+	d := form.NewDecoder()
+	d.SetTagName("json")
+	d.RegisterCustomTypeFunc(func(values []string) (any, error) { return timetext.ParseTime(values[0], time.Now()) }, time.Time{})
+	e := form.NewEncoder()
+	e.SetTagName("json")
+	e.RegisterCustomTypeFunc(func(t any) ([]string, error) { return []string{wording.ISO(t.(time.Time))}, nil }, time.Time{})
+	return d, e
+}()
+
+// valueError reports a field whose value does not fit its type. The other fields have been decoded.
+type valueError struct {
+	field string
+	err   error
+}
+
+func (e *valueError) Error() string { return e.field + ": " + e.err.Error() }
 
 // readQuery decodes the query string like decodeForm. The API also rejects empty values, so that
 // customer=$UNSET does not select all customers. Pages accept them because forms submit unused
@@ -51,7 +73,12 @@ func decodeForm(in any, values url.Values) error {
 			return fmt.Errorf("repeated field %q", key)
 		}
 	}
-	return formDecoder.Decode(in, values)
+	err := formDecoder.Decode(in, values)
+	if invalid, ok := errors.AsType[form.DecodeErrors](err); ok {
+		first := slices.Sorted(maps.Keys(invalid))[0]
+		return &valueError{field: first, err: invalid[first]}
+	}
+	return err
 }
 
 // parseTimeRange parses the parameters since and until.

@@ -7,9 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -18,43 +16,25 @@ import (
 // pageSize is the number of rows per page.
 const pageSize = 25
 
-// filterInput is an inspect.Filter as entered by the user. Its names match the CLI's flags.
-type filterInput struct {
-	inspect.Filter
-	// The times as entered.
-	SinceText         string `json:"since,omitempty"`
-	UntilText         string `json:"until,omitempty"`
-	RejectedSinceText string `json:"rejectedSince,omitempty"`
-	RejectedUntilText string `json:"rejectedUntil,omitempty"`
-}
-
-// parse returns the filter with its times.
-func (in filterInput) parse() (f inspect.Filter, err error) {
-	f = in.Filter
-	f.Since, f.Until, err = parseTimeRange(in.SinceText, in.UntilText)
-	if err != nil {
-		return f, err
-	}
-	f.RejectedSince, err = parseTime("rejectedSince", in.RejectedSinceText, time.Now())
-	if err != nil {
-		return f, err
-	}
-	f.RejectedUntil, err = parseTime("rejectedUntil", in.RejectedUntilText, time.Now())
-	return f, err
-}
-
 // listFilter is the query string of the list.
 type listFilter struct {
-	filterInput
+	inspect.Filter
+	// Entered is the query that the filter was read from, if any. It has the times as the user entered them.
+	Entered url.Values `json:"-"`
 	// After is the cursor of the last aggregate on the previous page.
 	After string `json:"after,omitempty"`
 }
 
 func (f listFilter) path() string { return withQuery("/aggregates", f.values()) }
 
-// values returns the parameters that are set.
+// values returns the parameters that are set. A time that was entered as "2h" stays relative.
 func (f listFilter) values() url.Values {
-	values, _ := formEncoder.Encode(f) // strings and booleans always encode
+	values, _ := formEncoder.Encode(f) // strings, booleans and times always encode
+	for name := range values {
+		if inspect.TermNamed(name).IsTime() && f.Entered.Has(name) {
+			values.Set(name, f.Entered.Get(name))
+		}
+	}
 	return values
 }
 
@@ -72,10 +52,7 @@ func withQuery(path string, values url.Values) string {
 
 // listPath returns the list of a source's or a customer's aggregates.
 func listPath(source, customer string) string {
-	var f listFilter
-	f.Source = source
-	f.Customer = customer
-	return f.path()
+	return listFilter{Filter: inspect.Filter{Source: source, Customer: customer}}.path()
 }
 
 // affectedPath returns the list of the aggregates that a problem's filter selects, or "" if the filter is zero.
@@ -83,15 +60,7 @@ func affectedPath(filter inspect.Filter) string {
 	if filter == (inspect.Filter{}) {
 		return ""
 	}
-	var f listFilter
-	f.Filter = filter
-	if !filter.RejectedSince.IsZero() {
-		f.RejectedSinceText = wording.ISO(filter.RejectedSince)
-	}
-	if !filter.RejectedUntil.IsZero() {
-		f.RejectedUntilText = wording.ISO(filter.RejectedUntil)
-	}
-	return f.path()
+	return listFilter{Filter: filter}.path()
 }
 
 // aggregates returns the matching aggregates with their headlines.

@@ -17,7 +17,7 @@ const maxExport = 10_000
 
 // exportInput is the query string of an export.
 type exportInput struct {
-	filterInput
+	inspect.Filter
 	// Selected limits the export to these aggregates, each as SOURCE/ID.
 	Selected []string `json:"ids,omitempty"`
 }
@@ -28,10 +28,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 	if err := readQuery(r, &in); err != nil {
 		return err
 	}
-	filter, err := in.parse()
-	if err != nil {
-		return err
-	}
+	filter := in.Filter
 	if len(in.Selected) > 0 {
 		filter.IDs = &inspect.IDList{Refs: in.Selected}
 	}

@@ -33,18 +33,15 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 	after := v.After
 	v.After = ""
 	v.Filter = v.Normalize()
-	filter, err := v.parse()
-	if err != nil {
-		return v, err
-	}
+	v.Entered = r.URL.Query()
 	var list []inspect.Summary
 	var reads errgroup.Group
 	reads.Go(func() (err error) {
-		list, err = c.aggregates(r, inspect.ListFilter{Filter: filter, After: after, Limit: pageSize + 1})
+		list, err = c.aggregates(r, inspect.ListFilter{Filter: v.Filter, After: after, Limit: pageSize + 1})
 		return err
 	})
 	reads.Go(func() (err error) {
-		v.counts, err = inspect.CountByStatus(r.Context(), c.configFor(r), filter)
+		v.counts, err = inspect.CountByStatus(r.Context(), c.configFor(r), v.Filter)
 		return err
 	})
 	reads.Go(func() (err error) {
@@ -147,10 +144,9 @@ func (v listView) BulkActions() []bulkLink {
 	if narrowed && !undone && slices.ContainsFunc(v.types(), v.allowsCancel) {
 		actions = append(actions, bulk.Cancel)
 	}
-	filter, _ := v.parse() // list has checked it
 	var links []bulkLink
 	for _, action := range actions {
-		if action.Accepts(filter) {
+		if action.Accepts(v.Filter) {
 			links = append(links, bulkLink{wording.Capitalize(string(action)), v.operationPath(action)})
 		}
 	}
@@ -159,7 +155,7 @@ func (v listView) BulkActions() []bulkLink {
 
 // SelectionActions returns the operations that may apply to selected rows.
 func (v listView) SelectionActions() []bulk.Action {
-	filter, _ := v.parse() // list has checked it
+	filter := v.Filter
 	filter.IDs = &inspect.IDList{}
 	return slices.DeleteFunc([]bulk.Action{bulk.Retry, bulk.Resolve, bulk.Cancel}, func(a bulk.Action) bool { return !a.Accepts(filter) })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/test/testkit/openapi"
 )
 
@@ -38,6 +39,38 @@ func TestOpenAPI_MatchesRoutes(t *testing.T) {
 		}
 	}
 	require.Equal(t, console.APIRoutes(), documented)
+}
+
+func TestOpenAPI_ListsEveryFilter(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("openapi.yaml")
+	require.NoError(t, err)
+	var parsed struct {
+		Paths struct {
+			Plan struct {
+				Get struct {
+					Parameters []struct {
+						Name   string
+						Schema struct{ Enum []string }
+					}
+				}
+			} `yaml:"/api/plan"`
+		}
+	}
+	require.NoError(t, yaml.Unmarshal(text, &parsed))
+	enums := map[string][]string{}
+	for _, parameter := range parsed.Paths.Plan.Get.Parameters {
+		enums[parameter.Name] = parameter.Schema.Enum
+	}
+	for _, term := range (inspect.Filter{}).Terms() {
+		if term.Name == "exceptIds" { // only the CLI has it
+			continue
+		}
+		require.Contains(t, enums, term.Name, "add the parameter to /api/plan in openapi.yaml")
+		if enums[term.Name] != nil {
+			require.ElementsMatch(t, term.Choices, enums[term.Name], term.Name)
+		}
+	}
 }
 
 func TestAPI_AcceptsJSON(t *testing.T) {

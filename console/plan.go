@@ -17,7 +17,7 @@ import (
 // selectionInput is a selection as entered by the user. Its field names match the CLI flags.
 type selectionInput struct {
 	Action bulk.Action `json:"action"`
-	filterInput
+	inspect.Filter
 	// Selected limits the selection to these aggregates, each as SOURCE/ID.
 	Selected []string `json:"ids,omitempty"`
 	Rate     int      `json:"rate,omitempty"` // maximum per second; 0 means unlimited
@@ -50,10 +50,7 @@ func (in selectionInput) selection() (bulk.Selection, error) {
 	if !slices.ContainsFunc(choices(in.Source), func(c choice) bool { return c.Action == in.Action }) {
 		return bulk.Selection{}, &inputError{errors.New("action must be retry, resolve, replay, resend, redo or cancel")}
 	}
-	filter, err := in.parse()
-	if err != nil {
-		return bulk.Selection{}, err
-	}
+	filter := in.Filter
 	if len(in.Selected) > 0 {
 		filter.IDs = &inspect.IDList{Refs: in.Selected}
 	}
@@ -80,6 +77,8 @@ type selectionForm struct {
 	Sources, Destinations []string
 	// Kept has the filters that have no field, so that changing another does not drop them.
 	Kept url.Values
+	// Entered is the whole query. It has the times as the user entered them.
+	Entered url.Values
 }
 
 // selectionFields are the parameters that have a field in the template "selection".
@@ -149,8 +148,10 @@ var warnings = map[bulk.Action]string{
 func (v planView) Warning() string { return warnings[v.Table.Plan.Action] }
 
 func (c *Console) newOperation(r *http.Request) (v planView, err error) {
-	form := &selectionForm{Kept: r.URL.Query()}
-	if err := readQuery(r, &form.selectionInput); err != nil {
+	form := &selectionForm{Kept: r.URL.Query(), Entered: r.URL.Query()}
+	err = readQuery(r, &form.selectionInput)
+	invalid, _ := errors.AsType[*valueError](err) // shown beside the form, where the user can correct it
+	if err != nil && invalid == nil {
 		return v, err
 	}
 	form.Filter = form.Normalize()
@@ -164,6 +165,10 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	v = planView{Form: form, Chips: chipsOf(r.URL, "action"), Destination: form.Destination, Submit: "/api/operations", Back: "/operations"}
 	if form.Source != "" {
 		v.Back = listPath(form.Source, "")
+	}
+	if invalid != nil {
+		v.Problem = invalid.Error()
+		return v, nil
 	}
 	// A link or a button names only the action, and leaves the resolution to the form.
 	if form.Action == "" || form.Action == bulk.Resolve && !r.URL.Query().Has("resolution") {

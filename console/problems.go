@@ -100,7 +100,7 @@ func problemAge(now, since time.Time) string {
 // remediesOf returns the pages on which a user can best deal with a finding that has an Impact.
 func remediesOf(f health.Finding, operator bool) []remedy {
 	destination := destinationPath(f.Impact.Destination)
-	selection := listFilter{filterInput: filterInput{Filter: f.Impact.Filter}}
+	selection := listFilter{Filter: f.Impact.Filter}
 	retry := remedy{"Retry " + wording.Number(f.Impact.Aggregates) + "…", selection.operationPath(bulk.Retry)}
 	switch {
 	case operator && f.Code == inspect.DestinationPaused:

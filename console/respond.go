@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/go-playground/form/v4"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/console/signin"
@@ -110,14 +109,6 @@ func hasRole(r *http.Request, role signin.Role) bool { return signin.UserOf(r.Co
 
 // maxInput is the maximum request body size in bytes.
 const maxInput = 64 << 10
-
-var formDecoder, formEncoder = func() (*form.Decoder, *form.Encoder) {
-	d := form.NewDecoder()
-	e := form.NewEncoder()
-	d.SetTagName("json")
-	e.SetTagName("json")
-	return d, e
-}()
 
 func isJSON(r *http.Request) bool {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))

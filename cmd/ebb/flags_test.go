@@ -24,8 +24,8 @@ func TestFlags_TimesAndDurations(t *testing.T) {
 	date := time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC)
 	require.Equal(t, date, parse("recover", "--dry-run", "--since", "2026-12-24").Recover.Since)
 	cancel := parse("saga", "cancel", "--until", "2026-12-24").Saga.Cancel
-	require.Equal(t, date, cancel.Until)
-	require.True(t, cancel.Since.IsZero())
+	require.Equal(t, date, cancel.Filter.Until)
+	require.True(t, cancel.Filter.Since.IsZero())
 	require.Equal(t, 720*time.Hour, parse("admin", "retention", "--keep", "30d").Admin.Retention.Keep)
 	require.Equal(t, 24*time.Hour, parse("run", "simulator", "rates", "--latency", "crm=1d").Service.Simulator.Rates.Latency["crm"])
 

@@ -45,7 +45,7 @@ Examples:
 var replayActions = map[string]bulk.Action{"missed": bulk.Replay, "resend": bulk.Resend, "redo": bulk.Redo}
 
 func (c *replayCmd) Run(e *env) error {
-	if c.Destination != "" {
+	if c.Filter.Destination != "" {
 		return cmderr.Usage(errors.New("--destination does not apply to a replay, whose destination is its first argument"))
 	}
 	s := bulk.Selection{Action: replayActions[c.Mode], Filter: c.filter()}

@@ -93,7 +93,7 @@ func (c *sagaResolveCmd) Run(e *env) error {
 		r.Destination = c.StepDestination
 		r.Direction = c.StepDirection
 		return c.decide(e, r)
-	case c.Compensate && (f.Step == inspect.StepHeld || c.ID == "" && c.Plan != ""):
+	case c.Compensate && (f.Step == inspect.StepHeld || f.ID == "" && c.Plan != ""):
 		return c.releaseHold(e, bulk.Selection{Action: bulk.Compensate, Filter: f})
 	case c.Keep || c.Compensate:
 		return c.decide(e, r)
@@ -125,7 +125,7 @@ func (c *sagaResolveCmd) action() inspect.Action {
 
 // checkDecision validates the flags of a decision about one saga.
 func (c *sagaResolveCmd) checkDecision(r resolve.Request) error {
-	single := c.ID != "" && c.filterFlags == filterFlags{} && c.Rate == 0
+	single := c.Filter.ID != "" && c.Filter == inspect.Filter{ID: c.Filter.ID} && c.Rate == 0
 	switch {
 	case !single && c.StepDestination != "":
 		return cmderr.Usage(errors.New("filters and --rate cannot be combined with a destination argument"))
@@ -140,7 +140,7 @@ func (c *sagaResolveCmd) checkDecision(r resolve.Request) error {
 	return r.Validate()
 }
 
-// decide previews r for the saga that c.ID identifies, and applies it after confirmation.
+// decide previews r for the saga that the ID argument identifies, and applies it after confirmation.
 func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
 	if err := c.checkDecision(r); err != nil {
 		return err
@@ -151,7 +151,7 @@ func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
 	}
 	defer s.Close()
 	cfg := inspectConfig(s.Env, s.Store)
-	id, err := inspect.ResolveSaga(e.ctx, cfg, c.ID, r.Destination, r.Direction)
+	id, err := inspect.ResolveSaga(e.ctx, cfg, c.Filter.ID, r.Destination, r.Direction)
 	if err != nil {
 		return withSagaChoices(err)
 	}

@@ -208,33 +208,15 @@ func (s Selection) describe(aggregates string) string {
 		Retry: "blocked steps", Replay: "events missed by " + s.Destination, Resend: "successful calls", Redo: "completed " + aggregates,
 		Cancel: aggregates, Compensate: aggregates + " on hold", Resolve: "blocked steps",
 	}[s.Action]
-	if s.EffectRemains {
-		desc += " with a remaining effect"
-	}
-	f := s.Normalize()
+	f := s.Filter
 	if s.Action == Replay { // its destination is the target, not a filter
 		f.Destination = ""
 	}
-	for _, part := range []struct{ text, value string }{
-		{" of ", f.ID}, {" in source ", f.Source}, {" with status ", f.Status.Title()},
-		{" in state ", inspect.FilterWords(f.State)}, {" with a step ", inspect.FilterWords(f.Step)}, {" at ", f.Destination},
-		{" in ", f.IDs.String()}, {" not in ", f.ExceptIDs.String()},
-		{" in direction ", f.Direction}, {" as ", string(s.Resolution.Action)},
-		{" with code ", string(f.Code)}, {" with error ", f.Error},
-		{" since ", formatTime(f.Since)}, {" until ", formatTime(f.Until)},
-		{" rejected since ", formatTime(f.RejectedSince)}, {" rejected before ", formatTime(f.RejectedUntil)},
-		{" for" + sagastore.CustomerLabel, f.Customer}, // last, because inspect.MaskSelection drops what follows
-	} {
-		if part.value != "" {
-			desc += part.text + part.value
-		}
+	if s.Resolution.Action == "" {
+		return desc + f.Describe()
 	}
-	return desc
-}
-
-func formatTime(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.UTC().Format(time.RFC3339)
+	// The customer must stay last, because inspect.MaskSelection drops what follows it.
+	customer := inspect.Filter{Customer: f.Customer}
+	f.Customer = ""
+	return desc + f.Describe() + " as " + string(s.Resolution.Action) + customer.Describe()
 }

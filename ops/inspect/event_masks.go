@@ -186,5 +186,5 @@ func (f Filter) matchCustomer(ctx context.Context, cfg StatusConfig) (customerMa
 
 // CustomerCondition returns the condition on the customer of the event with the given alias.
 func (p Predicate) CustomerCondition(event string) string {
-	return when(p.Customer != "", event+".customer = ANY (@customer) AND "+event+".id <> ALL (@hidden::text[]::uuid[])")
+	return when(p.Customer != "", event+".customer = ANY (@customer_forms) AND "+event+".id <> ALL (@hidden::text[]::uuid[])")
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,36 +16,64 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Filter selects sagas. Lists and bulk operations share it, so that a list previews an action. Empty
-// fields match all. The JSON names are the console's query parameters, which match the CLI's flags.
+// Filter selects sagas. Lists and bulk operations share it, so that a list previews an action. Empty fields match all.
+//
+// The tags make each field a flag of the CLI and a query parameter of the console and the API. To add a filter, add a
+// field, its line in Terms and its SQL condition, and list the parameter in console/openapi.yaml.
 type Filter struct {
 	// ID refers to an aggregate or a saga; see Resolve.
-	ID     string `json:"id,omitempty"`
-	Source string `json:"source,omitempty"`
-	// IDs selects the listed aggregates and sagas, and ExceptIDs all others.
-	IDs, ExceptIDs *IDList `json:"-"`
-	// Customer selects the aggregates that have an event of this customer.
-	Customer string `json:"customer,omitempty"`
-	// Status selects the aggregates that have this status. It is one of Statuses, in any case.
-	Status wording.Status `json:"status,omitempty"`
-	State  string         `json:"state,omitempty"` // one of FilterStates, in any case
-	// EffectRemains selects only sagas with a step whose effect remains; see saga.Step.EffectRemains.
-	EffectRemains bool `json:"effectRemains,omitempty"`
+	ID string `json:"id,omitempty" arg:"" optional:"" help:"Aggregate (SOURCE/ID or ID) or saga ID." nonempty:""`
+
+	Source string `json:"source,omitempty" help:"Select the sagas of this source." placeholder:"NAME" nonempty:""`
+
+	IDs       *IDList `json:"-" help:"Select the aggregates, sagas or idempotency keys listed in this file, one per line." name:"ids" placeholder:"FILE"`
+	ExceptIDs *IDList `json:"-" help:"Omit the aggregates, sagas or idempotency keys listed in this file, one per line." name:"except-ids" placeholder:"FILE"`
+
+	Customer string `json:"customer,omitempty" help:"Select the aggregates of this customer." placeholder:"ID" nonempty:""`
+
+	Status wording.Status `json:"status,omitempty" help:"Select the aggregates with this status: needs-action, waiting, in-progress, partly-undone, undone, change-rejected or completed." placeholder:"STATUS" nonempty:""`
+
+	State string `json:"state,omitempty" help:"Select sagas in this state: RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED or PARTIALLY_COMPENSATED. OPEN matches the first three, and FINISHED the rest." placeholder:"STATE" nonempty:""`
+
+	EffectRemains bool `json:"effectRemains,omitempty" help:"Select sagas in which an operator skipped an undo, or a call that was in doubt."`
+
 	// Destination, Direction, Step, Code and Error must match the same step.
-	Destination string `json:"destination,omitempty"`
-	Direction   string `json:"direction,omitempty"` // do or undo
-	Step        string `json:"step,omitempty"`      // one of FilterSteps, in any case
-	// Code is why a step is retrying, requires operator action or was rejected. It is one of FilterCodes.
-	Code saga.ReasonCode `json:"code,omitempty"`
-	// Error is what the latest attempt of such a step got: the API's own error ("balance_insufficient"), its HTTP
-	// status ("409") or both. A failure without a response has a name such as "timeout". See also NoError.
-	// With Code, it must be the whole error, so that the two select exactly one problem.
-	Error string `json:"error,omitempty"`
-	// Since (inclusive) and Until (exclusive) limit the time of the saga's event.
-	Since, Until time.Time `json:"-"`
-	// RejectedSince (inclusive) and RejectedUntil (exclusive) select the sagas that a destination's rejection
-	// failed in that period.
-	RejectedSince, RejectedUntil time.Time `json:"-"`
+	Destination string          `json:"destination,omitempty" help:"Select sagas with a step at this destination." placeholder:"NAME" nonempty:""`
+	Direction   string          `json:"direction,omitempty" help:"Select sagas with a step in this direction: do or undo." placeholder:"DIRECTION" nonempty:""`
+	Step        string          `json:"step,omitempty" help:"Select sagas with a step in this state: ACTIVE, PARKED, HELD (parked by a compensation hold) or REJECTED." placeholder:"STATE" nonempty:""`
+	Code        saga.ReasonCode `json:"code,omitempty" help:"Select sagas with a step that is retrying, parked or rejected for this reason, such as rejected or key_expired." placeholder:"CODE" nonempty:""`
+	// With Code, Error must be the whole error, so that the two select exactly one problem. See also NoError.
+	Error string `json:"error,omitempty" help:"Select sagas with such a step by the API's own error, its HTTP status, or both, such as '409 balance_insufficient'. A failure without a response has a name such as timeout. With --code, give the whole error." placeholder:"ERROR" nonempty:""`
+
+	Since         time.Time `json:"since,omitempty" help:"Select sagas whose event occurred at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	Until         time.Time `json:"until,omitempty" help:"Select sagas whose event occurred before this time." placeholder:"TIME" nonempty:""`
+	RejectedSince time.Time `json:"rejectedSince,omitempty" help:"Select sagas that a rejection failed at or after this time." placeholder:"TIME" nonempty:""`
+	RejectedUntil time.Time `json:"rejectedUntil,omitempty" help:"Select sagas that a rejection failed before this time." placeholder:"TIME" nonempty:""`
+}
+
+// Terms returns a term for each field of f, whether or not it is set, in the order in which Describe mentions them.
+func (f Filter) Terms() []Term {
+	f = f.Normalize()
+	return []Term{
+		{Name: "effectRemains", Value: f.EffectRemains, Phrase: "with a remaining effect", Label: "Only if an effect remains"},
+		{Name: "id", Value: f.ID, Phrase: "of", Label: "ID"},
+		{Name: "source", Value: f.Source, Phrase: "in source"},
+		{Name: "status", Value: string(f.Status), Phrase: "with status", Choices: texts(Statuses), words: statusWords},
+		{Name: "state", Value: f.State, Phrase: "in state", Choices: FilterStates, words: FilterWords},
+		{Name: "step", Value: f.Step, Phrase: "with a step", Choices: FilterSteps, words: FilterWords},
+		{Name: "destination", Value: f.Destination, Phrase: "at"},
+		{Name: "ids", Value: f.IDs.String(), Phrase: "in", Label: "Selected"},
+		{Name: "exceptIds", Value: f.ExceptIDs.String(), Phrase: "not in"},
+		{Name: "direction", Value: f.Direction, Phrase: "in direction", Choices: []string{saga.Do.String(), saga.Undo.String()}},
+		{Name: "code", Value: string(f.Code), Phrase: "with code", Label: "Reason", Choices: texts(FilterCodes)},
+		{Name: "error", Value: f.Error, Phrase: "with error"},
+		{Name: "since", Value: f.Since, Phrase: "since"},
+		{Name: "until", Value: f.Until, Phrase: "until"},
+		{Name: "rejectedSince", Value: f.RejectedSince, Phrase: "rejected since", Label: "Rejected since"},
+		{Name: "rejectedUntil", Value: f.RejectedUntil, Phrase: "rejected before", Label: "Rejected before"},
+		// The customer is last, because MaskSelection drops what follows it.
+		{Name: "customer", Value: f.Customer, Phrase: strings.TrimSpace(customerLabel)},
+	}
 }
 
 // Values of Filter.Step.
@@ -73,18 +100,10 @@ func (f Filter) Normalize() Filter {
 
 // Validate returns ErrInvalidFilter if no installation could apply the filter.
 func (f Filter) Validate() error {
-	f = f.Normalize()
-	switch {
-	case f.Status != "" && !slices.Contains(Statuses, f.Status):
-		return fmt.Errorf("%w: unknown status %q; use one of %s", ErrInvalidFilter, f.Status, Statuses)
-	case f.State != "" && !slices.Contains(FilterStates, f.State):
-		return fmt.Errorf("%w: unknown state %q; use one of %s", ErrInvalidFilter, f.State, strings.Join(FilterStates, ", "))
-	case f.Step != "" && !slices.Contains(FilterSteps, f.Step):
-		return fmt.Errorf("%w: unknown step state %q; use one of %s", ErrInvalidFilter, f.Step, strings.Join(FilterSteps, ", "))
-	case f.Code != "" && !slices.Contains(FilterCodes, f.Code):
-		return fmt.Errorf("%w: unknown code %q; use one of %s", ErrInvalidFilter, f.Code, FilterCodes)
-	case f.Direction != "" && f.Direction != saga.Do.String() && f.Direction != saga.Undo.String():
-		return fmt.Errorf("%w: direction must be do or undo", ErrInvalidFilter)
+	for _, t := range f.Terms() {
+		if err := t.validate(); err != nil {
+			return err
+		}
 	}
 	if err := checkTimeRange(f.RejectedSince, f.RejectedUntil); err != nil {
 		return err
@@ -180,14 +199,15 @@ func (f Filter) target(ctx context.Context, cfg StatusConfig, lookup Lookup) (Ta
 	return t, nil
 }
 
-// Args returns the arguments that the conditions refer to.
+// Args returns the arguments that the conditions refer to. They include the value of each term, by its name.
 func (p Predicate) Args() pgx.NamedArgs {
 	args := pgx.NamedArgs{
-		"type": p.Target.Key.Type, "id": p.Target.Key.ID, "saga": p.Target.Saga.String(), "source": p.Source,
-		"customer": p.customer.forms, "hidden": p.customer.hidden,
-		"destination": p.Destination, "direction": p.Direction, "code": string(p.Code), "error": p.Error,
+		"target_type": p.Target.Key.Type, "target_id": p.Target.Key.ID, "saga": p.Target.Saga.String(),
+		"customer_forms": p.customer.forms, "hidden": p.customer.hidden,
 		"redacts_since": p.words.redactsSinceArg(), "failed": p.failed,
-		"since": p.Since, "until": p.Until, "rejected_since": p.RejectedSince, "rejected_until": p.RejectedUntil,
+	}
+	for _, t := range p.Terms() {
+		args[t.Name] = t.Value
 	}
 	p.listed.addArgs(args, "listed")
 	p.excepted.addArgs(args, "excepted")
@@ -232,7 +252,7 @@ func (p Predicate) sourceCondition(alias string) string {
 // alias.
 func (p Predicate) aggregateConditions(alias string) string {
 	key := "(" + alias + ".aggregate_type, " + alias + ".aggregate_id)"
-	return when(p.Target.Key != sagastore.Key{}, key+" = (@type, @id)") + p.statusConditions(alias) +
+	return when(p.Target.Key != sagastore.Key{}, key+" = (@target_type, @target_id)") + p.statusConditions(alias) +
 		when(p.IDs != nil, p.listed.condition(alias, "listed")) + when(p.ExceptIDs != nil, "NOT "+p.excepted.condition(alias, "excepted")) +
 		when(p.Customer != "", key+" IN (SELECT aggregate_type, aggregate_id FROM ebb.events c WHERE true"+p.CustomerCondition("c")+")")
 }
@@ -259,8 +279,8 @@ func (f Filter) stateConditions() string {
 	return when(f.State != "", "o.state IN "+f.states()) +
 		when(f.requiresRemainingEffect(), "o.id = ANY (ARRAY(SELECT t.saga_id FROM "+remainingSteps+"))") +
 		when(f.State == saga.Compensated.String(), "NOT EXISTS (SELECT FROM "+remainingSteps+" AND t.saga_id = o.id)") +
-		when(!f.RejectedSince.IsZero(), "o.cause <> '' AND o.failing_since >= @rejected_since") +
-		when(!f.RejectedUntil.IsZero(), "o.cause <> '' AND o.failing_since < @rejected_until")
+		when(!f.RejectedSince.IsZero(), "o.cause <> '' AND o.failing_since >= @rejectedSince") +
+		when(!f.RejectedUntil.IsZero(), "o.cause <> '' AND o.failing_since < @rejectedUntil")
 }
 
 // stepConditions returns the conditions on the destination and direction of a step t.

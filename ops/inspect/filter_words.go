@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -26,3 +27,5 @@ var filterWords = map[string]string{
 // FilterWords returns a value of Filter.State or Filter.Step in plain words, such as "being undone". It
 // returns an unknown value unchanged.
 func FilterWords(value string) string { return cmp.Or(filterWords[strings.ToUpper(value)], value) }
+
+func statusWords(value string) string { return wording.Status(value).Title() }
