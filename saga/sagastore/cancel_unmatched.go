@@ -74,7 +74,7 @@ func (u *unitOfWork) queueMatchedCancels(b *pgx.Batch) {
 			continue
 		}
 		for _, s := range l.agg.Sagas {
-			was, known := l.sagas[s.ID]
+			was, known := l.snapshot(s.ID)
 			switch {
 			case s.Kind != saga.Create:
 			case !known:

@@ -272,7 +272,8 @@ func (u *unitOfWork) checkpoint(id saga.ID) {
 // operator's action, by moving a step to another destination version, or by abandoning it in doubt.
 func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	if u.byOperator {
-		return !sameSagaColumns(&was.head, s) || !slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
+		return !mutableSagaColumns.equal(was.head, s) ||
+			!slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
 	}
 	for i := range was.steps {
 		t := s.Steps[i]

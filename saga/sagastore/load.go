@@ -79,10 +79,6 @@ const (
 	settingSQL  = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations),
 	ARRAY(SELECT destination FROM ebb.backpressure WHERE until > statement_timestamp())`
 
-	sagaColumns = `s.aggregate_type, s.aggregate_id, s.id, s.event_type, s.kind, s.aggregate_version, s.state, s.revision,
-	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.pending_decision, s.pending_cancel_version,
-	s.lost_from, s.lost_until, s.timed_out, s.failed_with_create`
-
 	// activeCondition matches the index sagas_active.
 	activeCondition = `(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened
 	OR (kind = 'create' AND state = 'COMPENSATED'))`
@@ -97,7 +93,7 @@ JOIN ebb.cancel_markers d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
 
 var (
 	// loadedColumns is what load.collect reads.
-	loadedColumns = sagaColumns + `, ` + listColumns(stepColumns, "t.%s") + `, t.plan_position`
+	loadedColumns = `s.aggregate_type, s.aggregate_id, ` + sagaColumns.sql("s.%s") + `, ` + stepColumns.sql("t.%s") + `, t.plan_position`
 
 	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
 	fullLoadSQL = `SELECT ` + loadedColumns + `
@@ -295,17 +291,18 @@ func (l *load) collect(rows pgx.Rows) error {
 		}
 		in := &l.current
 		*in = record{values: rows.RawValues()}
-		id := saga.ID(in.values[sagaIDColumn])
+		id := saga.ID(in.values[keyColumns]) // the first of sagaColumns
 		row, known := l.sagas[id]
 		if !known {
-			row.key, row.saga = readSaga(in)
+			row.key = Key{Type: in.text(), ID: in.text()}
+			row.saga = sagaColumns.read(in)
 			l.sagas[id] = row
 			if seen := l.few[row.key]; seen != nil {
 				seen[id] = true
 			}
 		}
-		in.at = firstStepColumn
-		row.step = readStep(in)
+		in.at = keyColumns + len(sagaColumns)
+		row.step = stepColumns.read(in)
 		row.position = in.int16()
 		if in.err != nil {
 			return fmt.Errorf("saga %s: %w", id, in.err)
@@ -315,22 +312,8 @@ func (l *load) collect(rows pgx.Rows) error {
 	return rows.Err()
 }
 
-// Column indexes of the saga ID and the first step column; see sagaColumns.
-const (
-	sagaIDColumn    = 2
-	firstStepColumn = 19
-)
-
-func readSaga(r *record) (Key, *saga.Saga) {
-	k := Key{Type: r.text(), ID: r.text()}
-	return k, &saga.Saga{
-		ID: r.uuid(), EventType: r.text(), Kind: parseEnum(r, saga.ParseEventKind), Version: r.int64(),
-		State: parseEnum(r, saga.ParseState), Revision: r.int64(),
-		Attention: r.text(), Reason: r.text(), CancelVersion: r.int64(), FailingSince: r.time(), Cause: r.text(),
-		PendingDecision: r.text(), PendingCancelVersion: r.int64(), LostFrom: r.time(), LostUntil: r.time(), TimedOut: r.bool(),
-		FailedWithCreate: r.bool(),
-	}
-}
+// keyColumns is the number of columns that precede sagaColumns in loadedColumns.
+const keyColumns = 2
 
 // assemble builds the environment and the aggregates from the results of the load statements.
 func (u *unitOfWork) assemble(l *load) {
@@ -387,8 +370,9 @@ func (u *unitOfWork) attach(rows []loadedRow) {
 }
 
 func snapshotOf(s *saga.Saga) sagaSnapshot {
-	img := sagaSnapshot{head: *s, steps: make([]saga.Step, len(s.Steps)), reopened: s.Reopened()}
-	img.head.Steps = nil
+	head := *s
+	head.Steps = nil
+	img := sagaSnapshot{head: &head, steps: make([]saga.Step, len(s.Steps)), reopened: s.Reopened()}
 	for i, t := range s.Steps {
 		img.steps[i] = *t
 	}

@@ -31,8 +31,7 @@ type table struct {
 // Composite type names. A release that changes the columns must create a new type, because the
 // previous release still uses the old one.
 const (
-	newSaga         = "new_saga"
-	sagaChange      = "saga_change"
+	sagaRow         = "saga_row"
 	stepRow         = "step_row"
 	newEvent        = "new_event"
 	newRequest      = "new_request"
@@ -201,7 +200,7 @@ func sanitize(s string) string {
 const typesSQL = `SELECT typname, oid, typarray FROM pg_type WHERE typnamespace = 'ebb'::regnamespace
 	AND typtype = 'c' AND typname = ANY ($1::text[])`
 
-var types = []string{newSaga, sagaChange, stepRow, newEvent, newRequest, newCall, newOffset, newDeadLetter, newCancelMarker}
+var types = []string{sagaRow, stepRow, newEvent, newRequest, newCall, newOffset, newDeadLetter, newCancelMarker}
 
 // registerTypes registers the codecs that let conn accept a table as an argument.
 func registerTypes(ctx context.Context, conn *pgx.Conn) error {

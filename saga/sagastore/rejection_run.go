@@ -120,8 +120,9 @@ func (u *unitOfWork) unwrittenResults(failing *saga.Step) unwrittenResults {
 				continue
 			}
 			_, succeeded := u.settled[responseKey{s.ID, t.Dest, t.Since}]
+			was, _ := l.snapshot(s.ID)
 			switch {
-			case t == failing, s.Cause == t.Dest && l.sagas[s.ID].head.Cause == "":
+			case t == failing, s.Cause == t.Dest && was.head.Cause == "":
 				out.failed = append(out.failed, s.ID)
 			case succeeded:
 				out.succeeded = max(out.succeeded, t.FirstSent)

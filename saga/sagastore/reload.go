@@ -18,8 +18,8 @@ func (u *unitOfWork) checkLoad() error {
 	for k, from := range u.loadedFrom {
 		l := u.aggs[k]
 		for _, s := range l.agg.Sagas {
-			was := l.sagas[s.ID].head
-			if s.Kind == saga.Create && s.Version < from && (s.Cause != "" && was.Cause == "" || s.TimedOut && !was.TimedOut) {
+			was, _ := l.snapshot(s.ID)
+			if s.Kind == saga.Create && s.Version < from && (s.Cause != "" && was.head.Cause == "" || s.TimedOut && !was.head.TimedOut) {
 				missing = append(missing, loadScope{key: k, from: s.Version})
 			}
 		}

@@ -53,44 +53,17 @@ type Position struct {
 	Offset    int64
 }
 
-func (r *rows) newSaga(k Key, s *saga.Saga) {
-	p := r.positions[s.ID]
-	w := r.sagaInsert.row(newSaga)
-	w.uuid(s.ID)
-	w.text(s.EventType)
-	w.name(s.Kind.String())
+// addSagaRow adds a row for s, whose event is at p. Its values are those of sagaRowColumns.
+func addSagaRow(to *table, k Key, p Position, s *saga.Saga) {
+	w := to.row(sagaRow)
 	w.name(k.Type)
 	w.name(k.ID)
-	w.int64(s.Version)
-	sagaValues(w, s)
 	w.int64(k.hash())
 	w.name(p.Topic)
 	w.int32(p.Partition)
 	w.int64(p.Offset)
-}
-
-func (r *rows) changedSaga(s *saga.Saga) {
-	w := r.sagaUpdate.row(sagaChange)
-	w.uuid(s.ID)
-	sagaValues(w, s)
-}
-
-// sagaValues writes a saga's mutable columns.
-func sagaValues(w *table, s *saga.Saga) {
-	w.name(s.State.String())
-	w.int64(s.Revision)
-	w.text(s.Attention)
-	w.text(s.Reason)
-	w.int64(s.CancelVersion)
 	w.bool(s.Reopened())
-	w.time(s.FailingSince)
-	w.text(s.Cause)
-	w.text(s.PendingDecision)
-	w.int64(s.PendingCancelVersion)
-	w.time(s.LostFrom)
-	w.time(s.LostUntil)
-	w.bool(s.TimedOut)
-	w.bool(s.FailedWithCreate)
+	sagaColumns.write(w, s)
 }
 
 // addStepRow adds a row for the step of s with the given index. Its values are those of stepRowColumns.
@@ -105,7 +78,7 @@ func addStepRow(to *table, k Key, s *saga.Saga, index int) {
 	w.name(k.Type)
 	w.name(k.ID)
 	w.int64(s.Version)
-	writeStep(w, t)
+	stepColumns.write(w, t)
 }
 
 // publish adds the outbox rows.
@@ -123,22 +96,6 @@ func (r *rows) publish(events []outbox.Event) error {
 }
 
 const (
-	insertSagas = `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, attention,
-	reason, cancel_version, reopened, failing_since, cause, pending_decision, pending_cancel_version, lost_from, lost_until,
-	timed_out, failed_with_create, lock_key, topic, partition, record_offset)
-SELECT * FROM unnest($1::ebb.new_saga[])`
-
-	// A saga without a topic was started by a backfill, long after its event, so it has no latency.
-	updateSagas = `UPDATE ebb.sagas s SET state = u.state, revision = u.revision, attention = u.attention, reason = u.reason,
-	cancel_version = u.cancel_version, reopened = u.reopened, failing_since = u.failing_since,
-	cause = u.cause, pending_decision = u.pending_decision, pending_cancel_version = u.pending_cancel_version,
-	lost_from = u.lost_from, lost_until = u.lost_until, timed_out = u.timed_out, failed_with_create = u.failed_with_create,
-	updated_at = clock_timestamp(),
-	outcome_at = CASE WHEN s.outcome_at IS NULL AND s.state <> u.state AND s.topic <> '' AND NOT $2::boolean
-		AND (u.state = 'COMPLETED' OR u.state = 'COMPENSATED' AND u.cause <> '') THEN clock_timestamp() ELSE s.outcome_at END
-FROM unnest($1::ebb.saga_change[]) AS u
-WHERE s.id = u.id`
-
 	insertEvents = `INSERT INTO ebb.events (published_id, is_create, amount, currency, customer, search,
 	id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, payload, body, encrypted,
 	traceparent, created_at, occurred_at, digest, reused_id, unversioned, topic_id, partition, unique_hash)
@@ -174,12 +131,24 @@ ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
 )
 
 var (
+	// sagaRowColumns lists the attributes of ebb.saga_row. An update uses only the ID, reopened and mutableSagaColumns.
+	sagaRowColumns = `aggregate_type, aggregate_id, lock_key, topic, partition, record_offset, reopened, ` + sagaColumns.sql("%s")
+
+	insertSagas = `INSERT INTO ebb.sagas (` + sagaRowColumns + `) SELECT * FROM unnest($1::ebb.saga_row[])`
+
+	// A saga without a topic was started by a backfill, long after its event, so it has no latency.
+	updateSagas = `UPDATE ebb.sagas s SET ` + mutableSagaColumns.sql("%s = u.%s") + `, reopened = u.reopened, updated_at = clock_timestamp(),
+	outcome_at = CASE WHEN s.outcome_at IS NULL AND s.state <> u.state AND s.topic <> '' AND NOT $2::boolean
+		AND (u.state = 'COMPLETED' OR u.state = 'COMPENSATED' AND u.cause <> '') THEN clock_timestamp() ELSE s.outcome_at END
+FROM unnest($1::ebb.saga_row[]) AS u
+WHERE s.id = u.id`
+
 	// stepRowColumns lists the attributes of ebb.step_row. An update leaves those that precede stepColumns unchanged.
-	stepRowColumns = `saga_id, plan_position, queue_type, queue_id, queue_version, ` + listColumns(stepColumns, "%s")
+	stepRowColumns = `saga_id, plan_position, queue_type, queue_id, queue_version, ` + stepColumns.sql("%s")
 
 	insertSteps = `INSERT INTO ebb.steps (` + stepRowColumns + `) SELECT * FROM unnest($1::ebb.step_row[])`
 
-	updateSteps = `UPDATE ebb.steps t SET ` + listColumns(mutableStepColumns, "%s = u.%s") + `, updated_at = clock_timestamp(),
+	updateSteps = `UPDATE ebb.steps t SET ` + mutableStepColumns.sql("%s = u.%s") + `, updated_at = clock_timestamp(),
 	sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
 FROM unnest($1::ebb.step_row[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`

@@ -1,18 +1,13 @@
 package sagastore
 
-import (
-	"fmt"
-	"strings"
-
-	"github.com/ebbline/ebb/saga"
-)
+import "github.com/ebbline/ebb/saga"
 
 // stepColumns maps the fields of a saga.Step to the columns of ebb.steps. The statements that load, insert and update
 // steps are built from it, and so are their rows.
 //
 // To store a new field, add a line here, a column to ebb.steps, and an attribute at the same position of the type
 // ebb.step_row.
-var stepColumns = []stepColumn{
+var stepColumns = columnList[saga.Step]{
 	column("destination", asName, func(t *saga.Step) *string { return &t.Dest }),
 	column("direction", asEnum(saga.ParseDirection), func(t *saga.Step) *saga.Direction { return &t.Dir }),
 	column("state", asEnum(saga.ParseStepState), func(t *saga.Step) *saga.StepState { return &t.State }),
@@ -52,73 +47,3 @@ var stepColumns = []stepColumn{
 
 // mutableStepColumns omits the destination and direction, which are part of the primary key.
 var mutableStepColumns = stepColumns[2:]
-
-// stepColumn is a column of ebb.steps that holds a field of a saga.Step.
-type stepColumn struct {
-	name  string
-	write func(*table, *saga.Step)
-	read  func(*record, *saga.Step)
-}
-
-// column returns the column that stores the given field.
-func column[T any](name string, as codec[T], field func(*saga.Step) *T) stepColumn {
-	return stepColumn{
-		name:  name,
-		write: func(w *table, t *saga.Step) { as.write(w, *field(t)) },
-		read:  func(r *record, t *saga.Step) { *field(t) = as.read(r) },
-	}
-}
-
-// codec converts values of type T to and from PostgreSQL's binary format.
-type codec[T any] struct {
-	write func(*table, T)
-	read  func(*record) T
-}
-
-var (
-	asBool   = codec[bool]{(*table).bool, (*record).bool}
-	asInt    = codec[int]{func(w *table, n int) { w.int32(int32(n)) }, (*record).int32}
-	asBigint = codec[int64]{(*table).int64, (*record).int64}
-	asTime   = codec[saga.Instant]{(*table).time, (*record).time}
-	// asText sanitizes a string. asName is for one that needs no sanitizing.
-	asText = codec[string]{(*table).text, (*record).text}
-	asName = codec[string]{(*table).name, (*record).text}
-	asCode = codec[saga.ReasonCode]{
-		write: func(w *table, code saga.ReasonCode) { w.name(string(code)) },
-		read:  func(r *record) saga.ReasonCode { return saga.ReasonCode(r.text()) },
-	}
-)
-
-// asEnum stores a value by its name.
-func asEnum[T fmt.Stringer](parse func(string) (T, error)) codec[T] {
-	return codec[T]{
-		write: func(w *table, v T) { w.name(v.String()) },
-		read:  func(r *record) T { return parseEnum(r, parse) },
-	}
-}
-
-// writeStep writes the values of stepColumns.
-func writeStep(w *table, t *saga.Step) {
-	for _, c := range stepColumns {
-		c.write(w, t)
-	}
-}
-
-// readStep reads the values of stepColumns. The step has no Rules.
-func readStep(r *record) *saga.Step {
-	t := &saga.Step{}
-	for _, c := range stepColumns {
-		c.read(r, t)
-	}
-	return t
-}
-
-// listColumns returns a list for an SQL statement, in which each column's name replaces the %s in pattern. For
-// example, the pattern "t.%s" yields "t.destination, t.direction, …".
-func listColumns(columns []stepColumn, pattern string) string {
-	items := make([]string, len(columns))
-	for i, c := range columns {
-		items[i] = strings.ReplaceAll(pattern, "%s", c.name)
-	}
-	return strings.Join(items, ", ")
-}

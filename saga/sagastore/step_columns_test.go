@@ -24,13 +24,13 @@ func TestStepColumns_StoreEveryField(t *testing.T) {
 	for i := range want {
 		addStepRow(&packed, Key{}, &saga.Saga{Steps: want}, i)
 	}
-	rows, err := conn.Query(t.Context(), "SELECT "+listColumns(stepColumns, "%s")+" FROM unnest($1::ebb.step_row[])", &packed)
+	rows, err := conn.Query(t.Context(), "SELECT "+stepColumns.sql("%s")+" FROM unnest($1::ebb.step_row[])", &packed)
 	require.NoError(t, err)
 	defer rows.Close()
 	var got []*saga.Step
 	for rows.Next() {
 		in := record{values: rows.RawValues()}
-		got = append(got, readStep(&in))
+		got = append(got, stepColumns.read(&in))
 		require.NoError(t, in.err)
 	}
 	require.NoError(t, rows.Err())
@@ -42,23 +42,32 @@ func stepsWithOneField(t *testing.T) []*saga.Step {
 	var steps []*saga.Step
 	for _, index := range leafFields(reflect.TypeFor[saga.Step]()) {
 		step := &saga.Step{Dir: saga.Do, State: saga.Expected}
-		switch field := reflect.ValueOf(step).Elem().FieldByIndex(index); {
-		case field.Type() == reflect.TypeFor[*saga.Rules](): // stored with the destination's version
+		field := reflect.ValueOf(step).Elem().FieldByIndex(index)
+		if field.Type() == reflect.TypeFor[*saga.Rules]() { // stored with the destination's version
 			continue
-		case field.Kind() == reflect.Bool:
-			field.SetBool(true)
-		case field.Kind() == reflect.String:
-			field.SetString("x")
-		case field.CanInt():
-			field.SetInt(1)
-		case field.CanUint():
-			field.SetUint(field.Uint() + 1)
-		default:
-			t.Fatalf("cannot set a field of type %s", field.Type())
 		}
+		changeField(t, field)
 		steps = append(steps, step)
 	}
 	return steps
+}
+
+// changeField gives a field another valid value.
+func changeField(t *testing.T, field reflect.Value) {
+	switch {
+	case field.Kind() == reflect.Bool:
+		field.SetBool(true)
+	case field.Kind() == reflect.String:
+		field.SetString("x")
+	case field.Kind() == reflect.Array:
+		changeField(t, field.Index(0))
+	case field.CanInt():
+		field.SetInt(1)
+	case field.CanUint():
+		field.SetUint(field.Uint() + 1)
+	default:
+		t.Fatalf("cannot set a field of type %s", field.Type())
+	}
 }
 
 // leafFields returns the index paths of a struct's fields, with nested structs replaced by their own fields.

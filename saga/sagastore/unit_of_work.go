@@ -81,8 +81,20 @@ type loaded struct {
 	err error
 }
 
+// snapshot returns a saga as it was loaded. For a saga that is new, it returns one whose fields are all zero.
+func (l *loaded) snapshot(id saga.ID) (was sagaSnapshot, known bool) {
+	was, known = l.sagas[id]
+	if !known {
+		was.head = &zeroSaga
+	}
+	return was, known
+}
+
+// zeroSaga must not be modified.
+var zeroSaga saga.Saga
+
 type sagaSnapshot struct {
-	head     saga.Saga
+	head     *saga.Saga // without its steps
 	steps    []saga.Step
 	reopened bool
 }
@@ -362,7 +374,7 @@ func (u *unitOfWork) collect(ctx context.Context) error {
 // diff adds every saga and step that is new or changed.
 func (u *unitOfWork) diff(k Key, l *loaded) {
 	for _, s := range l.agg.Sagas {
-		was, known := l.sagas[s.ID]
+		was, known := l.snapshot(s.ID)
 		if u.needsCheckpoint(was, s) {
 			u.checkpoint(s.ID)
 		}
@@ -371,9 +383,9 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		}
 		switch {
 		case !known:
-			u.rows.newSaga(k, s)
-		case !sameSagaColumns(&was.head, s) || was.reopened != s.Reopened():
-			u.rows.changedSaga(s)
+			addSagaRow(&u.rows.sagaInsert, k, u.rows.positions[s.ID], s)
+		case !mutableSagaColumns.equal(was.head, s) || was.reopened != s.Reopened():
+			addSagaRow(&u.rows.sagaUpdate, Key{}, Position{}, s) // an update changes neither
 		}
 		for i, t := range s.Steps {
 			switch {
@@ -389,12 +401,4 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 			}
 		}
 	}
-}
-
-// sameSagaColumns reports whether x and y have equal mutable saga columns.
-func sameSagaColumns(x, y *saga.Saga) bool {
-	return x.State == y.State && x.Revision == y.Revision && x.Attention == y.Attention && x.Reason == y.Reason &&
-		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause && x.TimedOut == y.TimedOut &&
-		x.PendingDecision == y.PendingDecision && x.PendingCancelVersion == y.PendingCancelVersion &&
-		x.LostFrom == y.LostFrom && x.LostUntil == y.LostUntil && x.FailedWithCreate == y.FailedWithCreate
 }
