@@ -60,57 +60,64 @@ type Defect struct {
 	OmitsColumns bool
 }
 
-// publicationSQL returns one row. Row filters (prqual) and column lists (prattrs) do not exist before
+// publicationSQL returns one publicationRow. Row filters (prqual) and column lists (prattrs) do not exist before
 // PostgreSQL 15. It does not use pg_partition_tree, which would lock every partition.
-var publicationSQL = `SELECT coalesce(p.oid, 0), coalesce(p.xmin::text::bigint, 0), coalesce(p.pubowner, 0),
-	coalesce(r.oid, (SELECT c.oid FROM pg_publication_tables WHERE pubname = p.pubname AND schemaname || '.' || tablename = $2), 0),
-	ARRAY(SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid), c.oid IS NOT NULL,
-	coalesce(pg_has_role(p.pubowner, 'USAGE'), false),
-	coalesce(p.pubinsert AND p.pubviaroot AND NOT (p.pubupdate OR p.pubdelete OR p.pubtruncate), false),
-	coalesce(p.pubinsert AND (p.pubviaroot OR c.relkind <> 'p'), true),
-	to_jsonb(r) ->> 'prqual' IS NOT NULL, to_jsonb(r) ->> 'prattrs' IS NOT NULL,
+var publicationSQL = `SELECT coalesce(p.oid, 0) AS oid, coalesce(p.xmin::text::bigint, 0) AS xmin, coalesce(p.pubowner, 0) AS owner,
+	coalesce(r.oid, (SELECT c.oid FROM pg_publication_tables WHERE pubname = p.pubname AND schemaname || '.' || tablename = $2), 0)
+		AS membership,
+	ARRAY(SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid) AS members, c.oid IS NOT NULL AS table_exists,
+	coalesce(pg_has_role(p.pubowner, 'USAGE'), false) AS owned,
+	coalesce(p.pubinsert AND p.pubviaroot AND NOT (p.pubupdate OR p.pubdelete OR p.pubtruncate), false) AS inserts_only,
+	coalesce(p.pubinsert AND (p.pubviaroot OR c.relkind <> 'p'), true) AS publishes_inserts,
+	to_jsonb(r) ->> 'prqual' IS NOT NULL AS has_row_filter, to_jsonb(r) ->> 'prattrs' IS NOT NULL AS has_column_list,
 	ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attname = ANY ($3)
-		AND NOT (to_jsonb(r) -> 'prattrs' = 'null' OR to_jsonb(r) -> 'prattrs' @> to_jsonb(attnum)) ORDER BY attnum),
+		AND NOT (to_jsonb(r) -> 'prattrs' = 'null' OR to_jsonb(r) -> 'prattrs' @> to_jsonb(attnum)) ORDER BY attnum) AS omitted_columns,
 	ARRAY(WITH RECURSIVE tree (oid) AS (
 			SELECT c.oid WHERE c.relkind = 'p' UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = tree.oid
 		) SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM tree JOIN pg_class USING (oid)
-		WHERE relkind = 'r' AND relpersistence <> 'p' ORDER BY 1)
+		WHERE relkind = 'r' AND relpersistence <> 'p' ORDER BY 1) AS unlogged_partitions
 FROM (SELECT) one LEFT JOIN pg_publication p ON p.pubname = $1 LEFT JOIN pg_class c ON c.oid = ` + pgsession.TableOID("$2::text") + `
 LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid`
 
-func readPublication(ctx context.Context, db pgsession.Database, s Stream) (p Publication, err error) {
-	var inserts, filtered, listed bool
-	var omitted, unlogged []string
-	err = db.QueryRow(ctx, publicationSQL, s.Publication, s.Table, s.columns()).Scan(&p.OID, &p.Xmin, &p.Owner, &p.Membership,
-		&p.Members, &p.TableExists, &p.Owned, &p.InsertsOnly, &inserts, &filtered, &listed, &omitted, &unlogged)
+// publicationRow is a row of publicationSQL. The other fields of the Publication are derived from it.
+type publicationRow struct {
+	Publication
+	PublishesInserts, HasRowFilter, HasColumnList bool
+	OmittedColumns, UnloggedPartitions            []string
+}
+
+func readPublication(ctx context.Context, db pgsession.Database, s Stream) (Publication, error) {
+	rows, _ := db.Query(ctx, publicationSQL, s.Publication, s.Table, s.columns()) // CollectExactlyOneRow returns the error
+	row, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByNameLax[publicationRow])
 	if err != nil {
-		return p, fmt.Errorf("read publication %s: %w", s.Publication, err)
+		return Publication{}, fmt.Errorf("read publication %s: %w", s.Publication, err)
 	}
-	p.Restricted = filtered || listed
-	p.Defect = describeDefect(s, inserts, filtered, omitted, unlogged)
+	p := row.Publication
+	p.Restricted = row.HasRowFilter || row.HasColumnList
+	p.Defect = describeDefect(s, row)
 	return p, nil
 }
 
-func describeDefect(s Stream, inserts, filtered bool, omitted, unlogged []string) (d Defect) {
+func describeDefect(s Stream, row publicationRow) (d Defect) {
 	var reasons, sql []string
 	alter := "ALTER PUBLICATION " + pgx.Identifier{s.Publication}.Sanitize()
-	if !inserts {
+	if !row.PublishesInserts {
 		reasons = append(reasons, "does not publish the table's inserts")
 		sql = append(sql, alter+" SET "+publicationOptions)
 	}
-	if filtered {
+	if row.HasRowFilter {
 		reasons = append(reasons, "has a row filter")
 	}
-	d.OmitsColumns = len(omitted) > 0
+	d.OmitsColumns = len(row.OmittedColumns) > 0
 	if d.OmitsColumns {
-		reasons = append(reasons, "omits column "+strings.Join(omitted, ", "))
+		reasons = append(reasons, "omits column "+strings.Join(row.OmittedColumns, ", "))
 	}
-	if filtered || d.OmitsColumns {
+	if row.HasRowFilter || d.OmitsColumns {
 		// SET TABLE would remove the publication's other tables.
 		table := pgsession.QuoteTable(s.Table)
 		sql = append(sql, alter+" DROP TABLE "+table, alter+" ADD TABLE "+table)
 	}
-	for _, partition := range unlogged {
+	for _, partition := range row.UnloggedPartitions {
 		reasons = append(reasons, "cannot publish the unlogged partition "+partition)
 		sql = append(sql, "ALTER TABLE "+partition+" SET LOGGED")
 	}

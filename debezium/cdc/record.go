@@ -64,25 +64,37 @@ func (r Record) advance(now Observation) Record {
 	return r
 }
 
+// recordRow is a row of ebb.streams.
+type recordRow struct {
+	Server
+	PublicationVersion
+	Slot, TableName, RowKey  string
+	Revision                 int
+	Confirmed, Mark          uint64
+	MarkedAt                 time.Time
+	StreamedUntil, StartedAt pgtype.Timestamptz
+	Starting                 bool
+}
+
 // ReadRecord reads the record of a source's stream, or of Ebb's own if source is "", from Ebb's
 // database.
-func ReadRecord(ctx context.Context, ebb pgsession.Database, source string) (r Record, err error) {
-	var streamedUntil, startedAt pgtype.Timestamptz
-	p := &r.Publication
-	err = ebb.QueryRow(ctx, `SELECT revision, slot, system_id, timeline, database, publication, publication_xmin, publication_owner,
-			membership, confirmed, mark, marked_at, streamed_until, table_name, row_key, started_at, starting
-		FROM ebb.streams WHERE source = $1`, source).
-		Scan(&r.revision, &r.Slot, &r.Server.SystemID, &r.Server.Timeline, &r.Server.Database, &p.OID, &p.Xmin, &p.Owner,
-			&p.Membership, &r.Confirmed, &r.mark, &r.markedAt, &streamedUntil, &r.table, &r.rowKey, &startedAt, &r.starting)
+func ReadRecord(ctx context.Context, ebb pgsession.Database, source string) (Record, error) {
+	// CollectOneRow returns the error
+	rows, _ := ebb.Query(ctx, `SELECT revision, slot, system_id, timeline, database, publication AS oid, publication_xmin AS xmin,
+			publication_owner AS owner, membership, confirmed, mark, marked_at, streamed_until, table_name, row_key, started_at, starting
+		FROM ebb.streams WHERE source = $1`, source)
+	r, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[recordRow])
 	if errors.Is(err, pgx.ErrNoRows) {
 		return Record{}, nil
 	}
 	if err != nil {
 		return Record{}, fmt.Errorf("read ebb.streams: %w", err)
 	}
-	r.StreamedUntil = streamedUntil.Time
-	r.startedAt = startedAt.Time
-	return r, nil
+	return Record{
+		Slot: r.Slot, Server: r.Server, Publication: r.PublicationVersion, Confirmed: r.Confirmed, StreamedUntil: r.StreamedUntil.Time,
+		mark: r.Mark, markedAt: r.MarkedAt, revision: r.Revision,
+		table: r.TableName, rowKey: r.RowKey, startedAt: r.StartedAt.Time, starting: r.Starting,
+	}, nil
 }
 
 // lockRecord serializes the changes to a stream's record and the gaps that were derived from it, until

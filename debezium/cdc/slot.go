@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
@@ -62,25 +64,26 @@ func (s Slot) invalidation() string {
 	return "wal_status " + s.Status
 }
 
-// slotSQL returns one row. to_jsonb yields null for the columns that this version of PostgreSQL lacks.
-const slotSQL = `SELECT slot_name IS NOT NULL, coalesce(plugin, ''), coalesce(database, ''), coalesce(database = current_database(), false),
-	coalesce(wal_status, ''), coalesce(to_jsonb(s) ->> 'invalidation_reason', ''), coalesce(active_pid, 0),
-	coalesce(to_jsonb(s) ->> 'failover' = 'true', false), coalesce(to_jsonb(s) ->> 'synced' = 'true', false),
-	coalesce(confirmed_flush_lsn - '0/0', 0)::bigint, (pg_current_wal_lsn() - '0/0')::bigint,
-	greatest(pg_current_wal_lsn() - restart_lsn, 0)::bigint, safe_wal_size,
-	coalesce((SELECT extract(epoch FROM max(clock_timestamp() - xact_start)) FROM pg_stat_activity WHERE backend_xid IS NOT NULL), 0)::bigint
-FROM (SELECT) one LEFT JOIN pg_replication_slots s ON slot_name = $1`
+// slotSQL returns one row, whose columns are named after the fields of Slot. to_jsonb yields null for the columns that
+// this version of PostgreSQL lacks.
+const slotSQL = `SELECT $1::text AS name, slot_name IS NOT NULL AS exists, coalesce(plugin, '') AS plugin,
+	coalesce(database, '') AS database, coalesce(database = current_database(), false) AS same_database,
+	coalesce(wal_status, '') AS status, coalesce(to_jsonb(s) ->> 'invalidation_reason', '') AS reason,
+	coalesce(active_pid, 0) AS active_pid,
+	coalesce(to_jsonb(s) ->> 'failover' = 'true', false) AS failover, coalesce(to_jsonb(s) ->> 'synced' = 'true', false) AS synced,
+	coalesce(confirmed_flush_lsn - '0/0', 0)::bigint AS confirmed, (pg_current_wal_lsn() - '0/0')::bigint AS current,
+	greatest(pg_current_wal_lsn() - restart_lsn, 0)::bigint AS retained, safe_wal_size AS safe_bytes,
+	(SELECT coalesce(max(clock_timestamp() - xact_start), '0')::interval(0) FROM pg_stat_activity WHERE backend_xid IS NOT NULL)
+		AS oldest_transaction
+FROM (SELECT) one LEFT JOIN pg_replication_slots s ON slot_name = $1::text`
 
 // ReadSlot reads only the state of a slot. A missing slot is not an error.
 func ReadSlot(ctx context.Context, db pgsession.Database, name string) (Slot, error) {
-	s := Slot{Name: name}
-	var oldest int64
-	err := db.QueryRow(ctx, slotSQL, name).Scan(&s.Exists, &s.Plugin, &s.Database, &s.SameDatabase, &s.Status, &s.Reason, &s.ActivePID,
-		&s.Failover, &s.Synced, &s.Confirmed, &s.Current, &s.Retained, &s.SafeBytes, &oldest)
+	rows, _ := db.Query(ctx, slotSQL, name) // CollectExactlyOneRow returns the error
+	s, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[Slot])
 	if err != nil {
-		return s, fmt.Errorf("read replication slot %s: %w", name, err)
+		return Slot{Name: name}, fmt.Errorf("read replication slot %s: %w", name, err)
 	}
-	s.OldestTransaction = time.Duration(oldest) * time.Second
 	return s, nil
 }
 

@@ -92,8 +92,8 @@ var (
 	ErrState = errors.New("not allowed in this state")
 )
 
-const operationsSQL = `SELECT o.id, o.action, o.selection, o.state, o.note, o.who, o.reason, o.created_at, o.finished_at,
-	i.items, i.pending, i.released, i.succeeded, i.failed, i.skipped, o.gave_up
+const operationsSQL = `SELECT o.id, o.action, o.selection, o.state, o.note, o.who, o.reason, o.created_at, o.finished_at AS ended_at,
+	i.items, i.pending, i.released, i.succeeded, i.failed, i.skipped, o.gave_up AS stopped_by_failures
 FROM ebb.operations o CROSS JOIN LATERAL (
 	SELECT count(*) AS items, count(*) FILTER (WHERE state = 'PENDING') AS pending, count(*) FILTER (WHERE state = 'RELEASED') AS released,
 		count(*) FILTER (WHERE state = 'SUCCEEDED') AS succeeded, count(*) FILTER (WHERE state = 'FAILED') AS failed,
@@ -123,7 +123,7 @@ func queryOperations(ctx context.Context, pool *pgxpool.Pool, sql string, args .
 	if err != nil {
 		return nil, fmt.Errorf("read operations: %w", err)
 	}
-	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Operation])
+	list, err := pgx.CollectRows(rows, pgx.RowToStructByName[Operation])
 	if err != nil {
 		return nil, fmt.Errorf("read operations: %w", err)
 	}

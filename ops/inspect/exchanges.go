@@ -63,58 +63,58 @@ type stepKey struct {
 	dest, dir string
 }
 
-const attemptsSQL = `SELECT saga_id, destination, direction, epoch, attempt, outcome, status, sent, fenced, settled, delivered, queried,
-	error, worker, recorded_at - duration_us * interval '1 microsecond', duration_us, -- database time, like all other timestamps
-	CASE WHEN nth <= $2 AND length(response_body) <= $3 THEN response_body END,
-	CASE WHEN nth <= $2 THEN coalesce(length(response_body), 0) ELSE 0 END
+// attemptRow is a row of attemptsSQL.
+type attemptRow struct {
+	sagastore.AttemptView
+	Saga, Destination, Direction string
+	Body                         []byte
+	BodySize                     int
+}
+
+const attemptsSQL = `SELECT saga_id::text AS saga, destination, direction, epoch, attempt, outcome, status, sent, fenced, settled,
+	delivered, queried, error, worker, duration_us AS micros,
+	recorded_at - duration_us * interval '1 microsecond' AS started_at, -- database time, like all other timestamps
+	CASE WHEN nth <= $2 AND length(response_body) <= $3 THEN response_body END AS body,
+	CASE WHEN nth <= $2 THEN coalesce(length(response_body), 0) ELSE 0 END AS body_size
 FROM (
 	SELECT *, row_number() OVER (PARTITION BY saga_id, destination, direction ORDER BY epoch DESC, recorded_at DESC) AS nth
 	FROM ebb.calls WHERE saga_id = ANY ($1::uuid[])
 ) c ORDER BY saga_id, destination, direction, epoch, recorded_at`
 
-const requestsSQL = `SELECT saga_id, destination, direction, CASE WHEN length(content) <= $2 THEN content END, length(content)
+const requestsSQL = `SELECT saga_id::text, destination, direction, CASE WHEN length(content) <= $2 THEN content END, length(content)
 FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) ORDER BY since_epoch, spec_version, renewed_epoch`
 
 // exchanges reads the sagas' requests and responses, with attempts in claim order.
 func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey]*exchange, error) {
 	out := map[stepKey]*exchange{}
-	var id saga.ID
-	var dest, dir string
-	current := func() *exchange {
-		key := stepKey{id.String(), dest, dir}
+	exchangeOf := func(key stepKey) *exchange {
 		if out[key] == nil {
 			out[key] = &exchange{}
 		}
 		return out[key]
 	}
-	var a sagastore.AttemptView
-	var b body
-	rows, err := db.Query(ctx, attemptsSQL, ids, maxResponses, maxBodySize)
-	if err == nil {
-		_, err = pgx.ForEachRow(rows,
-			[]any{(*[16]byte)(&id), &dest, &dir, &a.Epoch, &a.Attempt, &a.Outcome, &a.Status, &a.Sent, &a.Fenced, &a.Settled,
-				&a.Delivered, &a.Queried, &a.Error, &a.Worker, &a.StartedAt, &a.Micros, &b.content, &b.size}, func() error {
-				a.StartedAt = a.StartedAt.UTC()
-				x := current()
-				x.attempts = append(x.attempts, a)
-				x.responseBodies = append(x.responseBodies, b)
-				return nil
-			})
-	}
+	rows, _ := db.Query(ctx, attemptsSQL, ids, maxResponses, maxBodySize) // CollectRows returns the error
+	attempts, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[attemptRow])
 	if err != nil {
 		return nil, fmt.Errorf("read attempts: %w", err)
 	}
-	rows, err = db.Query(ctx, requestsSQL, ids, maxBodySize)
-	if err == nil {
-		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &dest, &dir, &b.content, &b.size}, func() error {
-			x := current()
-			if x.request.content != nil {
-				x.earlier = append(x.earlier, x.request.content)
-			}
-			x.request = b
-			return nil
-		})
+	for _, a := range attempts {
+		a.StartedAt = a.StartedAt.UTC()
+		x := exchangeOf(stepKey{a.Saga, a.Destination, a.Direction})
+		x.attempts = append(x.attempts, a.AttemptView)
+		x.responseBodies = append(x.responseBodies, body{content: a.Body, size: a.BodySize})
 	}
+	var step stepKey
+	var request body
+	rows, _ = db.Query(ctx, requestsSQL, ids, maxBodySize) // ForEachRow returns the error
+	_, err = pgx.ForEachRow(rows, []any{&step.saga, &step.dest, &step.dir, &request.content, &request.size}, func() error {
+		x := exchangeOf(step)
+		if x.request.content != nil {
+			x.earlier = append(x.earlier, x.request.content)
+		}
+		x.request = request
+		return nil
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read requests: %w", err)
 	}

@@ -13,28 +13,30 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// columns is the orders.orders select list that scanOrder expects. The amount is read as text,
-// never as a float.
-const columns = `id, customer_id, round(total_amount, amount_scale)::text, amount_scale, currency, shipping_type, status,
-	coalesce(attention, ''), version, created_event::text, saga_revision, created_at, updated_at, deleted_at, lines, metadata`
+// columns is the select list of an orderRow. The amount is read as text, never as a float.
+const columns = `id, customer_id, round(total_amount, amount_scale)::text AS amount_text, amount_scale, currency, shipping_type, status,
+	coalesce(attention, '') AS attention, version, created_event::text, saga_revision, created_at, updated_at, deleted_at,
+	lines AS stored_lines, metadata`
+
+// orderRow is a row of orders.orders, whose amount and lines are not parsed yet.
+type orderRow struct {
+	order.Order
+	AmountText  string
+	AmountScale int
+	StoredLines []storedLine
+}
 
 func scanOrder(row pgx.CollectableRow) (order.Order, error) {
-	var (
-		o      order.Order
-		amount string
-		scale  int
-		lines  []storedLine
-	)
-	err := row.Scan(&o.ID, &o.CustomerID, &amount, &scale, &o.Currency, &o.ShippingType, &o.Status,
-		&o.Attention, &o.Version, &o.CreatedEvent, &o.SagaRevision, &o.CreatedAt, &o.UpdatedAt, &o.DeletedAt, &lines, &o.Metadata)
+	stored, err := pgx.RowToStructByNameLax[orderRow](row)
 	if err != nil {
-		return o, err
+		return order.Order{}, err
 	}
-	o.Amount, err = order.ParseAmount(amount, scale)
+	o := stored.Order
+	o.Amount, err = order.ParseAmount(stored.AmountText, stored.AmountScale)
 	if err != nil {
 		return o, fmt.Errorf("order %d: %w", o.ID, err)
 	}
-	o.Lines, err = parseLines(lines, scale)
+	o.Lines, err = parseLines(stored.StoredLines, stored.AmountScale)
 	if err != nil {
 		return o, fmt.Errorf("order %d: %w", o.ID, err)
 	}
