@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -261,15 +262,24 @@ func (in Instance) Failure(check string) string {
 	return ""
 }
 
+// FailureCode is an error that keeps its identity in a heartbeat, if a check returns it unwrapped.
+type FailureCode string
+
+func (c FailureCode) Error() string { return string(c) }
+
+// ErrStarting means that the subject of a check has neither started nor failed yet. That needs no action.
+const ErrStarting FailureCode = "starting"
+
+// FailsWith reports whether the named check has returned the code.
+func (in Instance) FailsWith(check string, code FailureCode) bool {
+	return slices.Contains(in.Failures, check+": "+string(code))
+}
+
 // CheckRelay is the name of the readiness check with which a relay reports on Ebb's own stream.
 const CheckRelay = "relay"
 
 // CheckSource returns the name of the readiness check with which a relay reports on a source's stream.
 func CheckSource(aggregate string) string { return "source " + aggregate }
-
-// CheckStart returns the name of the readiness check that fails until a relay has tried to stream a source. Unlike
-// a failure of CheckSource, that needs no action.
-func CheckStart(aggregate string) string { return "start of source " + aggregate }
 
 // CheckRecords returns the name of the readiness check with which a consumer reports that it cannot
 // store a destination's records.

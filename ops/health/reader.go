@@ -32,11 +32,12 @@ func relayCheck(source string) string {
 	return heartbeat.CheckSource(source)
 }
 
-// checkRelay reports why a running relay does not stream.
+// checkRelay reports why a running relay does not stream. If it takes too long to start, checkSlot reports that.
 func checkRelay(_ context.Context, p *probe) error {
 	name := relayCheck(p.sourceName())
 	for _, in := range p.instances {
-		if failure, ok := strings.CutPrefix(in.Failure(name), name+": "); ok && in.Alive() {
+		failure, failed := strings.CutPrefix(in.Failure(name), name+": ")
+		if failed && in.Alive() && !in.FailsWith(name, heartbeat.ErrStarting) {
 			p.fail(RelayStopped, Fix{Note: "if the error persists, fix its cause; streaming resumes automatically"},
 				"%s reports: %s", heartbeat.Program(in.Service), failure)
 		}

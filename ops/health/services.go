@@ -49,7 +49,7 @@ func checkServices(ctx context.Context, p *probe) error {
 func (r *round) withoutStreamFailures(in heartbeat.Instance) heartbeat.Instance {
 	reported := []string{in.Failure(relayCheck(""))}
 	for _, v := range r.sources.Active() {
-		reported = append(reported, in.Failure(relayCheck(v.Aggregate)), in.Failure(heartbeat.CheckStart(v.Aggregate)))
+		reported = append(reported, in.Failure(relayCheck(v.Aggregate)))
 	}
 	in.Failures = slices.DeleteFunc(slices.Clone(in.Failures), func(f string) bool { return slices.Contains(reported, f) })
 	return in

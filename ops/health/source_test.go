@@ -104,7 +104,7 @@ func TestStatus_GivesNewSourceTimeToStart(t *testing.T) {
 	}
 	startProblems := func() string { return f.problems(health.SlotInactive, health.RelayStopped, health.ServiceUnready) }
 
-	f.startService(heartbeat.Relay, "none", heartbeat.CheckStart("booking")+": the stream is starting")
+	f.startService(heartbeat.Relay, "none", heartbeat.CheckSource("booking")+": "+heartbeat.ErrStarting.Error())
 	testkit.Eventually(t, func() (bool, string) {
 		pretendApplied(0)
 		problems := startProblems()

@@ -58,7 +58,7 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 	return nil
 }
 
-// followStreams keeps readiness checks for each stream that supervisor should run, until ctx is
+// followStreams keeps a readiness check for each stream that supervisor should run, until ctx is
 // canceled.
 func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Supervisor) {
 	var checked []string
@@ -66,11 +66,10 @@ func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Su
 		var wanted []string
 		for _, v := range supervisor.Select(set) {
 			wanted = append(wanted, v.Aggregate)
-			addStreamChecks(ops, supervisor, v.Aggregate)
+			ops.Check(heartbeat.CheckSource(v.Aggregate), streamCheck(supervisor, v.Aggregate))
 		}
 		for _, name := range checked {
 			if !slices.Contains(wanted, name) {
-				ops.Remove(heartbeat.CheckStart(name))
 				ops.Remove(heartbeat.CheckSource(name))
 			}
 		}
@@ -78,18 +77,13 @@ func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Su
 	}
 }
 
-// addStreamChecks reports a stream that is starting and one that has failed under different names.
-func addStreamChecks(ops *lifecycle.Ops, supervisor *relay.Supervisor, aggregate string) {
-	ops.Check(heartbeat.CheckStart(aggregate), func(context.Context) error {
-		if err := supervisor.Healthy(aggregate); errors.Is(err, relay.ErrStarting) {
-			return err
+// streamCheck returns a check that passes while a source is streaming.
+func streamCheck(supervisor *relay.Supervisor, aggregate string) func(context.Context) error {
+	return func(context.Context) error {
+		err := supervisor.Healthy(aggregate)
+		if errors.Is(err, relay.ErrStarting) {
+			return heartbeat.ErrStarting
 		}
-		return nil
-	})
-	ops.Check(heartbeat.CheckSource(aggregate), func(context.Context) error {
-		if err := supervisor.Healthy(aggregate); !errors.Is(err, relay.ErrStarting) {
-			return err
-		}
-		return nil
-	})
+		return err
+	}
 }
