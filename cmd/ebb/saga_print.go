@@ -39,7 +39,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 		if s.RejectedBy() == "" { // otherwise the rejected step has it as its detail
 			printLine(w, "  ", "reason", s.Reason)
 		}
-		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Next.String() == s.Next.String() }) {
+		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Next.Equal(s.Next.Fix) }) {
 			printLine(w, "  ", "next", s.Next.String())
 		}
 		for _, t := range s.Steps {

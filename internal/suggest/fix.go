@@ -1,6 +1,9 @@
 package suggest
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Fix is the action that solves a problem. The zero value means that there is none.
 type Fix struct {
@@ -29,6 +32,11 @@ func (f Fix) AddNote(clause string) Fix {
 
 // IsZero reports whether f suggests nothing.
 func (f Fix) IsZero() bool { return len(f.Args) == 0 && f.SQL == "" && f.Note == "" }
+
+// Equal reports whether f and other suggest the same.
+func (f Fix) Equal(other Fix) bool {
+	return slices.Equal(f.Args, other.Args) && f.SQL == other.SQL && f.Note == other.Note
+}
 
 // Command returns the command line of the fix, or "" if it has none.
 func (f Fix) Command() string {
