@@ -5,7 +5,6 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/ebbline/ebb/ops/inspect"
 )
@@ -70,60 +69,10 @@ func (c *destinationShowCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return printOne(e, destinationOutputOf(d), printDestination)
+	return printOne(e, d, printDestination)
 }
 
-// destinationOutput is the output of `ebb destination show`.
-type destinationOutput struct {
-	inspect.DestinationDetail
-	CauseOutputs []causeOutput `json:"causes"`
-}
-
-// causeOutput is how `ebb destination show --json` prints a finding.
-type causeOutput struct {
-	Kind        string        `json:"kind"`
-	Source      string        `json:"source,omitempty"`
-	Destination string        `json:"destination,omitempty"`
-	Since       time.Time     `json:"since,omitzero"`
-	Aggregates  int64         `json:"aggregates"`
-	Approximate bool          `json:"approximate,omitempty"`
-	NextTry     time.Time     `json:"nextTryAt,omitzero"`
-	Reason      string        `json:"reason,omitempty"`
-	What        string        `json:"what"`
-	Next        string        `json:"next"`
-	Alternative string        `json:"alternative,omitempty"`
-	Hold        *inspect.Hold `json:"hold,omitempty"`
-	Late        bool          `json:"late,omitempty"`
-}
-
-var causeKinds = map[inspect.Code]string{
-	inspect.DestinationPaused:        "paused",
-	inspect.DestinationMisconfigured: "misconfigured",
-	inspect.DestinationFailing:       "failing",
-	inspect.DestinationBlocked:       "blocked",
-	inspect.SagaUnattended:           "unattended",
-	inspect.DestinationBehind:        "busy",
-	inspect.DestinationHeld:          "held",
-}
-
-func destinationOutputOf(d inspect.DestinationDetail) destinationOutput {
-	out := destinationOutput{DestinationDetail: d, CauseOutputs: []causeOutput{}}
-	for _, f := range d.Causes {
-		impact := f.Impact
-		cause := causeOutput{
-			Kind: causeKinds[f.Code], Since: f.Since, What: f.Message, Next: f.Fix.String(),
-			Source: impact.Source, Destination: impact.Destination, Aggregates: impact.Aggregates, Approximate: impact.Approximate,
-			NextTry: impact.NextTry, Reason: impact.Reason, Hold: impact.Hold, Late: impact.Late,
-		}
-		if f.Alternative != nil {
-			cause.Alternative = f.Alternative.String()
-		}
-		out.CauseOutputs = append(out.CauseOutputs, cause)
-	}
-	return out
-}
-
-func printDestination(w io.Writer, d destinationOutput) {
+func printDestination(w io.Writer, d inspect.DestinationDetail) {
 	change := "applied"
 	if d.Removed {
 		change = "removed"

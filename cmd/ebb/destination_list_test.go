@@ -1,11 +1,14 @@
 package main
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -23,6 +26,14 @@ func TestDestinationList(t *testing.T) {
 	status, stdout, stderr = ebb(t, "destination", "list", "--json", "--dsn", c.dsn)
 	require.Equal(t, exitOK, status, stderr)
 	require.Regexp(t, `(?m)^\{"destination":"crm","version":1,"source":"order",.*"waiting":0,"parked":1,.*"health":"paused"`, stdout)
+
+	status, stdout, stderr = ebb(t, "destination", "show", "crm", "--json", "--dsn", c.dsn)
+	require.Equal(t, exitOK, status, stderr)
+	var shown inspect.DestinationDetail
+	require.NoError(t, json.Unmarshal([]byte(stdout), &shown))
+	require.Len(t, shown.Causes, 1)
+	require.Equal(t, inspect.DestinationPaused, shown.Causes[0].Code)
+	require.Equal(t, suggest.ResumeDestination("crm").Args(), shown.Causes[0].Fix.Args)
 }
 
 func TestShow_PrintsStateAndRegisteredFile(t *testing.T) {

@@ -56,7 +56,7 @@ func destinationOf(v *sagastore.Version, s DestinationState) Destination {
 // DestinationDetail is a Destination with the causes of its backlog and its registered file.
 type DestinationDetail struct {
 	Destination
-	Causes []Finding `json:"-"`
+	Causes []Finding `json:"causes,omitempty"`
 	// Definition is the text of the file, in which secrets are references.
 	Definition string `json:"definition"`
 }

@@ -69,9 +69,9 @@ type Finding struct {
 	Code Code `json:"code"`
 	// Subject is what has the problem, such as "source booking". It is a metric label, so it names
 	// no aggregate and no time.
-	Subject  string   `json:"subject"`
-	Severity Severity `json:"severity"`
-	Group    Group    `json:"group"`
+	Subject  string   `json:"subject,omitempty"`
+	Severity Severity `json:"severity,omitempty"`
+	Group    Group    `json:"group,omitempty"`
 	// Headline says in plain words what happened.
 	Headline wording.Headline `json:"headline"`
 	// Message has the particulars, including the errors of other systems. It is a sentence that makes sense
