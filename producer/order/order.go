@@ -26,6 +26,9 @@ type Order struct {
 	CreatedAt    time.Time
 	UpdatedAt    time.Time
 	DeletedAt    *time.Time // nil unless deleted
+
+	// EffectRemains reports whether Attention is about a remaining effect, such as the charge for a canceled order.
+	EffectRemains bool
 }
 
 // Number returns the order ID as a string, which is the key of all the order's records.

@@ -52,8 +52,9 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 		return o, Stale, nil
 	}
 	o.SagaRevision = out.Revision
-	if strings.HasPrefix(o.Attention, effectRemains) {
+	if o.EffectRemains { // each outcome lists the effects that still remain
 		o.Attention = ""
+		o.EffectRemains = false
 	}
 	switch out.Kind {
 	case SagaParked:
@@ -64,14 +65,11 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 		o = o.applyTerminal(out)
 	}
 	if o.Attention == "" && out.RemainingEffects != "" {
-		o.Attention = sanitizeReason(effectRemains + out.RemainingEffects)
+		o.Attention = sanitizeReason("an effect remains at " + out.RemainingEffects)
+		o.EffectRemains = true
 	}
 	return o, Applied, nil
 }
-
-// effectRemains is the prefix of Attention for an order with a remaining effect, such as a canceled
-// order that was not refunded.
-const effectRemains = "an effect remains at "
 
 func (o Order) applyTerminal(out Outcome) Order {
 	switch c := transitions[o.Status][out.Kind]; {

@@ -53,6 +53,18 @@ func TestApply_FlagsRemainingEffects(t *testing.T) {
 	require.Equal(t, order.StatusCanceled, o.Status)
 }
 
+func TestApply_KeepsReasonThatResemblesRemainingEffect(t *testing.T) {
+	t.Parallel()
+	const reason = "an effect remains at the warehouse"
+	o := orderIn(order.StatusCanceling)
+	o.SagaRevision = 0
+	o, _, err := o.Apply(order.Outcome{SagaID: saga, Kind: order.SagaParked, Revision: 1, Reason: reason})
+	require.NoError(t, err)
+	o, _, err = o.Apply(order.Outcome{SagaID: saga, Kind: order.SagaCompensated, Revision: 2})
+	require.NoError(t, err)
+	require.Equal(t, reason, o.Attention)
+}
+
 // No sequence of commands and outcomes transitions an order out of a final status.
 func TestOrder_FinalStatusNeverChanges(t *testing.T) {
 	t.Parallel()

@@ -54,9 +54,6 @@ var proseExemptions = map[string][]string{
 		"producer/httpapi/body.go:text",
 		"producer/httpapi/details.go:lines",
 	},
-	"it predates this rule, and still needs a code": {
-		"producer/order/outcome.go:Apply",
-	},
 }
 
 // A decision that depends on a sentence changes when someone rewords the sentence, and no compiler notices.
