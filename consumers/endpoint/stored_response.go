@@ -248,6 +248,7 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 	}
 	x := storedExchange(stored)
 	v := t.classify(x.Response, false)
+	// The code is not ReasonUnmatched, because no new rule can read data that was not stored. A lookup can still decide.
 	unavailable := saga.Result{
 		Outcome: saga.OutcomeUnmatched, InDoubt: true, Code: saga.ReasonHTTPStatus,
 		Reason: fmt.Sprintf("status %d: the result rules or the undo need data that was masked or truncated in storage", x.Status),

@@ -102,6 +102,9 @@ func (t target) classifyBy(call *config.Call, response render.Response, hasRetry
 }
 
 // disagreement returns the verdict for a response that two versions classify differently.
+//
+// If the latest version has a rule for the response, no further rule can settle it, so the step does not wait for one.
+// It is in doubt like a call that timed out: a lookup decides, and without a lookup the step is parked.
 func (t target) disagreement(pinned, latest classify.Verdict) classify.Verdict {
 	v := classify.Verdict{Record: latest.Record}
 	v.Result = saga.Result{Outcome: saga.OutcomeUnmatched, InDoubt: true, Code: saga.ReasonHTTPStatus}

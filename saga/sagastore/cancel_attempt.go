@@ -34,8 +34,14 @@ func (u *unitOfWork) hashAttempts(e *Event) map[string][]byte {
 	return hashes
 }
 
-// limitToAttempt lowers the version of a cancel to that of the next attempt. For a new cancel, it finds that limit and
-// stores it, so the earlier events must have sagas.
+// limitToAttempt keeps a cancel from covering the attempts that follow the one it names. A cancel covers the events
+// below c.Version, so limitToAttempt lowers c.Version to the version of the next attempt, if there is one.
+//
+// For example, a first card is charged at version 1 and a second at version 2. A cancel at version 3 names the first
+// card. Its version becomes 2, which leaves the second card's payment alone.
+//
+// The limit is stored with the cancel, and never rises again. The next attempt is found among the aggregate's sagas, so
+// the caller must first create the sagas of the events that precede the cancel.
 func (u *unitOfWork) limitToAttempt(ctx context.Context, c *Cancel) error {
 	next, err := u.findNextAttempt(ctx, c)
 	if err != nil {
