@@ -116,9 +116,11 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	s.write("meanwhile")
 	s.sql("UPDATE public.outbox SET created_at = created_at - interval '1 minute' WHERE body ->> 'name' <> 'ancient'")
 	s.applySource(file)
+	justAdded, _ := s.run("status", "--json") // the watcher may not have retried the destination's file yet
+	require.NotRegexp(t, `"(slot\.inactive|relay\.stopped|service\.unready)"`, justAdded, "a stream that is starting needs no action")
 	suggestion := regexp.MustCompile("ebb (recover .*--backfill shop) --dry-run")
-	status := s.awaitStatus(0, suggestion.String())
-	backfill := suggestion.FindStringSubmatch(status)
+	s.awaitStatus(0, suggestion.String())
+	backfill := suggestion.FindStringSubmatch(s.exits(0, "status"))
 	require.Contains(t, s.recover(0, "--dry-run"), "2 rows predate the source")
 	s.exits(exitUsage, "recover", "--backfill", "shop", "--since", "1h")
 	s.exits(0, strings.Fields(backfill[1])...)
