@@ -21,17 +21,17 @@ import (
 
 // destinationView describes a destination's health, backlog and call limits.
 type destinationView struct {
-	Name     string           `json:"destination"`
-	Version  int              `json:"version"` // destination file version
-	Removed  bool             `json:"removed,omitempty"`
-	Source   string           `json:"source"`
-	After    []string         `json:"after,omitempty"` // destinations that run first
-	Health   wording.Health   `json:"health"`
-	Findings []health.Finding `json:"findings,omitempty"` // most urgent first
-	Waiting  int64            `json:"waiting"`
-	Parked   int64            `json:"parked"`
-	Paused   bool             `json:"paused"`
-	OnHold   bool             `json:"onHold"`
+	Name     string            `json:"destination"`
+	Version  int               `json:"version"` // destination file version
+	Removed  bool              `json:"removed,omitempty"`
+	Source   string            `json:"source"`
+	After    []string          `json:"after,omitempty"` // destinations that run first
+	Health   wording.Health    `json:"health"`
+	Findings []inspect.Finding `json:"findings,omitempty"` // most urgent first
+	Waiting  int64             `json:"waiting"`
+	Parked   int64             `json:"parked"`
+	Paused   bool              `json:"paused"`
+	OnHold   bool              `json:"onHold"`
 	// Concurrency is the maximum number of concurrent calls. Rate is the maximum number of calls
 	// per second, such as "10", or empty if unlimited.
 	Concurrency int    `json:"concurrency,omitempty"`
@@ -45,7 +45,7 @@ func (v destinationView) Retired() bool { return v.Removed && v.Waiting+v.Parked
 
 // CanRetry reports whether a bulk retry would solve one of the destination's problems.
 func (v destinationView) CanRetry() bool {
-	return slices.ContainsFunc(v.Findings, func(f health.Finding) bool { return f.Impact != nil && f.Impact.BulkRetry })
+	return slices.ContainsFunc(v.Findings, func(f inspect.Finding) bool { return f.Impact != nil && f.Impact.BulkRetry })
 }
 
 // The list summarizes the calls of recentRange, up to maxRecentCalls for each destination.
@@ -99,7 +99,7 @@ func destinationViewOf(latest *sagastore.Version) destinationView {
 }
 
 // findingsAbout returns the findings about a destination, most urgent first.
-func findingsAbout(destination string, all []health.Finding) (about []health.Finding) {
+func findingsAbout(destination string, all []inspect.Finding) (about []inspect.Finding) {
 	for _, section := range health.Sections(all) {
 		for _, f := range section.Findings {
 			if f.Subject == "destination "+destination {

@@ -13,22 +13,22 @@ import (
 
 // problemGroup is a group of rows on the Status page.
 type problemGroup struct {
-	health.Group
+	inspect.Group
 	// Look is the status whose color and icon the heading has.
 	Look any
 	Rows []problemRow
 }
 
-var groupLooks = map[health.Group]any{
-	health.NeedsAction: wording.NeedsAction,
-	health.Retrying:    wording.Waiting,
-	health.Paused:      wording.Paused,
-	health.Warnings:    wording.Waiting,
+var groupLooks = map[inspect.Group]any{
+	inspect.NeedsAction: wording.NeedsAction,
+	inspect.Retrying:    wording.Waiting,
+	inspect.Paused:      wording.Paused,
+	inspect.Warnings:    wording.Waiting,
 }
 
 // problemRow is a finding as one line.
 type problemRow struct {
-	health.Finding
+	inspect.Finding
 	// ID stays the same while the problem lasts, so that its menu stays open when the page updates.
 	ID string
 	// Affected counts the orders. It is zero if there are none.
@@ -60,7 +60,7 @@ func problemGroups(s health.Status, operator bool) []problemGroup {
 	return groups
 }
 
-func problemRowOf(f health.Finding, now time.Time, operator bool) problemRow {
+func problemRowOf(f inspect.Finding, now time.Time, operator bool) problemRow {
 	row := problemRow{Finding: f, Age: problemAge(now, f.Since)}
 	if f.Impact != nil {
 		row.Affected, row.Undone = figuresOf(f.Impact)
@@ -98,7 +98,7 @@ func problemAge(now, since time.Time) string {
 }
 
 // remediesOf returns the pages on which a user can best deal with a finding that has an Impact.
-func remediesOf(f health.Finding, operator bool) []remedy {
+func remediesOf(f inspect.Finding, operator bool) []remedy {
 	destination := destinationPath(f.Impact.Destination)
 	selection := listFilter{Filter: f.Impact.Filter}
 	retry := remedy{"Retry " + wording.Number(f.Impact.Aggregates) + "…", selection.operationPath(bulk.Retry)}

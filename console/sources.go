@@ -13,7 +13,7 @@ import (
 type sourcesView struct {
 	Sources []sourceView
 	// Problems holds the findings about sources that are not listed, such as one whose first file is invalid.
-	Problems []health.Finding
+	Problems []inspect.Finding
 }
 
 // sourceView is a source with the destinations that subscribe to it.

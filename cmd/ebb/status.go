@@ -137,7 +137,7 @@ func (c *statusCmd) open(e *env) (*dial.Reader, health.Config, error) {
 
 // statusError returns an error if any finding is one.
 func statusError(s health.Status) error {
-	failed := health.Count(s.Findings, health.Error)
+	failed := health.Count(s.Findings, inspect.Error)
 	if failed == 0 {
 		return nil
 	}

@@ -52,7 +52,7 @@ func printStatusSection(w io.Writer, title string, lines []string) {
 	}
 }
 
-func findingLines(f health.Finding, now time.Time) []string {
+func findingLines(f inspect.Finding, now time.Time) []string {
 	lines := []string{f.Headline.String() + checkedAgo(f.CheckedAt, now)}
 	var extent []string
 	if f.Impact != nil && f.Impact.Aggregates > 0 {

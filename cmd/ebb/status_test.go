@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -57,7 +58,7 @@ func TestWatchStatus_ContinuesAfterErrorUntilInterrupted(t *testing.T) {
 			reads++
 			switch reads {
 			case 1:
-				return health.StatusOf(health.Finding{Message: "billing is down"}), nil
+				return health.StatusOf(inspect.Finding{Message: "billing is down"}), nil
 			case 2:
 				return health.Status{}, errors.New("connection lost")
 			case 4:

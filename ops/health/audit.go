@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/audit"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // AuditStalled is the code of a delivery audit that makes no progress, so that losses may go unnoticed.
-const AuditStalled Code = "audit.stalled"
+const AuditStalled inspect.Code = "audit.stalled"
 
 // checkAudit states how far a stream has been audited, and reports an audit that has stalled. What the
 // audit finds is reported as gaps.
@@ -35,7 +37,9 @@ func checkAudit(_ context.Context, p *probe) error {
 	if p.source == nil {
 		message = audit.StreamName("") + ": " + message
 	}
-	fix := Fix{Note: "remove the cause, which the monitor's log may describe, or restart the monitor; the audit continues where it stopped"}
-	p.report(Finding{Code: AuditStalled, Message: message, Fix: fix, Since: c.StalledAt})
+	fix := suggest.Fix{
+		Note: "remove the cause, which the monitor's log may describe, or restart the monitor; the audit continues where it stopped",
+	}
+	p.report(inspect.Finding{Code: AuditStalled, Message: message, Fix: fix, Since: c.StalledAt})
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -116,12 +117,12 @@ func (b *bundle) status() health.Status {
 }
 
 // withCode returns the findings with a code.
-func withCode(all []health.Finding, code health.Code) []health.Finding {
-	return slices.DeleteFunc(slices.Clone(all), func(f health.Finding) bool { return f.Code != code })
+func withCode(all []inspect.Finding, code inspect.Code) []inspect.Finding {
+	return slices.DeleteFunc(slices.Clone(all), func(f inspect.Finding) bool { return f.Code != code })
 }
 
 // text formats findings, one per line.
-func text(all []health.Finding) string {
+func text(all []inspect.Finding) string {
 	var b strings.Builder
 	for _, f := range all {
 		fmt.Fprintf(&b, "%s %s [%s] %s -> %s\n", f.Severity, f.Code, f.Subject, f.Message, f.Fix)

@@ -4,17 +4,19 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 func TestRootCauses(t *testing.T) {
 	t.Parallel()
-	failure := func(code Code, subject string) Finding {
-		return Finding{Code: code, Subject: subject, Severity: Error, Message: subject}
+	failure := func(code inspect.Code, subject string) inspect.Finding {
+		return inspect.Finding{Code: code, Subject: subject, Severity: inspect.Error, Message: subject}
 	}
 	inactive := failure(SlotInactive, "source a")
-	behind := Finding{Code: SlotBehind, Subject: "source a", Severity: Warning}
+	behind := inspect.Finding{Code: SlotBehind, Subject: "source a", Severity: inspect.Warning}
 	for name, test := range map[string]struct {
-		cause, other Finding
+		cause, other inspect.Finding
 		hidden       bool
 	}{
 		"a gap that stops its stream":     {failure("gap.slot-lost", "source a"), inactive, true},
@@ -26,10 +28,10 @@ func TestRootCauses(t *testing.T) {
 		"a rejection never hides a gap":   {failure(DatabaseRejected, subjectDatabase), failure("gap.moved", subjectOutbox), false},
 		"a rejection hides dead services": {failure(DatabaseRejected, subjectDatabase), failure(ServiceDead, "service relay"), true},
 	} {
-		want := []Finding{test.cause, test.other}
+		want := []inspect.Finding{test.cause, test.other}
 		if test.hidden {
 			want = want[:1]
 		}
-		require.Equal(t, want, rootCauses([]Finding{test.cause, test.other}), name)
+		require.Equal(t, want, rootCauses([]inspect.Finding{test.cause, test.other}), name)
 	}
 }

@@ -13,13 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
 
 // CheckFailed is the code of a check that could not run.
-const CheckFailed Code = "check.failed"
+const CheckFailed inspect.Code = "check.failed"
 
 const (
 	// checkTimeout limits a check, so that one that hangs does not hide the others.
@@ -70,13 +71,13 @@ type resultKey struct{ check, subject string }
 
 // result is the outcome of one check for one subject. The monitor's heartbeat holds it as JSON.
 type result struct {
-	Check     string    `json:"check"`
-	Subject   string    `json:"subject"`
-	Findings  []Finding `json:"findings,omitempty"`
-	Summary   []string  `json:"summary,omitempty"`
-	Detail    string    `json:"detail,omitempty"`
-	Skipped   bool      `json:"skipped,omitempty"`
-	CheckedAt time.Time `json:"checkedAt"`
+	Check     string            `json:"check"`
+	Subject   string            `json:"subject"`
+	Findings  []inspect.Finding `json:"findings,omitempty"`
+	Summary   []string          `json:"summary,omitempty"`
+	Detail    string            `json:"detail,omitempty"`
+	Skipped   bool              `json:"skipped,omitempty"`
+	CheckedAt time.Time         `json:"checkedAt"`
 	// Stream and LastEvent are set by the checks that observe them. See [Source].
 	Stream    *Stream    `json:"stream,omitempty"`
 	LastEvent *time.Time `json:"lastEventAt,omitempty"`
@@ -142,7 +143,7 @@ func (c *Checker) resultOf(ctx context.Context, p *probe, k check) result {
 		return cached
 	}
 	got := p.runCheck(ctx, k)
-	if k.maxAge > 0 && !got.Skipped && Count(got.Findings, Error) == 0 {
+	if k.maxAge > 0 && !got.Skipped && Count(got.Findings, inspect.Error) == 0 {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.cache[key] = got
@@ -169,7 +170,7 @@ func (p *probe) runCheck(ctx context.Context, k check) result {
 		p.result.Detail = skip.reason
 		return p.result
 	}
-	fix := Fix{Note: "fix that error; the check runs again each time"}
+	fix := suggest.Fix{Note: "fix that error; the check runs again each time"}
 	if lacksAccess(err) {
 		fix.Note = "give the monitor that access and start it, or give it to this command"
 	}

@@ -12,18 +12,19 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/dbidentity"
 )
 
 // Codes of the findings about Ebb's database. DatabaseSetting also applies to a source's.
 const (
-	DatabaseUnreachable Code = "database.unreachable"
-	DatabaseUnmigrated  Code = "database.unmigrated"
-	DatabaseRejected    Code = "database.rejected"
-	RecoveryUnfinished  Code = "recovery.unfinished"
-	DatabaseSetting     Code = "database.setting"
-	DatabaseVacuum      Code = "database.vacuum"
-	DatabasePartitions  Code = "database.partitions"
+	DatabaseUnreachable inspect.Code = "database.unreachable"
+	DatabaseUnmigrated  inspect.Code = "database.unmigrated"
+	DatabaseRejected    inspect.Code = "database.rejected"
+	RecoveryUnfinished  inspect.Code = "recovery.unfinished"
+	DatabaseSetting     inspect.Code = "database.setting"
+	DatabaseVacuum      inspect.Code = "database.vacuum"
+	DatabasePartitions  inspect.Code = "database.partitions"
 )
 
 func checkIdentity(_ context.Context, p *probe) error {
@@ -36,13 +37,13 @@ func checkIdentity(_ context.Context, p *probe) error {
 }
 
 // readRejection returns why services cannot use the database, or nil if they can.
-func (r *round) readRejection(ctx context.Context) (*Finding, error) {
+func (r *round) readRejection(ctx context.Context) (*inspect.Finding, error) {
 	id, err := dbidentity.ReadIdentity(ctx, r.Pool)
 	switch {
 	case err != nil:
 		return nil, err
 	case id != nil && !id.Done:
-		return &Finding{
+		return &inspect.Finding{
 			Code: RecoveryUnfinished, Message: "a recovery has not finished: services cannot work until it completes",
 			Fix: suggest.Recover("").WithNote("unless it is still running"),
 		}, nil
@@ -54,19 +55,19 @@ func (r *round) readRejection(ctx context.Context) (*Finding, error) {
 	if !ok {
 		return nil, err
 	}
-	f := &Finding{
+	f := &inspect.Finding{
 		Code: DatabaseRejected, Message: "the database does not match Kafka: " + rejected.What,
 		Fix: suggest.Run(suggest.Recover("")),
 	}
 	switch rejected.Code {
 	case dbidentity.OtherDatabase, dbidentity.OtherNamespace, dbidentity.InUse: // no recovery helps
-		f.Fix = Fix{Note: rejected.Fix()}
+		f.Fix = suggest.Fix{Note: rejected.Fix()}
 	}
 	return f, nil
 }
 
 // recoverFix returns the fix for the stream of a source, or for Ebb's own if source is "".
-func (r *round) recoverFix(source string) Fix {
+func (r *round) recoverFix(source string) suggest.Fix {
 	if rejection, _ := r.rejection(); rejection != nil { // checkIdentity reports the error
 		return rejection.Fix // a source cannot be recovered on its own until then
 	}
@@ -114,26 +115,26 @@ func readSettings(ctx context.Context, db pgsession.Database) (settings, error) 
 func (s settings) isDevelopment() bool { return s["cluster_name"] == "ebb-embedded" }
 
 // finding returns the finding that a setting should be want. note says what else to do.
-func (s settings) finding(severity Severity, name, want, effect, note string) Finding {
-	return Finding{
+func (s settings) finding(severity inspect.Severity, name, want, effect, note string) inspect.Finding {
+	return inspect.Finding{
 		Code: DatabaseSetting, Severity: severity, Message: name + " is " + s[name] + ": " + effect,
-		Fix: Fix{SQL: fmt.Sprintf("ALTER SYSTEM SET %s = '%s';\nSELECT pg_reload_conf();", name, want), Note: note},
+		Fix: suggest.Fix{SQL: fmt.Sprintf("ALTER SYSTEM SET %s = '%s';\nSELECT pg_reload_conf();", name, want), Note: note},
 	}
 }
 
 const thenRestart = "then restart the server"
 
 // replicationFindings checks the settings of a server that has an outbox.
-func (s settings) replicationFindings() (found []Finding) {
+func (s settings) replicationFindings() (found []inspect.Finding) {
 	if s["wal_level"] != "logical" {
-		found = append(found, s.finding(Error, "wal_level", "logical", "logical replication is disabled", thenRestart))
+		found = append(found, s.finding(inspect.Error, "wal_level", "logical", "logical replication is disabled", thenRestart))
 	}
 	if parseSetting(s["max_slot_wal_keep_size"]) < 0 && !s.isDevelopment() {
-		found = append(found, s.finding(Warning, "max_slot_wal_keep_size", "50GB",
+		found = append(found, s.finding(inspect.Warning, "max_slot_wal_keep_size", "50GB",
 			"WAL retention is unlimited, so an inactive slot can fill the disk and stop the database", "choose a size that fits the disk"))
 	}
 	if parseSetting(s["idle_replication_slot_timeout"]) > 0 {
-		found = append(found, s.finding(Warning, "idle_replication_slot_timeout", "0", "a longer outage invalidates the slot", ""))
+		found = append(found, s.finding(inspect.Warning, "idle_replication_slot_timeout", "0", "a longer outage invalidates the slot", ""))
 	}
 	return found
 }
@@ -146,9 +147,9 @@ const (
 )
 
 // storeFindings checks the settings of the server that has the saga store.
-func (s settings) storeFindings() (found []Finding) {
+func (s settings) storeFindings() (found []inspect.Finding) {
 	if s["synchronous_commit"] == "off" {
-		f := s.finding(Error, "synchronous_commit", "on", "a server crash can lose commits, leaving effects unrecorded (G12)",
+		f := s.finding(inspect.Error, "synchronous_commit", "on", "a server crash can lose commits, leaving effects unrecorded (G12)",
 			"if it persists, remove any override from ALTER ROLE or the connection string, and restart the services")
 		f.Fix.SQL = resetDatabaseCommitSQL + "\n" + f.Fix.SQL
 		found = append(found, f)
@@ -157,12 +158,12 @@ func (s settings) storeFindings() (found []Finding) {
 		return found
 	}
 	if s["fsync"] == "off" {
-		found = append(found, s.finding(Warning, "fsync", "on", "a power failure can corrupt the database", ""))
+		found = append(found, s.finding(inspect.Warning, "fsync", "on", "a power failure can corrupt the database", ""))
 	}
 	sessions := parseSetting(s["max_connections"]) + parseSetting(s["max_prepared_transactions"])
 	if parseSetting(s["max_locks_per_transaction"])*sessions < minConcurrentBatches*locksPerBatch {
 		effect := fmt.Sprintf("transactions that lock %d aggregates can fail under load", locksPerBatch)
-		found = append(found, s.finding(Warning, "max_locks_per_transaction", "128", effect, thenRestart))
+		found = append(found, s.finding(inspect.Warning, "max_locks_per_transaction", "128", effect, thenRestart))
 	}
 	return found
 }
@@ -204,7 +205,7 @@ func checkPartitions(ctx context.Context, p *probe) error {
 	rows, _ := p.Pool.Query(ctx, missingPartitionsSQL, []string{"ebb.calls", cdc.OwnOutbox}) // ForEachRow returns the error
 	var table, day string
 	_, err := pgx.ForEachRow(rows, []any{&table, &day}, func() error {
-		p.warn(DatabasePartitions, Fix{SQL: "SELECT " + table + "_make_partitions();", Note: "the monitor does this every hour"},
+		p.warn(DatabasePartitions, suggest.Fix{SQL: "SELECT " + table + "_make_partitions();", Note: "the monitor does this every hour"},
 			"%s has no partition for %s: rows go to the default partition, which cannot be dropped", table, day)
 		return nil
 	})

@@ -3,7 +3,7 @@
 //
 // # Model
 //
-// A [Finding] is a problem with the action that solves it. A check reports findings about one
+// A [inspect.Finding] is a problem with the action that solves it. A check reports findings about one
 // subject, such as the database or a source, and may add to the line that summarizes that subject.
 // A finding that another one explains is omitted, so that a root cause appears once.
 //
@@ -16,6 +16,6 @@
 //
 // # Adding a check
 //
-// Write a function that takes a probe, add it to the catalog, give each new [Code] a headline, and
+// Write a function that takes a probe, add it to the catalog, give each new [inspect.Code] a headline, and
 // describe it in docs/reference/monitoring.md.
 package health

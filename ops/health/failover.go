@@ -9,21 +9,22 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/dbidentity"
 )
 
 // Codes of the findings about failovers.
 const (
-	FailoverUnreviewed Code = "failover.unreviewed"
-	FailoverUnsafe     Code = "failover.unsafe"
+	FailoverUnreviewed inspect.Code = "failover.unreviewed"
+	FailoverUnsafe     inspect.Code = "failover.unsafe"
 )
 
 // checkFailovers reports the periods that the monitor's recoveries could not rule out as lost.
 func checkFailovers(ctx context.Context, p *probe) error {
 	failovers, err := dbidentity.UnreviewedFailovers(ctx, p.Pool)
 	for _, f := range failovers {
-		p.report(Finding{
-			Code: FailoverUnreviewed, Severity: Warning, Since: f.To,
+		p.report(inspect.Finding{
+			Code: FailoverUnreviewed, Severity: inspect.Warning, Since: f.To,
 			Message: fmt.Sprintf("Ebb's database failed over and was recovered; commits between %s and %s that had not reached Kafka may be lost",
 				formatTime(f.From), formatTime(f.To)),
 			Fix: suggest.Recover("").WithNote("clears this warning; first check that the operator actions of that period are in effect"),
@@ -52,7 +53,7 @@ func checkLossless(ctx context.Context, p *probe) error {
 		return err
 	}
 	if risks := failoverRisks(now); len(risks) > 0 {
-		p.warn(FailoverUnsafe, Fix{Note: "set up synchronous replication with slot synchronization, or remove the declaration"},
+		p.warn(FailoverUnsafe, suggest.Fix{Note: "set up synchronous replication with slot synchronization, or remove the declaration"},
 			"failovers are declared lossless, but %s", strings.Join(risks, "; "))
 	}
 	return nil
@@ -83,6 +84,7 @@ func failoverRisks(now cdc.Observation) (risks []string) {
 // therefore runs no checks.
 func RejectionCollector() prometheus.Collector {
 	return prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) {
-		ch <- prometheus.MustNewConstMetric(findingsDesc, prometheus.GaugeValue, 1, string(DatabaseRejected), subjectDatabase, string(Error))
+		ch <- prometheus.MustNewConstMetric(findingsDesc, prometheus.GaugeValue, 1,
+			string(DatabaseRejected), subjectDatabase, string(inspect.Error))
 	})
 }

@@ -9,14 +9,15 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Codes of the findings about source and destination files.
 const (
-	FileUnapplied Code = "file.unapplied"
-	FileWatchers  Code = "file.watchers"
-	FileNoSource  Code = "file.no-source"
+	FileUnapplied inspect.Code = "file.unapplied"
+	FileWatchers  inspect.Code = "file.watchers"
+	FileNoSource  inspect.Code = "file.no-source"
 )
 
 func checkFiles(ctx context.Context, p *probe) error {
@@ -25,9 +26,9 @@ func checkFiles(ctx context.Context, p *probe) error {
 		return err
 	}
 	for _, problem := range problems {
-		p.report(Finding{
+		p.report(inspect.Finding{
 			Code: FileUnapplied, Subject: strings.TrimSpace(string(problem.Kind) + " " + problem.Name),
-			Message: problem.String(), Fix: Fix{Note: problem.Fix}, Since: problem.Since,
+			Message: problem.String(), Fix: suggest.Fix{Note: problem.Fix}, Since: problem.Since,
 		})
 	}
 	watchers, since, err := apply.Watchers(ctx, p.Pool)
@@ -35,10 +36,10 @@ func checkFiles(ctx context.Context, p *probe) error {
 		return err
 	}
 	if watchers > 1 { // then none enforces its files
-		p.report(Finding{
+		p.report(inspect.Finding{
 			Code: FileWatchers, Since: since,
 			Message: fmt.Sprintf("%d processes are watching files, so the files of some may not be in effect", watchers),
-			Fix:     Fix{Note: "stop all but one of them; each is an `ebb up` or an `ebb apply`"},
+			Fix:     suggest.Fix{Note: "stop all but one of them; each is an `ebb up` or an `ebb apply`"},
 		})
 	}
 	return p.reportMissingSources(ctx)
@@ -60,10 +61,10 @@ func (p *probe) reportMissingSources(ctx context.Context) error {
 		if latest[name].Removed || slices.Contains(p.sources.Names(), source.Aggregate) {
 			continue
 		}
-		p.report(Finding{
+		p.report(inspect.Finding{
 			Code: FileNoSource, Subject: "destination " + name, Since: source.AppliedAt,
 			Message: fmt.Sprintf("destination %s receives no new events, because its source %s is not active", name, source.Aggregate),
-			Fix: Fix{Note: "add the source's file and run " + suggest.Apply().Code() +
+			Fix: suggest.Fix{Note: "add the source's file and run " + suggest.Apply().Code() +
 				", or correct or delete the destination's file and run " + suggest.Prune().Code()},
 		})
 	}

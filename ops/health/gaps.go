@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // gapPrefix and its cause form the code of a gap.
 const gapPrefix = "gap."
 
-func gapCode(cause cdc.Cause) Code { return gapPrefix + Code(cause) }
+func gapCode(cause cdc.Cause) inspect.Code { return gapPrefix + inspect.Code(cause) }
 
 // stopsStream reports whether f is a gap that stops its stream.
-func stopsStream(f Finding) bool {
+func stopsStream(f inspect.Finding) bool {
 	cause, ok := strings.CutPrefix(string(f.Code), gapPrefix)
 	return ok && cdc.Cause(cause).StopsStream()
 }
@@ -34,12 +35,12 @@ func checkGaps(_ context.Context, p *probe) error {
 	return nil
 }
 
-func (r *round) gapFinding(g cdc.Gap) Finding {
+func (r *round) gapFinding(g cdc.Gap) inspect.Finding {
 	message := g.Reason + "; events" + describePeriod(g) + " may not have been delivered"
 	if len(g.Aggregates) > 0 {
 		message += ", including those of " + strings.Join(g.Aggregates, ", ")
 	}
-	return Finding{Code: gapCode(g.Cause), Message: message, Fix: r.recoverFix(g.Source), Since: g.FoundAt}
+	return inspect.Finding{Code: gapCode(g.Cause), Message: message, Fix: r.recoverFix(g.Source), Since: g.FoundAt}
 }
 
 func describePeriod(g cdc.Gap) string {

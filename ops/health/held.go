@@ -10,7 +10,7 @@ import (
 )
 
 // EventsHeld is the code of the events that a recovery has held for an operator's decision.
-const EventsHeld Code = "events.held"
+const EventsHeld inspect.Code = "events.held"
 
 // checkHeld reports the held events of each source, even if it has been removed since.
 func checkHeld(ctx context.Context, p *probe) error {
@@ -19,7 +19,7 @@ func checkHeld(ctx context.Context, p *probe) error {
 		return err
 	}
 	for _, c := range counts {
-		p.report(Finding{
+		p.report(inspect.Finding{
 			Code: EventsHeld, Subject: "source " + c.Source, Since: c.Since,
 			Message: fmt.Sprintf("source %s: %d events are held because a recovery could not tell their order or age; "+
 				"only their %s wait, including %s", c.Source, c.Events, inspect.Nouns([]string{c.Source}), strings.Join(c.Aggregates, ", ")),

@@ -10,6 +10,8 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // maxHorizonAge is the number of transactions by which the xmin horizon may lag. A saga takes
@@ -51,16 +53,16 @@ func checkHorizon(ctx context.Context, p *probe) error {
 	return err
 }
 
-func horizonFindings(ctx context.Context, db pgsession.Database, minLag int) ([]Finding, error) {
+func horizonFindings(ctx context.Context, db pgsession.Database, minLag int) ([]inspect.Finding, error) {
 	rows, _ := db.Query(ctx, holdersSQL, minLag) // CollectRows returns the error
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (Finding, error) {
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (inspect.Finding, error) {
 		h, err := pgx.RowToStructByPos[holder](row)
 		return h.finding(), err
 	})
 }
 
 // finding leaves its statements to the operator, because each discards someone else's work.
-func (h holder) finding() Finding {
+func (h holder) finding() inspect.Finding {
 	const feedback = "end the long query on the standby, or run there: ALTER SYSTEM SET hot_standby_feedback = off; SELECT pg_reload_conf()"
 	age := "open for " + (time.Duration(h.Seconds) * time.Second).String()
 	if h.Seconds < 0 {
@@ -83,6 +85,6 @@ func (h holder) finding() Finding {
 		who = "replication slot " + h.Name
 		fix = fmt.Sprintf("%s; if the standby no longer exists, run here: SELECT pg_drop_replication_slot(%s)", feedback, literal)
 	}
-	return Finding{Code: DatabaseVacuum, Severity: Warning, Fix: Fix{Note: fix}, Message: fmt.Sprintf(
+	return inspect.Finding{Code: DatabaseVacuum, Severity: inspect.Warning, Fix: suggest.Fix{Note: fix}, Message: fmt.Sprintf(
 		"%s holds back the xmin horizon by %d transactions, so dead rows accumulate and slow down queries", who, h.Lag)}
 }

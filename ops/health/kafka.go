@@ -15,18 +15,19 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/schemas"
 )
 
 // Codes of the findings about Kafka and the schema registry.
 const (
-	KafkaUnreachable    Code = "kafka.unreachable"
-	TopicMissing        Code = "topic.missing"
-	TopicReset          Code = "topic.reset"
-	TopicSetting        Code = "topic.setting"
-	TopicExpiring       Code = "topic.expiring"
-	RegistryUnreachable Code = "registry.unreachable"
-	RegistrySchemas     Code = "registry.schemas"
+	KafkaUnreachable    inspect.Code = "kafka.unreachable"
+	TopicMissing        inspect.Code = "topic.missing"
+	TopicReset          inspect.Code = "topic.reset"
+	TopicSetting        inspect.Code = "topic.setting"
+	TopicExpiring       inspect.Code = "topic.expiring"
+	RegistryUnreachable inspect.Code = "registry.unreachable"
+	RegistrySchemas     inspect.Code = "registry.schemas"
 )
 
 // errNoKafka skips the checks that need Kafka. checkKafka reports the cause.
@@ -59,10 +60,10 @@ func (r *round) admin() (*kadm.Client, error) {
 func checkKafka(_ context.Context, p *probe) error {
 	switch err := p.pingKafka(); {
 	case errors.Is(err, errNoBrokers):
-		p.fail(CheckFailed, Fix{Note: "set `--brokers` or `EBB_BROKERS`"}, "Kafka was not checked: %s", err)
+		p.fail(CheckFailed, suggest.Fix{Note: "set `--brokers` or `EBB_BROKERS`"}, "Kafka was not checked: %s", err)
 	case err != nil:
 		p.summarize("unreachable")
-		p.fail(KafkaUnreachable, Fix{Note: "start Kafka, or correct `--brokers` or `EBB_BROKERS`; events wait in their outboxes"},
+		p.fail(KafkaUnreachable, suggest.Fix{Note: "start Kafka, or correct `--brokers` or `EBB_BROKERS`; events wait in their outboxes"},
 			"events are not reaching destinations: %s", oneLine(err))
 	}
 	return nil
@@ -82,7 +83,7 @@ func checkTopics(_ context.Context, p *probe) error {
 	for _, topic := range snapshot.Reset {
 		source := p.sourceOfTopic(topic)
 		if !slices.Contains(snapshot.Missing, topic) && !p.gaps.Of(source).Has(cdc.TopicLost, cdc.RecordsExpired) {
-			p.report(Finding{
+			p.report(inspect.Finding{
 				Code: TopicReset, Subject: "topic " + topic, Message: "topic " + topic + " was recreated or has lost records",
 				Fix: p.recoverFix(source),
 			})
@@ -101,8 +102,8 @@ func (r *round) sourceOfTopic(topic string) string {
 	return ""
 }
 
-func (r *round) missingTopic(topic string, snapshot Snapshot) Finding {
-	f := Finding{Code: TopicMissing, Subject: "topic " + topic, Message: "topic " + topic + " is missing: "}
+func (r *round) missingTopic(topic string, snapshot Snapshot) inspect.Finding {
+	f := inspect.Finding{Code: TopicMissing, Subject: "topic " + topic, Message: "topic " + topic + " is missing: "}
 	switch {
 	case !slices.Contains(snapshot.Own, topic):
 		f.Message += "a destination subscribes to it, but no source writes to it"
@@ -158,24 +159,25 @@ func checkTopicSettings(ctx context.Context, p *probe) error {
 	}
 	for _, topic := range slices.Sorted(maps.Keys(all)) {
 		has := all[topic]
-		report := func(severity Severity, setting, what string) {
-			p.report(Finding{
+		report := func(severity inspect.Severity, setting, what string) {
+			p.report(inspect.Finding{
 				Code: TopicSetting, Subject: "topic " + topic, Severity: severity, Message: "topic " + topic + " " + what,
-				Fix: Fix{Note: "run " + alterTopic(topic, setting)},
+				Fix: suggest.Fix{Note: "run " + alterTopic(topic, setting)},
 			})
 		}
 		if strings.Contains(has["cleanup.policy"], "compact") {
-			report(Error, "cleanup.policy=delete", "is compacted: later events for an aggregate overwrite earlier ones")
+			report(inspect.Error, "cleanup.policy=delete", "is compacted: later events for an aggregate overwrite earlier ones")
 		}
 		if has["unclean.leader.election.enable"] == "true" {
-			report(Error, "unclean.leader.election.enable=false", "allows unclean leader election: acknowledged records can be lost")
+			report(inspect.Error, "unclean.leader.election.enable=false", "allows unclean leader election: acknowledged records can be lost")
 		}
 		if size := parseSetting(has["max.message.bytes"]); size >= 0 && size < maxRecordSize {
-			report(Error, "max.message.bytes=1048588", fmt.Sprintf("limits records to %d bytes: a 512 KiB event would block the stream", size))
+			report(inspect.Error, "max.message.bytes=1048588",
+				fmt.Sprintf("limits records to %d bytes: a 512 KiB event would block the stream", size))
 		}
 		want := retentions[topic]
 		if ms := parseSetting(has["retention.ms"]); ms >= 0 && ms < want.Milliseconds() {
-			report(Warning, fmt.Sprintf("retention.ms=%d", want.Milliseconds()),
+			report(inspect.Warning, fmt.Sprintf("retention.ms=%d", want.Milliseconds()),
 				fmt.Sprintf("retains records for %s instead of %s, which limits replay and recovery", time.Duration(ms)*time.Millisecond, want))
 		}
 	}
@@ -231,11 +233,11 @@ func (p *probe) reportExpiring(ctx context.Context, topic string, before int64, 
 		}
 	}
 	if expiring > 0 {
-		p.report(Finding{
+		p.report(inspect.Finding{
 			Code: TopicExpiring, Subject: "topic " + topic,
 			Message: fmt.Sprintf("topic %s has %d records past 75%% of the retention period that are unread by %s",
 				topic, expiring, strings.Join(slices.Compact(groups), ", ")),
-			Fix: Fix{Note: "let the consumers catch up, or run " + alterTopic(topic, "retention.ms=-1")},
+			Fix: suggest.Fix{Note: "let the consumers catch up, or run " + alterTopic(topic, "retention.ms=-1")},
 		})
 	}
 	return nil
@@ -259,12 +261,12 @@ func checkSchemas(ctx context.Context, p *probe) error {
 		return nil
 	}
 	if err != nil {
-		p.fail(RegistryUnreachable, Fix{Note: "start the schema registry, or correct `--registry` or `EBB_REGISTRY_URL`"}, "%s", oneLine(err))
+		p.fail(RegistryUnreachable, suggest.Fix{Note: "start the schema registry, or correct `--registry` or `EBB_REGISTRY_URL`"}, "%s", oneLine(err))
 		return nil
 	}
 	err = registry.Check(ctx)
 	if _, conflict := errors.AsType[*schemas.IncompatibleError](err); conflict {
-		p.fail(RegistrySchemas, Fix{Note: "run the release that registered them, or a later one"},
+		p.fail(RegistrySchemas, suggest.Fix{Note: "run the release that registered them, or a later one"},
 			"schemas are incompatible with the registered versions: %s", oneLine(err))
 		return nil
 	}

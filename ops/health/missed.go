@@ -12,13 +12,14 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
 // EventsMissed is the code of the events that skipped a destination while its file was missing or did
 // not list their type, and of the rows that were written while their source was removed.
-const EventsMissed Code = "events.missed"
+const EventsMissed inspect.Code = "events.missed"
 
 // missedNotice is how long missed events are reported. The interruption may have been deliberate, and
 // that leaves no record.
@@ -143,14 +144,14 @@ func (p *probe) reportMissed(ctx context.Context, destination *sagastore.Version
 	return nil
 }
 
-func (m missed) finding(destination string, until time.Time) Finding {
-	f := Finding{Code: EventsMissed, Severity: Warning, Subject: "destination " + destination, Since: m.First}
+func (m missed) finding(destination string, until time.Time) inspect.Finding {
+	f := inspect.Finding{Code: EventsMissed, Severity: inspect.Warning, Subject: "destination " + destination, Since: m.First}
 	f.Message = fmt.Sprintf("destination %s missed %d events while it was removed or did not subscribe to them, including those of %s",
 		destination, m.Events, strings.Join(m.Aggregates, ", "))
 	expiry := "this warning ends by " + formatTime(until)
 	if !m.Replayable {
 		f.Message += "; they cannot be replayed, because they were erased or it has received later events of their aggregates"
-		f.Fix = Fix{Note: "apply them at the destination yourself if it needs them; " + expiry}
+		f.Fix = suggest.Fix{Note: "apply them at the destination yourself if it needs them; " + expiry}
 		return f
 	}
 	// The period may include other events that the destination has never received.
@@ -212,25 +213,25 @@ func checkRemovals(ctx context.Context, p *probe) error {
 	if err != nil {
 		return err
 	}
-	p.report(Finding{
-		Code: EventsMissed, Severity: Warning, Since: periods[0].to, Fix: fix,
+	p.report(inspect.Finding{
+		Code: EventsMissed, Severity: inspect.Warning, Since: periods[0].to, Fix: fix,
 		Message: "it was removed and added again, so rows written until " + formatTime(missed.to) + " may not have been sent",
 	})
 	return nil
 }
 
-func (p *probe) backfillFix(ctx context.Context, missed interruption) (Fix, error) {
+func (p *probe) backfillFix(ctx context.Context, missed interruption) (suggest.Fix, error) {
 	expiry := "otherwise this warning ends at " + formatTime(missed.to.Add(missedNotice))
 	if p.source.Outbox.RowsDeleted() {
-		return Fix{Note: "have the service publish them again if they need delivery; " + expiry}, nil
+		return suggest.Fix{Note: "have the service publish them again if they need delivery; " + expiry}, nil
 	}
 	db, err := p.database(ctx)
 	if err != nil {
-		return Fix{}, err
+		return suggest.Fix{}, err
 	}
 	layout, err := cdc.ReadLayout(ctx, db, p.source.Spec)
 	if err != nil {
-		return Fix{}, err
+		return suggest.Fix{}, err
 	}
 	if !layout.Dated() {
 		preview := suggest.Backfill(p.sourceName(), time.Time{}).DryRun()

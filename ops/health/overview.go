@@ -37,7 +37,7 @@ type Source struct {
 	// it could not be read.
 	LastEvent *time.Time
 	// Findings holds those of [Status.Findings] that are about the source or its topic.
-	Findings []Finding
+	Findings []inspect.Finding
 }
 
 // Stream is the state of an outbox's replication slot.
@@ -66,15 +66,16 @@ const maxCurrentLag = 128 << 20
 
 // indicators describes the database, change capture, Kafka and the services. It takes all findings, including
 // those that another one explains.
-func (r *round) indicators(all []Finding) []Indicator {
+func (r *round) indicators(all []inspect.Finding) []Indicator {
 	database := Indicator{Text: "Database reachable", Tone: Good}
-	if i := slices.IndexFunc(all, func(f Finding) bool { return f.Subject == subjectDatabase && f.Severity == Error }); i >= 0 {
+	isDatabaseError := func(f inspect.Finding) bool { return f.Subject == subjectDatabase && f.Severity == inspect.Error }
+	if i := slices.IndexFunc(all, isDatabaseError); i >= 0 {
 		database = Indicator{Text: headlines[all[i].Code].Title, Tone: Bad}
 	}
 	return []Indicator{database, r.captureIndicator(all), r.kafkaIndicator(all), r.servicesIndicator(all)}
 }
 
-func (r *round) kafkaIndicator(all []Finding) Indicator {
+func (r *round) kafkaIndicator(all []inspect.Finding) Indicator {
 	switch {
 	case hasCode(all, KafkaUnreachable):
 		return Indicator{Text: "Kafka unreachable", Tone: Bad}
@@ -89,7 +90,7 @@ func (r *round) kafkaIndicator(all []Finding) Indicator {
 }
 
 // captureIndicator describes the worst of all streams.
-func (r *round) captureIndicator(all []Finding) Indicator {
+func (r *round) captureIndicator(all []inspect.Finding) Indicator {
 	stopped := slices.ContainsFunc(all, stopsStream) || hasCode(all, streamStoppers...) ||
 		hasCode(all, RelayStopped, ConnectorStopped, SlotStalled, KafkaUnreachable)
 	behind := hasCode(all, SlotAtRisk)
@@ -119,7 +120,7 @@ func (r *round) captureIndicator(all []Finding) Indicator {
 }
 
 // servicesIndicator counts a required service that has no process as one that is not ready.
-func (r *round) servicesIndicator(all []Finding) Indicator {
+func (r *round) servicesIndicator(all []inspect.Finding) Indicator {
 	total := len(r.instances)
 	ready := total
 	for _, f := range all {
@@ -170,8 +171,8 @@ func (r *round) sourceStates(s Status) []Source {
 
 // UnlistedSourceFindings returns the findings about sources that are not in s.Sources, such as one that was
 // removed with an open gap, or whose first file is invalid.
-func (s Status) UnlistedSourceFindings() []Finding {
-	return slices.DeleteFunc(slices.Clone(s.Findings), func(f Finding) bool {
+func (s Status) UnlistedSourceFindings() []inspect.Finding {
+	return slices.DeleteFunc(slices.Clone(s.Findings), func(f inspect.Finding) bool {
 		kind, name, _ := strings.Cut(f.Subject, " ")
 		return kind != "source" || slices.ContainsFunc(s.Sources, func(source Source) bool { return source.Aggregate == name })
 	})
@@ -179,7 +180,7 @@ func (s Status) UnlistedSourceFindings() []Finding {
 
 // auditIndicator says whether the events of a source with some findings are accounted for. It gives no number,
 // because the audit does not count rows.
-func auditIndicator(c audit.Coverage, findings []Finding) Indicator {
+func auditIndicator(c audit.Coverage, findings []inspect.Finding) Indicator {
 	switch {
 	case slices.ContainsFunc(findings, isGap) || hasCode(findings, TopicReset):
 		return Indicator{Text: eventsMissing, Tone: Bad}
@@ -195,14 +196,14 @@ func auditIndicator(c audit.Coverage, findings []Finding) Indicator {
 		return Indicator{Text: "Not audited yet", Tone: Neutral}
 	case !c.ExpiredBefore.IsZero():
 		return Indicator{Text: "Recent events accounted for", Tone: Warn, AsOf: c.Through}
-	case Count(findings, Error) > 0:
+	case Count(findings, inspect.Error) > 0:
 		return Indicator{Text: "Earlier events accounted for", Tone: Warn, AsOf: c.Through}
 	}
 	return Indicator{Text: "All events accounted for", Tone: Good, AsOf: c.Through}
 }
 
-func hasCode(findings []Finding, codes ...Code) bool {
-	return slices.ContainsFunc(findings, func(f Finding) bool { return slices.Contains(codes, f.Code) })
+func hasCode(findings []inspect.Finding, codes ...inspect.Code) bool {
+	return slices.ContainsFunc(findings, func(f inspect.Finding) bool { return slices.Contains(codes, f.Code) })
 }
 
-func isGap(f Finding) bool { return strings.HasPrefix(string(f.Code), gapPrefix) }
+func isGap(f inspect.Finding) bool { return strings.HasPrefix(string(f.Code), gapPrefix) }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -22,15 +23,15 @@ func TestSettings(t *testing.T) {
 		"wal_level": "logical", "synchronous_commit": "on", "fsync": "on", "max_slot_wal_keep_size": "51200",
 		"max_locks_per_transaction": "64", "max_connections": "100", "max_prepared_transactions": "0",
 	}
-	check := func(s settings) []Finding { return append(s.replicationFindings(), s.storeFindings()...) }
+	check := func(s settings) []inspect.Finding { return append(s.replicationFindings(), s.storeFindings()...) }
 	require.Empty(t, check(good))
 	for name, test := range map[string]struct {
 		value    string
-		severity Severity
+		severity inspect.Severity
 	}{
-		"wal_level": {"replica", Error}, "synchronous_commit": {"off", Error}, "fsync": {"off", Warning},
-		"max_slot_wal_keep_size":        {"-1", Warning},
-		"idle_replication_slot_timeout": {"3600", Warning}, "max_locks_per_transaction": {"10", Warning},
+		"wal_level": {"replica", inspect.Error}, "synchronous_commit": {"off", inspect.Error}, "fsync": {"off", inspect.Warning},
+		"max_slot_wal_keep_size":        {"-1", inspect.Warning},
+		"idle_replication_slot_timeout": {"3600", inspect.Warning}, "max_locks_per_transaction": {"10", inspect.Warning},
 	} {
 		changed := maps.Clone(good)
 		changed[name] = test.value
@@ -56,17 +57,17 @@ func TestHorizon_NamesSession(t *testing.T) {
 	dump := connect("pg_dump", "SET idle_in_transaction_session_timeout = 0", "BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT 1")
 	admin := connect("ebb", "SELECT pg_current_xact_id()")
 	who := fmt.Sprintf(`session %d (user %s, application "pg_dump", `, dump.PgConn().PID(), dump.Config().User)
-	find := func(conn *pgx.Conn, minLag int) (f Finding) {
+	find := func(conn *pgx.Conn, minLag int) (f inspect.Finding) {
 		found, err := horizonFindings(t.Context(), conn, minLag)
 		require.NoError(t, err)
-		if i := slices.IndexFunc(found, func(f Finding) bool { return strings.HasPrefix(f.Message, who) }); i >= 0 {
+		if i := slices.IndexFunc(found, func(f inspect.Finding) bool { return strings.HasPrefix(f.Message, who) }); i >= 0 {
 			return found[i]
 		}
 		return f
 	}
 	// The snapshot is reported once the write transactions that preceded it have finished, including
 	// those of other tests.
-	await := func(conn *pgx.Conn) (f Finding) {
+	await := func(conn *pgx.Conn) (f inspect.Finding) {
 		testkit.Eventually(t, func() (bool, string) { f = find(conn, 1); return f.Code != "", "the session is not reported" })
 		return f
 	}

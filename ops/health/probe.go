@@ -37,12 +37,12 @@ type round struct {
 	// These read on their first call.
 	pingKafka func() error
 	lag       func() (Snapshot, error)
-	rejection func() (*Finding, error)
+	rejection func() (*inspect.Finding, error)
 	coverage  func() ([]audit.Coverage, error)
 	work      func() (inspect.Work, error)
 
 	// failure is set if Ebb's database is unusable, in which case no check runs.
-	failure *Finding
+	failure *inspect.Finding
 	results []result
 }
 
@@ -100,8 +100,8 @@ func (r *round) load(ctx context.Context) error {
 }
 
 // DatabaseFinding returns the finding for an error that prevents any use of Ebb's database.
-func DatabaseFinding(err error) Finding {
-	f := Finding{Subject: subjectDatabase, Severity: Error}
+func DatabaseFinding(err error) inspect.Finding {
+	f := inspect.Finding{Subject: subjectDatabase, Severity: inspect.Error}
 	pending, isPending := errors.AsType[*migrate.PendingError](err)
 	switch {
 	case isPending:
@@ -179,9 +179,9 @@ func (p *probe) sourceName() string {
 
 // report adds a finding. Its subject defaults to the probe's, and its severity to Error. The message
 // of a source's finding is prefixed with the source's name.
-func (p *probe) report(f Finding) {
+func (p *probe) report(f inspect.Finding) {
 	f.Subject = cmp.Or(f.Subject, p.subject)
-	f.Severity = cmp.Or(f.Severity, Error)
+	f.Severity = cmp.Or(f.Severity, inspect.Error)
 	f.Since = f.Since.UTC()
 	f.CheckedAt = p.now
 	if p.source != nil && f.Code != CheckFailed {
@@ -191,13 +191,13 @@ func (p *probe) report(f Finding) {
 }
 
 // fail reports an error.
-func (p *probe) fail(code Code, fix Fix, format string, args ...any) {
-	p.report(Finding{Code: code, Message: fmt.Sprintf(format, args...), Fix: fix})
+func (p *probe) fail(code inspect.Code, fix suggest.Fix, format string, args ...any) {
+	p.report(inspect.Finding{Code: code, Message: fmt.Sprintf(format, args...), Fix: fix})
 }
 
 // warn reports a warning.
-func (p *probe) warn(code Code, fix Fix, format string, args ...any) {
-	p.report(Finding{Code: code, Severity: Warning, Message: fmt.Sprintf(format, args...), Fix: fix})
+func (p *probe) warn(code inspect.Code, fix suggest.Fix, format string, args ...any) {
+	p.report(inspect.Finding{Code: code, Severity: inspect.Warning, Message: fmt.Sprintf(format, args...), Fix: fix})
 }
 
 // summarize adds a phrase to the subject's line in the status.

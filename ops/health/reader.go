@@ -11,16 +11,17 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // Codes of the findings about the reader of a slot, which is the relay or a Debezium connector.
 const (
-	RelayStopped       Code = "relay.stopped"
-	ConnectUnreachable Code = "connect.unreachable"
-	ConnectPlugin      Code = "connect.plugin"
-	ConnectorMissing   Code = "connector.missing"
-	ConnectorStopped   Code = "connector.stopped"
-	ConnectorOptions   Code = "connector.options"
+	RelayStopped       inspect.Code = "relay.stopped"
+	ConnectUnreachable inspect.Code = "connect.unreachable"
+	ConnectPlugin      inspect.Code = "connect.plugin"
+	ConnectorMissing   inspect.Code = "connector.missing"
+	ConnectorStopped   inspect.Code = "connector.stopped"
+	ConnectorOptions   inspect.Code = "connector.options"
 )
 
 // relayCheck returns the name of the readiness check with which a relay reports on the stream of a
@@ -38,7 +39,7 @@ func checkRelay(_ context.Context, p *probe) error {
 	for _, in := range p.instances {
 		failure, failed := strings.CutPrefix(in.Failure(name), name+": ")
 		if failed && in.Alive() && !in.FailsWith(name, heartbeat.ErrStarting) {
-			p.fail(RelayStopped, Fix{Note: "if the error persists, fix its cause; streaming resumes automatically"},
+			p.fail(RelayStopped, suggest.Fix{Note: "if the error persists, fix its cause; streaming resumes automatically"},
 				"%s reports: %s", heartbeat.Program(in.Service), failure)
 		}
 	}
@@ -66,7 +67,7 @@ func (p *probe) isReaderStarting() bool {
 func (p *probe) needsRelay() bool { return p.source != nil && connector.NeedsRelay(p.source.Spec) }
 
 // startReaderFix returns the fix that starts a reader for the subject's stream.
-func (p *probe) startReaderFix() Fix {
+func (p *probe) startReaderFix() suggest.Fix {
 	restart := suggest.RestartConnector(p.sourceName())
 	beside := suggest.Start(heartbeat.RelayBesideDebezium)
 	switch {
@@ -102,9 +103,9 @@ func checkConnector(ctx context.Context, p *probe) error {
 		return p.reportPlugin(ctx)
 	}
 	if err != nil {
-		p.result.Findings = append(p.result.Findings, Finding{ // the same for every stream
-			Code: ConnectUnreachable, Subject: "connect", Severity: Error, Message: oneLine(err), CheckedAt: p.now,
-			Fix: Fix{Note: "start Kafka Connect, or correct `--connect` or `EBB_CONNECT_URL`; events wait in their outboxes"},
+		p.result.Findings = append(p.result.Findings, inspect.Finding{ // the same for every stream
+			Code: ConnectUnreachable, Subject: "connect", Severity: inspect.Error, Message: oneLine(err), CheckedAt: p.now,
+			Fix: suggest.Fix{Note: "start Kafka Connect, or correct `--connect` or `EBB_CONNECT_URL`; events wait in their outboxes"},
 		})
 		return nil
 	}
@@ -128,7 +129,7 @@ func (p *probe) reportConnectorState(name string, s connector.Status) {
 		p.fail(ConnectorStopped, restart, "connector %s is %s; the slot retains new events until it resumes", name, s.OverallState())
 	case trace == "" && p.isReaderStarting():
 	case trace == "": // it is starting, and a restart would only delay it
-		wait := Fix{Note: "wait while it starts; if that takes minutes, read the log of Kafka Connect"}
+		wait := suggest.Fix{Note: "wait while it starts; if that takes minutes, read the log of Kafka Connect"}
 		p.fail(ConnectorStopped, wait, "connector %s is not running (%s, %d tasks)", name, s.OverallState(), len(s.Tasks))
 	case connector.SlotGone(trace):
 		p.fail(ConnectorStopped, p.recoverFix(p.sourceName()), "connector %s has lost its slot: %s", name, connector.Cause(trace))
@@ -146,7 +147,8 @@ func (p *probe) reportPlugin(ctx context.Context) error {
 	}
 	version, err := p.Connect.Version(ctx)
 	if _, missing := errors.AsType[*connector.MissingPluginError](err); missing {
-		p.fail(ConnectPlugin, Fix{Note: "install debezium-connector-postgres in the worker's plugin.path and restart the worker"}, "%s", err)
+		install := suggest.Fix{Note: "install debezium-connector-postgres in the worker's plugin.path and restart the worker"}
+		p.fail(ConnectPlugin, install, "%s", err)
 		return nil
 	}
 	if err != nil {
@@ -157,7 +159,8 @@ func (p *probe) reportPlugin(ctx context.Context) error {
 		return fmt.Errorf("parse Debezium version %q: %w", version, err)
 	}
 	if major < 3 || major == 3 && minor < 7 {
-		p.fail(ConnectPlugin, Fix{Note: "install Debezium 3.7.0.Final or later, then run " + suggest.RecoverSince("", time.Time{}).Code()},
+		upgrade := suggest.Fix{Note: "install Debezium 3.7.0.Final or later, then run " + suggest.RecoverSince("", time.Time{}).Code()}
+		p.fail(ConnectPlugin, upgrade,
 			"Debezium %s loses rows from interleaved transactions on restart", version)
 	}
 	return nil

@@ -10,14 +10,15 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Codes of the findings about Ebb's processes.
 const (
-	ServiceMissing Code = "service.missing"
-	ServiceDead    Code = "service.dead"
-	ServiceUnready Code = "service.unready"
+	ServiceMissing inspect.Code = "service.missing"
+	ServiceDead    inspect.Code = "service.dead"
+	ServiceUnready inspect.Code = "service.unready"
 )
 
 // checkServices reports processes that are dead, frozen or not ready, and required services that
@@ -55,29 +56,29 @@ func (r *round) withoutStreamFailures(in heartbeat.Instance) heartbeat.Instance 
 	return in
 }
 
-func instanceFinding(in heartbeat.Instance) (f Finding, unhealthy bool) {
+func instanceFinding(in heartbeat.Instance) (f inspect.Finding, unhealthy bool) {
 	name := fmt.Sprintf("%s (host %s, pid %d)", heartbeat.Program(in.Service), in.Host, in.PID)
-	f = Finding{Code: ServiceDead, Subject: serviceSubject(in.Service), Since: in.SeenAt, Fix: startFix(in.Service)}
+	f = inspect.Finding{Code: ServiceDead, Subject: serviceSubject(in.Service), Since: in.SeenAt, Fix: startFix(in.Service)}
 	f.Fix.Note = "check its log and restart it; if it was removed intentionally, run " + suggest.ForgetStoppedProcesses().Code()
 	switch {
 	case in.ExitError != "":
 		f.Message = fmt.Sprintf("%s exited at %s: %s", name, formatTime(in.SeenAt), in.ExitError)
 	case in.Silent && in.Connected:
 		f.Message = name + " is not responding: no heartbeat since " + formatTime(in.SeenAt)
-		f.Fix = Fix{Note: "restart it"}
+		f.Fix = suggest.Fix{Note: "restart it"}
 	case in.Silent:
 		f.Message = name + " has died or cannot reach the database: no heartbeat since " + formatTime(in.SeenAt)
 	case len(in.Failures) > 0:
-		f = Finding{Code: ServiceUnready, Subject: f.Subject, Fix: Fix{Note: "check its log and fix the error"}}
+		f = inspect.Finding{Code: ServiceUnready, Subject: f.Subject, Fix: suggest.Fix{Note: "check its log and fix the error"}}
 		f.Message = name + " is not ready: " + strings.Join(in.Failures, "; ")
 	}
 	return f, f.Message != ""
 }
 
 // startFix returns the fix that starts a service.
-func startFix(service string) Fix {
+func startFix(service string) suggest.Fix {
 	if heartbeat.HandlersOf(service) != nil {
-		return Fix{Note: "start the program that registers the handler with `consumers.Add`"}
+		return suggest.Fix{Note: "start the program that registers the handler with `consumers.Add`"}
 	}
 	return suggest.Start(service).WithNote(suggest.WithCompose())
 }
@@ -100,7 +101,7 @@ func mayRead(service, destination string) bool {
 }
 
 func (p *probe) reportMissing(service, message string) {
-	p.report(Finding{Code: ServiceMissing, Subject: serviceSubject(service), Message: message, Fix: startFix(service)})
+	p.report(inspect.Finding{Code: ServiceMissing, Subject: serviceSubject(service), Message: message, Fix: startFix(service)})
 }
 
 func (p *probe) reportMissingServices(latest map[string]*sagastore.Version) {

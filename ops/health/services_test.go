@@ -21,6 +21,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -73,7 +74,7 @@ func (f *healthFixture) status() health.Status {
 }
 
 // problems returns the messages of the findings with the given codes, one per line.
-func (f *healthFixture) problems(codes ...health.Code) (text string) {
+func (f *healthFixture) problems(codes ...inspect.Code) (text string) {
 	f.Helper()
 	for _, finding := range f.status().Findings {
 		if slices.Contains(codes, finding.Code) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -44,8 +45,8 @@ func TestStatus_RunsEveryCheckOnHealthySetup(t *testing.T) {
 	t.Parallel()
 	s := setup(t).status()
 	// No reader is attached, no destination is registered, and other tests share the server.
-	expected := []health.Code{health.SlotInactive, health.SourceUnused, health.SlotBehind, health.SlotTransaction, health.DatabaseVacuum}
-	require.Empty(t, text(slices.DeleteFunc(s.Findings, func(f health.Finding) bool { return slices.Contains(expected, f.Code) })))
+	expected := []inspect.Code{health.SlotInactive, health.SourceUnused, health.SlotBehind, health.SlotTransaction, health.DatabaseVacuum}
+	require.Empty(t, text(slices.DeleteFunc(s.Findings, func(f inspect.Finding) bool { return slices.Contains(expected, f.Code) })))
 	for _, name := range []string{"settings", "topic settings", "schemas", "connector"} {
 		require.True(t, slices.ContainsFunc(s.Checks, func(c health.CheckState) bool { return c.Check == name && c.State == "ok" }), name)
 	}
@@ -137,7 +138,7 @@ func TestStatus_DetectsProblems(t *testing.T) {
 }
 
 // requireSameMetrics requires that the monitor exports each error.
-func requireSameMetrics(t *testing.T, b *bundle, findings []health.Finding) {
+func requireSameMetrics(t *testing.T, b *bundle, findings []inspect.Finding) {
 	t.Helper()
 	ops := lifecycle.NewOps()
 	watcher := health.NewWatcher(b.cfg, func(json.RawMessage) {})
@@ -146,7 +147,7 @@ func requireSameMetrics(t *testing.T, b *bundle, findings []health.Finding) {
 	require.NoError(t, err)
 	metrics := scrape(t, ops)
 	for _, f := range findings {
-		if f.Severity == health.Error && f.Subject != "service monitor" {
+		if f.Severity == inspect.Error && f.Subject != "service monitor" {
 			require.Contains(t, metrics, fmt.Sprintf(`ebb_findings{code=%q,severity="error",subject=%q}`, f.Code, f.Subject))
 		}
 	}
@@ -157,8 +158,8 @@ func TestStatus_SQLFixesSolveTheirProblems(t *testing.T) {
 	b := setup(t)
 	b.disableSynchronousCommit()
 	b.exec("DROP TABLE ebb.calls_" + time.Now().UTC().AddDate(0, 0, 3).Format("20060102"))
-	withSQL := func() []health.Finding {
-		return slices.DeleteFunc(b.status().Findings, func(f health.Finding) bool { return f.Fix.SQL == "" })
+	withSQL := func() []inspect.Finding {
+		return slices.DeleteFunc(b.status().Findings, func(f inspect.Finding) bool { return f.Fix.SQL == "" })
 	}
 	found := withSQL()
 	require.Len(t, found, 2, text(found))

@@ -10,19 +10,20 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // Codes of the findings about a slot that has lost nothing yet.
 const (
-	SlotInactive    Code = "slot.inactive"
-	SlotStalled     Code = "slot.stalled"
-	SlotBehind      Code = "slot.behind"
-	SlotAtRisk      Code = "slot.at-risk"
-	SlotTransaction Code = "slot.transaction"
+	SlotInactive    inspect.Code = "slot.inactive"
+	SlotStalled     inspect.Code = "slot.stalled"
+	SlotBehind      inspect.Code = "slot.behind"
+	SlotAtRisk      inspect.Code = "slot.at-risk"
+	SlotTransaction inspect.Code = "slot.transaction"
 )
 
 // PublicationDefect is the code of a publication that must be repaired, and that a recovery does not repair.
-const PublicationDefect Code = "publication.defect"
+const PublicationDefect inspect.Code = "publication.defect"
 
 // Thresholds for reporting a slot.
 const (
@@ -95,7 +96,7 @@ func (p *probe) assess(ctx context.Context, db pgsession.Database) (cdc.Assessme
 
 func (p *probe) reportAssessment(a cdc.Assessment) {
 	if defect := a.Publication.Defect; defect.SQL != "" && !a.Publication.Owned {
-		p.fail(PublicationDefect, Fix{SQL: defect.SQL, Note: "as the owner of the publication and the table"},
+		p.fail(PublicationDefect, suggest.Fix{SQL: defect.SQL, Note: "as the owner of the publication and the table"},
 			"only the owner of publication %s can repair it", a.Stream.Publication)
 	}
 	if pub := a.Publication; p.source == nil && pub.Includes() && !pub.InsertsOnly && len(a.Found) == 0 {
@@ -125,11 +126,11 @@ func describeSlot(s cdc.Slot) string {
 }
 
 // slotFindings returns what one observation of a usable slot shows about its lag.
-func slotFindings(s cdc.Slot) (found []Finding) {
+func slotFindings(s cdc.Slot) (found []inspect.Finding) {
 	if s.LagBytes() > maxLag {
-		found = append(found, Finding{
-			Code: SlotBehind, Severity: Warning, Message: fmt.Sprintf("replication slot %s is %s behind", s.Name, formatBytes(s.LagBytes())),
-			Fix: Fix{Note: "wait for its reader to catch up, and check that Kafka accepts writes"},
+		found = append(found, inspect.Finding{
+			Code: SlotBehind, Severity: inspect.Warning, Message: fmt.Sprintf("replication slot %s is %s behind", s.Name, formatBytes(s.LagBytes())),
+			Fix: suggest.Fix{Note: "wait for its reader to catch up, and check that Kafka accepts writes"},
 		})
 	}
 	switch {
@@ -139,10 +140,10 @@ func slotFindings(s cdc.Slot) (found []Finding) {
 		found = append(found, atRisk(s, "after another "+formatBytes(uint64(*s.SafeBytes))+" of WAL"))
 	}
 	if s.OldestTransaction > maxTransaction {
-		found = append(found, Finding{
-			Code: SlotTransaction, Severity: Warning,
+		found = append(found, inspect.Finding{
+			Code: SlotTransaction, Severity: inspect.Warning,
 			Message: fmt.Sprintf("a write transaction has been open for %s, which holds back the slot", s.OldestTransaction.Round(time.Second)),
-			Fix: Fix{Note: "end it; to find it, run " +
+			Fix: suggest.Fix{Note: "end it; to find it, run " +
 				"`SELECT pid, usename, xact_start, query FROM pg_stat_activity WHERE backend_xid IS NOT NULL ORDER BY xact_start`"},
 		})
 	}
@@ -152,10 +153,10 @@ func slotFindings(s cdc.Slot) (found []Finding) {
 // isHalfUsed reports whether the slot's lag exceeds half of max_slot_wal_keep_size.
 func isHalfUsed(s cdc.Slot) bool { return s.SafeBytes != nil && int64(s.LagBytes()) > *s.SafeBytes }
 
-func atRisk(s cdc.Slot, when string) Finding {
-	return Finding{
-		Code: SlotAtRisk, Severity: Error, Message: fmt.Sprintf("replication slot %s will be lost %s", s.Name, when),
-		Fix: Fix{Note: "let its reader catch up, or raise max_slot_wal_keep_size and reload the server's configuration"},
+func atRisk(s cdc.Slot, when string) inspect.Finding {
+	return inspect.Finding{
+		Code: SlotAtRisk, Severity: inspect.Error, Message: fmt.Sprintf("replication slot %s will be lost %s", s.Name, when),
+		Fix: suggest.Fix{Note: "let its reader catch up, or raise max_slot_wal_keep_size and reload the server's configuration"},
 	}
 }
 
@@ -173,13 +174,15 @@ func checkProgress(_ context.Context, p *probe) error {
 	return nil
 }
 
-func progressFindings(s cdc.Slot, m progress, source string) (found []Finding) {
+func progressFindings(s cdc.Slot, m progress, source string) (found []inspect.Finding) {
 	if m.stalled > maxStalled && s.Active() {
-		found = append(found, Finding{
-			Code: SlotStalled, Severity: Error,
+		found = append(found, inspect.Finding{
+			Code: SlotStalled, Severity: inspect.Error,
 			Message: fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind",
 				s.Name, m.stalled.Round(time.Second), formatBytes(s.LagBytes())),
-			Fix: Fix{Note: "restart the relay, or run " + suggest.RestartConnector(source).Code() + "; a stalled connector can report RUNNING"},
+			Fix: suggest.Fix{
+				Note: "restart the relay, or run " + suggest.RestartConnector(source).Code() + "; a stalled connector can report RUNNING",
+			},
 		})
 	}
 	if m.timeToLoss > 0 && m.timeToLoss < minTimeToLoss && !isHalfUsed(s) {

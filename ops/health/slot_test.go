@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // healthySlot returns a healthy slot.
@@ -22,7 +23,7 @@ func TestSlotFindings(t *testing.T) {
 	bytes := func(n int64) *int64 { return &n }
 	tests := map[string]struct {
 		change func(s *cdc.Slot, m *progress)
-		want   Code
+		want   inspect.Code
 		says   string
 	}{
 		"far behind": {func(s *cdc.Slot, _ *progress) { s.Current = s.Confirmed + 3<<30 }, SlotBehind, "3.0 GiB behind"},

@@ -16,15 +16,16 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // Codes of the findings about a source. RolePrivileges also applies to Ebb's own outbox.
 const (
-	SourceUnreachable Code = "source.unreachable"
-	SourceMapping     Code = "source.mapping"
-	SourceUnfinished  Code = "source.unfinished"
-	SourceUnused      Code = "source.unused"
-	RolePrivileges    Code = "role.privileges"
+	SourceUnreachable inspect.Code = "source.unreachable"
+	SourceMapping     inspect.Code = "source.mapping"
+	SourceUnfinished  inspect.Code = "source.unfinished"
+	SourceUnused      inspect.Code = "source.unused"
+	RolePrivileges    inspect.Code = "role.privileges"
 )
 
 var errNoTable = skip("the source has no table of its own")
@@ -42,7 +43,8 @@ func checkTable(ctx context.Context, p *probe) error {
 	db, err := p.database(ctx)
 	if p.connErr != nil {
 		p.summarize("database unreachable")
-		p.fail(SourceUnreachable, Fix{Note: "start the server or correct " + p.source.Outbox.Database + "; streaming resumes automatically"},
+		start := suggest.Fix{Note: "start the server or correct " + p.source.Outbox.Database + "; streaming resumes automatically"}
+		p.fail(SourceUnreachable, start,
 			"its database is unreachable: %s", oneLine(p.connErr))
 		return nil
 	}
@@ -51,7 +53,7 @@ func checkTable(ctx context.Context, p *probe) error {
 	}
 	err = relay.CheckTable(ctx, db, p.source.Spec)
 	if mismatch, ok := errors.AsType[*relay.TableError](err); ok {
-		p.fail(SourceMapping, Fix{Note: relay.MappingFix(p.source.Spec, mismatch)}, "%s", err)
+		p.fail(SourceMapping, suggest.Fix{Note: relay.MappingFix(p.source.Spec, mismatch)}, "%s", err)
 		return nil
 	}
 	return err
@@ -98,7 +100,7 @@ func (p *probe) reportRowSecurity(ctx context.Context, db pgsession.Database) er
 	table := p.source.Outbox.Table
 	bypass, err := cdc.RowSecurityFix(ctx, db, table)
 	if bypass != "" {
-		p.fail(RolePrivileges, Fix{SQL: bypass}, "row-level security applies to %s, so a recovery cannot read it with this role", table)
+		p.fail(RolePrivileges, suggest.Fix{SQL: bypass}, "row-level security applies to %s, so a recovery cannot read it with this role", table)
 	}
 	return err
 }
@@ -120,7 +122,9 @@ func (p *probe) reportPrivileges(ctx context.Context, db pgsession.Database, rol
 	err := db.QueryRow(ctx, privilegesSQL, role, table).Scan(&role, &replicates, &unreadable)
 	quoted := pgx.Identifier{role}.Sanitize()
 	if errors.Is(err, pgx.ErrNoRows) {
-		fix := Fix{SQL: fmt.Sprintf("CREATE ROLE %s LOGIN REPLICATION IN ROLE %s;", quoted, cdc.DefaultReader), Note: "then set its password"}
+		fix := suggest.Fix{
+			SQL: fmt.Sprintf("CREATE ROLE %s LOGIN REPLICATION IN ROLE %s;", quoted, cdc.DefaultReader), Note: "then set its password",
+		}
 		p.fail(RolePrivileges, fix, "role %s does not exist", role)
 		return nil
 	}
@@ -128,10 +132,10 @@ func (p *probe) reportPrivileges(ctx context.Context, db pgsession.Database, rol
 		return err
 	}
 	if !replicates {
-		p.fail(RolePrivileges, Fix{SQL: "ALTER ROLE " + quoted + " REPLICATION;"}, "role %s lacks the REPLICATION attribute", role)
+		p.fail(RolePrivileges, suggest.Fix{SQL: "ALTER ROLE " + quoted + " REPLICATION;"}, "role %s lacks the REPLICATION attribute", role)
 	}
 	if unreadable {
-		p.fail(RolePrivileges, Fix{SQL: p.grantSelectSQL(quoted)}, "role %s cannot read %s", role, table)
+		p.fail(RolePrivileges, suggest.Fix{SQL: p.grantSelectSQL(quoted)}, "role %s cannot read %s", role, table)
 	}
 	return nil
 }
@@ -162,7 +166,7 @@ func checkSourceTopic(ctx context.Context, p *probe) error {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		p.summarize("missing")
 		note := "create it or start its producer; if the name is wrong, correct " + p.source.File + " and run " + suggest.Apply().Code()
-		p.fail(TopicMissing, Fix{Note: note}, "topic %s does not exist, and Ebb does not create it", topic)
+		p.fail(TopicMissing, suggest.Fix{Note: note}, "topic %s does not exist, and Ebb does not create it", topic)
 	case err != nil:
 		return err
 	default:
@@ -210,7 +214,7 @@ func checkSubscribers(ctx context.Context, p *probe) error {
 		if !slices.Contains(subscribed, event) {
 			note := fmt.Sprintf("add a destination file with `aggregate: %s` and `on: %s`, then run %s",
 				p.source.Aggregate, event, suggest.Apply().Code())
-			p.fail(SourceUnused, Fix{Note: note}, "no destination subscribes to %s, so these events are not delivered", event)
+			p.fail(SourceUnused, suggest.Fix{Note: note}, "no destination subscribes to %s, so these events are not delivered", event)
 		}
 	}
 	return nil

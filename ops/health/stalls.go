@@ -14,11 +14,13 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // ConsumerStalled is the code of a consumer group that does not read its records.
-const ConsumerStalled Code = "consumer.stalled"
+const ConsumerStalled inspect.Code = "consumer.stalled"
 
 const (
 	// StallTimeout is how long a partition may have unread records without progress. It is longer
@@ -168,11 +170,11 @@ func checkStalls(ctx context.Context, p *probe) error {
 		if busy || paused || p.isReportedAsService(s.Destination) {
 			continue
 		}
-		p.report(Finding{
+		p.report(inspect.Finding{
 			Code: ConsumerStalled, Subject: "group " + group, Since: s.Since,
 			Message: fmt.Sprintf("consumer group %s has made no progress since %s: %d unread, starting at %s partition %d offset %d",
 				group, formatTime(s.Since), unread[group], s.Topic, s.Partition, s.Next),
-			Fix: Fix{Note: "search its service's log for `" + group + "`, and fix the error or restart the service"},
+			Fix: suggest.Fix{Note: "search its service's log for `" + group + "`, and fix the error or restart the service"},
 		})
 	}
 	return nil

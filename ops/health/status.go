@@ -17,7 +17,7 @@ type Status struct {
 	CheckedAt time.Time `json:"checkedAt"`
 	// Findings lists the errors and then the warnings, each with causes first. It is empty if the
 	// installation is healthy.
-	Findings []Finding `json:"findings"`
+	Findings []inspect.Finding `json:"findings"`
 	// Pipeline summarizes the subjects that carry events: database, outbox, kafka, services, and
 	// "source NAME" for each source.
 	Pipeline     []Component                `json:"pipeline"`
@@ -55,15 +55,15 @@ type CheckState struct {
 }
 
 // StatusOf returns the status of an installation of which only one finding is known.
-func StatusOf(f Finding) Status {
+func StatusOf(f inspect.Finding) Status {
 	return Status{
-		CheckedAt: time.Now().UTC(), Findings: []Finding{withHeadline(f)},
+		CheckedAt: time.Now().UTC(), Findings: []inspect.Finding{withHeadline(f)},
 		Pipeline: []Component{}, Destinations: []inspect.DestinationState{},
 	}
 }
 
 // Count returns the number of findings with a severity.
-func Count(findings []Finding, severity Severity) (n int) {
+func Count(findings []inspect.Finding, severity inspect.Severity) (n int) {
 	for _, f := range findings {
 		if f.Severity == severity {
 			n++
@@ -77,7 +77,7 @@ func (r *round) status() Status {
 		return StatusOf(*r.failure)
 	}
 	s := Status{CheckedAt: r.now, Destinations: []inspect.DestinationState{}}
-	var all []Finding
+	var all []inspect.Finding
 	for _, got := range r.results {
 		for _, f := range got.Findings {
 			all = append(all, withHeadline(f))
@@ -85,7 +85,7 @@ func (r *round) status() Status {
 		s.Checks = append(s.Checks, got.state())
 	}
 	s.Findings = rootCauses(all)
-	slices.SortStableFunc(s.Findings, func(x, y Finding) int { return cmp.Compare(x.Severity, y.Severity) })
+	slices.SortStableFunc(s.Findings, func(x, y inspect.Finding) int { return cmp.Compare(x.Severity, y.Severity) })
 	subjects := []string{subjectDatabase, subjectOutbox, subjectKafka, subjectServices}
 	for _, v := range r.sources.Active() {
 		subjects = append(subjects, streamSubject(v.Aggregate))
@@ -105,14 +105,14 @@ func (r *round) status() Status {
 
 // readBacklog counts the orders of the findings. It takes only those that are shown, because a headline must not
 // count orders that no row accounts for.
-func (r *round) readBacklog(ctx context.Context, findings []Finding) (inspect.Backlog, error) {
-	causes := map[Group][]Finding{}
+func (r *round) readBacklog(ctx context.Context, findings []inspect.Finding) (inspect.Backlog, error) {
+	causes := map[inspect.Group][]inspect.Finding{}
 	for _, f := range findings {
 		if f.Impact != nil {
 			causes[f.Group] = append(causes[f.Group], f)
 		}
 	}
-	return inspect.ReadBacklog(ctx, r.Pool, causes[NeedsAction], causes[Retrying])
+	return inspect.ReadBacklog(ctx, r.Pool, causes[inspect.NeedsAction], causes[inspect.Retrying])
 }
 
 func (r *round) component(subject string) Component {
@@ -121,7 +121,7 @@ func (r *round) component(subject string) Component {
 	for _, got := range r.results {
 		if got.Subject == subject {
 			summary = append(summary, got.Summary...)
-			c.Unhealthy = c.Unhealthy || Count(got.Findings, Error) > 0
+			c.Unhealthy = c.Unhealthy || Count(got.Findings, inspect.Error) > 0
 		}
 	}
 	c.State = cmp.Or(strings.Join(summary, ", "), "not checked")
@@ -131,10 +131,10 @@ func (r *round) component(subject string) Component {
 func (r result) state() CheckState {
 	s := CheckState{Check: r.Check, Subject: r.Subject, State: "ok", Detail: r.Detail, CheckedAt: r.CheckedAt}
 	switch {
-	case Count(r.Findings, Error) > 0:
-		s.State = string(Error)
+	case Count(r.Findings, inspect.Error) > 0:
+		s.State = string(inspect.Error)
 	case len(r.Findings) > 0:
-		s.State = string(Warning)
+		s.State = string(inspect.Warning)
 	case r.Skipped:
 		s.State = "skipped"
 	}

@@ -47,7 +47,7 @@ func (s Status) Summary() Summary {
 		return Summary{Tone: Good, Title: nothingNeedsAction, Detail: "No problems found."}
 	}
 	summary := Summary{Tone: Warn}
-	if slices.ContainsFunc(s.Findings, func(f Finding) bool { return f.Group == NeedsAction }) {
+	if slices.ContainsFunc(s.Findings, func(f inspect.Finding) bool { return f.Group == inspect.NeedsAction }) {
 		summary.Tone = Bad
 	}
 	clauses := slices.Concat(s.urgentClauses(), s.destinationClauses())
@@ -87,7 +87,7 @@ func (s Status) urgentClauses() []string {
 		if f.Code == inspect.DeadLettersOpen { // its title is only a name
 			title = f.Headline.Detail
 		}
-		if f.Group == NeedsAction && !counted && !slices.Contains(titles, title) {
+		if f.Group == inspect.NeedsAction && !counted && !slices.Contains(titles, title) {
 			titles = append(titles, title)
 		}
 	}
@@ -119,7 +119,7 @@ func (s Status) destinationClauses() []string {
 
 // fallbackTitle returns the title for findings that neither need action nor affect a destination's health.
 func (s Status) fallbackTitle() string {
-	if first := s.Findings[0]; first.Severity == Error {
+	if first := s.Findings[0]; first.Severity == inspect.Error {
 		return first.Headline.Title
 	}
 	return nothingNeedsAction
@@ -158,14 +158,14 @@ func (s Status) retryingClause() string {
 	if s.Backlog.NeedsAction.Number > 0 {
 		clause = "Another " + clause
 	}
-	if slices.ContainsFunc(s.Findings, func(f Finding) bool { return f.Severity == Error && f.Impact == nil }) {
+	if slices.ContainsFunc(s.Findings, func(f inspect.Finding) bool { return f.Severity == inspect.Error && f.Impact == nil }) {
 		return clause + " delayed" // a broken pipeline may keep them from continuing
 	}
 	return clause + " retrying automatically"
 }
 
 func (s Status) warningsClause() string {
-	n := Count(s.Findings, Warning)
+	n := Count(s.Findings, inspect.Warning)
 	if n == 0 {
 		return ""
 	}

@@ -17,8 +17,8 @@ func TestSummary(t *testing.T) {
 	parked := blocked(inspect.SagaParked, "Refund blocked")
 	parked.Impact.Aggregates = 30
 	failing := blocked(inspect.DestinationFailing, "API down")
-	gap := withHeadline(Finding{Code: gapCode(cdc.RowsMissing), Severity: Error})
-	warning := withHeadline(Finding{Code: DatabaseVacuum, Severity: Warning})
+	gap := withHeadline(inspect.Finding{Code: gapCode(cdc.RowsMissing), Severity: inspect.Error})
+	warning := withHeadline(inspect.Finding{Code: DatabaseVacuum, Severity: inspect.Warning})
 	down := []inspect.DestinationState{{Name: "fraud", Health: wording.Up}, {Name: "rooms", Health: wording.Down}}
 	incident := inspect.Backlog{
 		NeedsAction: inspect.Population{Tally: inspect.Tally{Number: 30}, Sources: []string{"booking"}},
@@ -32,35 +32,35 @@ func TestSummary(t *testing.T) {
 		line, detail string
 	}{
 		"healthy":   {Status{}, Good, "Nothing needs action", "No problems found."},
-		"a warning": {Status{Findings: []Finding{warning}}, Warn, "Nothing needs action", "There is 1 warning."},
+		"a warning": {Status{Findings: []inspect.Finding{warning}}, Warn, "Nothing needs action", "There is 1 warning."},
 		"an incident": {
-			Status{Findings: []Finding{parked, failing}, Destinations: down, Backlog: incident}, Bad,
+			Status{Findings: []inspect.Finding{parked, failing}, Destinations: down, Backlog: incident}, Bad,
 			"30 bookings need action, with an order total of 11,615.00 EUR and 3,748.50 GBP",
 			"rooms is down. Another 1,257 orders are retrying automatically.",
 		},
 		"a gap during an incident": {
-			Status{Findings: []Finding{gap, parked, failing}, Destinations: down, Backlog: incident}, Bad,
+			Status{Findings: []inspect.Finding{gap, parked, failing}, Destinations: down, Backlog: incident}, Bad,
 			"30 bookings need action, with an order total of 11,615.00 EUR and 3,748.50 GBP",
 			"Events missing. rooms is down. Another 1,257 orders are delayed.",
 		},
-		"only a gap": {Status{Findings: []Finding{gap, gap}}, Bad, "Events missing", ""},
+		"only a gap": {Status{Findings: []inspect.Finding{gap, gap}}, Bad, "Events missing", ""},
 		"only an outage": {
-			Status{Findings: []Finding{failing}, Destinations: down, Backlog: inspect.Backlog{Retrying: one}}, Warn,
+			Status{Findings: []inspect.Finding{failing}, Destinations: down, Backlog: inspect.Backlog{Retrying: one}}, Warn,
 			"rooms is down", "1 booking is retrying automatically.",
 		},
-		"a call in doubt": {Status{Findings: []Finding{blocked(inspect.SagaInDoubt, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
+		"a call in doubt": {Status{Findings: []inspect.Finding{blocked(inspect.SagaInDoubt, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
 		"no known amount": {
-			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{NeedsAction: one, Totals: []inspect.Total{{}}}}, Bad,
+			Status{Findings: []inspect.Finding{parked}, Backlog: inspect.Backlog{NeedsAction: one, Totals: []inspect.Total{{}}}}, Bad,
 			"1 booking needs action", "",
 		},
 		"many currencies": {
-			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{
+			Status{Findings: []inspect.Finding{parked}, Backlog: inspect.Backlog{
 				NeedsAction: incident.NeedsAction,
 				Totals:      []inspect.Total{{Currency: "CHF"}, {Currency: "EUR"}, {Currency: "GBP"}, {Currency: "JPY"}, {}},
 			}}, Bad, "30 bookings need action, with order totals in 4 currencies", "",
 		},
 		"some unknown amounts": {
-			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{
+			Status{Findings: []inspect.Finding{parked}, Backlog: inspect.Backlog{
 				NeedsAction: incident.NeedsAction, Totals: []inspect.Total{{Currency: "EUR", Amount: "5.00"}, {}},
 			}}, Bad, "30 bookings need action, with an order total of at least 5.00 EUR", "",
 		},
@@ -78,12 +78,15 @@ func TestAuditIndicator(t *testing.T) {
 	audited := audit.Coverage{State: audit.Auditing, Through: at}
 	for _, test := range []struct {
 		coverage audit.Coverage
-		findings []Finding
+		findings []inspect.Finding
 		want     Indicator
 	}{
 		{audited, nil, Indicator{Text: "All events accounted for", Tone: Good, AsOf: at}},
-		{audited, []Finding{{Code: gapCode(cdc.RowsMissing)}}, Indicator{Text: "Events may be missing", Tone: Bad}},
-		{audited, []Finding{{Code: SlotInactive, Severity: Error}}, Indicator{Text: "Earlier events accounted for", Tone: Warn, AsOf: at}},
+		{audited, []inspect.Finding{{Code: gapCode(cdc.RowsMissing)}}, Indicator{Text: "Events may be missing", Tone: Bad}},
+		{
+			audited, []inspect.Finding{{Code: SlotInactive, Severity: inspect.Error}},
+			Indicator{Text: "Earlier events accounted for", Tone: Warn, AsOf: at},
+		},
 		{audit.Coverage{Through: at, ExpiredBefore: at}, nil, Indicator{Text: "Recent events accounted for", Tone: Warn, AsOf: at}},
 		{audit.Coverage{State: audit.Stalled, Through: at}, nil, Indicator{Text: "Audit stalled", Tone: Bad}},
 		{audit.Coverage{State: audit.Unauditable, Through: at}, nil, Indicator{Text: "Not audited", Tone: Neutral}},
@@ -98,15 +101,15 @@ func TestCaptureIndicator(t *testing.T) {
 	current := &Stream{Reader: "Debezium", LagBytes: new(uint64(4096))}
 	for _, test := range []struct {
 		stream   *Stream
-		findings []Finding
+		findings []inspect.Finding
 		want     string
 	}{
 		{current, nil, "Change capture up to date"},
 		{nil, nil, "Change capture not checked"},
 		{&Stream{LagBytes: current.LagBytes}, nil, "Change capture stopped"}, // a dead relay is a finding about its service
 		{&Stream{Reader: "Debezium", LagBytes: new(uint64(1 << 29))}, nil, "Change capture behind"},
-		{current, []Finding{{Code: KafkaUnreachable}}, "Change capture stopped"},
-		{current, []Finding{{Code: gapCode(cdc.RowsMissing)}}, "Change capture needs repair"},
+		{current, []inspect.Finding{{Code: KafkaUnreachable}}, "Change capture stopped"},
+		{current, []inspect.Finding{{Code: gapCode(cdc.RowsMissing)}}, "Change capture needs repair"},
 	} {
 		r := &round{results: []result{{Check: slotCheck, Stream: current}, {Check: slotCheck, Stream: test.stream}}}
 		require.Equal(t, test.want, r.captureIndicator(test.findings).Text)

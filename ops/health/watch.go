@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // The catalog runs more often while there are errors, so that a fix shows soon.
@@ -33,18 +34,18 @@ type Watcher struct {
 
 	mu       sync.Mutex
 	checked  bool
-	findings []Finding
+	findings []inspect.Finding
 	unread   map[string]int64 // by destination
 }
 
 // problem identifies findings across rounds, and is the set of labels of their metric.
 type problem struct {
-	code     Code
+	code     inspect.Code
 	subject  string
-	severity Severity
+	severity inspect.Severity
 }
 
-func problemOf(f Finding) problem { return problem{f.Code, f.Subject, f.Severity} }
+func problemOf(f inspect.Finding) problem { return problem{f.Code, f.Subject, f.Severity} }
 
 // NewWatcher returns a Watcher. After each round it calls publish with the report that the process's
 // heartbeat must carry.
@@ -60,7 +61,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 	rounds.Run(ctx, func(ctx context.Context) error {
 		findings, err := w.RunOnce(ctx)
 		rounds.Interval = healthyInterval
-		if Count(findings, Error) > 0 {
+		if Count(findings, inspect.Error) > 0 {
 			rounds.Interval = failingInterval
 		}
 		return err
@@ -69,7 +70,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 }
 
 // RunOnce runs one round and returns its findings. It must not be called concurrently.
-func (w *Watcher) RunOnce(ctx context.Context) ([]Finding, error) {
+func (w *Watcher) RunOnce(ctx context.Context) ([]inspect.Finding, error) {
 	r := w.checker.run(ctx)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
@@ -127,7 +128,7 @@ func (w *Watcher) Ready(context.Context) error {
 const roundsBeforeLog = 3
 
 // logChanges logs each lasting problem once, and its end.
-func (w *Watcher) logChanges(ctx context.Context, findings []Finding) {
+func (w *Watcher) logChanges(ctx context.Context, findings []inspect.Finding) {
 	log := w.checker.cfg.Logger
 	seen := map[problem]int{}
 	for _, f := range findings {

@@ -75,7 +75,7 @@ func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	out, _ := s.run("status", "--json")
 	var parsed health.Status
 	require.NoError(t, json.NewDecoder(strings.NewReader(out)).Decode(&parsed))
-	i := slices.IndexFunc(parsed.Findings, func(f health.Finding) bool { return f.Code == inspect.DestinationHeld })
+	i := slices.IndexFunc(parsed.Findings, func(f inspect.Finding) bool { return f.Code == inspect.DestinationHeld })
 	require.Equal(t, 2, parsed.Findings[i].Impact.Hold.Version)
 	require.Equal(t, strings.Fields(list[1]), parsed.Findings[i].Impact.Hold.ListUndone)
 	require.Contains(t, parsed.Findings[i].Alternative.Args, "--compensate")
