@@ -75,7 +75,8 @@ cancel_reason: $.why`))
 func TestCompensator_LeavesUnmentionedEventsInKafkaAtTheLimit(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, code, source, event_type)
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters
+			(topic, partition, record_offset, reason, headers, code, source, event_type)
 		SELECT 'earlier', 0, n, '', '[]', 'unmentioned', 'order', 'Noise' FROM generate_series(2, $1) AS n`, sagastore.MaxUnmentioned)
 	require.NoError(t, err)
 	write := func(id int64) {

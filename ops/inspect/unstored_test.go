@@ -71,8 +71,10 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 	require.NoError(t, err)
 	records, err = inbox.NewMapping(names.Default, source.Spec, kafka.Codec).Cancels(ctx, []*kgo.Record{publish("102", "Canceled", "paid")})
 	require.NoError(t, err)
-	poll := sagastore.Poll{Reader: sagastore.Reader{Name: "compensator"}, Records: records, Source: source, RejectUnmentioned: true}
-	_, err = store.Ingest(ctx, poll)
+	mark, err := inbox.Watermark(ctx, kafka.Client, testkit.TopicOrder)
+	require.NoError(t, err)
+	compensator := sagastore.Reader{Name: "compensator", TopicIDs: map[string][16]byte{testkit.TopicOrder: mark.TopicID}}
+	_, err = store.Ingest(ctx, sagastore.Poll{Reader: compensator, Records: records, Source: source, RejectUnmentioned: true})
 	require.NoError(t, err)
 	publish("103", "viewed", "")
 	publish("104", "placed", "queued")

@@ -1,6 +1,7 @@
 package inbox_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -157,6 +158,32 @@ func TestRedrive_AppliesTheFirstCancelTypeOfASource(t *testing.T) {
 	h.applySource("created_by: Placed\ncanceled_by: Canceled")
 	h.retryAll()
 	require.Equal(t, []string{"1 room ABANDONED"}, h.steps())
+}
+
+// The store is in the state of a backup that was taken before an operator retried the dead letter.
+func TestRedrive_StartsInDoubtIfARestoreHasLostAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	h := newHotel(t)
+	h.applySource("")
+	h.applyDestinations("Placed", "room")
+	h.publish("booking", "Renamed", "1")
+	h.read(sourceReader)
+	h.applyDestinations("Renamed", "room")
+	var closed json.RawMessage
+	require.NoError(t, h.pool.QueryRow(ctx, `SELECT to_jsonb(d) || jsonb_build_object('resolution', 'redriven',
+		'digest', sha256(headers || key || value)) FROM ebb.dead_letters d`).Scan(&closed))
+	require.NoError(t, h.store.RestoreEntry(ctx, sagastore.Entry{Kind: sagastore.DeadLetterClosed, Seq: 1, Data: &closed}))
+	_, err := h.pool.Exec(ctx, `INSERT INTO ebb.database_identities
+			(number, token, system_id, timeline, kafka, lost_from, lost_until, finished_at)
+		VALUES (2, gen_random_uuid(), '', 1, gen_random_uuid(), now(), now(), now())`)
+	require.NoError(t, err)
+	require.Equal(t, []string{"1 with type Renamed"}, h.unmentioned())
+
+	h.retryAll()
+	var doubt string
+	require.NoError(t, h.pool.QueryRow(ctx, "SELECT doubt FROM ebb.steps").Scan(&doubt))
+	require.NotEmpty(t, doubt)
 }
 
 func TestUnmentioned_OmitsNamesThatAFileMentions(t *testing.T) {

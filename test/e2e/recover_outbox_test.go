@@ -73,7 +73,8 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	s.write(o.prior...)
 	file := filepath.Join(t.TempDir(), "shop.yaml")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "aggregate: shop\noutbox: {%s}\nfields: {%s}\n"+
-		"created_by: Placed\nunique_by: {Placed: id}\nignore: [invoice, Viewed]\namount: $.total\ncurrency: {const: EUR}\n", outbox, fields), 0o600))
+		"created_by: Placed\nunique_by: {Placed: id}\nignore: [invoice, Viewed]\n"+
+		"amount: $.total\ncurrency: {const: EUR}\n", outbox, fields), 0o600))
 	out := s.applySource(file)
 	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\nundo: none\n"+
 		"request: { url: \"/{{ event.name }}\" }\n%s\n", s.api.url, okResult))
