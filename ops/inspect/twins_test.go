@@ -6,11 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // Lists and counts select in SQL, and explanations are made in Go. If the two disagreed, a list would show an order
@@ -21,7 +24,7 @@ func TestSQL_AgreesWithGo(t *testing.T) {
 	seen := map[string]map[any]bool{}
 
 	h.leaveEffect()
-	h.repeatCreate()
+	h.createTwice()
 	for h.order = 2; h.order < 12; h.order++ {
 		h.read(1, destinations...)
 		for range 3 {
@@ -31,6 +34,8 @@ func TestSQL_AgreesWithGo(t *testing.T) {
 			h.compareTwins(inspect.SagaTwins, seen)
 		}
 	}
+	h.repeatCreate()
+	h.compareTwins(inspect.SagaTwins, seen)
 
 	// A code, a state and a response are independent columns, so a few updates yield combinations that take long to reach.
 	codes := append([]saga.ReasonCode{"", saga.ReasonEffectRemains}, saga.ReasonCodes...)
@@ -41,7 +46,7 @@ func TestSQL_AgreesWithGo(t *testing.T) {
 	}
 
 	for name, values := range seen {
-		require.Greater(t, len(values), 1, "%s has the same value in every state", name)
+		assert.Greater(t, len(values), 1, "%s has the same value in every state", name)
 	}
 }
 
@@ -67,8 +72,8 @@ func (h *history) leaveEffect() {
 	require.NoError(h, h.store.Skip(h.Context(), eventID(1), "once", saga.Undo, by))
 }
 
-// repeatCreate completes order 1, and gives it a repeat of its create.
-func (h *history) repeatCreate() {
+// createTwice completes order 1, and gives it an extra create.
+func (h *history) createTwice() {
 	h.Helper()
 	h.order = 1
 	h.read(1, destinations...)
@@ -77,6 +82,20 @@ func (h *history) repeatCreate() {
 	}
 	event := sagastore.Event{ID: eventID(12), Type: "OrderCreated", Aggregate: h.key(), Version: 2, Body: []byte("{}")}
 	h.ingest(event, destinations...)
+}
+
+// repeatCreate gives the current order a create and a repeat of it. Later creates need a reference too.
+func (h *history) repeatCreate() {
+	h.Helper()
+	spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: $.reference }"))
+	require.NoError(h, err)
+	_, err = h.store.RegisterSource(h.Context(), spec)
+	require.NoError(h, err)
+	for version := int64(1); version <= 2; version++ {
+		h.ingest(sagastore.Event{
+			ID: eventID(10*h.order + version), Type: "OrderCreated", Aggregate: h.key(), Version: version, Body: []byte(`{"reference":"r"}`),
+		}, destinations...)
+	}
 }
 
 // compareTwins evaluates each twin for every stored step, and adds the values to seen.
