@@ -66,9 +66,12 @@ func (p *fileParser) reject(bad bool, key, message string) {
 
 var (
 	aggregateName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]{0,99}$`)
-	topicName     = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}$`)
+	topicName     = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 	tableName     = regexp.MustCompile(`^[^.,"]+\.[^.,"]+$`)
 )
+
+// maxTopicLength is Kafka's limit, in bytes.
+const maxTopicLength = 249
 
 // reserved reports whether Ebb publishes its own records under the aggregate type.
 func reserved(aggregate string) bool {
@@ -83,7 +86,8 @@ func (p *fileParser) checkOrigin() {
 	p.reject(reserved(s.Aggregate), "aggregate", "is reserved; choose another name and set aggregate_value")
 	p.reject(s.Outbox == nil && s.ExternalTopic == "", "outbox", "or topic is required")
 	p.reject(s.Outbox != nil && s.ExternalTopic != "", "topic", "cannot be combined with outbox")
-	p.reject(s.ExternalTopic != "" && !topicName.MatchString(s.ExternalTopic), "topic", "is not a valid topic name")
+	isValidTopic := len(s.ExternalTopic) <= maxTopicLength && topicName.MatchString(s.ExternalTopic)
+	p.reject(s.ExternalTopic != "" && !isValidTopic, "topic", "is not a valid topic name")
 	_, aggregate, isEvents := names.SplitTopic(s.ExternalTopic)
 	p.reject(isEvents && reserved(aggregate), "topic", "is one of Ebb's own topics")
 	p.reject(s.Format != "" && s.Outbox != nil, "format", "applies only to a topic; map a table with fields")

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // maxBodySize limits the work for a response. Errors are much smaller.
@@ -30,8 +31,11 @@ var (
 	// generatedID matches a UUID, a hash or a long serial number.
 	generatedID = regexp.MustCompile(`(?i)[0-9a-f]{8}`)
 	// message matches plain words. Values tend to come with digits, quotes, colons or an at sign.
-	message = regexp.MustCompile(`^\pL[\pL _,.'-]{0,79}$`)
+	message = regexp.MustCompile(`^\pL[\pL _,.'-]*$`)
 )
+
+// maxMessageLength is in characters. As a repeat count in the pattern, it would add 20 ms to the start of every command.
+const maxMessageLength = 80
 
 // InResponse returns the name of the error in a JSON or XML response: a code, or else a message in plain words,
 // or else the standard text of the status. The result is never empty. The body must already be masked.
@@ -121,7 +125,7 @@ func asCode(value any) string {
 
 func asMessage(value any) string {
 	text, _ := value.(string)
-	if !message.MatchString(text) {
+	if utf8.RuneCountInString(text) > maxMessageLength || !message.MatchString(text) {
 		return ""
 	}
 	return strings.TrimRight(text, ". ")
