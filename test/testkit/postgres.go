@@ -112,14 +112,13 @@ func DB(t testing.TB, migrations ...Migration) string {
 	require.NoError(t, err, "PostgreSQL for tests (set %s to use a running server)", DSNVariable)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	create := "CREATE DATABASE %s"
+	from := "template1"
 	if len(migrations) > 0 {
-		from, err := template(ctx, admin, migrations)
+		from, err = template(ctx, admin, migrations)
 		require.NoError(t, err)
-		create += " TEMPLATE " + pgx.Identifier{from}.Sanitize()
 	}
 	name := Name(t, "test")
-	require.NoError(t, exec(ctx, admin, fmt.Sprintf(create, pgx.Identifier{name}.Sanitize())))
+	require.NoError(t, copyDatabase(ctx, admin, from, name))
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
@@ -128,6 +127,24 @@ func DB(t testing.TB, migrations ...Migration) string {
 	dsn, err := withDatabase(admin, name)
 	require.NoError(t, err)
 	return dsn
+}
+
+// copyDatabase creates the database name from a template, by copying its files. Since PostgreSQL 15, the
+// default is to copy each page through the WAL. That takes twice as long, and the replication slot of
+// every other test then has to read those pages.
+func copyDatabase(ctx context.Context, admin, from, name string) error {
+	conn, err := pgx.Connect(ctx, admin)
+	if err != nil {
+		return fmt.Errorf("connect to the test server: %w", err)
+	}
+	defer func() { _ = conn.Close(ctx) }()
+	create := "CREATE DATABASE " + pgx.Identifier{name}.Sanitize() + " TEMPLATE " + pgx.Identifier{from}.Sanitize()
+	hasStrategies := !strings.HasPrefix(conn.PgConn().ParameterStatus("server_version"), "14.")
+	if hasStrategies {
+		create += " STRATEGY FILE_COPY"
+	}
+	_, err = conn.Exec(ctx, create)
+	return err
 }
 
 // templates holds this process's migrated databases, keyed by date and migration function
@@ -148,7 +165,7 @@ func template(ctx context.Context, admin string, migrations []Migration) (string
 		return name, nil
 	}
 	name := "template_" + strings.ToLower(rand.Text())
-	if err := exec(ctx, admin, "CREATE DATABASE "+name); err != nil {
+	if err := copyDatabase(ctx, admin, "template1", name); err != nil {
 		return "", err
 	}
 	dsn, err := withDatabase(admin, name)
@@ -205,7 +222,7 @@ func TempPool(ctx context.Context) (pool *pgxpool.Pool, cleanup func()) {
 	admin, err := serverDSN()
 	must(err)
 	name := "example_" + strings.ToLower(rand.Text())
-	must(exec(ctx, admin, "CREATE DATABASE "+name))
+	must(copyDatabase(ctx, admin, "template1", name))
 	dsn, err := withDatabase(admin, name)
 	must(err)
 	pool, err = pgxpool.New(ctx, dsn)
