@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
@@ -116,6 +117,7 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 }
 
 func TestResponses_IndependentOfRedactedValues(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	a := secrets{pan: "4111111111111111", pin: "7391", guest: "ada-737", token: "tok_alpha"}
 	other := secrets{pan: "5500005555555559123", pin: "x20", guest: "bo-8642", token: "tok_bravo_2"}

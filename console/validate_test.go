@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // hostile maps values to whether every parameter must reject them. The others must not cause a 5xx.
@@ -127,6 +128,7 @@ func (p *prober) probe(route, value string, reject bool) {
 }
 
 func TestRoutes_HandleHostileValues(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := &prober{fixture: setup(t)}
 	p.park()

@@ -21,7 +21,7 @@ const stateLimit = 5_000_000
 
 // shortLimit caps the states explored with -short. The search is breadth-first, so it still covers
 // all short histories.
-const shortLimit = 20_000
+const shortLimit = 5_000
 
 // check explores b and fails the test on any violation.
 func check(t *testing.T, b bounds) {

@@ -215,6 +215,9 @@ func TestMentionedCommands_Exist(t *testing.T) {
 	ebb := testParser(t)
 	mentions := 0
 	for _, p := range passages(t) {
+		if !strings.Contains(p.text, "ebb ") { // most passages, and much faster than the patterns
+			continue
+		}
 		for _, m := range findMentions(p.text) {
 			mentions++
 			if p.message && m.kind == example { // the command starts a sentence

@@ -33,6 +33,7 @@ func (b *bundle) completed(n int, then func(int) saga.Result) {
 }
 
 func TestCancel_ManyOrders(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.completed(60, succeed)

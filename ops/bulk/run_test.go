@@ -20,6 +20,7 @@ import (
 )
 
 func TestRetry_ManySteps(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	const n = 700

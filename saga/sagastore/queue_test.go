@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const updated = "OrderStatusUpdated"
@@ -21,6 +22,7 @@ func (b *testBundle) enqueue(dest string, n int) {
 
 // Destination a runs far ahead of b, so that the queue holds sagas in every stage.
 func TestLoad_ReadsOnlyQueueHeads(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const n = 150
 	b := setup(t, dest("a").on("OrderCreated", updated), dest("b").on(updated))
@@ -35,6 +37,7 @@ func TestLoad_ReadsOnlyQueueHeads(t *testing.T) {
 }
 
 func TestLoad_SkipsQueueBehindParkedCreate(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const n = 150
 	b := setup(t, dest("a").on("OrderCreated", updated))
