@@ -1,15 +1,18 @@
 # Run `make` to list the targets.
 GO            ?= go
-GO_TEST_FLAGS ?= -count=1 -timeout 45m
-# All packages share one PostgreSQL server and one binary. Parallelism exceeds the core count by one
-# because tests often wait for leases and child processes. `make lint` runs vet.
-TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -vet=off -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
+# `make lint` runs vet.
+GO_TEST_FLAGS ?= -vet=off -count=1 -timeout 45m
+# All packages share one PostgreSQL server and one binary. The linker and the tests are short-lived, and
+# collecting their garbage less often saves about a quarter of their processor time.
+WITH_SERVER    = GOGC=400 $(GO) run ./test/setup
+# Parallelism exceeds the core count by one because tests often wait for leases and child processes.
+TESTS          = $(WITH_SERVER) $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
 # Skip VCS stamping if git is missing or the clone belongs to another user.
 VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=false)
 # The version that `make image` stamps. The image's build context has no Git history.
 VERSION       ?= $(shell git describe --tags --always --dirty 2>/dev/null)
-LINT          := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-ACTIONLINT    := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+LINT          ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+ACTIONLINT    ?= $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK   := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 GORELEASER    ?= $(GO) run github.com/goreleaser/goreleaser/v2@v2.11.2
 MODULES       := . deploy/kubernetes/check examples test/benchmark test/browser test/contract test/vendors
@@ -94,6 +97,10 @@ test-e2e: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 test-e2e: build ## Run those tests and the slow ones: end-to-end tests and the exhaustive model check
 	@$(TESTS) $(E2E_PACKAGES) $(E2E_FLAGS)
 
+.PHONY: model
+model: ## Explore every state of the saga model; `make test` stops at a limit
+	GOGC=400 $(GO) test $(GO_TEST_FLAGS) -timeout 3h ./saga
+
 .PHONY: quickstart
 quickstart: ## Follow the README's quickstart and check each result
 	test/quickstart/run
@@ -102,7 +109,7 @@ quickstart: ## Follow the README's quickstart and check each result
 race: export CGO_ENABLED = 1
 race: ## Test concurrent code with the race detector; requires a C compiler
 	@$(TESTS) -race $$($(GO) list ./... | grep -vE '/(cmd/ebb|saga|test/.*)$$')
-	@$(GO) test -race -vet=off $(GO_TEST_FLAGS) -run TestCLI_RunningPipeline ./cmd/ebb
+	@$(GO) test -race $(GO_TEST_FLAGS) -run TestCLI_RunningPipeline ./cmd/ebb
 
 .PHONY: examples
 examples: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
@@ -110,7 +117,7 @@ examples: build ## Test the examples module
 	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
 
 # The cases mostly wait for Ebb's deadlines and intervals.
-FAULT_TESTS = $(GO) run ./test/setup $(GO) test -vet=off -count=1 -timeout 3h -parallel $$(( 4 * $$(getconf _NPROCESSORS_ONLN) )) ./test/faults -faults
+FAULT_TESTS = $(WITH_SERVER) $(GO) test -vet=off -count=1 -timeout 3h -parallel $$(( 4 * $$(getconf _NPROCESSORS_ONLN) )) ./test/faults -faults
 
 .PHONY: faults
 faults: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
@@ -120,7 +127,7 @@ faults: build ## Cause each fault of the table, and repair it as Ebb suggests; F
 .PHONY: chaos
 chaos: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 chaos: build ## Send 10,000 orders to faulty APIs while killing processes, then overlap faults; CHAOS_FLAGS='-for 5m -seed 42' SCHEDULES=5
-	$(GO) test -v -count=1 -timeout 3h ./test/chaos -orders 10000 $(CHAOS_FLAGS)
+	$(GO) test -v -vet=off -count=1 -timeout 3h ./test/chaos -orders 10000 $(CHAOS_FLAGS)
 	[ $(SCHEDULES) = 0 ] || $(FAULT_TESTS) -run Overlap -seed 0 -schedules $(SCHEDULES) -overlap 3 $(FAULTS_FLAGS)
 
 .PHONY: contract
@@ -176,12 +183,12 @@ alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and ch
 .PHONY: lint
 lint: ## Check style and import rules in every module
 	$(GO) run ./test/style
-	for module in $(MODULES); do (cd $$module && $(GO) run $(LINT) run --build-tags browser,compose,containers,bench,kubernetes,prometheus,schemathesis ./...) || exit 1; done
+	for module in $(MODULES); do (cd $$module && $(LINT) run --build-tags browser,compose,containers,bench,kubernetes,prometheus,schemathesis ./...) || exit 1; done
 	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
 
 .PHONY: lint-workflows
 lint-workflows: ## Check the GitHub Actions workflows with actionlint
-	$(GO) run $(ACTIONLINT) .github/workflows/*.yml
+	$(ACTIONLINT) .github/workflows/*.yml
 
 # Uses a file, not a pipe, so that a failed scan fails the target.
 .PHONY: vulncheck
