@@ -153,7 +153,7 @@ func printUnlisted(w io.Writer, what string, n int) {
 
 func printRows(w io.Writer, label string, rows []republish.ListedRow) {
 	for _, r := range rows {
-		line := fmt.Sprintf("%-11s %s:%s  %s/%s  %s  %s  %s", label, r.Source, r.ID, r.Source, r.AggregateID, r.Type, r.Excerpt, r.Reason)
+		line := fmt.Sprintf("%-11s %s:%s  %s/%s  %s  %s", label, r.Source, r.ID, r.Source, r.AggregateID, r.Type, r.Reason)
 		if r.DeadLetter != 0 {
 			line += fmt.Sprintf(" (dead letter %d)", r.DeadLetter)
 		}

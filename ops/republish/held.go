@@ -3,17 +3,13 @@ package republish
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topicread"
-	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -25,54 +21,10 @@ type ListedRow struct {
 	Source      string `json:"source"`
 	AggregateID string `json:"aggregateId"`
 	Type        string `json:"eventType"`
-	// Excerpt is the start of the payload, without the values of redacted fields.
-	Excerpt string `json:"excerpt"`
 	// Reason is why the row is held. It is empty for a row in doubt.
 	Reason string `json:"reason,omitempty"`
 	// DeadLetter is the ID by which `ebb dlq` knows a held event. It is zero until the event is stored.
 	DeadLetter int64 `json:"deadLetter,omitempty"`
-
-	key      []byte
-	location string
-}
-
-// addExcerpts reads the payloads of the listed rows.
-func (c *comparison) addExcerpts(ctx context.Context, cfg Config, lists ...[]ListedRow) error {
-	byKey := map[string][]*ListedRow{}
-	var locations []string
-	for _, list := range lists {
-		for i, r := range list {
-			key := hex.EncodeToString(r.key)
-			byKey[key] = append(byKey[key], &list[i])
-			locations = append(locations, r.location)
-		}
-	}
-	if len(locations) == 0 {
-		return nil
-	}
-	excerpts, err := inspect.NewExcerpts(ctx, cfg.Store)
-	if err != nil {
-		return err
-	}
-	spec := c.outbox.Spec
-	mapping := inbox.NewMapping(cfg.Namespace, spec, cfg.Decoder)
-	q := relay.Query{
-		Extra: []string{"encode(" + cdc.RowKeySQL(spec) + ", 'hex')"}, Tail: "WHERE ctid = ANY ($1::text[]::tid[])", Args: []any{locations},
-	}
-	return relay.ReadRecords(ctx, c.snapshot, cfg.Namespace, spec, q, func(r *kgo.Record, extra []pgtype.Text) error {
-		records, err := mapping.Records(ctx, []*kgo.Record{r})
-		if err != nil {
-			return err
-		}
-		var body []byte
-		if e := records[0].Event; e != nil {
-			body = e.Body
-		}
-		for _, listed := range byKey[extra[0].String] {
-			listed.Excerpt = excerpts.Of(spec.Aggregate, body)
-		}
-		return nil
-	})
 }
 
 // storeHeld stores the held events that were published since the given time. Consumers would store them
@@ -128,15 +80,11 @@ func (p *Plan) ListHeld(ctx context.Context, store *sagastore.Store, source stri
 		p.Held = nil
 		p.HeldCount = 0
 	}
-	excerpts, err := inspect.NewExcerpts(ctx, store)
-	if err != nil {
-		return err
-	}
 	stored := []ListedRow{}
 	for _, e := range events[:min(len(events), MaxListed)] {
 		stored = append(stored, ListedRow{
 			ID: e.PublishedID, Source: source, AggregateID: e.Aggregate.ID, Type: e.Type,
-			Excerpt: excerpts.Of(source, e.Body), Reason: cmp.Or(e.Reason, sagastore.WaitingReason), DeadLetter: e.DeadLetter,
+			Reason: cmp.Or(e.Reason, sagastore.WaitingReason), DeadLetter: e.DeadLetter,
 		})
 	}
 	p.Held = append(stored, p.Held...)
@@ -154,6 +102,7 @@ type HeldError struct {
 }
 
 func (e *HeldError) Error() string {
+	list := suggest.ListDeadLetters().WithCause(sagastore.HeldCause)
 	return fmt.Sprintf("%d events are held, and only their aggregates wait; they are not listed in commit order unless they have versions: "+
-		"run %s, and show one of them to see how to release or dismiss it", e.Count, inspect.ListHeld().Code())
+		"run %s, and show one of them to see how to release or dismiss it", e.Count, list.Code())
 }
