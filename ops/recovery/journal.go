@@ -2,13 +2,11 @@ package recovery
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -32,7 +30,7 @@ func (r *Recovery) restoreDecisions(ctx context.Context, out *Report, _ *dbident
 func (r *Recovery) applyJournal(ctx context.Context, out *Report, selected func(sagastore.EntryKind) bool) error {
 	entries := slices.DeleteFunc(sagastore.Compact(out.lost.journal), func(e sagastore.Entry) bool { return !selected(e.Kind) })
 	for _, e := range entries {
-		err := r.applyEntry(ctx, e)
+		err := r.cfg.Store.RestoreEntry(ctx, e)
 		switch unrestorable, ok := errors.AsType[*sagastore.UnrestorableError](err); {
 		case ok:
 			out.lost.markUnapplied(e.ID, unrestorable.Reason)
@@ -48,24 +46,13 @@ func (r *Recovery) applyJournal(ctx context.Context, out *Report, selected func(
 	return nil
 }
 
-func (r *Recovery) applyEntry(ctx context.Context, e sagastore.Entry) error {
-	if e.Kind != sagastore.AggregateErased {
-		return r.cfg.Store.RestoreEntry(ctx, e)
-	}
-	var erasure sagastore.Erasure
-	if e.Data == nil || json.Unmarshal(*e.Data, &erasure) != nil {
-		return &sagastore.UnrestorableError{Reason: "the entry is incomplete; run ebb admin erase again"}
-	}
-	return retention.Eraser{Env: r.cfg.Env}.Restore(ctx, erasure)
-}
-
 // repeatErasures removes the requests and responses that restoring the results has brought back.
 func (r *Recovery) repeatErasures(ctx context.Context, out *Report) error {
 	for _, e := range out.lost.journal {
 		if e.Kind != sagastore.AggregateErased {
 			continue
 		}
-		err := r.applyEntry(ctx, e)
+		err := r.cfg.Store.RestoreEntry(ctx, e)
 		if _, reported := errors.AsType[*sagastore.UnrestorableError](err); err != nil && !reported {
 			return fmt.Errorf("%s %s: %w", e.Kind, e.Subject, err)
 		}

@@ -133,22 +133,3 @@ func (a *Aggregate) refresh(ctx context.Context, tx pgx.Tx) error {
 	}
 	return nil
 }
-
-// Restore repeats an erasure after a database restore. Unlike Erase it ignores the restored state,
-// which may be stale. It is idempotent. No service may be running.
-func (x Eraser) Restore(ctx context.Context, e sagastore.Erasure) error {
-	return pgx.BeginFunc(ctx, x.Pool, func(tx pgx.Tx) error {
-		var customer string
-		err := tx.QueryRow(ctx, "SELECT coalesce(min(customer), '') FROM ebb.events WHERE id = ANY ($1) AND NOT encrypted", e.Events).
-			Scan(&customer)
-		if err != nil {
-			return err
-		}
-		b := &pgx.Batch{}
-		if customer != "" {
-			sagastore.QueueEraseMentions(b, customer)
-		}
-		sagastore.QueueErase(b, e)
-		return tx.SendBatch(ctx, b).Close()
-	})
-}

@@ -280,7 +280,7 @@ func TestErase_ReportsWhatItCannotSearch(t *testing.T) {
 }
 
 // The journal entry suffices to erase again, whether or not the restored database has the event.
-func TestEraser_Restore(t *testing.T) {
+func TestErasure_SurvivesRestore(t *testing.T) {
 	t.Parallel()
 	b := setupTeam(t, keyring.Keyring{})
 	restored := setupTeam(t, keyring.Keyring{})
@@ -293,11 +293,11 @@ func TestEraser_Restore(t *testing.T) {
 	b.erase(retention.Selection{Customer: "7"})
 	restored.deliver(placed, later)
 
-	var erasure sagastore.Erasure
-	entry := b.texts("SELECT convert_from(payload, 'UTF8')::jsonb ->> 'data' FROM ebb.outbox WHERE type = 'AggregateErased'")
-	require.NoError(t, json.Unmarshal([]byte(entry[0]), &erasure))
+	payloads := b.texts("SELECT convert_from(payload, 'UTF8') FROM ebb.outbox WHERE type = 'AggregateErased'")
+	entry, err := sagastore.ParseEntry(saga.ID{1}, string(sagastore.AggregateErased), []byte(payloads[0]))
+	require.NoError(t, err)
 	for range 2 {
-		require.NoError(t, restored.eraser.Restore(t.Context(), erasure))
+		require.NoError(t, restored.store.RestoreEntry(t.Context(), entry))
 	}
 	require.Zero(t, restored.deliver(placed, lost))
 	require.Empty(t, restored.tablesWithSecret())

@@ -216,6 +216,8 @@ func (s *Store) RestoreEntry(ctx context.Context, e Entry) error {
 	switch {
 	case e.Kind == HeldEventsDecided && e.Data != nil:
 		return s.restoreHeldDecision(ctx, *e.Data)
+	case e.Kind == AggregateErased:
+		return s.restoreErasure(ctx, e)
 	case !known:
 		return &UnrestorableError{"unknown entry type"}
 	case e.Data == nil:
