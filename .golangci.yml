@@ -42,7 +42,8 @@ linters:
         - name: context-as-argument
         - name: error-naming
     # Imports go down this list only:
-    #   cmd, console, ops, compensator, consumers, saga, debezium, producer, sources, kafka, embedded, schemas, internal
+    #   cmd, console, outcomes, ops, recovery, compensator, consumers, store, saga, debezium, producer, sources, kafka,
+    #   embedded, schemas, internal
     # Each rule lists the allowed importers of a directory. deploy/ and examples/ hold programs; test/ may import anything.
     depguard:
       rules:
@@ -52,23 +53,32 @@ linters:
         console:
           files: ["!${base-path}/{cmd,deploy,examples,test,console}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/console, desc: imports go down}]
+        outcomes:
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/outcomes, desc: imports go down}]
         ops:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/ops, desc: imports go down}]
+        recovery:
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/recovery, desc: imports go down}]
         compensator:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/compensator, desc: imports go down}]
         consumers:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/consumers, desc: imports go down}]
+        store:
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers,store}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/store, desc: imports go down}]
         saga:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers,store,saga}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/saga, desc: imports go down}]
         debezium:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga,debezium}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers,store,saga,debezium}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/debezium, desc: imports go down}]
         producer:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga,debezium,producer}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers,store,saga,debezium,producer}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/producer, desc: imports go down}]
         sources:
           files: ["${base-path}/{kafka,embedded,schemas,internal}/**", "!$test"]
@@ -92,14 +102,14 @@ linters:
 
         # Additional rules.
         order-service:
-          files: ["${base-path}/{console,ops,compensator,consumers,saga,debezium,sources}/**", "!$test"]
+          files: ["${base-path}/{console,outcomes,ops,recovery,compensator,consumers,store,saga,debezium,sources}/**", "!$test"]
           list-mode: lax
           allow: [github.com/ebbline/ebb/producer/outbox]
           deny:
             - {pkg: github.com/ebbline/ebb/producer, desc: the engine knows the sample only as a source}
             - {pkg: github.com/ebbline/ebb/embedded/simulator, desc: the engine knows the simulator only as a destination}
         pure:
-          files: ["${base-path}/saga/*.go", "${base-path}/producer/order/*.go", "!$test"]
+          files: ["${base-path}/saga/**", "${base-path}/producer/order/*.go", "!$test"]
           list-mode: strict
           allow: [$gostd]
         outbox-is-a-leaf:

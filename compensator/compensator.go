@@ -12,9 +12,9 @@ import (
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Decoder decodes the records of sources and Ebb's own event types.

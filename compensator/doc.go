@@ -17,7 +17,7 @@
 //     for too long or have passed a deadline.
 //
 // An undo request is rendered and stored when its step succeeds. saga/compensate.go decides which
-// step to undo next. saga/sagastore/compensation_hold.go detects when one destination fails too
+// step to undo next. store/sagastore/compensation_hold.go detects when one destination fails too
 // many sagas in a row. Its further rejections then park until an operator retries them or
 // runs `ebb saga resolve --compensate --destination NAME --step HELD`.
 //

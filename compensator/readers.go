@@ -13,10 +13,10 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // restartDelay is the delay before a source's failed reader is restarted.

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"

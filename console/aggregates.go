@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/ebbline/ebb/ops/outcomes"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/outcomes"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // aggregateOutcomes is the response of the query API for services.

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

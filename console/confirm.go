@@ -9,7 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // confirmView is the preview of an action on one aggregate, with the form that confirms it.

@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/store/inbox"
 )
 
 // Config configures a Console.

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // destinationView describes a destination's health, backlog and call limits.

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 func TestGraph_FollowsAfter(t *testing.T) {

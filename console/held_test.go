@@ -10,7 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // hold stores events of booking 7 as a recovery does. They become dead letters 1, 2 and so on.

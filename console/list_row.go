@@ -8,7 +8,7 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // listRow is an aggregate in the list.

@@ -18,7 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Admin reports whether the user may run bulk operations.

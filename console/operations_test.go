@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // selectionInput is a selection as entered by the user. Its field names match the CLI flags.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 

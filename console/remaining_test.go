@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // erase erases all events of an aggregate.

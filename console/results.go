@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // resultInput is a result that a destination reported to the caller's webhook handler.

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 const callbackFile = `destination: pay

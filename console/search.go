@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // searchView lists the aggregates that match a value, or explains why there are none.

@@ -20,8 +20,8 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // status returns the pipeline's current status and problems.

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // eventView is an event in the timeline, with the steps that it caused.

@@ -22,7 +22,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/internal/timetext"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // Config configures a [Client]. The zero value is ready to use: an empty field defaults to the

@@ -19,7 +19,7 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 func TestImports_ExcludeConsoleAndEmbeddedServers(t *testing.T) {

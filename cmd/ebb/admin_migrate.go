@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/recovery/republish"
 	"github.com/ebbline/ebb/schemas"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // dirFlags locates the files of a project.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // authFlags holds the access control flags for the order API and the console.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // confirmFlags are the flags of commands that print a plan and execute it after confirmation.

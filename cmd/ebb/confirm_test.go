@@ -11,8 +11,8 @@ import (
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // dbFlags holds the connection flags of commands that use only Ebb's database.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 type destinationCmd struct {

@@ -17,18 +17,18 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery"
+	"github.com/ebbline/ebb/recovery/audit"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // Exit codes, documented in docs/reference/cli.md.

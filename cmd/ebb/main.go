@@ -23,7 +23,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/timetext"
 	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/recovery"
+	"github.com/ebbline/ebb/recovery"
 )
 
 type cli struct {

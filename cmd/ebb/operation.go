@@ -11,7 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 type operationCmd struct {

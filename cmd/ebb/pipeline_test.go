@@ -21,7 +21,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

@@ -12,11 +12,11 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/ops/recovery"
-	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery"
+	"github.com/ebbline/ebb/recovery/republish"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/service"
 )
 
 type recoverCmd struct {

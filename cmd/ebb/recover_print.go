@@ -10,9 +10,9 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/audit"
-	"github.com/ebbline/ebb/ops/recovery"
-	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/recovery"
+	"github.com/ebbline/ebb/recovery/audit"
+	"github.com/ebbline/ebb/recovery/republish"
 )
 
 func (c *recoverCmd) print(w io.Writer, r recovery.Result) {

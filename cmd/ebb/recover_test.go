@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // shutdownTimeout is the timeout for shutdown work. In-flight requests and calls have a separate

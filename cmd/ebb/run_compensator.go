@@ -7,7 +7,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/store/service"
 )
 
 type compensatorCmd struct {

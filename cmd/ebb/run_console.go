@@ -7,7 +7,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/store/service"
 )
 
 type consoleCmd struct {

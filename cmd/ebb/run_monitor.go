@@ -11,10 +11,10 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/failover"
 	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery/failover"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // auditFlag configures the delivery audit.

@@ -16,8 +16,8 @@ import (
 	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/producer/orderservice"
 	"github.com/ebbline/ebb/producer/recovery"
-	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/service"
 )
 
 type producerCmd struct {

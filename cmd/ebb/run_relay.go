@@ -4,8 +4,8 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // readerFlag tells a command that does not call Kafka Connect whether Debezium is in use.

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 type sagaCmd struct {

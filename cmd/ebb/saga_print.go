@@ -11,7 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // printMatch says what a reference matched, unless it is the target's own ID. An event ID can look like an aggregate's.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // The reason for a rejection is in the response body, not the status code.

@@ -15,12 +15,12 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/ops/failover"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/producer/orderservice"
 	"github.com/ebbline/ebb/producer/recovery"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery/failover"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // upServices runs the services of `ebb up`, and starts them again after each recovery.

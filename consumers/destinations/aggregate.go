@@ -7,8 +7,8 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // ResolveAggregates gives each file that omits its aggregate the only active source. The error is a

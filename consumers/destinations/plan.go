@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // PlanConfig is the input of [NewPlan].

@@ -11,8 +11,8 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 type files = []yamlfile.File

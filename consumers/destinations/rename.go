@@ -6,7 +6,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 func specNamed(specs []*config.Spec, name string) *config.Spec {

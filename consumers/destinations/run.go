@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // pollInterval is the polling interval for the registered versions.

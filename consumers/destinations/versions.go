@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // history maps each destination to its registered versions in ascending order.

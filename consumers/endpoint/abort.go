@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // abort returns the step's abort, or nil. It comes from the latest file, so that removing a wrong abort

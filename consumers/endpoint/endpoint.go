@@ -19,7 +19,7 @@ import (
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Store is the part of the saga store that an endpoint reads.

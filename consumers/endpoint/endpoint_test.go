@@ -21,7 +21,7 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // attemptHandler makes one attempt through a Go handler. The result is redacted and stored like an

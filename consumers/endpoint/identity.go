@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // downstreamReads holds, for each destination that reads another's responses through from, the values

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // byOK is the result key of a lookup of vault.

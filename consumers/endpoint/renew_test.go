@@ -8,7 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // oneFile is a store with a single version of the destination pay.

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // stored is the persisted form of a request. If anything is redacted, Request is a masked view for

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // FuzzStored checks that the in-memory and stored requests are identical (G4).

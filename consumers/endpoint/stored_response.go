@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // storedExchange rebuilds an exchange from storage.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // versionKey identifies a registered version of a destination.

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // addHandlers sets up the state that the handlers of this process share.

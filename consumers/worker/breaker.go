@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // BreakerState is the state of a destination's circuit breaker.

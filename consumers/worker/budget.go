@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // DefaultMemoryBudget is the default of ProcessConfig.MemoryBudget.

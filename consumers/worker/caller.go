@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/store/inbox"
 )
 
 // caller makes the calls to one destination in one direction.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Endpoint renders and makes the calls of one destination.

@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
 )
 
 // DefaultMaxDue is the default of ConsumerConfig.MaxDue.

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // retryDecode retries decoding the events of due steps and stores the results.

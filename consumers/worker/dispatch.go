@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // dispatch claims due steps and starts their attempts until ctx is canceled.

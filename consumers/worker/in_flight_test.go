@@ -9,7 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

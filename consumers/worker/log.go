@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // logResult logs the stored result of an attempt that did not succeed.

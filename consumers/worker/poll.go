@@ -8,7 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // The loops in this file run once per process and cover all of its destinations, so that an idle

@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // ProcessConfig configures a Process.

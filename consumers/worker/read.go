@@ -11,9 +11,9 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 func (c *Consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {

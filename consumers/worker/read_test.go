@@ -12,7 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // recorder batches the polled records and attempt results of all destinations in a process, to

@@ -3,7 +3,7 @@ package worker
 import (
 	"time"
 
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // reservation holds the slots reserved for one transaction.

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // A process that calls a destination sends a heartbeat every heartbeatInterval, and is considered

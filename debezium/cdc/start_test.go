@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

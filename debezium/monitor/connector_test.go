@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

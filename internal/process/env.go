@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 )
 
-// Env holds the connections and names of one installation. Package saga/service builds it once per
+// Env holds the connections and names of one installation. Package store/service builds it once per
 // process, and tests use testkit.Env. A component embeds it in its configuration, applies no
 // defaults to it and never closes its pool.
 type Env struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Config describes an installation and its files. The caller must have verified that services would

@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // CheckConfig selects the files for [Check].

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Decision is an operator's action on one saga. It is previewed and confirmed like an operation,

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )

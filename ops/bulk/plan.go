@@ -18,8 +18,8 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Effect describes what an operation would do to a step.

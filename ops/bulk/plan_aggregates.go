@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // PlannedStep is what a plan does to one step.

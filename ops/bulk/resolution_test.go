@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // loseRefunds confirms the charges of orders 1 to n, compensates them and leaves each refund parked

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // chunkSize is the maximum number of steps per transaction.

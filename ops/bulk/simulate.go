@@ -10,7 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // simulate returns the result of applying the action to the steps, without committing it.

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // transition is the transition that an operation applies to its steps.

@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Topic reads events that are missing from the saga store because no destination subscribed to them

@@ -11,9 +11,9 @@ import (
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // A Tracker reads the progress of work that continues in the background.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/recovery/audit"
 )
 
 // AuditStalled is the code of a delivery audit that makes no progress, so that losses may go unnoticed.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/recovery/audit"
 )
 
 func TestStatus_StatesAuditCoverage(t *testing.T) {

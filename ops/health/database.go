@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/store/dbidentity"
 )
 
 // Codes of the findings about Ebb's database. DatabaseSetting also applies to a source's.

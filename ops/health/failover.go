@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/store/dbidentity"
 )
 
 // Codes of the findings about failovers.

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Codes of the findings about source and destination files.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // EventsHeld is the code of the events that a recovery has held for an operator's decision.

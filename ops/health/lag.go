@@ -13,9 +13,9 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // GroupPartition is a partition as read by one consumer group.

@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // EventsMissed is the code of the events that skipped a destination while its file was missing or did

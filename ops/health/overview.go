@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/recovery/audit"
 	"github.com/ebbline/ebb/sources"
 )
 

@@ -18,10 +18,10 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/recovery/audit"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // round is one run of the catalog. It holds what several checks need, so that each is read once.

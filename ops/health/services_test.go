@@ -22,8 +22,8 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/store/service"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/recovery/audit"
 )
 
 // Status is the result of all checks.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/recovery/audit"
 )
 
 func TestSummary(t *testing.T) {

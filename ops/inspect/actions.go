@@ -8,7 +8,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Action is the kind of an AvailableAction. It is spelled like the command or flag that performs it.

@@ -7,7 +7,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // decisionAdvice returns the suggested command for a saga that requires operator action as a whole.

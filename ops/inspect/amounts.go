@@ -9,7 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // wholeAmountsSQL selects those of the calls, given as sagas $1 and destinations $2, whose effect label applies to the

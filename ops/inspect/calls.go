@@ -11,7 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/apierror"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // RecentCall is a finished call to a destination, including an undo, a poll or a lookup.

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // isProblem reports whether the cause of a destination is more than a normal wait, which is brief or caused by load.

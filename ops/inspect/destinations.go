@@ -9,7 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Destination is the latest version of a registered destination, with its health and backlog.

@@ -6,7 +6,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Effect is what a call has done, or may have done, at a destination.

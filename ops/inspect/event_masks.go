@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // eventMasks hides the event fields that flow into redacted fields. It applies every version of a source's

@@ -13,7 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Filter selects sagas. Lists and bulk operations share it, so that a list previews an action. Empty fields match all.

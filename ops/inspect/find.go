@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Explanation explains the state of an aggregate.

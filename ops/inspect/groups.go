@@ -11,7 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // doubtThreshold is how long after its first attempt a call in doubt is reported. A resend or

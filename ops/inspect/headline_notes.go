@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Notes returns the sentences that complete the OrderHeadline of the same sagas: why an undo began or has not,

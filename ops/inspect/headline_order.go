@@ -7,7 +7,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // OrderHeadline returns the headline of an aggregate. Its sagas must be ordered by version, and must have been

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 const ruleText = "status 409: undo.result[1] matched: status == 409 for 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // HeldAggregate is what an operator needs to decide on the held events of an aggregate.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // maskedStep is the part of a step that users may read.

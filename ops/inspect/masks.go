@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // RegisteredSource is the latest version of a source, with the names of its stream.

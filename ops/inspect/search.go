@@ -21,7 +21,7 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // MatchKind identifies where a search found its value.

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // skippedCancelPeriod is how long after the end of its operation a skipped cancel is reported. The

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // unmatchedCancelsSQL selects each source's oldest unmatched cancel, and the aggregates that have one.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // maxListedNames is the number of names of unmentioned events in one finding.

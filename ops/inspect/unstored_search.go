@@ -16,10 +16,10 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topicread"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 const (

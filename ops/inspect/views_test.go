@@ -5,7 +5,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 var testEnv = saga.Env{Now: saga.At(time.Unix(1e9, 0))}

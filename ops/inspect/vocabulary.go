@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // vocabulary holds what the destination files allow headlines to say.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // blockerOf returns what the state machine makes the WAITING step t of v wait for. Of the other sagas, it names

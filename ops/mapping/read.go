@@ -15,9 +15,9 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topicread"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
 )
 
 const (

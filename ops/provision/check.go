@@ -17,8 +17,8 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/mapping"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 func (j *job) check(ctx context.Context) (err error) {

@@ -15,9 +15,9 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/mapping"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Config describes an Ebb installation. For a table in another database, Check needs neither DSN,

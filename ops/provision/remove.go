@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // readerTimeout is how long Remove waits for a slot's reader to catch up, and then to disconnect.

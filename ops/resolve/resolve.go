@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Errors returned by Apply. Nothing is changed in either case.

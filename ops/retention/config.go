@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Config configures a Cleaner. Pool must connect as the owner of the tables, and Slot must confirm

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Eraser removes the data of a customer or an aggregate. Its pool must connect as the owner of the

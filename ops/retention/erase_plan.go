@@ -15,8 +15,8 @@ import (
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Selection selects the data to erase. Exactly one of Customer and Aggregate is set.

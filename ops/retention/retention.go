@@ -15,9 +15,9 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Cleaner drops old partitions. Create it with New.

@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/outbox"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

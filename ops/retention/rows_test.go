@@ -17,8 +17,8 @@ import (
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 const sagasSQL = `SELECT s.id, s.event_type, s.aggregate_type, s.aggregate_id, e.traceparent, e.created_at, s.created_at

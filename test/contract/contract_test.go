@@ -21,7 +21,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/harness"
 )
 

@@ -32,7 +32,10 @@ var sampleReference = regexp.MustCompile(`ebbline/ebb(/producer/\w+|/test/harnes
 func TestArchitecture_EngineDoesNotKnowTheSample(t *testing.T) {
 	t.Parallel()
 	const outboxLibrary = `ebbline/ebb/producer/outbox"`
-	engine := []string{"compensator", "console", "consumers", "debezium", "internal", "kafka", "ops", "saga", "sources", "test/testkit"}
+	engine := []string{
+		"compensator", "console", "consumers", "debezium", "internal", "kafka", "ops", "outcomes", "recovery", "saga", "sources",
+		"store", "test/testkit",
+	}
 	for _, dir := range engine {
 		err := fs.WalkDir(os.DirFS(root), dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil {

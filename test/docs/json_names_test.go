@@ -19,7 +19,8 @@ import (
 // jsonFiles are the files whose types make up the output of --json, the console's API and the
 // outcome webhook.
 var jsonFiles = []string{
-	"cmd/ebb/*.go", "console/*.go", "ops/*/*.go", "internal/suggest/fix.go", "saga/sagastore/view_json.go", "saga/sagastore/details.go",
+	"cmd/ebb/*.go", "console/*.go", "ops/*/*.go", "outcomes/*.go", "recovery/*.go", "recovery/*/*.go",
+	"internal/suggest/fix.go", "store/sagastore/view_json.go", "store/sagastore/details.go",
 }
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.

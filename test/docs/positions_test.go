@@ -28,19 +28,19 @@ func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
 			"kafka/topicread/read.go",       // finds where a read must stop
 			"ops/health/source.go",          // checks that a topic exists
 			"ops/provision/check.go",        // checks that a topic exists, and that it has no unread records
-			"ops/recovery/rewind.go",        // lists the names of the embedded broker's topics
+			"recovery/rewind.go",            // lists the names of the embedded broker's topics
 			"producer/recovery/recovery.go", // rewinds a group to the start of a topic
-			"saga/inbox/follow.go",          // checks that a topic exists
+			"store/inbox/follow.go",         // checks that a topic exists
 			// Finds and dates the oldest record that remains. That is not the partition's start, by which
 			// topics.Assess judges: compaction removes records without moving the start.
-			"ops/audit/expiry.go",
+			"recovery/audit/expiry.go",
 		},
 		topicIDComparison: {
-			"saga/dbidentity/offsets.go",      // compares a stored offset with a committed one, to detect a restore
-			"saga/sagastore/held_decision.go", // checks whether a consumer will still read one record
-			"saga/sagastore/offset_order.go",  // orders two records
-			"saga/sagastore/rows.go",          // advances a stored offset
-			"saga/sagastore/watermark.go",     // orders a record and the registration of a file
+			"store/dbidentity/offsets.go",      // compares a stored offset with a committed one, to detect a restore
+			"store/sagastore/held_decision.go", // checks whether a consumer will still read one record
+			"store/sagastore/offset_order.go",  // orders two records
+			"store/sagastore/rows.go",          // advances a stored offset
+			"store/sagastore/watermark.go",     // orders a record and the registration of a file
 		},
 	}
 	scanned := 0

@@ -31,7 +31,7 @@ var proseExemptions = map[string][]string{
 		"kafka/auth/check.go:certificateFix",       // crypto/tls
 		"kafka/auth/check.go:postgresFix",          // pgx
 		"kafka/auth/check.go:serverFix",            // PostgreSQL
-		"saga/sagastore/retryable.go:Retryable",    // pgx
+		"store/sagastore/retryable.go:Retryable",   // pgx
 	},
 	"it only avoids saying the same thing twice, whatever the wording": {
 		"cmd/ebb/exit.go:fail",
@@ -39,14 +39,14 @@ var proseExemptions = map[string][]string{
 		"console/signin/gate.go:current",
 		"debezium/cdc/gap.go:Reasons",
 		"debezium/relay/relay.go:Serve",
-		"saga/sagastore/deliver_guard.go:audit",
+		"store/sagastore/deliver_guard.go:audit",
 	},
 	"it looks for text that a user has supplied": {
 		"console/timeline.go:addCanceled",    // the reason in a cancel event, after its label
 		"consumers/dryrun/testfile.go:check", // the reason that a test file expects
 		"ops/bulk/held.go:intentOf",          // the cause by which an operator selects held events
 		"ops/inspect/audit.go:MaskSelection", // a customer's ID, after its label
-		"saga/sagastore/erase.go:QueueEraseMentions",
+		"store/sagastore/erase.go:QueueEraseMentions",
 	},
 	"the value is a code that contains a space": {
 		"debezium/connector/halt.go:Halt",

@@ -17,8 +17,8 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )

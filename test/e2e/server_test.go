@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -22,8 +22,8 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/producer/orderservice"
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

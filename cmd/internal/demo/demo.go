@@ -15,8 +15,8 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Sagas looks up an aggregate's sagas. It is implemented by *sagastore.Store.

@@ -20,10 +20,10 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // Timeout is how long a one-shot command waits for the database or the registry. It must cover one

@@ -18,11 +18,11 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/ops/recovery"
-	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery"
+	"github.com/ebbline/ebb/recovery/republish"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // Database is the name of the embedded database.

@@ -23,8 +23,8 @@ import (
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // SourceOptions configures [AddSource].

@@ -14,11 +14,11 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/failover"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery/failover"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // Listeners holds the listeners of an [AllInOne]. Simulator and Pprof may be nil.

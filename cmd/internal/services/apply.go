@@ -3,7 +3,7 @@ package services
 import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // AddWatcher adds the watcher of the source and destination files.

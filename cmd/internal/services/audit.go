@@ -6,10 +6,10 @@ import (
 
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/ops/audit"
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery/audit"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // addAudit adds the delivery audit of every stream, and exports its coverage as a metric.

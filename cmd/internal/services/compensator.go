@@ -10,9 +10,9 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/outcomes"
-	"github.com/ebbline/ebb/ops/recovery"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/outcomes"
+	"github.com/ebbline/ebb/recovery"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // AddCompensator adds the compensator and its background tasks to g.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/ops/failover"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery/failover"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // RecoverAndCheck wraps the check of a waiting service, so that it first recovers Ebb's database if

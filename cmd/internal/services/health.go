@@ -10,9 +10,9 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // HealthConfig returns the configuration of the checks that conn has the addresses for, except those

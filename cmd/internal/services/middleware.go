@@ -6,7 +6,7 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // PublicHandler returns the client-facing handler. It serves health checks without authentication,

@@ -12,9 +12,9 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/ops/traces"
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // AddRetention adds an hourly task that creates partitions for the upcoming days and deletes

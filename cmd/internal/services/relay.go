@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/dbidentity"
 )
 
 // RelayConfig configures AddRelay.

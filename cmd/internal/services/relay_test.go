@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/store/dbidentity"
 )
 
 // The relay cannot import dbidentity, so it recognizes the guard's error by a method name.

@@ -9,11 +9,11 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/ops/failover"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/recovery/failover"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // MonitorConfig configures the monitor as a service of its own.

@@ -11,10 +11,10 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Migrate migrates Ebb's database and sets up change data capture for its outbox. Sources are left

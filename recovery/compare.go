@@ -1,0 +1,32 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ebbline/ebb/recovery/audit"
+)
+
+// Comparison is the part of a dry run that looks up each recent outbox row in Kafka. It finds the
+// losses that leave no other trace, and works while services are running.
+type Comparison struct {
+	// Rows is nil unless the rows were compared.
+	Rows *audit.Report `json:"comparison,omitempty"`
+
+	failure error // rows are lost, or could not be compared
+}
+
+// compareRows compares the rows of one source, or of all streams if source is empty.
+func compareRows(ctx context.Context, cfg Config, source string) Comparison {
+	cfg.progress(0, 0, "comparing outbox rows with Kafka")
+	since := cfg.Stream.Since
+	if since.IsZero() {
+		since = time.Now().Add(-audit.DefaultWindow)
+	}
+	report, err := audit.Run(ctx, audit.Config{Env: cfg.Env, Source: source, Decoder: cfg.Codec, SkipUnread: true}, since)
+	if err != nil {
+		return Comparison{failure: fmt.Errorf("compare outbox rows with Kafka: %w", err)}
+	}
+	return Comparison{Rows: report, failure: report.Err(source != "")}
+}

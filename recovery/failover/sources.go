@@ -1,0 +1,141 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/recovery"
+	"github.com/ebbline/ebb/sources"
+)
+
+const (
+	pollInterval = 2 * time.Second
+	// maxRetryInterval bounds the backoff after a failed recovery, each of which reads the table.
+	maxRetryInterval = time.Minute
+	// sourceTimeout limits a turn. Each call of a recovery has a deadline of its own.
+	sourceTimeout = 6 * time.Hour
+)
+
+// WatchSources recovers the sources whose database has failed over. It runs until ctx is canceled, and
+// then returns nil. pool is that of the caller's service.
+func (r *Recoverer) WatchSources(ctx context.Context, pool *pgxpool.Pool) error {
+	polls := loop.Loop{Name: "recover from failovers", Interval: pollInterval, Timeout: sourceTimeout, Logger: r.env.Logger}
+	polls.Run(ctx, func(ctx context.Context) error {
+		err := r.recoverSources(ctx, pool)
+		if err != nil {
+			polls.Interval = min(2*polls.Interval, maxRetryInterval)
+			return err
+		}
+		polls.Interval = pollInterval
+		return nil
+	})
+	return nil
+}
+
+// recoverSources looks only at the sources with a stored gap, so that it connects to no source's
+// database while all is well.
+func (r *Recoverer) recoverSources(ctx context.Context, pool *pgxpool.Pool) error {
+	gaps, err := cdc.OpenGaps(ctx, pool)
+	if err != nil {
+		return err
+	}
+	if !gaps.Has(cdc.Moved) {
+		return nil
+	}
+	set, err := sources.Load(ctx, pool)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, v := range set.Active() {
+		if !v.HasStream() || !gaps.Of(v.Aggregate).Has(cdc.Moved) {
+			continue
+		}
+		if err := r.recoverSource(ctx, pool, v); err != nil {
+			errs = append(errs, fmt.Errorf("source %s: %w", v.Aggregate, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// recoverSource applies its plan unseen, because a recovery that finds a loss stops before it sends
+// anything.
+func (r *Recoverer) recoverSource(ctx context.Context, pool *pgxpool.Pool, v *sources.Version) error {
+	dsn, err := v.Outbox.DSN(r.env.DSN)
+	if err != nil {
+		return err
+	}
+	server, err := readServer(ctx, dsn)
+	if err != nil {
+		return err
+	}
+	record, err := cdc.ReadRecord(ctx, pool, v.Aggregate)
+	if err != nil {
+		return err
+	}
+	key := attempt{source: v.Aggregate, version: v.Number, server: server}
+	if !server.Succeeds(record.Server) || r.undecided[key] != nil {
+		return nil
+	}
+	var out *recovery.StreamResult
+	err = r.withRecovery(ctx, v.Aggregate, func(cfg recovery.Config) (err error) {
+		out, err = r.runSource(ctx, cfg, v.Spec)
+		return err
+	})
+	if errors.Is(err, recovery.ErrLocked) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if out.OnlyHeld() { // the source has resumed, and status reports the held events
+		return nil
+	}
+	if needsDecision(out.Err()) || out.LostCount > 0 {
+		r.undecided[key] = out.Err()
+		r.env.Logger.ErrorContext(ctx, "the failover of a source needs an operator", "source", v.Aggregate, "error", out.Err())
+		return nil
+	}
+	return out.Err()
+}
+
+func (r *Recoverer) runSource(ctx context.Context, cfg recovery.Config, spec *sources.Spec) (*recovery.StreamResult, error) {
+	if spec.Outbox.Lossless() || spec.Outbox.Database == "" && r.cfg.Lossless {
+		stream, err := relay.Config{Env: cfg.Env}.ForSource(spec)
+		if err != nil {
+			return nil, err
+		}
+		cfg.Stream.NothingLost, err = declarationApplies(ctx, stream)
+		if err != nil {
+			return nil, err
+		}
+	}
+	cfg.Logger.InfoContext(ctx, "recovering a source after a failover", "source", spec.Aggregate, "lossless", cfg.Stream.NothingLost)
+	run, err := recovery.Open(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer run.Close()
+	plan, err := run.PlanSource(ctx, spec.Aggregate)
+	if err != nil {
+		return nil, err
+	}
+	return plan.Apply(ctx, monitorDecisions("failover"))
+}
+
+func readServer(ctx context.Context, dsn string) (cdc.Server, error) {
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-recover")
+	if err != nil {
+		return cdc.Server{}, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return cdc.ReadServer(ctx, conn)
+}

@@ -1,0 +1,75 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
+)
+
+// gaps describes the parts of Kafka's history that the database may be missing and that can no
+// longer be read. It includes the gaps that an unfinished recovery found, because recreating topics
+// and advancing offsets destroys the evidence. It also returns the topics that have a gap now.
+func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) (gaps, damaged []string, err error) {
+	damaged = slices.Clone(state.History.Lost)
+	if state.Unfinished() {
+		gaps = slices.Clone(state.Identity.Gaps)
+	}
+	if state.OtherKeys {
+		gaps = append(gaps, "the events in Kafka were sent with the idempotency keys of another installation, so resent calls take effect again")
+	}
+	for _, topic := range state.History.Lost {
+		gaps = append(gaps, fmt.Sprintf("topic %s was deleted, so its events cannot be restored", topic))
+	}
+	seen, err := r.seenOffsets(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	observed, err := topics.Observe(ctx, r.client, state.History.Topics...)
+	if err != nil {
+		return nil, nil, err
+	}
+	for name, topic := range observed {
+		if slices.Contains(state.History.Lost, name) {
+			continue
+		}
+		for partition, bounds := range topic.Partitions {
+			// Only a topic that was replaced after the database's last check can have taken lost events with
+			// it. History.Lost lists those, so the stored IDs are not compared again.
+			was := topics.Position{TopicID: topic.ID, Next: seen[sagastore.TopicPartition{Topic: name, Partition: partition}]}
+			at := fmt.Sprintf("topic %s partition %d", name, partition)
+			switch topics.Assess(was, topic, partition) {
+			case topics.Expired:
+				gaps = append(gaps, fmt.Sprintf("%s no longer has offsets %d to %d", at, was.Next, bounds.Start-1))
+				damaged = append(damaged, name)
+			case topics.Truncated:
+				gaps = append(gaps, fmt.Sprintf("%s was truncated at offset %d", at, bounds.End))
+				damaged = append(damaged, name)
+			}
+		}
+	}
+	slices.Sort(gaps)
+	return slices.Compact(gaps), damaged, nil
+}
+
+// seenOffsets returns the highest stored offset of each partition, or else its end offset when its
+// source was added. Earlier records predate the database's state, so they cannot be lost events.
+func (r *Recovery) seenOffsets(ctx context.Context) (map[sagastore.TopicPartition]int64, error) {
+	rows, _ := r.cfg.Pool.Query(ctx, `SELECT topic, partition, max(next_offset) FROM (
+		SELECT topic, partition, next_offset FROM ebb.offsets
+		UNION ALL SELECT topic, key::int, value::bigint FROM ebb.sources s, jsonb_each_text(nullif(watermark -> 'ends', 'null'))
+			WHERE version = 1 AND NOT EXISTS (SELECT FROM ebb.offsets o WHERE (o.topic, o.partition) = (s.topic, key::int))
+	) AS o GROUP BY 1, 2`)
+	seen := map[sagastore.TopicPartition]int64{}
+	var p sagastore.TopicPartition
+	var next int64
+	if _, err := pgx.ForEachRow(rows, []any{&p.Topic, &p.Partition, &next}, func() error { seen[p] = next; return nil }); err != nil {
+		return nil, fmt.Errorf("read stored offsets: %w", err)
+	}
+	return seen, nil
+}

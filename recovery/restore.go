@@ -1,0 +1,229 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
+)
+
+// reader is a destination's consumer group.
+type reader struct {
+	destination, group string
+	stored             map[sagastore.TopicPartition]topics.Position
+}
+
+// restoreSagas ingests events up to the end offsets for every destination ever registered, without
+// claiming steps.
+func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
+	versions, err := r.cfg.Store.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	set, err := r.cfg.Store.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	bySource := map[string][]reader{}
+	for name, v := range sagastore.Latest(versions) {
+		d := reader{destination: name, group: r.cfg.Namespace.Group(name)}
+		d.stored, err = r.cfg.Store.Offsets(ctx, d.group)
+		if err != nil {
+			return err
+		}
+		bySource[v.Aggregate] = append(bySource[v.Aggregate], d)
+	}
+	for aggregate, readers := range bySource {
+		source := set.Get(aggregate)
+		topic := source.Topic(r.cfg.Namespace)
+		observed, err := topics.Observe(ctx, r.client, topic)
+		if err != nil {
+			return err
+		}
+		if !observed[topic].Exists {
+			continue
+		}
+		ids := map[string][16]byte{topic: observed[topic].ID}
+		earliest := func(partition int32) int64 {
+			return earliestOffset(readers, sagastore.TopicPartition{Topic: topic, Partition: partition}, observed[topic])
+		}
+		ingest := func(records []*kgo.Record) error { return r.ingest(ctx, source, readers, ids, records) }
+		if err := r.read(ctx, topic, earliest, ingest); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// earliestOffset returns the first offset of a partition that one of the readers may not have stored.
+func earliestOffset(readers []reader, p sagastore.TopicPartition, topic topics.Topic) int64 {
+	offsets := make([]int64, len(readers))
+	for i, d := range readers {
+		offsets[i] = resumeOffset(d.stored[p], topic, p.Partition)
+	}
+	return slices.Min(offsets)
+}
+
+// ingest stores records for all consumers of their source in one transaction.
+func (r *Recovery) ingest(
+	ctx context.Context, source *sources.Version, readers []reader, ids map[string][16]byte, records []*kgo.Record,
+) error {
+	list, err := inbox.NewMapping(r.cfg.Namespace, source.Spec, r.cfg.Codec).Records(ctx, records)
+	if err != nil {
+		return err
+	}
+	if err := r.cfg.Store.Hold(ctx, ids[source.Topic(r.cfg.Namespace)], list); err != nil {
+		return err
+	}
+	polls := make([]sagastore.Poll, len(readers))
+	for i, d := range readers {
+		polls[i] = sagastore.Poll{
+			Reader:       sagastore.Reader{Name: d.group, Destination: d.destination, TopicIDs: ids},
+			Records:      list,
+			Source:       source,
+			DeferCancels: true,
+		}
+	}
+	_, err = r.cfg.Store.Ingest(ctx, polls...)
+	return err
+}
+
+// restoreResults applies the published results to every aggregate that is open or has lost events.
+func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+	if id.From.IsZero() {
+		return nil
+	}
+	owners, err := r.cfg.Store.AggregatesOf(ctx, out.lost.sagaIDs())
+	if err != nil {
+		return err
+	}
+	out.lost.markOrphans(owners)
+	known := r.groupResults(ctx, out.lost, owners)
+	for after := (sagastore.Key{}); ; {
+		open, err := r.cfg.Store.OpenAggregates(ctx, after, 1000)
+		if err != nil {
+			return err
+		}
+		if len(open) == 0 {
+			break
+		}
+		for _, k := range open {
+			if known[k] == nil {
+				known[k] = &sagastore.Lost{Aggregate: k}
+			}
+		}
+		after = open[len(open)-1]
+	}
+	loss := sagastore.Loss{From: id.From, To: out.stoppedAt, Until: id.Until}
+	for list := range slices.Chunk(slices.Collect(maps.Values(known)), 50) {
+		restored, err := r.cfg.Store.Restore(ctx, loss, list)
+		if err != nil {
+			return err
+		}
+		out.addRestored(restored)
+	}
+	slices.SortStableFunc(out.Changes.Manual, func(x, y ManualStep) int { return cmp.Compare(x.Saga, y.Saga) })
+	return r.repeatErasures(ctx, out)
+}
+
+// ManualStep is a step that requires operator action after the recovery.
+type ManualStep struct {
+	Source      string `json:"source"`
+	AggregateID string `json:"aggregateId"`
+	Saga        string `json:"sagaId"`
+	Destination string `json:"destination"`
+	Direction   string `json:"direction"`
+	// IfCanceled marks an undo that is needed only if the aggregate is canceled later.
+	IfCanceled bool   `json:"ifCanceled"`
+	Reason     string `json:"reason"`
+}
+
+func (r *Report) addRestored(restored sagastore.RestoreResult) {
+	r.Changes.InDoubt += restored.InDoubt
+	r.Changes.Parked += restored.Parked
+	for event, reason := range restored.Unapplied {
+		r.lost.markUnapplied(event, reason)
+	}
+	for k, steps := range restored.Manual {
+		for _, t := range steps {
+			r.Changes.Manual = append(r.Changes.Manual, ManualStep{
+				Source: k.Type, AggregateID: k.ID, Saga: t.Saga.String(),
+				Destination: t.Dest, Direction: t.Dir.String(), IfCanceled: t.IfCanceled, Reason: t.Reason,
+			})
+		}
+	}
+}
+
+// sagaIDs returns the sagas that have step events or saga events. It may list a saga twice.
+func (h *history) sagaIDs() []saga.ID {
+	return slices.AppendSeq(slices.Collect(maps.Keys(h.steps)), maps.Keys(h.sagas))
+}
+
+// groupResults returns the lost results of each aggregate in owners, with the undo requests that
+// step events lack.
+func (r *Recovery) groupResults(ctx context.Context, h *history, owners map[saga.ID]sagastore.Key) map[sagastore.Key]*sagastore.Lost {
+	known := map[sagastore.Key]*sagastore.Lost{}
+	at := func(k sagastore.Key) *sagastore.Lost {
+		if known[k] == nil {
+			known[k] = &sagastore.Lost{Aggregate: k}
+		}
+		return known[k]
+	}
+	reviser := endpoint.NewReviser(r.cfg.Store)
+	for id, k := range owners {
+		for _, step := range h.steps[id] {
+			step.Identity = identityOf(ctx, reviser, step)
+			at(k).Steps = append(at(k).Steps, r.withUndo(ctx, step))
+		}
+		at(k).Sagas = append(at(k).Sagas, h.sagas[id]...)
+	}
+	return known
+}
+
+// identityOf returns the identity of the response to a successful step. A file that cannot be read must
+// not stop a recovery, so the identity may be missing.
+func identityOf(ctx context.Context, reviser *endpoint.Reviser, p sagastore.LostStep) sagastore.Identity {
+	if p.Kind != saga.StepSucceeded || p.Response == nil {
+		return nil
+	}
+	identity, _ := reviser.IdentifyRestored(ctx, p.Dest, *p.Response)
+	return identity
+}
+
+// withUndo returns p with its undo filled in if the step succeeded.
+func (r *Recovery) withUndo(ctx context.Context, p sagastore.LostStep) sagastore.LostStep {
+	if p.Kind != saga.StepSucceeded {
+		return p
+	}
+	p.UndoMode = saga.UndoPinned
+	if p.Undo != nil {
+		return p
+	}
+	p.UndoMode = saga.UndoBroken
+	step, err := r.cfg.Store.OpenStep(ctx, p.Saga, p.Dest, saga.Do)
+	if err != nil {
+		return p
+	}
+	if p.Request != nil { // not stored yet; its route determines the undo
+		step.Sent = true
+		step.Content = p.Request
+		step.Route = p.Route
+	}
+	proof, err := endpoint.ResolutionOf(ctx, r.cfg.Store, step, p.Response)
+	if err != nil {
+		return p // an operator has to undo the step
+	}
+	p.UndoMode = proof.UndoMode
+	p.Undo = proof.Undo
+	return p
+}

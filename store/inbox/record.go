@@ -1,0 +1,74 @@
+package inbox
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/store/sagastore"
+)
+
+// Headers returns a record's headers. Per the contract, the last value for a name wins. A null
+// header is treated as missing.
+func Headers(r *kgo.Record) map[string]string {
+	out := make(map[string]string, len(r.Headers))
+	for _, h := range r.Headers {
+		if h.Value == nil {
+			delete(out, h.Key)
+			continue
+		}
+		out[h.Key] = string(h.Value)
+	}
+	return out
+}
+
+// DecodeBodies decodes the bodies of events on a best-effort basis.
+func DecodeBodies(ctx context.Context, d Decoder, events []*sagastore.Event) {
+	ctx, cancel := context.WithTimeout(ctx, RegistryTimeout)
+	defer cancel()
+	for _, e := range events {
+		if decoded, err := d.Decode(ctx, e.Payload); err == nil {
+			e.SchemaID = decoded.SchemaID
+			e.Body = decoded.JSON
+		}
+	}
+}
+
+// PositionOf returns the record's position.
+func PositionOf(r *kgo.Record) sagastore.Position {
+	return sagastore.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
+}
+
+// DeadLetter returns the record as a dead letter, byte for byte.
+func DeadLetter(r *kgo.Record, reason string) *sagastore.DeadLetter {
+	headers := make([]sagastore.Header, len(r.Headers))
+	for i, h := range r.Headers {
+		headers[i] = sagastore.Header{Name: h.Key, Value: h.Value}
+	}
+	return &sagastore.DeadLetter{Reason: reason, Key: r.Key, Headers: headers, Value: r.Value, Time: r.Timestamp}
+}
+
+// DecodeHeaders returns the headers of a dead letter's record, given the headers column of ebb.dead_letters.
+func DecodeHeaders(column []byte) ([]kgo.RecordHeader, error) {
+	stored, err := sagastore.DecodeHeaders(column)
+	var headers []kgo.RecordHeader
+	for _, h := range stored {
+		headers = append(headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
+	}
+	return headers, err
+}
+
+// Offsets returns a reader's offsets from the saga store.
+func Offsets(ctx context.Context, s *sagastore.Store, reader string) (map[groupconsumer.TopicPartition]topics.Position, error) {
+	stored, err := s.Offsets(ctx, reader)
+	if err != nil {
+		return nil, err
+	}
+	out := make(map[groupconsumer.TopicPartition]topics.Position, len(stored))
+	for p, at := range stored {
+		out[groupconsumer.TopicPartition(p)] = at
+	}
+	return out, nil
+}

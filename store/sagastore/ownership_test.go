@@ -1,0 +1,88 @@
+package sagastore
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// otherWriters lists the tables in schema ebb that hold no saga state, with the one other package
+// that may write each. All other tables, including new ones, are written only by this package.
+var otherWriters = map[string]string{
+	"operations":          "ops/bulk",
+	"operation_items":     "ops/bulk",
+	"plans":               "ops/bulk",
+	"sources":             "sources",
+	"source_setups":       "ops/provision",
+	"apply_problems":      "ops/apply",
+	"services":            "internal/heartbeat",
+	"audits":              "recovery/audit",
+	"consumer_lag":        "ops/health",
+	"closed_partitions":   "ops/retention",
+	"streams":             "debezium/cdc",
+	"gaps":                "debezium/cdc",
+	"excluded_rows":       "debezium/cdc",
+	"database_identities": "store/dbidentity",
+	"key_secret":          "store/dbidentity",
+	"verified_topics":     "store/dbidentity",
+	"revoked_sessions":    "console/signin",
+	"":                    "producer/outbox", // a table name computed at run time
+}
+
+const writeVerb = `\b(?:INSERT\s+INTO|UPDATE|DELETE\s+FROM|MERGE\s+INTO|TRUNCATE(?:\s+TABLE)?|COPY)\s+(?:ONLY\s+)?`
+
+// writeStatement matches a write to a table in schema ebb, or to one whose name is computed.
+var writeStatement = regexp.MustCompile(`(?i:` + writeVerb + `"?ebb"?\."?(\w*))|` + writeVerb + "(?:%|[\"`]\\s*\\+)|\\.CopyFrom\\(")
+
+// temporaryCopy matches a COPY into a temporary table.
+var temporaryCopy = regexp.MustCompile(`\.CopyFrom\(ctx, pgx\.Identifier\{"pg_temp",`)
+
+func forbiddenWrites(file, source string) (found []string) {
+	source = temporaryCopy.ReplaceAllString(source, "")
+	for _, m := range writeStatement.FindAllStringSubmatch(source, -1) {
+		if otherWriters[m[1]] != path.Dir(file) {
+			found = append(found, file+": "+m[0])
+		}
+	}
+	return found
+}
+
+func TestSagaTables_HaveNoOtherWriter(t *testing.T) {
+	t.Parallel()
+	root := os.DirFS("../..")
+	var found, scanned []string
+	require.NoError(t, fs.WalkDir(root, ".", func(file string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && (file == "test" || file == "secrets" || file == "store/sagastore" || file != "." && d.Name()[0] == '.'):
+			return fs.SkipDir
+		case strings.HasSuffix(file, "_test.go"), path.Ext(file) != ".go" && path.Ext(file) != ".sql":
+			return nil
+		}
+		source, err := fs.ReadFile(root, file)
+		found = append(found, forbiddenWrites(file, string(source))...)
+		scanned = append(scanned, path.Dir(file))
+		return err
+	}))
+	require.Contains(t, scanned, "ops/retention")
+	require.Empty(t, found, "move these statements to package sagastore")
+}
+
+func TestForbiddenWrites(t *testing.T) {
+	t.Parallel()
+	for source, want := range map[string]int{
+		"WITH x AS (DELETE FROM\n\tebb.steps) update ebb.sagas":  2,
+		`fmt.Sprintf("DELETE FROM %s", table)`:                   1,
+		`"TRUNCATE " + table`:                                    1,
+		"INSERT INTO ebb.services":                               1,
+		"INSERT INTO ebb.plans SELECT FROM ebb.sagas FOR UPDATE": 0,
+	} {
+		require.Len(t, forbiddenWrites("ops/bulk/x.go", source), want, source)
+	}
+}
