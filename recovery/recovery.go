@@ -29,8 +29,8 @@ type Config struct {
 	process.Env
 	Store *sagastore.Store
 	Codec *schemas.Codec
-	// Stream describes the change streams from the outboxes to Kafka. Its NothingLost applies to Ebb's
-	// database, so that no step is in doubt, unless a single source is recovered.
+	// Stream describes the change streams from the outboxes to Kafka. For Plan, Stream.NothingLost asserts that
+	// Ebb's database has kept every commit. For PlanSource, it asserts that of the source's database.
 	Stream republish.Config
 	// Connector is nil if only the relay streams.
 	Connector *Connector

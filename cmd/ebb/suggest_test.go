@@ -47,7 +47,6 @@ func suggestions(text string) map[string][]suggest.Command {
 		"ListRejected":              {suggest.ListRejected("billing", time.Unix(1, 5000), time.Unix(2, 0))},
 		"RetryHeld":                 {suggest.RetryHeld("billing")},
 		"RetryAll":                  {suggest.RetryAll(steps)},
-		"WithCause":                 {suggest.ListDeadLetters().WithCause(text)},
 		"Resolve":                   {suggest.Resolve(text, "billing", "undo", suggest.Skip)},
 		"ResolveAll": {
 			suggest.ResolveAll(steps, suggest.NotHappened), suggest.ResolveAll(steps, suggest.Rejected),

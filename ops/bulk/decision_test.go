@@ -303,7 +303,7 @@ func TestResolve_RejectsInvalidSelections(t *testing.T) {
 		"unknown resolution":    {Filter: recent, Resolution: resolve.Request{Action: inspect.Compensate}},
 		"belongs to one step":   {Filter: recent, Resolution: resolve.Request{Action: inspect.Happened, Response: "{}"}},
 		"still the placeholder": {Filter: recent, Resolution: resolve.Request{Action: inspect.Manual, Reference: "WHERE"}},
-		"must be do or undo":    {Filter: inspect.Filter{Direction: "both"}, Resolution: resolve.Request{Action: inspect.Skip}},
+		"use one of do, undo":   {Filter: inspect.Filter{Direction: "both"}, Resolution: resolve.Request{Action: inspect.Skip}},
 	} {
 		s.Action = Resolve
 		require.ErrorContains(t, s.Validate(), problem)

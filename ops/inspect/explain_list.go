@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// headlineSagasSQL selects the sagas on which the headlines of the given aggregates depend, so that a long
-// history costs no more than a short one.
+// headlineSagasSQL selects the few sagas on which the headlines of the given aggregates depend. The rest of a
+// long history is read only if one of them is unfinished.
 const headlineSagasSQL = `SELECT o.id FROM unnest($1::text[], $2::text[]) AS s (aggregate_type, aggregate_id) CROSS JOIN LATERAL (
 	(` + ownSagasSQL + ` AND ` + sagastore.UnfinishedSQL + `
 		ORDER BY o.attention = '', o.aggregate_version LIMIT 5)

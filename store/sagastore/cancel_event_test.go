@@ -228,7 +228,7 @@ func TestCancel_AppliesFromRegistration(t *testing.T) {
 	old := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	h.register("booking", bookingLifecycle)
 	require.Zero(t, h.consume("")+h.consume("pay"))
-	require.False(t, h.RedriveCancels(old))
+	require.True(t, h.RedriveCancels(old), "no file mentioned it, so only an operator's retry applies it")
 
 	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"}).Origin.RowTime = time.Now().Add(-time.Minute)
 	require.Equal(t, 1, h.consume(""), "a republished old cancel")

@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	codeConstant  = regexp.MustCompile(`\w +Code = "([^"]+)"`)
+	codeConstant  = regexp.MustCompile(`\w +(?:inspect\.)?Code = "([^"]+)"`)
 	causeConstant = regexp.MustCompile(`\w +Cause = "([^"]+)"`)
 	codeRow       = regexp.MustCompile("(?m)^\\| `([a-z]+\\.[a-z-]+)` \\|")
 )

@@ -98,7 +98,7 @@ func TestJSON_UsesOneNamePerConcept(t *testing.T) {
 			case f.name == "status":
 				assert.Contains(t, []string{"int", "wording.Status"}, f.goType, "%s: status is an HTTP or an order's status; use state", where)
 			case f.goType == "time.Time":
-				assert.Regexp(t, `^since$|^until$|At$|Since$|Before$`, f.name, "%s: name a time since, until or ...At", where)
+				assert.Regexp(t, `^since$|^until$|At$|Since$|Until$|Before$`, f.name, "%s: name a time since, until or ...At", where)
 			}
 		}
 	}
