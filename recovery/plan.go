@@ -154,8 +154,8 @@ func (p *Plan) Apply(ctx context.Context, d Decisions) (Result, error) {
 }
 
 // repairOwnStream repairs Ebb's own stream while services may be running. earlier is the report of
-// restoreStream, if that has run. Only the gaps that it has left open, or that the journal has restored,
-// then remain.
+// restoreStream, or zero if that has not run. After restoreStream, the only gaps are those that it left open
+// and those that the journal restored.
 func (r *Recovery) repairOwnStream(ctx context.Context, earlier republish.Report, d Decisions) (*StreamResult, error) {
 	cfg := r.cfg
 	if earlier.Finished {

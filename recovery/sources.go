@@ -142,7 +142,8 @@ func previewSources(ctx context.Context, cfg Config) ([]*StreamResult, error) {
 
 // repairSources repairs the sources that require it. A failure does not affect the others.
 func repairSources(ctx context.Context, cfg Config, d Decisions) ([]*StreamResult, error) {
-	d.AcceptLoss = false // the operator may not have seen a source's losses, so accepting them takes its name
+	// A source's loss is accepted only with --source, because the operator may not have seen it yet.
+	d.AcceptLoss = false
 	return eachSource(ctx, cfg, func(cfg Config, source string) (*StreamResult, error) {
 		if d.Automatic && !cfg.inEbbDatabase(source) { // it may be waiting for an operator, and its own failover is detected separately
 			return nil, nil

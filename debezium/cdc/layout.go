@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -76,6 +77,20 @@ func (l Layout) OrderedByID() bool {
 func (l Layout) OrderedByTime() bool {
 	column := l.Spec.Fields.Time.Name
 	return l.Columns[column] == "timestamptz" && slices.Contains(l.Clocked, column)
+}
+
+// ClockAge returns the age, in transactions, of the time column's default, or [math.MaxInt32] if there is none. A row
+// whose age(xmin) is as great was written under another default, such as now(), so its time does not order it.
+// Ages are comparable only within one transaction.
+func (l Layout) ClockAge(ctx context.Context, conn pgsession.Database) (age int, err error) {
+	// A negative age has wrapped around, so that default is older than any row of interest.
+	query := `SELECT coalesce(min(age(d.xmin)), $3) FROM pg_attrdef d JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum
+		WHERE adrelid = ` + pgsession.TableOID("$1") + ` AND attname = $2 AND age(d.xmin) >= 0`
+	err = conn.QueryRow(ctx, query, l.Spec.Outbox.Table, l.Spec.Fields.Time.Name, math.MaxInt32).Scan(&age)
+	if err != nil {
+		return 0, fmt.Errorf("read the default of the time column of %s: %w", l.Spec.Outbox.Table, err)
+	}
+	return age, nil
 }
 
 // Versioned reports whether rows carry their aggregate's version.

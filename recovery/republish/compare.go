@@ -46,7 +46,7 @@ CREATE TEMP TABLE events (
 	held boolean
 );
 CREATE TEMP TABLE table_rows (
-	n bigint, key bytea, location text, age int,
+	n bigint, key bytea, location text, age int, old_default boolean,
 	event uuid, aggregate_id text COLLATE "C", id text COLLATE "C", type text, version bigint, written_at timestamptz, digest bytea
 );
 -- The events of the rows. An inexact match has another payload.
@@ -204,8 +204,13 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 	if err != nil {
 		return err
 	}
+	clockAge, err := c.outbox.ClockAge(ctx, c.snapshot)
+	if err != nil {
+		return err
+	}
 	spec := c.outbox.Spec
-	w := c.db.writer("table_rows", "n", "key", "location", "age", "event", "aggregate_id", "id", "type", "version", "written_at", "digest")
+	w := c.db.writer("table_rows",
+		"n", "key", "location", "age", "old_default", "event", "aggregate_id", "id", "type", "version", "written_at", "digest")
 	q := relay.Query{Extra: []string{"encode(" + cdc.RowKeySQL(spec) + ", 'hex')", "ctid", "age(xmin)"}}
 	var n int64
 	err = relay.ReadRecords(ctx, c.snapshot, stream.Namespace, spec, q, func(r *kgo.Record, extra []pgtype.Text) error {
@@ -225,7 +230,7 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 			return err
 		}
 		n++
-		return w.add(ctx, n, key, extra[1].String, age, [16]byte(e.Event), storable(e.AggregateID), storable(e.ID),
+		return w.add(ctx, n, key, extra[1].String, age, age >= clockAge, [16]byte(e.Event), storable(e.AggregateID), storable(e.ID),
 			storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), digestOf(e))
 	})
 	if err != nil {

@@ -31,6 +31,7 @@ type row struct {
 
 	location   string    // ctid in the comparison's snapshot
 	position   int64     // in the most likely commit order of the whole table
+	oldDefault bool      // it was written before the time column got its current default
 	priorID    bool      // a row that predates the source had its ID
 	stored     bool      // Ebb or the topic has the event, so consumers deduplicate it
 	storedAt   time.Time // the stored event's time
@@ -61,7 +62,7 @@ func (c *comparison) rowsSQL() string {
 	}
 	return `SELECT id, aggregate_id, type, version, written_at, r.key, location, ` + position + ` AS position,
 		x.key IS NOT NULL, e.at, coalesce(e.published, false), coalesce(e.unmapped, false), p.key IS NOT NULL,
-		coalesce(e.held, false)
+		coalesce(e.held, false), old_default
 	FROM (SELECT *, row_number() OVER (ORDER BY ` + order + `) AS rank FROM pg_temp.table_rows) r
 	LEFT JOIN (
 		SELECT row_n, min(at) AS at, bool_or(in_topic OR NOT exact) AS published, bool_and(unmapped) AS unmapped, bool_or(held) AS held
@@ -75,7 +76,7 @@ func (c *comparison) rowsSQL() string {
 func scanRow(from pgx.CollectableRow) (r row, err error) {
 	var writtenAt, storedAt pgtype.Timestamptz
 	err = from.Scan(&r.ID, &r.AggregateID, &r.Type, &r.Version, &writtenAt, &r.Key, &r.location, &r.position,
-		&r.Prior, &storedAt, &r.published, &r.unmapped, &r.pending, &r.held)
+		&r.Prior, &storedAt, &r.published, &r.unmapped, &r.pending, &r.held, &r.oldDefault)
 	r.Time = writtenAt.Time
 	r.storedAt = storedAt.Time
 	// If an earlier mapping left a column out of the record, only the row can supply the event.
@@ -304,7 +305,7 @@ func (r row) follows(prev row, o cdc.Outbox) bool {
 	if o.OrderedByID() { // false if the IDs contradict the times
 		return len(r.ID) > len(prev.ID) || len(r.ID) == len(prev.ID) && r.ID > prev.ID
 	}
-	return o.OrderedByTime() && !prev.Time.IsZero() && r.Time.After(prev.Time)
+	return o.OrderedByTime() && !r.oldDefault && !prev.Time.IsZero() && r.Time.After(prev.Time)
 }
 
 // mayPredate reports whether a row that was not recorded as prior may be older than the source anyway,

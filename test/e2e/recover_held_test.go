@@ -86,3 +86,26 @@ func TestRecoverSource_NeverGuessesOrder(t *testing.T) {
 	}
 	s.recover(0)
 }
+
+// Ebb itself recommends the new default, so an operator may apply it between the loss and the recovery.
+func TestRecoverSource_NewDefaultOrdersOnlyLaterRows(t *testing.T) {
+	t.Parallel()
+	s, _ := startShop(t, randomID+", created_at timestamptz DEFAULT now()")
+	s.write("first")
+	s.awaitCharges(1)
+
+	s.dropSlot()
+	s.write("second")
+	s.write("third")
+	s.sql("ALTER TABLE public.outbox ALTER created_at SET DEFAULT clock_timestamp()")
+	s.recover(exitHeld)
+	s.decide(0, "retry", "second", "third")
+	s.awaitCharges(3)
+
+	s.dropSlot()
+	s.write("fourth")
+	s.write("fifth")
+	s.recover(0)
+	s.awaitCharges(5)
+	require.Equal(t, []string{"first", "second", "third", "fourth", "fifth"}, s.charges())
+}
