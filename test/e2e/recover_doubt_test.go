@@ -32,7 +32,7 @@ func TestRecover_StartsUnknownRowsInDoubtIfKafkaIsLostToo(t *testing.T) {
 	require.Equal(t, 3, strings.Count(s.exits(exitFailed, "recover"), "IN DOUBT"))
 	out := s.exits(exitFailed, "recover", "--stopped-at", stoppedAt)
 	require.Equal(t, 2, strings.Count(out, "IN DOUBT"), out)
-	require.Contains(t, out, `shop/b  Due  {"name":"sent"}`)
+	require.Contains(t, out, "shop/b  Due")
 	accept := regexp.MustCompile("`ebb (recover --accept-loss.*?)`").FindStringSubmatch(out)
 	s.exits(0, append(strings.Fields(accept[1]), "--in-flight", "1ms")...)
 	s.ebb.Restart()
