@@ -8,17 +8,12 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/ops/retention"
 )
 
 // retentionFlags holds the retention period flag.
 type retentionFlags struct {
 	Keep time.Duration `help:"Retention period for finished aggregates and their events, requests, responses and outbox rows. Expired aggregates cannot be compensated or replayed. A source file can extend it." default:"90d"`
-}
-
-func (k retentionFlags) retentionConfig(env process.Env) retention.Config {
-	return retention.Config{Env: env, Keep: k.Keep}
 }
 
 type retentionCmd struct {
@@ -51,7 +46,7 @@ func (c *retentionCmd) Run(e *env) error {
 		return err
 	}
 	defer env.Pool.Close()
-	cleaner, err := retention.New(c.retentionConfig(env))
+	cleaner, err := retention.New(retention.Config{Env: env, Keep: c.Keep})
 	if err != nil {
 		return cmderr.Usage(err)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/recovery/failover"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -132,7 +134,8 @@ func runMonitor(e *env, cfg services.MonitorConfig, g *lifecycle.Group, ops *lif
 		return err
 	}
 	service.AddIdentityCheck(g, ops, guard)
-	if err := services.AddStandaloneMonitor(g, ops, cfg); err != nil {
+	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(env.Pool.Ping(ctx)) })
+	if err := services.AddMonitor(g, ops, cfg); err != nil {
 		return err
 	}
 	return e.runService(heartbeat.Monitor, env, g, ops)

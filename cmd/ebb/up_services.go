@@ -61,7 +61,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listene
 	}
 	sourceDir, destinationDir := c.dirs(servers)
 	u.all = services.AllInOne{
-		Service: svc, Servers: servers, Listeners: listeners, Gate: gate, Batch: c.Batch, Retention: c.retentionFlags.retentionConfig(env),
+		Service: svc, Servers: servers, Listeners: listeners, Gate: gate, Batch: c.Batch, Keep: c.Keep,
 		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
 		Simulator:     simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 		AuditInterval: c.AuditInterval, Failovers: failovers,

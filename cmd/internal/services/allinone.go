@@ -14,9 +14,7 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/recovery/failover"
 	"github.com/ebbline/ebb/store/service"
 )
@@ -46,7 +44,7 @@ type AllInOne struct {
 	Failovers             *failover.Recoverer
 	AuditInterval         time.Duration
 	Partitions            int32            // of the sources' topics
-	Retention             retention.Config // without its Env
+	Keep                  time.Duration    // the retention period
 	Simulator             simulator.Config // ignored if Listeners.Simulator is nil
 
 	simulator *simulator.Simulator
@@ -121,7 +119,7 @@ func (a *AllInOne) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.O
 		return err
 	}
 	a.Service.Serve(g, "http", a.Listeners.API, PublicHandler(a.Gate, ops, mux))
-	return AddTraces(g, s.Env, a.Service.Config)
+	return nil
 }
 
 func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session) error {
@@ -133,21 +131,11 @@ func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http
 	if err := AddRelay(g, ops, streams); err != nil {
 		return err
 	}
-	checks, err := HealthConfig(inspect.StatusConfig{Env: s.Env, Store: s.Store}, a.Service.Config)
-	if err != nil {
-		return err
+	monitoring := MonitorConfig{
+		Env: s.Env, Store: s.Store, Conn: a.Service.Config, Keep: a.Keep, AuditInterval: a.AuditInterval, Failovers: a.Failovers,
+		Identity: func(context.Context) error { return s.Guard.Verified() },
 	}
-	checks.Identity = func(context.Context) error { return s.Guard.Verified() }
-	checks.Lossless = new(a.Failovers.Lossless())
-	if err := AddHealthChecks(g, ops, checks); err != nil {
-		return err
-	}
-	addFailovers(g, s.Env, a.Failovers)
-	if err := addAudit(g, ops, s.Env, s.Store, a.Service.Config, a.AuditInterval); err != nil {
-		return err
-	}
-	a.Retention.Env = s.Env
-	if err := AddRetention(g, s.Env, s.Store, a.Retention); err != nil {
+	if err := AddMonitor(g, ops, monitoring); err != nil {
 		return err
 	}
 	p := host.NewProcess(g, s, worker.ProcessConfig{

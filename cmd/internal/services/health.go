@@ -28,15 +28,26 @@ func HealthConfig(status inspect.StatusConfig, conn service.Config) (cfg health.
 	return cfg, err
 }
 
-// AddHealthChecks runs the catalog of checks periodically, with a Kafka client of its own. It exports
+// addHealthChecks runs the catalog of checks periodically, with a Kafka client of its own. It exports
 // the findings and the destinations' backlogs as metrics.
-func AddHealthChecks(g *lifecycle.Group, ops *lifecycle.Ops, cfg health.Config) error {
+func addHealthChecks(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
 	client, err := cfg.Kafka.NewMetadataClient()
 	if err != nil {
 		return err
 	}
-	cfg.KafkaClient = client
-	watcher := health.NewWatcher(cfg, ops.SetReport)
+	checks, err := HealthConfig(inspect.StatusConfig{Env: cfg.Env, Store: cfg.Store, KafkaClient: client}, cfg.Conn)
+	if err != nil {
+		client.Close()
+		return err
+	}
+	checks.Connect = cfg.Connect
+	checks.Connector = cfg.Connector
+	checks.CDCRole = cfg.CDCRole
+	checks.Lossless = new(cfg.Failovers.Lossless())
+	if cfg.Identity != nil {
+		checks.Identity = cfg.Identity
+	}
+	watcher := health.NewWatcher(checks, ops.SetReport)
 	ops.Registry.MustRegister(watcher, destinations.Backlog{Store: cfg.Store})
 	g.Add("unread records", func(ctx context.Context) error { return inbox.WatchLosses(ctx, cfg.Env, cfg.Store) })
 	ops.Check("first checks", watcher.Ready)

@@ -7,20 +7,98 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/ops/traces"
+	"github.com/ebbline/ebb/recovery/audit"
+	"github.com/ebbline/ebb/recovery/failover"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/store/service"
 )
 
-// AddRetention adds an hourly task that creates partitions for the upcoming days and deletes
+// MonitorConfig configures AddMonitor.
+type MonitorConfig struct {
+	process.Env
+	Store *sagastore.Store
+	// Conn locates the schema registry.
+	Conn service.Config
+	// Identity, if set, replaces the check that compares the database with Kafka.
+	Identity func(context.Context) error
+	// Keep is the retention period.
+	Keep time.Duration
+
+	// Connect is the client for Kafka Connect. If it is nil, connectors are not watched.
+	Connect *connector.Client
+	// Connector names the connector of Ebb's own stream.
+	Connector string
+	Rules     connector.Rules
+	// CDCRole is the role that streams the outboxes in Ebb's database, or "" to leave it unchecked.
+	CDCRole string
+
+	// AuditInterval is the pause between two turns of the delivery audit.
+	AuditInterval time.Duration
+	// Failovers recovers the sources that have failed over.
+	Failovers *failover.Recoverer
+}
+
+// AddMonitor adds everything that `ebb run monitor` does. `ebb up` does the same.
+func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
+	if err := addHealthChecks(g, ops, cfg); err != nil {
+		return err
+	}
+	if cfg.Connect != nil {
+		addConnectorWatchers(g, ops, cfg)
+	}
+	g.Add("failovers", func(ctx context.Context) error { return cfg.Failovers.WatchSources(ctx, cfg.Pool) })
+	if err := addAudit(g, ops, cfg); err != nil {
+		return err
+	}
+	if err := addRetention(g, cfg); err != nil {
+		return err
+	}
+	return addTraces(g, cfg)
+}
+
+func addConnectorWatchers(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) {
+	own := monitor.NewConnector(monitor.ConnectorConfig{
+		Env: cfg.Env, Client: cfg.Connect, Name: cfg.Connector, Rules: cfg.Rules, Registerer: ops.Registry,
+	})
+	g.Add("connector", own.Run)
+	g.Add("source connectors", func(ctx context.Context) error {
+		return monitor.WatchSources(ctx, monitor.SourcesConfig{
+			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Sources, Rules: cfg.Rules, Registerer: ops.Registry,
+		})
+	})
+}
+
+// addAudit adds the delivery audit of every stream, and exports its coverage as a metric.
+func addAudit(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
+	registry, err := cfg.Conn.RegistryClient()
+	if err != nil {
+		return err
+	}
+	auditor, err := audit.New(audit.Config{Env: cfg.Env, Decoder: schemas.NewCodec(registry)}, cfg.AuditInterval)
+	if err != nil {
+		return err
+	}
+	ops.Registry.MustRegister(audit.Collector{DB: cfg.Pool})
+	g.Add("audit", func(ctx context.Context) error {
+		defer registry.Close()
+		auditor.Run(ctx, cfg.Store.SourceFollower())
+		return nil
+	})
+	return nil
+}
+
+// addRetention adds an hourly task that creates partitions for the upcoming days and deletes
 // expired data.
-func AddRetention(g *lifecycle.Group, env process.Env, store *sagastore.Store, cfg retention.Config) error {
-	cleaner, err := retention.New(cfg)
+func addRetention(g *lifecycle.Group, cfg MonitorConfig) error {
+	cleaner, err := retention.New(retention.Config{Env: cfg.Env, Keep: cfg.Keep})
 	if err != nil {
 		return cmderr.Usage(err)
 	}
@@ -29,11 +107,11 @@ func AddRetention(g *lifecycle.Group, env process.Env, store *sagastore.Store, c
 		Interval: time.Hour,
 		Timeout:  24 * time.Hour, // deletion is throttled, and a backlog may be large
 		LogOnly:  true,
-		Logger:   env.Logger,
+		Logger:   cfg.Logger,
 	}
 	g.Add("retention", func(ctx context.Context) error {
 		hourly.Run(ctx, func(ctx context.Context) error {
-			partitionErr := store.Maintain(ctx)
+			partitionErr := cfg.Store.Maintain(ctx)
 			_, deleteErr := cleaner.Run(ctx)
 			return errors.Join(partitionErr, deleteErr)
 		})
@@ -42,8 +120,8 @@ func AddRetention(g *lifecycle.Group, env process.Env, store *sagastore.Store, c
 	return nil
 }
 
-// AddTraces adds a trace exporter for finished sagas if a collector is configured.
-func AddTraces(g *lifecycle.Group, env process.Env, conn service.Config) error {
+// addTraces adds a trace exporter for finished sagas if a collector is configured.
+func addTraces(g *lifecycle.Group, cfg MonitorConfig) error {
 	collector, err := traces.NewCollector(os.Getenv)
 	if err != nil {
 		return cmderr.Usage(err)
@@ -51,13 +129,27 @@ func AddTraces(g *lifecycle.Group, env process.Env, conn service.Config) error {
 	if collector == nil {
 		return nil
 	}
-	registry, err := conn.RegistryClient()
+	registry, err := cfg.Conn.RegistryClient()
 	if err != nil {
 		return err
 	}
 	g.Add("traces", func(ctx context.Context) error {
 		defer registry.Close()
-		return traces.Run(ctx, traces.Config{Env: env, Collector: collector, Decoder: schemas.NewCodec(registry)})
+		return traces.Run(ctx, traces.Config{Env: cfg.Env, Collector: collector, Decoder: schemas.NewCodec(registry)})
 	})
 	return nil
+}
+
+// RecoverAndCheck wraps the check of a waiting service, so that it first recovers Ebb's database if
+// that has failed over.
+func RecoverAndCheck(r *failover.Recoverer, check func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := check(ctx); !service.AwaitsRecovery(err) {
+			return err
+		}
+		if err := r.RecoverDatabase(ctx); err != nil {
+			return err
+		}
+		return check(ctx)
+	}
 }
