@@ -177,8 +177,7 @@ func (c *Console) sameErrorLink(ctx context.Context, v sagastore.SagaView) (*lin
 	}
 	others := counts[""]
 	others.Number--
-	var list listFilter
-	list.Filter = filter
+	list := listFilter{Filter: filter}
 	types := []string{v.Aggregate.Type}
 	switch {
 	case others.Number < 1:

@@ -105,11 +105,3 @@ func summarizeNames(names []string, total int) string {
 	}
 	return wording.List(names)
 }
-
-// quantity formats a number with its noun, such as "1,200 refunds".
-func quantity(n int, noun string) string {
-	if n != 1 {
-		noun = wording.Plural(noun)
-	}
-	return wording.Number(n) + " " + noun
-}

@@ -269,7 +269,6 @@ func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action
 	if result.Released == 0 || result.Held > 0 { // the destination's page shows what is left of the hold
 		return actionResult{Result: result, Page: destinationPath(name)}, nil
 	}
-	var released listFilter
-	released.Filter = inspect.Filter{Destination: name, Step: inspect.StepRejected}
+	released := listFilter{Filter: inspect.Filter{Destination: name, Step: inspect.StepRejected}}
 	return actionResult{Result: result, Page: released.path()}, nil
 }

@@ -25,10 +25,10 @@ type listFilter struct {
 	After string `json:"after,omitempty"`
 }
 
-func (f listFilter) path() string { return withQuery("/aggregates", f.values()) }
+func (f listFilter) path() string { return withQuery("/aggregates", f.Values()) }
 
-// values returns the parameters that are set. A time that was entered as "2h" stays relative.
-func (f listFilter) values() url.Values {
+// Values returns the parameters that are set. A time that was entered as "2h" stays relative.
+func (f listFilter) Values() url.Values {
 	values, _ := formEncoder.Encode(f) // strings, booleans and times always encode
 	for name := range values {
 		if inspect.TermNamed(name).IsTime() && f.Entered.Has(name) {
@@ -40,7 +40,7 @@ func (f listFilter) values() url.Values {
 
 // operationPath returns the preview of an action on everything that the filter selects.
 func (f listFilter) operationPath(action bulk.Action) string {
-	values := f.values()
+	values := f.Values()
 	values.Set("action", string(action))
 	return withQuery("/operations/new", values)
 }

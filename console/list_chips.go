@@ -15,10 +15,7 @@ func (f listFilter) Filtered() bool { return f.path() != f.Unfiltered() }
 
 // Unfiltered returns the path of the same tab without filters.
 func (f listFilter) Unfiltered() string {
-	var tab listFilter
-	tab.Source = f.Source
-	tab.Status = f.Status
-	return tab.path()
+	return listFilter{Filter: inspect.Filter{Source: f.Source, Status: f.Status}}.path()
 }
 
 // StepFilters returns the choices of the step filter.
@@ -26,7 +23,7 @@ func (listView) StepFilters() []string { return inspect.FilterSteps }
 
 // HiddenFields returns the parameters that the filter menu must keep although it has no field for them.
 func (v listView) HiddenFields() url.Values {
-	values := v.values()
+	values := v.Values()
 	for _, name := range []string{"destination", "step", "error", "customer", "since", "until"} {
 		values.Del(name)
 	}
@@ -61,8 +58,7 @@ func (c *Console) problemChips(r *http.Request, f listFilter) ([]problemChip, er
 	var chips []problemChip
 	narrowedByOthers := f.Filtered()
 	for i, cause := range causes {
-		var narrowed listFilter
-		narrowed.Filter = cause.Impact.Filter
+		narrowed := listFilter{Filter: cause.Impact.Filter}
 		narrowed.Source = f.Source
 		narrowed.Status = f.Status
 		chip := problemChip{Text: chipText(cause, causes), Path: narrowed.path(), Headline: cause.Headline, Count: cause.Impact.Aggregates}

@@ -2,7 +2,6 @@ package console
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -96,11 +95,8 @@ func (v listView) SpansSources() bool { return len(v.types()) > 1 }
 // Total returns the number of aggregates on all pages.
 func (v listView) Total() inspect.Tally { return v.counts[v.Status] }
 
-// Values returns the filter as parameters.
-func (v listView) Values() url.Values { return v.values() }
-
 // Export returns the path of the CSV file.
-func (v listView) Export() string { return withQuery("/aggregates.csv", v.values()) }
+func (v listView) Export() string { return withQuery("/aggregates.csv", v.Values()) }
 
 // tab is a link to the same filter with another status.
 type tab struct {

@@ -228,23 +228,19 @@ func (c *Console) operationResult(r *http.Request, id int64) (actionResult, erro
 	return actionResult{Result: o, Page: fmt.Sprintf("/operations/%d", id)}, err
 }
 
+var operationChanges = map[string]bulk.Change{"pause": bulk.Pause, "resume": bulk.Resume, "stop": bulk.Stop}
+
 // changeOperation pauses, resumes or stops an operation.
 func (c *Console) changeOperation(r *http.Request, _ reasonInput, by sagastore.Action) (actionResult, error) {
 	id, err := parseID(r.PathValue("id"))
 	if err != nil {
 		return actionResult{}, err
 	}
-	switch r.PathValue("action") {
-	case "pause":
-		err = bulk.Pause(r.Context(), c.Pool, id, by)
-	case "resume":
-		err = bulk.Resume(r.Context(), c.Pool, id, by)
-	case "stop":
-		err = bulk.Stop(r.Context(), c.Pool, id, by)
-	default:
-		err = errNotFound
+	change := operationChanges[r.PathValue("action")]
+	if change == nil {
+		return actionResult{}, errNotFound
 	}
-	if err != nil {
+	if err := change(r.Context(), c.Pool, id, by); err != nil {
 		return actionResult{}, err
 	}
 	return c.operationResult(r, id)

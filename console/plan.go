@@ -230,7 +230,7 @@ func (c *Console) leftOut(r *http.Request, s bulk.Selection, plan bulk.Plan) ([]
 	for _, order := range plan.Aggregates {
 		planned[order.Key()] = true
 	}
-	return slices.DeleteFunc(orders, func(o inspect.Summary) bool { return planned[sagastore.Key{Type: o.Aggregate, ID: o.ID}] }), nil
+	return slices.DeleteFunc(orders, func(o inspect.Summary) bool { return planned[o.Key()] }), nil
 }
 
 // holdPage previews the release of a destination's compensation hold.
@@ -243,7 +243,7 @@ func (c *Console) holdPage(r *http.Request) (planView, error) {
 	name := r.PathValue("name")
 	return planView{
 		Chips: []chip{{Label: "Rejected by", Value: name}}, Table: &table, Destination: name,
-		Submit: "/api" + r.URL.EscapedPath(), Back: "/destinations/" + url.PathEscape(name),
+		Submit: "/api" + r.URL.EscapedPath(), Back: destinationPath(name),
 	}, err
 }
 

@@ -59,7 +59,7 @@ func (c *Console) newPlanTable(ctx context.Context, plan bulk.Plan, leftOut ...i
 		return t, err
 	}
 	if t.Transfer.Noun != "" {
-		t.Totals, err = bulk.TotalsOf(ctx, c.Pool, slices.Concat(slices.Collect(maps.Values(t.Transfer.Sagas))...))
+		t.Totals, err = inspect.Totals(ctx, c.Pool, slices.Concat(slices.Collect(maps.Values(t.Transfer.Sagas))...))
 		if err != nil {
 			return t, err
 		}
@@ -144,7 +144,7 @@ func (c *Console) loadRowDetails(ctx context.Context, t *planTable) error {
 		if len(sagas) == 0 {
 			continue
 		}
-		row.Totals, err = bulk.TotalsOf(ctx, c.Pool, sagas)
+		row.Totals, err = inspect.Totals(ctx, c.Pool, sagas)
 		if err != nil {
 			return err
 		}

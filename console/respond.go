@@ -243,25 +243,18 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 
 // statusOf returns the HTTP status for an error.
 func statusOf(err error) int {
-	var (
-		input     *inputError
-		forbidden *signin.ForbiddenError
-		known     *statusError
-		tooLarge  *http.MaxBytesError
-
-		unreachable *pgconn.ConnectError
-	)
+	var known *statusError
 	switch {
 	case errors.Is(err, errNotWritable):
 		return http.StatusServiceUnavailable
 	case errors.As(err, &known):
 		return known.status
-	case errors.As(err, &tooLarge):
+	case errors.As(err, new(*http.MaxBytesError)):
 		return http.StatusRequestEntityTooLarge
-	case errors.As(err, &input), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid),
+	case errors.As(err, new(*inputError)), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid),
 		errors.Is(err, inspect.ErrInvalidFilter), errors.As(err, new(*inspect.AmbiguousError)):
 		return http.StatusBadRequest
-	case errors.As(err, &forbidden), errors.Is(err, errCrossOrigin), errors.Is(err, inspect.ErrConfidential):
+	case errors.As(err, new(*signin.ForbiddenError)), errors.Is(err, errCrossOrigin), errors.Is(err, inspect.ErrConfidential):
 		return http.StatusForbidden
 	case errors.Is(err, errNotFound), bulk.IsNotFound(err):
 		return http.StatusNotFound
@@ -269,7 +262,7 @@ func statusOf(err error) int {
 		return http.StatusMethodNotAllowed
 	case bulk.IsRejected(err), errors.As(err, new(*keyring.KeyError)):
 		return http.StatusConflict
-	case errors.As(err, &unreachable), errors.Is(err, context.DeadlineExceeded):
+	case errors.As(err, new(*pgconn.ConnectError)), errors.Is(err, context.DeadlineExceeded):
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusInternalServerError

@@ -57,7 +57,7 @@ func loadTemplates() (map[string]*template.Template, error) {
 		"perMinute":      perMinute,
 		"plural":         wording.Plural,
 		"pretty":         pretty,
-		"quantity":       quantity,
+		"quantity":       wording.Quantity[int],
 		"seconds":        seconds,
 		"share":          share,
 		"showDeadLetter": suggest.ShowDeadLetter,

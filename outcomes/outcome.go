@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/ops/inspect"
@@ -92,9 +91,9 @@ type details struct {
 }
 
 func loadDetails(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, events []schemas.SagaEvent) (d details, err error) {
-	ids := make([]pgtype.UUID, len(events))
+	ids := make([]saga.ID, len(events))
 	for i, e := range events {
-		ids[i] = pgtype.UUID{Bytes: e.SagaID, Valid: true}
+		ids[i] = saga.ID(e.SagaID)
 	}
 	// Responses are read first, so that a concurrent erasure drops the outcome instead of emptying it.
 	d.responses, err = inspect.StepResponses(ctx, pool, store, ids)

@@ -109,7 +109,7 @@ func (c *migrateCmd) topics(e *env) ([]topicResult, error) {
 }
 
 func (c *migrateCmd) schemas(e *env) ([]schemas.Registration, error) {
-	registry, err := e.registryClient(c.connFlags)
+	registry, err := c.serviceConfig(e.log).RegistryClient()
 	if err != nil {
 		return nil, cmderr.Usage(err)
 	}

@@ -124,7 +124,7 @@ func (c *applyCmd) watch(e *env, cfg apply.Config) error {
 		return nil
 	}
 	limitMemory(0)
-	return e.runWithSession(heartbeat.Apply, c.withSlot(c.connFlags), c.serverFlags, 4, setup)
+	return e.service(heartbeat.Apply, c.withSlot(c.connFlags), c.serverFlags).Run(e.ctx, 4, setup)
 }
 
 func printApplyResults(w io.Writer, results []apply.Result, dryRun bool) {

@@ -11,7 +11,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/service"
 )
 
@@ -147,10 +146,6 @@ func (w *connFlags) serviceConfig(log *slog.Logger) service.Config {
 		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry,
 		Slot: slotFlag{w.slotName}.slot(*w), App: w.app, PoolSize: w.poolSize, Logger: log,
 	}
-}
-
-func (e *env) registryClient(w connFlags) (*schemas.Client, error) {
-	return w.serviceConfig(e.log).RegistryClient()
 }
 
 // dialer returns a dialer for the addresses in w. It must be called after resolveAddrs.

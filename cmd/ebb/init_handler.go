@@ -116,11 +116,8 @@ func (f *handlerFlags) findClone() (string, error) {
 	return clone, nil
 }
 
-// printHandlerSteps prints what is left to do before the handler, if any, can run.
+// printHandlerSteps prints what is left to do before the handler can run.
 func (f *handlerFlags) printHandlerSteps(w io.Writer, dir string) {
-	if f.Handler == "" {
-		return
-	}
 	module := project.Handler{Name: f.Handler}.Dir()
 	fmt.Fprintf(w, "next: run `go mod tidy` in %s, and implement Do and Undo in handler.go\n", filepath.Join(dir, module))
 	fmt.Fprintf(w, "next: run `go run .` there beside `ebb up`, or add %s under `include` in docker-compose.yml\n",

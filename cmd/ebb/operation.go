@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -159,13 +157,13 @@ type operationArgs struct {
 	Reason string `help:"Reason to record with the operation." required:"" placeholder:"TEXT"`
 }
 
-func (c *operationArgs) apply(e *env, change func(*pgxpool.Pool, sagastore.Action) error) error {
+func (c *operationArgs) apply(e *env, change bulk.Change) error {
 	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	if err := change(r.Pool, e.auditInfo(c.Reason)); err != nil {
+	if err := change(e.ctx, r.Pool, c.ID, e.auditInfo(c.Reason)); err != nil {
 		return fmt.Errorf("%w; see `ebb operation list`", err)
 	}
 	o, err := bulk.Get(e.ctx, r.Pool, c.ID)
@@ -183,9 +181,7 @@ func (operationPauseCmd) Help() string {
   ebb operation pause 7 --reason "the gateway is slow"`
 }
 
-func (c *operationPauseCmd) Run(e *env) error {
-	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Pause(e.ctx, pool, c.ID, by) })
-}
+func (c *operationPauseCmd) Run(e *env) error { return c.apply(e, bulk.Pause) }
 
 type operationResumeCmd struct{ operationArgs }
 
@@ -195,9 +191,7 @@ func (operationResumeCmd) Help() string {
   ebb operation resume 7 --reason "gateway latency recovered"`
 }
 
-func (c *operationResumeCmd) Run(e *env) error {
-	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Resume(e.ctx, pool, c.ID, by) })
-}
+func (c *operationResumeCmd) Run(e *env) error { return c.apply(e, bulk.Resume) }
 
 type operationStopCmd struct{ operationArgs }
 
@@ -207,6 +201,4 @@ func (operationStopCmd) Help() string {
   ebb operation stop 7 --reason "the wrong sagas were selected"`
 }
 
-func (c *operationStopCmd) Run(e *env) error {
-	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Stop(e.ctx, pool, c.ID, by) })
-}
+func (c *operationStopCmd) Run(e *env) error { return c.apply(e, bulk.Stop) }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -120,9 +121,4 @@ func formatTime(t time.Time) string {
 func trimRight(s string) string { return strings.TrimRight(s, " ") }
 
 // orDash returns s, or "-" as the placeholder for an empty table cell.
-func orDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}
+func orDash(s string) string { return cmp.Or(s, "-") }

@@ -80,14 +80,6 @@ func (e *env) service(name string, w connFlags, v serverFlags) service.Service {
 	}
 }
 
-// runWithSession runs one service with its own session.
-func (e *env) runWithSession(name string, w connFlags, v serverFlags, conns int32, setup service.Setup) error {
-	if err := w.resolveAddrs(true, true); err != nil {
-		return err
-	}
-	return e.service(name, w, v).Run(e.ctx, conns, setup)
-}
-
 // runService runs a service that opens its own connections.
 func (e *env) runService(name string, env process.Env, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	if err := service.CheckSchema(e.ctx, env.DSN); err != nil {

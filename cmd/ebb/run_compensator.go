@@ -28,12 +28,12 @@ func (c *compensatorCmd) Run(e *env) error {
 		return err
 	}
 	limitMemory(c.MemoryBudget)
-	return e.runWithSession(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags,
-		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
-			p := host.NewProcess(g, s, worker.ProcessConfig{
-				Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
-				MemoryBudget: c.MemoryBudget.bytes(),
-			})
-			return services.AddCompensator(g, ops, s, p, config.OSLookup())
+	svc := e.service(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags)
+	return svc.Run(e.ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+		p := host.NewProcess(g, s, worker.ProcessConfig{
+			Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
+			MemoryBudget: c.MemoryBudget.bytes(),
 		})
+		return services.AddCompensator(g, ops, s, p, config.OSLookup())
+	})
 }

@@ -156,13 +156,14 @@ func printAttempts(w io.Writer, start time.Time, attempts []sagastore.AttemptVie
 // printAttempt prints an attempt with its offset from the start of the saga. JSON output uses the
 // absolute time.
 func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView) {
+	latency := time.Duration(a.Micros) * time.Microsecond
 	status := "no response"
 	if a.Status > 0 {
 		status = fmt.Sprintf("status %d", a.Status)
 	}
 	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s",
 		a.Attempt, formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), a.Outcome, status,
-		formatLatency(micros(a.Micros)))
+		latency.Round(100*time.Microsecond))
 	if a.Delivered {
 		line = fmt.Sprintf("      delivered  %s  +%s  %s", formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), a.Outcome)
 	} else if !a.Sent {
@@ -183,8 +184,3 @@ func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView) {
 }
 
 func roundMillis(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
-
-// formatLatency formats d rounded to 0.1 ms.
-func formatLatency(d time.Duration) string { return d.Round(100 * time.Microsecond).String() }
-
-func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond }

@@ -4,7 +4,6 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
@@ -134,7 +133,7 @@ func Parse(text string) (Keyring, error) {
 		if err != nil {
 			return Keyring{}, fmt.Errorf("%s: key %d is invalid", Env, i+1)
 		}
-		aead, err := cipher.NewGCM(block)
+		aead, err := cipher.NewGCMWithRandomNonce(block) // the nonce precedes the ciphertext
 		if err != nil {
 			return Keyring{}, fmt.Errorf("%s: key %d is invalid", Env, i+1)
 		}
@@ -164,9 +163,7 @@ func (r Keyring) Encrypt(plain []byte, row string) (string, error) {
 		return "", ErrNoKey
 	}
 	k := r.current()[0]
-	nonce := make([]byte, k.aead.NonceSize(), k.aead.NonceSize()+len(plain)+k.aead.Overhead())
-	_, _ = rand.Read(nonce) // never fails
-	return k.id + ":" + base64.StdEncoding.EncodeToString(k.aead.Seal(nonce, nonce, plain, []byte(row))), nil
+	return k.id + ":" + base64.StdEncoding.EncodeToString(k.aead.Seal(nil, nil, plain, []byte(row))), nil
 }
 
 // Decrypt decrypts text that was encrypted for row.
@@ -183,11 +180,7 @@ func (r Keyring) Decrypt(text, row string) ([]byte, error) {
 		if k.id != id {
 			continue
 		}
-		n := k.aead.NonceSize()
-		if len(raw) < n {
-			return nil, ErrCorrupt
-		}
-		plain, err := k.aead.Open(nil, raw[:n], raw[n:], []byte(row))
+		plain, err := k.aead.Open(nil, nil, raw, []byte(row))
 		if err != nil {
 			return nil, ErrCorrupt
 		}

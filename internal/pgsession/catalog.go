@@ -24,10 +24,8 @@ func QuoteTable(table string) string { return pgx.Identifier(strings.SplitN(tabl
 
 // MissingTables returns the subset of tables that do not exist.
 func MissingTables(ctx context.Context, db Database, tables []string) ([]string, error) {
-	rows, err := db.Query(ctx, "SELECT t FROM unnest($1::text[]) AS t WHERE "+TableOID("t")+" IS NULL", tables)
-	if err != nil {
-		return nil, err
-	}
+	// CollectRows returns the error
+	rows, _ := db.Query(ctx, "SELECT t FROM unnest($1::text[]) AS t WHERE "+TableOID("t")+" IS NULL", tables)
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 

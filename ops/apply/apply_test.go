@@ -216,12 +216,14 @@ func TestRun_AcceptsDestinationsBeforeFirstSource(t *testing.T) {
 	require.Contains(t, p.status(), "its source bookings is not active")
 }
 
-func TestDir_SourceFile(t *testing.T) {
+func TestReadSources_NamesASourceByItsAggregate(t *testing.T) {
 	t.Parallel()
 	dir := apply.Dir{Path: t.TempDir()}
 	save(t, dir, "trip", tableSource("booking"))
-	require.Equal(t, filepath.Join(dir.Path, "trip.yaml"), dir.SourceFile("booking"))
-	require.Empty(t, dir.SourceFile("trip"))
+	set, err := apply.ReadSources(dir)
+	require.NoError(t, err)
+	require.Equal(t, filepath.Join(dir.Path, "trip.yaml"), set.Get("booking").File)
+	require.False(t, set.Get("trip").HasFile())
 }
 
 func TestRun_ConcurrentPassesTakeTurns(t *testing.T) {

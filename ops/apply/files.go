@@ -143,14 +143,3 @@ func ReadSources(dir Dir) (sources.Set, error) {
 	}
 	return setOf(specs), errors.Join(errs...)
 }
-
-// SourceFile returns the path of the valid file in d that declares a source, or "" if there is none.
-func (d Dir) SourceFile(aggregate string) string {
-	specs, _ := parseSources(d.Files())
-	for _, spec := range specs {
-		if spec.Aggregate == aggregate {
-			return spec.File
-		}
-	}
-	return ""
-}

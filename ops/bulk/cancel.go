@@ -51,10 +51,7 @@ type unsentCancel struct {
 
 // sendCancels cancels the aggregates of released items.
 func (r *Runner) sendCancels(ctx context.Context, o operation) error {
-	rows, err := r.cfg.Pool.Query(ctx, unsentSQL, o.id)
-	if err != nil {
-		return err
-	}
+	rows, _ := r.cfg.Pool.Query(ctx, unsentSQL, o.id) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[unsentCancel])
 	if err != nil {
 		return err
@@ -139,11 +136,7 @@ func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastor
 		return fmt.Errorf("%w: the plan includes aggregates other than %s", ErrInvalid, key)
 	}
 	for _, item := range items {
-		id, err := saga.ParseID(item.Saga)
-		if err != nil {
-			return err
-		}
-		i := unsentCancel{Saga: id, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
+		i := unsentCancel{Saga: item.Saga, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
 		if err := i.cancel(ctx, cfg.Pool, cfg.Store, by); err != nil {
 			return err
 		}
@@ -163,7 +156,8 @@ func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Ta
 		return nil
 	}
 	var created bool
-	err := p.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create')",
+	err := p.cfg.Pool.QueryRow(ctx,
+		"SELECT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create')",
 		named.Key.Type, named.Key.ID).Scan(&created)
 	if err != nil {
 		return err
@@ -189,7 +183,7 @@ func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.Selecte
 		}
 		sagas = append(sagas, t.Saga)
 	}
-	impacts, err := p.store.PreviewCancel(ctx, sagas)
+	impacts, err := p.cfg.Store.PreviewCancel(ctx, sagas)
 	if err != nil {
 		return nil, err
 	}

@@ -139,7 +139,7 @@ func (d Decision) startSkip(ctx context.Context, cfg inspect.StatusConfig, plan 
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(items, func(item planItem) bool { return item.Saga != d.Saga.String() }) {
+	if slices.ContainsFunc(items, func(item planItem) bool { return saga.ID(item.Saga) != d.Saga }) {
 		return fmt.Errorf("%w: the plan is not for saga %s alone", ErrInvalid, d.Saga)
 	}
 	_, err = Start(ctx, cfg.Pool, plan, by)
@@ -210,7 +210,7 @@ func previewResolution(ctx context.Context, store *sagastore.Store, step sagasto
 func (p *planner) simulateResolutions(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
 	results := make([]sagastore.Released, len(steps))
 	for i, step := range steps {
-		result, err := previewResolution(ctx, p.store, step, p.resolution)
+		result, err := previewResolution(ctx, p.cfg.Store, step, p.resolution)
 		if refusal := refusalOf(err); refusal != nil {
 			result = sagastore.Released{SelectedStep: step, Err: refusal}
 			p.skipped[step] = true

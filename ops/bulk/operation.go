@@ -119,10 +119,7 @@ func Get(ctx context.Context, pool *pgxpool.Pool, id int64) (Operation, error) {
 }
 
 func queryOperations(ctx context.Context, pool *pgxpool.Pool, sql string, args ...any) ([]Operation, error) {
-	rows, err := pool.Query(ctx, sql, args...)
-	if err != nil {
-		return nil, fmt.Errorf("read operations: %w", err)
-	}
+	rows, _ := pool.Query(ctx, sql, args...) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByName[Operation])
 	if err != nil {
 		return nil, fmt.Errorf("read operations: %w", err)
@@ -223,16 +220,16 @@ func Items(ctx context.Context, pool *pgxpool.Pool, id int64, state string, afte
 }
 
 func items(ctx context.Context, pool *pgxpool.Pool, sql string, id int64, args ...any) ([]Item, error) {
-	rows, err := pool.Query(ctx, sql, append([]any{id}, args...)...)
-	if err != nil {
-		return nil, fmt.Errorf("read items of operation %d: %w", id, err)
-	}
+	rows, _ := pool.Query(ctx, sql, append([]any{id}, args...)...) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Item])
 	if err != nil {
 		return nil, fmt.Errorf("read items of operation %d: %w", id, err)
 	}
 	return list, nil
 }
+
+// A Change is Pause, Resume or Stop.
+type Change func(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error
 
 // Pause prevents an operation from releasing more items until Resume is called. Pause, Resume and
 // Stop may return ErrNoOperation, ErrState or sagastore.ErrNoReason.

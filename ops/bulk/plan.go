@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/wording"
@@ -140,27 +140,24 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 // loadScope loads the sources and the aggregate types that the selection can match. aggregate is
 // the only such type, or "" for all.
 func (p *planner) loadScope(ctx context.Context, aggregate string) (err error) {
-	p.sources, err = p.store.Sources(ctx)
+	p.sources, err = p.cfg.Store.Sources(ctx)
 	if err != nil {
 		return err
 	}
 	p.types = []string{aggregate}
 	if aggregate == "" {
-		p.types, err = inspect.AggregateTypes(ctx, p.store)
+		p.types, err = inspect.AggregateTypes(ctx, p.cfg.Store)
 	}
 	return err
 }
 
 func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
-	versions, err := p.store.Versions(ctx) // first, so that a change during the preview makes the plan stale
+	versions, err := p.cfg.Store.Versions(ctx) // first, so that a change during the preview makes the plan stale
 	if err != nil {
 		return err
 	}
 	p.latest = sagastore.Latest(versions)
-	rows, err := p.pool.Query(ctx, selections[p.action](p.predicate)+" ORDER BY number", args)
-	if err != nil {
-		return err
-	}
+	rows, _ := p.cfg.Pool.Query(ctx, selections[p.action](p.predicate)+" ORDER BY number", args) // collectSteps returns the error
 	steps, _, err := collectSteps(rows)
 	if err != nil {
 		return err
@@ -168,7 +165,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err := p.countExcluded(ctx, args); err != nil {
 		return err
 	}
-	p.aggregates, err = p.store.AggregatesOf(ctx, sagaIDs(steps))
+	p.aggregates, err = p.cfg.Store.AggregatesOf(ctx, sagaIDs(steps))
 	if err != nil {
 		return err
 	}
@@ -189,7 +186,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 func (p *planner) countExcluded(ctx context.Context, args pgx.NamedArgs) (err error) {
 	if p.action == Replay {
 		var n int
-		err = p.pool.QueryRow(ctx, "SELECT count(*) "+subscribedEvents(p.predicate)+" AND "+hasReceived, args).Scan(&n)
+		err = p.cfg.Pool.QueryRow(ctx, "SELECT count(*) "+subscribedEvents(p.predicate)+" AND "+hasReceived, args).Scan(&n)
 		p.count(PlannedSteps{Destination: p.plan.target, Effect: AlreadyDone}, n)
 	}
 	if p.action == Resend || p.action == Redo {
@@ -207,7 +204,7 @@ func (p *planner) countRenamed(ctx context.Context, args pgx.NamedArgs) error {
 		}
 		args["destination"] = name
 		var n int
-		if err := p.pool.QueryRow(ctx, "SELECT count(*) FROM ("+selections[p.action](p.predicate)+") AS calls", args).Scan(&n); err != nil {
+		if err := p.cfg.Pool.QueryRow(ctx, "SELECT count(*) FROM ("+selections[p.action](p.predicate)+") AS calls", args).Scan(&n); err != nil {
 			return err
 		}
 		p.count(PlannedSteps{Destination: name, Effect: Skip, Reason: "the call was made before the rename to " + p.plan.target}, n)
@@ -242,7 +239,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	for i, t := range steps {
 		key := p.aggregates[t.Saga]
 		p.plan.items[i] = planItem{
-			Number: i + 1, Saga: t.Saga.String(), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
+			Number: i + 1, Saga: uuid.UUID(t.Saga), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
 			AggregateType: key.Type, AggregateID: key.ID, Fingerprint: p.fingerprints[t],
 		}
 		if v := p.latest[t.Dest]; v != nil {
@@ -271,7 +268,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if p.repeatedCreates > 0 {
 		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", p.repeatedCreates)
 	}
-	p.plan.Totals, err = TotalsOf(ctx, p.pool, sagaIDs(steps))
+	p.plan.Totals, err = inspect.Totals(ctx, p.cfg.Pool, sagaIDs(steps))
 	if err != nil {
 		return err
 	}
@@ -292,8 +289,6 @@ type planner struct {
 	cfg        inspect.StatusConfig
 	sources    sources.Set
 	types      []string // the aggregate types that the selection can match, and later those that it did
-	pool       *pgxpool.Pool
-	store      *sagastore.Store
 	action     Action
 	plan       Plan
 	latest     map[string]*sagastore.Version
@@ -311,7 +306,7 @@ type planner struct {
 
 func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 	return &planner{
-		cfg: cfg, pool: cfg.Pool, store: cfg.Store, action: s.Action,
+		cfg: cfg, action: s.Action,
 		counts: map[PlannedSteps]int{}, included: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
 		resolution: s.Resolution, fingerprints: map[sagastore.SelectedStep]string{},
 		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}},
@@ -319,15 +314,16 @@ func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 }
 
 func (p *planner) count(entry PlannedSteps, steps int) {
+	if steps == 0 {
+		return
+	}
 	at, known := p.counts[entry]
-	if !known && steps > 0 {
+	if !known {
 		at = len(p.plan.Steps)
 		p.counts[entry] = at
 		p.plan.Steps = append(p.plan.Steps, entry)
 	}
-	if steps > 0 {
-		p.plan.Steps[at].Steps += steps
-	}
+	p.plan.Steps[at].Steps += steps
 }
 
 // seconds returns the minimum duration of the planned calls.
@@ -336,7 +332,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	if rate > 0 {
 		minimum = time.Duration(items) * time.Second / time.Duration(rate)
 	}
-	versions, err := p.store.Versions(ctx)
+	versions, err := p.cfg.Store.Versions(ctx)
 	if err != nil {
 		return 0, err
 	}

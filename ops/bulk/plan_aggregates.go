@@ -151,12 +151,3 @@ func (p Plan) resumesOthers(transfer Transfer) bool {
 	}
 	return slices.ContainsFunc(p.Aggregates, func(a PlannedAggregate) bool { return len(a.Sagas) > 0 && transfer.Sagas[a.Key()] == nil })
 }
-
-// TotalsOf sums the aggregates of the sagas by currency.
-func TotalsOf(ctx context.Context, db inspect.Database, sagas []saga.ID) ([]Total, error) {
-	ids := make([][16]byte, len(sagas))
-	for i, id := range sagas {
-		ids[i] = id
-	}
-	return inspect.Totals(ctx, db, "SELECT unnest($1::uuid[])", ids)
-}

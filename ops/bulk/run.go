@@ -53,7 +53,8 @@ func New(cfg Config) *Runner {
 	r.actions[Cancel] = action{send: r.sendCancels, record: r.recordCancelOutcomes, release: r.releaseCancels}
 	r.actions[Resolve] = action{record: r.recordStepOutcomes, release: r.releaseResolutions}
 	for name, transition := range transitions(cfg.Store) {
-		r.actions[name] = action{record: r.recordStepOutcomes, release: r.releaseSteps(transition)}
+		release := func(ctx context.Context, o operation) error { return r.transitionSteps(ctx, o, transition) }
+		r.actions[name] = action{record: r.recordStepOutcomes, release: release}
 	}
 	return r
 }
@@ -103,10 +104,7 @@ FROM ebb.operations o WHERE finished_at IS NULL AND action = ANY ($1) ORDER BY i
 
 // runOnce advances every open operation once and reports whether any made progress.
 func (r *Runner) runOnce(ctx context.Context) (progressed bool, err error) {
-	rows, err := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions)))
-	if err != nil {
-		return false, err
-	}
+	rows, _ := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions))) // CollectRows returns the error
 	open, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o operation, err error) {
 		return o, row.Scan(&o.id, &o.action, &o.target, &o.state, &o.revision, &o.batch, &o.unreleased, &o.rate, &o.by.Who, &o.by.Reason,
 			&o.due, &o.pending)

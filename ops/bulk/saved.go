@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -38,11 +39,11 @@ type Header struct {
 
 // planItem is a step or saga of a saved plan, with the column names of ebb.operation_items.
 type planItem struct {
-	Number      int    `json:"number"`
-	Saga        string `json:"saga_id"`
-	Destination string `json:"destination"`
-	Direction   string `json:"direction"`
-	Epoch       int64  `json:"epoch"`
+	Number      int       `json:"number"`
+	Saga        uuid.UUID `json:"saga_id"`
+	Destination string    `json:"destination"`
+	Direction   string    `json:"direction"`
+	Epoch       int64     `json:"epoch"`
 	// Fingerprint is that of the item's previewed saga.Impact.
 	Fingerprint string `json:"fingerprint"`
 	// Version is the destination's latest version at preview time. It is stored only in the plan.
@@ -212,11 +213,7 @@ func ReleaseHold(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 	}
 	sagas := make([]sagastore.HeldSaga, len(items))
 	for i, item := range items {
-		id, err := saga.ParseID(item.Saga)
-		if err != nil {
-			return sagastore.HoldRelease{}, err
-		}
-		sagas[i] = sagastore.HeldSaga{ID: id, Fingerprint: item.Fingerprint}
+		sagas[i] = sagastore.HeldSaga{ID: saga.ID(item.Saga), Fingerprint: item.Fingerprint}
 	}
 	return store.ReleaseHold(ctx, destination, sagas, by)
 }

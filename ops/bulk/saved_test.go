@@ -186,7 +186,7 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 			s.Filter = test.filter
 			var selected []string
 			for _, item := range b.preview(s).items {
-				selected = append(selected, item.Saga)
+				selected = append(selected, item.Saga.String())
 			}
 			require.ElementsMatch(t, listed, selected, "%+v", s)
 		}

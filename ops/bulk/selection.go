@@ -149,7 +149,7 @@ func validateResolution(r resolve.Request) error {
 }
 
 // Backfill stores the destination's events in the given time range that are missing from the saga
-// store. See Topic.Learn.
+// store. See Topic.Backfill.
 type Backfill func(ctx context.Context, destination *sagastore.Version, from, until time.Time) error
 
 // backfill stores the events that a Replay of more than one aggregate may select.

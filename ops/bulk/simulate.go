@@ -22,9 +22,9 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 		return p.simulateResolutions(ctx, steps)
 	}
 	if p.action == Compensate {
-		return p.store.PreviewRelease(ctx, p.plan.target, steps)
+		return p.cfg.Store.PreviewRelease(ctx, p.plan.target, steps)
 	}
-	err = transitions(p.store)[p.action](ctx, steps, len(steps), dryRunAction,
+	err = transitions(p.cfg.Store)[p.action](ctx, steps, len(steps), dryRunAction,
 		func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
 			results = r
 			return errDryRun
@@ -200,7 +200,7 @@ func (p *planner) setUndos(ctx context.Context, steps []PlannedStep, planned map
 			sagas = append(sagas, step.Saga)
 		}
 	}
-	descriptions, err := inspect.Undos(ctx, p.pool, p.store, sagas, planned)
+	descriptions, err := inspect.Undos(ctx, p.cfg.Pool, p.cfg.Store, sagas, planned)
 	if err != nil {
 		return err
 	}

@@ -93,17 +93,9 @@ func (r *Runner) recordStepOutcomes(ctx context.Context, o operation) error {
 	return err
 }
 
-// releaseSteps returns a function that releases the next items by applying move.
-func (r *Runner) releaseSteps(transition transition) func(context.Context, operation) error {
-	return func(ctx context.Context, o operation) error { return r.transitionSteps(ctx, o, transition) }
-}
-
 func (r *Runner) transitionSteps(ctx context.Context, o operation, transition transition) error {
-	rows, err := r.cfg.Pool.Query(ctx, `SELECT number, saga_id, destination, direction, epoch FROM ebb.operation_items
-WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chunkSize)
-	if err != nil {
-		return err
-	}
+	rows, _ := r.cfg.Pool.Query(ctx, `SELECT number, saga_id, destination, direction, epoch FROM ebb.operation_items
+WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chunkSize) // collectSteps returns the error
 	steps, numbers, err := collectSteps(rows)
 	if err != nil {
 		return err
@@ -149,10 +141,7 @@ func (o operation) changedItems(ctx context.Context, tx pgx.Tx, numbers []int32,
 			fingerprints = append(fingerprints, result.Impact.Fingerprint)
 		}
 	}
-	rows, err := tx.Query(ctx, changedSQL, o.id, applied, fingerprints)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := tx.Query(ctx, changedSQL, o.id, applied, fingerprints) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[int32])
 }
 

@@ -136,7 +136,7 @@ func TrackSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	}
 	ids := make([]string, len(planned))
 	for i, item := range planned {
-		ids[i] = item.Saga
+		ids[i] = item.Saga.String()
 	}
 	return func(ctx context.Context) (Progress, error) {
 		items, err := readSagaItems(ctx, pool, store, ids)

@@ -91,9 +91,8 @@ func checkSettings(ctx context.Context, p *probe) error {
 	if overridden {
 		has["synchronous_commit"] = "off"
 	}
-	for _, f := range append(has.replicationFindings(), has.storeFindings()...) {
-		p.report(f)
-	}
+	p.report(has.replicationFindings()...)
+	p.report(has.storeFindings()...)
 	return nil
 }
 

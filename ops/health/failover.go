@@ -35,20 +35,17 @@ func checkFailovers(ctx context.Context, p *probe) error {
 
 // checkLossless checks the settings of a server whose failovers are declared lossless.
 func checkLossless(ctx context.Context, p *probe) error {
-	stream := cdc.OwnStream(p.Slot)
 	switch {
 	case p.source == nil && p.Lossless == nil:
 		return unconfigured("only the monitor knows whether failovers are declared lossless")
 	case p.source == nil && !*p.Lossless, p.source != nil && !p.source.Outbox.Lossless():
 		return skip("failovers are not declared lossless")
-	case p.source != nil:
-		stream = cdc.SourceStream(p.source.Spec, p.Slot)
 	}
 	db, err := p.database(ctx)
 	if err != nil {
 		return err
 	}
-	now, err := cdc.Observe(ctx, db, stream)
+	now, err := cdc.Observe(ctx, db, p.stream())
 	if err != nil {
 		return err
 	}

@@ -47,9 +47,7 @@ type holder struct {
 
 func checkHorizon(ctx context.Context, p *probe) error {
 	found, err := horizonFindings(ctx, p.Pool, maxHorizonAge)
-	for _, f := range found {
-		p.report(f)
-	}
+	p.report(found...)
 	return err
 }
 

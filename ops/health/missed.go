@@ -98,7 +98,7 @@ type missed struct {
 }
 
 // checkMissed reports the sagas that ran without a destination because its subscription was interrupted.
-// An event that had no destination at all has no saga; see [checkIgnored].
+// An event that had no destination at all has no saga, and is a dead letter instead.
 func checkMissed(ctx context.Context, p *probe) error {
 	versions, err := p.Store.Versions(ctx)
 	if err != nil {

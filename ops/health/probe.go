@@ -177,17 +177,27 @@ func (p *probe) sourceName() string {
 	return p.source.Aggregate
 }
 
-// report adds a finding. Its subject defaults to the probe's, and its severity to Error. The message
-// of a source's finding is prefixed with the source's name.
-func (p *probe) report(f inspect.Finding) {
-	f.Subject = cmp.Or(f.Subject, p.subject)
-	f.Severity = cmp.Or(f.Severity, inspect.Error)
-	f.Since = f.Since.UTC()
-	f.CheckedAt = p.now
-	if p.source != nil && f.Code != CheckFailed {
-		f.Message = p.subject + ": " + f.Message
+// stream returns the source's stream, or that of Ebb's own outbox.
+func (p *probe) stream() cdc.Stream {
+	if p.source == nil {
+		return cdc.OwnStream(p.Slot)
 	}
-	p.result.Findings = append(p.result.Findings, f)
+	return cdc.SourceStream(p.source.Spec, p.Slot)
+}
+
+// report adds findings. Their subject defaults to the probe's, and their severity to Error. The message
+// of a source's finding is prefixed with the source's name.
+func (p *probe) report(findings ...inspect.Finding) {
+	for _, f := range findings {
+		f.Subject = cmp.Or(f.Subject, p.subject)
+		f.Severity = cmp.Or(f.Severity, inspect.Error)
+		f.Since = f.Since.UTC()
+		f.CheckedAt = p.now
+		if p.source != nil && f.Code != CheckFailed {
+			f.Message = p.subject + ": " + f.Message
+		}
+		p.result.Findings = append(p.result.Findings, f)
+	}
 }
 
 // fail reports an error.

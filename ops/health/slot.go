@@ -59,9 +59,7 @@ func checkSlot(ctx context.Context, p *probe) error {
 		p.fail(SlotInactive, p.startReaderFix(), "replication slot %s has no reader and is retaining %s of WAL",
 			slot.Name, formatBytes(slot.Retained))
 	}
-	for _, f := range slotFindings(slot) {
-		p.report(f)
-	}
+	p.report(slotFindings(slot)...)
 	return nil
 }
 
@@ -84,14 +82,10 @@ func (p *probe) streamOf(slot cdc.Slot) *Stream {
 // assess assesses the subject's stream. The monitor also stores what it finds, so that a loss stays
 // visible after its cause has healed.
 func (p *probe) assess(ctx context.Context, db pgsession.Database) (cdc.Assessment, error) {
-	stream := cdc.OwnStream(p.Slot)
-	if p.source != nil {
-		stream = cdc.SourceStream(p.source.Spec, p.Slot)
-	}
 	if rejection, _ := p.rejection(); p.slots == nil || rejection != nil { // checkIdentity reports the error
-		return cdc.Check(ctx, p.Pool, db, stream, nil)
+		return cdc.Check(ctx, p.Pool, db, p.stream(), nil)
 	}
-	return cdc.Track(ctx, p.Pool, db, stream, nil)
+	return cdc.Track(ctx, p.Pool, db, p.stream(), nil)
 }
 
 func (p *probe) reportAssessment(a cdc.Assessment) {
@@ -168,9 +162,7 @@ func checkProgress(_ context.Context, p *probe) error {
 	if p.slot == nil {
 		return skip("the slot is unusable")
 	}
-	for _, f := range progressFindings(*p.slot, p.slots.observe(p.subject, *p.slot, time.Now()), p.sourceName()) {
-		p.report(f)
-	}
+	p.report(progressFindings(*p.slot, p.slots.observe(p.subject, *p.slot, time.Now()), p.sourceName())...)
 	return nil
 }
 

@@ -72,9 +72,7 @@ func checkSourceServer(ctx context.Context, p *probe) error {
 	if err != nil {
 		return err
 	}
-	for _, f := range has.replicationFindings() {
-		p.report(f)
-	}
+	p.report(has.replicationFindings()...)
 	return nil
 }
 

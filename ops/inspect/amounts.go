@@ -18,8 +18,8 @@ import (
 //   - a later event of the same lifecycle has caused a call, which may have been a partial refund or an additional charge;
 //   - another destination with the same label takes part, as when a gift card pays a share; or
 //   - a later step has taken over the amount, as a capture does from an authorization.
-const wholeAmountsSQL = `SELECT s.id::text, c.destination, coalesce(e.amount::text, ''), coalesce(e.currency, '')
-FROM unnest($1::text[]::uuid[], $2::text[]) AS c (saga_id, destination)
+const wholeAmountsSQL = `SELECT s.id, c.destination, coalesce(e.amount::text, ''), coalesce(e.currency, '')
+FROM unnest($1::uuid[], $2::text[]) AS c (saga_id, destination)
 JOIN ebb.sagas s ON s.id = c.saga_id JOIN ebb.events e ON e.id = s.id
 LEFT JOIN ebb.steps own ON (own.saga_id, own.destination, own.direction) = (s.id, c.destination, 'do')
 WHERE s.kind = 'create' AND NOT EXISTS (
@@ -35,28 +35,26 @@ WHERE s.kind = 'create' AND NOT EXISTS (
 			AND (t.state <> 'SKIPPED' OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `')
 		OR own.seq > 0 AND t.seq > own.seq))`
 
-// sagaCall identifies a saga's call to a destination.
-type sagaCall struct{ saga, destination string }
-
 // wholeAmounts returns the formatted amounts of the calls that wholeAmountsSQL selects. An unknown amount is "".
-func wholeAmounts(ctx context.Context, db Database, labels map[string]wording.Labels, calls []sagaCall) (map[sagaCall]string, error) {
+func wholeAmounts(ctx context.Context, db Database, labels map[string]wording.Labels, calls []Call) (map[Call]string, error) {
 	if len(calls) == 0 {
 		return nil, nil
 	}
-	var sagas, destinations []string
+	var sagas []saga.ID
+	var destinations []string
 	for _, c := range calls {
-		sagas = append(sagas, c.saga)
-		destinations = append(destinations, c.destination)
+		sagas = append(sagas, c.Saga)
+		destinations = append(destinations, c.Destination)
 	}
 	effects := map[string]string{}
 	for name, l := range labels {
 		effects[name] = l.Effect
 	}
-	amounts := map[sagaCall]string{}
-	var c sagaCall
+	amounts := map[Call]string{}
+	var c Call
 	var amount, currency string
 	rows, _ := db.Query(ctx, wholeAmountsSQL, sagas, destinations, effects) // ForEachRow returns the error
-	_, err := pgx.ForEachRow(rows, []any{&c.saga, &c.destination, &amount, &currency}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&c.Saga, &c.Destination, &amount, &currency}, func() error {
 		amounts[c] = ""
 		if amount != "" {
 			amounts[c] = wording.Money(amount, currency)
@@ -73,9 +71,9 @@ func wholeAmounts(ctx context.Context, db Database, labels map[string]wording.La
 // events, by the same rule as a headline.
 func MovesWholeAmounts(ctx context.Context, db Database, sagas []saga.ID, destination string, labels map[string]wording.Labels,
 ) (bool, error) {
-	var calls []sagaCall
+	var calls []Call
 	for _, id := range distinct(slices.Clone(sagas)) {
-		calls = append(calls, sagaCall{id.String(), destination})
+		calls = append(calls, Call{id, destination})
 	}
 	amounts, err := wholeAmounts(ctx, db, labels, calls)
 	if err != nil {
@@ -86,11 +84,11 @@ func MovesWholeAmounts(ctx context.Context, db Database, sagas []saga.ID, destin
 
 // setAmounts sets StepView.Amount.
 func setAmounts(ctx context.Context, db Database, labels map[string]wording.Labels, sagas []sagastore.SagaView) error {
-	var calls []sagaCall
+	var calls []Call
 	for _, v := range sagas {
 		for _, t := range v.Steps {
 			if labels[t.Dest].Effect != "" && isInEffect(t, v) {
-				calls = append(calls, sagaCall{v.ID.String(), t.Dest})
+				calls = append(calls, Call{v.ID, t.Dest})
 			}
 		}
 	}
@@ -101,7 +99,7 @@ func setAmounts(ctx context.Context, db Database, labels map[string]wording.Labe
 	for _, v := range sagas {
 		for i, t := range v.Steps {
 			if !isUndo(t) {
-				v.Steps[i].Amount = amounts[sagaCall{v.ID.String(), t.Dest}]
+				v.Steps[i].Amount = amounts[Call{v.ID, t.Dest}]
 			}
 		}
 	}

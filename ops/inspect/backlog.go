@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -54,7 +55,7 @@ func (f Finding) resumes() bool {
 // member is an aggregate that a cause counts, with the sagas that are affected.
 type member struct {
 	key   sagastore.Key
-	sagas [][16]byte
+	sagas []saga.ID
 }
 
 // readMembers returns the aggregates of p.Source that have a matching saga, longest waiting first.
@@ -85,11 +86,11 @@ func (im *Impact) setMembers(members []member) {
 
 // totalsOf sums the order totals of the members. One that is listed twice counts once.
 func totalsOf(ctx context.Context, db Database, members []member) ([]Total, error) {
-	var sagas [][16]byte
+	var sagas []saga.ID
 	for _, m := range members {
 		sagas = append(sagas, m.sagas...)
 	}
-	return Totals(ctx, db, "SELECT unnest($1::uuid[])", sagas)
+	return Totals(ctx, db, sagas)
 }
 
 // ReadBacklog counts the aggregates of two lists of causes from [Work.Blocked]: those that are shown as needing

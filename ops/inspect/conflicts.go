@@ -34,8 +34,8 @@ func conflictActions(ctx context.Context, store *sagastore.Store, view sagastore
 			title, description := words.acceptance(c.Outcome)
 			add(AcceptConflict, title, description, suggest.AcceptConflict)
 		}
-		title, description := words.dismissal()
-		add(DismissConflict, title, description, suggest.DismissConflict)
+		description := "Ebb keeps the recorded result. First reconcile the conflicting result with " + t.Dest + "."
+		add(DismissConflict, "Dismiss conflict", description, suggest.DismissConflict)
 	}
 	return out, nil
 }

@@ -1,7 +1,9 @@
 package inspect
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -58,6 +60,22 @@ func (m eventMasks) pathsOf(source string) []config.Path {
 func (m eventMasks) maskEvent(source string, content []byte) []byte {
 	_, masked := httpcall.NewRedactor(config.Redact{Body: m.pathsOf(source)}).Response(nil, content)
 	return masked
+}
+
+// maxExcerptLength is the length in bytes to which an excerpt is truncated.
+const maxExcerptLength = 120
+
+// excerpt returns the masked start of a body, which is JSON or nil, as one line. If the store encrypts events or the body
+// is unreadable, it returns a note in parentheses.
+func (m eventMasks) excerpt(source string, body []byte) string {
+	var line bytes.Buffer
+	switch {
+	case m.store.EncryptsEvents():
+		return "(encrypted)"
+	case json.Compact(&line, body) != nil:
+		return "(no readable payload)"
+	}
+	return truncate(string(m.maskEvent(source, line.Bytes())), maxExcerptLength)
 }
 
 // maskingSources returns the sources whose events have masked parts. The result is never nil.

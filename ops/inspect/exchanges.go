@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -15,9 +14,9 @@ import (
 // Details adds attempts, with masked requests and responses, to the sagas' steps. If brief is set,
 // it omits the requests and responses that do not explain a failure.
 func Details(ctx context.Context, db Database, versions Versions, brief bool, sagas []sagastore.SagaView) error {
-	ids := make([]pgtype.UUID, len(sagas))
+	ids := make([]saga.ID, len(sagas))
 	for i, v := range sagas {
-		ids[i] = pgtype.UUID{Bytes: v.ID, Valid: true}
+		ids[i] = v.ID
 	}
 	stored, err := exchanges(ctx, db, ids)
 	if err != nil {
@@ -85,7 +84,7 @@ const requestsSQL = `SELECT saga_id::text, destination, direction, CASE WHEN len
 FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) ORDER BY since_epoch, spec_version, renewed_epoch`
 
 // exchanges reads the sagas' requests and responses, with attempts in claim order.
-func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey]*exchange, error) {
+func exchanges(ctx context.Context, db Database, ids []saga.ID) (map[stepKey]*exchange, error) {
 	out := map[stepKey]*exchange{}
 	exchangeOf := func(key stepKey) *exchange {
 		if out[key] == nil {

@@ -31,10 +31,7 @@ func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 		keys = append(keys, s.ID)
 	}
 	rows, _ := cfg.Pool.Query(ctx, headlineSagasSQL, types, keys) // CollectRows returns the error
-	ids, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (id saga.ID, err error) {
-		err = row.Scan((*[16]byte)(&id))
-		return id, err
-	})
+	ids, err := pgx.CollectRows(rows, pgx.RowTo[saga.ID])
 	if err != nil {
 		return fmt.Errorf("select sagas to explain: %w", err)
 	}

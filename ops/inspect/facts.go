@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
 )
 
 // Facts holds the values from an aggregate's latest create event. Unknown values are empty.
@@ -48,9 +49,9 @@ func DescribeTotals(totals []Total) string {
 
 // totalsSQL counts each selected create event. An aggregate with only other events counts once,
 // with the amount of the create event that precedes them. If they include extra creates, which have
-// their own amounts, those count instead. %s selects event IDs.
+// their own amounts, those count instead. $1 holds the event IDs.
 const totalsSQL = `WITH selected AS MATERIALIZED (
-	SELECT id, aggregate_type, aggregate_id, aggregate_version, is_create FROM ebb.events WHERE id IN (%s)
+	SELECT id, aggregate_type, aggregate_id, aggregate_version, is_create FROM ebb.events WHERE id IN (SELECT unnest($1::uuid[]))
 ), others AS (
 	SELECT aggregate_type, aggregate_id, max(aggregate_version) AS version,
 		array_agg(id) FILTER (WHERE NOT is_create AND (SELECT s.kind FROM ebb.sagas s WHERE s.id = selected.id) = 'extra_create') AS extras
@@ -68,10 +69,9 @@ SELECT count(*), coalesce(currency, ''), coalesce(sum(amount)::text, '') FROM (
 	SELECT e.currency, e.amount FROM creates c LEFT JOIN ebb.events e ON e.id = c.id AND e.amount IS NOT NULL
 ) AS facts GROUP BY currency ORDER BY currency`
 
-// Totals sums, by currency, the aggregates of the events whose IDs a query selects. Those with an
-// unknown amount come last.
-func Totals(ctx context.Context, db Database, events string, args ...any) ([]Total, error) {
-	rows, _ := db.Query(ctx, fmt.Sprintf(totalsSQL, events), args...) // CollectRows returns the error
+// Totals sums the aggregates of the sagas by currency. Those with an unknown amount come last.
+func Totals(ctx context.Context, db Database, sagas []saga.ID) ([]Total, error) {
+	rows, _ := db.Query(ctx, totalsSQL, sagas) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Total])
 	if err != nil {
 		return nil, fmt.Errorf("sum amounts: %w", err)

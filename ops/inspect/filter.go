@@ -381,11 +381,7 @@ func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, l
 		when(p.Target.Saga == saga.ID{}, "NOT "+sagastore.RepeatSQL) +
 		when(paged, "(e.created_at, e.id) < ((SELECT created_at FROM ebb.events WHERE id = @after::uuid), @after::uuid)") +
 		" ORDER BY " + sortKey("e.created_at", p.sparse()) + " DESC, e.id DESC LIMIT @limit"
-	ids, err := queryFiltered(ctx, cfg.Pool, p, sql, pgx.NamedArgs{"after": after.String(), "limit": limit},
-		func(row pgx.CollectableRow) (id saga.ID, err error) {
-			err = row.Scan((*[16]byte)(&id))
-			return id, err
-		})
+	ids, err := queryFiltered(ctx, cfg.Pool, p, sql, pgx.NamedArgs{"after": after.String(), "limit": limit}, pgx.RowTo[saga.ID])
 	if err != nil {
 		return nil, fmt.Errorf("list sagas: %w", err)
 	}

@@ -76,13 +76,15 @@ type stepWords struct {
 	labels wording.Labels
 }
 
-// noun returns the word for the step's call, such as "refund".
-func (w stepWords) noun() string {
-	if w.step.Dir == saga.Undo {
-		return w.labels.UndoNoun()
+// callNoun returns the word for a destination's call in a direction, such as "refund".
+func callNoun(labels wording.Labels, dir saga.Direction) string {
+	if dir == saga.Undo {
+		return labels.UndoNoun()
 	}
-	return w.labels.DoNoun()
+	return labels.DoNoun()
 }
+
+func (w stepWords) noun() string { return callNoun(w.labels, w.step.Dir) }
 
 // describe returns the title and the description of an action other than those on a conflict.
 func (w stepWords) describe(action Action) (title, description string) {
@@ -188,9 +190,4 @@ func (w stepWords) afterAcceptance(succeeded bool) string {
 		return "Ebb records the step as rejected, and does not undo it."
 	}
 	return "Ebb records the step as rejected. You can then retry it or undo the other steps."
-}
-
-// dismissal returns the title and the description of dismissing a conflict.
-func (w stepWords) dismissal() (title, description string) {
-	return "Dismiss conflict", "Ebb keeps the recorded result. First reconcile the conflicting result with " + w.step.Dest + "."
 }

@@ -70,7 +70,7 @@ func (l *FullDeadLetter) addHeld(ctx context.Context, store *sagastore.Store) er
 	if err != nil {
 		return err
 	}
-	excerpts, err := NewExcerpts(ctx, store)
+	masks, err := loadEventMasks(ctx, store)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (l *FullDeadLetter) addHeld(ctx context.Context, store *sagastore.Store) er
 		l.Held.Events = append(l.Held.Events, HeldEvent{
 			DeadLetter: e.DeadLetter, EventID: cmp.Or(e.PublishedID, e.Event.String()), Type: e.Type,
 			Cancels: sagastore.EventKindOf(set.Get(l.HeldSource).Spec, e.Type) == saga.Canceling,
-			Version: e.Version, Time: e.OccurredAt, Excerpt: excerpts.Of(l.HeldSource, e.Body),
+			Version: e.Version, Time: e.OccurredAt, Excerpt: masks.excerpt(l.HeldSource, e.Body),
 		})
 	}
 	return nil

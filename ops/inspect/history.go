@@ -33,10 +33,7 @@ func OperatorActions(ctx context.Context, db Database, key sagastore.Key, sagas 
 	for _, v := range sagas {
 		targets = append(targets, v.ID.String())
 	}
-	rows, err := db.Query(ctx, historySQL, targets)
-	if err != nil {
-		return nil, fmt.Errorf("read operator actions: %w", err)
-	}
+	rows, _ := db.Query(ctx, historySQL, targets) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (a OperatorAction, err error) {
 		var before, after []byte
 		err = row.Scan(&a.At, &a.Who, &a.Action, &a.Reason, &before, &after)

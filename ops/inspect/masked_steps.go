@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
@@ -21,16 +20,13 @@ type maskedStep struct {
 }
 
 // steps returns the masked steps of sagas. It omits steps that cannot be masked.
-func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []pgtype.UUID) (map[saga.ID][]maskedStep, error) {
+func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []saga.ID) (map[saga.ID][]maskedStep, error) {
 	stored, err := exchanges(ctx, db, ids)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := db.Query(ctx, `SELECT saga_id, destination, array_agg(spec_version) FROM ebb.steps
-		WHERE saga_id = ANY ($1::uuid[]) GROUP BY 1, 2 ORDER BY min(plan_position), 2`, ids)
-	if err != nil {
-		return nil, fmt.Errorf("read steps: %w", err)
-	}
+	rows, _ := db.Query(ctx, `SELECT saga_id, destination, array_agg(spec_version) FROM ebb.steps
+		WHERE saga_id = ANY ($1::uuid[]) GROUP BY 1, 2 ORDER BY min(plan_position), 2`, ids) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct {
 		Saga        [16]byte
 		Destination string

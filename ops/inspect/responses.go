@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -36,7 +35,7 @@ ORDER BY c.saga_id, c.destination, c.outcome, c.epoch DESC, c.recorded_at DESC`
 
 // StepResponses returns the latest success, rejection and pending response of each do step of the sagas.
 // Unlike in Details, bodies are not truncated.
-func StepResponses(ctx context.Context, db Database, versions Versions, ids []pgtype.UUID) (map[StepResult]StepResponse, error) {
+func StepResponses(ctx context.Context, db Database, versions Versions, ids []saga.ID) (map[StepResult]StepResponse, error) {
 	rows, _ := db.Query(ctx, stepResponsesSQL, ids) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct {
 		Saga        [16]byte

@@ -12,13 +12,11 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/ebbline/ebb/internal/jsondoc"
-
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -230,7 +228,7 @@ func (s *search) payloads(ctx context.Context, m eventMasks) error {
 			}
 			before = from
 			if len(ids) == scanBatch {
-				before = ids[scanBatch-1].Bytes
+				before = ids[scanBatch-1]
 			}
 		}
 	}
@@ -247,7 +245,7 @@ func firstID(t time.Time) (id saga.ID) {
 
 // candidates returns the latest sagas in [from, before) whose stored bytes contain the value
 // between delimiters. It sees unmasked data, so only verify may decide what matches.
-func (s *search) candidates(ctx context.Context, deadline time.Time, from, before saga.ID) ([]pgtype.UUID, error) {
+func (s *search) candidates(ctx context.Context, deadline time.Time, from, before saga.ID) ([]saga.ID, error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	var contains, forms []string
@@ -268,12 +266,9 @@ func (s *search) candidates(ctx context.Context, deadline time.Time, from, befor
 		scans = append(scans, `(SELECT DISTINCT id FROM (SELECT `+table+`) t (id, data) WHERE id >= $1::uuid AND id < $2::uuid
 			AND CASE WHEN `+strings.Join(contains, " OR ")+` THEN encode(data, 'hex') ~ $3 END ORDER BY id DESC LIMIT $4)`)
 	}
-	rows, err := s.Pool.Query(ctx, strings.Join(scans, " UNION ")+" ORDER BY id DESC LIMIT $4",
-		pgx.QueryExecModeExec, from.String(), before.String(), pattern, scanBatch)
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, pgx.RowTo[pgtype.UUID])
+	rows, _ := s.Pool.Query(ctx, strings.Join(scans, " UNION ")+" ORDER BY id DESC LIMIT $4",
+		pgx.QueryExecModeExec, from.String(), before.String(), pattern, scanBatch) // CollectRows returns the error
+	return pgx.CollectRows(rows, pgx.RowTo[saga.ID])
 }
 
 // encodings returns a value as it appears in URLs and in the output of common JSON encoders.
@@ -295,17 +290,14 @@ func encodings(value string) []string {
 }
 
 // verify adds the candidates whose user-visible data contains the value.
-func (s *search) verify(ctx context.Context, m eventMasks, ids []pgtype.UUID) error {
+func (s *search) verify(ctx context.Context, m eventMasks, ids []saga.ID) error {
 	steps, err := m.steps(ctx, s.Pool, s.Store, ids)
 	if err != nil {
 		return err
 	}
-	rows, err := s.Pool.Query(ctx,
+	rows, _ := s.Pool.Query(ctx,
 		`SELECT id, s.aggregate_type, s.aggregate_id, CASE WHEN NOT e.encrypted THEN coalesce(e.body, e.payload) END
-		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE id = ANY ($1::uuid[]) ORDER BY id DESC`, ids)
-	if err != nil {
-		return err
-	}
+		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE id = ANY ($1::uuid[]) ORDER BY id DESC`, ids) // ForEachRow returns the error
 	var id saga.ID
 	var key sagastore.Key
 	var event []byte

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -49,7 +50,7 @@ func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	c := Finding{Code: CancelSkipped, Impact: &Impact{}}
 	var operation int64
 	var types, ids []string
-	var sagas [][16]byte
+	var sagas []saga.ID
 	if err := row.Scan(&operation, &c.Since, &types, &ids, &sagas); err != nil {
 		return Finding{}, err
 	}

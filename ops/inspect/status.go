@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -188,42 +187,34 @@ func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Findi
 	if err != nil {
 		return nil, err
 	}
-	parts := map[string]*DestinationState{}
-	for name := range sagastore.Latest(versions) {
-		parts[name] = &DestinationState{Name: name, Health: wording.Up}
-	}
-	for _, c := range causes {
-		p := parts[c.Impact.Destination]
-		if p == nil {
-			continue // registered concurrently
-		}
-		if c.Code != DestinationHeld { // its steps are not waiting for the API
-			p.Health = c.health()
-			p.Waiting = c.Impact.Aggregates
-		}
-	}
-	rows, err := cfg.Pool.Query(ctx, "SELECT destination, count(*) FROM ebb.steps WHERE state = 'PARKED' GROUP BY destination")
+	parked := map[string]int64{}
+	var name string
+	var steps int64
+	// ForEachRow returns the error
+	rows, _ := cfg.Pool.Query(ctx, "SELECT destination, count(*) FROM ebb.steps WHERE state = 'PARKED' GROUP BY destination")
+	_, err = pgx.ForEachRow(rows, []any{&name, &steps}, func() error {
+		parked[name] = steps
+		return nil
+	})
 	if err != nil {
 		return nil, fmt.Errorf("count parked steps: %w", err)
 	}
-	var name string
-	var parked int64
-	if _, err := pgx.ForEachRow(rows, []any{&name, &parked}, func() error {
-		if p := parts[name]; p != nil {
-			p.Parked = parked
+
+	states := []DestinationState{}
+	latest := sagastore.Latest(versions)
+	for _, name := range slices.Sorted(maps.Keys(latest)) {
+		state := DestinationState{Name: name, Health: wording.Up, Parked: parked[name]}
+		for _, c := range causes {
+			if c.Impact.Destination == name && c.Code != DestinationHeld { // held steps are not waiting for the API
+				state.Health = c.health()
+				state.Waiting = c.Impact.Aggregates
+			}
 		}
-		return nil
-	}); err != nil {
-		return nil, fmt.Errorf("count parked steps: %w", err)
-	}
-	out := []DestinationState{}
-	for name, v := range sagastore.Latest(versions) {
-		if p := parts[name]; !v.Removed || p.Waiting+p.Parked > 0 {
-			out = append(out, *p)
+		if !latest[name].Removed || state.Waiting+state.Parked > 0 {
+			states = append(states, state)
 		}
 	}
-	slices.SortFunc(out, func(x, y DestinationState) int { return strings.Compare(x.Name, y.Name) })
-	return out, nil
+	return states, nil
 }
 
 const sagaStatsSQL = `SELECT count(*), count(*) FILTER (WHERE s.state = 'COMPENSATED'), coalesce(min(s.updated_at), clock_timestamp()),
@@ -249,14 +240,12 @@ func readSagaStats(ctx context.Context, pool *pgxpool.Pool) (o SagaStats, err er
 	o.Since = o.Since.UTC()
 	o.Median = latency[0]
 	o.P99 = latency[1]
-	var since pgtype.Timestamptz
-	err = pool.QueryRow(ctx, openStatsSQL).Scan(&o.Open, &since, &o.OldestAggregate, &o.Oldest)
+	err = pool.QueryRow(ctx, openStatsSQL).Scan(&o.Open, &o.OldestSince, &o.OldestAggregate, &o.Oldest)
 	if err != nil {
 		return o, fmt.Errorf("read open sagas: %w", err)
 	}
-	if since.Valid {
-		at := since.Time.UTC()
-		o.OldestSince = &at
+	if o.OldestSince != nil {
+		o.OldestSince = new(o.OldestSince.UTC())
 	}
 	return o, nil
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -30,18 +29,11 @@ FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo'
 // run has rendered, replace the stored ones.
 func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID, planned map[Call]*sagastore.CorrectedUndo,
 ) (map[Call]string, error) {
-	ids := make([]pgtype.UUID, len(sagas))
-	for i, id := range sagas {
-		ids[i] = pgtype.UUID{Bytes: id, Valid: true}
-	}
 	masked, err := loadMasks(ctx, versions)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := db.Query(ctx, undoRequestsSQL, ids, maxBodySize)
-	if err != nil {
-		return nil, fmt.Errorf("read undo requests: %w", err)
-	}
+	rows, _ := db.Query(ctx, undoRequestsSQL, sagas, maxBodySize) // CollectRows returns the error
 	type request struct {
 		Call
 		version int
@@ -58,7 +50,7 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID,
 	}
 	var stored map[stepKey]*exchange
 	if masked.redacts() {
-		stored, err = exchanges(ctx, db, ids)
+		stored, err = exchanges(ctx, db, sagas)
 		if err != nil {
 			return nil, err
 		}

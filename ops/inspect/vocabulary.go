@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // vocabulary holds what the destination files allow headlines to say.
@@ -33,39 +33,28 @@ func loadVocabulary(ctx context.Context, versions Versions) (vocabulary, error) 
 		return vocabulary{}, err
 	}
 	words := vocabulary{labels: map[string]wording.Labels{}, redactsSince: map[string]int{}}
-	redacted := map[string][]string{}
-	for _, v := range list { // in ascending order
+	redacted := map[string][]string{} // header names and body paths
+	for _, v := range list {          // in ascending order
 		if v.Removed {
 			continue
 		}
-		file := summarizeFile(v)
+		file, err := parsedFile(v)
+		unreadable := err != nil // the file is from a different release
+		if unreadable {
+			file = &config.Spec{}
+		}
+		fields := slices.Clone(file.Redact.Headers)
+		for _, path := range file.Redact.Body {
+			fields = append(fields, path.String())
+		}
 		isNew := func(field string) bool { return !slices.Contains(redacted[v.Name], field) }
-		if file.unreadable || slices.ContainsFunc(file.redacted, isNew) {
+		if unreadable || slices.ContainsFunc(fields, isNew) {
 			words.redactsSince[v.Name] = v.Version
 		}
-		redacted[v.Name] = file.redacted
-		words.labels[v.Name] = file.labels
+		redacted[v.Name] = fields
+		words.labels[v.Name] = file.Labels
 	}
 	return words, nil
-}
-
-// fileSummary is the part of a destination file that a vocabulary needs.
-type fileSummary struct {
-	labels     wording.Labels
-	redacted   []string // header names and body paths
-	unreadable bool     // the file is from a different release
-}
-
-func summarizeFile(v *sagastore.Version) fileSummary {
-	file, err := parsedFile(v)
-	if err != nil {
-		return fileSummary{unreadable: true}
-	}
-	summary := fileSummary{labels: file.Labels, redacted: slices.Clone(file.Redact.Headers)}
-	for _, path := range file.Redact.Body {
-		summary.redacted = append(summary.redacted, path.String())
-	}
-	return summary
 }
 
 // mask returns the failure of a step with the given destination version as users may see it. It is the

@@ -80,15 +80,12 @@ func readSpans(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.
 
 // startTraces creates the first span of each saga.
 func startTraces(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID) (map[saga.ID]*trace, error) {
-	rows, err := pool.Query(ctx, sagasSQL, ids)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := pool.Query(ctx, sagasSQL, ids) // ForEachRow returns the error
 	traces := map[saga.ID]*trace{}
 	var id saga.ID
 	var event, aggregate, aggregateID, traceparent string
 	var inKafka, ingested time.Time
-	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &event, &aggregate, &aggregateID, &traceparent, &inKafka, &ingested}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &event, &aggregate, &aggregateID, &traceparent, &inKafka, &ingested}, func() error {
 		client := tracecontext.Of(traceparent, id)
 		if !client.Sampled() {
 			return nil
@@ -138,10 +135,8 @@ func addCalls(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID, traces m
 		return err
 	}
 	order := func(x, y uuid.UUID) int { return bytes.Compare(x[:], y[:]) }
-	rows, err := pool.Query(ctx, callsSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)) // the bounds enable partition pruning
-	if err != nil {
-		return err
-	}
+	// ForEachRow returns the error
+	rows, _ := pool.Query(ctx, callsSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)) // the bounds enable partition pruning
 	var c call
 	_, err = pgx.ForEachRow(rows, []any{
 		(*[16]byte)(&c.saga), &c.destination, &c.direction, &c.outcome, &c.status, &c.problem, &c.started, &c.ended, &c.request,
