@@ -3,9 +3,12 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/mattn/go-isatty"
 
 	"github.com/ebbline/ebb/ops/bulk"
 )
@@ -80,4 +83,18 @@ func (e *env) follow(track bulk.Tracker) (bulk.Progress, error) {
 		}
 		bar.update(p.Succeeded+p.Failed+p.Skipped, p.Items, label)
 	})
+}
+
+// ANSI escape sequences.
+const (
+	clearScreen = "\x1b[H\x1b[2J"
+	clearLine   = "\r\x1b[K"
+	noWrap      = "\x1b[?7l"
+	wrap        = "\x1b[?7h"
+)
+
+// canRedraw reports whether w is a terminal that interprets escape sequences.
+func canRedraw(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && isatty.IsTerminal(f.Fd()) && os.Getenv("TERM") != "dumb"
 }

@@ -200,3 +200,17 @@ func (c *cached[T]) get(compute func() (T, error)) (T, error) {
 	}
 	return value, err
 }
+
+// SetReport sets the document that the process's heartbeats carry. It does not affect readiness.
+func (o *Ops) SetReport(report json.RawMessage) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.report = report
+}
+
+// Report returns the latest argument of SetReport, or nil.
+func (o *Ops) Report() json.RawMessage {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.report
+}

@@ -1,10 +1,14 @@
 package inspect
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
 )
 
 // Term is a field of a Filter, with what is needed to validate and describe it.
@@ -84,3 +88,25 @@ func texts[T ~string](values []T) []string {
 	}
 	return list
 }
+
+var filterWords = map[string]string{
+	"OPEN":                    "unfinished",
+	"RUNNING":                 "being sent",
+	"FAILING":                 "about to be undone",
+	"COMPENSATING":            "being undone",
+	"FINISHED":                "finished",
+	"COMPLETED":               "completed",
+	"COMPENSATED":             "undone",
+	saga.PartiallyCompensated: "partly undone",
+
+	StepActive:   "in progress",
+	StepParked:   "blocked",
+	StepHeld:     "on hold",
+	StepRejected: "rejected",
+}
+
+// FilterWords returns a value of Filter.State or Filter.Step in plain words, such as "being undone". It
+// returns an unknown value unchanged.
+func FilterWords(value string) string { return cmp.Or(filterWords[strings.ToUpper(value)], value) }
+
+func statusWords(value string) string { return wording.Status(value).Title() }

@@ -103,7 +103,6 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 	case a.Why != "":
 		return a, nil
 	}
-
 	a, caveats, err := explainUnstored(ctx, s.StatusConfig, s.value)
 	switch {
 	case err != nil:

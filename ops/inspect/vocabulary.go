@@ -33,8 +33,9 @@ func loadVocabulary(ctx context.Context, versions Versions) (vocabulary, error) 
 		return vocabulary{}, err
 	}
 	words := vocabulary{labels: map[string]wording.Labels{}, redactsSince: map[string]int{}}
-	redacted := map[string][]string{} // header names and body paths
-	for _, v := range list {          // in ascending order
+	// redacted holds the header names and body paths of each destination's previous version.
+	redacted := map[string][]string{}
+	for _, v := range list { // in ascending order
 		if v.Removed {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -57,4 +58,21 @@ func TopicScanner(s *service.Session) bulk.Backfill {
 		}
 		return err
 	}
+}
+
+// PublicHandler returns the client-facing handler. It serves health checks without authentication,
+// and h to authenticated users.
+func PublicHandler(g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	ops.Status(mux)
+	mux.Handle("/", g.Handler(h))
+	return mux
+}
+
+// checkWritable returns an error until the database identity is verified and the schemas are loaded.
+func checkWritable(ctx context.Context, s *service.Session) error {
+	if err := s.Guard.Verified(); err != nil {
+		return err
+	}
+	return s.Schemas.Check(ctx)
 }
