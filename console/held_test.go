@@ -32,7 +32,7 @@ func (b fixture) hold(eventTypes ...string) {
 func TestHeldEvents_AreReleasedOnlyInAStatedOrder(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.hold("canceled", "changed")
+	b.hold("placed", "changed")
 	require.Contains(t, b.get("/deadletters").text, "Event on hold")
 	require.Contains(t, b.get("/api/deadletters").text, `"heldSource":"booking"`)
 	require.Contains(t, b.get("/api/deadletters/1").text, `"sequenceKnown":false`)
@@ -60,10 +60,20 @@ func TestHeldEvents_AreReleasedOnlyInAStatedOrder(t *testing.T) {
 func TestHeldEvents_WaitForTheirRecoveryToFinish(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.hold("canceled")
+	b.hold("changed")
 	plan := planIn(t, b.get("/api/deadletters/redrive?id=1").text)
 	require.NoError(t, cdc.RecordGap(t.Context(), b.pool, cdc.Gap{Source: "booking", Cause: cdc.SlotLost, Reason: "the slot is gone"}))
 	b.post("/api/deadletters/redrive", url.Values{"plan": {plan}, "reason": {"checked"}})
 	require.Contains(t, b.get("/api/deadletters/redrive?id=1").text, "ebb recover --source booking")
 	require.NotContains(t, b.get("/api/deadletters/1").text, `"resolution"`)
+}
+
+func TestHeldEvents_WaitForAFileToMentionThem(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.hold("voided", "changed")
+	preview := b.get("/api/deadletters/redrive?id=2&id=1").text
+	require.Contains(t, preview, "no file mentions type voided")
+	require.NotContains(t, preview, `"plan"`)
+	require.Contains(t, b.get("/api/deadletters/dismiss?id=1").text, `"plan"`)
 }

@@ -170,6 +170,13 @@ func (r Redriver) decide(ctx context.Context, job redriveJob, a heldSelection) (
 	if err != nil {
 		return d, err
 	}
+	for _, e := range a.selected {
+		name := sagastore.EventName{Type: e.Type}
+		mentioned := r.Store.Handles(e.Aggregate.Type, name) || r.Store.Excuses(e.Aggregate.Type, name)
+		if job.action == Redrive && !mentioned { // the release would drop an event that may be a renamed cancel
+			return d, skipError("no file mentions type " + e.Type + "; first correct the files, list it under ignore, or dismiss that event")
+		}
+	}
 	gaps, err := cdc.OpenGaps(ctx, r.Pool)
 	if err != nil {
 		return d, err

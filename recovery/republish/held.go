@@ -28,7 +28,7 @@ type ListedRow struct {
 }
 
 // storeHeld stores the held events that were published since the given time. Consumers would store them
-// too, but only those that they need, and the aggregates must be held before the stream resumes.
+// too, but the aggregates must be held before the stream resumes.
 func (c *comparison) storeHeld(ctx context.Context, cfg Config, since time.Time) error {
 	topic := c.outbox.Spec.Topic(cfg.Namespace)
 	client, err := cfg.Kafka.NewClient()

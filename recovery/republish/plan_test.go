@@ -155,3 +155,14 @@ func TestRowTimes(t *testing.T) {
 	}))
 	require.Equal(t, []time.Time{day(4), day(4), day(9)}, times)
 }
+
+func TestPlanner_HoldsUnorderedRowsUnlessTheyAreListedUnderIgnore(t *testing.T) {
+	t.Parallel()
+	o := outbox(time.Now(), "uuid", "")
+	o.Spec.Ignore = []string{"Viewed", "Moved"}
+	for eventType, want := range map[string]string{"Viewed": "", "Moved": reasonUnordered, "Renamed": reasonUnordered} {
+		p := &planner{Plan: new(newPlan(o, time.Time{})), usedTypes: []string{"Moved"}}
+		rows := []row{{Type: "Moved"}, {Type: eventType, ignored: p.ignores(eventType)}}
+		require.Equal(t, want, p.findHoldReason(rows), eventType)
+	}
+}

@@ -40,7 +40,7 @@ type row struct {
 	published  bool      // resending it is unnecessary
 	pending    bool      // the slot has yet to deliver it
 	unmapped   bool      // the row matches the mapping, but its only record is an open dead letter
-	ignored    bool      // no destination or cancel rule has its type
+	ignored    bool      // its type is listed under ignore, and no destination or cancel rule has it
 	inDoubt    bool      // it may have been sent in the lost period
 	holdReason string    // why it requires an operator's decision, or ""
 }
@@ -129,7 +129,7 @@ func (c Config) lostPeriod(ctx context.Context, source string) (sagastore.LostPe
 	return c.Store.LostPeriod(ctx, source)
 }
 
-// usedTypes returns the event types that can cause calls.
+// usedTypes returns the event types that a destination or a rule of the source names.
 func (s *sourceStream) usedTypes(ctx context.Context) ([]string, error) {
 	versions, err := s.cfg.Store.Versions(ctx)
 	if err != nil {
@@ -196,7 +196,7 @@ func (p *planner) add(ctx context.Context, r row) error {
 	if !r.Time.IsZero() && r.Time.Before(p.since) {
 		return nil
 	}
-	r.ignored = !slices.Contains(p.usedTypes, r.Type)
+	r.ignored = p.ignores(r.Type)
 	r.published = r.published || r.stored && !mayBeUnread(p.outbox.Gaps, r.storedAt)
 	if p.exclude(r) {
 		return nil
@@ -219,6 +219,12 @@ func (p *planner) add(ctx context.Context, r row) error {
 	}
 	p.aggregate = append(p.aggregate, r)
 	return nil
+}
+
+// ignores reports whether rows of a type can never cause calls. That is not so for a type that no file mentions,
+// because an operator may retry its dead letters. For example, it may be a cancel that was renamed.
+func (p *planner) ignores(eventType string) bool {
+	return p.outbox.Spec.Ignores(eventType) && !slices.Contains(p.usedTypes, eventType)
 }
 
 // mayBeUnread reports whether a consumer may have missed a stored event whose record is gone.

@@ -77,10 +77,10 @@ func (h *hotel) applyDestinations(eventType string, names ...string) {
 }
 
 // publish writes an event. Events are numbered from 1.
-func (h *hotel) publish(aggregate, eventType, key string) {
+func (h *hotel) publish(aggregate, eventType, key string, headers ...kgo.RecordHeader) {
 	h.events++
 	value := fmt.Appendf(nil, `{"id":%d,"of":%q,"type":%q}`, h.events, aggregate, eventType)
-	h.kafka.Write(&kgo.Record{Topic: hotelTopic, Key: []byte(key), Value: value})
+	h.kafka.Write(&kgo.Record{Topic: hotelTopic, Key: []byte(key), Value: value, Headers: headers})
 }
 
 func (h *hotel) client() *kgo.Client {

@@ -130,6 +130,7 @@ func (m Mapping) Label(ctx context.Context, r *kgo.Record) (*sagastore.Label, er
 	}
 	p := m.parser(r)
 	label := &sagastore.Label{Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp}}
+	label.Origin.HoldReason = p.headers[schemas.HeaderHoldReason]
 	var err error
 	label.Aggregate, err = p.optional(ctx, p.fields.Aggregate)
 	if err != nil {
@@ -187,10 +188,10 @@ func (m Mapping) LabeledRecords(ctx context.Context, records []*kgo.Record) ([]s
 	return m.labeled(ctx, records, func(*sagastore.Label) bool { return true })
 }
 
-// Cancels is like LabeledRecords, but skips the records that cannot be cancels.
+// Cancels is like LabeledRecords, but skips the records that cannot be cancels, unless they are held.
 func (m Mapping) Cancels(ctx context.Context, records []*kgo.Record) ([]sagastore.Record, error) {
 	return m.labeled(ctx, records, func(label *sagastore.Label) bool {
-		return label == nil || label.Type == "" || slices.Contains(m.source.CanceledBy, label.Type)
+		return label == nil || label.Type == "" || label.Origin.HoldReason != "" || slices.Contains(m.source.CanceledBy, label.Type)
 	})
 }
 

@@ -10,10 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/store/sagastore"
 )
+
+var operator = sagastore.Action{Who: "test", Reason: "renamed"}
 
 // unmentioned describes the open dead letters of unmentioned events.
 func (h *hotel) unmentioned() (described []string) {
@@ -41,7 +44,7 @@ func (h *hotel) retryAll() {
 	_, err = pgx.ForEachRow(rows, []any{&id, &r.Offset, &r.Key, &r.Value, &r.Timestamp}, func() error {
 		records, err := inbox.NewMapping(names.Default, set.Get("booking").Spec, h.kafka.Codec).Records(ctx, []*kgo.Record{r})
 		require.NoError(h.t, err)
-		return h.store.Redrive(ctx, id, inbox.PositionOf(r), sagastore.Action{Who: "test", Reason: "renamed"}, records[0].Event)
+		return h.store.Redrive(ctx, id, inbox.PositionOf(r), operator, records[0].Event)
 	})
 	require.NoError(h.t, err)
 }
@@ -184,6 +187,58 @@ func TestRedrive_StartsInDoubtIfARestoreHasLostAnEarlierOne(t *testing.T) {
 	var doubt string
 	require.NoError(t, h.pool.QueryRow(ctx, "SELECT doubt FROM ebb.steps").Scan(&doubt))
 	require.NotEmpty(t, doubt)
+}
+
+var holdHeader = kgo.RecordHeader{Key: schemas.HeaderHoldReason, Value: []byte("order unknown")}
+
+// release releases the held events with the given indexes, in that order.
+func (h *hotel) release(indexes ...int) {
+	h.t.Helper()
+	held, err := h.store.HeldEvents(h.t.Context(), "booking")
+	require.NoError(h.t, err)
+	d := sagastore.HeldDecision{Aggregate: held[0].Aggregate}
+	for _, i := range indexes {
+		d.Release = append(d.Release, held[i].HeldID)
+	}
+	require.NoError(h.t, h.store.DecideHeld(h.t.Context(), d, operator))
+}
+
+// A recovery has published a renamed cancel before the event that it follows.
+func TestUnmentioned_HeldEventIsAppliedOnlyInTheStatedOrder(t *testing.T) {
+	t.Parallel()
+	h := newHotel(t)
+	h.applySource("created_by: Placed\ncanceled_by: Canceled")
+	h.applyDestinations("Placed", "room")
+	h.publish("booking", "Voided", "1", holdHeader)
+	h.publish("booking", "Placed", "1", holdHeader)
+	h.read(sourceReader)
+	require.Empty(t, h.unmentioned(), "a retry would apply it at the position of its record")
+
+	h.applySource("created_by: Placed\ncanceled_by: Voided")
+	h.release(1, 0)
+	h.read("room")
+	h.read(sourceReader)
+	require.Equal(t, []string{"1 room ABANDONED"}, h.steps())
+	require.Empty(t, h.unmentioned())
+}
+
+func TestRedrive_WaitsBehindAHeldEvent(t *testing.T) {
+	t.Parallel()
+	h := newHotel(t)
+	h.applySource("created_by: Placed\ncanceled_by: Canceled")
+	h.applyDestinations("Placed", "room")
+	h.publish("booking", "Placed", "1", holdHeader)
+	h.publish("booking", "Voided", "1")
+	h.read("room")
+	h.read(sourceReader)
+	h.applySource("created_by: Placed\ncanceled_by: Voided")
+	h.retryAll()
+	held, err := h.store.HeldEvents(t.Context(), "booking")
+	require.NoError(t, err)
+	require.Len(t, held, 2)
+
+	h.release(0)
+	require.Equal(t, []string{"1 room ABANDONED"}, h.steps())
 }
 
 func TestUnmentioned_OmitsNamesThatAFileMentions(t *testing.T) {

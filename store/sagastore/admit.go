@@ -16,12 +16,14 @@ type role struct {
 	plan []saga.Planned
 	// starts is set if the event's saga must be created, and cancels if it is a cancel to apply.
 	starts, cancels bool
+	// held is set if a recovery has given the event a hold reason.
+	held bool
 	// reports is set if the record is a dead letter to store.
 	reports bool
 }
 
-// needsBody reports whether the event is applied, which requires its body.
-func (r role) needsBody() bool { return r.starts || r.cancels }
+// needsBody reports whether the event is applied or held, which requires its body.
+func (r role) needsBody() bool { return r.starts || r.cancels || r.held }
 
 // roleOf returns a consumer's role for an event. subscribed reports whether its own destination
 // receives the event, and hasPlan whether any destination does.
@@ -32,7 +34,7 @@ func (r role) needsBody() bool { return r.starts || r.cancels }
 func (c *catalog) roleOf(e *Event, destination string, subscribed, hasPlan bool) role {
 	kind := c.kindOf(e)
 	startsForOthers := kind == saga.Create && destination != "" || c.spansEvents(e.Aggregate.Type)
-	return role{starts: subscribed || hasPlan && startsForOthers, cancels: kind == saga.Canceling}
+	return role{starts: subscribed || hasPlan && startsForOthers, cancels: kind == saga.Canceling, held: e.Origin.HoldReason != ""}
 }
 
 // roles returns the role of each record.
@@ -124,6 +126,9 @@ func (u *unitOfWork) admitRecord(ctx context.Context, rec *Record, r role, prior
 	if prior.holds.withholds(rec.Event) {
 		rec.skip()
 		return nil
+	}
+	if !r.starts && !r.cancels {
+		return u.admitHeld(ctx, rec, prior.holds)
 	}
 	if r.cancels {
 		if err := u.admitCancel(ctx, rec, prior); err != nil {

@@ -135,7 +135,7 @@ func (s *Store) eventOf(h heldRow) (*Event, error) {
 	}
 	e := &content.Event
 	label := &Label{EventName: EventName{Type: e.Type}, CreatedAt: e.CreatedAt, Origin: e.Origin}
-	e.unmentioned = s.IsUnmentioned(e.Aggregate.Type, label, e.Origin.TopicID) // a redrive leaves it to the release
+	e.unmentioned = s.IsUnmentioned(e.Aggregate.Type, label, e.Origin.TopicID) // a release applies it under the latest files
 	e.redriven = e.unmentioned
 	return e, nil
 }
@@ -173,7 +173,7 @@ func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([
 }
 
 // Hold stores the events among records that have a hold reason, and ignores the rest. Consumers do
-// the same, but only for the types that they need. Hold is idempotent.
+// the same once they read the records. Hold is idempotent.
 func (s *Store) Hold(ctx context.Context, topicID [16]byte, records []Record) error {
 	var events []Event
 	var needs []loadScope
@@ -191,7 +191,7 @@ func (s *Store) Hold(ctx context.Context, topicID [16]byte, records []Record) er
 	}
 	return s.transact(ctx, "hold", needs, func(u *unitOfWork) error {
 		for _, e := range events {
-			if e.NoPayload != nil && s.catalog.kindOf(&e) != saga.Canceling {
+			if s.catalog.lacksPayload(&e) {
 				continue // it becomes a dead letter
 			}
 			if err := u.saveHeld(ctx, &e); err != nil {
@@ -200,6 +200,25 @@ func (s *Store) Hold(ctx context.Context, topicID [16]byte, records []Record) er
 		}
 		return nil
 	})
+}
+
+// lacksPayload reports whether an event cannot be applied because its destinations need a payload.
+func (c *catalog) lacksPayload(e *Event) bool {
+	return e.NoPayload != nil && c.kindOf(e) != saga.Canceling && len(c.plan(e)) > 0
+}
+
+// admitHeld stores a held event that its reader has no other use for, and skips the record. No file may mention the
+// event yet, but it must take part in the decision on its aggregate's order.
+func (u *unitOfWork) admitHeld(ctx context.Context, rec *Record, holds knownHolds) error {
+	purged, err := u.predatesHorizon(ctx, u.createdAt(rec.Event))
+	if err != nil {
+		return err
+	}
+	if purged || u.store.catalog.lacksPayload(rec.Event) || !holds.mustHold(rec.Event) {
+		rec.skip()
+		return nil
+	}
+	return u.holdRecord(ctx, rec, holds)
 }
 
 func (u *unitOfWork) saveHeld(ctx context.Context, e *Event) error {

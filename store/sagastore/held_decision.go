@@ -170,6 +170,9 @@ func (u *unitOfWork) arrangeHeld(ctx context.Context, d HeldDecision, rows []hel
 
 // releaseEvent applies a held event for all of its destinations.
 func (u *unitOfWork) releaseEvent(ctx context.Context, e *Event, prior priorEvents, deferCancel bool) error {
+	if u.store.catalog.lacksPayload(e) { // it had no destination when it was held
+		return fmt.Errorf("event %s can only be dismissed: %w", e.PublishedID, e.NoPayload)
+	}
 	expired, err := u.predatesHorizon(ctx, u.createdAt(e))
 	if err != nil {
 		return err

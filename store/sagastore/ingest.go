@@ -173,6 +173,9 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 				needs = append(needs, loadScope{key: rec.Event.Aggregate, from: wholeHistory})
 				canceled = append(canceled, rec.Event.Aggregate)
 			}
+			if roles[i][j].held {
+				needs = append(needs, scopeForSaga(rec.Event.Aggregate, rec.Event.ID))
+			}
 			if roles[i][j].starts {
 				needs = append(needs, s.scopeForEvent(rec.Event, p.Reader))
 				events = append(events, rec.Event)

@@ -25,11 +25,13 @@ const MaxUnmentioned = 10_000
 // openUnmentionedSQL is the condition of the index dead_letters_unmentioned.
 const openUnmentionedSQL = "code = '" + string(DeadLetterUnmentioned) + "' AND resolution = ''"
 
-// rejectUnmentioned stores a dead letter for each unmentioned event of a poll, and returns their number.
+// rejectUnmentioned stores a dead letter for each unmentioned event of a poll, and returns their number. It omits the
+// events that a recovery has held, because their records may be in the wrong order. See admitHeld.
 func (u *unitOfWork) rejectUnmentioned(p Poll) (rejected int) {
 	for _, rec := range p.Records {
 		topicID := p.Reader.TopicIDs[rec.Topic]
-		if rec.Label == nil || !u.store.IsUnmentioned(p.Source.Aggregate, rec.Label, topicID) {
+		held := rec.Event != nil && rec.Event.Origin.HoldReason != ""
+		if held || rec.Label == nil || !u.store.IsUnmentioned(p.Source.Aggregate, rec.Label, topicID) {
 			continue
 		}
 		letter := rec.Reject(UnmentionedReason + " " + rec.Label.Describe(p.Source.Spec))
