@@ -41,7 +41,7 @@ func chipsOf(page *url.URL, except ...string) []chip {
 
 // parameterLabels has the labels of the parameters that are not filters of sagas, unless the name will do.
 var parameterLabels = map[string]string{
-	"cause": "Cause contains", "rate": "Per second, at most",
+	"rate":       "Per second, at most",
 	"resolution": "Record that each step", "withoutResponse": "Accept a manual undo",
 }
 

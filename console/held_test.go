@@ -16,6 +16,7 @@ import (
 // hold stores events of booking 7 as a recovery does. They become dead letters 1, 2 and so on.
 func (b fixture) hold(eventTypes ...string) {
 	b.Helper()
+	b.addSource("booking", guestFacts)
 	var records []sagastore.Record
 	for i, eventType := range eventTypes {
 		e := &sagastore.Event{
@@ -35,12 +36,15 @@ func TestHeldEvents_AreReleasedOnlyInAStatedOrder(t *testing.T) {
 	b.hold("placed", "changed")
 	require.Contains(t, b.get("/deadletters").text, "Event on hold")
 	require.Contains(t, b.get("/api/deadletters").text, `"heldSource":"booking"`)
+	require.Contains(t, b.get("/deadletters").text, `&amp;cause=held"`)
+	require.Contains(t, b.get("/api/deadletters/dismiss?cause=held").text, `"plan"`)
+	require.NotContains(t, b.get("/api/deadletters/dismiss?cause=held+by+a+recovery").text, `"plan"`, "text is not a code")
 	require.Contains(t, b.get("/api/deadletters/1").text, `"sequenceKnown":false`)
 	page := b.get("/deadletters/1").text
 	require.Contains(t, page, `id="order"`)
 	require.NotContains(t, page, " selected", "no order is proposed")
 
-	for _, query := range []string{"", "?topic=" + bookingTopic, "?cause=held+by+a+recovery", "?id=1"} {
+	for _, query := range []string{"", "?topic=" + bookingTopic, "?cause=held", "?id=1"} {
 		preview := b.get("/api/deadletters/redrive" + query).text
 		require.Contains(t, preview, `"action":"skip"`, query)
 		require.NotContains(t, preview, `"plan"`, query)

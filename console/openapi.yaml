@@ -454,7 +454,7 @@ paths:
                 type: object
                 required: [groups, latest]
                 properties:
-                  groups: { type: array, items: { type: object, required: [topic, reason, count, firstAt, lastAt] } }
+                  groups: { type: array, items: { type: object, required: [topic, code, reason, count, firstAt, lastAt] } }
                   latest: { type: array, items: { $ref: "#/components/schemas/DeadLetter" } }
         default: { $ref: "#/components/responses/Problem" }
   /api/deadletters/{id}:
@@ -482,7 +482,7 @@ paths:
         - name: cause
           in: query
           description: >-
-            A substring of the failure reason. Without IDs, held events are skipped unless it begins with "held by a recovery".
+            A dead letter's code, or else a substring of its reason. Without IDs, held events are skipped unless it is "held".
             Even then, a redrive skips those whose order is unknown.
           schema: { type: string }
         - { name: since, in: query, schema: { type: string } }
@@ -788,12 +788,13 @@ components:
       properties: { base64: { type: string }, utf8: { type: string } }
     DeadLetter:
       type: object
-      required: [id, topic, partition, offset, reason, key, valueBytes, createdAt]
+      required: [id, topic, partition, offset, code, reason, key, valueBytes, createdAt]
       properties:
         id: { type: integer }
         topic: { type: string }
         partition: { type: integer }
         offset: { type: integer }
+        code: { enum: [unprocessable, unmentioned, held, reused_id, doubtful_cancel, unmatched_cancel, delayed_outcome] }
         reason: { type: string }
         resolution: { type: string }
         key: { $ref: "#/components/schemas/Bytes" }

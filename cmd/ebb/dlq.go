@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 type dlqCmd struct {
@@ -23,7 +24,7 @@ type dlqCmd struct {
 // deadLetterFlags selects dead letters, both for a list and for an action.
 type deadLetterFlags struct {
 	Topic string    `help:"Select the records of this topic." placeholder:"TOPIC" nonempty:""`
-	Cause string    `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	Cause string    `help:"Select records with this code, such as held, or whose reason contains this text." placeholder:"TEXT" nonempty:""`
 	Since time.Time `help:"Select records stored at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
 	Until time.Time `help:"Select records stored before this time." placeholder:"TIME" nonempty:""`
 }
@@ -50,6 +51,9 @@ help. Undo the aggregate at its destinations yourself, and then dismiss the dead
 So is an event that "ebb recover" has held. Its aggregate waits until you retry or dismiss it. The order of this list is
 not the order of the commits. "ebb dlq show" lists the held events of one aggregate, and says how to release them.
 
+Each dead letter has a code, which --cause selects: unprocessable, unmentioned, held, reused_id, doubtful_cancel,
+unmatched_cancel or delayed_outcome. Any other value of --cause is searched for in the reasons.
+
 Examples:
 
   ebb dlq list --groups
@@ -75,37 +79,43 @@ func (c *dlqListCmd) Run(e *env) error {
 	}
 	return printList(e, letters, func(w io.Writer, letters []inspect.DeadLetter) {
 		rows := make([][]string, len(letters))
+		codes := map[sagastore.DeadLetterCode]bool{}
 		for i, l := range letters {
-			rows[i] = []string{strconv.FormatInt(l.ID, 10), formatBytes(l.Key), l.Topic, formatTime(l.At), l.Reason}
+			codes[l.Code] = true
+			rows[i] = []string{strconv.FormatInt(l.ID, 10), formatBytes(l.Key), l.Topic, formatTime(l.At), string(l.Code), l.Reason}
 		}
-		printTable(w, "dead letters", []string{"ID", "KEY", "TOPIC", "STORED", "REASON"}, rows)
+		printTable(w, "dead letters", []string{"ID", "KEY", "TOPIC", "STORED", "CODE", "REASON"}, rows)
 		if len(letters) == int(c.Limit) {
 			fmt.Fprintf(w, "more: --after %d\n", letters[len(letters)-1].ID)
 		}
-		printDeadLetterHints(w, letters, func(l inspect.DeadLetter) bool { return l.CancelSource != "" },
-			func(l inspect.DeadLetter) bool { return l.HeldSource != "" })
+		printDeadLetterHints(w, codes)
 	})
 }
 
 func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 	rows := make([][]string, len(groups))
+	codes := map[sagastore.DeadLetterCode]bool{}
 	for i, g := range groups {
+		codes[g.Code] = true
 		rows[i] = []string{strconv.FormatInt(g.Count, 10), g.Topic, formatTime(g.First), formatTime(g.Last), g.Reason}
 	}
 	printTable(w, "dead letters", []string{"COUNT", "TOPIC", "FIRST", "LAST", "REASON"}, rows)
-	printDeadLetterHints(w, groups, func(g inspect.DeadLetterGroup) bool { return g.UnmatchedCancels }, inspect.DeadLetterGroup.Held)
+	printDeadLetterHints(w, codes)
 }
 
-// printDeadLetterHints suggests the commands that apply to the listed dead letters or groups.
-func printDeadLetterHints[T any](w io.Writer, listed []T, isUnmatchedCancel, isHeld func(T) bool) {
-	if slices.ContainsFunc(listed, isHeld) {
+// printDeadLetterHints suggests the commands that apply to dead letters with the listed codes.
+func printDeadLetterHints(w io.Writer, listed map[sagastore.DeadLetterCode]bool) {
+	if listed[sagastore.DeadLetterHeld] {
 		fmt.Fprintln(w, "held events are not listed in commit order; show one by ID to see how to release those of its aggregate")
 	}
-	hasCancels := slices.ContainsFunc(listed, isUnmatchedCancel)
+	hasCancels := listed[sagastore.DeadLetterUnmatchedCancel]
 	if hasCancels {
 		fmt.Fprintln(w, "for a cancel without a create event, undo the order at its destinations, then dismiss that dead letter by ID")
 	}
-	if !slices.ContainsFunc(listed, func(item T) bool { return !isUnmatchedCancel(item) && !isHeld(item) }) {
+	isRetriable := func(code sagastore.DeadLetterCode) bool {
+		return listed[code] && code != sagastore.DeadLetterHeld && code != sagastore.DeadLetterUnmatchedCancel
+	}
+	if !slices.ContainsFunc(sagastore.DeadLetterCodes, isRetriable) {
 		return
 	}
 	hint := "to reprocess after fixing the cause: " + suggest.RetryDeadLetters("").DryRun().String()

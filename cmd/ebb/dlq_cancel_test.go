@@ -40,7 +40,7 @@ func TestDLQ_UnmatchedCancel(t *testing.T) {
 	c.requireWhy("order/1", "order/1 was canceled, but not undone", "ebb dlq dismiss 1 ")
 	c.requireWhy("order/2", sagastore.UnmatchedCancelReason, "ebb dlq dismiss 2 ")
 	_, out := dlq("list")
-	require.Contains(t, out, sagastore.UnmatchedCancelReason)
+	require.Contains(t, out, string(sagastore.DeadLetterUnmatchedCancel))
 	require.NotContains(t, out, "ebb dlq retry")
 	_, out = dlq("show", "1")
 	require.Contains(t, out, "canceled: order/1")

@@ -35,7 +35,7 @@ If it is only another copy of that event, dismiss it instead.
 Ebb retries a delayed outcome by itself. This command retries it now, and it stays a dead letter until it is delivered.
 Dismissing it releases the later outcomes of its aggregate.
 
-An event that a recovery has held is released only if you select it by ID, or with --cause "held by a recovery". All held
+An event that a recovery has held is released only if you select it by ID, or with --cause held. All held
 events of an aggregate are released together, and the later events that wait behind them follow. If there are several and
 they have no versions, Ebb does not know their order. Name all of their IDs, in the order in which your service committed
 them. The command exits 5 if a held event that you name stays held.
@@ -52,7 +52,7 @@ func (c *dlqRetryCmd) Run(e *env) error { return c.run(e, bulk.Redrive) }
 type dlqDismissCmd struct{ deadLetterArgs }
 
 func (dlqDismissCmd) Help() string {
-	return `An event that a recovery has held is dismissed only if you select it by ID, or with --cause "held by a recovery". It is
+	return `An event that a recovery has held is dismissed only if you select it by ID, or with --cause held. It is
 then never sent. The later events of its aggregate are sent as soon as no held event precedes them.
 
 Example:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
@@ -30,7 +29,7 @@ func intentOf(f inspect.DeadLetterFilter) intent {
 	switch {
 	case len(f.IDs) > 0:
 		return byID
-	case strings.HasPrefix(strings.ToLower(f.Cause), sagastore.HeldCause):
+	case sagastore.DeadLetterCode(f.Cause) == sagastore.DeadLetterHeld:
 		return byHeldCause
 	}
 	return byFilter
@@ -38,7 +37,7 @@ func intentOf(f inspect.DeadLetterFilter) intent {
 
 // Reasons why a held event stays held.
 const (
-	skipNotAsked     skipError = "a recovery has held the event; select it by ID, or with the cause '" + sagastore.HeldCause + "'"
+	skipNotAsked     skipError = "a recovery has held the event; select it by ID, or with the cause '" + skipError(sagastore.DeadLetterHeld) + "'"
 	skipUnknownOrder skipError = "the order of the aggregate's held events is unknown; name all of their IDs, " +
 		"in the order in which the service committed them"
 	skipVersionOrder skipError = "the events have versions, so they cannot be released in another order"

@@ -32,8 +32,8 @@ func TestDecideHeld(t *testing.T) {
 		return names.String()
 	}
 	all := inspect.DeadLetterFilter{}
-	byText := inspect.DeadLetterFilter{Cause: "held"}
-	byCause := inspect.DeadLetterFilter{Cause: "Held by a recovery: may predate"}
+	byText := inspect.DeadLetterFilter{Cause: "held by a recovery"}
+	byCause := inspect.DeadLetterFilter{Cause: "held"}
 	named := inspect.DeadLetterFilter{IDs: []int64{1}}
 	for name, c := range map[string]struct {
 		action         Action

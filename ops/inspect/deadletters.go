@@ -32,6 +32,8 @@ type DeadLetter struct {
 	Key        Bytes     `json:"key"`
 	Size       int       `json:"valueBytes"` // value length, or -1 if null
 	At         time.Time `json:"createdAt"`
+	// Code classifies Reason.
+	Code sagastore.DeadLetterCode `json:"code"`
 	// Withheld reports that the value and its size are omitted because it may contain redacted
 	// fields.
 	Withheld bool `json:"valueWithheld,omitempty"`
@@ -86,7 +88,7 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 }
 
 const deadLetterColumns = `id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at,
-	cancel_source, held_source`
+	cancel_source, held_source, code`
 
 // DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Lists and actions
 // share it. Its zero value selects all.
@@ -95,7 +97,7 @@ type DeadLetterFilter struct {
 	IDs []int64
 	// Topic is the records' topic. Empty matches all.
 	Topic string
-	// Cause is a case-insensitive substring of the dead-letter reason.
+	// Cause is one of [sagastore.DeadLetterCodes], or else a case-insensitive substring of the reason.
 	Cause string
 	// Since (inclusive) and Until (exclusive) limit the time at which the record was stored.
 	Since, Until time.Time
@@ -112,8 +114,12 @@ func (f DeadLetterFilter) matching() (string, pgx.NamedArgs, error) {
 	if err := checkTimeRange(f.Since, f.Until); err != nil {
 		return "", nil, err
 	}
+	hasCause := "strpos(lower(reason), lower(@cause)) > 0"
+	if slices.Contains(sagastore.DeadLetterCodes, sagastore.DeadLetterCode(f.Cause)) {
+		hasCause = "code = @cause"
+	}
 	sql := " FROM " + sagastore.DeadLettersSQL + " WHERE resolution = ''" + when(len(f.IDs) > 0, "id = ANY (@ids)") +
-		when(f.Topic != "", "topic = @topic") + when(f.Cause != "", "strpos(lower(reason), lower(@cause)) > 0") +
+		when(f.Topic != "", "topic = @topic") + when(f.Cause != "", hasCause) +
 		when(!f.Since.IsZero(), "created_at >= @since") + when(!f.Until.IsZero(), "created_at < @until")
 	return sql, pgx.NamedArgs{"ids": f.IDs, "topic": f.Topic, "cause": f.Cause, "since": f.Since, "until": f.Until}, nil
 }
@@ -173,15 +179,17 @@ type DeadLetterGroup struct {
 	Count  int64     `json:"count"`
 	First  time.Time `json:"firstAt"`
 	Last   time.Time `json:"lastAt"`
-	// UnmatchedCancels reports that the records are cancels whose create event is unknown.
-	UnmatchedCancels bool `json:"unmatchedCancels,omitempty"`
+	// Code classifies Reason.
+	Code sagastore.DeadLetterCode `json:"code"`
+}
 
-	code    sagastore.DeadLetterCode
-	delayed bool // the records are outcomes that a webhook retries
+// UnmatchedCancels reports whether the records are cancels whose create event is unknown.
+func (g DeadLetterGroup) UnmatchedCancels() bool {
+	return g.Code == sagastore.DeadLetterUnmatchedCancel
 }
 
 // Held reports whether the records are events that a recovery has held.
-func (g DeadLetterGroup) Held() bool { return g.code == sagastore.DeadLetterHeld }
+func (g DeadLetterGroup) Held() bool { return g.Code == sagastore.DeadLetterHeld }
 
 // DeadLetterGroups counts the matching dead letters, largest group first. It may return
 // ErrInvalidFilter.
@@ -190,13 +198,13 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 	if err != nil {
 		return nil, err
 	}
-	rows, err := db.Query(ctx, "SELECT topic, reason, code, count(*), min(created_at), max(created_at), bool_and(webhook <> ''), "+
-		"bool_and(cancel_source <> '')"+matching+" GROUP BY topic, reason, code ORDER BY count(*) DESC, topic, reason", args)
+	rows, err := db.Query(ctx, "SELECT topic, reason, code, count(*), min(created_at), max(created_at)"+matching+
+		" GROUP BY topic, reason, code ORDER BY count(*) DESC, topic, reason", args)
 	if err != nil {
 		return nil, fmt.Errorf("count dead letters: %w", err)
 	}
 	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g DeadLetterGroup, err error) {
-		err = row.Scan(&g.Topic, &g.Reason, &g.code, &g.Count, &g.First, &g.Last, &g.delayed, &g.UnmatchedCancels)
+		err = row.Scan(&g.Topic, &g.Reason, &g.Code, &g.Count, &g.First, &g.Last)
 		g.First = g.First.UTC()
 		g.Last = g.Last.UTC()
 		return g, err
@@ -209,7 +217,8 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 
 func (l *DeadLetter) columns() []any {
 	return []any{
-		&l.ID, &l.Topic, &l.Partition, &l.Offset, &l.Reason, &l.Resolution, (*[]byte)(&l.Key), &l.Size, &l.At, &l.CancelSource, &l.HeldSource,
+		&l.ID, &l.Topic, &l.Partition, &l.Offset, &l.Reason, &l.Resolution, (*[]byte)(&l.Key), &l.Size, &l.At,
+		&l.CancelSource, &l.HeldSource, &l.Code,
 	}
 }
 

@@ -49,7 +49,9 @@ func (a HeldAggregate) Advice() suggest.Fix {
 }
 
 // ListHeld returns the suggested command for an operator who has yet to look at held events.
-func ListHeld() suggest.Command { return suggest.ListDeadLetters().WithCause(sagastore.HeldCause) }
+func ListHeld() suggest.Command {
+	return suggest.ListDeadLetters().WithCause(string(sagastore.DeadLetterHeld))
+}
 
 // addHeld sets Held and the value of a held event, unless it has been decided.
 func (l *FullDeadLetter) addHeld(ctx context.Context, store *sagastore.Store) error {

@@ -88,11 +88,11 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, 
 	if err != nil {
 		return nil, err
 	}
-	hasCancels := slices.ContainsFunc(groups, func(g DeadLetterGroup) bool { return g.UnmatchedCancels })
-	isUnmentioned := func(g DeadLetterGroup) bool { return g.code == sagastore.DeadLetterUnmentioned }
+	hasCancels := slices.ContainsFunc(groups, DeadLetterGroup.UnmatchedCancels)
+	isUnmentioned := func(g DeadLetterGroup) bool { return g.Code == sagastore.DeadLetterUnmentioned }
 	hasUnmentioned := slices.ContainsFunc(groups, isUnmentioned)
 	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool {
-		return g.delayed || g.UnmatchedCancels || g.Held() || isUnmentioned(g)
+		return g.Code == sagastore.DeadLetterDelayedOutcome || g.UnmatchedCancels() || g.Held() || isUnmentioned(g)
 	})
 	if len(groups) == 0 {
 		return nil, nil
@@ -100,7 +100,7 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, 
 	c := Finding{Code: DeadLettersOpen, Since: groups[0].First, Impact: &Impact{}}
 	cause := ""
 	if hasUnmentioned { // they need a decision of their own
-		cause = groups[0].Reason
+		cause = string(sagastore.DeadLetterUnprocessable)
 	}
 	c.Fix = suggest.RetryDeadLetters("").WithCause(cause).WithNote(afterFixHint)
 	if !hasCancels { // the command would dismiss those too
@@ -108,10 +108,10 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, 
 	}
 	records := int64(0)
 	for _, g := range groups {
-		if g.code == sagastore.DeadLetterReusedID { // retrying all of them could repeat calls
+		if g.Code == sagastore.DeadLetterReusedID { // retrying all of them could repeat calls
 			c.Fix = suggest.ListDeadLetters().WithNote("retry only those that the service confirms as new events, and dismiss the rest")
 		}
-		if g.code == sagastore.DeadLetterDoubtfulCancel { // retrying all of them could undo good orders
+		if g.Code == sagastore.DeadLetterDoubtfulCancel { // retrying all of them could undo good orders
 			c.Fix = suggest.ListDeadLetters().WithNote("retrying a cancel undoes its order, so retry or dismiss each one by ID")
 		}
 		records += g.Count

@@ -68,9 +68,9 @@ func unmentionedFinding(cfg StatusConfig, source *sources.Version, counts []saga
 	f.Impact = &Impact{Reason: diagnosis, Diagnosis: diagnosis}
 	f.Message = f.Headline.Detail + ", because " + diagnosis
 	topic := source.Topic(cfg.Namespace)
-	retry := suggest.RetryDeadLetters(topic).WithCause(sagastore.UnmentionedReason)
+	retry := suggest.RetryDeadLetters(topic).WithCause(string(sagastore.DeadLetterUnmentioned))
 	if allHandled {
-		dismiss := suggest.DismissDeadLetters(topic).WithCause(sagastore.UnmentionedReason)
+		dismiss := suggest.DismissDeadLetters(topic).WithCause(string(sagastore.DeadLetterUnmentioned))
 		f.Fix = retry.WithNote("delivers these earlier events; if they must not take effect: " + dismiss.Code())
 		return f
 	}

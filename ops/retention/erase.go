@@ -129,7 +129,8 @@ func (a *Aggregate) refresh(ctx context.Context, tx pgx.Tx) error {
 		a.SkipReason = "has unfinished steps; see " + suggest.ShowSaga(a.key().String()).Code()
 	}
 	if a.held { // erasing a held cancel would leave its charge in place
-		a.SkipReason = "has held events; retry or dismiss those that " + suggest.ListDeadLetters().WithCause(sagastore.HeldCause).Code() + " lists"
+		list := suggest.ListDeadLetters().WithCause(string(sagastore.DeadLetterHeld))
+		a.SkipReason = "has held events; retry or dismiss those that " + list.Code() + " lists"
 	}
 	return nil
 }

@@ -32,12 +32,18 @@ type DeadLetter struct {
 	name   EventName
 }
 
-// DeadLetterCode classifies the reason of a dead letter, so that no decision depends on its wording. It is
-// empty for an ordinary dead letter, which is safe to retry once its cause is fixed.
+// DeadLetterCode classifies the reason of a dead letter, so that no decision depends on its wording.
 type DeadLetterCode string
 
 // DeadLetterCode values.
 const (
+	// DeadLetterUnprocessable marks an ordinary dead letter, which is safe to retry once its cause is fixed.
+	// This code and the next two are not stored; [DeadLettersSQL] derives them.
+	DeadLetterUnprocessable DeadLetterCode = "unprocessable"
+	// DeadLetterUnmatchedCancel marks a cancel whose create event is unknown.
+	DeadLetterUnmatchedCancel DeadLetterCode = "unmatched_cancel"
+	// DeadLetterDelayedOutcome marks a [DelayedOutcome].
+	DeadLetterDelayedOutcome DeadLetterCode = "delayed_outcome"
 	// DeadLetterReusedID marks an event that has the ID of another. A retry may repeat that event's calls.
 	DeadLetterReusedID DeadLetterCode = "reused_id"
 	// DeadLetterDoubtfulCancel marks a cancel that may not be meant for the events that a retry would undo.
@@ -48,15 +54,26 @@ const (
 	DeadLetterHeld DeadLetterCode = "held"
 )
 
+// DeadLetterCodes lists all codes.
+var DeadLetterCodes = []DeadLetterCode{
+	DeadLetterUnprocessable, DeadLetterUnmatchedCancel, DeadLetterDelayedOutcome, DeadLetterReusedID, DeadLetterDoubtfulCancel,
+	DeadLetterUnmentioned, DeadLetterHeld,
+}
+
 // DeadLettersSQL is the table expression for the one list of undelivered records: ebb.dead_letters together with
 // ebb.held_events. The two share a sequence of IDs. For a held event, held_source and key name its aggregate.
 const DeadLettersSQL = `(
-	SELECT id, topic, partition, record_offset, reason, code, resolution, key, headers, value, created_at, webhook, cancel_source,
-		'' AS held_source
+	SELECT id, topic, partition, record_offset, reason, resolution, key, headers, value, created_at, webhook, cancel_source,
+		'' AS held_source, CASE
+			WHEN code <> '' THEN code
+			WHEN cancel_source <> '' THEN '` + string(DeadLetterUnmatchedCancel) + `'
+			WHEN webhook <> '' THEN '` + string(DeadLetterDelayedOutcome) + `'
+			ELSE '` + string(DeadLetterUnprocessable) + `'
+		END AS code
 	FROM ebb.dead_letters
 	UNION ALL
-	SELECT id, topic, partition, record_offset, '` + HeldCause + `: ' || coalesce(nullif(reason, ''), '` + WaitingReason + `'),
-		'` + string(DeadLetterHeld) + `', resolution, convert_to(aggregate_id, 'UTF8'), '[]', NULL, held_at, '', '', aggregate_type
+	SELECT id, topic, partition, record_offset, 'held by a recovery: ' || coalesce(nullif(reason, ''), '` + WaitingReason + `'),
+		resolution, convert_to(aggregate_id, 'UTF8'), '[]', NULL, held_at, '', '', aggregate_type, '` + string(DeadLetterHeld) + `'
 	FROM ebb.held_events
 ) AS dead_letters`
 

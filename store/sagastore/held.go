@@ -26,9 +26,6 @@ const (
 	heldSkipped  = "dismissed"
 )
 
-// HeldCause is how the reason of a held event begins in the list of dead letters.
-const HeldCause = "held by a recovery"
-
 // WaitingReason stands for the empty Reason of an event that needs no decision of its own.
 const WaitingReason = "waits behind the held events of its aggregate"
 

@@ -15,9 +15,6 @@ import (
 // An event is unmentioned if the files in effect for its record gave it no destination, did not make it a cancel and
 // did not list it under ignore. That is how a renamed event looks, so it becomes a dead letter.
 
-// UnmentionedReason begins the reason of every dead letter with the code [DeadLetterUnmentioned].
-const UnmentionedReason = "no file mentions"
-
 // MaxUnmentioned is the number of a source's open dead letters with the code [DeadLetterUnmentioned] at which its
 // reader pauses. Further events wait in Kafka. Each process may exceed the limit by one poll.
 const MaxUnmentioned = 10_000
@@ -34,7 +31,7 @@ func (u *unitOfWork) rejectUnmentioned(p Poll) (rejected int) {
 		if held || rec.Label == nil || !u.store.IsUnmentioned(p.Source.Aggregate, rec.Label, topicID) {
 			continue
 		}
-		letter := rec.Reject(UnmentionedReason + " " + rec.Label.Describe(p.Source.Spec))
+		letter := rec.Reject("no file mentions " + rec.Label.Describe(p.Source.Spec))
 		letter.Code = DeadLetterUnmentioned
 		letter.source = p.Source.Aggregate
 		letter.name = rec.Label.EventName

@@ -44,7 +44,6 @@ var proseExemptions = map[string][]string{
 	"it looks for text that a user has supplied": {
 		"console/timeline.go:addCanceled",    // the reason in a cancel event, after its label
 		"consumers/dryrun/testfile.go:check", // the reason that a test file expects
-		"ops/bulk/held.go:intentOf",          // the cause by which an operator selects held events
 		"ops/inspect/audit.go:MaskSelection", // a customer's ID, after its label
 		"store/sagastore/erase.go:QueueEraseMentions",
 	},

@@ -74,7 +74,7 @@ func TestRecoverSource_NeverGuessesOrder(t *testing.T) {
 	require.False(t, *shown.Held.SequenceKnown)
 
 	s.exits(0, "dlq", "retry", "--reason", "everything", "--yes")
-	s.exits(0, "dlq", "retry", "--cause", "held by a recovery", "--reason", "all held events", "--yes")
+	s.exits(0, "dlq", "retry", "--cause", "held", "--reason", "all held events", "--yes")
 	t.Log(s.decide(exitRejected, "retry", "canceled"))
 	s.awaitRows(2, "ebb.held_events WHERE resolution = ''")
 

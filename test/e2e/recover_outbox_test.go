@@ -168,7 +168,7 @@ func TestPriorRows_AreHeldIfTheirKeyWasOverwritten(t *testing.T) {
 	s.dropSlot()
 	s.write("lost")
 	require.Regexp(t, "HELD .* shop/erased .* may predate the source", s.recover(exitHeld))
-	s.exits(0, "dlq", "dismiss", "--cause", "held by a recovery", "--reason", "sent before", "--yes")
+	s.exits(0, "dlq", "dismiss", "--cause", "held", "--reason", "sent before", "--yes")
 	s.requireCalls("live", "lost", "last")
 }
 

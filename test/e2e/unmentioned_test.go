@@ -24,8 +24,8 @@ func TestStatus_FailsUntilRenamedEventsAreRetried(t *testing.T) {
 	status := s.awaitStatus(1, "3 with type Renamed")
 	require.NotContains(t, status, "Nothing needs action")
 	require.Contains(t, status, "Events not delivered")
-	require.Contains(t, status, "ebb dlq retry --topic outbox.event.shop --cause 'no file mentions'")
-	retry := []string{"dlq", "retry", "--topic", "outbox.event.shop", "--cause", "no file mentions", "--reason", "renamed", "--yes", "--wait"}
+	require.Contains(t, status, "ebb dlq retry --topic outbox.event.shop --cause unmentioned")
+	retry := []string{"dlq", "retry", "--topic", "outbox.event.shop", "--cause", "unmentioned", "--reason", "renamed", "--yes", "--wait"}
 	s.exits(1, retry...)
 
 	s.subscribe("Renamed")
