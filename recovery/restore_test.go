@@ -375,7 +375,8 @@ func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	open := b.snapshot()
 	event := &sagastore.Event{ID: saga.ID{1}, Type: "OrderCreated", Aggregate: orderKey, Version: 1, Body: []byte("{}")}
 	require.NoError(t, b.store.CloseDeadLetter(ctx, 1, "dismissed", by))
-	require.NoError(t, b.store.Redrive(ctx, 2, sagastore.Position{Offset: 1}, by, event))
+	letter := sagastore.Redriven{ID: 2, Position: sagastore.Position{Offset: 1}, Events: []*sagastore.Event{event}}
+	require.NoError(t, b.store.Redrive(ctx, by, letter))
 	crash := b.snapshot()
 	for _, backup := range []snapshot{unread, open} {
 		requireLosses(t, b.recover(b.restore(backup, crash)))

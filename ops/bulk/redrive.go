@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
@@ -79,6 +78,9 @@ type RecordResult struct {
 	UnmatchedCancel bool
 	// Held reports that the record is an event that a recovery has held.
 	Held bool
+
+	// pending holds the events of a source's record until they are redriven.
+	pending *sagastore.Redriven
 }
 
 func countResults(records []RecordResult) []RedriveResult {
@@ -148,18 +150,28 @@ func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLett
 	if err != nil {
 		return plan, err
 	}
-	ids = nil
-	for _, record := range plan.Records {
-		if record.Action != string(Skip) {
-			ids = append(ids, record.ID)
-		}
-	}
+	ids = plannedIDs(plan.Records)
 	plan.Items = len(ids)
 	plan.Summary = verb + " " + wording.Quantity(len(ids), "dead letter")
 	if len(ids) > 0 {
 		err = plan.save(ctx, r.Pool, ids)
 	}
 	return plan, err
+}
+
+// plannedIDs returns the IDs of the records that are not skipped. Those of an aggregate are adjacent and keep their order.
+func plannedIDs(records []RecordResult) (ids []int64) {
+	byAggregate := map[sagastore.Key][]int64{}
+	for _, record := range records {
+		if record.Action != string(Skip) {
+			byAggregate[record.Aggregate] = append(byAggregate[record.Aggregate], record.ID)
+		}
+	}
+	for _, record := range records {
+		ids = append(ids, byAggregate[record.Aggregate]...)
+		delete(byAggregate, record.Aggregate)
+	}
+	return ids
 }
 
 // Execute redrives or dismisses the dead letters of a saved plan. It skips those that are no longer
@@ -191,22 +203,9 @@ func (r Redriver) applyAll(ctx context.Context, job redriveJob, ids []int64) (ou
 	if err != nil {
 		return nil, err
 	}
-	for _, id := range others {
-		r.reportProgress(len(out), len(ids))
-		result, err := r.apply(ctx, job.action, id, job.dryRun, job.by)
-		if reason, skipped := skipReasonOf(err); skipped {
-			result.Action = string(Skip)
-			result.Result = reason
-		} else if err != nil {
-			return out, fmt.Errorf("dead letter %d: %w", id, err)
-		}
-		out = append(out, result)
-		if job.dryRun {
-			continue
-		}
-		if err := failpoint.Hit("bulk.redrive.next"); err != nil {
-			return out, err
-		}
+	out, err = r.applyRecords(ctx, job, others, len(ids))
+	if err != nil {
+		return out, err
 	}
 	for _, a := range aggregates {
 		r.reportProgress(len(out), len(ids))
@@ -217,6 +216,62 @@ func (r Redriver) applyAll(ctx context.Context, job redriveJob, ids []int64) (ou
 		out = append(out, results...)
 	}
 	return out, nil
+}
+
+// applyRecords applies the action to dead letters that are not held. It redrives adjacent records of an aggregate in one
+// transaction, so that no worker can send a create before the cancel that follows it is applied.
+func (r Redriver) applyRecords(ctx context.Context, job redriveJob, ids []int64, total int) (out []RecordResult, err error) {
+	first := 0 // of the results whose events have yet to be redriven
+	for i, id := range ids {
+		r.reportProgress(i, total)
+		result, err := r.apply(ctx, job.action, id, job.dryRun, job.by)
+		err = result.skipFor(err)
+		if err != nil {
+			return out, err
+		}
+		out = append(out, result)
+		if result.Action == string(Skip) || result.Aggregate == out[first].Aggregate {
+			continue
+		}
+		if err := r.redriveTogether(ctx, job, out[first:i]); err != nil {
+			return out, err
+		}
+		first = i
+	}
+	return out, r.redriveTogether(ctx, job, out[first:])
+}
+
+// redriveTogether redrives the events of some results, unless the job is a dry run. If that is refused, it marks them as skipped.
+func (r Redriver) redriveTogether(ctx context.Context, job redriveJob, results []RecordResult) error {
+	var letters []sagastore.Redriven
+	for i, result := range results {
+		if result.pending != nil {
+			letters = append(letters, *result.pending)
+		}
+		results[i].pending = nil // a large retry would otherwise keep all payloads in memory
+	}
+	if job.dryRun || len(letters) == 0 {
+		return nil
+	}
+	refusal := r.Store.Redrive(ctx, job.by, letters...)
+	for i := range results {
+		if err := results[i].skipFor(refusal); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// skipFor marks the record as skipped if err only means that it stays a dead letter. It returns any other error.
+func (r *RecordResult) skipFor(err error) error {
+	reason, skipped := skipReasonOf(err)
+	if skipped {
+		r.Action = string(Skip)
+		r.Result = reason
+	} else if err != nil {
+		return fmt.Errorf("dead letter %d: %w", r.ID, err)
+	}
+	return nil
 }
 
 func (r Redriver) reportProgress(done, total int) {
@@ -256,7 +311,7 @@ func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun boo
 	case action == Redrive && record.Topic == r.Namespace.Topic(schemas.AggregateSaga):
 		result.Result, err = r.redriveOutcome(ctx, id, record, dryRun, by)
 	case action == Redrive:
-		err = r.redriveEvents(ctx, &result, record, dryRun, by)
+		err = r.prepareEvents(ctx, &result, record)
 	case !dryRun:
 		err = r.Store.CloseDeadLetter(ctx, id, "dismissed", by)
 	}
@@ -303,8 +358,8 @@ type skipError string
 
 func (s skipError) Error() string { return string(s) }
 
-// redriveEvents reprocesses a source's record, and adds its aggregate and recipients to result.
-func (r Redriver) redriveEvents(ctx context.Context, result *RecordResult, record storedRecord, dryRun bool, by sagastore.Action) error {
+// prepareEvents reads a source's record, and adds its events, aggregate and recipients to result.
+func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, record storedRecord) error {
 	set, err := r.Store.Sources(ctx)
 	if err != nil {
 		return err
@@ -328,10 +383,8 @@ func (r Redriver) redriveEvents(ctx context.Context, result *RecordResult, recor
 		return skipError("no destination subscribes to event type " + events[0].Type)
 	}
 	result.Result = strings.Join(recipients, "; ")
-	if dryRun {
-		return nil
-	}
-	return r.Store.Redrive(ctx, result.ID, inbox.PositionOf(record.Record), by, events...)
+	result.pending = &sagastore.Redriven{ID: result.ID, Position: inbox.PositionOf(record.Record), Events: events}
+	return nil
 }
 
 func (r *RecordResult) setEvent(set sources.Set, e *sagastore.Event) {

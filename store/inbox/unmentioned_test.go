@@ -44,7 +44,8 @@ func (h *hotel) retryAll() {
 	_, err = pgx.ForEachRow(rows, []any{&id, &r.Offset, &r.Key, &r.Value, &r.Timestamp}, func() error {
 		records, err := inbox.NewMapping(names.Default, set.Get("booking").Spec, h.kafka.Codec).Records(ctx, []*kgo.Record{r})
 		require.NoError(h.t, err)
-		return h.store.Redrive(ctx, id, inbox.PositionOf(r), operator, records[0].Event)
+		letter := sagastore.Redriven{ID: id, Position: inbox.PositionOf(r), Events: []*sagastore.Event{records[0].Event}}
+		return h.store.Redrive(ctx, operator, letter)
 	})
 	require.NoError(h.t, err)
 }

@@ -75,7 +75,7 @@ type priorEvents struct {
 	byID      knownEvents
 	cancels   knownCancels
 	timelines timelines
-	// holds and lost are loaded only for Ingest.
+	// holds and lost are loaded only for Ingest and Redrive.
 	holds knownHolds
 	lost  lostPeriods
 }

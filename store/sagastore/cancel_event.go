@@ -234,12 +234,7 @@ func (u *unitOfWork) applyCancel(c *Cancel) error {
 }
 
 // redriveCancel applies a cancel that an operator has approved, even if its version is doubtful.
-func (u *unitOfWork) redriveCancel(ctx context.Context, e *Event) error {
-	b := &pgx.Batch{}
-	prior := queuePriorEvents(b, nil, []Key{e.Aggregate})
-	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
-		return fmt.Errorf("find cancels: %w", err)
-	}
+func (u *unitOfWork) redriveCancel(ctx context.Context, e *Event, prior priorEvents) error {
 	cancel, err := u.approveCancel(ctx, e, prior)
 	if err != nil {
 		return err

@@ -191,41 +191,72 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 	return out, nil
 }
 
-// Redrive atomically ingests a dead letter's events, one per source, and closes the dead
-// letter. Offsets are unchanged; a consumer that reaches the record later treats it as a duplicate.
-// An event that reuses an ID gets a new one, and an unversioned event that fits nowhere else
-// becomes its aggregate's latest. Redrive may return ErrNotComparable.
-func (s *Store) Redrive(ctx context.Context, id int64, p Position, by Action, events ...*Event) error {
-	needs := make([]loadScope, len(events))
-	for i, e := range events {
-		needs[i] = loadScope{key: e.Aggregate, saga: e.ID, from: wholeHistory}
+// Redriven is a dead letter whose record has been read again.
+type Redriven struct {
+	ID int64
+	Position
+	// Events has the record's event for each source that owns it.
+	Events []*Event
+}
+
+// Redrive ingests the events of dead letters in order and closes them, all in one transaction. As in one poll of a
+// consumer, an event therefore causes no call if a later one cancels it.
+//
+// Offsets are unchanged; a consumer that reaches a record later treats it as a duplicate. An event that reuses an ID gets a
+// new one, and an unversioned event that fits nowhere else becomes its aggregate's latest. Redrive may return
+// ErrNotComparable or ErrDeadLetterClosed.
+func (s *Store) Redrive(ctx context.Context, by Action, letters ...Redriven) error {
+	var events []*Event
+	var keys []Key
+	var needs []loadScope
+	for _, letter := range letters {
+		for _, e := range letter.Events {
+			events = append(events, e)
+			keys = append(keys, e.Aggregate)
+			needs = append(needs, loadScope{key: e.Aggregate, saga: e.ID, from: wholeHistory})
+		}
 	}
 	err := s.transact(ctx, "redrive", needs, func(u *unitOfWork) error {
 		u.byOperator = true
-		periods, err := readLostPeriods(ctx, u.tx)
-		if err != nil {
-			return err
+		b := &pgx.Batch{}
+		prior := queuePriorEvents(b, events, keys)
+		prior.holds.queue(b, needs)
+		prior.lost.queue(b)
+		if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
+			return fmt.Errorf("find events: %w", err)
 		}
-		var unmentioned bool // the event alone does not show this if the cause was its aggregate value
-		err = u.tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.dead_letters WHERE id = $1 AND "+openUnmentionedSQL+")", id).Scan(&unmentioned)
-		if err != nil {
-			return fmt.Errorf("read dead letter %d: %w", id, err)
-		}
-		stored := map[saga.ID]bool{}
-		for _, e := range events {
-			e = s.catalog.asRedriven(e)
-			e.unmentioned = e.unmentioned || unmentioned
-			periods.mark(e)
-			if err := u.redrive(ctx, p, e, stored); err != nil {
+		for _, letter := range letters {
+			if err := u.redriveLetter(ctx, letter, prior); err != nil {
+				return err
+			}
+			if err := closeDeadLetter(ctx, u.tx, letter.ID, "redriven", by); err != nil {
 				return err
 			}
 		}
-		return closeDeadLetter(ctx, u.tx, id, "redriven", by)
+		return nil
 	})
 	if err == nil {
 		s.notifyNow(ctx)
 	}
 	return err
+}
+
+func (u *unitOfWork) redriveLetter(ctx context.Context, letter Redriven, prior priorEvents) error {
+	var unmentioned bool // the event alone does not show this if the cause was its aggregate value
+	err := u.tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.dead_letters WHERE id = $1 AND "+openUnmentionedSQL+")", letter.ID).
+		Scan(&unmentioned)
+	if err != nil {
+		return fmt.Errorf("read dead letter %d: %w", letter.ID, err)
+	}
+	for _, e := range letter.Events {
+		e = u.store.catalog.asRedriven(e)
+		e.unmentioned = e.unmentioned || unmentioned
+		prior.lost.mark(e)
+		if err := u.redrive(ctx, letter.Position, e, prior); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Admission describes how Redrive treats an event.
@@ -237,17 +268,17 @@ type Admission struct {
 
 // PreviewRedrive reports how Redrive would treat an event. It may return ErrNotComparable.
 func (s *Store) PreviewRedrive(ctx context.Context, e *Event) (Admission, error) {
-	_, a, err := s.readmit(ctx, s.pool, e, saga.At(e.CreatedAt))
+	b := &pgx.Batch{}
+	prior := queuePriorEvents(b, []*Event{e}, nil)
+	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
+		return Admission{}, fmt.Errorf("find events: %w", err)
+	}
+	_, a, err := s.readmit(ctx, s.pool, e, saga.At(e.CreatedAt), prior)
 	return a, err
 }
 
-// readmit returns the event to apply for a dead letter, or nil if there is none.
-func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.Instant) (*Event, Admission, error) {
-	b := &pgx.Batch{}
-	prior := queuePriorEvents(b, []*Event{e}, nil)
-	if err := db.SendBatch(ctx, b).Close(); err != nil {
-		return nil, Admission{}, fmt.Errorf("find events: %w", err)
-	}
+// readmit returns the event to apply for a dead letter or a held event, or nil if there is none. It adds a new event to prior.
+func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.Instant, prior priorEvents) (*Event, Admission, error) {
 	m, stored, err := s.match(ctx, db, prior.byID[e.ID], e)
 	switch {
 	case err != nil:
@@ -258,33 +289,31 @@ func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.I
 		e = e.withNewID()
 	}
 	e, ordered := prior.timelines.place(e, at)
+	prior.byID.add(e)
+	prior.timelines.add(e, at)
 	return e, Admission{Match: m, Reordered: !ordered}, nil
 }
 
-func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, stored map[saga.ID]bool) error {
-	if e.unmentioned {
-		admitted, err := u.admitUnmentioned(ctx, e)
+func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, prior priorEvents) error {
+	if e.unmentioned || e.Origin.HoldReason != "" {
+		admitted, err := u.admitUnmentioned(ctx, e, prior.holds)
 		if !admitted {
 			return err
 		}
 	}
 	if u.store.catalog.kindOf(e) == saga.Canceling {
-		if err := u.redriveCancel(ctx, e); err != nil {
+		if err := u.redriveCancel(ctx, e, prior); err != nil {
 			return err
 		}
 	}
-	if e.NoPayload != nil {
+	if e.NoPayload != nil || len(u.store.catalog.plan(e)) == 0 {
 		return nil
 	}
-	e, _, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e))
+	e, _, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e), prior)
 	if e == nil {
 		return err
 	}
 	plan := u.store.catalog.plan(e)
-	if stored[e.ID] { // by another source of the same record
-		e = e.withNewID()
-	}
-	stored[e.ID] = len(plan) > 0
 	for _, d := range plan {
 		if err := u.applyEvent(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
 			return err

@@ -33,10 +33,10 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 	e := event(1, "OrderCreated", "1", 1)
 	e.Body = nil // decoded by the consumers
 	by := Action{Who: "anna", Reason: "wrong header name"}
-	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, Action{}, e), ErrNoReason)
+	require.ErrorIs(t, b.Redrive(t.Context(), Action{}, Redriven{id, letter.Position, []*Event{e}}), ErrNoReason)
 	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "an error rolls back the change")
-	require.NoError(t, b.Redrive(t.Context(), id, letter.Position, by, e))
-	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, by, e), ErrDeadLetterClosed)
+	require.NoError(t, b.Redrive(t.Context(), by, Redriven{id, letter.Position, []*Event{e}}))
+	require.ErrorIs(t, b.Redrive(t.Context(), by, Redriven{id, letter.Position, []*Event{e}}), ErrDeadLetterClosed)
 	require.ErrorIs(t, b.CloseDeadLetter(t.Context(), id, "dismissed", by), ErrDeadLetterClosed)
 	require.Len(t, b.actions(), 1)
 

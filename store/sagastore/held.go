@@ -263,7 +263,7 @@ func (k knownHolds) queue(b *pgx.Batch, needs []loadScope) {
 	}
 	types, ids := columnsOf(keys)
 	b.Queue(`SELECT aggregate_type, aggregate_id, event_id, digest, resolution, topic_id, partition, record_offset
-FROM unnest($1::text[], $2::text[]) AS k (t, i)
+FROM (SELECT DISTINCT * FROM unnest($1::text[], $2::text[])) AS k (t, i)
 JOIN ebb.held_events ON aggregate_type = k.t AND aggregate_id = k.i`, types, ids).Query(func(rows pgx.Rows) error {
 		var key Key
 		var h knownHold

@@ -200,25 +200,20 @@ func (u *unitOfWork) releaseEvent(ctx context.Context, e *Event, prior priorEven
 
 // startReleased starts the saga of a released event, unless it is a copy of a stored one.
 func (u *unitOfWork) startReleased(ctx context.Context, e *Event, plan []saga.Planned, prior priorEvents) error {
-	m, _, err := u.store.match(ctx, u.tx, prior.byID[e.ID], e)
-	switch {
-	case err != nil:
+	e, admission, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e), prior)
+	if err != nil {
 		return err
-	case m == Duplicate:
-		return nil
-	case m == ReusedID:
-		e = e.withNewID()
 	}
-	e, _ = prior.timelines.place(e, u.createdAt(e))
-	prior.byID.add(e)
-	prior.timelines.add(e, u.createdAt(e))
+	if admission.Match == Duplicate {
+		return nil
+	}
 	for _, d := range plan {
 		reader := d.Dest
 		unread, err := u.isUnread(ctx, d.Dest, e.heldAt)
 		if err != nil {
 			return err
 		}
-		if unread && m != ReusedID { // the step stays EXPECTED, so that it cannot overtake earlier records
+		if unread && admission.Match != ReusedID { // the step stays EXPECTED, so that it cannot overtake earlier records
 			reader = ""
 		}
 		if err := u.applyEvent(ctx, reader, Record{Position: e.Origin.Position, Event: e}, plan); err != nil {

@@ -320,7 +320,7 @@ func TestRedrive_RunsOneOfTwoStoredCopies(t *testing.T) {
 		at := Position{Topic: "orders", Offset: int64(i)}
 		_, err := b.Ingest(t.Context(), Poll{Reader: reader("stock"), Records: []Record{{Position: at, DeadLetter: &DeadLetter{}}}})
 		require.NoError(t, err)
-		require.NoError(t, b.Redrive(t.Context(), int64(i+1), at, Action{Who: "test", Reason: "corrected"}, e))
+		require.NoError(t, b.Redrive(t.Context(), Action{Who: "test", Reason: "corrected"}, Redriven{int64(i + 1), at, []*Event{e}}))
 	}
 	require.Equal(t, []string{"change", "repeat"}, b.kinds())
 }

@@ -44,7 +44,7 @@ func (b *testBundle) redriveOldest(e *Event) error {
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(),
 		"SELECT id, topic, partition, record_offset FROM ebb.dead_letters WHERE resolution = '' ORDER BY id LIMIT 1").
 		Scan(&id, &p.Topic, &p.Partition, &p.Offset))
-	return b.Redrive(b.t.Context(), id, p, Action{Who: "anna", Reason: "test"}, e)
+	return b.Redrive(b.t.Context(), Action{Who: "anna", Reason: "test"}, Redriven{id, p, []*Event{e}})
 }
 
 func TestIngest_ComparesEventsWithKnownID(t *testing.T) {

@@ -92,29 +92,27 @@ func (s *Store) deleteExcused(ctx context.Context) error {
 	return nil
 }
 
-// admitUnmentioned prepares the redrive of an unmentioned event. No consumer has admitted it, so it may have to be
-// held, and the result is then false.
+// admitUnmentioned prepares the redrive of an event that is unmentioned or has a hold reason. No consumer may have
+// admitted it, so it may have to be held, and the result is then false.
 //
 // If the database has been restored since the event was written, its steps start in doubt: an operator may have
 // redriven it in the lost period, and a restore cannot rebuild such a saga from the files in effect for the record.
-func (u *unitOfWork) admitUnmentioned(ctx context.Context, e *Event) (admitted bool, err error) {
-	holds := knownHolds{}
-	var from, until pgtype.Timestamptz
-	b := &pgx.Batch{}
-	holds.queue(b, []loadScope{{key: e.Aggregate}})
-	b.Queue("SELECT min(lost_from), max(lost_until) FROM ebb.database_identities WHERE lost_from IS NOT NULL AND finished_at >= $1",
-		u.createdAt(e).Time()).QueryRow(func(row pgx.Row) error { return row.Scan(&from, &until) })
-	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
-		return false, fmt.Errorf("find holds and restores: %w", err)
-	}
+func (u *unitOfWork) admitUnmentioned(ctx context.Context, e *Event, holds knownHolds) (admitted bool, err error) {
 	switch {
 	case holds.withholds(e):
 		return false, nil
 	case holds.mustHold(e):
-		return false, u.saveHeld(ctx, e)
-	case e.lost.IsZero():
-		e.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
+		return false, u.holdRecord(ctx, &Record{Event: e}, holds)
+	case !e.lost.IsZero():
+		return true, nil
 	}
+	var from, until pgtype.Timestamptz
+	err = u.tx.QueryRow(ctx, `SELECT min(lost_from), max(lost_until) FROM ebb.database_identities
+		WHERE lost_from IS NOT NULL AND finished_at >= $1`, u.createdAt(e).Time()).Scan(&from, &until)
+	if err != nil {
+		return false, fmt.Errorf("find restores: %w", err)
+	}
+	e.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
 	return true, nil
 }
 
