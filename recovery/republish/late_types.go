@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -17,19 +18,21 @@ import (
 // example, if billing was added a week after the source, a recovery must not charge that week's orders.
 type lateTypes map[string]time.Time
 
+// everyType is the key of the time at which the source last made the rows of another aggregate value its own.
+const everyType = ""
+
 // mayPrecede reports whether a row may be earlier than the first use of its type. It is false if the row's time shows
-// that it is, because consumers then recognize the row as history.
+// that it is, because consumers then recognize the row as history. They do not for a row of a former aggregate value.
 func (l lateTypes) mayPrecede(eventType string, earliest, latest time.Time) bool {
+	if earliest.Before(l[everyType]) {
+		return true
+	}
 	firstUse, late := l[eventType]
 	return late && earliest.Before(firstUse) && (latest.IsZero() || !latest.Before(firstUse))
 }
 
-// findLateTypes returns the event types whose first use followed records that Kafka may no longer have.
-func (s *sourceStream) findLateTypes(ctx context.Context) (lateTypes, error) {
-	versions, err := s.cfg.Store.Versions(ctx)
-	if err != nil {
-		return nil, err
-	}
+// firstUses returns the first use of each of a source's event types, and the topic's watermark at that time.
+func firstUses(source string, versions []*sagastore.Version, set sources.Set) (lateTypes, map[string]*sagastore.Watermark) {
 	late := lateTypes{}
 	marks := map[string]*sagastore.Watermark{}
 	use := func(eventTypes []string, at time.Time, mark *sagastore.Watermark) {
@@ -41,16 +44,32 @@ func (s *sourceStream) findLateTypes(ctx context.Context) (lateTypes, error) {
 		}
 	}
 	for _, v := range versions {
-		if v.Aggregate == s.spec.Aggregate {
+		if v.Aggregate == source {
 			use(v.EventTypes, v.AppliedAt, v.Watermark)
 		}
 	}
-	for _, v := range s.cfg.Sources {
-		if v.Aggregate == s.spec.Aggregate {
-			use(v.CanceledBy, v.AppliedAt, sagastore.WatermarkOf(v))
+	var previous *sources.Version
+	for _, v := range set {
+		if v.Aggregate != source {
+			continue
 		}
+		use(v.CanceledBy, v.AppliedAt, sagastore.WatermarkOf(v))
+		if previous != nil && !previous.Fields.Aggregate.IsZero() && (v.Fields.Aggregate.IsZero() || !previous.Owns(v.AggregateValue)) {
+			late[everyType] = v.AppliedAt
+			marks[everyType] = sagastore.WatermarkOf(v)
+		}
+		previous = v
 	}
+	return late, marks
+}
 
+// findLateTypes returns the event types whose first use followed records that Kafka may no longer have.
+func (s *sourceStream) findLateTypes(ctx context.Context) (lateTypes, error) {
+	versions, err := s.cfg.Store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	late, marks := firstUses(s.spec.Aggregate, versions, s.cfg.Sources)
 	client, err := s.cfg.Kafka.NewClient()
 	if err != nil {
 		return nil, fmt.Errorf("create Kafka client: %w", err)
