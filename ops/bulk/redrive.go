@@ -285,12 +285,12 @@ func skipReasonOf(err error) (reason string, skipped bool) {
 	if skip, ok := errors.AsType[skipError](err); ok {
 		return string(skip), true
 	}
-	switch {
-	case errors.Is(err, sagastore.ErrNotComparable):
-		return sagastore.ErrNotComparable.Error(), true
-	case errors.Is(err, sagastore.ErrHeldChanged):
-		return sagastore.ErrHeldChanged.Error(), true
-	case errors.Is(err, sagastore.ErrDeadLetterClosed):
+	for _, refusal := range []error{sagastore.ErrNotComparable, sagastore.ErrHeldChanged, sagastore.ErrPastRetention} {
+		if errors.Is(err, refusal) {
+			return refusal.Error(), true
+		}
+	}
+	if errors.Is(err, sagastore.ErrDeadLetterClosed) {
 		return "already redriven or dismissed", true
 	}
 	return "", false
@@ -433,6 +433,9 @@ func republishHint(source *sources.Version, r *kgo.Record, err error) string {
 
 // preview returns the recipients of a redriven event, or "" if there are none.
 func (r Redriver) preview(ctx context.Context, set sources.Set, e *sagastore.Event) (string, error) {
+	if err := r.Store.CheckRetention(ctx, e); err != nil {
+		return "", err
+	}
 	destinations, err := r.Store.DestinationsOf(ctx, e)
 	switch {
 	case err != nil:

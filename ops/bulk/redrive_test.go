@@ -64,3 +64,25 @@ func TestRedrive_SendsNoCreateThatTheSameRetryCancels(t *testing.T) {
 	work(0, 0)
 	require.ElementsMatch(t, []string{"shipped", "kept"}, charged)
 }
+
+func TestRedrive_LeavesEventPastRetentionOpenUntilItIsDismissed(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	b := setup(t)
+	r := b.shopRedriver(time.Now().Add(-2*sagastore.MinRetention), [2]string{"OrderCreated", "old"})
+	purger := sagastore.Purger{Pool: b.pool}
+	_, err := purger.AdvanceHorizon(ctx, sagastore.MinRetention)
+	require.NoError(t, err)
+	countAfterPurge := func() int {
+		purger.DeleteExpired(ctx, time.Now().Add(time.Hour), func(table string, _ int64, err error) { require.NoError(t, err, table) })
+		return b.count("SELECT count(*) FROM ebb.dead_letters")
+	}
+	require.Equal(t, 1, countAfterPurge())
+
+	plan, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{})
+	require.NoError(t, err)
+	require.Equal(t, []RedriveResult{{Topic: "shop", Action: "skip", Result: sagastore.ErrPastRetention.Error(), Records: 1}}, plan.Results)
+
+	require.NoError(t, b.store.CloseDeadLetter(ctx, 1, "dismissed", by))
+	require.Zero(t, countAfterPurge())
+}

@@ -1,5 +1,5 @@
 // Package retention deletes data older than the retention period: finished sagas and their related
-// rows, dead letters, bulk operations and outbox rows.
+// rows, closed dead letters, bulk operations and outbox rows.
 //
 // # Retention horizon
 //

@@ -191,6 +191,27 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 	return out, nil
 }
 
+// ErrPastRetention is returned for the redrive of an event that predates the retention horizon.
+var ErrPastRetention = errors.New("the event is older than the retention period, so Ebb cannot tell whether it was sent or canceled " +
+	"since; settle it at the destinations, then dismiss it")
+
+// CheckRetention returns ErrPastRetention if Redrive would.
+func (s *Store) CheckRetention(ctx context.Context, e *Event) error {
+	return checkRetention(ctx, s.pool, e)
+}
+
+func checkRetention(ctx context.Context, db eventReader, e *Event) error {
+	var past bool // a missing timestamp reads as 1970
+	err := db.QueryRow(ctx, "SELECT $1 > timestamptz 'epoch' AND $1 < horizon FROM ebb.retention", e.CreatedAt).Scan(&past)
+	if err != nil {
+		return fmt.Errorf("read retention horizon: %w", err)
+	}
+	if past {
+		return ErrPastRetention
+	}
+	return nil
+}
+
 // Redriven is a dead letter whose record has been read again.
 type Redriven struct {
 	ID int64
@@ -204,7 +225,7 @@ type Redriven struct {
 //
 // Offsets are unchanged; a consumer that reaches a record later treats it as a duplicate. An event that reuses an ID gets a
 // new one, and an unversioned event that fits nowhere else becomes its aggregate's latest. Redrive may return
-// ErrNotComparable or ErrDeadLetterClosed.
+// ErrNotComparable, ErrPastRetention or ErrDeadLetterClosed.
 func (s *Store) Redrive(ctx context.Context, by Action, letters ...Redriven) error {
 	var events []*Event
 	var keys []Key
@@ -249,6 +270,9 @@ func (u *unitOfWork) redriveLetter(ctx context.Context, letter Redriven, prior p
 		return fmt.Errorf("read dead letter %d: %w", letter.ID, err)
 	}
 	for _, e := range letter.Events {
+		if err := checkRetention(ctx, u.tx, e); err != nil {
+			return err
+		}
 		e = u.store.catalog.asRedriven(e)
 		e.unmentioned = e.unmentioned || unmentioned
 		prior.lost.mark(e)
