@@ -37,7 +37,7 @@ func intentOf(f inspect.DeadLetterFilter) intent {
 
 // Reasons why a held event stays held.
 const (
-	skipNotAsked     skipError = "a recovery has held the event; select it by ID, or with the cause '" + skipError(sagastore.DeadLetterHeld) + "'"
+	skipNotAsked     skipError = "a recovery has held the event; select it by ID, or with the cause 'held'"
 	skipUnknownOrder skipError = "the order of the aggregate's held events is unknown; name all of their IDs, " +
 		"in the order in which the service committed them"
 	skipVersionOrder skipError = "the events have versions, so they cannot be released in another order"

@@ -155,8 +155,8 @@ func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned
 // byAge lists the remaining tables, each with a condition that matches expired rows.
 var byAge = []struct{ table, old string }{
 	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // stored by Learn for a replay
-	{"ebb.dead_letters", "created_at < $1 AND resolution <> ''"},                                 // an open one is unfinished work
-	{"ebb.held_events", "decided_at < $1 AND resolution = 'redriven'"},                           // an outbox may keep a dismissed row forever
+	{"ebb.dead_letters", "created_at < $1 AND resolution <> ''"},
+	{"ebb.held_events", "decided_at < $1 AND resolution = 'redriven'"}, // an outbox may keep a dismissed row forever
 	{"ebb.operator_actions", "at < $1"},
 	{"ebb.erased_events", "erased_at < $1"},
 	{"ebb.erased_payloads", "erased_at < $1 AND NOT EXISTS (SELECT FROM ebb.events e WHERE e.id = t.id)"},
