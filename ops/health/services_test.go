@@ -226,6 +226,20 @@ func TestStatus_IgnoresTransactionMarkers(t *testing.T) {
 	require.Regexp(t, `^consumer group ebb.compensator.order .*: 2 unread.*\n$`, f.problems(health.ConsumerStalled))
 }
 
+func TestStatus_ReportsReaderAtTheLimitAsDeadLettersOnly(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.pretendRunning(heartbeat.AllInOne)
+	f.produce(testkit.TopicOrder, 0)
+	f.elapse()
+	f.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, code, source, event_type)
+		SELECT 'earlier', 0, n, '', '[]', 'unmentioned', 'order', 'Noise' FROM generate_series(1, $1) AS n`, sagastore.MaxUnmentioned)
+	require.Regexp(t, `^consumer group ebb.billing .*\n$`, f.problems(health.ConsumerStalled))
+	require.Contains(t, f.problems(inspect.DeadLettersOpen), "later ones wait in Kafka")
+	f.exec("DELETE FROM ebb.dead_letters WHERE record_offset = 1")
+	require.Contains(t, f.problems(health.ConsumerStalled), "ebb.compensator.order")
+}
+
 func TestStatus_IgnoresBackpressureWhileCallsSucceed(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)

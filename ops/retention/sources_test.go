@@ -206,6 +206,21 @@ func TestErase_FindsDeadLettersInBase64Envelopes(t *testing.T) {
 	require.Equal(t, []string{"erased", "", "erased"}, b.texts("SELECT resolution FROM ebb.dead_letters ORDER BY id"))
 }
 
+// The key of such a record may be that of another aggregate type, so it must not select an aggregate of the source.
+func TestErase_FindsDeadLettersWithAnotherAggregateValue(t *testing.T) {
+	t.Parallel()
+	b := setupTeam(t, keyring.Keyring{})
+	b.source("booking", facts+"fields: {aggregate: $.of}")
+	b.deliver(event("booking/77", 1, 8))
+	for offset, guest := range []int{7, 8} {
+		storetest.SaveDeadLetter(t, b.store, sagastore.Position{Topic: "booking.events", Offset: int64(offset)},
+			&sagastore.DeadLetter{Key: []byte("77"), Value: fmt.Appendf(nil, `{"of":"invoice","guest":{"id":%d}}`, guest)})
+	}
+	b.exec("UPDATE ebb.dead_letters SET code = 'unmentioned', source = 'booking', aggregate_value = 'invoice'")
+	require.Empty(t, b.erase(retention.Selection{Customer: "7"}))
+	require.Equal(t, []string{"erased", ""}, b.texts("SELECT resolution FROM ebb.dead_letters ORDER BY id"))
+}
+
 func TestErase_SelectsOneSource(t *testing.T) {
 	t.Parallel()
 	keys, err := keyring.Parse(strings.Repeat("A", 43) + "=")
