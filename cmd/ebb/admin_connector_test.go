@@ -11,11 +11,11 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
 // applyArgs returns the arguments of `ebb apply` for a new installation without files.

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/project"
-	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
 // After Kafka loses its data, Connect reports the cached status but fails every change.

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
 func client(t *testing.T, url string) *connector.Client {

@@ -13,10 +13,10 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
 // With a real slot, a task fails repeatedly at the same position until the cause is fixed.

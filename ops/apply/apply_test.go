@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
 func TestRun_AppliesInOrderAndRollsBack(t *testing.T) {
