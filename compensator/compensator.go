@@ -1,6 +1,7 @@
 package compensator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -45,15 +46,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Group == "" {
-		c.Group = c.Namespace.CompensatorGroup()
-	}
-	if c.SweepInterval == 0 {
-		c.SweepInterval = time.Second
-	}
-	if c.StalledAfter == 0 {
-		c.StalledAfter = 5 * time.Second
-	}
+	c.Group = cmp.Or(c.Group, c.Namespace.CompensatorGroup())
+	c.SweepInterval = cmp.Or(c.SweepInterval, time.Second)
+	c.StalledAfter = cmp.Or(c.StalledAfter, 5*time.Second)
 	return c
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/compensator"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -252,7 +253,7 @@ func (b *fixture) awaitConsumed() {
 			places, err := b.store.Offsets(context.Background(), groups[topic])
 			require.NoError(b.t, err)
 			for p, end := range partitions {
-				if at := places[sagastore.TopicPartition{Topic: topic, Partition: p}].Next; at < end.Offset {
+				if at := places[topics.TopicPartition{Topic: topic, Partition: p}].Next; at < end.Offset {
 					return false, fmt.Sprintf("%s/%d is at %d of %d", topic, p, at, end.Offset)
 				}
 			}

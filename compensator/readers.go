@@ -35,8 +35,8 @@ func (c *Compensator) readerConfig(group string, subscribed ...string) groupcons
 		Env: c.cfg.Env, Group: group, Topics: subscribed,
 		Budget: c.cfg.Process.Budget(),
 		Losses: inbox.Losses{Store: c.cfg.Store, Group: group},
-		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
-			return inbox.Offsets(ctx, c.cfg.Store, group)
+		Offsets: func(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
+			return c.cfg.Store.Offsets(ctx, group)
 		},
 	}
 }

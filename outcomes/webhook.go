@@ -120,8 +120,8 @@ func (w *webhook) run(ctx context.Context) {
 			MaxPoll: maxPoll, Skip: w.predates, Handle: w.handle,
 			Losses: inbox.Losses{Store: w.cfg.Store, Group: w.group},
 			Since:  func(context.Context) (time.Time, error) { return w.since, nil },
-			Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
-				return inbox.Offsets(ctx, w.cfg.Store, w.group)
+			Offsets: func(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
+				return w.cfg.Store.Offsets(ctx, w.group)
 			},
 		})
 		if err == nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/debezium/cdc"
@@ -30,8 +29,8 @@ func (r *Recovery) endLostPeriod(out *Report) error {
 	}
 	last := out.From
 	for _, e := range out.lost.all {
-		if id := uuid.UUID(e.id); id.Version() == 7 {
-			last = slices.MaxFunc([]time.Time{last, time.Unix(id.Time().UnixTime())}, time.Time.Compare)
+		if e.id.Time().After(last) {
+			last = e.id.Time()
 		}
 	}
 	if stopped.Before(last) {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/store/dbidentity"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // gaps describes the parts of Kafka's history that the database may be missing and that can no
@@ -41,7 +40,7 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) (gaps, dama
 		for partition, bounds := range topic.Partitions {
 			// Only a topic that was replaced after the database's last check can have taken lost events with
 			// it. History.Lost lists those, so the stored IDs are not compared again.
-			was := topics.Position{TopicID: topic.ID, Next: seen[sagastore.TopicPartition{Topic: name, Partition: partition}]}
+			was := topics.Position{TopicID: topic.ID, Next: seen[topics.TopicPartition{Topic: name, Partition: partition}]}
 			at := fmt.Sprintf("topic %s partition %d", name, partition)
 			switch topics.Assess(was, topic, partition) {
 			case topics.Expired:
@@ -59,14 +58,14 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) (gaps, dama
 
 // seenOffsets returns the highest stored offset of each partition, or else its end offset when its
 // source was added. Earlier records predate the database's state, so they cannot be lost events.
-func (r *Recovery) seenOffsets(ctx context.Context) (map[sagastore.TopicPartition]int64, error) {
+func (r *Recovery) seenOffsets(ctx context.Context) (map[topics.TopicPartition]int64, error) {
 	rows, _ := r.cfg.Pool.Query(ctx, `SELECT topic, partition, max(next_offset) FROM (
 		SELECT topic, partition, next_offset FROM ebb.offsets
 		UNION ALL SELECT topic, key::int, value::bigint FROM ebb.sources s, jsonb_each_text(nullif(watermark -> 'ends', 'null'))
 			WHERE version = 1 AND NOT EXISTS (SELECT FROM ebb.offsets o WHERE (o.topic, o.partition) = (s.topic, key::int))
 	) AS o GROUP BY 1, 2`)
-	seen := map[sagastore.TopicPartition]int64{}
-	var p sagastore.TopicPartition
+	seen := map[topics.TopicPartition]int64{}
+	var p topics.TopicPartition
 	var next int64
 	if _, err := pgx.ForEachRow(rows, []any{&p.Topic, &p.Partition, &next}, func() error { seen[p] = next; return nil }); err != nil {
 		return nil, fmt.Errorf("read stored offsets: %w", err)

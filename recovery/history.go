@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -72,7 +71,7 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	}
 	for _, topic := range own {
 		stored := func(partition int32) topics.Position {
-			return recorded[sagastore.TopicPartition{Topic: topic, Partition: partition}]
+			return recorded[topics.TopicPartition{Topic: topic, Partition: partition}]
 		}
 		from := func(partition int32) int64 { return resumeOffset(stored(partition), observed[topic], partition) }
 		// A truncated partition is read again from its start. The events that an earlier recovery has
@@ -116,22 +115,7 @@ func resumeOffset(stored topics.Position, topic topics.Topic, partition int32) i
 // read reads a topic in batches from the given offsets to the end offsets. A missing topic has no records.
 func (r *Recovery) read(ctx context.Context, topic string, from func(partition int32) int64, handle func([]*kgo.Record) error) error {
 	start := func(_ string, partition int32, start, _ int64) int64 { return max(from(partition), start) }
-	var records []*kgo.Record
-	var failed error
-	flush := func() {
-		if len(records) > 0 && failed == nil {
-			failed = handle(records)
-		}
-		records = nil
-	}
-	err := topicread.Each(ctx, r.client, start, func(rec *kgo.Record) {
-		records = append(records, rec)
-		if len(records) == batch {
-			flush()
-		}
-	}, topic)
-	flush()
-	return errors.Join(err, failed)
+	return topicread.Batches(ctx, r.client, start, batch, handle, topic)
 }
 
 // unknown returns the records whose IDs are not in Ebb's outbox. It omits erased events and those
@@ -142,7 +126,7 @@ func (r *Recovery) unknown(ctx context.Context, since time.Time, records []*kgo.
 	for _, rec := range records {
 		meta, invalid := inbox.Read(rec)
 		id := uuid.UUID(meta.ID)
-		if invalid != "" || rec.Value == nil || id.Version() != 7 || time.Unix(id.Time().UnixTime()).Before(since) || byID[id] != nil {
+		if invalid != "" || rec.Value == nil || id.Version() != 7 || meta.ID.Time().Before(since) || byID[id] != nil {
 			continue
 		}
 		byID[id] = rec

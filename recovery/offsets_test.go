@@ -6,16 +6,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 func TestEarliestOffset_StartsOverIfAnyReaderCannotResume(t *testing.T) {
 	t.Parallel()
 	id := [16]byte{1}
-	p := sagastore.TopicPartition{Topic: "events"}
+	p := topics.TopicPartition{Topic: "events"}
 	topic := topics.Topic{Exists: true, ID: id, Partitions: map[int32]topics.Bounds{0: {End: 10}}}
 	readerAt := func(at topics.Position) reader {
-		return reader{stored: map[sagastore.TopicPartition]topics.Position{p: at}}
+		return reader{stored: map[topics.TopicPartition]topics.Position{p: at}}
 	}
 	for name, c := range map[string]struct {
 		other reader

@@ -20,7 +20,7 @@ import (
 // reader is a destination's consumer group.
 type reader struct {
 	destination, group string
-	stored             map[sagastore.TopicPartition]topics.Position
+	stored             map[topics.TopicPartition]topics.Position
 }
 
 // restoreSagas ingests events up to the end offsets for every destination ever registered, without
@@ -55,7 +55,7 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 		}
 		ids := map[string][16]byte{topic: observed[topic].ID}
 		earliest := func(partition int32) int64 {
-			return earliestOffset(readers, sagastore.TopicPartition{Topic: topic, Partition: partition}, observed[topic])
+			return earliestOffset(readers, topics.TopicPartition{Topic: topic, Partition: partition}, observed[topic])
 		}
 		ingest := func(records []*kgo.Record) error { return r.ingest(ctx, source, readers, ids, records) }
 		if err := r.read(ctx, topic, earliest, ingest); err != nil {
@@ -66,7 +66,7 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 }
 
 // earliestOffset returns the first offset of a partition that one of the readers may not have stored.
-func earliestOffset(readers []reader, p sagastore.TopicPartition, topic topics.Topic) int64 {
+func earliestOffset(readers []reader, p topics.TopicPartition, topic topics.Topic) int64 {
 	offsets := make([]int64, len(readers))
 	for i, d := range readers {
 		offsets[i] = resumeOffset(d.stored[p], topic, p.Partition)

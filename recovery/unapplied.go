@@ -2,9 +2,6 @@ package recovery
 
 import (
 	"fmt"
-	"time"
-
-	"github.com/google/uuid"
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -29,7 +26,7 @@ func (h *history) takeLosses() []Loss {
 	var out []Loss
 	for _, e := range h.all {
 		if e.unapplied != "" {
-			at := time.Unix(uuid.UUID(e.id).Time().UnixTime()).UTC()
+			at := e.id.Time().UTC()
 			what := fmt.Sprintf("%s not applied: %s: %s (event %s)", e.eventType, e.subject, e.unapplied, e.id)
 			out = append(out, Loss{Description: what, From: at, To: at})
 		}

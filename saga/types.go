@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -27,6 +28,15 @@ func (id ID) String() string {
 
 // IsZero reports whether the ID is unset.
 func (id ID) IsZero() bool { return id == ID{} }
+
+// Time returns the timestamp of a UUIDv7 (RFC 9562), which has millisecond precision. It returns the zero
+// time for any other ID.
+func (id ID) Time() time.Time {
+	if id[6]>>4 != 7 {
+		return time.Time{}
+	}
+	return time.UnixMilli(int64(binary.BigEndian.Uint64(id[:8]) >> 16))
+}
 
 // ErrInvalidID is returned by ParseID if the input is not a 36-character UUID.
 var ErrInvalidID = errors.New("not a 36-character UUID")

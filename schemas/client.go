@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,12 +70,8 @@ func (c ClientConfig) withDefaults() ClientConfig {
 	if c.Events == nil {
 		c.Events = OwnEvents()
 	}
-	if c.Timeout == 0 {
-		c.Timeout = 30 * time.Second
-	}
-	if c.NegativeCacheTTL == 0 {
-		c.NegativeCacheTTL = time.Second
-	}
+	c.Timeout = cmp.Or(c.Timeout, 30*time.Second)
+	c.NegativeCacheTTL = cmp.Or(c.NegativeCacheTTL, time.Second)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -300,16 +297,8 @@ const (
 )
 
 func notFound(err error, codes ...int) bool {
-	var response *sr.ResponseError
-	if !errors.As(err, &response) || response.StatusCode != http.StatusNotFound {
-		return false
-	}
-	for _, code := range codes {
-		if response.ErrorCode == code {
-			return true
-		}
-	}
-	return false
+	response, ok := errors.AsType[*sr.ResponseError](err)
+	return ok && response.StatusCode == http.StatusNotFound && slices.Contains(codes, response.ErrorCode)
 }
 
 // unavailable returns the error for a failed request. It includes the status but omits the body,

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -194,7 +195,7 @@ func (b *fixture) storedOffset(partition int32) int64 {
 	b.t.Helper()
 	got, err := b.store.Offsets(context.Background(), group)
 	require.NoError(b.t, err)
-	if at, ok := got[sagastore.TopicPartition{Topic: testkit.TopicOrder, Partition: partition}]; ok {
+	if at, ok := got[topics.TopicPartition{Topic: testkit.TopicOrder, Partition: partition}]; ok {
 		return at.Next
 	}
 	return -1

@@ -9,15 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-func (c *Consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
-	return inbox.Offsets(ctx, c.calls.cfg.Store, c.group)
+func (c *Consumer) storedOffsets(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
+	return c.calls.cfg.Store.Offsets(ctx, c.group)
 }
 
 // addedAt returns the time the destination was first registered. It receives events from then on.

@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -41,21 +42,11 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Publication == "" {
-		c.Publication = DefaultPublication
-	}
-	if c.Slot == "" {
-		c.Slot = names.Default.Slot()
-	}
-	if c.Reader == "" {
-		c.Reader = DefaultReader
-	}
-	if c.Table == "" {
-		c.Table = OwnOutbox
-	}
-	if c.SlotWait == 0 {
-		c.SlotWait = time.Minute
-	}
+	c.Publication = cmp.Or(c.Publication, DefaultPublication)
+	c.Slot = cmp.Or(c.Slot, names.Default.Slot())
+	c.Reader = cmp.Or(c.Reader, DefaultReader)
+	c.Table = cmp.Or(c.Table, OwnOutbox)
+	c.SlotWait = cmp.Or(c.SlotWait, time.Minute)
 	return c
 }
 

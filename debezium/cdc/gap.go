@@ -201,13 +201,9 @@ func readGaps(ctx context.Context, db pgsession.Database, condition string) (Gap
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT id, revision, source, cause, key, reason, lower(period), upper(period), aggregates, found_at, closed_at
 		FROM ebb.gaps WHERE `+condition+` ORDER BY found_at, id`)
-	gaps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Gap, error) {
-		var g Gap
-		var from, to, closed pgtype.Timestamptz
-		err := row.Scan(&g.id, &g.revision, &g.Source, &g.Cause, &g.Key, &g.Reason, &from, &to, &g.Aggregates, &g.FoundAt, &closed)
-		g.From = from.Time
-		g.To = to.Time
-		g.ClosedAt = closed.Time
+	gaps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g Gap, err error) {
+		err = row.Scan(&g.id, &g.revision, &g.Source, &g.Cause, &g.Key, &g.Reason, (*zeronull.Timestamptz)(&g.From),
+			(*zeronull.Timestamptz)(&g.To), &g.Aggregates, &g.FoundAt, (*zeronull.Timestamptz)(&g.ClosedAt))
 		return g, err
 	})
 	if err != nil {

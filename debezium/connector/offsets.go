@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// TransitionTimeout is how long callers should wait for the connector to stop.
+const TransitionTimeout = 2 * time.Minute
+
 // restartHint accompanies failed state changes. A worker whose internal topics were lost still
 // serves the cached status, but cannot apply changes until it is restarted.
 const restartHint = "if Kafka lost its data, restart the Kafka Connect workers; then rerun the command"

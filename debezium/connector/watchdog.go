@@ -1,31 +1,25 @@
 package connector
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"time"
 
+	"github.com/jackc/pglogrepl"
+
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
 )
-
-// Slot is the position of the replication slot. The zero value means that it could not be read.
-type Slot struct {
-	Confirmed uint64 // confirmed_flush_lsn: everything before it is in Kafka
-	Current   uint64 // end of the WAL
-}
-
-// Known reports whether the slot could be read.
-func (s Slot) Known() bool { return s.Current > 0 }
-
-// LagBytes returns the number of WAL bytes past the confirmed position.
-func (s Slot) LagBytes() uint64 { return s.Current - min(s.Confirmed, s.Current) }
 
 // Observation is a snapshot of the connector and its slot.
 type Observation struct {
 	At     time.Time
 	Status Status
-	Slot   Slot
+	Slot   cdc.Slot // zero if it could not be read
 }
+
+func (o Observation) hasSlot() bool { return o.Slot.Current > 0 }
 
 // Action is the watchdog's response to an observation.
 type Action int
@@ -63,18 +57,10 @@ type Rules struct {
 }
 
 func (r Rules) withDefaults() Rules {
-	if r.Backoff == 0 {
-		r.Backoff = 5 * time.Second
-	}
-	if r.MaxBackoff == 0 {
-		r.MaxBackoff = 5 * time.Minute
-	}
-	if r.FrozenAfter == 0 {
-		r.FrozenAfter = 2 * time.Minute
-	}
-	if r.MaxFailures == 0 {
-		r.MaxFailures = 3
-	}
+	r.Backoff = cmp.Or(r.Backoff, 5*time.Second)
+	r.MaxBackoff = cmp.Or(r.MaxBackoff, 5*time.Minute)
+	r.FrozenAfter = cmp.Or(r.FrozenAfter, 2*time.Minute)
+	r.MaxFailures = cmp.Or(r.MaxFailures, 3)
 	return r
 }
 
@@ -114,7 +100,7 @@ func (w *Watchdog) Observe(o Observation) Decision {
 		return Decision{NoAction, "paused or stopped by an operator; run " + w.restartCommand() + " to resume"}
 	case trace != "":
 		return w.handleFailure(o, trace)
-	case o.Slot.Known() && o.At.Sub(w.advancedAt) >= w.rules.FrozenAfter:
+	case o.hasSlot() && o.At.Sub(w.advancedAt) >= w.rules.FrozenAfter:
 		return w.handleFrozen(o)
 	}
 	w.failing = nil
@@ -139,7 +125,7 @@ func (w *Watchdog) Restarted(at time.Time) {
 // trackProgress records when the slot last advanced. A slot that is caught up counts as advancing.
 func (w *Watchdog) trackProgress(o Observation) {
 	switch {
-	case !o.Slot.Known():
+	case !o.hasSlot():
 		if w.advancedAt.IsZero() {
 			w.advancedAt = o.At
 		}
@@ -156,7 +142,7 @@ func (w *Watchdog) handleFailure(o Observation, trace string) Decision {
 	cause := Cause(trace)
 	// Repeated failures do not indicate a poison event if the position is unknown or the database
 	// is down.
-	if !o.Slot.Known() || outage.MatchString(trace) {
+	if !o.hasSlot() || outage.MatchString(trace) {
 		w.recordFailure(o, "outage")
 		w.failing.count = 0
 		return w.restartAfterBackoff(o, cause)
@@ -165,14 +151,14 @@ func (w *Watchdog) handleFailure(o Observation, trace string) Decision {
 	if w.failing.count >= w.rules.MaxFailures {
 		return Decision{Hold, fmt.Sprintf("connector failed %d times at %s with the same error: %s; the next event cannot be published: "+
 			"fix the cause (size limits, topic settings, a changed column or table), then run %s",
-			w.failing.count, LSN(o.Slot.Confirmed), cause, w.restartCommand())}
+			w.failing.count, pglogrepl.LSN(o.Slot.Confirmed), cause, w.restartCommand())}
 	}
 	return w.restartAfterBackoff(o, cause)
 }
 
 func (w *Watchdog) handleFrozen(o Observation) Decision {
 	reason := fmt.Sprintf("connector reports %s, but the slot has been stalled at %s for %s with %d bytes of lag",
-		o.Status.OverallState(), LSN(o.Slot.Confirmed),
+		o.Status.OverallState(), pglogrepl.LSN(o.Slot.Confirmed),
 		o.At.Sub(w.advancedAt).Round(time.Second), o.Slot.LagBytes())
 	w.recordFailure(o, "frozen")
 	if w.failing.count >= w.rules.MaxFailures {
@@ -221,6 +207,3 @@ var outage = regexp.MustCompile(
 	`(?i)(connection refused|connection attempt failed|connection to .* refused|connection reset|UnknownHostException|` +
 		`SocketTimeoutException|is active for PID|the database system is (starting up|shutting down|in recovery)|terminating connection|` +
 		`remaining connection slots|too many (clients|connections))`)
-
-// LSN formats a WAL position in PostgreSQL notation.
-func LSN(n uint64) string { return fmt.Sprintf("%X/%X", n>>32, n&0xffffffff) }

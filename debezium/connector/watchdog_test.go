@@ -1,12 +1,12 @@
 package connector_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 )
 
@@ -36,7 +36,7 @@ func runSteps(t *testing.T, steps []step) (last connector.Decision) {
 		}
 		last = w.Observe(connector.Observation{At: at,
 			Status: connector.Status{Connector: part, Tasks: []connector.Task{{Component: task}}},
-			Slot:   connector.Slot{Confirmed: s.at, Current: s.end},
+			Slot:   cdc.Slot{Confirmed: s.at, Current: s.end},
 		})
 		require.Equal(t, s.want, last.Action, "step %d: %s", i+1, last.Reason)
 		if last.Action == connector.Restart {
@@ -122,11 +122,4 @@ func TestWatchdog_HoldIncludesRemediation(t *testing.T) {
 	require.Contains(t, why, "failed 3 times at 16/B374D848")
 	require.Contains(t, why, "RecordTooLargeException: The message is 5000000 bytes")
 	require.Contains(t, why, "`ebb admin connector restart`")
-}
-
-func TestLSN(t *testing.T) {
-	t.Parallel()
-	for n, want := range map[uint64]string{0: "0/0", 0x16B374D848: "16/B374D848", 1 << 32: "1/0"} {
-		require.Equal(t, want, connector.LSN(n), fmt.Sprint(n))
-	}
 }

@@ -113,8 +113,7 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 	if err := stream.Err(); err != nil {
 		return connector.Hold, errors.Join(err, w.stopAtGap(ctx, status))
 	}
-	slot := connector.Slot{Confirmed: stream.Slot.Confirmed, Current: stream.Slot.Current}
-	d := w.watchdog.Observe(connector.Observation{At: time.Now(), Status: status, Slot: slot})
+	d := w.watchdog.Observe(connector.Observation{At: time.Now(), Status: status, Slot: stream.Slot})
 	if d.Action == connector.Restart {
 		if err := w.cfg.Client.Restart(ctx, w.cfg.Name, false); err != nil {
 			return d.Action, fmt.Errorf("%s; restart failed: %w", d.Reason, err)

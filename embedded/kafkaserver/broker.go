@@ -1,6 +1,7 @@
 package kafkaserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,9 +46,7 @@ type BrokerConfig struct {
 }
 
 func (c BrokerConfig) withDefaults() BrokerConfig {
-	if c.Addr == "" {
-		c.Addr = "127.0.0.1:0"
-	}
+	c.Addr = cmp.Or(c.Addr, "127.0.0.1:0")
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -25,6 +25,18 @@ func (g *Group) Add(name string, run func(ctx context.Context) error) {
 	g.actors = append(g.actors, actor{name, run})
 }
 
+// After returns an actor that calls run once ready is closed. If ctx is canceled first, it returns nil.
+func After(ready <-chan struct{}, run func(ctx context.Context) error) func(ctx context.Context) error {
+	return func(ctx context.Context) error {
+		select {
+		case <-ready:
+			return run(ctx)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
 // Run starts all actors and waits for them to exit. The first to exit, with or without an error,
 // stops the rest. If that actor failed, Run returns its error, prefixed with its name. Cancellation
 // of ctx is not an error.

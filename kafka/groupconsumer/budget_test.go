@@ -37,7 +37,7 @@ func inGroup(name string, budget *groupconsumer.Budget) func(*groupconsumer.Conf
 	return func(c *groupconsumer.Config) {
 		c.Group = name
 		c.Budget = budget
-		c.Offsets = func(context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) { return nil, nil }
+		c.Offsets = func(context.Context) (map[topics.TopicPartition]topics.Position, error) { return nil, nil }
 	}
 }
 
@@ -55,7 +55,7 @@ func TestBudget_LimitsRecordsOfAllConsumers(t *testing.T) {
 	var buffered, handled gauge
 	read := make([]*fixture, groups)
 	for i := range read {
-		read[i] = &fixture{stored: map[groupconsumer.TopicPartition]topics.Position{}, t: t}
+		read[i] = &fixture{stored: map[topics.TopicPartition]topics.Position{}, t: t}
 		b.start(inGroup(fmt.Sprint("ebb.g", i), budget), func(c *groupconsumer.Config) {
 			c.Kafka.Options = append(c.Kafka.Options, kgo.WithHooks(&buffered))
 			c.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {

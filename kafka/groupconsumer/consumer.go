@@ -1,6 +1,7 @@
 package groupconsumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,12 +16,6 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
 )
-
-// TopicPartition identifies a partition.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
-}
 
 // Config configures a Consumer.
 type Config struct {
@@ -38,7 +33,7 @@ type Config struct {
 	// wait for a slow external system. If nil, only MaxPoll and the client's defaults apply.
 	Budget *Budget
 	// Offsets returns the position in each partition up to which records have been stored. Required.
-	Offsets func(ctx context.Context) (map[TopicPartition]topics.Position, error)
+	Offsets func(ctx context.Context) (map[topics.TopicPartition]topics.Position, error)
 	// Since returns the timestamp at which to start consuming partitions that have no stored
 	// offset. If nil, they start at their first record.
 	Since func(ctx context.Context) (time.Time, error)
@@ -67,15 +62,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.MaxPoll == 0 {
-		c.MaxPoll = 500
-	}
-	if c.RetryBackoff == 0 {
-		c.RetryBackoff = 100 * time.Millisecond
-	}
-	if c.FailureTimeout == 0 {
-		c.FailureTimeout = 30 * time.Second
-	}
+	c.MaxPoll = cmp.Or(c.MaxPoll, 500)
+	c.RetryBackoff = cmp.Or(c.RetryBackoff, 100*time.Millisecond)
+	c.FailureTimeout = cmp.Or(c.FailureTimeout, 30*time.Second)
 	if c.Ready == nil {
 		c.Ready = func(context.Context, bool) error { return nil }
 	}
@@ -114,7 +103,7 @@ type Consumer struct {
 	ids     map[string][16]byte // topic IDs as of the last assignment
 	skipped skippedRecords
 	// positions holds the offset that follows the last polled record of each partition.
-	positions map[TopicPartition]int64
+	positions map[topics.TopicPartition]int64
 
 	handleFailures, startFailures loop.Failure
 }
@@ -136,7 +125,7 @@ func New(cfg Config) (*Consumer, error) {
 		return nil, err
 	}
 	r := &Consumer{cfg: cfg.withDefaults(), ids: map[string][16]byte{}, marked: make(chan struct{}, 1),
-		skipped: skippedRecords{latest: map[TopicPartition]*kgo.Record{}}, positions: map[TopicPartition]int64{}}
+		skipped: skippedRecords{latest: map[topics.TopicPartition]*kgo.Record{}}, positions: map[topics.TopicPartition]int64{}}
 	if err := cfg.Kafka.Validate(r.options()...); err != nil {
 		return nil, fmt.Errorf("create Kafka client for %s: %w", r.cfg.Group, err)
 	}
@@ -323,10 +312,10 @@ func (c *Consumer) poll(ctx context.Context) (caughtUp bool) {
 
 // reachesEnd reports whether there are records, and they extend to the end of each of their partitions.
 func reachesEnd(fetches kgo.Fetches) bool {
-	remaining := map[TopicPartition]int64{} // a poll may return a partition in several parts
+	remaining := map[topics.TopicPartition]int64{} // a poll may return a partition in several parts
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if n := len(p.Records); n > 0 {
-			remaining[TopicPartition{p.Topic, p.Partition}] = p.LastStableOffset - p.Records[n-1].Offset - 1
+			remaining[topics.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p.LastStableOffset - p.Records[n-1].Offset - 1
 		}
 	})
 	for _, n := range remaining {

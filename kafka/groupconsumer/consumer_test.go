@@ -108,7 +108,7 @@ func TestConsumer_MistypedGroupRereadsTopic(t *testing.T) {
 	b.read(4)
 	run := b.start(func(c *groupconsumer.Config) {
 		c.Group = "ebb.tset"
-		c.Offsets = func(context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) { return nil, nil }
+		c.Offsets = func(context.Context) (map[topics.TopicPartition]topics.Position, error) { return nil, nil }
 	})
 	b.awaitCount(8)
 	run.end()
@@ -165,7 +165,7 @@ func TestConsumer_RetriesLoadingOffsets(t *testing.T) {
 	var asked atomic.Int32
 	run := b.start(func(c *groupconsumer.Config) {
 		offsets := c.Offsets
-		c.Offsets = func(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
+		c.Offsets = func(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
 			if asked.Add(1) < 4 {
 				return nil, errors.New("the database is unavailable")
 			}
@@ -220,9 +220,9 @@ func TestG02_FailsOnOffsetBeyondEnd(t *testing.T) {
 	b.produce(0, 3)
 	b.read(3)
 	b.mu.Lock()
-	offset := b.stored[groupconsumer.TopicPartition{Topic: topic}]
+	offset := b.stored[topics.TopicPartition{Topic: topic}]
 	offset.Next = 50
-	b.stored[groupconsumer.TopicPartition{Topic: topic}] = offset
+	b.stored[topics.TopicPartition{Topic: topic}] = offset
 	b.mu.Unlock()
 
 	err := b.start().err()
@@ -350,7 +350,7 @@ func (b *fixture) awaitOffsets(partitions int32, next int64) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		for p := range partitions {
-			if at := b.stored[groupconsumer.TopicPartition{Topic: topic, Partition: p}].Next; at < next {
+			if at := b.stored[topics.TopicPartition{Topic: topic, Partition: p}].Next; at < next {
 				return false, fmt.Sprintf("partition %d is at %d of %d", p, at, next)
 			}
 		}

@@ -35,7 +35,7 @@ type fixture struct {
 	logs    *testkit.Log
 
 	mu       sync.Mutex
-	stored   map[groupconsumer.TopicPartition]topics.Position
+	stored   map[topics.TopicPartition]topics.Position
 	handled  []*kgo.Record
 	losses   []string
 	attempts int
@@ -47,7 +47,7 @@ func setup(t *testing.T, partitions int32) *fixture {
 	t.Helper()
 	b := &fixture{
 		t: t, brokers: testkit.Kafka(t, map[string]int32{topic: partitions}), logs: &testkit.Log{},
-		stored: map[groupconsumer.TopicPartition]topics.Position{},
+		stored: map[topics.TopicPartition]topics.Position{},
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(50*time.Millisecond))
@@ -75,7 +75,7 @@ func (b *fixture) config() groupconsumer.Config {
 	}
 	return groupconsumer.Config{
 		Env: env, Group: group, Topics: []string{topic}, RetryBackoff: time.Millisecond,
-		Offsets: func(context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
+		Offsets: func(context.Context) (map[topics.TopicPartition]topics.Position, error) {
 			b.mu.Lock()
 			defer b.mu.Unlock()
 			return maps.Clone(b.stored), nil
@@ -95,7 +95,7 @@ func (b *fixture) handle(_ context.Context, ids map[string][16]byte, records []*
 	}
 	for _, r := range records {
 		b.handled = append(b.handled, r)
-		b.stored[groupconsumer.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = topics.Position{
+		b.stored[topics.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = topics.Position{
 			TopicID: ids[r.Topic], Next: r.Offset + 1,
 		}
 	}

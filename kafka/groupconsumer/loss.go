@@ -32,16 +32,16 @@ type Losses interface {
 	// SkipExpired is called before the group skips to start, because Kafka has deleted the earlier
 	// records. It is also called for a partition without a stored offset, so the implementation
 	// decides whether the group should have read any of those records.
-	SkipExpired(ctx context.Context, p TopicPartition, start topics.Position) error
+	SkipExpired(ctx context.Context, p topics.TopicPartition, start topics.Position) error
 	// Invalidate is called before the consumer stops, because the topic was recreated or truncated
 	// below the stored offset. Config.Offsets must set its Invalid field from then on, since new records
 	// soon hide a truncation.
-	Invalidate(ctx context.Context, p TopicPartition, stored topics.Position) error
+	Invalidate(ctx context.Context, p topics.TopicPartition, stored topics.Position) error
 }
 
 // skipExpired stores that the group is about to skip to start. positioned is false if it has neither
 // a stored offset nor read anything, in which case a later start is usually no loss.
-func (c *Consumer) skipExpired(ctx context.Context, p TopicPartition, start topics.Position, positioned bool) error {
+func (c *Consumer) skipExpired(ctx context.Context, p topics.TopicPartition, start topics.Position, positioned bool) error {
 	if c.cfg.Losses != nil {
 		return c.cfg.Losses.SkipExpired(ctx, p, start)
 	}
@@ -52,7 +52,7 @@ func (c *Consumer) skipExpired(ctx context.Context, p TopicPartition, start topi
 	return nil
 }
 
-func truncatedError(p TopicPartition, next, end int64) error {
+func truncatedError(p topics.TopicPartition, next, end int64) error {
 	if end >= next { // the partition has grown again
 		return fmt.Errorf("%w: %s partition %d was truncated below offset %d; run `ebb recover`", ErrBeyondEnd, p.Topic, p.Partition, next)
 	}
@@ -68,7 +68,7 @@ func recreatedError(topic string) error {
 // checkOffset returns the verdict on a stored offset. If the group cannot resume there, it stores the loss
 // and returns ErrTopicRecreated or ErrBeyondEnd. A missing topic is not an error, because it has no records
 // that the group could skip.
-func (c *Consumer) checkOffset(ctx context.Context, p TopicPartition, stored topics.Position, topic topics.Topic) (topics.Verdict, error) {
+func (c *Consumer) checkOffset(ctx context.Context, p topics.TopicPartition, stored topics.Position, topic topics.Topic) (topics.Verdict, error) {
 	verdict := topics.Assess(stored, topic, p.Partition)
 	var fatal error
 	switch verdict {
@@ -92,7 +92,7 @@ func (c *Consumer) setPositions(starts map[string]map[int32]kgo.Offset) {
 	defer c.mu.Unlock()
 	for topic, partitions := range starts {
 		for partition, start := range partitions {
-			c.positions[TopicPartition{topic, partition}] = start.EpochOffset().Offset
+			c.positions[topics.TopicPartition{Topic: topic, Partition: partition}] = start.EpochOffset().Offset
 		}
 	}
 }
@@ -101,7 +101,7 @@ func (c *Consumer) setPositions(starts map[string]map[int32]kgo.Offset) {
 // and reports only some of the cases.
 type discontinuity struct {
 	// expired holds the start of each partition whose next records were deleted.
-	expired map[TopicPartition]topics.Position
+	expired map[topics.TopicPartition]topics.Position
 	// rewound is set if a topic may have been recreated or truncated.
 	rewound bool
 }
@@ -110,7 +110,7 @@ type discontinuity struct {
 func (c *Consumer) advancePositions(fetches kgo.Fetches) discontinuity {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	d := discontinuity{expired: map[TopicPartition]topics.Position{}}
+	d := discontinuity{expired: map[topics.TopicPartition]topics.Position{}}
 	fetches.EachPartition(func(fetched kgo.FetchTopicPartition) {
 		if _, truncated := errors.AsType[*kgo.ErrDataLoss](fetched.Err); truncated || errors.Is(fetched.Err, kerr.UnknownTopicID) {
 			d.rewound = true
@@ -118,7 +118,7 @@ func (c *Consumer) advancePositions(fetches kgo.Fetches) discontinuity {
 		if len(fetched.Records) == 0 {
 			return
 		}
-		p := TopicPartition{fetched.Topic, fetched.Partition}
+		p := topics.TopicPartition{Topic: fetched.Topic, Partition: fetched.Partition}
 		first := fetched.Records[0].Offset
 		if first < c.positions[p] { // only a reason to observe the topic, since the client may have reset itself
 			d.rewound = true

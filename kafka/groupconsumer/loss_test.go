@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func (b *fixture) SkipExpired(_ context.Context, _ groupconsumer.TopicPartition, start topics.Position) error {
+func (b *fixture) SkipExpired(_ context.Context, _ topics.TopicPartition, start topics.Position) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.losses = append(b.losses, fmt.Sprintf("skip to %d after %d records", start.Next, len(b.handled)))
@@ -26,7 +26,7 @@ func (b *fixture) SkipExpired(_ context.Context, _ groupconsumer.TopicPartition,
 	return nil
 }
 
-func (b *fixture) Invalidate(_ context.Context, p groupconsumer.TopicPartition, stored topics.Position) error {
+func (b *fixture) Invalidate(_ context.Context, p topics.TopicPartition, stored topics.Position) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.losses = append(b.losses, fmt.Sprintf("invalid %d", stored.Next))

@@ -68,7 +68,7 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 		topic := observed[name]
 		out[name] = map[int32]kgo.Offset{}
 		for partition, committed := range partitions {
-			p := TopicPartition{name, partition}
+			p := topics.TopicPartition{Topic: name, Partition: partition}
 			bounds, listed := topic.Partitions[partition]
 			if !listed { // the assignment proves that it exists, so the broker's metadata is behind
 				return nil, fmt.Errorf("list offsets for %s partition %d: %w", name, partition, kerr.UnknownTopicOrPartition)

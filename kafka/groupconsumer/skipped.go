@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // skippedRecords buffers the latest ignored record of each partition to avoid a transaction per
 // poll. Their offsets are stored with the next relevant record, or after skipFlushAfter to keep
 // consumer lag accurate.
 type skippedRecords struct {
-	latest map[TopicPartition]*kgo.Record
+	latest map[topics.TopicPartition]*kgo.Record
 	until  time.Time
 }
 
@@ -34,7 +36,7 @@ func (c *Consumer) deferSkipped(records []*kgo.Record, now time.Time) []*kgo.Rec
 			p.until = now.Add(skipFlushAfter)
 		}
 		for _, rec := range records {
-			p.latest[TopicPartition{rec.Topic, rec.Partition}] = rec
+			p.latest[topics.TopicPartition{Topic: rec.Topic, Partition: rec.Partition}] = rec
 		}
 		records = nil
 		if now.Before(p.until) {
@@ -56,7 +58,7 @@ func (c *Consumer) clearSkipped(assigned map[string]map[int32]kgo.Offset) {
 	defer c.mu.Unlock()
 	for topic, partitions := range assigned {
 		for n := range partitions {
-			delete(c.skipped.latest, TopicPartition{topic, n})
+			delete(c.skipped.latest, topics.TopicPartition{Topic: topic, Partition: n})
 		}
 	}
 }

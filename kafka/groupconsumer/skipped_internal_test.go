@@ -17,7 +17,7 @@ func TestDeferSkipped_BuffersIgnoredRecords(t *testing.T) {
 	r, err := New(Config{
 		Env: testkit.Env(nil, "127.0.0.1:1"), Group: "g", Topics: []string{"t"},
 		Skip:    func(rec *kgo.Record) bool { return rec.Value == nil },
-		Offsets: func(context.Context) (map[TopicPartition]topics.Position, error) { return nil, nil },
+		Offsets: func(context.Context) (map[topics.TopicPartition]topics.Position, error) { return nil, nil },
 		Handle:  func(context.Context, map[string][16]byte, []*kgo.Record) error { return nil },
 	})
 	require.NoError(t, err)

@@ -32,7 +32,7 @@ func TestConsumer_LeavesGroupAfterFailureTimeout(t *testing.T) {
 			}
 			return take(ctx, ids, records)
 		}
-		c.Offsets = func(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
+		c.Offsets = func(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
 			if cut.Load() {
 				return nil, gone
 			}

@@ -36,14 +36,26 @@ func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo
 		first, _ := since.Lookup(topic, partition)
 		return max(start, first.Offset)
 	}
+	return Batches(ctx, client, from, 1, func(batch []*kgo.Record) error { return each(batch[0]) }, names...)
+}
+
+// Batches is like [Each], but passes between 1 and size records at a time. It stops at the first error of
+// each, and returns it unchanged. each must not retain the slice.
+func Batches(
+	ctx context.Context, client *kgo.Client, from func(topic string, partition int32, start, end int64) int64,
+	size int, each func([]*kgo.Record) error, names ...string,
+) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
+	var batch []*kgo.Record
 	var failed error
-	err = Each(reading, client, from, func(r *kgo.Record) {
-		if failed != nil {
+	err := Each(reading, client, from, func(r *kgo.Record) {
+		batch = append(batch, r)
+		if failed != nil || len(batch) < size {
 			return
 		}
-		failed = each(r)
+		failed = each(batch)
+		batch = batch[:0]
 		if failed != nil {
 			stop()
 		}
@@ -51,7 +63,13 @@ func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo
 	if failed != nil {
 		return failed
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	if len(batch) == 0 {
+		return nil
+	}
+	return each(batch)
 }
 
 // Each calls each for every record of the topics, in arrival order. from receives a partition's

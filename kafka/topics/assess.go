@@ -1,5 +1,11 @@
 package topics
 
+// TopicPartition identifies a partition.
+type TopicPartition struct {
+	Topic     string
+	Partition int32
+}
+
 // Position is how far a partition has been read or written, as stored outside Kafka.
 type Position struct {
 	// TopicID identifies the topic to which Next refers. It is zero only if the broker reports no IDs, as

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/sleep"
 )
 
 // Spec describes a required topic.
@@ -179,25 +180,13 @@ func createTopic(ctx context.Context, admin *kadm.Client, spec Spec) (bool, erro
 func waitVisible(ctx context.Context, admin *kadm.Client, specs []Spec, have kadm.TopicDetails) (kadm.TopicDetails, error) {
 	ctx, cancel := context.WithTimeout(ctx, visibleTimeout)
 	defer cancel()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	for first := true; ; first = false {
-		missing := ""
-		for _, s := range specs {
-			if !usable(have[s.Name]) {
-				missing = s.Name
-				break
-			}
-		}
-		if missing == "" {
+		i := slices.IndexFunc(specs, func(s Spec) bool { return !usable(have[s.Name]) })
+		if i < 0 {
 			return have, nil
 		}
-		if !first {
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
-				return nil, fmt.Errorf("topics: %s was created but has no leader yet: %w", missing, ctx.Err())
-			}
+		if !first && !sleep.For(ctx, 100*time.Millisecond) {
+			return nil, fmt.Errorf("topics: %s was created but has no leader yet: %w", specs[i].Name, ctx.Err())
 		}
 		var err error
 		have, err = listTopics(ctx, admin, specs)

@@ -55,7 +55,7 @@ func (s *Snapshot) unread() (records int64) {
 type offsets struct {
 	admin *kadm.Client
 	// stored holds the positions by group.
-	stored map[string]map[sagastore.TopicPartition]topics.Position
+	stored map[string]map[topics.TopicPartition]topics.Position
 	topics topics.Observation
 }
 
@@ -166,7 +166,7 @@ func (s *Snapshot) addLags(ctx context.Context, o offsets, sub sagastore.Subscri
 		p := GroupPartition{sub.Group, sub.Topic, partition}
 		start := topic.Partitions[partition].Start
 		end := topic.Partitions[partition].End
-		at, known := o.stored[sub.Group][sagastore.TopicPartition{Topic: sub.Topic, Partition: partition}]
+		at, known := o.stored[sub.Group][topics.TopicPartition{Topic: sub.Topic, Partition: partition}]
 		if known && !topics.Assess(at, topic, partition).Resumable() {
 			continue
 		}

@@ -52,7 +52,7 @@ func Run(ctx context.Context, cfg Config) error {
 		Ready: func(ctx context.Context, _ bool) error { sleep.For(ctx, time.Until(next)); return ctx.Err() },
 		Since: func(context.Context) (time.Time, error) { return started.Add(-lookback), nil },
 		// use the committed offsets
-		Offsets: func(context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) { return nil, nil },
+		Offsets: func(context.Context) (map[topics.TopicPartition]topics.Position, error) { return nil, nil },
 		// all members share the collector
 		FailureTimeout: math.MaxInt64,
 	})

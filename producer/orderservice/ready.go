@@ -81,18 +81,6 @@ func (s *Service) keepVerified(ctx context.Context) error {
 	return rejection
 }
 
-// whenVerified wraps run so that it starts once the database has been verified.
-func (s *Service) whenVerified(run func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		select {
-		case <-s.verified:
-			return run(ctx)
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}
-
 // keepSchemasLoaded waits for the schema IDs, so that no transaction has to, and then follows
 // changes to them. Once they are loaded, the service works without the registry.
 func (s *Service) keepSchemasLoaded(ctx context.Context) error {

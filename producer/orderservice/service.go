@@ -115,8 +115,8 @@ func (s *Service) Register(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Ser
 	ops.Check("order schemas", func(context.Context) error { return *s.schemasErr.Load() })
 	g.Add("order database", s.keepVerified)
 	g.Add("order schemas", s.keepSchemasLoaded)
-	g.Add("order outcomes", s.whenVerified(s.applyOutcomes))
-	g.Add("order maintenance", s.whenVerified(s.maintain))
+	g.Add("order outcomes", lifecycle.After(s.verified, s.applyOutcomes))
+	g.Add("order maintenance", lifecycle.After(s.verified, s.maintain))
 	return nil
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
@@ -35,7 +34,7 @@ func (c *consumer) awaitOtherInstance(ctx context.Context, known string) (other 
 
 // storedOffsets returns an offset for every partition, so that the group's offset never applies
 // alone. Without a stored offset that is valid in the current topic, it is the partition's start.
-func (c *consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]topics.Position, error) {
+func (c *consumer) storedOffsets(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
 	topicID, err := topics.ObserveID(ctx, c.client, c.topic)
 	if err != nil {
 		return nil, err
@@ -52,14 +51,14 @@ func (c *consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPa
 	if !topic.Exists {
 		return nil, fmt.Errorf("describe topic %s: %w", c.topic, kerr.UnknownTopicOrPartition)
 	}
-	offsets := map[groupconsumer.TopicPartition]topics.Position{}
+	offsets := map[topics.TopicPartition]topics.Position{}
 	for partition, bounds := range topic.Partitions {
 		next, known := stored[partition]
 		at := topics.Position{TopicID: topicID, Next: next}
 		if !known || !topics.Assess(at, topic, partition).Resumable() {
 			at = topics.Position{TopicID: topic.ID, Next: bounds.Start}
 		}
-		offsets[groupconsumer.TopicPartition{Topic: c.topic, Partition: partition}] = at
+		offsets[topics.TopicPartition{Topic: c.topic, Partition: partition}] = at
 	}
 	return offsets, nil
 }

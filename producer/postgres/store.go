@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,9 +55,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.KeyRetention < 0 {
 		problems = append(problems, fmt.Errorf("negative KeyRetention %s", c.KeyRetention))
 	}
-	if c.KeyRetention == 0 {
-		c.KeyRetention = 7 * 24 * time.Hour
-	}
+	c.KeyRetention = cmp.Or(c.KeyRetention, 7*24*time.Hour)
 	if c.CheckWrite == nil {
 		c.CheckWrite = func(context.Context) error { return nil }
 	}

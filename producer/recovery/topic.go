@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// batchSize is the number of events that one query compares with the database.
+// batchSize is the most events that one query compares with the database.
 const batchSize = 1000
 
 // event is an order event and the record that carries it.
@@ -49,35 +49,22 @@ func parseEvent(r *kgo.Record) (event, bool) {
 // readLost reads up to limit records from the end of each partition of the order topic, and calls
 // each for the events that the database lacks. It returns the number of create events that it read.
 func (c Config) readLost(ctx context.Context, client *kgo.Client, limit int64, each func(event) error) (creates int, err error) {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	var batch []event
-	flush := func() {
-		if err := c.eachLost(ctx, batch, each); err != nil {
-			stop(err)
-		}
-		batch = batch[:0]
-	}
 	from := func(_ string, _ int32, start, end int64) int64 { return max(start, end-limit) }
-	err = topicread.Each(ctx, client, from, func(r *kgo.Record) {
-		e, ok := parseEvent(r)
-		if !ok {
-			return
+	err = topicread.Batches(ctx, client, from, batchSize, func(records []*kgo.Record) error {
+		var events []event
+		for _, r := range records {
+			e, ok := parseEvent(r)
+			if !ok {
+				continue
+			}
+			if e.Version == 1 {
+				creates++
+			}
+			events = append(events, e)
 		}
-		if e.Version == 1 {
-			creates++
-		}
-		batch = append(batch, e)
-		if len(batch) == batchSize {
-			flush()
-		}
+		return c.eachLost(ctx, events, each)
 	}, c.orderTopic())
-	if err != nil {
-		stop(err)
-		return creates, context.Cause(ctx)
-	}
-	flush()
-	return creates, context.Cause(ctx)
+	return creates, err
 }
 
 func (c Config) eachLost(ctx context.Context, events []event, each func(event) error) error {

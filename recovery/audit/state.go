@@ -97,7 +97,7 @@ func (o obstacle) save(ctx context.Context, db pgsession.Execer, source string, 
 		VALUES ($1, $2, $3, $4, clock_timestamp() + $5::interval)
 		ON CONFLICT (source) DO UPDATE SET problem = excluded.problem, fix = excluded.fix, auditable = excluded.auditable,
 			stalls_at = CASE WHEN $6 THEN excluded.stalls_at ELSE a.stalls_at END`,
-		source, printable(o.problem), o.fix, !o.unauditable, stallAfter, o.expected)
+		source, Storable(o.problem), o.fix, !o.unauditable, stallAfter, o.expected)
 	if err != nil {
 		return fmt.Errorf("store the audit's problem: %w", err)
 	}

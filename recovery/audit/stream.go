@@ -217,8 +217,9 @@ func (t ownTable) readRows(ctx context.Context, _ order, clauses string, args []
 
 // printableAggregate returns the row's aggregate ID as text that PostgreSQL can store. The key of a
 // row that does not match its mapping may hold any bytes.
-func (r *row) printableAggregate() string { return printable(r.AggregateID) }
+func (r *row) printableAggregate() string { return Storable(r.AggregateID) }
 
-func printable(text string) string {
+// Storable replaces the bytes that a text column rejects. Anyone can write to a topic.
+func Storable(text string) string {
 	return strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "\uFFFD"), "\uFFFD")
 }

@@ -133,7 +133,7 @@ func (s *stream) vanishedRowsGap(vanished []Vanished) *cdc.Gap {
 	for _, v := range vanished {
 		gap.To = latest(gap.To, v.RecordTime)
 		if v.AggregateID != "" {
-			gap.Aggregates = append(gap.Aggregates, printable(v.AggregateID))
+			gap.Aggregates = append(gap.Aggregates, Storable(v.AggregateID))
 		}
 	}
 	return gap

@@ -127,7 +127,7 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 		if err != nil {
 			return err
 		}
-		return w.add(ctx, [16]byte(e.Event), storable(e.AggregateID), storable(e.ID), storable(e.Type), digestOf(e), r.Timestamp,
+		return w.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), audit.Storable(e.ID), audit.Storable(e.Type), digestOf(e), r.Timestamp,
 			zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset, topicread.Header(r, schemas.HeaderHoldReason) != nil)
 	}
 	if err := readTopics(ctx, cfg, time.Time{}, []string{topic}, add); err != nil {
@@ -230,8 +230,8 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 			return err
 		}
 		n++
-		return w.add(ctx, n, key, extra[1].String, age, age >= clockAge, [16]byte(e.Event), storable(e.AggregateID), storable(e.ID),
-			storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), digestOf(e))
+		return w.add(ctx, n, key, extra[1].String, age, age >= clockAge, [16]byte(e.Event), audit.Storable(e.AggregateID),
+			audit.Storable(e.ID), audit.Storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), digestOf(e))
 	})
 	if err != nil {
 		return err

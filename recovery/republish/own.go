@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
@@ -178,11 +179,7 @@ func loadOwnRecords(ctx context.Context, db scratch, cfg Config, since time.Time
 		if err != nil {
 			return nil // anyone can write to a topic
 		}
-		var writtenAt time.Time
-		if id.Version() == 7 {
-			writtenAt = time.Unix(id.Time().UnixTime())
-		}
-		return w.add(ctx, [16]byte(id), zeronull.Timestamptz(writtenAt))
+		return w.add(ctx, [16]byte(id), zeronull.Timestamptz(saga.ID(id).Time()))
 	})
 	if err != nil {
 		return err

@@ -293,9 +293,7 @@ func (c *comparison) publish(ctx context.Context, stream relay.Config) error {
 	}
 	defer publisher.Close()
 	scan := func(from pgx.CollectableRow) (r relay.SelectedRow, err error) {
-		var at pgtype.Timestamptz
-		err = from.Scan(&r.Key, &r.Location, &at, &r.InDoubt, &r.HoldReason)
-		r.Time = at.Time
+		err = from.Scan(&r.Key, &r.Location, (*zeronull.Timestamptz)(&r.Time), &r.InDoubt, &r.HoldReason)
 		return r, err
 	}
 	return eachBatch(ctx, c.db, "SELECT key, location, row_time, in_doubt, hold_reason FROM pg_temp.sends ORDER BY position, n", scan,

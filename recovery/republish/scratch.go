@@ -3,7 +3,6 @@ package republish
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -95,9 +94,4 @@ func (w *tableWriter) finish(ctx context.Context) error {
 	}
 	_, err := w.db.Exec(ctx, "ANALYZE "+pgx.Identifier{"pg_temp", w.table}.Sanitize())
 	return err
-}
-
-// storable replaces the bytes that a text column rejects. Anyone can write to a topic.
-func storable(s string) string {
-	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
 }

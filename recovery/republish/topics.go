@@ -151,7 +151,7 @@ func withEvents(ctx context.Context, db pgsession.Database, ns names.Namespace, 
 
 // changedTopics describes the observed topics that were recreated or truncated since consumers read them.
 // stored holds the positions by group.
-func changedTopics(stored map[string]map[sagastore.TopicPartition]topics.Position, observed topics.Observation) (changed []string) {
+func changedTopics(stored map[string]map[topics.TopicPartition]topics.Position, observed topics.Observation) (changed []string) {
 	for _, positions := range stored {
 		for p, at := range positions {
 			switch topics.Assess(at, observed[p.Topic], p.Partition) {

@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 func TestChangedTopics(t *testing.T) {
@@ -16,7 +15,7 @@ func TestChangedTopics(t *testing.T) {
 	observed := topics.Observation{
 		"intact": topic, "expired": topic, "deleted": {}, "recreated": topic, "truncated": topic, "regrown": topic, "shrunk": topic,
 	}
-	positions := map[sagastore.TopicPartition]topics.Position{
+	positions := map[topics.TopicPartition]topics.Position{
 		{Topic: "intact"}:               {TopicID: id, Next: 10},
 		{Topic: "expired"}:              {TopicID: id, Next: 4},
 		{Topic: "deleted"}:              {TopicID: id, Next: 8},
@@ -26,7 +25,7 @@ func TestChangedTopics(t *testing.T) {
 		{Topic: "regrown"}:              {TopicID: id, Next: 8, Invalid: true},
 		{Topic: "shrunk", Partition: 1}: {TopicID: id, Next: 8},
 	}
-	stored := map[string]map[sagastore.TopicPartition]topics.Position{"billing": positions, "shipping": positions}
+	stored := map[string]map[topics.TopicPartition]topics.Position{"billing": positions, "shipping": positions}
 	require.Equal(t, []string{
 		"topic recreated was deleted and recreated",
 		"topic regrown has lost records",

@@ -1,6 +1,7 @@
 package dbidentity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
@@ -31,12 +33,8 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Interval == 0 {
-		c.Interval = 10 * time.Second
-	}
-	if c.StopTimeout == 0 {
-		c.StopTimeout = 30 * time.Second
-	}
+	c.Interval = cmp.Or(c.Interval, 10*time.Second)
+	c.StopTimeout = cmp.Or(c.StopTimeout, 30*time.Second)
 	return c
 }
 
@@ -128,7 +126,7 @@ func (c *Checker) Start(ctx context.Context) error {
 	c.mu.Lock()
 	c.started = true
 	c.mu.Unlock()
-	err := c.verify(ctx)
+	err := c.Verify(ctx)
 	var rejected *RejectedError
 	if errors.As(err, &rejected) {
 		return err
@@ -153,7 +151,7 @@ func (c *Checker) Run(ctx context.Context) error {
 		Logger:  c.cfg.Logger,
 	}
 	checks.Run(running, func(ctx context.Context) error {
-		err := c.verify(ctx)
+		err := c.Verify(ctx)
 		if _, rejected := errors.AsType[*RejectedError](err); rejected {
 			fail(err)
 			return err
@@ -187,14 +185,7 @@ func (c *Checker) announce(member *presence) error {
 
 // WhenVerified returns a function that calls run after the first admission.
 func (c *Checker) WhenVerified(run func(ctx context.Context) error) func(ctx context.Context) error {
-	return func(ctx context.Context) error {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-c.firstVerified:
-			return run(ctx)
-		}
-	}
+	return lifecycle.After(c.firstVerified, run)
 }
 
 // Verified returns nil if the service may use the database, and otherwise an error explaining why
@@ -208,14 +199,11 @@ func (c *Checker) Verified() error {
 	return fmt.Errorf("waiting to verify database identity: %w", c.last)
 }
 
-// Verify runs a check immediately. It is intended for readers that verify the database each time
-// they start.
-func (c *Checker) Verify(ctx context.Context) error { return c.verify(ctx) }
-
 const verifyTimeout = 30 * time.Second
 
-// verify runs one check and admits or rejects the server.
-func (c *Checker) verify(ctx context.Context) error {
+// Verify runs one check immediately, and admits or rejects the server. Readers that verify the database
+// each time they start call it in addition to Run.
+func (c *Checker) Verify(ctx context.Context) error {
 	c.verifying.Lock()
 	defer c.verifying.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -81,12 +81,11 @@ func ReadServer(ctx context.Context, db pgsession.Database) (s Server, err error
 // ReadIdentity returns the latest identity, or nil if there is none.
 func ReadIdentity(ctx context.Context, db pgsession.Database) (*Identity, error) {
 	var id Identity
-	var token, topic pgtype.UUID
-	var from, until pgtype.Timestamptz
 	err := db.QueryRow(ctx, `SELECT number, token, system_id, timeline, kafka, finished_at IS NOT NULL, lost_from, lost_until,
 			installation, oids, gaps, automatic
 		FROM ebb.database_identities ORDER BY number DESC LIMIT 1`).
-		Scan(&id.Number, &token, &id.Server.SystemID, &id.Server.Timeline, &topic, &id.Done, &from, &until,
+		Scan(&id.Number, &id.Token, &id.Server.SystemID, &id.Server.Timeline, &id.Kafka, &id.Done,
+			(*zeronull.Timestamptz)(&id.From), (*zeronull.Timestamptz)(&id.Until),
 			&id.Installation, &id.Server.Database, &id.Gaps, &id.Automatic)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
@@ -94,9 +93,5 @@ func ReadIdentity(ctx context.Context, db pgsession.Database) (*Identity, error)
 	if err != nil {
 		return nil, fmt.Errorf("read ebb.database_identities: %w", err)
 	}
-	id.Token = token.Bytes
-	id.Kafka = topic.Bytes
-	id.From = from.Time
-	id.Until = until.Time
 	return &id, nil
 }

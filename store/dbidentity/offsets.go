@@ -10,19 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/store/sagastore"
 )
-
-// partition identifies a topic partition within a consumer group.
-type partition struct {
-	group, topic string
-	partition    int32
-}
-
-// storedOffset is a partition's offset as stored in the database.
-type storedOffset struct {
-	topicID [16]byte
-	next    int64
-}
 
 // checkOffsets rejects a database that is behind an offset Ebb has committed to Kafka. That implies
 // data loss, because records are stored before their offsets are committed. Offsets set by other
@@ -34,7 +24,7 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 	}
 	admin := kadm.NewClient(c.kafka.client)
 	committed := admin.FetchManyOffsets(ctx, groups...) // read first, because stored offsets advance first
-	known, err := c.storedOffsets(ctx)
+	known, err := sagastore.AllOffsets(ctx, c.conn)
 	if err != nil {
 		return err
 	}
@@ -46,11 +36,11 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 			return fmt.Errorf("read offsets of %s: %w", group, err)
 		}
 		for _, o := range response.Fetched.Offsets().Sorted() {
-			at := known[partition{group, o.Topic, o.Partition}]
-			if o.At <= at.next && o.Metadata == groupconsumer.Metadata(at.topicID) || o.Metadata == "" {
+			at := known[group][topics.TopicPartition{Topic: o.Topic, Partition: o.Partition}]
+			if o.At <= at.Next && o.Metadata == groupconsumer.Metadata(at.TopicID) || o.Metadata == "" {
 				continue
 			}
-			id, err := c.kafka.id(ctx, o.Topic)
+			id, err := topics.ObserveID(ctx, c.kafka.client, o.Topic)
 			if err != nil {
 				return err
 			}
@@ -59,7 +49,7 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 			}
 			return reject(RolledBack,
 				"consumer group %s has consumed %s partition %d up to offset %d, but this database has offset %d: it was restored to an "+
-					"earlier state or is a copy", group, o.Topic, o.Partition, o.At, at.next)
+					"earlier state or is a copy", group, o.Topic, o.Partition, o.At, at.Next)
 		}
 	}
 	return nil
@@ -76,19 +66,4 @@ func (c *Checker) groups(ctx context.Context) ([]string, error) {
 		return nil, fmt.Errorf("list consumer groups: %w", err)
 	}
 	return pgx.CollectRows(rows, pgx.RowTo[string])
-}
-
-func (c *Checker) storedOffsets(ctx context.Context) (map[partition]storedOffset, error) {
-	rows, err := c.conn.Query(ctx, "SELECT consumer_group, topic, partition, topic_id, next_offset FROM ebb.offsets")
-	if err != nil {
-		return nil, fmt.Errorf("read ebb.offsets: %w", err)
-	}
-	out := map[partition]storedOffset{}
-	var p partition
-	var at storedOffset
-	_, err = pgx.ForEachRow(rows, []any{&p.group, &p.topic, &p.partition, &at.topicID, &at.next}, func() error {
-		out[p] = at
-		return nil
-	})
-	return out, err
 }

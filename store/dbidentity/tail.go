@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // tailRecords limits how many records checkTail reads per partition. Lost records are among the
@@ -26,23 +27,23 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	if !h.Restarted || c.cfg.ReadOnly { // read-only services cannot access these topics and make no calls
 		return nil
 	}
-	recorded, err := c.storedOffsets(ctx)
+	recorded, err := sagastore.AllOffsets(ctx, c.conn)
 	if err != nil {
 		return err
 	}
 	ns := c.cfg.Namespace
 	from := func(topic string, p int32, start, end int64) int64 {
-		return max(start, end-tailRecords, recorded[partition{ns.EndOffsetsGroup(), topic, p}].next)
+		return max(start, end-tailRecords, recorded[ns.EndOffsetsGroup()][topics.TopicPartition{Topic: topic, Partition: p}].Next)
 	}
 	var ids [][16]byte
 	var types []string
 	var times []time.Time
 	err = topicread.Each(ctx, c.kafka.client, from, func(r *kgo.Record) {
 		meta, invalid := inbox.Read(r)
-		if id := uuid.UUID(meta.ID); invalid == "" && r.Value != nil && id.Version() == 7 {
-			ids = append(ids, id)
+		if invalid == "" && r.Value != nil && !meta.ID.Time().IsZero() {
+			ids = append(ids, meta.ID)
 			types = append(types, meta.Type)
-			times = append(times, time.Unix(id.Time().UnixTime()))
+			times = append(times, meta.ID.Time())
 		}
 	}, ns.Topic(schemas.AggregateStep), ns.Topic(schemas.AggregateJournal))
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -18,20 +17,20 @@ type Losses struct {
 }
 
 // SkipExpired calls [sagastore.Store.SkipExpired].
-func (l Losses) SkipExpired(ctx context.Context, p groupconsumer.TopicPartition, start topics.Position) error {
-	return l.Store.SkipExpired(ctx, l.Group, sagastore.TopicPartition(p), start)
+func (l Losses) SkipExpired(ctx context.Context, p topics.TopicPartition, start topics.Position) error {
+	return l.Store.SkipExpired(ctx, l.Group, p, start)
 }
 
 // Invalidate calls [sagastore.Store.InvalidateOffset].
-func (l Losses) Invalidate(ctx context.Context, p groupconsumer.TopicPartition, stored topics.Position) error {
-	return l.Store.InvalidateOffset(ctx, l.Group, sagastore.TopicPartition(p), stored)
+func (l Losses) Invalidate(ctx context.Context, p topics.TopicPartition, stored topics.Position) error {
+	return l.Store.InvalidateOffset(ctx, l.Group, p, stored)
 }
 
 // Loss is a partition in which a consumer group cannot resume at its stored offset. Equal values
 // mean that the group has made no progress.
 type Loss struct {
 	Group     string
-	Partition sagastore.TopicPartition
+	Partition topics.TopicPartition
 	// Source is the Source of the gap that Record stores.
 	Source string
 
@@ -81,20 +80,20 @@ func FindLosses(ctx context.Context, store *sagastore.Store, client *kgo.Client)
 	return losses, nil
 }
 
-func lossesOf(sub sagastore.Subscription, offsets map[sagastore.TopicPartition]topics.Position, topic topics.Topic) (losses []Loss) {
+func lossesOf(sub sagastore.Subscription, offsets map[topics.TopicPartition]topics.Position, topic topics.Topic) (losses []Loss) {
 	for p, stored := range offsets {
 		if p.Topic != sub.Topic || stored.Invalid || !sub.Active() {
 			continue
 		}
 		switch topics.Assess(stored, topic, p.Partition) {
 		case topics.Missing:
-			return []Loss{{Source: sub.Source, Partition: sagastore.TopicPartition{Topic: sub.Topic}, deleted: true}}
+			return []Loss{{Source: sub.Source, Partition: topics.TopicPartition{Topic: sub.Topic}, deleted: true}}
 		case topics.Recreated, topics.Truncated:
 			losses = append(losses, Loss{Group: sub.Group, Source: sub.Source, Partition: p, stored: stored})
 		}
 	}
 	for partition, bounds := range topic.Partitions {
-		loss := Loss{Group: sub.Group, Source: sub.Source, Partition: sagastore.TopicPartition{Topic: sub.Topic, Partition: partition}}
+		loss := Loss{Group: sub.Group, Source: sub.Source, Partition: topics.TopicPartition{Topic: sub.Topic, Partition: partition}}
 		loss.start = topics.Position{TopicID: topic.ID, Next: bounds.Start}
 		var known *topics.Position
 		if stored, ok := offsets[loss.Partition]; ok {

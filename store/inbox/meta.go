@@ -12,7 +12,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
@@ -224,8 +223,8 @@ func (p *parser) occurredAt(ctx context.Context) (time.Time, error) {
 // older, which indicates a republished event.
 func (p *parser) recordTime(id saga.ID) time.Time {
 	at := p.rowTime()
-	if id := uuid.UUID(id); at.IsZero() && id.Version() == 7 {
-		at = time.Unix(id.Time().UnixTime())
+	if at.IsZero() {
+		at = id.Time()
 	}
 	if !at.IsZero() && p.record.Timestamp.Sub(at) > sagastore.MaxSkew {
 		return at.UTC()

@@ -5,8 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -58,17 +56,4 @@ func DecodeHeaders(column []byte) ([]kgo.RecordHeader, error) {
 		headers = append(headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
 	}
 	return headers, err
-}
-
-// Offsets returns a reader's offsets from the saga store.
-func Offsets(ctx context.Context, s *sagastore.Store, reader string) (map[groupconsumer.TopicPartition]topics.Position, error) {
-	stored, err := s.Offsets(ctx, reader)
-	if err != nil {
-		return nil, err
-	}
-	out := make(map[groupconsumer.TopicPartition]topics.Position, len(stored))
-	for p, at := range stored {
-		out[groupconsumer.TopicPartition(p)] = at
-	}
-	return out, nil
 }

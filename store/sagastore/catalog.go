@@ -49,12 +49,6 @@ type Version struct {
 	Watermark *Watermark
 }
 
-// TopicPartition identifies a partition.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
-}
-
 // catalog caches the registered versions, which are immutable. The revision changes whenever a
 // version is registered.
 type catalog struct {

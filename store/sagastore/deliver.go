@@ -163,11 +163,11 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		return 0, saga.ErrTooEarly
 	case outcome != saga.OutcomeSucceeded && outcome != saga.OutcomeRejected:
 		return 0, ErrUnmatchedPayload
-	case h.stale && h.succeeded == (outcome == saga.OutcomeSucceeded):
+	case h.Stale && h.Succeeded == (outcome == saga.OutcomeSucceeded):
 		return saga.DeliveryDuplicate, nil
-	case h.redelivered && (h.stale || outcome == saga.OutcomeRejected || t.State.Terminal()):
+	case h.Redelivered && (h.Stale || outcome == saga.OutcomeRejected || t.State.Terminal()):
 		return saga.DeliveryDuplicate, nil
-	case h.stale:
+	case h.Stale:
 		u.saveConflict(l.agg, d, t, h)
 		return saga.DeliveryConflict, nil
 	}
@@ -209,7 +209,7 @@ func (u *unitOfWork) saveConflict(a *saga.Aggregate, d *delivery, t *saga.Step, 
 		return
 	}
 	m := d.record(t)
-	if h.stale && m.Result.Outcome == saga.OutcomeRejected {
+	if h.Stale && m.Result.Outcome == saga.OutcomeRejected {
 		m.Epoch = max(t.Since-1, 0) // so that it cannot be accepted as the failure of a later request
 	}
 	u.saveCall(u.env.Now, m, false, true)
@@ -320,12 +320,12 @@ FROM ebb.calls WHERE `+ofStep+` AND NOT delivered AND NOT fenced`,
 
 // deliveryHistory is what a step's requests and calls tell about a delivered result.
 type deliveryHistory struct {
-	// stale indicates that the result belongs to a superseded attempt or key. succeeded indicates
+	// Stale indicates that the result belongs to a superseded attempt or key. Succeeded indicates
 	// that the success of that attempt or key was recorded, and no failure was accepted since.
-	stale, succeeded bool
-	// redelivered indicates that the same payload has been applied before. An operator may have
+	Stale, Succeeded bool
+	// Redelivered indicates that the same payload has been applied before. An operator may have
 	// retried the step or accepted the opposite result since.
-	redelivered bool
+	Redelivered bool
 	// conflictStored indicates that the same payload has opened a conflict before.
 	conflictStored bool
 }
@@ -333,47 +333,53 @@ type deliveryHistory struct {
 const deliveryHistorySQL = `WITH c AS MATERIALIZED (SELECT * FROM ebb.calls WHERE ` + ofStep + `),
 	r AS MATERIALIZED (SELECT * FROM ebb.requests WHERE ` + ofStep + `),
 	seen AS (SELECT epoch FROM c WHERE vendor_id = $4 AND NOT delivered)
-SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch), true),
-	EXISTS (SELECT FROM c WHERE settled AND (vendor_id = $4 OR epoch IN (SELECT epoch FROM seen))),
-	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6),
-	(SELECT max(epoch) FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6),
-	coalesce((SELECT outcome = 'REJECTED' FROM c WHERE delivered AND NOT fenced AND vendor_id = $4 ORDER BY recorded_at DESC LIMIT 1), false),
+SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch), true) AS stale,
+	EXISTS (SELECT FROM c WHERE settled AND (vendor_id = $4 OR epoch IN (SELECT epoch FROM seen))) AS succeeded,
+	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6) AS redelivered,
+	(SELECT max(epoch) FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6) AS conflict_epoch,
+	coalesce((SELECT outcome = 'REJECTED' FROM c WHERE delivered AND NOT fenced AND vendor_id = $4 ORDER BY recorded_at DESC LIMIT 1), false)
+		AS failed,
 	(SELECT max(vendor_id) FROM c WHERE settled AND delivered AND epoch >= since_epoch
-		AND vendor_id IN (SELECT vendor_id FROM c WHERE delivered AND fenced AND outcome = 'SUCCEEDED')),
-	ARRAY(SELECT since_epoch FROM r ORDER BY since_epoch, spec_version, renewed_epoch),
-	ARRAY(SELECT renewed_epoch FROM r ORDER BY since_epoch, spec_version, renewed_epoch),
-	ARRAY(SELECT epoch FROM c WHERE settled),
-	(SELECT max(spec_version) FROM r),
-	EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)
+		AND vendor_id IN (SELECT vendor_id FROM c WHERE delivered AND fenced AND outcome = 'SUCCEEDED')) AS accepted,
+	ARRAY(SELECT since_epoch FROM r ORDER BY since_epoch, spec_version, renewed_epoch) AS since,
+	ARRAY(SELECT renewed_epoch FROM r ORDER BY since_epoch, spec_version, renewed_epoch) AS renewed,
+	ARRAY(SELECT epoch FROM c WHERE settled) AS settled,
+	(SELECT max(spec_version) FROM r) AS version,
+	EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1) AS erased
 FROM ebb.steps WHERE ` + ofStep
 
-func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *saga.Step) (h deliveryHistory, err error) {
-	var accepted *string // the reference of the late success that an operator has accepted
-	var r requestHistory
-	var conflictEpoch *int64
-	var failed, erased bool
-	err = u.tx.QueryRow(ctx, deliveryHistorySQL, [16]byte(d.saga), d.dest, d.Dir.String(), d.reference(),
-		d.result.Result.Outcome.String(), d.result.Exchange.Body).
-		Scan(&h.stale, &h.succeeded, &h.redelivered, &conflictEpoch, &failed, &accepted,
-			&r.since, &r.renewed, &r.settled, &r.version, &erased)
+// deliveryHistoryRow is a row of deliveryHistorySQL.
+type deliveryHistoryRow struct {
+	deliveryHistory
+	requestHistory
+	ConflictEpoch  *int64
+	Accepted       *string // the reference of the late success that an operator has accepted
+	Failed, Erased bool
+}
+
+func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *saga.Step) (deliveryHistory, error) {
+	rows, _ := u.tx.Query(ctx, deliveryHistorySQL, [16]byte(d.saga), d.dest, d.Dir.String(), d.reference(),
+		d.result.Result.Outcome.String(), d.result.Exchange.Body) // CollectOneRow returns the error
+	row, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[deliveryHistoryRow])
+	h := row.deliveryHistory
 	switch {
 	case err != nil:
 		return h, fmt.Errorf("load calls: %w", err)
-	case erased:
+	case row.Erased:
 		return h, ErrErased
 	}
 	if d.request != 0 {
-		r.addUnrendered(t)
-		h.stale = d.request < len(r.since)
-		h.succeeded = h.succeeded || h.stale && r.succeeded(d.Dir, d.request)
+		row.addUnrendered(t)
+		h.Stale = d.request < len(row.Since)
+		h.Succeeded = h.Succeeded || h.Stale && row.succeeded(d.Dir, d.request)
 	}
-	if accepted != nil {
-		h.stale = *accepted != d.reference()
+	if row.Accepted != nil {
+		h.Stale = *row.Accepted != d.reference()
 	}
-	h.succeeded = h.succeeded && !failed
-	if conflictEpoch != nil {
+	h.Succeeded = h.Succeeded && !row.Failed
+	if row.ConflictEpoch != nil {
 		// A request that was sent again under the same reference can fail again with the same payload.
-		h.conflictStored = h.stale || d.result.Result.Outcome == saga.OutcomeSucceeded || *conflictEpoch >= t.Since
+		h.conflictStored = h.Stale || d.result.Result.Outcome == saga.OutcomeSucceeded || *row.ConflictEpoch >= t.Since
 	}
 	return h, nil
 }
@@ -381,29 +387,29 @@ func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *sa
 // requestHistory holds the since_epoch and renewed_epoch of each request of a step, the version of
 // the latest one, and the epochs of the step's recorded successes.
 type requestHistory struct {
-	since, renewed, settled []int64
-	version                 *int
+	Since, Renewed, Settled []int64
+	Version                 *int
 }
 
 // addUnrendered adds the request that the next claim of a do step renders, if there is one.
 func (r *requestHistory) addUnrendered(t *saga.Step) {
-	if len(r.since) == 0 || t.Dir != saga.Do || t.State.Terminal() {
+	if len(r.Since) == 0 || t.Dir != saga.Do || t.State.Terminal() {
 		return
 	}
-	latest := request{since: r.since[len(r.since)-1], version: *r.version}
+	latest := request{since: r.Since[len(r.Since)-1], version: *r.Version}
 	if latest.supersededFor(t) {
-		r.since = append(r.since, t.Since)
+		r.Since = append(r.Since, t.Since)
 	}
 }
 
 // succeeded reports whether a success was recorded for the nth request, which is not the latest.
 func (r *requestHistory) succeeded(dir saga.Direction, n int) bool {
-	starts := r.since
+	starts := r.Since
 	if dir == saga.Undo {
-		if r.since[n] > r.since[n-1] { // the do step has run again
+		if r.Since[n] > r.Since[n-1] { // the do step has run again
 			return true
 		}
-		starts = r.renewed
+		starts = r.Renewed
 	}
-	return slices.ContainsFunc(r.settled, func(epoch int64) bool { return starts[n-1] <= epoch && epoch < starts[n] })
+	return slices.ContainsFunc(r.Settled, func(epoch int64) bool { return starts[n-1] <= epoch && epoch < starts[n] })
 }

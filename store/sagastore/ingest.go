@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 )
@@ -372,7 +373,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		}
 		u.rows.positions[e.ID] = rec.Position
 	}
-	agg.Ingest(u.env, ev, plan, dest, u.env.Now.Add(u.store.cfg.ConsumeTimeout))
+	agg.Ingest(u.env, ev, plan, dest, u.env.Now.Add(consumeTimeout))
 	return nil
 }
 
@@ -420,10 +421,10 @@ func (u *unitOfWork) saveEvent(e *Event, at saga.Instant, uniqueHash []byte) {
 
 // advance records the next offset to read in each partition.
 func (r *rows) advance(reader Reader, records []Record) {
-	last := map[TopicPartition]int64{}
-	var order []TopicPartition
+	last := map[topics.TopicPartition]int64{}
+	var order []topics.TopicPartition
 	for _, rec := range records {
-		p := TopicPartition{rec.Topic, rec.Partition}
+		p := topics.TopicPartition{Topic: rec.Topic, Partition: rec.Partition}
 		if _, seen := last[p]; !seen {
 			order = append(order, p)
 		}

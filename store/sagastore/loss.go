@@ -21,7 +21,7 @@ import (
 //
 // Both changes are atomic, so a loss is stored once, however many processes see it and even if they
 // see it after a recovery has closed the gap.
-func (s *Store) SkipExpired(ctx context.Context, group string, p TopicPartition, start topics.Position) error {
+func (s *Store) SkipExpired(ctx context.Context, group string, p topics.TopicPartition, start topics.Position) error {
 	sub, subscribed, err := s.subscription(ctx, group, p.Topic)
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (s Subscription) Expired(partition int32, stored *topics.Position, start to
 // InvalidateOffset marks a stored offset whose topic was recreated or truncated, and stores a gap,
 // because records that the group had not read may have been lost as well. The group stays stopped
 // until a recovery deletes the offset. It does nothing if the offset is invalid or was reset already.
-func (s *Store) InvalidateOffset(ctx context.Context, group string, p TopicPartition, stored topics.Position) error {
+func (s *Store) InvalidateOffset(ctx context.Context, group string, p topics.TopicPartition, stored topics.Position) error {
 	sub, subscribed, err := s.subscription(ctx, group, p.Topic)
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func (s *Store) subscription(ctx context.Context, group, topic string) (Subscrip
 }
 
 // lockOffset returns nil if the group has no stored offset. It also excludes other callers then.
-func lockOffset(ctx context.Context, tx pgx.Tx, group string, p TopicPartition) (*topics.Position, error) {
+func lockOffset(ctx context.Context, tx pgx.Tx, group string, p topics.TopicPartition) (*topics.Position, error) {
 	if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended('ebb offsets ' || $1, 0))", group); err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ SELECT (SELECT least(at, (SELECT min(at) FROM half_read)) FROM preceding), clock
 
 // unread is a range of offsets that a group has lost.
 type unread struct {
-	TopicPartition
+	topics.TopicPartition
 	topicID     [16]byte
 	from, until int64
 }
@@ -197,7 +197,7 @@ ORDER BY s.aggregate_version LIMIT $3`
 // overtake the events that the recovery has sent again.
 func (s *Store) releaseStranded(ctx context.Context, grace time.Duration, limit int) error {
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, strandedSQL, grace, s.cfg.ConsumeTimeout, limit, string(cdc.RecordsExpired), string(cdc.TopicLost))
+	rows, _ := s.pool.Query(ctx, strandedSQL, grace, consumeTimeout, limit, string(cdc.RecordsExpired), string(cdc.TopicLost))
 	steps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (t SelectedStep, err error) {
 		err = row.Scan((*[16]byte)(&t.Saga), &t.Dest)
 		return t, err

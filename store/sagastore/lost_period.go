@@ -3,9 +3,9 @@ package sagastore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/saga"
@@ -42,16 +42,8 @@ func (p LostPeriod) coversEvent(e *Event) bool {
 		return false
 	}
 	// The slot or the service may send an old event again.
-	times := []time.Time{e.CreatedAt, e.OccurredAt}
-	if id := uuid.UUID(e.ID); id.Version() == 7 {
-		times = append(times, time.Unix(id.Time().UnixTime()))
-	}
-	for _, at := range times {
-		if !at.IsZero() && p.Covers(at) {
-			return true
-		}
-	}
-	return false
+	times := []time.Time{e.CreatedAt, e.OccurredAt, e.ID.Time()}
+	return slices.ContainsFunc(times, func(at time.Time) bool { return !at.IsZero() && p.Covers(at) })
 }
 
 // SaveLostPeriod stores a source's lost period. It extends an earlier period whose rows have not been

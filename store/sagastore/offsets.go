@@ -12,16 +12,16 @@ import (
 )
 
 // Offsets returns the offsets up to which the consumer's records are durable, by partition.
-func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]topics.Position, error) {
+func (s *Store) Offsets(ctx context.Context, reader string) (map[topics.TopicPartition]topics.Position, error) {
 	all, err := s.OffsetsOf(ctx, reader)
 	return all[reader], err
 }
 
 // OffsetsOf returns the Offsets of several consumers by name, in one statement.
-func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]map[TopicPartition]topics.Position, error) {
-	out := map[string]map[TopicPartition]topics.Position{}
+func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]map[topics.TopicPartition]topics.Position, error) {
+	out := map[string]map[topics.TopicPartition]topics.Position{}
 	for _, reader := range readers {
-		out[reader] = map[TopicPartition]topics.Position{}
+		out[reader] = map[topics.TopicPartition]topics.Position{}
 	}
 	if err := readOffsets(ctx, s.pool, out, "WHERE consumer_group = ANY ($1)", readers); err != nil {
 		return nil, err
@@ -30,8 +30,8 @@ func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]ma
 }
 
 // AllOffsets returns the Offsets of every consumer that has any, by name.
-func AllOffsets(ctx context.Context, db pgsession.Database) (map[string]map[TopicPartition]topics.Position, error) {
-	out := map[string]map[TopicPartition]topics.Position{}
+func AllOffsets(ctx context.Context, db pgsession.Database) (map[string]map[topics.TopicPartition]topics.Position, error) {
+	out := map[string]map[topics.TopicPartition]topics.Position{}
 	if err := readOffsets(ctx, db, out, ""); err != nil {
 		return nil, err
 	}
@@ -40,16 +40,16 @@ func AllOffsets(ctx context.Context, db pgsession.Database) (map[string]map[Topi
 
 // readOffsets adds the offsets that a WHERE clause selects to out.
 func readOffsets(
-	ctx context.Context, db pgsession.Database, out map[string]map[TopicPartition]topics.Position, where string, args ...any,
+	ctx context.Context, db pgsession.Database, out map[string]map[topics.TopicPartition]topics.Position, where string, args ...any,
 ) error {
 	// ForEachRow returns the error
 	rows, _ := db.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset, invalid FROM ebb.offsets "+where, args...)
 	var reader string
-	var p TopicPartition
+	var p topics.TopicPartition
 	var at topics.Position
 	_, err := pgx.ForEachRow(rows, []any{&reader, &p.Topic, &at.TopicID, &p.Partition, &at.Next, &at.Invalid}, func() error {
 		if out[reader] == nil {
-			out[reader] = map[TopicPartition]topics.Position{}
+			out[reader] = map[topics.TopicPartition]topics.Position{}
 		}
 		out[reader][p] = at
 		return nil

@@ -49,10 +49,10 @@ func (s *Store) CountDue(ctx context.Context, destination string, limit int) (in
 }
 
 // ReportBackpressure records that the destination's consumer has stopped reading because too many
-// steps are due. Events that it has not read are then not overdue for another Config.ConsumeTimeout.
+// steps are due. Events that it has not read are then not overdue for another consumeTimeout.
 func (s *Store) ReportBackpressure(ctx context.Context, destination string) error {
 	_, err := s.pool.Exec(ctx, `INSERT INTO ebb.backpressure VALUES ($1, clock_timestamp() + $2::interval)
-ON CONFLICT (destination) DO UPDATE SET until = excluded.until`, destination, s.cfg.ConsumeTimeout)
+ON CONFLICT (destination) DO UPDATE SET until = excluded.until`, destination, consumeTimeout)
 	if err != nil {
 		return fmt.Errorf("report backpressure of %s: %w", destination, err)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/apierror"
@@ -144,8 +143,8 @@ func (u *unitOfWork) saveRestored(p LostStep, t *saga.Step) {
 		m.Exchange.Body = p.Response.Body
 	}
 	at := u.env.Now
-	if id := uuid.UUID(p.Event); id.Version() == 7 {
-		at = saga.At(time.Unix(id.Time().UnixTime()))
+	if written := p.Event.Time(); !written.IsZero() {
+		at = saga.At(written)
 	}
 	u.saveCall(at, &m, t.State == saga.Succeeded, false)
 }

@@ -38,10 +38,11 @@ type Config struct {
 	// Watermark returns a topic's current end offsets. If nil, timestamps alone determine whether
 	// an event precedes a destination version.
 	Watermark func(ctx context.Context, topic string) (*Watermark, error)
-	// ConsumeTimeout is how long a planned destination may take to read an event before its saga is
-	// flagged for attention. Defaults to 15 minutes.
-	ConsumeTimeout time.Duration
 }
+
+// consumeTimeout is how long a planned destination may take to read an event before its saga is
+// flagged for attention.
+const consumeTimeout = 15 * time.Minute
 
 // Prepare configures the store's connections to favor index scans. Every frequent statement looks
 // up a few keys by index, but the planner may otherwise choose sequential scans because its
@@ -63,13 +64,6 @@ func Prepare(cfg *pgxpool.Config) {
 const plannerSettings = `SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; SET jit = off;
 SET plan_cache_mode = force_generic_plan`
 
-func (c Config) withDefaults() Config {
-	if c.ConsumeTimeout == 0 {
-		c.ConsumeTimeout = 15 * time.Minute
-	}
-	return c
-}
-
 func (c Config) validate() error {
 	var problems []error
 	if c.Pool == nil {
@@ -77,9 +71,6 @@ func (c Config) validate() error {
 	}
 	if c.Encoder == nil {
 		problems = append(problems, errors.New("sagastore: Config.Encoder is nil"))
-	}
-	if c.ConsumeTimeout < 0 {
-		problems = append(problems, errors.New("sagastore: Config.ReadWithin is negative"))
 	}
 	return errors.Join(problems...)
 }
@@ -110,7 +101,6 @@ func Open(cfg Config) (*Store, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	cfg = cfg.withDefaults()
 	return &Store{
 		cfg: cfg, pool: cfg.Pool, log: cfg.Logger, catalog: newCatalog(cfg.Namespace), hub: newHub(), histories: newHistories(),
 		follower:  sources.NewFollower(cfg.Pool, sources.FollowInterval, cfg.Logger),

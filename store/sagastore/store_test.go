@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
@@ -44,7 +45,7 @@ func TestForwardAndCompensate(t *testing.T) {
 	}, b.published())
 	offsets, err := b.Offsets(t.Context(), "ebb.compensator")
 	require.NoError(t, err)
-	require.Equal(t, int64(2), offsets[TopicPartition{"comp", 0}].Next)
+	require.Equal(t, int64(2), offsets[topics.TopicPartition{"comp", 0}].Next)
 }
 
 func TestG11_IngestIsIdempotent(t *testing.T) {
@@ -477,7 +478,7 @@ func TestIngest_BatchesConsumers(t *testing.T) {
 	for _, d := range []string{"a", "b"} {
 		offsets, err := b.Offsets(t.Context(), "ebb."+d)
 		require.NoError(t, err)
-		require.Equal(t, int64(4), offsets[TopicPartition{"orders", 0}].Next)
+		require.Equal(t, int64(4), offsets[topics.TopicPartition{"orders", 0}].Next)
 	}
 	require.Equal(t, "WAITING", b.saga(1).state("b", "do"))
 }

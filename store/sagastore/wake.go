@@ -3,8 +3,8 @@ package sagastore
 import (
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -40,9 +40,7 @@ type hub struct {
 }
 
 func newHub() *hub {
-	var b [8]byte
-	_, _ = rand.Read(b[:])
-	return &hub{token: hex.EncodeToString(b[:]), waiting: map[queue][]chan struct{}{}, dirty: map[queue]bool{}, remote: make(chan struct{}, 1)}
+	return &hub{token: rand.Text(), waiting: map[queue][]chan struct{}{}, dirty: map[queue]bool{}, remote: make(chan struct{}, 1)}
 }
 
 // Subscribe returns a channel that is signaled whenever the destination may have steps to claim in
@@ -57,13 +55,7 @@ func (s *Store) Subscribe(destination string, dir saga.Direction) (<-chan struct
 	return ch, func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		list := h.waiting[q]
-		for i, c := range list {
-			if c == ch {
-				h.waiting[q] = append(list[:i:i], list[i+1:]...)
-				return
-			}
-		}
+		h.waiting[q] = slices.DeleteFunc(h.waiting[q], func(c chan struct{}) bool { return c == ch })
 	}
 }
 

@@ -74,18 +74,6 @@ func (w *SchemaWaiter) current(ctx context.Context) error {
 	return w.lost
 }
 
-// after wraps run so that it starts once the IDs are known.
-func (w *SchemaWaiter) after(run func(ctx context.Context) error) func(ctx context.Context) error {
-	return func(ctx context.Context) error {
-		select {
-		case <-w.known:
-			return run(ctx)
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}
-
 // Check returns an error until the IDs are known.
 func (w *SchemaWaiter) Check(context.Context) error {
 	select {

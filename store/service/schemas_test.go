@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -25,7 +26,7 @@ func TestSchemaWait(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	ran := false
-	part := w.after(func(context.Context) error {
+	part := lifecycle.After(w.known, func(context.Context) error {
 		ran = true
 		return nil
 	})

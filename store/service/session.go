@@ -122,7 +122,7 @@ func (s *Session) Admit(ctx context.Context) error {
 
 // Ready wraps run so that it starts once the database is admitted and the schemas are known.
 func (s *Session) Ready(run func(ctx context.Context) error) func(ctx context.Context) error {
-	return s.Guard.WhenVerified(s.Schemas.after(run))
+	return s.Guard.WhenVerified(lifecycle.After(s.Schemas.known, run))
 }
 
 const identityCheck = "database identity"
