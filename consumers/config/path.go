@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/theory/jsonpath"
@@ -115,24 +116,17 @@ func skipString(text string, i int) int {
 	return i
 }
 
+// literalEdges are the texts with which a string, Boolean or null literal begins and ends.
+var literalEdges = []string{`"`, "true", "false", "null"}
+
 func literalBefore(text string) bool {
 	text = strings.TrimRight(text, " ")
-	for _, word := range []string{`"`, "true", "false", "null"} {
-		if strings.HasSuffix(text, word) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(literalEdges, func(word string) bool { return strings.HasSuffix(text, word) })
 }
 
 func literalAfter(text string) bool {
 	text = strings.TrimLeft(text, " ")
-	for _, word := range []string{`"`, "true", "false", "null"} {
-		if strings.HasPrefix(text, word) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(literalEdges, func(word string) bool { return strings.HasPrefix(text, word) })
 }
 
 // paths parses a JSONPath or a list of them.

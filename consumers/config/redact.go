@@ -21,12 +21,7 @@ func (r Redact) IsZero() bool { return len(r.Headers) == 0 && len(r.Body) == 0 }
 
 // HasHeader reports whether the header is listed, ignoring case.
 func (r Redact) HasHeader(name string) bool {
-	for _, h := range r.Headers {
-		if strings.EqualFold(h, name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Headers, func(h string) bool { return strings.EqualFold(h, name) })
 }
 
 // upstreamRead is a reference to a value in an upstream destination's response.

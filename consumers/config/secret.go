@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -32,12 +33,7 @@ func (s Secret) String() string { return s.text }
 func (s Secret) IsZero() bool { return s.text == "" }
 
 func (s Secret) hasReference() bool {
-	for _, p := range s.parts {
-		if p.source != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.parts, func(p secretPart) bool { return p.source != "" })
 }
 
 // parseSecret parses text and returns a message if a reference is malformed. The message never

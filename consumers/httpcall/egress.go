@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -160,12 +161,7 @@ func withEmbedded(addr netip.Addr) []netip.Addr {
 }
 
 func containsAddr(ranges []netip.Prefix, addr netip.Addr) bool {
-	for _, p := range ranges {
-		if p.Contains(addr) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ranges, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
 // dial returns a dial function that enforces the policy.

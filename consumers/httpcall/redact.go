@@ -149,12 +149,7 @@ func Mask(h http.Header) http.Header {
 
 func sensitive(name string) bool {
 	name = strings.ToLower(name)
-	for _, word := range sensitiveWords {
-		if strings.Contains(name, word) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(sensitiveWords, func(word string) bool { return strings.Contains(name, word) })
 }
 
 // minSecret is the minimum length of a credential that is scrubbed from responses. Shorter values

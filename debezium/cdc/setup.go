@@ -290,12 +290,9 @@ func createSlot(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 // oldestTransactions describes the transactions that blocked slot creation, to the extent that they
 // are visible to the current role.
 func oldestTransactions(ctx context.Context, conn *pgx.Conn) []string {
-	rows, err := conn.Query(ctx, `
+	rows, _ := conn.Query(ctx, `
 		SELECT format('pid %s since %s', pid, coalesce(xact_start::text, 'unknown')) FROM pg_stat_activity
-		WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid() ORDER BY xact_start LIMIT 3`)
-	if err != nil {
-		return []string{"unknown: " + err.Error()}
-	}
+		WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid() ORDER BY xact_start LIMIT 3`) // CollectRows returns the error
 	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return []string{"unknown: " + err.Error()}

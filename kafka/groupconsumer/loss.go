@@ -68,7 +68,9 @@ func recreatedError(topic string) error {
 // checkOffset returns the verdict on a stored offset. If the group cannot resume there, it stores the loss
 // and returns ErrTopicRecreated or ErrBeyondEnd. A missing topic is not an error, because it has no records
 // that the group could skip.
-func (c *Consumer) checkOffset(ctx context.Context, p topics.TopicPartition, stored topics.Position, topic topics.Topic) (topics.Verdict, error) {
+func (c *Consumer) checkOffset(
+	ctx context.Context, p topics.TopicPartition, stored topics.Position, topic topics.Topic,
+) (topics.Verdict, error) {
 	verdict := topics.Assess(stored, topic, p.Partition)
 	var fatal error
 	switch verdict {

@@ -117,10 +117,7 @@ func queueLock(b *pgx.Batch, id int64, o *order.Order) {
 }
 
 func readOrder(ctx context.Context, db querier, id int64) (order.Order, error) {
-	rows, err := db.Query(ctx, oneOrderSQL, id)
-	if err != nil {
-		return order.Order{}, fmt.Errorf("read order %d: %w", id, err)
-	}
+	rows, _ := db.Query(ctx, oneOrderSQL, id) // oneOrder returns the error
 	return oneOrder(rows, id)
 }
 
@@ -168,10 +165,7 @@ func listOrders(ctx context.Context, db querier, f order.Filter, limit int) ([]o
 	}
 	args = append(args, limit)
 	sql += fmt.Sprintf(" ORDER BY id DESC LIMIT $%d", len(args))
-	rows, err := db.Query(ctx, sql, args...)
-	if err != nil {
-		return nil, fmt.Errorf("list orders: %w", err)
-	}
+	rows, _ := db.Query(ctx, sql, args...) // CollectRows returns the error
 	found, err := pgx.CollectRows(rows, scanOrder)
 	if err != nil {
 		return nil, fmt.Errorf("list orders: %w", err)

@@ -127,8 +127,8 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 		if err != nil {
 			return err
 		}
-		return w.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), audit.Storable(e.ID), audit.Storable(e.Type), digestOf(e), r.Timestamp,
-			zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset, topicread.Header(r, schemas.HeaderHoldReason) != nil)
+		return w.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), audit.Storable(e.ID), audit.Storable(e.Type), digestOf(e),
+			r.Timestamp, zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset, topicread.Header(r, schemas.HeaderHoldReason) != nil)
 	}
 	if err := readTopics(ctx, cfg, time.Time{}, []string{topic}, add); err != nil {
 		return err

@@ -30,10 +30,7 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 	}
 	known := map[saga.ID]bool{}
 	var since time.Time
-	rows, err := s.pool.Query(ctx, `SELECT r.horizon, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
-	if err != nil {
-		return nil, fmt.Errorf("find events: %w", err)
-	}
+	rows, _ := s.pool.Query(ctx, `SELECT r.horizon, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
 	var id pgtype.UUID
 	if _, err := pgx.ForEachRow(rows, []any{&since, &id}, func() error { known[id.Bytes] = true; return nil }); err != nil {
 		return nil, fmt.Errorf("find events: %w", err)

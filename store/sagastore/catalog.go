@@ -187,12 +187,9 @@ func (s *Store) DestinationCount() int {
 }
 
 func readVersions(ctx context.Context, from pgsession.Database) ([]*Version, error) {
-	rows, err := from.Query(ctx, `SELECT d.name, d.version, d.hash, d.spec, d.aggregate, d.event_types, d.rules, d.removed,
+	rows, _ := from.Query(ctx, `SELECT d.name, d.version, d.hash, d.spec, d.aggregate, d.event_types, d.rules, d.removed,
 	d.applied_at, d.former_names, d.watermark
-FROM ebb.destinations d ORDER BY d.name, d.version`)
-	if err != nil {
-		return nil, fmt.Errorf("read destinations: %w", err)
-	}
+FROM ebb.destinations d ORDER BY d.name, d.version`) // CollectRows returns the error
 	versions, err := pgx.CollectRows(rows, scanVersion)
 	if err != nil {
 		return nil, fmt.Errorf("read destinations: %w", err)

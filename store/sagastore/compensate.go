@@ -137,13 +137,10 @@ func (s *Store) AggregatesOf(ctx context.Context, ids []saga.ID) (map[saga.ID]Ke
 	if len(ids) == 0 {
 		return out, nil
 	}
-	rows, err := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])", uuidsOf(ids))
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])", uuidsOf(ids))
 	var v saga.ID
 	var k Key
-	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&v), &k.Type, &k.ID}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&v), &k.Type, &k.ID}, func() error {
 		out[v] = k
 		return nil
 	})
@@ -231,10 +228,7 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 }
 
 func (s *Store) sagaIDs(ctx context.Context, sql string, args ...any) ([]saga.ID, error) {
-	rows, err := s.pool.Query(ctx, sql, args...)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := s.pool.Query(ctx, sql, args...) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (v saga.ID, err error) {
 		return v, row.Scan((*[16]byte)(&v))
 	})

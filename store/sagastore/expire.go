@@ -63,10 +63,7 @@ func (s *Store) Expire(ctx context.Context, destination string, dir saga.Directi
 func (s *Store) expired(ctx context.Context, destination string, dir saga.Direction, limit int, within time.Duration) ([]expired, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	rows, err := s.pool.Query(ctx, expiredSQL, destination, dir.String(), limit)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := s.pool.Query(ctx, expiredSQL, destination, dir.String(), limit) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (e expired, err error) {
 		e.Dest = destination
 		e.Dir = dir

@@ -208,14 +208,11 @@ func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 	if _, known := m.TypeForName(types[0]); known {
 		return nil
 	}
-	rows, err := conn.Query(ctx, typesSQL, types)
-	if err != nil {
-		return fmt.Errorf("load types of schema ebb: %w", err)
-	}
+	rows, _ := conn.Query(ctx, typesSQL, types) // ForEachRow returns the error
 	var found []*pgtype.Type
 	var name string
 	var oid, array uint32
-	_, err = pgx.ForEachRow(rows, []any{&name, &oid, &array}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&name, &oid, &array}, func() error {
 		found = append(found, &pgtype.Type{Name: name, OID: array, Codec: packed{&pgtype.ByteaCodec{}, name, oid}})
 		return nil
 	})

@@ -60,12 +60,9 @@ func (s *Store) wakeResumed(ctx context.Context, names ...string) {
 
 // resumeDue resumes destinations whose pause has expired.
 func (s *Store) resumeDue(ctx context.Context) error {
-	rows, err := s.pool.Query(ctx, `WITH ended AS (DELETE FROM ebb.paused_destinations WHERE until <= statement_timestamp() RETURNING *)
+	rows, _ := s.pool.Query(ctx, `WITH ended AS (DELETE FROM ebb.paused_destinations WHERE until <= statement_timestamp() RETURNING *)
 INSERT INTO ebb.operator_actions (who, action, target, reason)
-	SELECT who, 'resume destination', name, 'pause expired: ' || reason FROM ended RETURNING target`)
-	if err != nil {
-		return err
-	}
+	SELECT who, 'resume destination', name, 'pause expired: ' || reason FROM ended RETURNING target`) // CollectRows returns the error
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	s.wakeResumed(ctx, names...)
 	return err

@@ -153,14 +153,11 @@ func (s *Store) keepStoredPlans(ctx context.Context, conn *pgxpool.Conn, p Poll,
 	if len(skipped) == 0 {
 		return nil
 	}
-	rows, err := conn.Query(ctx, `SELECT saga_id, spec_version FROM ebb.steps
+	rows, _ := conn.Query(ctx, `SELECT saga_id, spec_version FROM ebb.steps
 WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND state = 'EXPECTED'`, slices.Collect(maps.Keys(skipped)), dest)
-	if err != nil {
-		return err
-	}
 	var id [16]byte
 	var version int
-	_, err = pgx.ForEachRow(rows, []any{&id, &version}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&id, &version}, func() error {
 		if v := s.catalog.find(dest, version); v != nil {
 			plans[skipped[id]] = []saga.Planned{{Dest: dest, SpecVersion: version, Rules: &v.Rules}}
 		}
