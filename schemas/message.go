@@ -2,7 +2,6 @@ package schemas
 
 import (
 	"embed"
-	"encoding/json"
 	"io/fs"
 	"reflect"
 	"sync"
@@ -29,19 +28,6 @@ type Message struct {
 // differ between topics.
 func (m Message) Subject(ns names.Namespace) string {
 	return ns.Topic(m.AggregateType) + "-" + m.FullName
-}
-
-// Fields returns the event type's field names.
-func (m Message) Fields() []string {
-	var record struct{ Fields []struct{ Name string } }
-	if err := json.Unmarshal([]byte(m.Schema), &record); err != nil { // the embedded schema has already been parsed
-		panic("schemas: " + m.FullName + ": " + err.Error())
-	}
-	out := make([]string, len(record.Fields))
-	for i, f := range record.Fields {
-		out[i] = f.Name
-	}
-	return out
 }
 
 // message extends Message with its Go type and parsed schemas.

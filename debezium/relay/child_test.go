@@ -29,7 +29,10 @@ func runChild() {
 	env.DSN = part[0]
 	env.Slot = part[1]
 	env.Kafka.Options = []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond)}
-	err := relay.Run(context.Background(), relay.Config{Env: env, Publication: "pub", StatusInterval: 5 * time.Millisecond})
+	r, err := relay.New(relay.Config{Env: env, Publication: "pub", StatusInterval: 5 * time.Millisecond})
+	if err == nil {
+		err = r.Run(context.Background())
+	}
 	fmt.Fprintln(os.Stderr, "child:", err)
 	os.Exit(1)
 }

@@ -49,15 +49,6 @@ func New(cfg Config) (*Relay, error) {
 	return &Relay{cfg: cfg, health: health{last: ErrStarting}}, nil
 }
 
-// Run creates a Relay and runs it.
-func Run(ctx context.Context, cfg Config) error {
-	r, err := New(cfg)
-	if err != nil {
-		return err
-	}
-	return r.Run(ctx)
-}
-
 // Run streams until ctx is canceled or the stream is rejected (see [IsRejected]). On cancellation, it
 // waits up to Config.Grace for acknowledgments, confirms them and returns nil. All other errors are
 // retried indefinitely and reported by Healthy. Run may be called again after it returns.

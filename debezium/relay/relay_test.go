@@ -102,7 +102,11 @@ func (b *fixture) startWith(t testing.TB, run func(*relay.Relay, context.Context
 func (b *fixture) runToError(t testing.TB) error {
 	t.Helper()
 	ctx := testkit.Context(t)
-	err := relay.Run(ctx, b.cfg)
+	r, err := relay.New(b.cfg)
+	if err != nil {
+		return err
+	}
+	err = r.Run(ctx)
 	require.NoError(t, ctx.Err(), "relay kept running, want a rejection")
 	return err
 }

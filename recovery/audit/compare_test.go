@@ -58,9 +58,11 @@ func setup(t *testing.T) *bundle {
 // stream runs the relay until stop is called.
 func (b *bundle) stream() (stop func()) {
 	b.t.Helper()
+	r, err := relay.New(b.relay)
+	require.NoError(b.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- relay.Run(ctx, b.relay) }()
+	go func() { ended <- r.Run(ctx) }()
 	stopped := false
 	stop = func() {
 		if !stopped {

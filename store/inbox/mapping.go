@@ -51,11 +51,6 @@ func (m Mapping) EventID(published string) saga.ID {
 	return EventID(m.ns, m.source.Aggregate, published)
 }
 
-// Meta returns the metadata of a record's event.
-func (m Mapping) Meta(ctx context.Context, r *kgo.Record) (Meta, error) {
-	return m.parser(r).eventMeta(ctx)
-}
-
 // eventMeta is like meta, but recognizes tombstones. A null value with valid metadata is an event
 // without a payload, such as a cancel, except under the event contract, which requires one.
 func (p *parser) eventMeta(ctx context.Context) (Meta, error) {

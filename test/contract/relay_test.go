@@ -45,14 +45,18 @@ func runRelay() {
 	if err == nil && spec.File != "" {
 		source, err = sources.Parse("source.yaml", []byte(spec.File))
 	}
+	var r *relay.Relay
 	if err == nil {
 		env := testkit.Env(nil, spec.Brokers...)
 		env.DSN = spec.DSN
 		env.Slot = spec.Slot
 		env.Logger = slog.New(slog.NewTextHandler(os.Stderr, nil))
-		err = relay.Run(ctx, relay.Config{
+		r, err = relay.New(relay.Config{
 			Env: env, Source: source, Publication: spec.Publication, StateTopic: spec.StateTopic, StatusInterval: 100 * time.Millisecond,
 		})
+	}
+	if err == nil {
+		err = r.Run(ctx)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "relay:", err)

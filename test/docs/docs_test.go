@@ -2,6 +2,7 @@
 package docs
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -85,6 +86,12 @@ func TestEvents_FieldsAreDocumented(t *testing.T) {
 	t.Parallel()
 	text := read(t, "docs/reference/order-api.md")
 	for _, m := range schemas.OrderEvents().Messages() {
-		requireContains(t, "docs/reference/order-api.md", text, "| `"+m.EventType+"` | `"+strings.Join(m.Fields(), "`, `")+"` |\n")
+		var record struct{ Fields []struct{ Name string } }
+		require.NoError(t, json.Unmarshal([]byte(m.Schema), &record))
+		var fields []string
+		for _, f := range record.Fields {
+			fields = append(fields, f.Name)
+		}
+		requireContains(t, "docs/reference/order-api.md", text, "| `"+m.EventType+"` | `"+strings.Join(fields, "`, `")+"` |\n")
 	}
 }
