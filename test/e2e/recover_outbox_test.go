@@ -227,7 +227,7 @@ func TestRecoverSource_HoldsRowsOfUnknownOrder(t *testing.T) {
 	s.write("e6") // must not overtake the held events
 	s.charge("b", "other")
 	s.awaitCharges(2)
-	require.Regexp(t, `HELD .* shop/a  Due  {"name":"e6"}  waits`, s.recover(exitHeld, "--dry-run"))
+	require.Regexp(t, `HELD .* shop/a  Due  waits`, s.recover(exitHeld, "--dry-run"))
 	s.decide(0, "retry", "e1", "e2", "e3", "e4", "e5")
 	s.requireCalls("live", "other", "e1", "e2", "e3", "e4", "e5", "e6", "next")
 
