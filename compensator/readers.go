@@ -135,7 +135,7 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	mayBeAtLimit := true // a poll without dead letters saves the query
 	cfg.Ready = func(ctx context.Context, caughtUp bool) error {
 		if mayBeAtLimit {
-			c.awaitRoomForUnmentioned(ctx, source.Aggregate)
+			c.makeRoomForUnmentioned(ctx, source.Aggregate)
 			mayBeAtLimit = false
 		}
 		if caughtUp {
@@ -182,13 +182,18 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	return reader.Run(ctx)
 }
 
-// awaitRoomForUnmentioned waits until a source is below sagastore.MaxUnmentioned, or ctx is canceled. Its
+// makeRoomForUnmentioned waits until a source is below sagastore.MaxUnmentioned, or ctx is canceled. Its
 // cancels do not wait, because the consumers of the destinations also apply them.
-func (c *Compensator) awaitRoomForUnmentioned(ctx context.Context, source string) {
+//
+// It also deletes the dead letters that the files excuse. A restore brings those back, and a poll that began before
+// a name was listed under ignore may store more.
+func (c *Compensator) makeRoomForUnmentioned(ctx context.Context, source string) {
 	var failures loop.Failure
 	for {
-		reached, err := c.cfg.Store.AtUnmentionedLimit(ctx, source)
-		failures.Observe(ctx, c.cfg.Logger, err, "failed to count dead letters", "source", source)
+		deleteErr := c.cfg.Store.DeleteExcused(ctx)
+		reached, countErr := c.cfg.Store.AtUnmentionedLimit(ctx, source)
+		err := errors.Join(deleteErr, countErr)
+		failures.Observe(ctx, c.cfg.Logger, err, "failed to check dead letters", "source", source)
 		if err == nil && !reached {
 			return
 		}

@@ -99,3 +99,25 @@ func TestCompensator_LeavesUnmentionedEventsInKafkaAtTheLimit(t *testing.T) {
 	b.awaitConsumed()
 	require.Equal(t, 2, stored())
 }
+
+// The store is as a restore leaves it: the journal has brought back the file, and the backup has the dead letter.
+func TestCompensator_DeletesRestoredDeadLettersOfIgnoredEvents(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := b.kafka.Admin.CreateTopic(t.Context(), 1, 1, nil, "hotel")
+	require.NoError(t, err)
+	spec, err := sources.Parse("booking.yaml", []byte("{aggregate: booking, topic: hotel, ignore: Noise, fields: {id: $.id, type: $.type}}"))
+	require.NoError(t, err)
+	_, err = b.store.RegisterSource(t.Context(), spec)
+	require.NoError(t, err)
+	_, err = b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters
+			(topic, partition, record_offset, reason, headers, code, source, event_type)
+		VALUES ('earlier', 0, 1, '', '[]', 'unmentioned', 'booking', 'Noise'),
+			('earlier', 0, 2, '', '[]', 'unmentioned', 'booking', 'Renamed')`)
+	require.NoError(t, err)
+	b.start(longInterval)
+	testkit.Eventually(t, func() (bool, string) {
+		return b.count("SELECT count(*) FROM ebb.dead_letters WHERE event_type = 'Noise'") == 0, "the dead letter remains"
+	})
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters"))
+}

@@ -93,12 +93,18 @@ type deadLetterView struct {
 	Titles deadLetterTitles `json:"-"`
 }
 
-// maxOrderChoices is the number of held events that the page offers to put in order. It has as many lists of them.
+// maxOrderChoices is the most held events that the page lets an operator put in order. The form has one drop-down
+// list for each.
 const maxOrderChoices = 20
+
+// NeedsOrder reports whether an operator must state the order of several held events.
+func (v deadLetterView) NeedsOrder() bool {
+	return v.Held != nil && !v.Held.OrderKnown && len(v.Held.Events) > 1
+}
 
 // OffersOrder reports whether the page has the form in which an operator states the order of held events.
 func (v deadLetterView) OffersOrder() bool {
-	return v.Held != nil && !v.Held.OrderKnown && len(v.Held.Events) <= maxOrderChoices
+	return v.NeedsOrder() && len(v.Held.Events) <= maxOrderChoices
 }
 
 // Text returns b unchanged if it is printable text, and a hex dump otherwise.
@@ -225,6 +231,6 @@ func (c *Console) previewDeadLetters(r *http.Request, action bulk.Action) (bulk.
 
 // resolveDeadLetters redrives or dismisses dead letters, depending on the last path element.
 func (c *Console) resolveDeadLetters(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
-	results, err := c.redriver().Execute(r.Context(), bulk.Action(path.Base(r.URL.Path)), in.Plan, by)
-	return actionResult{Result: results, Page: "/deadletters"}, err
+	records, err := c.redriver().Execute(r.Context(), bulk.Action(path.Base(r.URL.Path)), in.Plan, by)
+	return actionResult{Result: bulk.CountResults(records), Page: "/deadletters"}, err
 }

@@ -77,7 +77,24 @@ func TestHeldEvents_WaitForAFileToMentionThem(t *testing.T) {
 	b := setup(t)
 	b.hold("voided", "changed")
 	preview := b.get("/api/deadletters/redrive?id=2&id=1").text
-	require.Contains(t, preview, "no file mentions type voided")
+	require.Contains(t, preview, "no file delivers or ignores type voided")
 	require.NotContains(t, preview, `"plan"`)
 	require.Contains(t, b.get("/api/deadletters/dismiss?id=1").text, `"plan"`)
+}
+
+func TestHeldEvents_AreNotReleasedByAFilterAfterACancel(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.hold("changed")
+	require.Contains(t, b.get("/api/deadletters/redrive?cause=held").text, `"plan"`)
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.cancels
+			(aggregate_type, aggregate_id, version, event_id, published_id, type, digest, unversioned, topic_id, partition,
+				created_at, covers_below)
+		VALUES ('booking', '7', 1, gen_random_uuid(), '1', 'canceled', '', true, gen_random_uuid(), 0, now(), 1)`)
+	require.NoError(t, err)
+	require.NotContains(t, b.get("/api/deadletters/redrive?cause=held").text, `"plan"`)
+	page := b.get("/deadletters/1").text
+	require.Contains(t, page, "ebb why booking/7")
+	require.NotContains(t, page, `id="order"`)
+	require.Contains(t, b.get("/api/deadletters/redrive?id=1").text, `"plan"`)
 }

@@ -808,9 +808,10 @@ components:
         held:
           type: object
           description: For an open held event that is retrieved by ID, the events of its aggregate that need a decision.
-          required: [events, sequenceKnown, waiting]
+          required: [events, sequenceKnown, mayBeOvertaken, waiting]
           properties:
             sequenceKnown: { type: boolean, description: "If false, the order of the events means nothing, and neither do their times" }
+            mayBeOvertaken: { type: boolean, description: "A release may apply the events after a later one, such as their cancel" }
             waiting: { type: integer, description: The number of later events that follow by themselves }
             events:
               type: array

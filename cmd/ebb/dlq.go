@@ -4,12 +4,12 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -42,8 +42,9 @@ type dlqListCmd struct {
 }
 
 func (dlqListCmd) Help() string {
-	return `A dead letter is a record whose ID, type or key cannot be read. It is stored once for all consumers. Use "ebb dlq retry"
-to reprocess dead letters, or "ebb dlq dismiss" to discard them.
+	return `A dead letter is an event or outcome that Ebb has not delivered. For example, its ID, type or key cannot be read, or no
+file mentions its type. It is stored once for all consumers. Use "ebb dlq retry" to reprocess dead letters, or
+"ebb dlq dismiss" to discard them.
 
 A cancel whose create event Ebb does not have is a dead letter too, with the aggregate's ID as its key. A retry does not
 help. Undo the aggregate at its destinations yourself, and then dismiss the dead letter.
@@ -71,7 +72,7 @@ func (c *dlqListCmd) Run(e *env) error {
 		if err != nil {
 			return err
 		}
-		return printList(e, groups[:min(len(groups), int(c.Limit))], printDeadLetterGroups)
+		return printList(e, groups[:min(len(groups), int(c.Limit))], c.printGroups)
 	}
 	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.filter(nil), c.After, int(c.Limit))
 	if err != nil {
@@ -88,11 +89,11 @@ func (c *dlqListCmd) Run(e *env) error {
 		if len(letters) == int(c.Limit) {
 			fmt.Fprintf(w, "more: --after %d\n", letters[len(letters)-1].ID)
 		}
-		printDeadLetterHints(w, codes)
+		c.printAdvice(w, codes)
 	})
 }
 
-func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
+func (c *dlqListCmd) printGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 	rows := make([][]string, len(groups))
 	codes := map[sagastore.DeadLetterCode]bool{}
 	for i, g := range groups {
@@ -100,29 +101,14 @@ func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 		rows[i] = []string{strconv.FormatInt(g.Count, 10), g.Topic, formatTime(g.First), formatTime(g.Last), g.Reason}
 	}
 	printTable(w, "dead letters", []string{"COUNT", "TOPIC", "FIRST", "LAST", "REASON"}, rows)
-	printDeadLetterHints(w, codes)
+	c.printAdvice(w, codes)
 }
 
-// printDeadLetterHints suggests the commands that apply to dead letters with the listed codes.
-func printDeadLetterHints(w io.Writer, listed map[sagastore.DeadLetterCode]bool) {
-	if listed[sagastore.DeadLetterHeld] {
-		fmt.Fprintln(w, "held events are not listed in commit order; show one by ID to see how to release those of its aggregate")
+// printAdvice says what to do about the dead letters with each of the listed codes.
+func (c *dlqListCmd) printAdvice(w io.Writer, listed map[sagastore.DeadLetterCode]bool) {
+	for _, code := range slices.Sorted(maps.Keys(listed)) {
+		fmt.Fprintf(w, "next: %s\n", escape(inspect.DeadLettersAdvice(code, c.Topic).String()))
 	}
-	hasCancels := listed[sagastore.DeadLetterUnmatchedCancel]
-	if hasCancels {
-		fmt.Fprintln(w, "for a cancel without a create event, undo the order at its destinations, then dismiss that dead letter by ID")
-	}
-	isRetriable := func(code sagastore.DeadLetterCode) bool {
-		return listed[code] && code != sagastore.DeadLetterHeld && code != sagastore.DeadLetterUnmatchedCancel
-	}
-	if !slices.ContainsFunc(sagastore.DeadLetterCodes, isRetriable) {
-		return
-	}
-	hint := "to reprocess after fixing the cause: " + suggest.RetryDeadLetters("").DryRun().String()
-	if !hasCancels { // the command would dismiss those too
-		hint += "; to dismiss: " + suggest.DismissDeadLetters("").DryRun().String()
-	}
-	fmt.Fprintln(w, hint)
 }
 
 type dlqShowCmd struct {
@@ -159,25 +145,31 @@ func (c *dlqShowCmd) Run(e *env) error {
 		}
 		fmt.Fprintf(w, "position: %s\n", formatPosition(l.DeadLetter))
 		fmt.Fprintf(w, "reason:   %s\n", escape(l.Reason))
-		if l.CancelSource != "" {
-			printUnmatchedCancel(w, l.DeadLetter)
-			return
-		}
-		fmt.Fprintf(w, "key:      %s\n", formatBytes(l.Key))
-		for _, h := range l.Headers {
-			fmt.Fprintf(w, "header:   %s = %s\n", formatBytes(h.Name), formatBytes(h.Value))
-		}
-		fmt.Fprintf(w, "value:    %s bytes\n%s\n", formatSize(l.Size), formatBytes(l.Value))
+		printDeadLetterContent(w, l)
 		if l.Held != nil {
-			printHeldAggregate(w, *l.Held)
+			printHeldAggregate(w, l.DeadLetter, *l.Held)
+		} else if l.Resolution == "" {
+			fmt.Fprintf(w, "next:     %s\n", escape(l.Advice().String()))
 		}
 	})
 }
 
-func printHeldAggregate(w io.Writer, a inspect.HeldAggregate) {
+func printDeadLetterContent(w io.Writer, l inspect.FullDeadLetter) {
+	if l.CancelSource != "" {
+		fmt.Fprintf(w, "canceled: %s\n", escape(l.Canceled()))
+		return
+	}
+	fmt.Fprintf(w, "key:      %s\n", formatBytes(l.Key))
+	for _, h := range l.Headers {
+		fmt.Fprintf(w, "header:   %s = %s\n", formatBytes(h.Name), formatBytes(h.Value))
+	}
+	fmt.Fprintf(w, "value:    %s bytes\n%s\n", formatSize(l.Size), formatBytes(l.Value))
+}
+
+func printHeldAggregate(w io.Writer, l inspect.DeadLetter, a inspect.HeldAggregate) {
 	order := "in order"
 	if !a.OrderKnown {
-		order = "in an unknown order: the times may be those at which the transactions began, and not those of their commits"
+		order = "in an unknown order: each time may be when the transaction began, and not when it committed"
 	}
 	fmt.Fprintf(w, "\nheld events of this aggregate, %s\n", order)
 	rows := make([][]string, len(a.Events))
@@ -195,14 +187,10 @@ func printHeldAggregate(w io.Writer, a inspect.HeldAggregate) {
 	if a.Waiting > 0 {
 		fmt.Fprintf(w, "later events that follow by themselves: %d\n", a.Waiting)
 	}
-	fmt.Fprintf(w, "next:     %s\n", a.Advice())
-}
-
-func printUnmatchedCancel(w io.Writer, l inspect.DeadLetter) {
-	fmt.Fprintf(w, "canceled: %s\n", escape(l.Canceled()))
-	if l.Resolution == "" {
-		fmt.Fprintf(w, "next:     %s\n", escape(inspect.UnmatchedCancelAdvice(l.ID, l.Canceled()).String()))
+	if a.MayBeOvertaken {
+		fmt.Fprintf(w, "warning:  %s\n", escape(l.OvertakenWarning()))
 	}
+	fmt.Fprintf(w, "next:     %s\n", a.Advice())
 }
 
 func formatPosition(l inspect.DeadLetter) string {

@@ -38,7 +38,8 @@ Dismissing it releases the later outcomes of its aggregate.
 An event that a recovery has held is released only if you select it by ID, or with --cause held. All held
 events of an aggregate are released together, and the later events that wait behind them follow. If there are several and
 they have no versions, Ebb does not know their order. Name all of their IDs, in the order in which your service committed
-them. The command exits 5 if a held event that you name stays held.
+them. An event without a version must also be named if Ebb has processed other events of its aggregate, which may be later.
+The command exits 5 if an event stays held although you named it or the preview listed it for release.
 
 Examples:
 
@@ -85,7 +86,9 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		defer bar.clear()
 		plan, err := r.Preview(e.ctx, action, letters)
 		skipped = bulk.CountSkipped(plan.Results)
-		refusal = c.refusal(plan.Records)
+		if len(c.IDs) > 0 { // a filter is expected to leave some events held
+			refusal = checkReleased(plan.Records)
+		}
 		return preview{plan.Header, plan, func(w io.Writer) { printRedriveResults(w, plan.Results) }}, err
 	})
 	if err != nil {
@@ -95,14 +98,15 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		return cmp.Or(refusal, c.checkRemaining(skipped))
 	}
 	r.Progress = func(done, total int) { bar.update(done, total, "processing dead letters") }
-	results, err := r.Execute(e.ctx, action, plan, e.auditInfo(c.Reason))
+	records, err := r.Execute(e.ctx, action, plan, e.auditInfo(c.Reason))
 	bar.clear()
 	if err != nil {
 		return fmt.Errorf("%w; see `ebb dlq list`", err)
 	}
-	if err := printList(e, results, printRedriveResults); err != nil {
+	if err := printList(e, bulk.CountResults(records), printRedriveResults); err != nil {
 		return err
 	}
+	refusal = cmp.Or(refusal, checkReleased(records))
 	if !c.Wait {
 		return refusal
 	}
@@ -110,13 +114,13 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 	if err != nil {
 		return fmt.Errorf("the dead letters were processed, but their outcome is unknown: %w; see `ebb dlq list`", err)
 	}
-	return c.checkRemaining(skipped + failed)
+	return cmp.Or(refusal, c.checkRemaining(skipped+failed))
 }
 
-// refusal returns an error if a held event that was named by ID stays held, because its aggregate then still waits.
-func (c *deadLetterArgs) refusal(records []bulk.RecordResult) error {
+// checkReleased returns an error if an event among the records stays held, because its aggregate then still waits.
+func checkReleased(records []bulk.RecordResult) error {
 	for _, r := range records {
-		if r.Held && r.Action == string(bulk.Skip) && len(c.IDs) > 0 {
+		if r.Held && r.Action == string(bulk.Skip) {
 			return cmderr.Rejected(fmt.Errorf("dead letter %d stays held: %s; see %s", r.ID, r.Result, suggest.ShowDeadLetter(r.ID).Code()))
 		}
 	}

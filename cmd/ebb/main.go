@@ -48,7 +48,7 @@ type cli struct {
 	Saga        sagaCmd        `cmd:"" group:"Resources" help:"List, show, retry, cancel and resolve sagas."`
 	Destination destinationCmd `cmd:"" group:"Resources" help:"List, show, add, pause and resume destinations."`
 	Source      sourceCmd      `cmd:"" group:"Resources" help:"List, show, add and remove the services whose events Ebb delivers."`
-	Dlq         dlqCmd         `cmd:"" group:"Resources" help:"List, show, retry and dismiss unreadable records and undelivered outcomes."`
+	Dlq         dlqCmd         `cmd:"" group:"Resources" help:"Resolve unreadable, unknown and held events, and undelivered outcomes."`
 	Operation   operationCmd   `cmd:"" group:"Resources" help:"List, show, wait for, pause, resume and stop bulk operations."`
 
 	Service runCmd   `cmd:"" group:"Deployment" name:"run" help:"Run one service."`

@@ -222,5 +222,8 @@ func printComparison(w io.Writer, c *audit.Report) {
 	if more := len(c.Missing) - maxPrintedRows; more > 0 {
 		fmt.Fprintf(w, "and %d more; use --json to list all\n", more)
 	}
+	if len(c.Missing) > 1 {
+		fmt.Fprintln(w, "the rows are not in commit order: WRITTEN may be when a transaction began")
+	}
 	fmt.Fprintf(w, "%d missing, %d confirmed lost\n", len(c.Missing), c.Lost())
 }

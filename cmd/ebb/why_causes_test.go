@@ -433,5 +433,5 @@ func TestWhy_AggregateWithOnlyADeadLetter(t *testing.T) {
 	c := newWhyFixture(t)
 	c.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers)
 		VALUES ('t', 0, 1, 'no header id', 'invoice-7', '[]')`)
-	c.requireWhy("invoice-7", "^its record in t is dead letter 1: no header id", "ebb dlq retry 1 --reason TEXT")
+	c.requireWhy("invoice-7", "^invoice-7 has a record in t that is dead letter 1: no header id", "ebb dlq retry 1 --reason TEXT")
 }

@@ -40,6 +40,8 @@ const (
 	skipNotAsked     skipError = "a recovery has held the event; select it by ID, or with the cause 'held'"
 	skipUnknownOrder skipError = "the order of the aggregate's held events is unknown; name all of their IDs, " +
 		"in the order in which the service committed them"
+	skipOvertaken skipError = "an event of the aggregate that may be later would be applied first; " +
+		"show the dead letter, and retry or dismiss it by ID"
 	skipVersionOrder skipError = "the events have versions, so they cannot be released in another order"
 	skipIncomplete   skipError = "the aggregate has other held events; retry them together, or dismiss those first"
 	skipWaiting      skipError = "the event follows by itself once the held events before it are decided"
@@ -57,9 +59,11 @@ func decideHeld(action Action, how intent, held, selected []sagastore.HeldEvent)
 	case how == byFilter:
 		return d, skipNotAsked
 	case action == Dismiss && how == byID:
-		d.Skip = heldIDs(selected)
+		d.Dismiss = heldIDs(selected)
 	case action == Dismiss: // the later events are ordinary ones, which the operator has not looked at
-		d.Skip = heldIDs(sagastore.NeedDecision(selected))
+		d.Dismiss = heldIDs(sagastore.NeedDecision(selected))
+	case sagastore.MayBeOvertaken(held) && how != byID:
+		return d, skipOvertaken
 	case !sagastore.OrderKnown(held) && (how != byID || !complete):
 		return d, skipUnknownOrder
 	case !complete:
@@ -133,7 +137,7 @@ func (r Redriver) applyHeld(ctx context.Context, job redriveJob, a heldSelection
 		case job.action == Redrive:
 			result.Action = actionRelease
 			result.Result = a.describeRelease(i, job.how)
-		case slices.Contains(d.Skip, e.HeldID):
+		case slices.Contains(d.Dismiss, e.HeldID):
 			result.Action = string(Dismiss)
 			result.Result = "never sends the held event; the events that only wait behind it continue"
 		default:
@@ -173,7 +177,7 @@ func (r Redriver) decide(ctx context.Context, job redriveJob, a heldSelection) (
 		name := sagastore.EventName{Type: e.Type}
 		mentioned := r.Store.Handles(e.Aggregate.Type, name) || r.Store.Excuses(e.Aggregate.Type, name)
 		if job.action == Redrive && !mentioned { // the release would drop an event that may be a renamed cancel
-			return d, skipError("no file mentions type " + e.Type + "; first correct the files, list it under ignore, or dismiss that event")
+			return d, skipError("no file delivers or ignores type " + e.Type + "; first correct the files, or dismiss that event")
 		}
 	}
 	gaps, err := cdc.OpenGaps(ctx, r.Pool)

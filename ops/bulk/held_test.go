@@ -36,11 +36,11 @@ func TestDecideHeld(t *testing.T) {
 	byCause := inspect.DeadLetterFilter{Cause: "held"}
 	named := inspect.DeadLetterFilter{IDs: []int64{1}}
 	for name, c := range map[string]struct {
-		action         Action
-		filter         inspect.DeadLetterFilter
-		held, selected string
-		release, skip  string
-		err            error
+		action           Action
+		filter           inspect.DeadLetterFilter
+		held, selected   string
+		release, dismiss string
+		err              error
 	}{
 		"retry of everything":      {action: Redrive, filter: all, held: "a", selected: "a", err: skipNotAsked},
 		"dismissal of everything":  {action: Dismiss, filter: all, held: "a", selected: "a", err: skipNotAsked},
@@ -53,12 +53,12 @@ func TestDecideHeld(t *testing.T) {
 		"first of unknown order":   {action: Redrive, filter: named, held: "ab", selected: "a", err: skipUnknownOrder},
 		"only the waiting event":   {action: Redrive, filter: named, held: "aw", selected: "w", err: skipIncomplete},
 		"against the versions":     {action: Redrive, filter: named, held: "xy", selected: "yx", err: skipVersionOrder},
-		"dismissal of one":         {action: Dismiss, filter: named, held: "ab", selected: "b", skip: "b"},
-		"dismissal spares waiting": {action: Dismiss, filter: byCause, held: "abw", selected: "abw", skip: "ab"},
+		"dismissal of one":         {action: Dismiss, filter: named, held: "ab", selected: "b", dismiss: "b"},
+		"dismissal spares waiting": {action: Dismiss, filter: byCause, held: "abw", selected: "abw", dismiss: "ab"},
 	} {
 		d, err := decideHeld(c.action, intentOf(c.filter), eventsOf(c.held), eventsOf(c.selected))
 		require.Equal(t, c.err, err, name)
 		require.Equal(t, c.release, namesOf(d.Release), name)
-		require.Equal(t, c.skip, namesOf(d.Skip), name)
+		require.Equal(t, c.dismiss, namesOf(d.Dismiss), name)
 	}
 }

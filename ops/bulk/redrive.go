@@ -83,7 +83,8 @@ type RecordResult struct {
 	pending *sagastore.Redriven
 }
 
-func countResults(records []RecordResult) []RedriveResult {
+// CountResults groups the records by topic and outcome.
+func CountResults(records []RecordResult) []RedriveResult {
 	var results []RedriveResult
 	at := map[RedriveResult]int{} // index in results
 	for _, record := range records {
@@ -146,7 +147,7 @@ func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLett
 		return plan, err
 	}
 	plan.Records, err = r.applyAll(ctx, redriveJob{action: action, how: intentOf(l), dryRun: true}, ids)
-	plan.Results = countResults(plan.Records)
+	plan.Results = CountResults(plan.Records)
 	if err != nil {
 		return plan, err
 	}
@@ -176,7 +177,7 @@ func plannedIDs(records []RecordResult) (ids []int64) {
 
 // Execute redrives or dismisses the dead letters of a saved plan. It skips those that are no longer
 // open, so it is safe to repeat after a crash. Its errors are those of Start.
-func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]RedriveResult, error) {
+func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]RecordResult, error) {
 	target, err := r.Target(ctx, action)
 	if err != nil {
 		return nil, err
@@ -185,8 +186,7 @@ func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sa
 	if err != nil {
 		return nil, err
 	}
-	records, err := r.applyAll(ctx, redriveJob{action: action, how: byID, by: by}, ids)
-	return countResults(records), err
+	return r.applyAll(ctx, redriveJob{action: action, how: byID, by: by}, ids)
 }
 
 // redriveJob is one preview or execution of Redrive or Dismiss.

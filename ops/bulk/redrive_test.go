@@ -60,7 +60,7 @@ func TestRedrive_SendsNoCreateThatTheSameRetryCancels(t *testing.T) {
 	r.Progress = work
 	results, err := r.Execute(t.Context(), Redrive, plan.ID, by)
 	require.NoError(t, err)
-	require.Zero(t, CountSkipped(results))
+	require.Zero(t, CountSkipped(CountResults(results)))
 	work(0, 0)
 	require.ElementsMatch(t, []string{"shipped", "kept"}, charged)
 }

@@ -294,7 +294,7 @@ func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Find
 		c.Headline = delayedOutcomesHeadline(source)
 		c.Message = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
 			source, reason, formatTime(&c.Since), strings.Join(waiting, ", "))
-		c.Fix = suggest.RetryDeadLetter(id).WithNote("retries now").
+		c.Fix = DeadLetter{ID: id, Code: sagastore.DeadLetterDelayedOutcome}.Advice().
 			AddNote(fmt.Sprintf("to skip this outcome of %s: %s", waiting[0], suggest.DismissDeadLetter(id)))
 		return c, nil
 	})

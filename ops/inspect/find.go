@@ -271,15 +271,10 @@ func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Exp
 	case err != nil:
 		return a, fmt.Errorf("search dead letters: %w", err)
 	}
+	a.Why = fmt.Sprintf("%s has a record in %s that is dead letter %d: %s", ref, l.Topic, l.ID, l.Reason)
 	if l.Canceled() != "" {
 		a.Why = fmt.Sprintf("%s was canceled, but not undone: its %s (dead letter %d)", l.Canceled(), l.Reason, l.ID)
-		a.Next.Fix = UnmatchedCancelAdvice(l.ID, l.Canceled())
-		return a, nil
 	}
-	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", l.Topic, l.ID, l.Reason)
-	a.Next.Fix = suggest.RetryDeadLetter(l.ID).WithNote(afterFixHint)
-	if l.HeldSource != "" { // it may be one of several whose order is unknown
-		a.Next.Fix = suggest.Run(suggest.ShowDeadLetter(l.ID))
-	}
+	a.Next.Fix = l.Advice()
 	return a, nil
 }

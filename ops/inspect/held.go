@@ -15,6 +15,9 @@ type HeldAggregate struct {
 	// Events lists the events that need a decision. Their order means nothing unless OrderKnown is set.
 	Events     []HeldEvent `json:"events"`
 	OrderKnown bool        `json:"sequenceKnown"`
+	// MayBeOvertaken reports that a release may apply the events after one that was committed later, such as their cancel.
+	// OrderKnown is then false.
+	MayBeOvertaken bool `json:"mayBeOvertaken"`
 	// Waiting counts the later events, which follow by themselves.
 	Waiting int `json:"waiting"`
 }
@@ -34,9 +37,21 @@ type HeldEvent struct {
 	Excerpt string `json:"excerpt"`
 }
 
+// OvertakenWarning returns what an operator must know if [HeldAggregate.MayBeOvertaken] is set.
+func (l DeadLetter) OvertakenWarning() string {
+	aggregate := sagastore.Key{Type: l.HeldSource, ID: string(l.Key)}
+	return "Ebb has processed, or has yet to read, an event of this aggregate that may have been committed later; see " +
+		suggest.Why(aggregate.String()).Code() + ". A retry applies a held event after it, so a cancel that Ebb has processed " +
+		"does not undo the held event. A dismissed event is never sent."
+}
+
 // Advice returns how to release the events. If their order is unknown it has no command, which would be pasted
 // with a guessed order in it.
 func (a HeldAggregate) Advice() suggest.Fix {
+	if !a.OrderKnown && len(a.Events) == 1 {
+		return suggest.Fix{Note: "find out from the service when it committed this event, then pass its ID to " +
+			"`ebb dlq retry` or `ebb dlq dismiss`"}
+	}
 	if !a.OrderKnown {
 		return suggest.Fix{Note: "find out from the service in which order it committed these events, then pass all of their IDs to " +
 			"`ebb dlq retry` in that order; first dismiss any that must not be sent"}
@@ -46,11 +61,6 @@ func (a HeldAggregate) Advice() suggest.Fix {
 		ids[i] = e.DeadLetter
 	}
 	return suggest.RetryDeadLetter(ids...).WithNote("after checking the destinations; first dismiss any event that must not be sent")
-}
-
-// ListHeld returns the suggested command for an operator who has yet to look at held events.
-func ListHeld() suggest.Command {
-	return suggest.ListDeadLetters().WithCause(string(sagastore.DeadLetterHeld))
 }
 
 // addHeld sets Held and the value of a held event, unless it has been decided.
@@ -77,7 +87,10 @@ func (l *FullDeadLetter) addHeld(ctx context.Context, store *sagastore.Store) er
 		return err
 	}
 	held := sagastore.NeedDecision(events)
-	l.Held = &HeldAggregate{Events: []HeldEvent{}, OrderKnown: sagastore.OrderKnown(events), Waiting: len(events) - len(held)}
+	l.Held = &HeldAggregate{
+		Events: []HeldEvent{}, OrderKnown: sagastore.OrderKnown(events), MayBeOvertaken: sagastore.MayBeOvertaken(events),
+		Waiting: len(events) - len(held),
+	}
 	for _, e := range held {
 		l.Held.Events = append(l.Held.Events, HeldEvent{
 			DeadLetter: e.DeadLetter, EventID: cmp.Or(e.PublishedID, e.Event.String()), Type: e.Type,

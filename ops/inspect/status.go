@@ -14,7 +14,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -88,32 +87,15 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, 
 	if err != nil {
 		return nil, err
 	}
-	hasCancels := slices.ContainsFunc(groups, DeadLetterGroup.UnmatchedCancels)
-	isUnmentioned := func(g DeadLetterGroup) bool { return g.Code == sagastore.DeadLetterUnmentioned }
-	hasUnmentioned := slices.ContainsFunc(groups, isUnmentioned)
-	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool {
-		return g.Code == sagastore.DeadLetterDelayedOutcome || g.UnmatchedCancels() || g.Held() || isUnmentioned(g)
+	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { // these have findings of their own
+		return g.Code == sagastore.DeadLetterDelayedOutcome || g.Code == sagastore.DeadLetterUnmentioned || g.UnmatchedCancels() || g.Held()
 	})
 	if len(groups) == 0 {
 		return nil, nil
 	}
-	c := Finding{Code: DeadLettersOpen, Since: groups[0].First, Impact: &Impact{}}
-	cause := ""
-	if hasUnmentioned { // they need a decision of their own
-		cause = string(sagastore.DeadLetterUnprocessable)
-	}
-	c.Fix = suggest.RetryDeadLetters("").WithCause(cause).WithNote(afterFixHint)
-	if !hasCancels { // the command would dismiss those too
-		c.Fix = c.Fix.AddNote("to give up on them: " + suggest.DismissDeadLetters("").WithCause(cause).Code())
-	}
+	c := Finding{Code: DeadLettersOpen, Since: groups[0].First, Impact: &Impact{}, Fix: DeadLettersAdvice(groups[0].Code, "")}
 	records := int64(0)
 	for _, g := range groups {
-		if g.Code == sagastore.DeadLetterReusedID { // retrying all of them could repeat calls
-			c.Fix = suggest.ListDeadLetters().WithNote("retry only those that the service confirms as new events, and dismiss the rest")
-		}
-		if g.Code == sagastore.DeadLetterDoubtfulCancel { // retrying all of them could undo good orders
-			c.Fix = suggest.ListDeadLetters().WithNote("retrying a cancel undoes its order, so retry or dismiss each one by ID")
-		}
 		records += g.Count
 		if g.First.Before(c.Since) {
 			c.Since = g.First

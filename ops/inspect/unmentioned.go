@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -44,21 +43,18 @@ func unmentionedEvents(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Fi
 func unmentionedFinding(cfg StatusConfig, source *sources.Version, counts []sagastore.Unmentioned) Finding {
 	var events int64
 	var names []string
-	allHandled := true
 	for _, c := range counts {
 		events += c.Events
 		name := fmt.Sprintf("%d with %s", c.Events, c.Describe(source.Spec))
 		if cfg.Store.Handles(c.Source, c.EventName) {
 			name += " (" + describeHandling(cfg.Store, source, c.Type) + ")"
-		} else {
-			allHandled = false
 		}
 		names = append(names, name)
 	}
 	if more := len(names) - maxListedNames; more > 0 {
 		names = append(names[:maxListedNames], "and "+wording.Quantity(more, "more name"))
 	}
-	diagnosis := "no file mentioned them: " + strings.Join(names, ", ")
+	diagnosis := "no file delivered or ignored them: " + strings.Join(names, ", ")
 	if events >= sagastore.MaxUnmentioned {
 		diagnosis += "; Ebb stores no more until these are resolved, so later ones wait in Kafka"
 	}
@@ -67,20 +63,12 @@ func unmentionedFinding(cfg StatusConfig, source *sources.Version, counts []saga
 	f.Headline = unmentionedHeadline(source.Aggregate, events)
 	f.Impact = &Impact{Reason: diagnosis, Diagnosis: diagnosis}
 	f.Message = f.Headline.Detail + ", because " + diagnosis
-	topic := source.Topic(cfg.Namespace)
-	retry := suggest.RetryDeadLetters(topic).WithCause(string(sagastore.DeadLetterUnmentioned))
-	if allHandled {
-		dismiss := suggest.DismissDeadLetters(topic).WithCause(string(sagastore.DeadLetterUnmentioned))
-		f.Fix = retry.WithNote("delivers these earlier events; if they must not take effect: " + dismiss.Code())
-		return f
-	}
-	f.Fix = retry.WithNote("after adding each name to the files that need it, and running " + suggest.Apply().Code() +
-		"; if a name needs no delivery, list it under `ignore` in " + source.File + " instead, which clears its dead letters")
+	f.Fix = DeadLettersAdvice(sagastore.DeadLetterUnmentioned, source.Topic(cfg.Namespace))
 	return f
 }
 
-// describeHandling says what the latest files do with an event type. It also names the destinations that do not
-// subscribe, because a rename that is corrected in only some files would otherwise go unnoticed.
+// describeHandling says what the latest files do with an event type. It also says what they do not, because a rename
+// that is corrected in only some files would otherwise go unnoticed.
 func describeHandling(store *sagastore.Store, source *sources.Version, eventType string) string {
 	subscribers, others := store.Subscribers(source.Aggregate, eventType)
 	if slices.Contains(source.CanceledBy, eventType) {
@@ -89,6 +77,9 @@ func describeHandling(store *sagastore.Store, source *sources.Version, eventType
 	text := "now for " + wording.List(subscribers)
 	if len(others) > 0 {
 		text += ", but not for " + wording.List(others)
+	}
+	if len(source.CreatedBy) > 0 && !slices.Contains(source.CreatedBy, eventType) {
+		text += "; not under created_by in " + source.File
 	}
 	return text
 }

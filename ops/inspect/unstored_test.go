@@ -80,7 +80,7 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 	publish("104", "placed", "queued")
 
 	requireWhy("early", "placed event 100 of order early was written before its source", "ebb replay billing --since")
-	requireWhy("102", "Canceled event 102 of order paid is dead letter 1: no file mentions type Canceled", "ebb dlq retry 1")
+	requireWhy("102", "Canceled event 102 of order paid is dead letter 1: no file delivers or ignores type Canceled", "ebb dlq retry 1")
 	requireWhy("103", "needs no delivery", "")
 	requireWhy("order/queued", "no consumer has read it yet", "ebb status")
 	requireWhy("900", "is in public.messages, but neither stored nor", "ebb recover --source order --dry-run")

@@ -27,7 +27,7 @@ func TestErase_WaitsForHeldEvents(t *testing.T) {
 
 	held, err := store.HeldEvents(t.Context(), "order")
 	require.NoError(t, err)
-	decision := sagastore.HeldDecision{Aggregate: e.Aggregate, Skip: []sagastore.HeldID{held[0].HeldID}}
+	decision := sagastore.HeldDecision{Aggregate: e.Aggregate, Dismiss: []sagastore.HeldID{held[0].HeldID}}
 	require.NoError(t, store.DecideHeld(t.Context(), decision, sagastore.Action{Who: "ops", Reason: "test"}))
 	require.Empty(t, b.texts("SELECT type FROM ebb.held_events WHERE content IS NOT NULL OR customer IS NOT NULL"))
 }

@@ -27,8 +27,8 @@
 // the later events of its aggregate, until an operator retries or dismisses it as a dead letter. Another header
 // marks a row that may have been delivered in a period that both the store and the topic have lost.
 //
-// Ebb does not store the events that it ignores. A row is therefore also held if its record may be gone,
-// and the files have since begun to handle it.
+// An event leaves no trace if its type was listed under ignore, or its source had no destination yet. A row is
+// therefore also held if its record may be gone, and the files have since begun to handle it.
 //
 // # Memory
 //

@@ -103,6 +103,6 @@ type HeldError struct {
 
 func (e *HeldError) Error() string {
 	list := suggest.ListDeadLetters().WithCause(string(sagastore.DeadLetterHeld))
-	return fmt.Sprintf("%d events are held, and only their aggregates wait; they are not listed in commit order unless they have versions: "+
-		"run %s, and show one of them to see how to release or dismiss it", e.Count, list.Code())
+	return fmt.Sprintf("%d events are held, and only their aggregates wait. Run %s, then show one to see how to retry or dismiss it",
+		e.Count, list.Code())
 }

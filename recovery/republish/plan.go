@@ -95,9 +95,9 @@ func (p *Plan) decide(rows []row) {
 
 const (
 	reasonUnordered = "the commit order of the aggregate's rows is unknown"
-	reasonOvertaken = "a later event of the aggregate has been processed (%s); a release applies this one after it, " +
+	reasonOvertaken = "a later event of the aggregate has been processed (%s); a retry applies this one after it, " +
 		"so a cancel would cancel that event too"
-	reasonMayBeOvertaken = "an event of the aggregate that may be later has been processed; a release applies this one after it"
+	reasonMayBeOvertaken = "Ebb has processed an event of this aggregate that may have been committed later; a retry applies this one after it"
 )
 
 // count adds a row that is sent to the plan.

@@ -38,7 +38,7 @@ type DeadLetterCode string
 // DeadLetterCode values.
 const (
 	// DeadLetterUnprocessable marks an ordinary dead letter, which is safe to retry once its cause is fixed.
-	// This code and the next two are not stored; [DeadLettersSQL] derives them.
+	// This code and the next two are not stored; [DeadLetterCodeSQL] derives them.
 	DeadLetterUnprocessable DeadLetterCode = "unprocessable"
 	// DeadLetterUnmatchedCancel marks a cancel whose create event is unknown.
 	DeadLetterUnmatchedCancel DeadLetterCode = "unmatched_cancel"
@@ -60,16 +60,19 @@ var DeadLetterCodes = []DeadLetterCode{
 	DeadLetterUnmentioned, DeadLetterHeld,
 }
 
+// DeadLetterCodeSQL is the [DeadLetterCode] of a row of ebb.dead_letters.
+const DeadLetterCodeSQL = `CASE
+	WHEN code <> '' THEN code
+	WHEN cancel_source <> '' THEN '` + string(DeadLetterUnmatchedCancel) + `'
+	WHEN webhook <> '' THEN '` + string(DeadLetterDelayedOutcome) + `'
+	ELSE '` + string(DeadLetterUnprocessable) + `'
+END`
+
 // DeadLettersSQL is the table expression for the one list of undelivered records: ebb.dead_letters together with
 // ebb.held_events. The two share a sequence of IDs. For a held event, held_source and key name its aggregate.
 const DeadLettersSQL = `(
 	SELECT id, topic, partition, record_offset, reason, resolution, key, headers, value, created_at, webhook, cancel_source,
-		'' AS held_source, CASE
-			WHEN code <> '' THEN code
-			WHEN cancel_source <> '' THEN '` + string(DeadLetterUnmatchedCancel) + `'
-			WHEN webhook <> '' THEN '` + string(DeadLetterDelayedOutcome) + `'
-			ELSE '` + string(DeadLetterUnprocessable) + `'
-		END AS code
+		'' AS held_source, ` + DeadLetterCodeSQL + ` AS code
 	FROM ebb.dead_letters
 	UNION ALL
 	SELECT id, topic, partition, record_offset, 'held by a recovery: ' || coalesce(nullif(reason, ''), '` + WaitingReason + `'),
@@ -320,7 +323,7 @@ func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.I
 
 func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, prior priorEvents) error {
 	if e.unmentioned || e.Origin.HoldReason != "" {
-		admitted, err := u.admitUnmentioned(ctx, e, prior.holds)
+		admitted, err := u.holdOrAdmit(ctx, e, prior.holds)
 		if !admitted {
 			return err
 		}

@@ -22,8 +22,8 @@ import (
 
 // Resolutions of a held event, which are those of any dead letter. It is empty until an operator decides.
 const (
-	heldReleased = "redriven"
-	heldSkipped  = "dismissed"
+	heldReleased  = "redriven"
+	heldDismissed = "dismissed"
 )
 
 // WaitingReason stands for the empty Reason of an event that needs no decision of its own.
@@ -50,6 +50,9 @@ type HeldEvent struct {
 	OccurredAt time.Time
 	// Reason is why a recovery held the event. It is empty if the event only waits behind such events.
 	Reason string
+	// MayBeOvertaken is set if the event has no version, and a release may apply it after an event that was
+	// committed later. For example, a change that is released after its cancel stays charged.
+	MayBeOvertaken bool
 	// Body is the event as JSON. It is nil if the event is encrypted or has not been decoded.
 	Body []byte
 }
@@ -59,9 +62,9 @@ func NeedDecision(events []HeldEvent) []HeldEvent {
 	return slices.DeleteFunc(slices.Clone(events), func(e HeldEvent) bool { return e.Reason == "" })
 }
 
-// OrderKnown reports whether an aggregate's held events are known to be in the order of their commits. Only
-// versions show that. A time or a transaction ID does not: a transaction that begins first has the earlier
-// now() and may have the lower ID, but it can still commit last.
+// OrderKnown reports whether an aggregate's held events are known to be in the order of their commits, both among
+// themselves and after its other events. Only versions show that. A time or a transaction ID does not: a transaction
+// that begins first has the earlier now() and may have the lower ID, but it can still commit last.
 func OrderKnown(events []HeldEvent) bool {
 	held := NeedDecision(events)
 	for i := 1; i < len(held); i++ {
@@ -69,7 +72,12 @@ func OrderKnown(events []HeldEvent) bool {
 			return false
 		}
 	}
-	return true
+	return !MayBeOvertaken(events)
+}
+
+// MayBeOvertaken reports whether an event that needs a decision has [HeldEvent.MayBeOvertaken] set.
+func MayBeOvertaken(events []HeldEvent) bool {
+	return slices.ContainsFunc(NeedDecision(events), func(e HeldEvent) bool { return e.MayBeOvertaken })
 }
 
 // heldRow is a row of ebb.held_events.
@@ -92,11 +100,18 @@ type heldContent struct {
 // heldOrder sorts the rows h of ebb.held_events in the order of their records.
 const heldOrder = `min(h.id) OVER (PARTITION BY h.aggregate_type, h.aggregate_id, h.topic_id, h.partition), h.record_offset, h.id`
 
+// mayBeOvertakenSQL is [HeldEvent.MayBeOvertaken] for a row h of ebb.held_events. Until a consumer has reached the
+// row's record, the unread records before it may include a cancel.
+const mayBeOvertakenSQL = `h.version = 0 AND (
+	EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (h.aggregate_type, h.aggregate_id))
+	OR EXISTS (SELECT FROM ebb.cancels c WHERE (c.aggregate_type, c.aggregate_id) = (h.aggregate_type, h.aggregate_id))
+	OR h.record_offset > (SELECT coalesce(max(next_offset), 0) FROM ebb.offsets o WHERE (o.topic, o.partition) = (h.topic, h.partition)))`
+
 // readHeld returns the rows h that match a condition, in order and grouped by aggregate.
 func readHeld(ctx context.Context, db pgsession.Database, condition string, args ...any) ([]heldRow, error) {
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT id, aggregate_type, aggregate_id, event_id, digest, topic, published_id, type, version, occurred_at,
-			reason, resolution, content, encrypted, restores.*
+			reason, resolution, content, encrypted, `+mayBeOvertakenSQL+`, restores.*
 		FROM ebb.held_events h, LATERAL (SELECT min(lost_from), max(lost_until) FROM ebb.database_identities
 			WHERE lost_from IS NOT NULL AND finished_at >= h.held_at) AS restores
 		WHERE `+condition+` ORDER BY aggregate_type, aggregate_id, `+heldOrder, args...)
@@ -105,7 +120,7 @@ func readHeld(ctx context.Context, db pgsession.Database, condition string, args
 		var digest []byte
 		var occurredAt, from, until pgtype.Timestamptz
 		err := row.Scan(&h.DeadLetter, &h.Aggregate.Type, &h.Aggregate.ID, (*[16]byte)(&h.Event), &digest, &h.Topic, &h.PublishedID, &h.Type,
-			&h.Version, &occurredAt, &h.Reason, &h.resolution, &h.content, &h.encrypted, &from, &until)
+			&h.Version, &occurredAt, &h.Reason, &h.resolution, &h.content, &h.encrypted, &h.MayBeOvertaken, &from, &until)
 		copy(h.Digest[:], digest)
 		h.OccurredAt = occurredAt.Time.UTC()
 		h.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
@@ -290,7 +305,7 @@ func (k knownHolds) find(e *Event) *knownHold {
 	return nil
 }
 
-// withholds reports whether the event is held already, or was skipped.
+// withholds reports whether the event is held already, or was dismissed.
 func (k knownHolds) withholds(e *Event) bool {
 	h := k.find(e)
 	return h != nil && h.resolution != heldReleased

@@ -19,16 +19,15 @@ type HeldDecision struct {
 	// Release lists the events to apply, in that order. An event that only waited behind others need not be
 	// listed. It keeps its place, and is applied as soon as no undecided event precedes it.
 	Release []HeldID `json:"release"`
-	// Skip lists the events that are never applied, even if they are published again.
-	Skip []HeldID `json:"skip"`
+	// Dismiss lists the events that are never applied, even if they are published again.
+	Dismiss []HeldID `json:"dismiss"`
 }
 
-// ErrHeldChanged means that a decision names an event that is not held, or releases one that an undecided event
-// precedes.
+// ErrHeldChanged means that a decision names an event that is not held, or releases only some of the events that need
+// a decision.
 var ErrHeldChanged = errors.New("the decision does not match the aggregate's held events")
 
-// DecideHeld applies a decision atomically. It ignores the events that were decided before. It may
-// return ErrNoReason, ErrHeldChanged or ErrNotComparable.
+// DecideHeld applies a decision atomically. It may return ErrNoReason, ErrHeldChanged or ErrNotComparable.
 func (s *Store) DecideHeld(ctx context.Context, d HeldDecision, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
@@ -38,7 +37,7 @@ func (s *Store) DecideHeld(ctx context.Context, d HeldDecision, by Action) error
 		if err := u.decideHeld(ctx, d, false); err != nil {
 			return err
 		}
-		action := fmt.Sprintf("release %d and dismiss %d held events", len(d.Release), len(d.Skip))
+		action := fmt.Sprintf("release %d and dismiss %d held events", len(d.Release), len(d.Dismiss))
 		if err := RecordActionIn(ctx, u.tx, action, d.Aggregate.Type+" "+d.Aggregate.ID, by); err != nil {
 			return err
 		}
@@ -67,13 +66,13 @@ func (s *Store) restoreHeldDecision(ctx context.Context, data []byte) error {
 	return err
 }
 
-func (u *unitOfWork) decideHeld(ctx context.Context, d HeldDecision, deferCancels bool) error {
-	u.env.Restoring = deferCancels
+func (u *unitOfWork) decideHeld(ctx context.Context, d HeldDecision, restoring bool) error {
+	u.env.Restoring = restoring
 	rows, err := readHeld(ctx, u.tx, "aggregate_type = $1 AND aggregate_id = $2", d.Aggregate.Type, d.Aggregate.ID)
 	if err != nil {
 		return err
 	}
-	decided, err := d.selectRows(rows)
+	decided, err := d.selectRows(rows, restoring)
 	if err != nil {
 		return err
 	}
@@ -85,8 +84,8 @@ func (u *unitOfWork) decideHeld(ctx context.Context, d HeldDecision, deferCancel
 	prior := queuePriorEvents(b, events, []Key{d.Aggregate})
 	for _, h := range decided {
 		resolution := heldReleased
-		if slices.Contains(d.Skip, h.HeldID) {
-			resolution = heldSkipped
+		if slices.Contains(d.Dismiss, h.HeldID) {
+			resolution = heldDismissed
 		}
 		b.Queue(`UPDATE ebb.held_events SET resolution = $5, content = NULL, customer = NULL, decided_at = clock_timestamp()
 			WHERE (aggregate_type, aggregate_id, event_id, digest) = ($1, $2, $3, $4)`,
@@ -96,38 +95,44 @@ func (u *unitOfWork) decideHeld(ctx context.Context, d HeldDecision, deferCancel
 		return fmt.Errorf("update held events: %w", err)
 	}
 	for _, e := range events {
-		if err := u.releaseEvent(ctx, e, prior, deferCancels); err != nil {
+		if err := u.releaseEvent(ctx, e, prior, restoring); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// selectRows returns the undecided rows that are skipped, or precede the first one that requires another decision.
-func (d HeldDecision) selectRows(rows []heldRow) ([]heldRow, error) {
-	named := slices.Concat(d.Release, d.Skip)
+// selectRows returns the rows that the decision settles: those that it dismisses, and all that precede the first held
+// event that it does not name.
+//
+// A restore may repeat a decision that the backup has, and has already read the events that were held after it.
+// At any other time, both mean that the operator decided on a list that has since changed.
+func (d HeldDecision) selectRows(rows []heldRow, restoring bool) ([]heldRow, error) {
+	named := slices.Concat(d.Release, d.Dismiss)
 	var selected []heldRow
 	covered := map[HeldID]bool{}
 	blocked := false
 	for _, h := range rows {
 		if h.resolution != "" {
-			covered[h.HeldID] = true
+			covered[h.HeldID] = restoring
 			continue
 		}
 		blocked = blocked || h.Reason != "" && !slices.Contains(named, h.HeldID)
-		if !blocked || slices.Contains(d.Skip, h.HeldID) {
+		if !blocked || slices.Contains(d.Dismiss, h.HeldID) {
 			covered[h.HeldID] = true
 			selected = append(selected, h)
 		}
 	}
-	if slices.ContainsFunc(named, func(id HeldID) bool { return !covered[id] }) {
+	incomplete := blocked && len(d.Release) > 0 && !restoring
+	if incomplete || slices.ContainsFunc(named, func(id HeldID) bool { return !covered[id] }) {
 		return nil, ErrHeldChanged
 	}
 	return selected, nil
 }
 
-// arrangeHeld returns the events to apply, in order. Those in d.Release trade the positions of their records,
-// which are after those of the aggregate's earlier events and before those of any later ones.
+// arrangeHeld returns the events to apply, in order. The released events swap positions to match d.Release. For
+// example, if 7 and 8 are at offsets 40 and 41, releasing 8 and then 7 gives 8 the offset 40. An event that only
+// waited keeps its position.
 func (u *unitOfWork) arrangeHeld(ctx context.Context, d HeldDecision, rows []heldRow) ([]*Event, error) {
 	periods, err := readLostPeriods(ctx, u.tx)
 	if err != nil {
@@ -136,7 +141,7 @@ func (u *unitOfWork) arrangeHeld(ctx context.Context, d HeldDecision, rows []hel
 	var records []Event
 	byID := map[HeldID]*Event{}
 	for _, h := range rows {
-		if slices.Contains(d.Skip, h.HeldID) {
+		if slices.Contains(d.Dismiss, h.HeldID) {
 			continue
 		}
 		e, err := u.store.eventOf(h)

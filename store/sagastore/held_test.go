@@ -53,9 +53,7 @@ func TestHeld_StopOnlyTheirAggregateAndRunInTheChosenOrder(t *testing.T) {
 
 	partial := HeldDecision{Aggregate: heldBooking, Release: decision.Release[:1]}
 	require.ErrorIs(t, h.DecideHeld(t.Context(), partial, by), ErrHeldChanged)
-	for range 2 {
-		require.NoError(t, h.DecideHeld(t.Context(), decision, by))
-	}
+	require.NoError(t, h.DecideHeld(t.Context(), decision, by))
 	h.publish(hotelEvent{id: 6, eventType: "Moved", booking: "bk"})
 	require.Zero(t, h.consume("pay")+h.consume("crm")+h.consume(""))
 	require.Empty(t, h.heldTypes())
@@ -68,7 +66,7 @@ func TestHeld_StopOnlyTheirAggregateAndRunInTheChosenOrder(t *testing.T) {
 	require.Empty(t, h.texts("SELECT type FROM ebb.held_events WHERE content IS NOT NULL"))
 }
 
-func TestHeld_SkippedEventNeverRuns(t *testing.T) {
+func TestHeld_DismissedEventNeverRuns(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
 	h.publish(hotelEvent{id: 1, eventType: "Moved", booking: "bk"})
@@ -77,19 +75,63 @@ func TestHeld_SkippedEventNeverRuns(t *testing.T) {
 	h.consume("crm")
 	require.Equal(t, eventID(1), h.do("crm", succeeded).Saga, "it precedes the hold")
 
-	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Skip: []HeldID{placed}}, by))
+	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{placed}}, by))
 	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "bk"})
 	require.Zero(t, h.consume("pay"))
 	require.Empty(t, h.claim("pay"))
 	require.Empty(t, h.heldTypes())
 }
 
-func TestHeld_OneOfSeveralIsSkippedAlone(t *testing.T) {
+func TestHeld_OneOfSeveralIsDismissedAlone(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
 	canceled := h.holdReversedCancel().Release[0]
-	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Skip: []HeldID{canceled}}, by))
+	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{canceled}}, by))
 	require.Equal(t, []string{"Placed", "Moved"}, h.heldTypes())
+}
+
+func TestHeld_ReleaseFailsIfTheEventsHaveChanged(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	first := h.publishHeld(1, "Moved")
+	second := h.publishHeld(2, "Moved")
+	h.consume("crm")
+	release := func(ids ...HeldID) error {
+		return h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: ids}, by)
+	}
+	require.ErrorIs(t, release(first), ErrHeldChanged, "the second was held after the operator looked")
+	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{second}}, by))
+	require.ErrorIs(t, release(first, second), ErrHeldChanged, "another operator has dismissed the second")
+	require.Empty(t, h.claim("crm"))
+	require.NoError(t, release(first))
+}
+
+func TestHeld_OrderIsUnknownAfterAnotherEvent(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		eventType, booking string
+		read, known        bool
+	}{
+		"cancel":            {eventType: "Canceled", booking: "bk", read: true},
+		"create":            {eventType: "Placed", booking: "bk", read: true},
+		"unread cancel":     {eventType: "Canceled", booking: "bk"},
+		"another aggregate": {eventType: "Placed", booking: "other", read: true, known: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := startHotel(t)
+			h.publish(hotelEvent{id: 1, eventType: c.eventType, booking: c.booking})
+			h.publishHeld(2, "Moved")
+			require.NoError(t, h.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
+			if c.read {
+				h.consume("pay")
+			}
+			events, err := h.HeldEvents(t.Context(), "booking")
+			require.NoError(t, err)
+			require.Len(t, events, 1)
+			require.Equal(t, c.known, OrderKnown(events))
+		})
+	}
 }
 
 // Event 2 was streamed between two recoveries, so its place is known.

@@ -131,7 +131,7 @@ var restorers = map[EntryKind]restorer{
 	}},
 	// If the record has not been read again yet, a row without content keeps it from reopening.
 	// An unmatched cancel is identified by its aggregate, because it may have been published again.
-	// A redriven event that no file mentioned does reopen, because its saga was lost; see admitUnmentioned.
+	// A redriven event that no file mentioned does reopen, because its saga was lost; see holdOrAdmit.
 	DeadLetterClosed: {apply: []string{
 		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,
 				topic_id, cancel_source, cancel_version)

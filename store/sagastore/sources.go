@@ -86,10 +86,7 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 	if err != nil {
 		return Change{}, fmt.Errorf("register source %s: %w", aggregate, err)
 	}
-	if err := s.refresh(ctx); err != nil {
-		return change, err
-	}
-	return change, s.deleteExcused(ctx)
+	return change, s.DeleteExcused(ctx)
 }
 
 // sourceWatermark has no fallback to timestamps, because a topic's history must never be mistaken

@@ -31,7 +31,7 @@ func (u *unitOfWork) rejectUnmentioned(p Poll) (rejected int) {
 		if held || rec.Label == nil || !u.store.IsUnmentioned(p.Source.Aggregate, rec.Label, topicID) {
 			continue
 		}
-		letter := rec.Reject("no file mentions " + rec.Label.Describe(p.Source.Spec))
+		letter := rec.Reject("no file delivers or ignores " + rec.Label.Describe(p.Source.Spec))
 		letter.Code = DeadLetterUnmentioned
 		letter.source = p.Source.Aggregate
 		letter.name = rec.Label.EventName
@@ -72,9 +72,12 @@ func (s *Store) AtUnmentionedLimit(ctx context.Context, source string) (reached 
 	return reached, nil
 }
 
-// deleteExcused deletes the open dead letters of the unmentioned events that the files now excuse. Closing them would
-// keep copies of data that is none of Ebb's business.
-func (s *Store) deleteExcused(ctx context.Context) error {
+// DeleteExcused deletes the open dead letters of the unmentioned events that the latest files excuse. Closing them would
+// keep copies of data that is none of Ebb's business. The deletion is not journaled, because it follows from the files.
+func (s *Store) DeleteExcused(ctx context.Context) error {
+	if _, err := s.Versions(ctx); err != nil {
+		return err
+	}
 	counts, err := s.CountUnmentioned(ctx)
 	if err != nil {
 		return err
@@ -92,12 +95,12 @@ func (s *Store) deleteExcused(ctx context.Context) error {
 	return nil
 }
 
-// admitUnmentioned prepares the redrive of an event that is unmentioned or has a hold reason. No consumer may have
+// holdOrAdmit prepares the redrive of an event that is unmentioned or has a hold reason. No consumer may have
 // admitted it, so it may have to be held, and the result is then false.
 //
 // If the database has been restored since the event was written, its steps start in doubt: an operator may have
 // redriven it in the lost period, and a restore cannot rebuild such a saga from the files in effect for the record.
-func (u *unitOfWork) admitUnmentioned(ctx context.Context, e *Event, holds knownHolds) (admitted bool, err error) {
+func (u *unitOfWork) holdOrAdmit(ctx context.Context, e *Event, holds knownHolds) (admitted bool, err error) {
 	switch {
 	case holds.withholds(e):
 		return false, nil

@@ -252,9 +252,13 @@ func unmentionedWarnings(spec *sources.Spec, preview *mapping.Report, opts Sourc
 		warnings = append(warnings, "events of these types will become dead letters, unless a destination subscribes to them "+
 			"or you list them under canceled_by or ignore: "+strings.Join(types, ", "))
 	}
-	if len(preview.OtherAggregates) > 0 {
+	existing, _ := apply.ReadSources(opts.Sources) // other files may be invalid
+	unowned := slices.DeleteFunc(slices.Clone(preview.OtherAggregates), func(value string) bool {
+		return slices.ContainsFunc(existing, func(other *sources.Version) bool { return other.SharesOrigin(spec) && other.Owns(value) })
+	})
+	if len(unowned) > 0 {
 		warnings = append(warnings, "events of these other aggregate types will become dead letters, unless you list them under ignore: "+
-			strings.Join(preview.OtherAggregates, ", "))
+			strings.Join(unowned, ", "))
 	}
 	return warnings
 }
