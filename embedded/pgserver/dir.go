@@ -6,10 +6,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -155,7 +156,7 @@ func (f directory) initdb(ctx context.Context, inst installation, sync bool) err
 	cmd := exec.CommandContext(ctx, inst.tool("initdb"), args...)
 	cmd.Dir = f.path
 	cmd.Env = serverEnv()
-	cmd.SysProcAttr = initAttr(f.account)
+	cmd.SysProcAttr = accountAttr(f.account)
 	var out bytes.Buffer
 	cmd.Stdout = &out
 	cmd.Stderr = &out
@@ -191,9 +192,7 @@ func (f directory) configure(cfg Config, port int) error {
 		"autovacuum_naptime":                  "15s",
 		"cluster_name":                        "ebb-embedded", // exempts it from the warnings about production settings
 	}
-	for name, value := range cfg.Settings {
-		settings[name] = value
-	}
+	maps.Copy(settings, cfg.Settings)
 	// The package guarantees these settings, so they are written last and take precedence.
 	fixed := map[string]string{
 		"listen_addresses":        "127.0.0.1",
@@ -213,13 +212,8 @@ func (f directory) configure(cfg Config, port int) error {
 }
 
 func writeSettings(b *strings.Builder, settings map[string]string) {
-	names := make([]string, 0, len(settings))
-	for name := range settings {
-		names = append(names, name)
-	}
-	sort.Strings(names)
 	quote := strings.NewReplacer(`'`, `''`, `\`, `\\`, "\n", " ")
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		fmt.Fprintf(b, "%s = '%s'\n", name, quote.Replace(settings[name]))
 	}
 }

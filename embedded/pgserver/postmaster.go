@@ -82,10 +82,7 @@ func (f directory) clearPrevious(ctx context.Context, cfg Config) (unclean bool,
 }
 
 func (f directory) stopOrphan(ctx context.Context, pid int) error {
-	for _, s := range []struct {
-		signal  syscall.Signal
-		timeout time.Duration
-	}{{syscall.SIGINT, fastShutdownTimeout}, {syscall.SIGQUIT, immediateShutdownTimeout}, {syscall.SIGKILL, immediateShutdownTimeout}} {
+	for _, s := range shutdownSteps {
 		_ = syscall.Kill(pid, s.signal) // it may have exited already
 		gone, err := waitUntil(ctx, s.timeout, func() bool { return !f.isRunning(ctx, pid) })
 		if err != nil {

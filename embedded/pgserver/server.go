@@ -254,7 +254,7 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	o := supervisorConfig{
 		Postgres: inst.tool("postgres"), PGData: s.dir.realPGData(), Log: s.dir.log(),
 		Drop: s.dir.account.dropPrivileges, UID: s.dir.account.uid, GID: s.dir.account.gid,
-		FastTimeout: fastShutdownTimeout, QuitTimeout: immediateShutdownTimeout, Immediate: cfg.Ephemeral,
+		Immediate: cfg.Ephemeral,
 	}
 	if cfg.Ephemeral {
 		o.Remove = s.dir.path

@@ -24,20 +24,17 @@ var hooked atomic.Bool
 // supervisorConfig is the supervisor's configuration, sent as the first line of its standard input.
 // EOF on that stream requests shutdown.
 type supervisorConfig struct {
-	Postgres    string
-	PGData      string
-	Log         string
-	Drop        bool
-	UID, GID    int
-	Remove      string // directory to delete after shutdown, if any
-	FastTimeout time.Duration
-	QuitTimeout time.Duration
-	Immediate   bool // skip the fast shutdown because the data is discarded
+	Postgres  string
+	PGData    string
+	Log       string
+	Drop      bool
+	UID, GID  int
+	Remove    string // directory to delete after shutdown, if any
+	Immediate bool   // skip the fast shutdown because the data is discarded
 }
 
 // startReport is the supervisor's only message, on its standard output.
 type startReport struct {
-	PID   int
 	Error string
 }
 
@@ -78,7 +75,7 @@ func supervise(lifeline io.Reader, report io.Writer) error {
 		_ = json.NewEncoder(report).Encode(startReport{Error: err.Error()})
 		return err
 	}
-	_ = json.NewEncoder(report).Encode(startReport{PID: cmd.Process.Pid})
+	_ = json.NewEncoder(report).Encode(startReport{})
 
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
@@ -126,33 +123,33 @@ func serverEnv() []string {
 	return []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C", "TZ=UTC"}
 }
 
-// shutDown stops the server, escalating from fast to immediate shutdown to SIGKILL. A fast shutdown
-// rolls back open transactions and writes a checkpoint, while an immediate one requires crash
-// recovery on the next start. Neither loses commits.
+// shutdownSteps escalate from fast to immediate shutdown to SIGKILL. A fast shutdown rolls back open
+// transactions and writes a checkpoint, while an immediate one requires crash recovery on the next
+// start. Neither loses commits.
+var shutdownSteps = []struct {
+	signal  syscall.Signal
+	timeout time.Duration
+}{
+	{syscall.SIGINT, fastShutdownTimeout},
+	{syscall.SIGQUIT, immediateShutdownTimeout},
+	{syscall.SIGKILL, immediateShutdownTimeout},
+}
+
 func shutDown(p *os.Process, o supervisorConfig, ended <-chan error) error {
-	steps := []struct {
-		signal  os.Signal
-		timeout time.Duration
-	}{
-		{syscall.SIGINT, o.FastTimeout},
-		{syscall.SIGQUIT, o.QuitTimeout},
-		{syscall.SIGKILL, o.QuitTimeout},
-	}
+	steps := shutdownSteps
 	if o.Immediate {
 		steps = steps[1:]
 	}
 	for _, s := range steps {
 		_ = p.Signal(s.signal) // if it has already exited, the select below handles it
-		timer := time.NewTimer(s.timeout)
 		select {
 		case err := <-ended:
-			timer.Stop()
 			var exit *exec.ExitError
 			if o.Immediate && errors.As(err, &exit) {
 				return nil // expected after an immediate shutdown
 			}
 			return err
-		case <-timer.C:
+		case <-time.After(s.timeout):
 		}
 	}
 	return errors.New("server did not exit after SIGKILL")

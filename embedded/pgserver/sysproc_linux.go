@@ -4,7 +4,7 @@ import "syscall"
 
 // serverAttr makes the kernel signal the server to stop if the supervisor is killed.
 func serverAttr(a account) *syscall.SysProcAttr {
-	attr := &syscall.SysProcAttr{Pdeathsig: syscall.SIGINT}
-	setCredential(attr, a)
+	attr := accountAttr(a)
+	attr.Pdeathsig = syscall.SIGINT
 	return attr
 }

@@ -7,7 +7,5 @@ import "syscall"
 // serverAttr sets no parent-death signal on this platform, so a server whose supervisor was killed
 // is stopped by the next Start.
 func serverAttr(a account) *syscall.SysProcAttr {
-	attr := &syscall.SysProcAttr{}
-	setCredential(attr, a)
-	return attr
+	return accountAttr(a)
 }
