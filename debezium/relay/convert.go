@@ -2,13 +2,13 @@ package relay
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
@@ -61,17 +61,7 @@ func uuidText(v []byte) ([]byte, error) {
 	if len(v) != 16 {
 		return nil, errFormat("uuid", v)
 	}
-	out := make([]byte, 36)
-	hex.Encode(out[0:8], v[0:4])
-	hex.Encode(out[9:13], v[4:6])
-	hex.Encode(out[14:18], v[6:8])
-	hex.Encode(out[19:23], v[8:10])
-	hex.Encode(out[24:36], v[10:16])
-	out[8] = '-'
-	out[13] = '-'
-	out[18] = '-'
-	out[23] = '-'
-	return out, nil
+	return uuid.UUID(v).MarshalText()
 }
 
 func integerText(v []byte) ([]byte, error) {

@@ -202,15 +202,11 @@ func (r *Republisher) SendRows(ctx context.Context, rows []SelectedRow) error {
 // SendTable sends the rows of a published outbox with the fixed layout that satisfy an SQL condition,
 // oldest first, and returns their number once Kafka has acknowledged them. table is in schema.table form.
 func (r *Republisher) SendTable(ctx context.Context, table, condition string) (sent int, err error) {
-	outboxes, err := publishedOutboxes(ctx, r.conn, r.cfg.Publication)
+	outbox, err := publishedOutbox(ctx, r.conn, r.cfg.Publication, table)
 	if err != nil {
 		return 0, err
 	}
-	i := slices.IndexFunc(outboxes, func(o *pglogrepl.RelationMessage) bool { return o.Namespace+"."+o.RelationName == table })
-	if i < 0 {
-		return 0, fmt.Errorf("publication %s does not include outbox %s", r.cfg.Publication, table)
-	}
-	sent, err = r.send(ctx, outboxes[i], condition)
+	sent, err = r.send(ctx, outbox, condition)
 	err = errors.Join(err, r.acked.Err())
 	if err != nil {
 		return sent, fmt.Errorf("republish events from %s: %w", table, err)
@@ -228,7 +224,8 @@ func (r *Republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 	for i, c := range outbox.Columns {
 		columns[i] = c.Name
 	}
-	q := Query{Tail: "WHERE " + condition + " ORDER BY " + RowOrder(outbox.Namespace, columns)}
+	order := slices.DeleteFunc([]string{"created_at", "version", "id"}, func(name string) bool { return !slices.Contains(columns, name) })
+	q := Query{Tail: "WHERE " + condition + " ORDER BY " + strings.Join(order, ", ")}
 	table := pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
 	err = readRows(ctx, r.conn, table, columns, q, func(row []cell, _ []pgtype.Text) error {
 		record, err := router.validate(p, row)
@@ -258,9 +255,9 @@ func (r *Republisher) baseType(oid uint32) (base uint32, err error) {
 	return base, err
 }
 
-// publishedOutboxes returns the published tables that have an aggregatetype column, including only
-// the columns that the relay uses.
-func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) ([]*pglogrepl.RelationMessage, error) {
+// publishedOutbox describes a published table that has an aggregatetype column, including only the
+// columns that the relay uses.
+func publishedOutbox(ctx context.Context, conn *pgx.Conn, publication, table string) (*pglogrepl.RelationMessage, error) {
 	names := []string{"id", "aggregatetype", "aggregateid", "payload", "created_at"}
 	for _, h := range headers {
 		names = append(names, h.column)
@@ -269,9 +266,8 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 	if err != nil {
 		return nil, err
 	}
-	var out []*pglogrepl.RelationMessage
 	for _, t := range tables {
-		if !slices.Contains(t.Columns, "aggregatetype") {
+		if t.Schema+"."+t.Name != table || !slices.Contains(t.Columns, "aggregatetype") {
 			continue
 		}
 		m := &pglogrepl.RelationMessage{RelationID: t.OID, Namespace: t.Schema, RelationName: t.Name}
@@ -280,22 +276,7 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 				m.Columns = append(m.Columns, &pglogrepl.RelationMessageColumn{Name: name, DataType: t.Types[i]})
 			}
 		}
-		out = append(out, m)
+		return m, nil
 	}
-	return out, nil
-}
-
-// RowOrder returns the ORDER BY list for an outbox. A row never sorts before a lower version
-// of its aggregate, even if the writer's clock went backward. In Ebb's own outbox the version is
-// that of the saga's event, which does not order the rows.
-func RowOrder(schema string, columns []string) string {
-	has := func(name string) bool { return slices.Contains(columns, name) }
-	order := slices.DeleteFunc([]string{"created_at", "version", "id"}, func(name string) bool { return !has(name) })
-	if has("created_at") && has("version") && schema != "ebb" {
-		// Versions are compared as text, because the column may have any type. Zero means
-		// unversioned.
-		order[0] = `max(created_at) OVER (PARTITION BY aggregatetype, aggregateid, version::text = '0'
-			ORDER BY length(version::text), version::text, created_at)`
-	}
-	return strings.Join(order, ", ")
+	return nil, fmt.Errorf("publication %s does not include outbox %s", publication, table)
 }

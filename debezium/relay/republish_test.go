@@ -83,18 +83,3 @@ func TestRepublish_Condition(t *testing.T) {
 	_, err = b.republish(t, "true")
 	require.ErrorContains(t, err, "00000000-0000-0000-0000-000000000003")
 }
-
-func TestRepublish_KeepsVersionOrderWhenClockWentBackward(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	b := setup(t, goldenTable, map[string]int32{topic: 1})
-	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload, created_at, version)
-		SELECT gen_random_uuid(), 'o', 'k', 't', v::text::bytea, now() - v * interval '1 minute', v FROM generate_series(9, 11) v`)
-	_, err := b.republish(t, "true")
-	require.NoError(t, err)
-	var versions []string
-	for _, r := range b.read(t, topic, 3) {
-		versions = append(versions, string(r.Value))
-	}
-	require.Equal(t, []string{"9", "10", "11"}, versions)
-}
