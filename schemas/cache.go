@@ -31,9 +31,9 @@ type fileCache struct {
 }
 
 type cacheData struct {
-	Registry string                `json:"registry"`
-	Subjects map[string]cachedID   `json:"subjects"`
-	Schemas  map[int]*cachedSchema `json:"schemas"`
+	Registry string              `json:"registry"`
+	Subjects map[string]cachedID `json:"subjects"`
+	Schemas  map[int]*Source     `json:"schemas"`
 }
 
 // cachedID is the ID of an Ebb schema under its subject.
@@ -42,16 +42,11 @@ type cachedID struct {
 	Hash string `json:"sha256"` // hash of the schema text, which may differ between releases
 }
 
-type cachedSchema struct {
-	Text       string   `json:"schema"`
-	References []string `json:"references,omitempty"`
-}
-
 // openFileCache loads the cache file. A file that is missing, corrupt or for another registry is
 // treated as empty and replaced after the first response.
 func openFileCache(ctx context.Context, path string, urls []string, ns names.Namespace, log *slog.Logger) *fileCache {
 	registry := strings.Join(slices.Sorted(slices.Values(urls)), ",")
-	k := &fileCache{path: path, ns: ns, log: log, data: cacheData{registry, map[string]cachedID{}, map[int]*cachedSchema{}}}
+	k := &fileCache{path: path, ns: ns, log: log, data: cacheData{registry, map[string]cachedID{}, map[int]*Source{}}}
 	if path == "" {
 		return k
 	}
@@ -85,7 +80,7 @@ func (k *fileCache) source(id int) (Source, bool) {
 	if got == nil {
 		return Source{}, false
 	}
-	return Source{Text: got.Text, References: got.References}, true
+	return *got, true
 }
 
 func (k *fileCache) storeID(ctx context.Context, m *message, id int) {
@@ -101,7 +96,7 @@ func (k *fileCache) storeID(ctx context.Context, m *message, id int) {
 
 func (k *fileCache) storeSource(ctx context.Context, id int, s Source) {
 	k.update(ctx, func(d *cacheData) bool {
-		d.Schemas[id] = &cachedSchema{s.Text, s.References}
+		d.Schemas[id] = &s
 		return true
 	})
 }

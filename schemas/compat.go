@@ -10,8 +10,8 @@ import (
 
 // Source holds the text of an Avro schema and of its references, in dependency order.
 type Source struct {
-	Text       string
-	References []string
+	Text       string   `json:"schema"`
+	References []string `json:"references,omitempty"`
 }
 
 // Compatible returns an error unless each schema, given as JSON text, can read data written with
@@ -147,11 +147,7 @@ func (n *node) alternatives() map[string]*node {
 	if n.kind == "union" {
 		return n.branches
 	}
-	name := n.name
-	if name == "" {
-		name = n.kind
-	}
-	return map[string]*node{name: n}
+	return map[string]*node{n.tag(): n}
 }
 
 // unit returns the logical or Connect type that determines how a value is interpreted. It ignores

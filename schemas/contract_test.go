@@ -24,7 +24,7 @@ func TestContract(t *testing.T) {
 	require.Len(t, files, len(schemas.AllEvents().Messages()), "one file per event type")
 	for _, m := range schemas.AllEvents().Messages() {
 		require.Equal(t, "outbox.event."+m.AggregateType+"-"+m.FullName, m.Subject(names.Default))
-		require.Equal(t, schemas.Namespace+"."+m.EventType, m.FullName)
+		require.Equal(t, "ebb."+m.EventType, m.FullName)
 		require.NoError(t, schemas.Validate(schemas.Source{Text: m.Schema}))
 		root := twmb.MustParse(m.Schema).Root()
 		require.Equal(t, m.EventType, root.Name)

@@ -49,21 +49,15 @@ func CurrencyScale(code string) (int, bool) {
 // FormatDecimal formats r with exactly scale fraction digits. It returns an
 // error if that would lose digits.
 func FormatDecimal(r *big.Rat, scale int) (string, error) {
-	if r == nil {
-		return "", fmt.Errorf("decimal is nil")
-	}
-	if !fitsScale(r, scale) {
-		return "", fmt.Errorf("decimal has more than %d fraction digits", scale)
+	if err := checkScale(r, scale); err != nil {
+		return "", err
 	}
 	return r.FloatString(scale), nil
 }
 
 func checkDecimal(r *big.Rat, precision, scale int) error {
-	if r == nil {
-		return fmt.Errorf("decimal is nil")
-	}
-	if !fitsScale(r, scale) {
-		return fmt.Errorf("decimal has more than %d fraction digits", scale)
+	if err := checkScale(r, scale); err != nil {
+		return err
 	}
 	unscaled := new(big.Int).Mul(r.Num(), pow10(scale))
 	unscaled.Quo(unscaled, r.Denom())
@@ -73,12 +67,15 @@ func checkDecimal(r *big.Rat, precision, scale int) error {
 	return nil
 }
 
-// fitsScale reports whether r has at most scale fraction digits.
-func fitsScale(r *big.Rat, scale int) bool {
-	if r.IsInt() {
-		return true
+// checkScale returns an error unless r has at most scale fraction digits.
+func checkScale(r *big.Rat, scale int) error {
+	if r == nil {
+		return fmt.Errorf("decimal is nil")
 	}
-	return new(big.Int).Rem(pow10(scale), r.Denom()).Sign() == 0
+	if !r.IsInt() && new(big.Int).Rem(pow10(scale), r.Denom()).Sign() != 0 {
+		return fmt.Errorf("decimal has more than %d fraction digits", scale)
+	}
+	return nil
 }
 
 // powers returns precomputed powers of ten, which must not be modified.

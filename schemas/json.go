@@ -2,7 +2,6 @@ package schemas
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"math"
 	"math/big"
@@ -14,6 +13,8 @@ import (
 
 	"github.com/google/uuid"
 	twmb "github.com/twmb/avro"
+
+	"github.com/ebbline/ebb/internal/jsondoc"
 )
 
 // jsonWriter converts a value in the decoder's generic representation to JSON, according to its
@@ -144,7 +145,7 @@ func (w *jsonWriter) mapOf(n *node, m map[string]any, scale int) *DecodeError {
 		if i > 0 {
 			w.out = append(w.out, ',')
 		}
-		w.out = append(appendString(w.out, k), ':')
+		w.out = append(jsondoc.AppendString(w.out, k), ':')
 		if err := w.value(n.items, m[k], scale); err != nil {
 			return err.withField("{}") // omit the key, which is payload data
 		}
@@ -197,7 +198,7 @@ func (w *jsonWriter) text(n *node, v any) *DecodeError {
 		}
 		s = strings.ToLower(s)
 	}
-	w.out = appendString(w.out, s)
+	w.out = jsondoc.AppendString(w.out, s)
 	return nil
 }
 
@@ -279,7 +280,7 @@ func (w *jsonWriter) binary(n *node, v any, scale int) *DecodeError {
 		w.out = fmt.Appendf(w.out, `"%x-%x-%x-%x-%x"`, v[0:4], v[4:6], v[6:8], v[8:10], v[10:16])
 		return nil
 	case twmb.Duration:
-		w.out = appendString(w.out, v.String())
+		w.out = jsondoc.AppendString(w.out, v.String())
 		return nil
 	}
 	return &DecodeError{Reason: ReasonSchema, Offset: -1, Detail: "logical type " + n.logical + " is not supported"}
@@ -335,26 +336,4 @@ func minimalScale(r *big.Rat) int {
 		return 0
 	}
 	return n
-}
-
-// appendString appends s as a JSON string. It does not escape HTML, because the output is sent to
-// APIs rather than embedded in pages.
-func appendString(out []byte, s string) []byte {
-	if plain(s) {
-		return append(append(append(out, '"'), s...), '"')
-	}
-	var b strings.Builder
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	_ = enc.Encode(s) // encoding a string cannot fail
-	return append(out, strings.TrimSuffix(b.String(), "\n")...)
-}
-
-func plain(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; c < ' ' || c >= utf8.RuneSelf || c == '"' || c == '\\' {
-			return false
-		}
-	}
-	return true
 }

@@ -40,9 +40,6 @@ const (
 // release that changes a schema.
 const Version = 1
 
-// Namespace is the Avro namespace of Ebb's records.
-const Namespace = "ebb"
-
 // OwnTopics returns the topics to which Ebb publishes its own events.
 func OwnTopics(ns names.Namespace) []string {
 	return []string{ns.Topic(AggregateStep), ns.Topic(AggregateSaga), ns.Topic(AggregateCompensation), ns.Topic(AggregateJournal)}

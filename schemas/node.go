@@ -1,11 +1,14 @@
 package schemas
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 
 	twmb "github.com/twmb/avro"
+
+	"github.com/ebbline/ebb/internal/jsondoc"
 )
 
 // node is a schema compiled for JSON conversion. Named references are resolved, so a recursive type
@@ -111,7 +114,8 @@ func (c *compiler) fields(n *node, s *twmb.SchemaNode) error {
 		if f.Name == "currency" && isTextual(child) {
 			n.currency = i
 		}
-		n.fields = append(n.fields, fieldNode{f.Name, append(appendString(nil, f.Name), ':'), child, f.Aliases, f.Default, f.HasDefault})
+		key := append(jsondoc.AppendString(nil, f.Name), ':')
+		n.fields = append(n.fields, fieldNode{f.Name, key, child, f.Aliases, f.Default, f.HasDefault})
 	}
 	return nil
 }
@@ -123,15 +127,14 @@ func (c *compiler) union(n *node, s *twmb.SchemaNode, namespace string) error {
 		if err != nil {
 			return err
 		}
-		name := child.name
-		if name == "" {
-			name = child.kind
-		}
-		n.branches[name] = child
-		n.order = append(n.order, name)
+		n.branches[child.tag()] = child
+		n.order = append(n.order, child.tag())
 	}
 	return nil
 }
+
+// tag returns the name of a type as a branch of a union.
+func (n *node) tag() string { return cmp.Or(n.name, n.kind) }
 
 // isTextual reports whether n is a text type, possibly nullable.
 func isTextual(n *node) bool {

@@ -294,12 +294,19 @@ func AppendString(out []byte, text string) []byte {
 		out = append(out, text...)
 		return append(out, '"')
 	}
+	quoted, _ := Marshal(text) // a string always encodes
+	return append(out, quoted...)
+}
+
+// Marshal is like json.Marshal but leaves <, > and & readable.
+func Marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	// Encoding a string into a buffer cannot fail.
-	_ = encoder.Encode(text)
-	return append(out, bytes.TrimSuffix(b.Bytes(), []byte("\n"))...)
+	if err := encoder.Encode(v); err != nil {
+		return nil, err
+	}
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
 // plain reports whether text needs no escaping in JSON.
