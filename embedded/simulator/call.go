@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/ebbline/ebb/internal/jsondoc"
 )
 
 // maxBody is the maximum request body size in bytes.
@@ -38,7 +40,7 @@ func (s *Simulator) serveCall(w http.ResponseWriter, r *http.Request) {
 	case x.call.Destination == "":
 		x.respond(http.StatusNotFound, problem{"unknown_path", "no route for " + r.Method + " " + r.URL.Path}, 0)
 	default:
-		x.f = s.script.pick(&x.call, s.seed)
+		x.f = s.script.pick(&x.call)
 		x.run()
 	}
 }
@@ -95,7 +97,7 @@ func (x *exchange) latency() bool {
 	if longest == 0 {
 		return true
 	}
-	n := draw(x.seed, "latency", strconv.FormatInt(x.call.Seq, 10))
+	n := draw(fixedSeed, "latency", strconv.FormatInt(x.call.Seq, 10))
 	return x.wait(time.Duration(longest-n%(longest/2+1)), changed)
 }
 
@@ -106,7 +108,7 @@ func (x *exchange) shouldFail() bool {
 	if attempt == 0 {
 		attempt = int(x.call.Seq)
 	}
-	return x.Settings().Rates[x.req.op.name].sample(x.seed, x.req.op.name, x.call.Aggregate, strconv.Itoa(attempt))
+	return x.Settings().Rates[x.req.op.name].sample(fixedSeed, x.req.op.name, x.call.Aggregate, strconv.Itoa(attempt))
 }
 
 // process executes the call at most once per key and sends the response.
@@ -281,11 +283,9 @@ func (x *exchange) wait(d time.Duration, over <-chan struct{}) bool {
 }
 
 func encode(v any) []byte {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
+	text, err := jsondoc.Marshal(v)
+	if err != nil {
 		panic("simulator: " + err.Error()) // v is always a local type or parsed JSON
 	}
-	return bytes.TrimSuffix(buf.Bytes(), []byte("\n"))
+	return text
 }

@@ -131,14 +131,9 @@ func (c *checker) do(e Effect) {
 	}
 	c.live[k] = append(c.live[k], h)
 	c.resources[e.Resource] = h
-	if k.family == money && !isPositiveAmount(e.Amount) {
+	if k.family == money && !positive(e.Amount) {
 		c.addViolation(WrongAmount, e.Aggregate, fmt.Sprintf("%s of %q", e.Kind, e.Amount), e.Seq)
 	}
-}
-
-func isPositiveAmount(text string) bool {
-	amount, err := parseDecimal(text)
-	return err == nil && amount.Sign() > 0
 }
 
 func (c *checker) undo(e Effect) {

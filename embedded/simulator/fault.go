@@ -3,7 +3,6 @@ package simulator
 import (
 	"net/http"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 )
@@ -45,9 +44,8 @@ type Fault struct {
 	Destination string
 	Direction   Direction // empty matches Do and Undo, but not Lookup
 	Aggregate   string
-	Attempt     int  // nth call with an Idempotency-Key, starting at 1
-	Next        int  // maximum number of calls to affect
-	Probability Rate // 0 means always
+	Attempt     int // nth call with an Idempotency-Key, starting at 1
+	Next        int // maximum number of calls to affect
 
 	Action   Action
 	Duration time.Duration // for Hang and StallBody; 0 waits for the client to disconnect
@@ -82,7 +80,6 @@ func (f Fault) lost() bool { return f.Action == DropResponse || f.Action == Stal
 type script struct {
 	mu     sync.Mutex
 	faults []*scripted
-	draws  int
 }
 
 type scripted struct {
@@ -121,15 +118,11 @@ func (s *script) remove(selects func(*scripted) bool) {
 }
 
 // pick returns the fault that applies to the call, or nil.
-func (s *script) pick(c *Call, seed uint64) *Fault {
+func (s *script) pick(c *Call) *Fault {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.faults {
 		if f.Next > 0 && f.calls == f.Next || !f.matches(c) {
-			continue
-		}
-		s.draws++
-		if f.Probability > 0 && !f.Probability.sample(seed, "fault", strconv.Itoa(s.draws)) {
 			continue
 		}
 		f.calls++

@@ -26,9 +26,9 @@ func Destinations() []string {
 // all is the wildcard key for the maps in [Settings].
 const all = "*"
 
-// defaultSeed is chosen so that no call for the first 20 orders after the demo fails more than
+// fixedSeed is chosen so that no call for the first 20 orders after the demo fails more than
 // twice. This keeps the README's example orders from being parked.
-const defaultSeed uint64 = 557
+const fixedSeed uint64 = 557
 
 // Settings holds the destination behavior that can be changed at run time. The map key "*" sets all
 // keys and is applied before specific ones. Keys omitted from an update keep their values.

@@ -44,7 +44,7 @@ func TestDefaultSeed_OrdersAfterDemoSucceed(t *testing.T) {
 		for key, rate := range DefaultSettings().Rates {
 			const retries = 2 // the bundled destination files allow 4 attempts
 			failed := 0
-			for rate.sample(defaultSeed, key, strconv.Itoa(order), strconv.Itoa(failed+1)) {
+			for rate.sample(fixedSeed, key, strconv.Itoa(order), strconv.Itoa(failed+1)) {
 				failed++
 			}
 			require.LessOrEqual(t, failed, retries, "order %d at %s", order, key)

@@ -19,15 +19,12 @@ type Config struct {
 	NoSync bool
 	// Settings overrides [DefaultSettings].
 	Settings Settings
-	// Seed determines the random failures, rejections and latencies. Zero selects a fixed default.
-	Seed uint64
 	// Logger receives ledger errors. If it is nil, they are discarded.
 	Logger *slog.Logger
 }
 
 // Simulator is a set of simulated destinations. It is safe for concurrent use.
 type Simulator struct {
-	seed   uint64
 	logger *slog.Logger
 	ledger *ledger
 	script script
@@ -47,11 +44,8 @@ func Open(cfg Config) (*Simulator, error) {
 		return nil, fmt.Errorf("simulator: %w", err)
 	}
 	s := &Simulator{
-		seed: cfg.Seed, logger: cfg.Logger, settings: DefaultSettings().merged(cfg.Settings), state: newState(), inFlight: map[string][]byte{},
+		logger: cfg.Logger, settings: DefaultSettings().merged(cfg.Settings), state: newState(), inFlight: map[string][]byte{},
 		changed: make(chan struct{}),
-	}
-	if s.seed == 0 {
-		s.seed = defaultSeed
 	}
 	if s.logger == nil {
 		s.logger = slog.New(slog.DiscardHandler)
@@ -204,5 +198,5 @@ func (s *Simulator) rejects(r *request) bool {
 	d := r.call.Destination
 	order := r.call.Aggregate
 	return r.call.Direction == Do && (slices.Contains(s.settings.Reject[d], order) || slices.Contains(s.state.rejected[order], d) ||
-		s.settings.Rejections[d].sample(s.seed, "reject", d, order, r.call.Header.Get("X-Event-Type")))
+		s.settings.Rejections[d].sample(fixedSeed, "reject", d, order, r.call.Header.Get("X-Event-Type")))
 }
