@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/producer/order"
 )
 
@@ -125,7 +126,7 @@ func (a *API) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if p.Status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
-	text, err := marshal(p)
+	text, err := jsondoc.Marshal(p)
 	if err != nil {
 		panic("order API: " + err.Error()) // strings and numbers always encode
 	}

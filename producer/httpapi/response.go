@@ -1,12 +1,11 @@
 package httpapi
 
 import (
-	"bytes"
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"time"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/producer/order"
 )
 
@@ -48,7 +47,7 @@ func newOrderView(o order.Order) orderView {
 // newResponse returns the response to store with the idempotency key. Its body depends only on the
 // order.
 func newResponse(o order.Order, status int) order.Response {
-	text, err := marshal(newOrderView(o))
+	text, err := jsondoc.Marshal(newOrderView(o))
 	if err != nil {
 		// Unreachable: every field of an order is encodable, as verified by a test.
 		panic("order API: " + err.Error())
@@ -56,19 +55,8 @@ func newResponse(o order.Order, status int) order.Response {
 	return order.Response{Status: status, Body: append(text, '\n')}
 }
 
-// marshal is like json.Marshal but does not escape HTML.
-func marshal(v any) ([]byte, error) {
-	var buffer bytes.Buffer
-	encoder := json.NewEncoder(&buffer)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(v); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(buffer.Bytes(), []byte("\n")), nil
-}
-
 func writeJSON(w http.ResponseWriter, status int, v any) error {
-	text, err := marshal(v)
+	text, err := jsondoc.Marshal(v)
 	if err != nil {
 		return err
 	}

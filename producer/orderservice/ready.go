@@ -85,9 +85,7 @@ func (s *Service) keepVerified(ctx context.Context) error {
 // changes to them. Once they are loaded, the service works without the registry.
 func (s *Service) keepSchemasLoaded(ctx context.Context) error {
 	err := s.registry.Await(ctx, func(err error) {
-		if err != nil {
-			s.setSchemasErr(fmt.Errorf("%w: %w", errSchemasNotLoaded, err))
-		}
+		s.setSchemasErr(fmt.Errorf("%w: %w", errSchemasNotLoaded, err))
 	})
 	if err != nil {
 		return explainSchemas(err)

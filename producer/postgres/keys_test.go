@@ -13,9 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/producer/order"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 func keyed(key, content string) order.Request {
@@ -167,9 +165,4 @@ func TestMaintain_PurgesOnlyExpiredKeys(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, b.store.Maintain(t.Context()))
 	require.Equal(t, 2, b.count(t, "orders.request_keys"))
-
-	short, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{}, KeyRetention: time.Hour})
-	require.NoError(t, err)
-	require.NoError(t, short.Maintain(t.Context()))
-	require.Equal(t, 1, b.count(t, "orders.request_keys"))
 }

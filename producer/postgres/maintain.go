@@ -14,6 +14,9 @@ import (
 // purgeBatch is the maximum number of rows per DELETE, which limits how long locks are held.
 const purgeBatch = 5000
 
+// keyRetention is how long the response for an Idempotency-Key is kept.
+const keyRetention = 7 * 24 * time.Hour
+
 // outboxDays is how many days an outbox row is kept. Until then, Ebb can republish it if Kafka
 // loses it.
 const outboxDays = 30
@@ -41,7 +44,7 @@ func (s *Store) purgeKeys(ctx context.Context) (purged int64, err error) {
 	for {
 		tag, err := s.pool.Exec(ctx, `DELETE FROM orders.request_keys WHERE key IN (
 			SELECT key FROM orders.request_keys WHERE created_at < statement_timestamp() - $1::interval
-			ORDER BY created_at LIMIT $2 FOR UPDATE SKIP LOCKED)`, s.keyRetention, purgeBatch)
+			ORDER BY created_at LIMIT $2 FOR UPDATE SKIP LOCKED)`, keyRetention, purgeBatch)
 		if err != nil {
 			return purged, err
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -46,11 +45,6 @@ func scanOrder(row pgx.CollectableRow) (order.Order, error) {
 		*o.DeletedAt = o.DeletedAt.UTC()
 	}
 	return o, nil
-}
-
-// querier is a pool or a transaction.
-type querier interface {
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
 // The insert statements return only database-generated columns.
@@ -116,11 +110,6 @@ func queueLock(b *pgx.Batch, id int64, o *order.Order) {
 	})
 }
 
-func readOrder(ctx context.Context, db querier, id int64) (order.Order, error) {
-	rows, _ := db.Query(ctx, oneOrderSQL, id) // oneOrder returns the error
-	return oneOrder(rows, id)
-}
-
 func oneOrder(rows pgx.Rows, id int64) (order.Order, error) {
 	o, err := pgx.CollectExactlyOneRow(rows, scanOrder)
 	if errors.Is(err, pgx.ErrNoRows) {
@@ -144,7 +133,7 @@ func storeStatus(ctx context.Context, tx pgx.Tx, o order.Order) (time.Time, erro
 	return at.UTC(), nil
 }
 
-func listOrders(ctx context.Context, db querier, f order.Filter, limit int) ([]order.Order, error) {
+func (s *Store) listOrders(ctx context.Context, f order.Filter, limit int) ([]order.Order, error) {
 	sql := `SELECT ` + columns + ` FROM orders.orders WHERE deleted_at IS NULL`
 	var args []any
 	where := func(condition string, value any) {
@@ -165,7 +154,7 @@ func listOrders(ctx context.Context, db querier, f order.Filter, limit int) ([]o
 	}
 	args = append(args, limit)
 	sql += fmt.Sprintf(" ORDER BY id DESC LIMIT $%d", len(args))
-	rows, _ := db.Query(ctx, sql, args...) // CollectRows returns the error
+	rows, _ := s.pool.Query(ctx, sql, args...) // CollectRows returns the error
 	found, err := pgx.CollectRows(rows, scanOrder)
 	if err != nil {
 		return nil, fmt.Errorf("list orders: %w", err)
@@ -226,12 +215,4 @@ func queueResponse(b *pgx.Batch, r order.Request, result order.Result) {
 	}
 	b.Queue(`UPDATE orders.request_keys SET order_id = $2, response_status = $3, response_body = $4 WHERE key = $1`,
 		r.Key, result.Order.ID, result.Response.Status, result.Response.Body)
-}
-
-func parseEventID(text string) (uuid.UUID, error) {
-	id, err := uuid.Parse(text)
-	if err != nil {
-		return id, fmt.Errorf("parse stored event ID: %w", err)
-	}
-	return id, nil
 }

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,9 +30,6 @@ type Config struct {
 	Pool *pgxpool.Pool
 	// Encoder encodes event payloads. Required.
 	Encoder Encoder
-	// KeyRetention is how long the response for an Idempotency-Key is retained. It must not be
-	// negative. Defaults to 7 days.
-	KeyRetention time.Duration
 	// CheckWrite, if set, is called before each change that publishes an event. Its error rejects the
 	// change.
 	CheckWrite func(ctx context.Context) error
@@ -52,10 +48,6 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Encoder == nil {
 		problems = append(problems, errors.New("missing Encoder"))
 	}
-	if c.KeyRetention < 0 {
-		problems = append(problems, fmt.Errorf("negative KeyRetention %s", c.KeyRetention))
-	}
-	c.KeyRetention = cmp.Or(c.KeyRetention, 7*24*time.Hour)
 	if c.CheckWrite == nil {
 		c.CheckWrite = func(context.Context) error { return nil }
 	}
@@ -73,10 +65,9 @@ func (c Config) withDefaults() (Config, error) {
 
 // Store persists orders and their events. It is safe for concurrent use.
 type Store struct {
-	pool         *pgxpool.Pool
-	encoder      Encoder
-	keyRetention time.Duration
-	log          *slog.Logger
+	pool    *pgxpool.Pool
+	encoder Encoder
+	log     *slog.Logger
 
 	checkWrite func(ctx context.Context) error
 	onFinished func(status order.Status, elapsed time.Duration)
@@ -89,7 +80,7 @@ func New(cfg Config) (*Store, error) {
 		return nil, err
 	}
 	return &Store{
-		pool: cfg.Pool, encoder: cfg.Encoder, keyRetention: cfg.KeyRetention, log: cfg.Logger,
+		pool: cfg.Pool, encoder: cfg.Encoder, log: cfg.Logger,
 		checkWrite: cfg.CheckWrite, onFinished: cfg.OnFinished,
 	}, nil
 }
@@ -260,9 +251,9 @@ func (s *Store) Create(ctx context.Context, n order.New, r order.Request) (order
 	prepareWithKey := func(b *pgx.Batch, taken *bool) { queueKeyedOrder(b, n, r, &o, taken) }
 	return s.call(ctx, createStep, r,
 		change{prepare, prepareWithKey, func(ctx context.Context, _ pgx.Tx, last *pgx.Batch) (order.Order, bool, error) {
-			id, err := parseEventID(o.CreatedEvent)
+			id, err := uuid.Parse(o.CreatedEvent)
 			if err != nil {
-				return o, false, err
+				return o, false, fmt.Errorf("parse stored event ID: %w", err)
 			}
 			return o, true, s.publish(ctx, last, o, r, id, schemas.OrderCreated{
 				OrderID: o.ID, CustomerID: o.CustomerID, TotalAmount: o.Amount.Rat(), Currency: o.Currency,
@@ -343,7 +334,8 @@ func (s *Store) SoftDelete(ctx context.Context, id int64) error {
 
 // Get returns the order with the given ID, or an *order.NotFoundError.
 func (s *Store) Get(ctx context.Context, id int64) (order.Order, error) {
-	o, err := readOrder(ctx, s.pool, id)
+	rows, _ := s.pool.Query(ctx, oneOrderSQL, id) // oneOrder returns the error
+	o, err := oneOrder(rows, id)
 	return o, classify(err)
 }
 
@@ -359,7 +351,7 @@ func (s *Store) List(ctx context.Context, f order.Filter) ([]order.Order, int64,
 			Problems: []order.Problem{{Field: "limit", Detail: fmt.Sprintf("must be between 1 and %d", order.MaxLimit)}},
 		}
 	}
-	found, err := listOrders(ctx, s.pool, f, limit+1)
+	found, err := s.listOrders(ctx, f, limit+1)
 	if err != nil {
 		return nil, 0, classify(err)
 	}

@@ -331,10 +331,9 @@ func TestSoftDelete_RejectsOpenOrder(t *testing.T) {
 
 func TestConfig_ReportsAllErrors(t *testing.T) {
 	t.Parallel()
-	_, err := postgres.New(postgres.Config{KeyRetention: -1})
+	_, err := postgres.New(postgres.Config{})
 	require.ErrorContains(t, err, "missing Pool")
 	require.ErrorContains(t, err, "missing Encoder")
-	require.ErrorContains(t, err, "KeyRetention")
 }
 
 func TestUnavailable(t *testing.T) {
