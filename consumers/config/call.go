@@ -166,9 +166,6 @@ func (c *Call) Reads(variable string) bool {
 var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
 
 func (p *fileParser) method(n *yamlfile.Node, keyPath, fallback string) string {
-	if n == nil {
-		return fallback
-	}
 	text, ok := p.Text(n, keyPath)
 	if !ok {
 		return fallback

@@ -81,9 +81,6 @@ func usingOwnKey(headers []Header) []Header {
 
 // contentType parses the body's media type.
 func (p *fileParser) contentType(n *yamlfile.Node, headers []Header, keyPath string) string {
-	if n == nil {
-		return ""
-	}
 	text, ok := p.Text(n, keyPath)
 	if !ok {
 		return ""

@@ -21,9 +21,6 @@ func (p *fileParser) labels(n *yamlfile.Node) {
 }
 
 func (p *fileParser) label(n *yamlfile.Node, keyPath string) string {
-	if n == nil {
-		return ""
-	}
 	text, ok := p.Text(n, keyPath)
 	if ok && !labelPattern.MatchString(text) {
 		p.Add(n.Pos, keyPath+" must be up to 30 letters, spaces and hyphens", "example: labels: { do: charge, undo: refund, effect: charged }")

@@ -40,7 +40,6 @@ func (p *fileParser) redact(root *yamlfile.Node) {
 		return
 	}
 	m := p.Fields(n, "redact", "headers", "body")
-	p.spec.redactPos = yamlfile.KeyPos(root, "redact")
 	if n.Kind == yamlfile.Map && len(m.Pairs) == 0 {
 		p.Add(n.Pos, "redact is empty", "example: redact: { headers: [X-Card], body: [ $.card ] }")
 	}
@@ -72,7 +71,7 @@ func CheckEncrypted(specs []*Spec) error {
 	var problems []yamlfile.Problem
 	for _, s := range specs {
 		if !s.Redact.IsZero() {
-			problems = append(problems, yamlfile.ProblemAt(s.File, s.redactPos,
+			problems = append(problems, yamlfile.ProblemAt(s.File, s.KeyPos("redact"),
 				"redact requires an encryption key to protect stored requests",
 				"set EBB_ENCRYPTION_KEY to the output of `openssl rand -base64 32`"))
 		}

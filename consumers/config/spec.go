@@ -65,11 +65,10 @@ type Spec struct {
 	// Warnings lists settings that are valid but should be reviewed.
 	Warnings []yamlfile.Problem
 
-	after     []named        // entries of "after"
-	from      []named        // referenced in conditions and placeholders
-	reads     []upstreamRead // values read from upstream responses
-	redactPos yamlfile.Pos
-	keys      map[string]yamlfile.Pos // the top-level keys that the file sets
+	after []named                 // entries of "after"
+	from  []named                 // referenced in conditions and placeholders
+	reads []upstreamRead          // values read from upstream responses
+	keys  map[string]yamlfile.Pos // the top-level keys that the file sets
 }
 
 // Limits apply to all calls to a destination, in all processes and both directions.

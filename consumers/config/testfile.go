@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
@@ -288,7 +288,7 @@ func toJSON(n *yamlfile.Node) []byte {
 	case yamlfile.Null:
 		return []byte("null")
 	case yamlfile.String:
-		return []byte(quoteJSON(n.Text))
+		return jsondoc.AppendString(nil, n.Text) // does not escape HTML, because rules may match the raw text of a response
 	case yamlfile.List:
 		for _, item := range n.Items {
 			parts = append(parts, string(toJSON(item)))
@@ -296,18 +296,9 @@ func toJSON(n *yamlfile.Node) []byte {
 		return []byte("[" + strings.Join(parts, ",") + "]")
 	case yamlfile.Map:
 		for _, p := range n.Pairs {
-			parts = append(parts, quoteJSON(p.Key)+":"+string(toJSON(p.Value)))
+			parts = append(parts, string(jsondoc.AppendString(nil, p.Key))+":"+string(toJSON(p.Value)))
 		}
 		return []byte("{" + strings.Join(parts, ",") + "}")
 	}
 	return []byte(n.Text)
-}
-
-// quoteJSON does not escape HTML, because rules may match the raw text of a response.
-func quoteJSON(text string) string {
-	var b strings.Builder
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	_ = enc.Encode(text) // a string always encodes
-	return strings.TrimSuffix(b.String(), "\n")
 }

@@ -50,8 +50,7 @@ func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	all := historyOf(versions)
-	backlogs, err := b.Store.Backlogs(ctx, slices.Collect(maps.Keys(all))...)
+	backlogs, err := b.Store.Backlogs(ctx, slices.Collect(maps.Keys(sagastore.Latest(versions)))...)
 	if err != nil {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -103,7 +104,7 @@ func formerNames(file *config.Spec, before, after []*config.Spec, latest map[str
 		if specNamed(before, file.Name) != nil || specNamed(after, name) != nil {
 			continue
 		}
-		if old, err := parseVersion(v); err == nil && file.Resembles(old) {
+		if old, err := endpoint.ParseVersion(v); err == nil && file.Resembles(old) {
 			names = append(names, sagastore.Lineage(latest, name)...)
 		}
 	}

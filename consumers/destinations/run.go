@@ -132,7 +132,6 @@ func (r *Runner) supervise(ctx context.Context, d *running, v *sagastore.Version
 	file, err := parseLatest(v)
 	if err != nil {
 		// A newer release registered this version, so leave it to that release's replicas.
-		err = fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)
 		r.cfg.Logger.ErrorContext(ctx, "skipping destination", "destination", v.Name, "error", err)
 		r.setError(d, err)
 		return

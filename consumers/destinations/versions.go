@@ -2,25 +2,14 @@ package destinations
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/store/sagastore"
 )
-
-// history maps each destination to its registered versions in ascending order.
-type history map[string][]*sagastore.Version
-
-func historyOf(versions []*sagastore.Version) history {
-	out := history{}
-	for _, v := range versions {
-		out[v.Name] = append(out[v.Name], v)
-	}
-	return out
-}
 
 // ActiveSpecs returns the latest spec of every active destination, sorted by name. It skips any that
 // this release cannot parse.
@@ -36,16 +25,6 @@ func ActiveSpecs(registered []*sagastore.Version) []*config.Spec {
 	return set
 }
 
-// parseVersion parses a registered version. Problems are labeled with the destination name.
-func parseVersion(v *sagastore.Version) (*config.Spec, error) {
-	s, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
-	if err != nil {
-		return nil, err
-	}
-	s.Aggregate = v.Aggregate // the file may omit it
-	return s, nil
-}
-
 // parsed caches one parsedVersion per destination name, because readiness checks need every file.
 var parsed sync.Map
 
@@ -54,13 +33,13 @@ type parsedVersion struct {
 	spec    func() (*config.Spec, error)
 }
 
-// parseLatest is parseVersion for a destination's latest version. The result is shared and must not
+// parseLatest is endpoint.ParseVersion for a destination's latest version. The result is shared and must not
 // be modified.
 func parseLatest(v *sagastore.Version) (*config.Spec, error) {
 	cached, _ := parsed.Load(v.Name)
 	p, ok := cached.(parsedVersion)
 	if !ok || p.version.Version != v.Version || !bytes.Equal(p.version.Source, v.Source) {
-		p = parsedVersion{v, sync.OnceValues(func() (*config.Spec, error) { return parseVersion(v) })}
+		p = parsedVersion{v, sync.OnceValues(func() (*config.Spec, error) { return endpoint.ParseVersion(v) })}
 		parsed.Store(v.Name, p)
 	}
 	return p.spec()
@@ -68,6 +47,6 @@ func parseLatest(v *sagastore.Version) (*config.Spec, error) {
 
 // IsHandler reports whether a version declares "handler: go".
 func IsHandler(v *sagastore.Version) bool {
-	file, err := parseVersion(v)
+	file, err := endpoint.ParseVersion(v)
 	return err == nil && file.Handler
 }

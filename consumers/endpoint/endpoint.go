@@ -394,11 +394,7 @@ func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, res
 	if err != nil {
 		return sagastore.Resolution{}, err
 	}
-	file, err := parseVersion(v)
-	if err != nil {
-		return sagastore.Resolution{}, err
-	}
-	h, err := New(Config{Live: file, Store: store})
+	h, err := offlineEndpoint(store, step.Dest, v)
 	if err != nil {
 		return sagastore.Resolution{}, err
 	}

@@ -33,12 +33,12 @@ func isLossy(stored sagastore.Exchange) bool {
 	return stored.Err != "" || bytes.Contains(stored.Body, []byte(render.Mask)) || bytes.Contains(stored.Header, []byte(render.Mask))
 }
 
-// offlineEndpoint returns an endpoint for v, the latest file of dest, for use without calling it.
+// offlineEndpoint returns an endpoint whose live file is v, a version of dest, for use without calling it.
 func offlineEndpoint(store Store, dest string, v *sagastore.Version) (*HTTP, error) {
 	if v == nil {
 		return nil, fmt.Errorf("%w: %s", sagastore.ErrUnknownVersion, dest)
 	}
-	file, err := parseVersion(v)
+	file, err := ParseVersion(v)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func (r *Reviser) RenewUndo(
 	if err != nil {
 		return nil, err
 	}
-	file, err := parseVersion(v)
+	file, err := ParseVersion(v)
 	if err != nil {
 		return nil, err
 	}
@@ -325,7 +325,7 @@ func HasCallback(v *sagastore.Version) bool {
 	if v == nil {
 		return false
 	}
-	file, err := parseVersion(v)
+	file, err := ParseVersion(v)
 	if err != nil {
 		return true // a newer release registered it, so it may have one
 	}

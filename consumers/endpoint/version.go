@@ -41,7 +41,7 @@ func (h *HTTP) parse(v *sagastore.Version) (*config.Spec, error) {
 	if s := h.specs[key]; s != nil {
 		return s, nil
 	}
-	s, err := parseVersion(v)
+	s, err := ParseVersion(v)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,8 @@ func (h *HTTP) parse(v *sagastore.Version) (*config.Spec, error) {
 	return s, nil
 }
 
-func parseVersion(v *sagastore.Version) (*config.Spec, error) {
+// ParseVersion parses a registered version. The error wraps a *yamlfile.Problems.
+func ParseVersion(v *sagastore.Version) (*config.Spec, error) {
 	s, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
 	if err != nil {
 		return nil, fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)

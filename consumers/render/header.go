@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -74,12 +75,7 @@ func (r *renderer) forHeader(h config.Header) *renderer {
 }
 
 func declares(call *config.Call, name string) bool {
-	for _, h := range call.Headers {
-		if strings.EqualFold(h.Name, name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(call.Headers, func(h config.Header) bool { return strings.EqualFold(h.Name, name) })
 }
 
 func nonBlank(value string) (string, error) {
