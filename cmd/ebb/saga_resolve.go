@@ -124,7 +124,7 @@ func (c *sagaResolveCmd) action() inspect.Action {
 }
 
 // checkDecision validates the flags of a decision about one saga.
-func (c *sagaResolveCmd) checkDecision() error {
+func (c *sagaResolveCmd) checkDecision(r resolve.Request) error {
 	single := c.Filter.ID != "" && c.Filter == inspect.Filter{ID: c.Filter.ID} && c.Rate == 0
 	switch {
 	case !single && c.StepDestination != "":
@@ -134,12 +134,15 @@ func (c *sagaResolveCmd) checkDecision() error {
 	case !single:
 		return cmderr.Usage(errors.New("--compensate requires either an ID without filters or --rate, or --destination NAME --step HELD"))
 	}
-	return c.check(false)
+	if err := c.check(false); err != nil {
+		return err
+	}
+	return r.Validate()
 }
 
 // decide previews r for the saga that the ID argument identifies, and applies it after confirmation.
 func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
-	if err := c.checkDecision(); err != nil {
+	if err := c.checkDecision(r); err != nil {
 		return err
 	}
 	s, err := e.openOperatorSession(c.connFlags)

@@ -59,6 +59,7 @@ func TestListCommands_FitAndStartWithID(t *testing.T) {
 		status, stdout, stderr := ebb(t, append(test.args, "--dsn", c.dsn)...)
 		require.Equal(t, exitOK, status, stderr)
 		table, _, _ := strings.Cut(stdout, "\noperation 1:")
+		table, _, _ = strings.Cut(table, "\nnext:") // a command is not wrapped, so that it can be pasted
 		requireFits(t, table)
 		_, rows, _ := strings.Cut(table, "\n")
 		require.True(t, strings.HasPrefix(rows, test.first), stdout)

@@ -28,7 +28,7 @@ func TestCommandTree(t *testing.T) {
 		"init": "", "up": "", "check": "", "apply": "", "completion": "", "status": "", "why": "", "replay": "", "recover": "",
 		"saga":        "list show retry cancel resolve",
 		"destination": "list show add pause resume",
-		"source":      "list show add replay remove",
+		"source":      "list show add remove",
 		"dlq":         "list show retry dismiss",
 		"operation":   "list show wait pause resume stop",
 		"run":         "producer consumer compensator relay console monitor simulator demo",
