@@ -261,7 +261,8 @@ func checkSchemas(ctx context.Context, p *probe) error {
 		return nil
 	}
 	if err != nil {
-		p.fail(RegistryUnreachable, suggest.Fix{Note: "start the schema registry, or correct `--registry` or `EBB_REGISTRY_URL`"}, "%s", oneLine(err))
+		fix := suggest.Fix{Note: "start the schema registry, or correct `--registry` or `EBB_REGISTRY_URL`"}
+		p.fail(RegistryUnreachable, fix, "%s", oneLine(err))
 		return nil
 	}
 	err = registry.Check(ctx)
