@@ -43,7 +43,8 @@ func (f fixture) addEvent(n int) {
 }
 
 func (f fixture) addRow(n int, eventType, payload string) {
-	f.exec(`INSERT INTO table_rows VALUES ($1::int, $1::text::bytea, '(0,1)', 0, md5($1::text)::uuid, 'a', $1, $2, 0, to_timestamp($1), $3)`,
+	f.exec(`INSERT INTO table_rows
+		VALUES ($1::int, $1::text::bytea, '(0,1)', 0, false, md5($1::text)::uuid, 'a', $1, $2, 0, to_timestamp($1), $3)`,
 		n, eventType, []byte(payload))
 }
 

@@ -46,8 +46,8 @@ func TestRewind_ResetsToEndOffsets(t *testing.T) {
 			require.NoError(t, err)
 			places, err := b.Offsets(t.Context(), "ebb.a")
 			require.NoError(t, err)
-			require.Equal(t, tc.want, places[topics.TopicPartition{"orders", 0}].Next)
-			require.Equal(t, tc.invalid, places[topics.TopicPartition{"orders", 0}].Invalid)
+			require.Equal(t, tc.want, places[topics.TopicPartition{Topic: "orders"}].Next)
+			require.Equal(t, tc.invalid, places[topics.TopicPartition{Topic: "orders"}].Invalid)
 
 			// A different dead letter at the same offset is stored too.
 			letter.DeadLetter.Value = []byte("second")

@@ -45,7 +45,7 @@ func TestForwardAndCompensate(t *testing.T) {
 	}, b.published())
 	offsets, err := b.Offsets(t.Context(), "ebb.compensator")
 	require.NoError(t, err)
-	require.Equal(t, int64(2), offsets[topics.TopicPartition{"comp", 0}].Next)
+	require.Equal(t, int64(2), offsets[topics.TopicPartition{Topic: "comp"}].Next)
 }
 
 func TestG11_IngestIsIdempotent(t *testing.T) {
@@ -478,7 +478,7 @@ func TestIngest_BatchesConsumers(t *testing.T) {
 	for _, d := range []string{"a", "b"} {
 		offsets, err := b.Offsets(t.Context(), "ebb."+d)
 		require.NoError(t, err)
-		require.Equal(t, int64(4), offsets[topics.TopicPartition{"orders", 0}].Next)
+		require.Equal(t, int64(4), offsets[topics.TopicPartition{Topic: "orders"}].Next)
 	}
 	require.Equal(t, "WAITING", b.saga(1).state("b", "do"))
 }
