@@ -11,7 +11,7 @@ TESTS          = $(WITH_SERVER) $(GO) run gotest.tools/gotestsum@v1.13.0 --forma
 VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=false)
 # The version that `make image` stamps. The image's build context has no Git history.
 VERSION       ?= $(shell git describe --tags --always --dirty 2>/dev/null)
-LINT          ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 ACTIONLINT    ?= $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK   := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 GORELEASER    ?= $(GO) run github.com/goreleaser/goreleaser/v2@v2.11.2
@@ -183,7 +183,7 @@ alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and ch
 .PHONY: lint
 lint: ## Check style and import rules in every module
 	$(GO) run ./test/style
-	for module in $(MODULES); do (cd $$module && $(LINT) run --build-tags browser,compose,containers,bench,kubernetes,prometheus,schemathesis ./...) || exit 1; done
+	for module in $(MODULES); do (cd $$module && $(GOLANGCI_LINT) run --build-tags browser,compose,containers,bench,kubernetes,prometheus,schemathesis ./...) || exit 1; done
 	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
 
 .PHONY: lint-workflows
