@@ -117,7 +117,7 @@ examples: build ## Test the examples module
 	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
 
 # The cases mostly wait for Ebb's deadlines and intervals.
-FAULT_TESTS = $(WITH_SERVER) $(GO) test -vet=off -count=1 -timeout 3h -parallel $$(( 4 * $$(getconf _NPROCESSORS_ONLN) )) ./test/faults -faults
+FAULT_TESTS = $(WITH_SERVER) $(GO) test $(GO_TEST_FLAGS) -timeout 3h -parallel $$(( 4 * $$(getconf _NPROCESSORS_ONLN) )) ./test/faults -faults
 
 .PHONY: faults
 faults: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
@@ -127,7 +127,7 @@ faults: build ## Cause each fault of the table, and repair it as Ebb suggests; F
 .PHONY: chaos
 chaos: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 chaos: build ## Send 10,000 orders to faulty APIs while killing processes, then overlap faults; CHAOS_FLAGS='-for 5m -seed 42' SCHEDULES=5
-	$(GO) test -v -vet=off -count=1 -timeout 3h ./test/chaos -orders 10000 $(CHAOS_FLAGS)
+	$(GO) test $(GO_TEST_FLAGS) -v -timeout 3h ./test/chaos -orders 10000 $(CHAOS_FLAGS)
 	[ $(SCHEDULES) = 0 ] || $(FAULT_TESTS) -run Overlap -seed 0 -schedules $(SCHEDULES) -overlap 3 $(FAULTS_FLAGS)
 
 .PHONY: contract
