@@ -169,7 +169,11 @@ func TestRecover_RepairsOwnOutboxWhileRunning(t *testing.T) {
 
 	withholdOutcome()
 	s.until(func() (bool, string) { return s.gaps() == "unpublished repaired, unpublished open", s.gaps() })
-	// A record beyond these offsets that has no row would indicate a restore.
+	// A record beyond the stored offsets that has no row would indicate a restore. The relay may publish one, such as
+	// the journal's entry for the gap, until it has stopped.
+	s.until(func() (bool, string) {
+		return s.text("SELECT active::text FROM pg_replication_slots WHERE slot_name = $1", s.ebb.Slot()) == "false", "the relay is streaming"
+	})
 	s.awaitStoredOffsets([]string{names.Default.EndOffsetsGroup()}, schemas.OwnTopics(names.Default)...)
 	exec("DELETE FROM ebb.outbox")
 	require.Regexp(t, "(?s)LOSS .* ebb.outbox no longer has.*`ebb recover --accept-loss`", s.exits(exitFailed, "recover"))

@@ -62,7 +62,11 @@ func TestRegistryOutage(t *testing.T) {
 			s.awaitCompleted(s.create(), 1)
 			registry.Restore()
 			s.awaitCompleted(s.create(), 1)
-			require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE code <> 'unmentioned'`))
+			// The two records are dead letters only because no file mentions their type.
+			s.until(func() (bool, string) {
+				codes := s.text("SELECT coalesce(string_agg(code, ' '), '') FROM ebb.dead_letters")
+				return codes == "unmentioned unmentioned", codes
+			})
 			require.Empty(t, s.effects("0", "", simulator.Do))
 			s.oracle()
 		})
