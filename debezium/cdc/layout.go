@@ -79,9 +79,12 @@ func (l Layout) OrderedByTime() bool {
 	return l.Columns[column] == "timestamptz" && slices.Contains(l.Clocked, column)
 }
 
-// ClockAge returns the age, in transactions, of the time column's default, or [math.MaxInt32] if there is none. A row
-// whose age(xmin) is as great was written under another default, such as now(), so its time does not order it.
-// Ages are comparable only within one transaction.
+// ClockAge returns how many transactions ago the time column got its current default, or [math.MaxInt32] if it has
+// no default.
+//
+// Only the rows written since then are ordered by their time. For example, a service may change the default from
+// now() to clock_timestamp(), but its older rows still hold the time at which their transaction began. A row is
+// one of those if its age(xmin) is at least the result. Compare the two in one transaction, because ages grow.
 func (l Layout) ClockAge(ctx context.Context, conn pgsession.Database) (age int, err error) {
 	// A negative age has wrapped around, so that default is older than any row of interest.
 	query := `SELECT coalesce(min(age(d.xmin)), $3) FROM pg_attrdef d JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum

@@ -158,7 +158,8 @@ func (s *Store) HeldEvents(ctx context.Context, source string) ([]HeldEvent, err
 	return s.readUndecided(ctx, "aggregate_type = $1", source)
 }
 
-// HeldWith is like HeldEvents for the aggregates that have a held event among the dead letters.
+// HeldWith takes the IDs of dead letters, and returns the undecided events of their aggregates in the order of
+// [Store.HeldEvents]. It ignores an ID that is not that of an undecided event.
 func (s *Store) HeldWith(ctx context.Context, deadLetters ...int64) ([]HeldEvent, error) {
 	return s.readUndecided(ctx, `(aggregate_type, aggregate_id) IN
 		(SELECT aggregate_type, aggregate_id FROM ebb.held_events WHERE id = ANY ($1) AND resolution = '')`, deadLetters)
