@@ -75,9 +75,7 @@ func (w *webhook) retryDue(ctx context.Context) error {
 // resend makes one attempt to deliver a delayed outcome.
 func (w *webhook) resend(ctx context.Context, delayed sagastore.DelayedOutcome) (attempt, error) {
 	r := &kgo.Record{Topic: delayed.Topic, Partition: delayed.Partition, Offset: delayed.Offset, Value: delayed.Value}
-	for _, h := range delayed.Headers {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
-	}
+	r.Headers = delayed.Headers
 	e, letter, err := w.decodeRecord(ctx, r)
 	if err != nil {
 		return attempt{}, err

@@ -175,7 +175,7 @@ func (b *fixture) requireStored(r *kgo.Record, p poison) {
 	require.NoError(b.t, err, p.what)
 	require.Len(b.t, list, len(r.Headers), p.what)
 	for i, h := range r.Headers {
-		require.Equal(b.t, sagastore.Header{Name: h.Key, Value: h.Value}, list[i], p.what)
+		require.Equal(b.t, h, list[i], p.what)
 	}
 }
 

@@ -348,7 +348,7 @@ func (r Redriver) record(ctx context.Context, id int64) (storedRecord, error) {
 		return out, err
 	}
 	out.Timestamp = at.Time
-	headers, err := inbox.DecodeHeaders(column)
+	headers, err := sagastore.DecodeHeaders(column)
 	out.Headers = headers
 	return out, err
 }

@@ -248,7 +248,7 @@ func readDeadLetter(ctx context.Context, pool *pgxpool.Pool, id int64) (FullDead
 	l.At = l.At.UTC()
 	list, err := sagastore.DecodeHeaders(headers)
 	for _, h := range list {
-		l.Headers = append(l.Headers, Header{Bytes(h.Name), h.Value})
+		l.Headers = append(l.Headers, Header{Bytes(h.Key), h.Value})
 	}
 	return l, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
@@ -26,7 +27,7 @@ type deadLetter struct {
 	// source is set for an unmentioned event, which may be the source's own under another aggregate value.
 	source     string
 	key, value []byte
-	headers    []sagastore.Header
+	headers    []kgo.RecordHeader
 }
 
 func forEachDeadLetter(ctx context.Context, tx pgx.Tx, f func(deadLetter)) error {
@@ -45,7 +46,7 @@ func forEachDeadLetter(ctx context.Context, tx pgx.Tx, f func(deadLetter)) error
 // text returns the value of a field, or "" if it is unreadable.
 func (d deadLetter) text(f sources.Field) string {
 	var data []byte
-	switch i := slices.IndexFunc(d.headers, func(h sagastore.Header) bool { return h.Name == f.Name }); {
+	switch i := slices.IndexFunc(d.headers, func(h kgo.RecordHeader) bool { return h.Key == f.Name }); {
 	case f.Name == sources.RecordKey:
 		data = d.key
 	case f.Name == "" && f.Path != nil:

@@ -165,7 +165,7 @@ func readUnmentioned(ctx context.Context, db pgsession.Database, topic string, e
 	var headers []byte
 	into := []any{&r.Partition, &r.Offset, &r.Key, &headers, &r.Value, (*zeronull.Timestamptz)(&r.Timestamp)}
 	_, err := pgx.ForEachRow(rows, into, func() (err error) {
-		r.Headers, err = inbox.DecodeHeaders(headers)
+		r.Headers, err = sagastore.DecodeHeaders(headers)
 		if err != nil {
 			return err
 		}

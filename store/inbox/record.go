@@ -41,19 +41,5 @@ func PositionOf(r *kgo.Record) sagastore.Position {
 
 // DeadLetter returns the record as a dead letter, byte for byte.
 func DeadLetter(r *kgo.Record, reason string) *sagastore.DeadLetter {
-	headers := make([]sagastore.Header, len(r.Headers))
-	for i, h := range r.Headers {
-		headers[i] = sagastore.Header{Name: h.Key, Value: h.Value}
-	}
-	return &sagastore.DeadLetter{Reason: reason, Key: r.Key, Headers: headers, Value: r.Value, Time: r.Timestamp}
-}
-
-// DecodeHeaders returns the headers of a dead letter's record, given the headers column of ebb.dead_letters.
-func DecodeHeaders(column []byte) ([]kgo.RecordHeader, error) {
-	stored, err := sagastore.DecodeHeaders(column)
-	var headers []kgo.RecordHeader
-	for _, h := range stored {
-		headers = append(headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
-	}
-	return headers, err
+	return &sagastore.DeadLetter{Reason: reason, Key: r.Key, Headers: r.Headers, Value: r.Value, Time: r.Timestamp}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -19,7 +20,7 @@ type DeadLetter struct {
 	Reason  string // why the record is invalid; contains no record data
 	Code    DeadLetterCode
 	Key     []byte
-	Headers []Header
+	Headers []kgo.RecordHeader
 	Value   []byte
 	Time    time.Time // record timestamp, or zero
 	// Webhook is the source whose webhook retries the record, or "". See [DelayedOutcome].
@@ -91,12 +92,6 @@ func (e codedError) Error() string { return e.reason }
 // withCode returns an error with the given text. A record that is rejected with it becomes a dead letter with the code.
 func withCode(code DeadLetterCode, reason string) error { return codedError{code, reason} }
 
-// Header is a record header.
-type Header struct {
-	Name  string
-	Value []byte
-}
-
 func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 	w := r.deadLetters.row(newDeadLetter)
 	w.name(p.Topic)
@@ -118,10 +113,10 @@ func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 
 // encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which
 // encoding/json represents as base64.
-func encodeHeaders(headers []Header) []byte {
+func encodeHeaders(headers []kgo.RecordHeader) []byte {
 	list := make([][2][]byte, len(headers))
 	for i, h := range headers {
-		list[i] = [2][]byte{[]byte(h.Name), h.Value}
+		list[i] = [2][]byte{[]byte(h.Key), h.Value}
 	}
 	out, err := json.Marshal(list)
 	if err != nil {
@@ -131,14 +126,14 @@ func encodeHeaders(headers []Header) []byte {
 }
 
 // DecodeHeaders decodes the headers column of ebb.dead_letters.
-func DecodeHeaders(column []byte) ([]Header, error) {
+func DecodeHeaders(column []byte) ([]kgo.RecordHeader, error) {
 	var list [][2][]byte
 	if err := json.Unmarshal(column, &list); err != nil {
 		return nil, fmt.Errorf("decode dead letter headers: %w", err)
 	}
-	out := make([]Header, len(list))
+	out := make([]kgo.RecordHeader, len(list))
 	for i, pair := range list {
-		out[i] = Header{Name: string(pair[0]), Value: pair[1]}
+		out[i] = kgo.RecordHeader{Key: string(pair[0]), Value: pair[1]}
 	}
 	return out, nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -16,7 +17,7 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 	b := setup(t, dest("a"), dest("b"))
 	letter := Record{Position: Position{"orders", 0, 1}, DeadLetter: &DeadLetter{
 		Reason: "header id is missing", Key: []byte("1"), Value: []byte("avro"),
-		Headers: []Header{{"a", []byte("b")}, {"a", nil}, {"\xff", []byte{}}},
+		Headers: []kgo.RecordHeader{{Key: "a", Value: []byte("b")}, {Key: "a"}, {Key: "\xff", Value: []byte{}}},
 	}}
 	_, err := b.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{letter}}, Poll{Reader: reader("b"), Records: []Record{letter}})
 	require.NoError(t, err)

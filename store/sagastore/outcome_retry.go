@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // isDelayed matches the open dead letters that a webhook retries. It is the predicate of their
@@ -16,7 +17,7 @@ const isDelayed = "webhook <> '' AND resolution = ''"
 type DelayedOutcome struct {
 	ID int64
 	Position
-	Headers []Header
+	Headers []kgo.RecordHeader
 	Value   []byte
 }
 

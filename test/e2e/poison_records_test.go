@@ -89,7 +89,7 @@ func (s *stack) requireDeadLettersMatch(topic string, records ...*kgo.Record) {
 		headers, err := sagastore.DecodeHeaders(column)
 		require.NoError(s.t, err, what)
 		for i, h := range r.Headers {
-			require.Equal(s.t, sagastore.Header{Name: h.Key, Value: h.Value}, headers[i], what)
+			require.Equal(s.t, h, headers[i], what)
 		}
 	}
 }
