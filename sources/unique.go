@@ -67,7 +67,7 @@ func (r UniqueRule) Value(body []byte) (string, error) {
 	if value == nil || value == "" {
 		return "", fmt.Errorf("unique_by: the event has no value at %s", r.Path)
 	}
-	value = canonical(value)
+	value = Canonical(value)
 	if number, ok := value.(json.Number); ok {
 		value = number.String()
 	}
@@ -78,21 +78,22 @@ func (r UniqueRule) Value(body []byte) (string, error) {
 	return r.Path.Path.String() + "=" + string(text), nil
 }
 
-// canonical returns a copy of a JSON value without null members, and with canonical numbers.
-func canonical(value any) any {
+// Canonical returns a copy of a JSON value without null members, and with one spelling for equal numbers.
+// The value's numbers must be of type json.Number.
+func Canonical(value any) any {
 	switch v := value.(type) {
 	case map[string]any:
 		members := make(map[string]any, len(v))
 		for name, member := range v {
 			if member != nil {
-				members[name] = canonical(member)
+				members[name] = Canonical(member)
 			}
 		}
 		return members
 	case []any:
 		items := make([]any, len(v))
 		for i, item := range v {
-			items[i] = canonical(item)
+			items[i] = Canonical(item)
 		}
 		return items
 	case json.Number:

@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Reasons why an event with a known ID becomes a dead letter. The ID determines the idempotency
@@ -151,6 +154,21 @@ func (s *Store) samePayload(ctx context.Context, db eventReader, k knownEvent, e
 		return false, ErrNotComparable
 	}
 	return sameJSON(body, e.Body)
+}
+
+// sameJSON reports whether two documents differ only in ways that converters introduce: white
+// space, escapes, member order, number notation and omitted null members. It returns
+// ErrNotComparable if either is missing or invalid.
+func sameJSON(x, y []byte) (bool, error) {
+	var values [2]any
+	for i, text := range [][]byte{x, y} {
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.UseNumber()
+		if d.Decode(&values[i]) != nil {
+			return false, ErrNotComparable
+		}
+	}
+	return reflect.DeepEqual(sources.Canonical(values[0]), sources.Canonical(values[1])), nil
 }
 
 // withNewID returns a copy of an event that reuses an ID, with an ID of its own. The ID is derived
