@@ -19,6 +19,15 @@ type SelectedStep struct {
 	Epoch int64
 }
 
+// sagaIDsOf returns the saga of each step.
+func sagaIDsOf(steps []SelectedStep) []saga.ID {
+	ids := make([]saga.ID, len(steps))
+	for i, t := range steps {
+		ids[i] = t.Saga
+	}
+	return ids
+}
+
 // Released is a step's state after a transition, or the error that prevented the transition.
 type Released struct {
 	SelectedStep
@@ -101,15 +110,11 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
-	ids := make([]saga.ID, len(steps))
-	for i, t := range steps {
-		ids[i] = t.Saga
-	}
-	owners, err := s.AggregatesOf(ctx, ids)
+	owners, err := s.AggregatesOf(ctx, sagaIDsOf(steps))
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
-	err = s.transact(ctx, "operate", fullScopes(owners), func(u *unitOfWork) error {
+	return s.transactAndNotify(ctx, "operate", fullScopes(owners), func(u *unitOfWork) error {
 		u.byOperator = true
 		var results []Released
 		var done actions
@@ -151,10 +156,6 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 		}
 		return beforeCommit(ctx, u.tx, results)
 	})
-	if err == nil {
-		s.notifyNow(ctx)
-	}
-	return err
 }
 
 // PreviewCancel is a dry run of canceling the aggregates of create sagas, in order. It returns the

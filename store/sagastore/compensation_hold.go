@@ -215,11 +215,7 @@ func (u *unitOfWork) heldAggregate(k Key, id saga.ID, dest string) *saga.Aggrega
 // PreviewRelease is a dry run of ReleaseHold for the sagas of the items. It returns a result for
 // each saga that is still held.
 func (s *Store) PreviewRelease(ctx context.Context, dest string, items []SelectedStep) ([]Released, error) {
-	sagas := make([]saga.ID, len(items))
-	for i, item := range items {
-		sagas[i] = item.Saga
-	}
-	u, owners, err := s.loadSnapshot(ctx, sagas)
+	u, owners, err := s.loadSnapshot(ctx, sagaIDsOf(items))
 	if err != nil {
 		return nil, fmt.Errorf("plan hold release: %w", err)
 	}

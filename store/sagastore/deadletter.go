@@ -147,21 +147,14 @@ func (s *Store) CloseDeadLetter(ctx context.Context, id int64, action string, by
 }
 
 func closeDeadLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by Action) error {
-	if by.Who == "" || by.Reason == "" {
-		return ErrNoReason
-	}
 	done, err := tx.Exec(ctx, "UPDATE ebb.dead_letters SET resolution = $2 WHERE id = $1 AND resolution = ''", id, action)
-	if err == nil && done.RowsAffected() == 0 {
-		return ErrDeadLetterClosed
-	}
-	if err == nil {
-		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, 'dead letter ' || $3::bigint, $4)`,
-			sanitize(by.Who), action, id, sanitize(by.Reason))
-	}
 	if err != nil {
 		return fmt.Errorf("close dead letter %d: %w", id, err)
 	}
-	return nil
+	if done.RowsAffected() == 0 {
+		return ErrDeadLetterClosed
+	}
+	return RecordActionIn(ctx, tx, action, fmt.Sprint("dead letter ", id), by)
 }
 
 // asRedriven returns a copy of a dead letter's event.
@@ -235,7 +228,7 @@ func (s *Store) Redrive(ctx context.Context, by Action, letters ...Redriven) err
 			needs = append(needs, loadScope{key: e.Aggregate, saga: e.ID, from: wholeHistory})
 		}
 	}
-	err := s.transact(ctx, "redrive", needs, func(u *unitOfWork) error {
+	return s.transactAndNotify(ctx, "redrive", needs, func(u *unitOfWork) error {
 		u.byOperator = true
 		b := &pgx.Batch{}
 		prior := queuePriorEvents(b, events, keys)
@@ -254,10 +247,6 @@ func (s *Store) Redrive(ctx context.Context, by Action, letters ...Redriven) err
 		}
 		return nil
 	})
-	if err == nil {
-		s.notifyNow(ctx)
-	}
-	return err
 }
 
 func (u *unitOfWork) redriveLetter(ctx context.Context, letter Redriven, prior priorEvents) error {

@@ -116,18 +116,15 @@ func (s *Store) deliver(ctx context.Context, c Callback, classify PayloadClassif
 	if out.Outcome == saga.OutcomePending {
 		return out, c.audit(ctx, s.pool, d.saga, "pending: not final")
 	}
-	err = s.transact(ctx, "deliver", []loadScope{{key: d.step.Aggregate, saga: d.saga, from: wholeHistory}}, func(u *unitOfWork) (err error) {
+	needs := []loadScope{{key: d.step.Aggregate, saga: d.saga, from: wholeHistory}}
+	err = s.transactAndNotify(ctx, "deliver", needs, func(u *unitOfWork) (err error) {
 		out.Effect, err = u.deliver(ctx, &d)
 		if err != nil {
 			return err
 		}
 		return c.audit(ctx, u.tx, d.saga, strings.ToLower(out.Outcome.String())+": "+out.Effect.String())
 	})
-	if err != nil {
-		return out, err
-	}
-	s.notifyNow(ctx)
-	return out, nil
+	return out, err
 }
 
 // delivery is a classified result with the step as it was before the aggregate was locked.

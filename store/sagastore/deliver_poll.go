@@ -68,14 +68,13 @@ func (s *Store) pollNow(ctx context.Context, c Callback, hasCallback func(*Versi
 		needs = append(needs, loadScope{key: found.aggregate, saga: found.saga, from: wholeHistory})
 	}
 	var result pollResult
-	err = s.transact(ctx, "deliver", needs, func(u *unitOfWork) (err error) {
+	err = s.transactAndNotify(ctx, "deliver", needs, func(u *unitOfWork) (err error) {
 		result, err = u.pollNow(ctx, r)
 		return err
 	})
 	if err != nil {
 		return Polled{Saga: steps[0].saga}, err
 	}
-	s.notifyNow(ctx)
 	return result.Polled, result.refusal
 }
 

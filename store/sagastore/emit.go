@@ -83,7 +83,7 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, BegunBy: e.Saga.EventType, EventRole: e.Saga.Kind.String(),
 		Revision: e.Saga.Revision, Reason: sanitize(reasonOf(e)), Destinations: []schemas.DestinationState{},
 		AggregateType: k.Type, Attention: sanitize(e.Saga.Attention), Canceled: e.Saga.Canceled(),
-		RemainingEffects: []string{}, TimedOut: e.Saga.TimedOut, Kept: e.Saga.Kept(),
+		State: e.Saga.ReportedState(), RemainingEffects: e.Saga.RemainingEffects(), TimedOut: e.Saga.TimedOut, Kept: e.Saga.Kept(),
 	}
 	if !e.Saga.TimedOut {
 		out.RejectedBy = e.Saga.Cause
@@ -102,8 +102,6 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 		out.Destinations = append(out.Destinations,
 			schemas.DestinationState{Name: t.Dest, State: state, Reason: sanitize(t.Reason), Undone: e.Saga.Undone(t)})
 	}
-	out.RemainingEffects = e.Saga.RemainingEffects()
-	out.State = e.Saga.ReportedState()
 	return out
 }
 

@@ -33,7 +33,7 @@ func (s *Store) DecideHeld(ctx context.Context, d HeldDecision, by Action) error
 		return ErrNoReason
 	}
 	data, _ := json.Marshal(d) // all of its fields encode
-	err := s.transact(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
+	return s.transactAndNotify(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
 		if err := u.decideHeld(ctx, d, false); err != nil {
 			return err
 		}
@@ -44,10 +44,6 @@ func (s *Store) DecideHeld(ctx context.Context, d HeldDecision, by Action) error
 		_, err := u.tx.Exec(ctx, "SELECT ebb.journal($1, $2, $3::text::jsonb)", string(HeldEventsDecided), d.Aggregate.String(), string(data))
 		return err
 	})
-	if err == nil {
-		s.notifyNow(ctx)
-	}
-	return err
 }
 
 // restoreHeldDecision repeats a decision once the topic has been read again. Like that ingestion, it

@@ -337,12 +337,7 @@ func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, record
 }
 
 func planned(plan []saga.Planned, dest string) bool {
-	for _, p := range plan {
-		if p.Dest == dest {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(plan, func(p saga.Planned) bool { return p.Dest == dest })
 }
 
 // applyEvent applies an event consumed by dest to its aggregate.

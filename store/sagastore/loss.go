@@ -208,11 +208,7 @@ func (s *Store) releaseStranded(ctx context.Context, grace time.Duration, limit 
 	if len(steps) == 0 {
 		return nil
 	}
-	ids := make([]saga.ID, len(steps))
-	for i, t := range steps {
-		ids[i] = t.Saga
-	}
-	owners, err := s.AggregatesOf(ctx, ids)
+	owners, err := s.AggregatesOf(ctx, sagaIDsOf(steps))
 	if err != nil {
 		return err
 	}

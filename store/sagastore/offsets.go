@@ -19,31 +19,21 @@ func (s *Store) Offsets(ctx context.Context, reader string) (map[topics.TopicPar
 
 // OffsetsOf returns the Offsets of several consumers by name, in one statement.
 func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]map[topics.TopicPartition]topics.Position, error) {
-	out := map[string]map[topics.TopicPartition]topics.Position{}
-	for _, reader := range readers {
-		out[reader] = map[topics.TopicPartition]topics.Position{}
-	}
-	if err := readOffsets(ctx, s.pool, out, "WHERE consumer_group = ANY ($1)", readers); err != nil {
-		return nil, err
-	}
-	return out, nil
+	return readOffsets(ctx, s.pool, "WHERE consumer_group = ANY ($1)", readers)
 }
 
 // AllOffsets returns the Offsets of every consumer that has any, by name.
 func AllOffsets(ctx context.Context, db pgsession.Database) (map[string]map[topics.TopicPartition]topics.Position, error) {
-	out := map[string]map[topics.TopicPartition]topics.Position{}
-	if err := readOffsets(ctx, db, out, ""); err != nil {
-		return nil, err
-	}
-	return out, nil
+	return readOffsets(ctx, db, "")
 }
 
-// readOffsets adds the offsets that a WHERE clause selects to out.
+// readOffsets returns the offsets that a WHERE clause selects, by consumer.
 func readOffsets(
-	ctx context.Context, db pgsession.Database, out map[string]map[topics.TopicPartition]topics.Position, where string, args ...any,
-) error {
+	ctx context.Context, db pgsession.Database, where string, args ...any,
+) (map[string]map[topics.TopicPartition]topics.Position, error) {
 	// ForEachRow returns the error
 	rows, _ := db.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset, invalid FROM ebb.offsets "+where, args...)
+	out := map[string]map[topics.TopicPartition]topics.Position{}
 	var reader string
 	var p topics.TopicPartition
 	var at topics.Position
@@ -55,9 +45,9 @@ func readOffsets(
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("read offsets: %w", err)
+		return nil, fmt.Errorf("read offsets: %w", err)
 	}
-	return nil
+	return out, nil
 }
 
 // rewindSQL moves an offset from $4 back to $5, provided this cannot hide data loss that an operator

@@ -84,7 +84,7 @@ func (s *Store) operate(
 	if !known {
 		return fmt.Errorf("%s: %w: %s", what, ErrNoSaga, id)
 	}
-	err = s.transact(ctx, "operate", []loadScope{{key: key, saga: id, from: wholeHistory}}, func(u *unitOfWork) error {
+	return s.transactAndNotify(ctx, "operate", []loadScope{{key: key, saga: id, from: wholeHistory}}, func(u *unitOfWork) error {
 		u.byOperator = true
 		l := u.aggs[key]
 		if l.err != nil {
@@ -105,10 +105,6 @@ func (s *Store) operate(
 			sanitize(by.Who), what, id.String(), sanitize(by.Reason), before, snapshot(l.agg, id))
 		return err
 	})
-	if err == nil {
-		s.notifyNow(ctx)
-	}
-	return err
 }
 
 // RecordAction records an operator action that another service performs, such as canceling an

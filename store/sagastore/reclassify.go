@@ -111,11 +111,7 @@ func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Revise
 	if reviser == nil {
 		return nil, nil
 	}
-	ids := make([]saga.ID, len(steps))
-	for i, p := range steps {
-		ids[i] = p.Saga
-	}
-	u, owners, err := s.loadSnapshot(ctx, ids)
+	u, owners, err := s.loadSnapshot(ctx, sagaIDsOf(steps))
 	if err != nil {
 		return nil, err
 	}

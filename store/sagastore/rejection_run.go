@@ -93,7 +93,7 @@ func (u *unitOfWork) readRejectionRun(ctx context.Context, t *saga.Step, policy 
 	unwritten := u.unwrittenResults(t)
 	args := pgx.NamedArgs{
 		"destination": t.Dest, "version": t.SpecVersion, "now": u.env.Now.Time(),
-		"unwritten": uuidsOf(unwritten.failed), "succeeded": optionalTime(unwritten.succeeded), "accepted": optionalTime(unwritten.accepted),
+		"unwritten": uuidsOf(unwritten.failed), "succeeded": timeOrNil(unwritten.succeeded), "accepted": timeOrNil(unwritten.accepted),
 		"max_rows": 3*policy.Count + 250, // leaves room for the rows that do not belong to the run
 	}
 	var r rejectionRun
@@ -132,12 +132,4 @@ func (u *unitOfWork) unwrittenResults(failing *saga.Step) unwrittenResults {
 		}
 	}
 	return out
-}
-
-// optionalTime returns an argument that is NULL for the zero instant.
-func optionalTime(at saga.Instant) *time.Time {
-	if at == 0 {
-		return nil
-	}
-	return new(at.Time())
 }

@@ -216,6 +216,15 @@ func (s *Store) transact(ctx context.Context, name string, needs []loadScope, de
 	})
 }
 
+// transactAndNotify is like transact, and then wakes the workers of other processes. See notifyNow.
+func (s *Store) transactAndNotify(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
+	if err := s.transact(ctx, name, needs, decide); err != nil {
+		return err
+	}
+	s.notifyNow(ctx)
+	return nil
+}
+
 func (s *Store) transactOnce(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
 	conn, err := s.acquire(ctx)
 	if err != nil {
