@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/secretfile"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/schemas"
@@ -152,6 +154,16 @@ func (o *Outbox) DSN(own string) (string, error) {
 		return "", &UnsetError{Reference: o.Database}
 	}
 	return dsn, nil
+}
+
+// Connect connects to the table's database, given the connection string of Ebb's own. app is the
+// session's application_name.
+func (o *Outbox) Connect(ctx context.Context, own, app string) (*pgx.Conn, error) {
+	dsn, err := o.DSN(own)
+	if err != nil {
+		return nil, err
+	}
+	return pgsession.Connect(ctx, dsn, app)
 }
 
 // Topic returns the topic that carries the source's events. An external topic is not qualified.

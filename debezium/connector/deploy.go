@@ -56,11 +56,7 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 
 // readLayout reads the columns of a source's table. own is the connection string of Ebb's database.
 func readLayout(ctx context.Context, spec *sources.Spec, own string) (cdc.Layout, error) {
-	dsn, err := spec.Outbox.DSN(own)
-	if err != nil {
-		return cdc.Layout{}, err
-	}
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-connector")
+	conn, err := spec.Outbox.Connect(ctx, own, "ebb-connector")
 	if err != nil {
 		return cdc.Layout{}, err
 	}
@@ -121,11 +117,7 @@ func remove(ctx context.Context, client *Client, name string) error {
 // string and the slot of Ebb's database.
 func CheckResume(ctx context.Context, spec *sources.Spec, own, mainSlot string) error {
 	slot := spec.Stream(mainSlot).Slot
-	dsn, err := spec.Outbox.DSN(own)
-	if err != nil {
-		return err
-	}
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-connector")
+	conn, err := spec.Outbox.Connect(ctx, own, "ebb-connector")
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -128,11 +127,7 @@ func (s *originSearch) readTopic(ctx context.Context, m inbox.Mapping) error {
 func (s *originSearch) readTable(ctx context.Context, m inbox.Mapping) error {
 	ctx, cancel := context.WithTimeout(ctx, originTimeout)
 	defer cancel()
-	dsn, err := s.source.Outbox.DSN(s.DSN)
-	if err != nil {
-		return err
-	}
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-why")
+	conn, err := s.source.Outbox.Connect(ctx, s.DSN, "ebb-why")
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/schemas"
@@ -83,11 +82,7 @@ func (r *reader) report(ctx context.Context, read func(context.Context) ([]row, 
 
 // readTable returns the recent rows, oldest first.
 func (r *reader) readTable(ctx context.Context) ([]row, error) {
-	dsn, err := r.spec.Outbox.DSN(r.DSN)
-	if err != nil {
-		return nil, err
-	}
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-source")
+	conn, err := r.spec.Outbox.Connect(ctx, r.DSN, "ebb-source")
 	if err != nil {
 		return nil, err
 	}

@@ -113,14 +113,10 @@ func checkHasRows(spec *sources.Spec) error {
 	return nil
 }
 
-func (s *stream) connectSource(ctx context.Context, spec *sources.Spec) error {
+func (s *stream) connectSource(ctx context.Context, spec *sources.Spec) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	dsn, err := spec.Outbox.DSN(s.DSN)
-	if err != nil {
-		return err
-	}
-	s.conn, err = pgsession.Connect(ctx, dsn, "ebb-audit")
+	s.conn, err = spec.Outbox.Connect(ctx, s.DSN, "ebb-audit")
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/sources"
 )
@@ -69,11 +68,7 @@ func (r *Recoverer) recoverSources(ctx context.Context, pool *pgxpool.Pool) erro
 // recoverSource applies its plan unseen, because a recovery that finds a loss stops before it sends
 // anything.
 func (r *Recoverer) recoverSource(ctx context.Context, pool *pgxpool.Pool, v *sources.Version) error {
-	dsn, err := v.Outbox.DSN(r.env.DSN)
-	if err != nil {
-		return err
-	}
-	server, err := readServer(ctx, dsn)
+	server, err := r.readServer(ctx, v.Outbox)
 	if err != nil {
 		return err
 	}
@@ -131,8 +126,8 @@ func (r *Recoverer) runSource(ctx context.Context, cfg recovery.Config, spec *so
 	return plan.Apply(ctx, monitorDecisions("failover"))
 }
 
-func readServer(ctx context.Context, dsn string) (cdc.Server, error) {
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-recover")
+func (r *Recoverer) readServer(ctx context.Context, outbox *sources.Outbox) (cdc.Server, error) {
+	conn, err := outbox.Connect(ctx, r.env.DSN, "ebb-recover")
 	if err != nil {
 		return cdc.Server{}, err
 	}
