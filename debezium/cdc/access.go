@@ -2,12 +2,10 @@ package cdc
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/sources"
@@ -62,11 +60,11 @@ func CheckReadable(ctx context.Context, conn pgsession.Database, o *sources.Outb
 // [CheckReadable]. It returns other errors unchanged, and also err if conn cannot run the check, as in
 // a transaction that err has aborted.
 func ExplainDenied(ctx context.Context, conn pgsession.Database, o *sources.Outbox, err error) error {
-	if e, ok := errors.AsType[*pgconn.PgError](err); !ok || e.Code != "42501" { // insufficient_privilege
+	if pgsession.ErrorCode(err) != "42501" { // insufficient_privilege
 		return err
 	}
 	explained := CheckReadable(ctx, conn, o)
-	if _, failed := errors.AsType[*pgconn.PgError](explained); failed || explained == nil {
+	if explained == nil || pgsession.ErrorCode(explained) != "" {
 		return err
 	}
 	return explained

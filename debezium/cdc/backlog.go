@@ -2,17 +2,16 @@ package cdc
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/ebbline/ebb/internal/pgsession"
 )
 
 // IsSlotInUse reports whether an operation failed because the slot has a reader.
 func IsSlotInUse(err error) bool {
-	e, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && e.Code == "55006" // object_in_use
+	return pgsession.ErrorCode(err) == "55006" // object_in_use
 }
 
 // HasBacklog reports whether the observed slot may hold rows that its reader has not confirmed. conn is
@@ -42,7 +41,7 @@ func peekInserts(ctx context.Context, conn *pgx.Conn, slot, publication string) 
 	err = conn.QueryRow(ctx, `SELECT count(*) >= $3::int OR coalesce(bool_or(get_byte(data, 0) = $4), false)
 		FROM pg_logical_slot_peek_binary_changes($1, NULL, $3::int, 'proto_version', '1', 'publication_names', $2)`,
 		slot, publication, limit, insertMessage).Scan(&found)
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42704" { // the rows predate the publication
+	if pgsession.ErrorCode(err) == "42704" { // the rows predate the publication
 		return true, nil
 	}
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 )
@@ -277,8 +276,7 @@ func createSlot(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 		_, err := tx.Exec(ctx, sql, cfg.Slot)
 		return err
 	})
-	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) && pgErr.Code == "55P03" { // lock_not_available (timeout)
+	if pgsession.ErrorCode(err) == "55P03" { // lock_not_available (timeout)
 		return &SlotWaitError{Slot: cfg.Slot, Waited: cfg.SlotWait, Running: oldestTransactions(ctx, conn)}
 	}
 	if err != nil {

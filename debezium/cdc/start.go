@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -148,7 +147,7 @@ func createSlotWithSnapshot(ctx context.Context, replication, conn *pgx.Conn, sl
 		"CREATE_REPLICATION_SLOT " + pgx.Identifier{slot}.Sanitize() + " LOGICAL pgoutput " + options,
 	} {
 		_, err := replication.PgConn().Exec(ctx, sql).ReadAll()
-		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "55P03" { // lock_not_available
+		if pgsession.ErrorCode(err) == "55P03" { // lock_not_available
 			return &SlotWaitError{Slot: slot, Waited: wait, Running: oldestTransactions(ctx, conn)}
 		}
 		if err != nil {

@@ -56,13 +56,12 @@ func checkSlotAge(ctx context.Context, conn *pgx.Conn, cfg Config, skipped *bool
 	}
 	_, err := conn.Exec(ctx, "SELECT FROM pg_logical_slot_peek_binary_changes($1, NULL, 1, 'proto_version', '1', 'publication_names', $2)",
 		cfg.Slot, pgx.Identifier{cfg.Publication}.Sanitize())
-	var failed *pgconn.PgError
 	switch {
-	case errors.As(err, &failed) && failed.Code == "55006": // object_in_use
+	case IsSlotInUse(err):
 		return "", nil
 	case !published:
 		return "its publication does not exist", nil
-	case failed != nil && failed.Code == "42704" || err == nil && *skipped: // undefined_object
+	case pgsession.ErrorCode(err) == "42704" || err == nil && *skipped: // undefined_object
 		return "it predates its publication", nil
 	case err != nil:
 		return "", fmt.Errorf("read from slot %q: %w", cfg.Slot, err)

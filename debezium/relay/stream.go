@@ -102,8 +102,7 @@ func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
 			"proto_version '1'", "binary 'true'", "publication_names '" + publication + "'",
 		},
 	})
-	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) && pgErr.Code == "55006" { // object_in_use: acquired by another session since admit
+	if cdc.IsSlotInUse(err) { // acquired by another session since admit
 		return &slotBusyError{slot: cfg.Slot}
 	}
 	if err != nil {

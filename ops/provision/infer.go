@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -232,7 +231,7 @@ func readTable(ctx context.Context, conn *pgx.Conn, o *sources.Outbox) (*table, 
 			"SELECT (SELECT json_object_agg(key, value) FROM json_each_text(to_json(sampled.*)) WHERE value IS NOT NULL) FROM "+
 				o.Identifier()+" sampled "+clause) // AppendRows returns the error
 		t.rows, err = pgx.AppendRows(t.rows, rows, pgx.RowTo[map[string]string])
-		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42501" { // Check reports missing privileges
+		if pgsession.ErrorCode(err) == "42501" { // Check reports missing privileges
 			return t, nil
 		}
 		if err != nil {

@@ -56,7 +56,7 @@ type Outcome struct {
 func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 	var problems []error
 	add := func(o Outcome, err error) {
-		if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && pgErr.Code == "42501" { // insufficient_privilege
+		if pgsession.ErrorCode(err) == "42501" { // insufficient_privilege
 			err = fmt.Errorf("%w; use the database role that owns the tables (the one for ebb admin migrate)", err)
 		}
 		if err != nil {

@@ -8,10 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/recovery/audit"
 	"github.com/ebbline/ebb/sources"
@@ -232,6 +231,5 @@ func (c Config) SourceSpecs() (specs []*sources.Spec) {
 }
 
 func isDenied(err error) bool {
-	e, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && e.Code == "42501" // insufficient_privilege
+	return pgsession.ErrorCode(err) == "42501" // insufficient_privilege
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/lifecycle"
@@ -253,8 +252,7 @@ func (c *Checker) verifyOrClaim(ctx context.Context) (Server, *Identity, error) 
 	}
 	id, known, topic, kafkaErr, err := c.readIdentities(ctx)
 	if err != nil {
-		var pg *pgconn.PgError
-		if !errors.As(err, &pg) {
+		if pgsession.ErrorCode(err) == "" {
 			c.disconnect()
 		}
 		return server, nil, err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -171,11 +170,11 @@ func (r *Recovery) Lock(ctx context.Context) error {
 	if _, err := conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", timeout.Milliseconds())); err != nil {
 		return err
 	}
-	var rejected *pgconn.PgError
-	// lock_not_available
-	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(lockKey)); errors.As(err, &rejected) && rejected.Code == "55P03" {
+	_, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(lockKey))
+	if pgsession.ErrorCode(err) == "55P03" { // lock_not_available
 		return &BusyError{}
-	} else if err != nil {
+	}
+	if err != nil {
 		return fmt.Errorf("lock database: %w", err)
 	}
 	for start := time.Now(); ; {

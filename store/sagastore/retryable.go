@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/producer/outbox"
 )
 
@@ -18,11 +19,8 @@ func IsDataError(err error) bool {
 	if _, invalid := errors.AsType[*outbox.InvalidError](err); invalid {
 		return true
 	}
-	pg, ok := errors.AsType[*pgconn.PgError](err)
-	if !ok {
-		return false
-	}
-	switch pg.Code[:min(2, len(pg.Code))] {
+	code := pgsession.ErrorCode(err)
+	switch code[:min(2, len(code))] {
 	case "22", "23", "54": // data exception, constraint violation, program limit
 		return true
 	}
@@ -58,6 +56,5 @@ func Retryable(err error) bool {
 // role that cannot log in or lacks a privilege after an upgrade. Callers must not fall back to
 // storing a partial result for these errors.
 func IsTransient(err error) bool {
-	var pg *pgconn.PgError
-	return Retryable(err) || errors.As(err, &pg) && !IsDataError(err)
+	return Retryable(err) || pgsession.ErrorCode(err) != "" && !IsDataError(err)
 }
