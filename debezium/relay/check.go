@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // Check is [cdc.Check] with the evidence in Kafka: the position in the state topic, and the records
@@ -86,7 +87,7 @@ func (e *engine) admit(ctx context.Context, conn *pgx.Conn) (pglogrepl.LSN, erro
 // can later detect that another reader has advanced the slot.
 func (e *engine) admitFirst(ctx context.Context, conn *pgx.Conn) error {
 	cfg := e.relay.cfg
-	if err := e.state.ensure(ctx); err != nil {
+	if err := topics.CreateCompacted(ctx, e.state.client, e.state.topic); err != nil {
 		return err
 	}
 	a, stored, err := e.state.check(ctx, cfg, conn, 0)
@@ -195,7 +196,7 @@ func Accept(ctx context.Context, cfg Config) error {
 		if now.Slot.Active() {
 			return fmt.Errorf("accept slot: stop its reader first: %w", &slotBusyError{slot: cfg.Slot, holder: now.Slot.ActivePID})
 		}
-		if err := s.ensure(ctx); err != nil {
+		if err := topics.CreateCompacted(ctx, s.client, s.topic); err != nil {
 			return err
 		}
 		return s.store(ctx, positionAt(cfg, now.Server, pglogrepl.LSN(now.Slot.Confirmed)))

@@ -3,14 +3,11 @@ package relay
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/jackc/pglogrepl"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
@@ -58,20 +55,6 @@ func newState(cfg Config) (*state, error) {
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}
 	return &state{client: client, topic: cfg.StateTopic}, nil
-}
-
-// ensure creates the state topic as a compacted, single-partition topic with the cluster's default
-// replication factor.
-func (s *state) ensure(ctx context.Context) error {
-	compact := "compact"
-	resp, err := kadm.NewClient(s.client).CreateTopic(ctx, 1, -1, map[string]*string{"cleanup.policy": &compact}, s.topic)
-	if errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(resp.Err, kerr.TopicAlreadyExists) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("create state topic %q: %w", s.topic, err)
-	}
-	return nil
 }
 
 // load reads the state topic, if it exists, and returns the slot's latest position, or nil.

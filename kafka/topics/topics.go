@@ -87,6 +87,14 @@ func EnsureDefault(ctx context.Context, client *kgo.Client, names ...string) err
 	return err
 }
 
+// CreateCompacted creates a compacted topic with one partition and the cluster's default replication
+// factor, unless it exists. It does not wait until the topic can be used.
+func CreateCompacted(ctx context.Context, client *kgo.Client, name string) error {
+	spec := Spec{Name: name, Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}}
+	_, err := createTopic(ctx, kadm.NewClient(client), spec)
+	return err
+}
+
 func createMissing(ctx context.Context, admin *kadm.Client, specs []Spec) (existing kadm.TopicDetails, created map[string]bool, err error) {
 	existing, err = listTopics(ctx, admin, specs)
 	if err != nil {

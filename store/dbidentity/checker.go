@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // Config configures a Checker. It needs no pool. Its DSN must be a direct connection, because the
@@ -322,7 +323,7 @@ func (c *Checker) readKafka(ctx context.Context) (*identityRecord, uuid.UUID, er
 	if err != nil {
 		return nil, uuid.Nil, err
 	}
-	topic, err := c.kafka.id(ctx, c.kafka.topic)
+	topic, err := topics.ObserveID(ctx, c.kafka.client, c.kafka.topic)
 	return known, topic, err
 }
 

@@ -3,13 +3,10 @@ package dbidentity
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -51,16 +48,13 @@ func newKafka(cluster process.Kafka, topic string) (*kafka, error) {
 	return &kafka{client, topic}, nil
 }
 
-// ensure creates the topic if necessary, with one compacted partition and the cluster's default
-// replication factor, and returns its ID.
+// ensure creates the topic if necessary, and returns its ID.
 func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
-	compact := "compact"
-	_, err := kadm.NewClient(k.client).CreateTopic(ctx, 1, -1, map[string]*string{"cleanup.policy": &compact}, k.topic)
-	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-		return uuid.Nil, fmt.Errorf("create topic %s: %w", k.topic, err)
+	if err := topics.CreateCompacted(ctx, k.client, k.topic); err != nil {
+		return uuid.Nil, err
 	}
 	for {
-		id, err := k.id(ctx, k.topic)
+		id, err := topics.ObserveID(ctx, k.client, k.topic)
 		if err != nil {
 			return id, err
 		}
@@ -71,11 +65,6 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 			return uuid.Nil, ctx.Err()
 		}
 	}
-}
-
-// id returns a topic's ID, or zero if the topic does not exist.
-func (k *kafka) id(ctx context.Context, topic string) (uuid.UUID, error) {
-	return topics.ObserveID(ctx, k.client, topic)
 }
 
 // latest returns the latest published identity, or nil if there is none.
