@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,29 +40,28 @@ type engine struct {
 	storing atomic.Bool   // a position is being stored
 	wakeup  chan struct{} // wakes the confirm goroutine
 
-	failOnce sync.Once
-	failed   chan struct{}
-	failErr  error
+	// failed is canceled at the first failure, which is its cause.
+	failed    context.Context
+	setFailed context.CancelCauseFunc
 }
 
 func newEngine(ctx context.Context, r *Relay) (*engine, error) {
-	e := &engine{relay: r, topics: map[string]bool{}, wakeup: make(chan struct{}, 1), failed: make(chan struct{})}
+	events, err := newProducer(r.cfg)
+	if err != nil {
+		return nil, fmt.Errorf("kafka client: %w", err)
+	}
+	state, err := newState(r.cfg)
+	if err != nil {
+		events.Close()
+		return nil, err
+	}
+	e := &engine{relay: r, events: events, state: state, topics: map[string]bool{}, wakeup: make(chan struct{}, 1)}
+	e.failed, e.setFailed = context.WithCancelCause(context.Background())
 	e.ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	e.stopLinger = context.AfterFunc(ctx, func() {
 		// There is no need to stop the timer, because cancel is idempotent.
 		time.AfterFunc(r.cfg.Grace, e.cancel)
 	})
-	var err error
-	e.events, err = newProducer(r.cfg)
-	if err != nil {
-		e.close()
-		return nil, fmt.Errorf("kafka client: %w", err)
-	}
-	e.state, err = newState(r.cfg)
-	if err != nil {
-		e.close()
-		return nil, err
-	}
 	return e, nil
 }
 
@@ -92,32 +90,19 @@ func newEventClient(cfg Config, batchBytes int32) (*kgo.Client, error) {
 func (e *engine) close() {
 	e.stopLinger()
 	e.cancel()
-	if e.events != nil {
-		e.events.Close()
-	}
-	if e.state != nil {
-		e.state.client.Close()
-	}
+	e.events.Close()
+	e.state.client.Close()
 }
 
 // fail records the first failure and stops the engine, unblocking a reader that is waiting for
 // buffer space.
 func (e *engine) fail(err error) {
-	e.failOnce.Do(func() {
-		e.failErr = err
-		close(e.failed)
-		e.cancel()
-	})
+	e.setFailed(err)
+	e.cancel()
 }
 
-func (e *engine) failure() error {
-	select {
-	case <-e.failed:
-		return e.failErr
-	default:
-		return nil
-	}
-}
+// failure returns the first failure, or nil.
+func (e *engine) failure() error { return context.Cause(e.failed) }
 
 // publish sends a record to Kafka. If the buffer is full, it blocks until there is space or the
 // engine stops.

@@ -116,6 +116,7 @@ func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
 func (s *stream) run(ctx context.Context) error {
 	interrupt := func() { _ = s.conn.PgConn().Conn().SetReadDeadline(time.Unix(1, 0)) }
 	defer context.AfterFunc(ctx, interrupt)()
+	defer context.AfterFunc(s.engine.failed, interrupt)()
 
 	confirmCtx, stopConfirming := context.WithCancel(context.WithoutCancel(ctx))
 	confirmed := make(chan error, 1)
@@ -127,13 +128,6 @@ func (s *stream) run(ctx context.Context) error {
 		confirmed <- err
 	}()
 	go s.engine.relay.cfg.watchGaps(confirmCtx, interrupt) // the next connection is rejected
-	go func() {
-		select {
-		case <-s.engine.failed:
-			interrupt()
-		case <-confirmCtx.Done():
-		}
-	}()
 
 	err := s.read(ctx)
 	if s.tx != nil {
