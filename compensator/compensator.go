@@ -36,8 +36,6 @@ type Config struct {
 	Lookup config.Lookup
 	// Decoder decodes record values. Required.
 	Decoder Decoder
-	// Group is the consumer group of the compensation topic. The default is that of the namespace.
-	Group string
 	// SweepInterval is the sweep interval. The default is 1s.
 	SweepInterval time.Duration
 	// StalledAfter is how long a saga may stay FAILING before the sweeper picks it up. The default is
@@ -46,7 +44,6 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	c.Group = cmp.Or(c.Group, c.Namespace.CompensatorGroup())
 	c.SweepInterval = cmp.Or(c.SweepInterval, time.Second)
 	c.StalledAfter = cmp.Or(c.StalledAfter, 5*time.Second)
 	return c

@@ -44,7 +44,7 @@ func (c *Compensator) readerConfig(group string, subscribed ...string) groupcons
 // newSignalReader returns the reader of the compensation topic.
 func (c *Compensator) newSignalReader() (*groupconsumer.Consumer, error) {
 	s := &signals{cfg: c.cfg}
-	cfg := c.readerConfig(c.cfg.Group, c.cfg.Namespace.Topic(schemas.AggregateCompensation))
+	cfg := c.readerConfig(c.cfg.Namespace.CompensatorGroup(), c.cfg.Namespace.Topic(schemas.AggregateCompensation))
 	cfg.Skip = isTombstone
 	cfg.Handle = s.handleRecords
 	return groupconsumer.New(cfg)

@@ -112,11 +112,12 @@ func (a Assessment) RecordGaps(ctx context.Context, ebb Writer) error {
 	}
 	return a.ifCurrent(ctx, ebb, func(tx pgx.Tx) error {
 		if a.Stream.Spec != nil {
-			registered, err := isRegistered(ctx, tx, a.Stream.Spec)
+			// A source is unregistered before its slot is dropped, so the answer is valid for any earlier observation.
+			registered, err := sources.Load(ctx, tx)
 			if err != nil {
 				return err
 			}
-			if !registered {
+			if !registered.Unchanged(a.Stream.Spec) {
 				return nil
 			}
 		}
@@ -127,16 +128,6 @@ func (a Assessment) RecordGaps(ctx context.Context, ebb Writer) error {
 		}
 		return nil
 	})
-}
-
-// isRegistered reports whether spec is still its source's latest version. A source is unregistered
-// before its slot is dropped, so the answer is valid for any earlier observation.
-func isRegistered(ctx context.Context, ebb pgsession.Database, spec *sources.Spec) (bool, error) {
-	set, err := sources.Load(ctx, ebb)
-	if err != nil {
-		return false, err
-	}
-	return set.Unchanged(spec), nil
 }
 
 // ifCurrent calls change while the stream's record is locked, provided that it is still the one that

@@ -29,7 +29,10 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 			return result, nil
 		}
 		result.Action = "deleted"
-		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return remove(ctx, client, name) })
+		if opts.DryRun {
+			return result, nil
+		}
+		return result, remove(ctx, client, name)
 	}
 	layout, err := readLayout(ctx, v.Spec, dsn)
 	if err != nil {
@@ -93,18 +96,11 @@ func (c Config) apply(ctx context.Context, client *Client, opts ApplyOptions) (A
 	return result, err
 }
 
-func unlessDryRun(ctx context.Context, opts ApplyOptions, change func(context.Context) error) error {
-	if opts.DryRun {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, TransitionTimeout)
-	defer cancel()
-	return change(ctx)
-}
-
 // remove deletes a connector together with its offsets, which would be wrong for the slot of a
 // later source with the same name.
 func remove(ctx context.Context, client *Client, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, TransitionTimeout)
+	defer cancel()
 	if err := ResetOffsets(ctx, client, name); err != nil {
 		return err
 	}

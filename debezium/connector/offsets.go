@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/ebbline/ebb/internal/sleep"
 )
 
 // TransitionTimeout is how long callers should wait for the connector to stop.
@@ -42,17 +44,23 @@ func (c *Client) Position(ctx context.Context, name string) (uint64, error) {
 	return position, nil
 }
 
-// DeleteOffsets deletes the offsets of a stopped connector.
-func (c *Client) DeleteOffsets(ctx context.Context, name string) error {
-	return c.connector(ctx, http.MethodDelete, name, "/offsets", nil)
-}
-
 // StopAndWait stops the connector, and returns when its tasks have ended. It is idempotent.
 func StopAndWait(ctx context.Context, c *Client, name string) error {
 	if err := c.Stop(ctx, name); err != nil {
 		return fmt.Errorf("stop connector: %w; %s", err, restartHint)
 	}
-	return c.awaitStopped(ctx, name)
+	for {
+		s, err := c.Status(ctx, name)
+		if err == nil && s.Connector.State == Stopped && len(s.Tasks) == 0 {
+			return nil
+		}
+		if err == nil {
+			err = fmt.Errorf("state is %s with %d tasks", s.OverallState(), len(s.Tasks))
+		}
+		if !sleep.For(ctx, c.pause) {
+			return fmt.Errorf("timed out waiting for connector %s: %w; %s", name, err, restartHint)
+		}
+	}
 }
 
 // ResetOffsets stops the connector and deletes its offsets, so that it starts from the slot's
@@ -61,26 +69,8 @@ func ResetOffsets(ctx context.Context, c *Client, name string) error {
 	if err := StopAndWait(ctx, c, name); err != nil {
 		return err
 	}
-	if err := c.DeleteOffsets(ctx, name); err != nil {
+	if err := c.connector(ctx, http.MethodDelete, name, "/offsets", nil); err != nil {
 		return fmt.Errorf("delete connector offsets: %w; %s", err, restartHint)
 	}
 	return nil
-}
-
-// awaitStopped polls the status until the connector has stopped or ctx is canceled.
-func (c *Client) awaitStopped(ctx context.Context, name string) error {
-	for {
-		s, err := c.Status(ctx, name)
-		if err == nil && s.Connector.State == Stopped && len(s.Tasks) == 0 {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			if err == nil {
-				err = fmt.Errorf("state is %s with %d tasks", s.OverallState(), len(s.Tasks))
-			}
-			return fmt.Errorf("timed out waiting for connector %s: %w; %s", name, err, restartHint)
-		case <-time.After(c.pause):
-		}
-	}
 }

@@ -187,9 +187,6 @@ func (w *Watchdog) restartAfterBackoff(o Observation, cause string) Decision {
 	pause := w.rules.Backoff
 	for range w.restarts {
 		pause = min(2*pause, w.rules.MaxBackoff)
-		if pause == w.rules.MaxBackoff {
-			break
-		}
 	}
 	if left := pause - o.At.Sub(w.failing.since); left > 0 {
 		return Decision{Wait, fmt.Sprintf("connector failed: %s; restarting in %s", cause, left.Round(time.Second))}
