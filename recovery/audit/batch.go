@@ -168,8 +168,8 @@ func (s *stream) collect(ctx context.Context, clauses string, args []any) (b bat
 		}
 		b.rows = append(b.rows, slices.DeleteFunc(unchecked, func(r *row) bool { return r.prior })...)
 		unchecked = unchecked[:0]
-		if len(b.rows) > s.MaxRows {
-			return &TooManyRowsError{s.MaxRows}
+		if len(b.rows) > maxRows {
+			return &TooManyRowsError{maxRows}
 		}
 		return nil
 	}

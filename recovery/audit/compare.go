@@ -114,8 +114,8 @@ func (c Config) compare(ctx context.Context, spec *sources.Spec, report *Report)
 		}
 		rows += len(recent)
 		missing = append(missing, found...)
-		if len(missing) > c.MaxRows {
-			return &TooManyRowsError{c.MaxRows}
+		if len(missing) > maxRows {
+			return &TooManyRowsError{maxRows}
 		}
 		return nil
 	})

@@ -14,6 +14,9 @@ import (
 // DefaultWindow is how far back commands compare unless told otherwise.
 const DefaultWindow = 24 * time.Hour
 
+// maxRows limits the number of rows held in memory.
+const maxRows = 1_000_000
+
 // Config configures a comparison. Its Env needs a pool and brokers.
 type Config struct {
 	process.Env
@@ -27,8 +30,6 @@ type Config struct {
 	// SkipUnread does not wait for a slot that has no reader. If its stream has unpublished rows, the
 	// stream is listed in Report.Skipped.
 	SkipUnread bool
-	// MaxRows limits the number of rows held in memory. It defaults to 1 million.
-	MaxRows int
 	// BatchSize is the number of rows that one statement reads. It defaults to 10,000.
 	BatchSize int
 }
@@ -36,18 +37,9 @@ type Config struct {
 // validate validates the configuration and returns it with defaults applied.
 func (c Config) validate() (Config, error) {
 	c.Wait = cmp.Or(c.Wait, time.Minute)
-	c.MaxRows = cmp.Or(c.MaxRows, 1_000_000)
 	c.BatchSize = cmp.Or(c.BatchSize, 10_000)
-	var problems []error
-	report := func(bad bool, what string) {
-		if bad {
-			problems = append(problems, errors.New(what))
-		}
-	}
-	report(c.Pool == nil, "missing Pool")
-	report(len(c.Kafka.Brokers) == 0, "missing Brokers")
-	if len(problems) > 0 {
-		return c, fmt.Errorf("audit: %w", errors.Join(problems...))
+	if c.Pool == nil || len(c.Kafka.Brokers) == 0 {
+		return c, errors.New("audit: Config.Pool and Brokers are required")
 	}
 	return c, nil
 }
@@ -76,7 +68,7 @@ func (e *NoSlotError) Error() string {
 	return fmt.Sprintf("replication slot %s does not exist; run ebb recover to create it", e.Slot)
 }
 
-// TooManyRowsError means that more than Config.MaxRows rows are missing, or share one position.
+// TooManyRowsError means that more than Max rows are missing, or share one position.
 type TooManyRowsError struct{ Max int }
 
 func (e *TooManyRowsError) Error() string {

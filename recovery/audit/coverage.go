@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -105,19 +106,19 @@ func ReadCoverage(ctx context.Context, db pgsession.Database) ([]Coverage, error
 
 func scanCoverage(row pgx.CollectableRow) (Coverage, error) {
 	c := Coverage{State: Auditing}
-	var through, expiredBefore, stalledAt *time.Time
+	var through, expiredBefore, stalledAt pgtype.Timestamptz
 	var auditable bool
 	if err := row.Scan(&c.Source, &through, &expiredBefore, &c.Reason, &c.SQL, &auditable, &stalledAt); err != nil {
 		return c, err
 	}
-	c.Through = zeroIfNil(through)
-	c.ExpiredBefore = zeroIfNil(expiredBefore)
+	c.Through = through.Time.UTC()
+	c.ExpiredBefore = expiredBefore.Time.UTC()
 	switch {
 	case !auditable:
 		c.State = Unauditable
-	case stalledAt != nil:
+	case stalledAt.Valid:
 		c.State = Stalled
-		c.StalledAt = stalledAt.UTC()
+		c.StalledAt = stalledAt.Time.UTC()
 		c.Reason = cmp.Or(c.Reason, noMonitor)
 	}
 	return c, nil

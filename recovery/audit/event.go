@@ -32,8 +32,8 @@ type Event struct {
 	// Version and Time are the values of the source's fields, or zero.
 	Version int64
 	Time    time.Time
-	// Digest is the SHA-256 of the payload. It is empty if the record may hold a placeholder instead.
-	Digest string
+	// Digest is the SHA-256 of the payload. It is nil if the record may hold a placeholder instead.
+	Digest []byte
 }
 
 // EventOf describes a source's record. It returns inbox.ErrNoEvent for a record of another aggregate type.
@@ -51,7 +51,7 @@ func EventOf(ctx context.Context, m inbox.Mapping, r *kgo.Record) (Event, error)
 		out.Version = e.Version
 	}
 	if sum := sha256.Sum256(e.Payload); len(r.Value) <= outbox.MaxPayload {
-		out.Digest = string(sum[:])
+		out.Digest = sum[:]
 	}
 	return out, nil
 }

@@ -48,15 +48,15 @@ type anchor struct {
 func loadState(ctx context.Context, db pgsession.Database, source string) (*state, error) {
 	var st state
 	var revision int64 // scanning JSON clears all of st
-	var through, expiredBefore *time.Time
+	var through, expiredBefore zeronull.Timestamptz
 	err := db.QueryRow(ctx, "SELECT revision, state, through, expired_before FROM ebb.audits WHERE source = $1", source).
 		Scan(&revision, &st, &through, &expiredBefore)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return nil, fmt.Errorf("read the audit's cursor: %w", err)
 	}
 	st.revision = revision
-	st.through = zeroIfNil(through)
-	st.expiredBefore = zeroIfNil(expiredBefore)
+	st.through = time.Time(through)
+	st.expiredBefore = time.Time(expiredBefore)
 	return &st, nil
 }
 
@@ -102,11 +102,4 @@ func (o obstacle) save(ctx context.Context, db pgsession.Execer, source string, 
 		return fmt.Errorf("store the audit's problem: %w", err)
 	}
 	return nil
-}
-
-func zeroIfNil(t *time.Time) time.Time {
-	if t == nil {
-		return time.Time{}
-	}
-	return t.UTC()
 }

@@ -225,8 +225,8 @@ func (s *stream) findAbsentRows(ctx context.Context, since time.Time) (absent []
 		present += n - len(events)
 		absent = slices.AppendSeq(absent, maps.Values(events))
 		clear(events)
-		if len(absent) > s.MaxRows {
-			return &TooManyRowsError{s.MaxRows}
+		if len(absent) > maxRows {
+			return &TooManyRowsError{maxRows}
 		}
 		return nil
 	}

@@ -127,7 +127,7 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 		if err != nil {
 			return err
 		}
-		return w.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), audit.Storable(e.ID), audit.Storable(e.Type), digestOf(e),
+		return w.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), audit.Storable(e.ID), audit.Storable(e.Type), e.Digest,
 			r.Timestamp, zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset, topicread.Header(r, schemas.HeaderHoldReason) != nil)
 	}
 	if err := readTopics(ctx, cfg, time.Time{}, []string{topic}, add); err != nil {
@@ -231,19 +231,12 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 		}
 		n++
 		return w.add(ctx, n, key, extra[1].String, age, age >= clockAge, [16]byte(e.Event), audit.Storable(e.AggregateID),
-			audit.Storable(e.ID), audit.Storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), digestOf(e))
+			audit.Storable(e.ID), audit.Storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), e.Digest)
 	})
 	if err != nil {
 		return err
 	}
 	return w.finish(ctx)
-}
-
-func digestOf(e audit.Event) []byte {
-	if e.Digest == "" {
-		return nil
-	}
-	return []byte(e.Digest)
 }
 
 func (c *comparison) loadPending(ctx context.Context, conn *pgx.Conn, mainSlot string) error {

@@ -310,8 +310,7 @@ func (s *Stream) ensureSlot(ctx context.Context) error {
 	}
 	sql := cdc.CreatePublicationSQL(stream.Publication, stream.Table)
 	if s.outbox.Publication.Exists() {
-		table := pgx.Identifier(strings.SplitN(stream.Table, ".", 2))
-		sql = "ALTER PUBLICATION " + pgx.Identifier{stream.Publication}.Sanitize() + " ADD TABLE " + table.Sanitize()
+		sql = "ALTER PUBLICATION " + pgx.Identifier{stream.Publication}.Sanitize() + " ADD TABLE " + pgsession.QuoteTable(stream.Table)
 	}
 	return fmt.Errorf("%w; have the table's owner run this, then repeat the command: %s", err, sql)
 }
