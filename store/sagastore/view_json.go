@@ -1,10 +1,9 @@
 package sagastore
 
 import (
-	"bytes"
-	"encoding/json"
 	"time"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 )
@@ -93,10 +92,4 @@ func (t StepView) json() StepJSON {
 }
 
 // MarshalJSON encodes the view as a SagaJSON. It leaves the escaping of HTML to the caller's encoder.
-func (v SagaView) MarshalJSON() ([]byte, error) {
-	var out bytes.Buffer
-	encoder := json.NewEncoder(&out)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(v.JSON())
-	return out.Bytes(), err
-}
+func (v SagaView) MarshalJSON() ([]byte, error) { return jsondoc.Marshal(v.JSON()) }
