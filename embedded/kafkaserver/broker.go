@@ -1,7 +1,6 @@
 package kafkaserver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 )
@@ -20,10 +18,6 @@ type BrokerConfig struct {
 	// DataDir stores records, topics, groups and the port, and is created if necessary. It is
 	// required because all records would otherwise be kept in memory.
 	DataDir string
-
-	// Addr is the loopback address to listen on. The default is "127.0.0.1:0". Port 0 reuses the
-	// previous run's port if it is free, and otherwise picks any free port.
-	Addr string
 
 	// Advertised is the address that clients are told to use, if they must go through a proxy.
 	Advertised net.Addr
@@ -46,7 +40,6 @@ type BrokerConfig struct {
 }
 
 func (c BrokerConfig) withDefaults() BrokerConfig {
-	c.Addr = cmp.Or(c.Addr, "127.0.0.1:0")
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -54,14 +47,6 @@ func (c BrokerConfig) withDefaults() BrokerConfig {
 		c.flush = flushDirs
 	}
 	return c
-}
-
-func (c BrokerConfig) validate() error {
-	var errs []error
-	if c.DataDir == "" {
-		errs = append(errs, errors.New("missing DataDir"))
-	}
-	return errors.Join(append(errs, checkLoopback(c.Addr))...)
 }
 
 // Broker is a running single-node broker.
@@ -77,12 +62,12 @@ type Broker struct {
 }
 
 // StartBroker starts a broker and returns once it is ready. The broker runs until Close is called.
-// Errors include [AddrInUseError] and [InUseError].
+// It listens on the previous run's port if that is free. Errors include [InUseError].
 func StartBroker(cfg BrokerConfig) (*Broker, error) {
-	cfg = cfg.withDefaults()
-	if err := cfg.validate(); err != nil {
-		return nil, fmt.Errorf("embedded broker: %w", err)
+	if cfg.DataDir == "" {
+		return nil, errors.New("embedded broker: missing DataDir")
 	}
+	cfg = cfg.withDefaults()
 	b, err := startBroker(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("embedded broker: %w", err)
@@ -99,7 +84,7 @@ func startBroker(cfg BrokerConfig) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	ln, err := listen(cfg.Addr, filepath.Join(cfg.DataDir, "port"), cfg.Logger)
+	ln, err := listen(filepath.Join(cfg.DataDir, "port"), cfg.Logger)
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
@@ -107,7 +92,7 @@ func startBroker(cfg BrokerConfig) (*Broker, error) {
 	if err := b.start(cfg, ln); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	b.reaper, err = startReaper(b.cluster, b.addr, time.Second, cfg.Logger)
+	b.reaper, err = startReaper(b.cluster, b.addr, cfg.Logger)
 	if err != nil {
 		b.cluster.Close()
 		return nil, errors.Join(err, lock.Close())
@@ -115,8 +100,7 @@ func startBroker(cfg BrokerConfig) (*Broker, error) {
 	return b, nil
 }
 
-// start starts the cluster on an existing listener, so that a port in use is
-// reported as a AddrInUseError.
+// start starts the cluster on ln.
 func (b *Broker) start(cfg BrokerConfig, ln net.Listener) (err error) {
 	if cfg.Advertised != nil {
 		ln = advertisedListener{ln, cfg.Advertised}

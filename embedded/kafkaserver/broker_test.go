@@ -160,10 +160,6 @@ func TestBroker_PortInUse(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer func() { _ = ln.Close() }()
-	_, err = kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: t.TempDir(), Addr: ln.Addr().String()})
-	var taken *kafkaserver.AddrInUseError
-	require.ErrorAs(t, err, &taken)
-	require.Equal(t, ln.Addr().String(), taken.Addr)
 
 	// A saved port that another process has taken is replaced.
 	dir := t.TempDir()
@@ -185,12 +181,10 @@ func TestBroker_DirectoryInUse(t *testing.T) {
 
 func TestStart_RejectsInvalidConfig(t *testing.T) {
 	t.Parallel()
-	_, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{Addr: "0.0.0.0:9092"})
+	_, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{})
 	require.ErrorContains(t, err, "DataDir")
-	require.ErrorContains(t, err, "loopback")
-	_, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Addr: "8081"})
+	_, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{})
 	require.ErrorContains(t, err, "Path")
-	require.ErrorContains(t, err, "host:port")
 }
 
 func TestEnsureTopics(t *testing.T) {

@@ -18,7 +18,7 @@
 //
 // # Errors
 //
-// Startup fails with a [AddrInUseError] or an [InUseError] if the port or directory is in use.
+// Startup fails with an [InUseError] if the directory is in use.
 // After a write failure, the registry responds with 503 until it is restarted, so that it never
 // exposes an unpersisted ID. Clients treat this as an outage and wait. A partial last line in the
 // registry file is dropped, because it comes from a crash before the response. Any other corruption

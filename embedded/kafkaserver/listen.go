@@ -12,18 +12,6 @@ import (
 	"syscall"
 )
 
-// AddrInUseError means that an address is in use.
-type AddrInUseError struct {
-	Addr string
-	Err  error
-}
-
-func (e *AddrInUseError) Error() string {
-	return fmt.Sprintf("address %s is already in use: stop the process using it (see `ss -ltnp`), or configure another port", e.Addr)
-}
-
-func (e *AddrInUseError) Unwrap() error { return e.Err }
-
 // InUseError reports that another process is using the same files.
 type InUseError struct {
 	Path string
@@ -33,32 +21,14 @@ func (e *InUseError) Error() string {
 	return fmt.Sprintf("%s is in use by another process: stop it, or use another directory", e.Path)
 }
 
-// checkLoopback rejects non-loopback addresses, because neither server has access control and the
-// broker advertises its listen address.
-func checkLoopback(addr string) error {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return fmt.Errorf("Addr: %q is not a host:port address such as 127.0.0.1:0", addr)
-	}
-	if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return fmt.Errorf("Addr: host %q is not a loopback address; embedded servers have no access control", host)
-	}
-	return nil
-}
+// host is a loopback address, because neither server has access control.
+const host = "127.0.0.1"
 
-// listen listens on addr. For port 0, it reuses the port saved in portFile if that is still free,
-// and otherwise picks a new one.
-func listen(addr, portFile string, log *slog.Logger) (net.Listener, error) {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
-	}
-	if port != "0" {
-		return listenOn(addr)
-	}
+// listen reuses the port saved in portFile if that is still free. Otherwise it picks a new one and saves it.
+func listen(portFile string, log *slog.Logger) (net.Listener, error) {
 	if kept, err := os.ReadFile(portFile); err == nil {
 		last := net.JoinHostPort(host, strings.TrimSpace(string(kept)))
-		ln, err := listenOn(last)
+		ln, err := net.Listen("tcp", last)
 		if err == nil {
 			return ln, nil
 		}
@@ -66,23 +36,15 @@ func listen(addr, portFile string, log *slog.Logger) (net.Listener, error) {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	ln, err := listenOn(addr)
+	ln, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
 		return nil, err
 	}
-	_, port, _ = net.SplitHostPort(ln.Addr().String())
+	_, port, _ := net.SplitHostPort(ln.Addr().String())
 	if err := writeFile(portFile, []byte(port+"\n")); err != nil {
 		return nil, errors.Join(err, ln.Close())
 	}
 	return ln, nil
-}
-
-func listenOn(addr string) (net.Listener, error) {
-	ln, err := net.Listen("tcp", addr)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, &AddrInUseError{Addr: addr, Err: err}
-	}
-	return ln, err
 }
 
 // advertisedListener reports another address than it listens on, because kfake advertises the

@@ -26,12 +26,11 @@ import (
 // the leader has died. That member never gets a response, and the group may never stabilize. Real
 // Kafka keeps such members, so the reaper sends heartbeats on their behalf.
 type reaper struct {
-	log      *slog.Logger
-	interval time.Duration
-	cluster  *kfake.Cluster
-	client   *kgo.Client
-	stop     context.CancelFunc
-	done     chan struct{}
+	log     *slog.Logger
+	cluster *kfake.Cluster
+	client  *kgo.Client
+	stop    context.CancelFunc
+	done    chan struct{}
 
 	mu        sync.Mutex
 	deadlines map[groupMember]memberDeadline
@@ -48,15 +47,17 @@ type memberDeadline struct {
 	syncs              bool // its last request was a sync
 }
 
-// startReaper starts a reaper that checks the cluster's groups at the given interval.
-func startReaper(cluster *kfake.Cluster, addr string, interval time.Duration, log *slog.Logger) (*reaper, error) {
+const sweepInterval = time.Second
+
+// startReaper starts a reaper that checks the cluster's groups every sweepInterval.
+func startReaper(cluster *kfake.Cluster, addr string, log *slog.Logger) (*reaper, error) {
 	client, err := process.Kafka{Brokers: []string{addr}}.NewClient(kgo.ClientID("kafkarun"))
 	if err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	r := &reaper{
-		log: log, interval: interval, cluster: cluster, client: client, stop: stop,
+		log: log, cluster: cluster, client: client, stop: stop,
 		done: make(chan struct{}), deadlines: map[groupMember]memberDeadline{},
 	}
 	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup} {
@@ -113,7 +114,7 @@ func milliseconds(n int32) time.Duration { return time.Duration(n) * time.Millis
 
 func (r *reaper) run(ctx context.Context) {
 	defer close(r.done)
-	sweeps := loop.Loop{Name: "expire group members", Interval: r.interval, Timeout: time.Minute, WaitFirst: true, Logger: r.log}
+	sweeps := loop.Loop{Name: "expire group members", Interval: sweepInterval, Timeout: time.Minute, WaitFirst: true, Logger: r.log}
 	sweeps.Run(ctx, func(ctx context.Context) error {
 		for _, m := range r.syncing() {
 			r.keepAlive(ctx, m)
@@ -161,7 +162,7 @@ func (r *reaper) expired(now time.Time) []groupMember {
 	defer r.mu.Unlock()
 	var out []groupMember
 	for m, p := range r.deadlines {
-		if now.Sub(p.at) > p.timeout+r.interval {
+		if now.Sub(p.at) > p.timeout+sweepInterval {
 			delete(r.deadlines, m)
 			out = append(out, m)
 		}

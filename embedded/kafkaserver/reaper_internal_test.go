@@ -32,7 +32,7 @@ func TestReaper_MemberTimeouts(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			r := &reaper{interval: time.Second, deadlines: map[groupMember]memberDeadline{}}
+			r := &reaper{deadlines: map[groupMember]memberDeadline{}}
 			now := time.Now()
 			for _, req := range tt.requests {
 				r.recordRequest(req, now)

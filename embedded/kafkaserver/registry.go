@@ -27,10 +27,6 @@ type RegistryConfig struct {
 	// necessary. Required.
 	Path string
 
-	// Addr is the loopback address to listen on. The default is "127.0.0.1:0". Port 0 reuses the
-	// previous run's port if it is free, and otherwise picks any free port.
-	Addr string
-
 	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
 }
@@ -54,23 +50,16 @@ type Registry struct {
 }
 
 // StartRegistry loads the schemas in cfg.Path, starts a registry and returns once it is ready. The
-// registry runs until Close is called. Errors include [AddrInUseError], [InUseError] and
-// [CorruptError].
+// registry runs until Close is called. It listens on the previous run's port if that is free. Errors
+// include [InUseError] and [CorruptError].
 func StartRegistry(cfg RegistryConfig) (*Registry, error) {
-	if cfg.Addr == "" {
-		cfg.Addr = "127.0.0.1:0"
+	if cfg.Path == "" {
+		return nil, errors.New("embedded schema registry: missing Path")
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	err := checkLoopback(cfg.Addr)
-	if cfg.Path == "" {
-		err = errors.Join(errors.New("missing Path"), err)
-	}
-	var r *Registry
-	if err == nil {
-		r, err = startRegistry(cfg)
-	}
+	r, err := startRegistry(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("embedded schema registry: %w", err)
 	}
@@ -94,7 +83,7 @@ func startRegistry(cfg RegistryConfig) (_ *Registry, err error) {
 	if err != nil {
 		return nil, errors.Join(err, r.lock.Close())
 	}
-	ln, err := listen(cfg.Addr, cfg.Path+".port", cfg.Logger)
+	ln, err := listen(cfg.Path+".port", cfg.Logger)
 	if err != nil {
 		return nil, errors.Join(err, r.file.Close(), r.lock.Close())
 	}

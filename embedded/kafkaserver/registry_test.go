@@ -265,15 +265,10 @@ func TestRegistry_CorruptFile(t *testing.T) {
 func TestRegistry_FileInUse(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
-	r := startRegistry(t, path)
+	startRegistry(t, path)
 	_, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
 	var inUse *kafkaserver.InUseError
 	require.ErrorAs(t, err, &inUse)
-	_, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{
-		Path: filepath.Join(t.TempDir(), "r"), Addr: strings.TrimPrefix(r.URL(), "http://"),
-	})
-	var taken *kafkaserver.AddrInUseError
-	require.ErrorAs(t, err, &taken)
 }
 
 func TestRegistryHTTP(t *testing.T) {
