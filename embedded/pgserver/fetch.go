@@ -12,11 +12,8 @@ import (
 	embedded "github.com/fergusstrange/embedded-postgres"
 )
 
-// fetchable returns the versions that can be downloaded. The first is used for new data
-// directories.
-func fetchable() []embedded.PostgresVersion {
-	return []embedded.PostgresVersion{embedded.V18, embedded.V17, embedded.V16, embedded.V15, embedded.V14}
-}
+// fetchable lists the versions that can be downloaded. The first is used for new data directories.
+var fetchable = []embedded.PostgresVersion{embedded.V18, embedded.V17, embedded.V16, embedded.V15, embedded.V14}
 
 // cacheDir returns the download cache directory. It avoids root's own cache, which the server's
 // user cannot read.
@@ -71,7 +68,7 @@ func fetch(ctx context.Context, cfg Config, who account, major int) (installatio
 }
 
 func pick(major int) (embedded.PostgresVersion, error) {
-	for _, v := range fetchable() {
+	for _, v := range fetchable {
 		if major == 0 || strings.HasPrefix(string(v), fmt.Sprintf("%d.", major)) {
 			return v, nil
 		}
@@ -124,9 +121,5 @@ func freePort() (int, error) {
 		return 0, fmt.Errorf("find a free port: %w", err)
 	}
 	defer func() { _ = l.Close() }()
-	addr, ok := l.Addr().(*net.TCPAddr)
-	if !ok {
-		return 0, fmt.Errorf("find a free port: unexpected non-TCP address %s", l.Addr())
-	}
-	return addr.Port, nil
+	return l.Addr().(*net.TCPAddr).Port, nil
 }

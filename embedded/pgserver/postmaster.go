@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/ebbline/ebb/internal/sleep"
 )
 
 // pollInterval is the polling interval while the server starts or stops.
@@ -98,23 +100,14 @@ func (f directory) stopOrphan(ctx context.Context, pid int) error {
 // waitUntil polls cond until it is true or the timeout expires. It is for conditions in other
 // processes, which offer no notification.
 func waitUntil(ctx context.Context, timeout time.Duration, cond func() bool) (bool, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errTimeout)
-	defer cancel()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for {
-		if cond() {
-			return true, nil
+	deadline := time.Now().Add(timeout)
+	for !cond() {
+		if time.Now().After(deadline) {
+			return false, nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			if errors.Is(context.Cause(ctx), errTimeout) {
-				return false, nil
-			}
+		if !sleep.For(ctx, pollInterval) {
 			return false, ctx.Err()
 		}
 	}
+	return true, nil
 }
-
-var errTimeout = errors.New("timed out")

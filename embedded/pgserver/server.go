@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/sleep"
 )
 
 const (
@@ -100,7 +102,8 @@ func start(ctx context.Context, cfg Config, f directory) (*Server, error) {
 		}
 		// Retry, because another process took the port or a killed server's children still hold its
 		// shared memory.
-		_, err = waitUntil(ctx, 200*time.Millisecond, func() bool { return false })
+		sleep.For(ctx, 200*time.Millisecond)
+		err = ctx.Err()
 	}
 	_ = owner.Close()
 	return nil, err
@@ -302,30 +305,20 @@ func (s *Server) exitError(op string, cmd *exec.Cmd) error {
 // awaitReady waits until the server has finished any crash recovery and accepts a connection.
 func (s *Server) awaitReady(ctx context.Context) error {
 	for {
-		ready, err := waitUntil(ctx, time.Second, func() bool {
-			select {
-			case <-s.exited:
-				return true
-			default:
-				_, status := s.dir.postmasterState()
-				return status == "ready"
+		select {
+		case <-s.exited:
+			if exit, ok := errors.AsType[*ExitError](s.err); ok {
+				exit.Op = "start"
 			}
-		})
-		if err != nil {
-			return fmt.Errorf("server on port %d is not ready: %w (see %s)", s.port, err, s.dir.log())
+			return s.err
+		default:
 		}
-		if ready {
+		if _, status := s.dir.postmasterState(); status == "ready" {
 			break
 		}
-	}
-	select {
-	case <-s.exited:
-		var exit *ExitError
-		if errors.As(s.err, &exit) {
-			exit.Op = "start"
+		if !sleep.For(ctx, pollInterval) {
+			return fmt.Errorf("server on port %d is not ready: %w (see %s)", s.port, ctx.Err(), s.dir.log())
 		}
-		return s.err
-	default:
 	}
 	conn, err := pgx.Connect(ctx, s.DSN("postgres"))
 	if err != nil {
