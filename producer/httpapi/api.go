@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // Store persists orders. It returns the errors defined in package order.
@@ -27,9 +27,6 @@ type Store interface {
 type Config struct {
 	// Store is required.
 	Store Store
-	// CurrencyScale returns the number of decimal places for an ISO 4217 code, or false if the code
-	// is unknown. It is required.
-	CurrencyScale func(code string) (int, bool)
 	// User authorizes a request. It returns the caller's name, which is empty if unknown, or an
 	// error explaining why access is denied. If nil, all requests are allowed.
 	User func(*http.Request) (name string, err error)
@@ -39,36 +36,20 @@ type Config struct {
 
 // API is the HTTP handler for the orders API. Use New to create one.
 type API struct {
-	store Store
-	scale func(string) (int, bool)
-	user  func(*http.Request) (string, error)
-	log   *slog.Logger
+	cfg   Config
 	mux   *http.ServeMux
 	guard *http.CrossOriginProtection
 }
 
-// New validates cfg and returns an API that serves all paths under /api/orders.
-func New(cfg Config) (*API, error) {
-	var problems []error
-	if cfg.Store == nil {
-		problems = append(problems, errors.New("missing Store"))
-	}
-	if cfg.CurrencyScale == nil {
-		problems = append(problems, errors.New("missing CurrencyScale"))
-	}
-	if err := errors.Join(problems...); err != nil {
-		return nil, fmt.Errorf("order API: invalid config: %w", err)
-	}
+// New returns an API that serves all paths under /api/orders.
+func New(cfg Config) *API {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	if cfg.User == nil {
 		cfg.User = func(*http.Request) (string, error) { return "", nil }
 	}
-	a := &API{
-		store: cfg.Store, scale: cfg.CurrencyScale, user: cfg.User, log: cfg.Logger,
-		mux: http.NewServeMux(), guard: http.NewCrossOriginProtection(),
-	}
+	a := &API{cfg: cfg, mux: http.NewServeMux(), guard: http.NewCrossOriginProtection()}
 	a.route("/api/orders", methods{http.MethodPost: a.create, http.MethodGet: a.list})
 	a.route("/api/orders/{id}", methods{http.MethodGet: a.get, http.MethodDelete: a.remove})
 	a.route("/api/orders/{id}/status", methods{http.MethodPut: a.updateStatus})
@@ -76,7 +57,7 @@ func New(cfg Config) (*API, error) {
 	a.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		a.fail(w, r, notFound.problem("no such path"))
 	})
-	return a, nil
+	return a
 }
 
 // ServeHTTP implements http.Handler. It rejects cross-origin writes, because any site can make a
@@ -86,7 +67,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.fail(w, r, crossOrigin.problem("cross-origin browser requests cannot modify orders"))
 		return
 	}
-	if _, err := a.user(r); err != nil {
+	if _, err := a.cfg.User(r); err != nil {
 		a.fail(w, r, forbidden.problem("%s", err))
 		return
 	}
@@ -134,7 +115,7 @@ func (a *API) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	result, err := a.store.Create(r.Context(), n, request)
+	result, err := a.cfg.Store.Create(r.Context(), n, request)
 	if err != nil {
 		return err
 	}
@@ -149,7 +130,7 @@ func (a *API) newOrder(b *body) (order.New, error) {
 		Currency:     b.text("currency"),
 		ShippingType: order.ShippingType(b.text("shippingType")),
 	}
-	scale, known := a.scale(n.Currency)
+	scale, known := schemas.CurrencyScale(n.Currency)
 	if !known {
 		b.report("currency", "must be an ISO 4217 currency code with a defined minor unit, such as EUR")
 		scale = order.MaxScale // still validate the rest of the amount
@@ -183,7 +164,7 @@ func (a *API) updateStatus(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	result, err := a.store.UpdateStatus(r.Context(), id, to, request)
+	result, err := a.cfg.Store.UpdateStatus(r.Context(), id, to, request)
 	if err != nil {
 		return err
 	}
@@ -215,11 +196,11 @@ func (a *API) cancel(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	request.By, err = a.user(r)
+	request.By, err = a.cfg.User(r)
 	if err != nil {
 		return err
 	}
-	result, err := a.store.Cancel(r.Context(), id, reason, request)
+	result, err := a.cfg.Store.Cancel(r.Context(), id, reason, request)
 	if err != nil {
 		return err
 	}
@@ -231,7 +212,7 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := a.store.SoftDelete(r.Context(), id); err != nil {
+	if err := a.cfg.Store.SoftDelete(r.Context(), id); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
@@ -243,7 +224,7 @@ func (a *API) get(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	o, err := a.store.Get(r.Context(), id)
+	o, err := a.cfg.Store.Get(r.Context(), id)
 	if err != nil {
 		return err
 	}
@@ -255,7 +236,7 @@ func (a *API) list(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	orders, next, err := a.store.List(r.Context(), filter)
+	orders, next, err := a.cfg.Store.List(r.Context(), filter)
 	if err != nil {
 		return err
 	}

@@ -33,10 +33,8 @@ type bundle struct {
 func setup(t *testing.T) bundle {
 	t.Helper()
 	dsn := testkit.DB(t, postgres.Migrate)
-	store, err := postgres.New(postgres.Config{Pool: testkit.Pool(t, dsn), Encoder: orders.Encoder{}})
-	require.NoError(t, err)
-	api, err := httpapi.New(httpapi.Config{Store: store, CurrencyScale: orders.Scale})
-	require.NoError(t, err)
+	store := postgres.New(postgres.Config{Pool: testkit.Pool(t, dsn), Encoder: orders.Encoder{}})
+	api := httpapi.New(httpapi.Config{Store: store})
 	return bundle{T: t, api: api, store: store}
 }
 
@@ -313,10 +311,9 @@ func TestAPI_ServerErrors(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var log strings.Builder
-			api, err := httpapi.New(httpapi.Config{
-				Store: failingStore{err: tt.err}, CurrencyScale: orders.Scale, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+			api := httpapi.New(httpapi.Config{
+				Store: failingStore{err: tt.err}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 			})
-			require.NoError(t, err)
 			a := call(t, api, "POST", "/api/orders", validOrder)
 			a.problem(t, tt.status)
 			require.Contains(t, a.text, tt.detail)
@@ -341,8 +338,7 @@ func (s *recordingStore) Create(_ context.Context, _ order.New, r order.Request)
 func TestTraceParent(t *testing.T) {
 	t.Parallel()
 	store := &recordingStore{}
-	api, err := httpapi.New(httpapi.Config{Store: store, CurrencyScale: orders.Scale})
-	require.NoError(t, err)
+	api := httpapi.New(httpapi.Config{Store: store})
 	const good = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	for value, want := range map[string]string{
 		good: good,
@@ -358,11 +354,4 @@ func TestTraceParent(t *testing.T) {
 		require.Equal(t, 201, a.status, a.text)
 		require.Equal(t, want, store.request.TraceParent, value)
 	}
-}
-
-func TestConfig(t *testing.T) {
-	t.Parallel()
-	_, err := httpapi.New(httpapi.Config{})
-	require.ErrorContains(t, err, "missing Store")
-	require.ErrorContains(t, err, "missing CurrencyScale")
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/producer/order"
 )
 
@@ -159,8 +160,8 @@ func (b *body) text(field string) string {
 		b.report(field, "is required")
 		return ""
 	}
-	if jsonType(raw) != typeString {
-		b.report(field, "must be a string, not %s", jsonType(raw))
+	if kindOf(raw) != jsondoc.String {
+		b.report(field, "must be a string, not %s", kindOf(raw))
 		return ""
 	}
 	text, ok := decodeString(raw)
@@ -170,29 +171,8 @@ func (b *body) text(field string) string {
 	return text
 }
 
-const (
-	typeString = "a string"
-	typeNumber = "a number"
-	typeArray  = "an array"
-)
-
-// jsonType returns the name of a value's JSON type.
-func jsonType(raw json.RawMessage) string {
-	switch raw[0] {
-	case '"':
-		return typeString
-	case '{':
-		return "an object"
-	case '[':
-		return typeArray
-	case 't', 'f':
-		return "a boolean"
-	case 'n':
-		return "null"
-	default:
-		return typeNumber
-	}
-}
+// kindOf returns the kind of a value that has already been decoded, and so is valid.
+func kindOf(raw json.RawMessage) jsondoc.Kind { return jsondoc.Parse(raw).Kind }
 
 // decodeString decodes a JSON string. It rejects unpaired surrogates, because encoding/json would
 // replace them and the stored text would differ from what was sent.
@@ -218,12 +198,12 @@ func (b *body) amount(field string, scale int) order.Amount {
 		return order.Amount{}
 	}
 	text := string(raw)
-	switch jsonType(raw) {
-	case typeNumber:
-	case typeString:
+	switch kindOf(raw) {
+	case jsondoc.Number:
+	case jsondoc.String:
 		text, _ = decodeString(raw)
 	default:
-		b.report(field, "must be a number or a numeric string, not %s", jsonType(raw))
+		b.report(field, "must be a number or a numeric string, not %s", kindOf(raw))
 		return order.Amount{}
 	}
 	amount, err := order.ParseAmount(text, scale)

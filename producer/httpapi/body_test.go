@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/producer/httpapi"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 func TestCreate_PreservesExactAmounts(t *testing.T) {
@@ -131,8 +130,7 @@ func TestCreate_RejectsMalformedBodies(t *testing.T) {
 // Rejecting a body is cheap regardless of its contents.
 func TestCreate_RejectsTooManyFields(t *testing.T) {
 	t.Parallel()
-	api, err := httpapi.New(httpapi.Config{Store: &recordingStore{}, CurrencyScale: orders.Scale})
-	require.NoError(t, err)
+	api := httpapi.New(httpapi.Config{Store: &recordingStore{}})
 	many := func(n int) string {
 		var text strings.Builder
 		for i := range n {
@@ -152,8 +150,7 @@ func TestCreate_RejectsTooManyFields(t *testing.T) {
 
 func TestProblem_IncludesJSONPointers(t *testing.T) {
 	t.Parallel()
-	api, err := httpapi.New(httpapi.Config{Store: &recordingStore{}, CurrencyScale: orders.Scale})
-	require.NoError(t, err)
+	api := httpapi.New(httpapi.Config{Store: &recordingStore{}})
 	pointers := func(a response) map[string]any {
 		out := map[string]any{}
 		for _, e := range a.decode(t)["errors"].([]any) {
@@ -180,8 +177,7 @@ func FuzzCreate(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	api, err := httpapi.New(httpapi.Config{Store: &recordingStore{}, CurrencyScale: orders.Scale})
-	require.NoError(f, err)
+	api := httpapi.New(httpapi.Config{Store: &recordingStore{}})
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r := httptest.NewRequest("POST", "/api/orders", strings.NewReader(string(body)))
 		r.Header.Set("Content-Type", "application/json")

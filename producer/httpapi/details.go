@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/producer/order"
 )
 
@@ -17,8 +18,8 @@ func (b *body) lines(scale int) (lines []order.Line) {
 		return nil
 	}
 	var items []json.RawMessage
-	if jsonType(raw) != typeArray || json.Unmarshal(raw, &items) != nil {
-		b.report("lines", "must be an array, not %s", jsonType(raw))
+	if kindOf(raw) != jsondoc.Array || json.Unmarshal(raw, &items) != nil {
+		b.report("lines", "must be an array, not %s", kindOf(raw))
 		return nil
 	}
 	if len(items) > order.MaxLines {

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/producer/httpapi"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 func TestCreate_LinesAndMetadata(t *testing.T) {
@@ -34,8 +33,7 @@ func TestCreate_LinesAndMetadata(t *testing.T) {
 
 func TestCreate_RejectsInvalidLinesAndMetadata(t *testing.T) {
 	t.Parallel()
-	api, err := httpapi.New(httpapi.Config{Store: &recordingStore{}, CurrencyScale: orders.Scale})
-	require.NoError(t, err)
+	api := httpapi.New(httpapi.Config{Store: &recordingStore{}})
 	const line = `{"sku":"a","name":"b","quantity":1,"price":1}`
 	second := func(old, replacement string) string {
 		return `"lines":[` + line + "," + strings.Replace(line, old, replacement, 1) + "]"

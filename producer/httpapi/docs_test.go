@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/producer/httpapi"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 func reference(t *testing.T) string {
@@ -62,8 +61,7 @@ func parseExchange(text string) exchange {
 func TestReference_Examples(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	api, err := httpapi.New(httpapi.Config{Store: b.store, CurrencyScale: orders.Scale})
-	require.NoError(t, err)
+	api := httpapi.New(httpapi.Config{Store: b.store})
 	blocks := httpBlock.FindAllStringSubmatch(reference(t), -1)
 	require.NotEmpty(t, blocks)
 	require.Zero(t, len(blocks)%2, "a request without a response")

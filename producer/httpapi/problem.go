@@ -166,7 +166,7 @@ func (a *API) toProblem(ctx context.Context, err error, instance string) *proble
 	case errors.Is(err, order.ErrKeyReused):
 		return keyReused.problem("this Idempotency-Key was already used with a different method, path or body; use a new key")
 	case errors.As(err, &unavailableErr):
-		a.log.WarnContext(ctx, "order API: store unavailable", slog.Bool("in_doubt", unavailableErr.InDoubt),
+		a.cfg.Logger.WarnContext(ctx, "order API: store unavailable", slog.Bool("in_doubt", unavailableErr.InDoubt),
 			slog.Any("error", err), slog.String("instance", instance))
 		if unavailableErr.InDoubt {
 			return unavailable.problem(
@@ -179,7 +179,7 @@ func (a *API) toProblem(ctx context.Context, err error, instance string) *proble
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
 		return nil
 	default:
-		a.log.ErrorContext(ctx, "order API: request failed", slog.Any("error", err), slog.String("instance", instance))
+		a.cfg.Logger.ErrorContext(ctx, "order API: request failed", slog.Any("error", err), slog.String("instance", instance))
 		return internalError.problem("the request failed; search the order service log for this instance ID")
 	}
 }

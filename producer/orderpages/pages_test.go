@@ -38,8 +38,7 @@ type fixture struct {
 // Config.
 func setup(t *testing.T, options ...func(*orderpages.Config)) fixture {
 	t.Helper()
-	store, err := postgres.New(postgres.Config{Pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate)), Encoder: orders.Encoder{}})
-	require.NoError(t, err)
+	store := postgres.New(postgres.Config{Pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate)), Encoder: orders.Encoder{}})
 	sim, err := simulator.Open(simulator.Config{LedgerPath: filepath.Join(t.TempDir(), "ledger"), NoSync: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = sim.Close() })

@@ -124,24 +124,18 @@ func (s *site) logError(r *http.Request, err error) {
 // describe returns the HTTP status of an error and a message for the user. Only errors of known
 // types expose their own message.
 func describe(err error) (status int, message string) {
-	var (
-		tooLarge *http.MaxBytesError
-		known    *statusError
-		invalid  *order.InvalidError
-		missing  *order.NotFoundError
-		rejected *order.TransitionError
-		down     *order.UnavailableError
-	)
+	var known *statusError
+	var down *order.UnavailableError
 	switch {
-	case errors.As(err, &tooLarge):
+	case errors.As(err, new(*http.MaxBytesError)):
 		return http.StatusRequestEntityTooLarge, err.Error()
 	case errors.As(err, &known):
 		return known.status, err.Error()
-	case errors.As(err, &invalid):
+	case errors.As(err, new(*order.InvalidError)):
 		return http.StatusBadRequest, err.Error()
-	case errors.As(err, &missing):
+	case errors.As(err, new(*order.NotFoundError)):
 		return http.StatusNotFound, err.Error()
-	case errors.As(err, &rejected):
+	case errors.As(err, new(*order.TransitionError)):
 		return http.StatusConflict, err.Error()
 	case errors.As(err, &down) && down.InDoubt:
 		return http.StatusServiceUnavailable,

@@ -83,11 +83,7 @@ func (c Config) withRecovery(ctx context.Context, f func(recovery.Config) error)
 		return err
 	}
 	defer registry.Close()
-	recoveryConfig, err := c.recoveryConfig(pool, schemas.NewCodec(registry))
-	if err != nil {
-		return err
-	}
-	return f(recoveryConfig)
+	return f(c.recoveryConfig(pool, schemas.NewCodec(registry)))
 }
 
 func (c Config) openRegistry() (*schemas.Client, error) {
@@ -105,7 +101,7 @@ func (c Config) openPool(ctx context.Context, size int32, admit func(context.Con
 	return pgxpool.NewWithConfig(ctx, cfg)
 }
 
-func (c Config) recoveryConfig(pool *pgxpool.Pool, codec *schemas.Codec) (recovery.Config, error) {
-	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: codec, Logger: c.Logger})
-	return recovery.Config{Env: c.Env, Store: store, Decoder: codec}, err
+func (c Config) recoveryConfig(pool *pgxpool.Pool, codec *schemas.Codec) recovery.Config {
+	store := postgres.New(postgres.Config{Pool: pool, Encoder: codec, Logger: c.Logger})
+	return recovery.Config{Env: c.Env, Store: store, Decoder: codec}
 }

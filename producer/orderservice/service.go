@@ -80,16 +80,10 @@ func (s *Service) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.recovery, err = s.cfg.recoveryConfig(s.verifyPool, s.codec)
-	if err != nil {
-		return err
-	}
-	s.store, err = postgres.New(postgres.Config{
+	s.recovery = s.cfg.recoveryConfig(s.verifyPool, s.codec)
+	s.store = postgres.New(postgres.Config{
 		Pool: s.pool, Encoder: s.codec, CheckWrite: s.checkWrite, OnFinished: s.metrics.observeFinished, Logger: s.cfg.Logger,
 	})
-	if err != nil {
-		return err
-	}
 	return preflight(ctx, s.verifyPool)
 }
 
@@ -121,10 +115,7 @@ func (s *Service) Register(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Ser
 }
 
 func (s *Service) mount(mux *http.ServeMux) error {
-	api, err := httpapi.New(httpapi.Config{Store: s.store, CurrencyScale: schemas.CurrencyScale, User: s.apiUser, Logger: s.cfg.Logger})
-	if err != nil {
-		return err
-	}
+	api := httpapi.New(httpapi.Config{Store: s.store, User: s.apiUser, Logger: s.cfg.Logger})
 	cfg := orderpages.Config{Store: s.store, ConsoleURL: s.opts.ConsoleURL, Authorize: s.opts.Authorize, Logger: s.cfg.Logger}
 	if s.opts.SimulatorURL != "" {
 		cfg.Simulator = simulator.NewClient(s.opts.SimulatorURL, &http.Client{Timeout: 10 * time.Second})

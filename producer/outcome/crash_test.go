@@ -33,10 +33,7 @@ func crashChild() int {
 		panic(err)
 	}
 	defer pool.Close()
-	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
-	if err != nil {
-		panic(err)
-	}
+	store := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 	err = outcome.Run(context.Background(), outcome.Config{Env: testkit.Env(pool, broker), Store: store, Decoder: &decoder{}})
 	fmt.Fprintln(os.Stderr, err)
 	return 1

@@ -45,10 +45,7 @@ func crashChild() int {
 		panic(err)
 	}
 	defer pool.Close()
-	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
-	if err != nil {
-		panic(err)
-	}
+	store := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 	if err := crashWork(ctx, store, what, id); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1

@@ -21,7 +21,7 @@ func (s *Store) SaveDeadLetter(ctx context.Context, r *kgo.Record, cause error) 
 	}
 	// The reason may quote the record, and a text column rejects NUL and invalid UTF-8.
 	reason := strings.ToValidUTF8(strings.ReplaceAll(cause.Error(), "\x00", " "), "\uFFFD")
-	_, err = s.pool.Exec(ctx, `INSERT INTO orders.dead_letters (topic, partition, record_offset, event_id, key, value, reason)
+	_, err = s.cfg.Pool.Exec(ctx, `INSERT INTO orders.dead_letters (topic, partition, record_offset, event_id, key, value, reason)
 		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING`, r.Topic, r.Partition, r.Offset, eventID, r.Key, r.Value, reason)
 	return classify(err)
 }
@@ -29,7 +29,7 @@ func (s *Store) SaveDeadLetter(ctx context.Context, r *kgo.Record, cause error) 
 // DeleteDeadLetters deletes a partition's dead letters from the given offset onward. Call it only
 // for records that are about to be read again.
 func (s *Store) DeleteDeadLetters(ctx context.Context, topic string, partition int32, from int64) error {
-	_, err := s.pool.Exec(ctx, "DELETE FROM orders.dead_letters WHERE topic = $1 AND partition = $2 AND record_offset >= $3",
+	_, err := s.cfg.Pool.Exec(ctx, "DELETE FROM orders.dead_letters WHERE topic = $1 AND partition = $2 AND record_offset >= $3",
 		topic, partition, from)
 	if err != nil {
 		return fmt.Errorf("delete dead letters: %w", classify(err))

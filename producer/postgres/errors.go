@@ -44,14 +44,8 @@ func unavailable(err error) bool {
 	if errors.As(err, &pg) {
 		return transient(pg.Code) || pgsession.Stale(pg.Code)
 	}
-	var (
-		connect    *pgconn.ConnectError
-		network    net.Error
-		registry   *schemas.UnavailableError
-		unprepared *schemas.NotRegisteredError
-	)
-	return errors.As(err, &registry) || errors.As(err, &unprepared) || errors.As(err, &connect) ||
-		errors.As(err, &network) || pgconn.SafeToRetry(err) ||
+	return errors.As(err, new(*schemas.UnavailableError)) || errors.As(err, new(*schemas.NotRegisteredError)) ||
+		errors.As(err, new(*pgconn.ConnectError)) || errors.As(err, new(net.Error)) || pgconn.SafeToRetry(err) ||
 		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, net.ErrClosed) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }

@@ -25,7 +25,7 @@ const outboxDays = 30
 // Call it at startup and then hourly. If outbox rows have expired, it waits until ctx is done for
 // the replication slot to confirm them. It is safe to call concurrently from multiple processes.
 func (s *Store) Maintain(ctx context.Context) error {
-	created, err := outboxTable.MakePartitions(ctx, s.pool, outbox.PartitionDays)
+	created, err := outboxTable.MakePartitions(ctx, s.cfg.Pool, outbox.PartitionDays)
 	if err != nil {
 		return classify(fmt.Errorf("maintain orders: %w", err))
 	}
@@ -36,13 +36,13 @@ func (s *Store) Maintain(ctx context.Context) error {
 	if err := s.pruneOutbox(ctx); err != nil {
 		return classify(fmt.Errorf("maintain orders: prune the outbox: %w", err))
 	}
-	s.log.DebugContext(ctx, "order maintenance finished", slog.Int("partitions_made", created), slog.Int64("keys_purged", purged))
+	s.cfg.Logger.DebugContext(ctx, "order maintenance finished", slog.Int("partitions_made", created), slog.Int64("keys_purged", purged))
 	return nil
 }
 
 func (s *Store) purgeKeys(ctx context.Context) (purged int64, err error) {
 	for {
-		tag, err := s.pool.Exec(ctx, `DELETE FROM orders.request_keys WHERE key IN (
+		tag, err := s.cfg.Pool.Exec(ctx, `DELETE FROM orders.request_keys WHERE key IN (
 			SELECT key FROM orders.request_keys WHERE created_at < statement_timestamp() - $1::interval
 			ORDER BY created_at LIMIT $2 FOR UPDATE SKIP LOCKED)`, keyRetention, purgeBatch)
 		if err != nil {
@@ -67,7 +67,7 @@ func (s *Store) pruneOutbox(ctx context.Context) error {
 	var day time.Time
 	var expired bool
 	var position string
-	if err := s.pool.QueryRow(ctx, expiredSQL, outboxDays).Scan(&day, &expired, &position); err != nil {
+	if err := s.cfg.Pool.QueryRow(ctx, expiredSQL, outboxDays).Scan(&day, &expired, &position); err != nil {
 		return err
 	}
 	if !expired {
@@ -76,7 +76,7 @@ func (s *Store) pruneOutbox(ctx context.Context) error {
 	if err := s.awaitConfirmed(ctx, position); err != nil {
 		return err
 	}
-	_, err := s.pool.Exec(ctx, "SELECT orders.outbox_delete_before($1)", day)
+	_, err := s.cfg.Pool.Exec(ctx, "SELECT orders.outbox_delete_before($1)", day)
 	return err
 }
 
@@ -93,7 +93,7 @@ var ErrUnconfirmed = errors.New("the replication slot has not confirmed the expi
 func (s *Store) awaitConfirmed(ctx context.Context, position string) error {
 	for {
 		var confirmed bool
-		err := s.pool.QueryRow(ctx, "SELECT coalesce(bool_and(active AND confirmed_flush_lsn >= $1::text::pg_lsn), false) "+slotsSQL,
+		err := s.cfg.Pool.QueryRow(ctx, "SELECT coalesce(bool_and(active AND confirmed_flush_lsn >= $1::text::pg_lsn), false) "+slotsSQL,
 			position).Scan(&confirmed)
 		if err != nil {
 			return err
@@ -111,6 +111,6 @@ func (s *Store) awaitConfirmed(ctx context.Context, position string) error {
 // events that were written before it created the slot.
 func (s *Store) HasSlot(ctx context.Context) (bool, error) {
 	var exists bool
-	err := s.pool.QueryRow(ctx, "SELECT EXISTS (SELECT "+slotsSQL+")").Scan(&exists)
+	err := s.cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT "+slotsSQL+")").Scan(&exists)
 	return exists, classify(err)
 }

@@ -72,8 +72,7 @@ func TestProducerRole_HasRequiredPrivileges(t *testing.T) {
 	config.ConnConfig.RuntimeParams["role"] = role
 	limited, err := newPool(t, config)
 	require.NoError(t, err)
-	store, err := postgres.New(postgres.Config{Pool: limited, Encoder: orders.Encoder{}})
-	require.NoError(t, err)
+	store := postgres.New(postgres.Config{Pool: limited, Encoder: orders.Encoder{}})
 	mine := bundle{store: store, pool: limited}
 	o := mine.create(t)
 	_, err = store.Create(t.Context(), newOrder(t), keyed("k", "a"))

@@ -14,7 +14,7 @@ func (s *Store) OutcomeOffsets(ctx context.Context, topicID [16]byte) (map[int32
 	var partition int32
 	var next int64
 	// ForEachRow returns the error
-	rows, _ := s.pool.Query(ctx, "SELECT partition, next_offset FROM orders.outcome_offsets WHERE topic_id = $1", topicID)
+	rows, _ := s.cfg.Pool.Query(ctx, "SELECT partition, next_offset FROM orders.outcome_offsets WHERE topic_id = $1", topicID)
 	_, err := pgx.ForEachRow(rows, []any{&partition, &next}, func() error {
 		offsets[partition] = next
 		return nil
@@ -34,7 +34,7 @@ func (s *Store) SaveOutcomeOffsets(ctx context.Context, instance string, topicID
 		partitions = append(partitions, partition)
 		nextOffsets = append(nextOffsets, next)
 	}
-	_, err := s.pool.Exec(ctx, `INSERT INTO orders.outcome_offsets (partition, topic_id, next_offset)
+	_, err := s.cfg.Pool.Exec(ctx, `INSERT INTO orders.outcome_offsets (partition, topic_id, next_offset)
 		SELECT partition, $2, next_offset FROM unnest($3::int[], $4::bigint[]) AS n (partition, next_offset)
 		WHERE orders.server_instance() = $1 ORDER BY partition
 		ON CONFLICT (partition) DO UPDATE SET topic_id = excluded.topic_id, next_offset = excluded.next_offset`,

@@ -60,12 +60,12 @@ func (s *Store) awaitWriters(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, visibilityTimeout)
 	defer cancel()
 	var running []string
-	err := s.pool.QueryRow(ctx, "SELECT ARRAY("+activeWritersSQL+")").Scan(&running)
+	err := s.cfg.Pool.QueryRow(ctx, "SELECT ARRAY("+activeWritersSQL+")").Scan(&running)
 	for wait := time.Millisecond; err == nil && len(running) > 0; wait = min(2*wait, time.Second) {
 		if !sleep.For(ctx, wait) {
 			return &order.UnavailableError{Err: errors.New("order is not visible yet: the transaction that created it may still be running")}
 		}
-		err = s.pool.QueryRow(ctx, "SELECT ARRAY("+activeWritersSQL+" AND l.transactionid::text = ANY ($1))", running).Scan(&running)
+		err = s.cfg.Pool.QueryRow(ctx, "SELECT ARRAY("+activeWritersSQL+" AND l.transactionid::text = ANY ($1))", running).Scan(&running)
 	}
 	return classify(err)
 }
@@ -104,7 +104,7 @@ func (s *Store) applyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	}
 	for _, id := range changed {
 		if o := orders[id]; o.Status != before[id].Status && o.Status != order.StatusPending {
-			s.onFinished(o.Status, now.Sub(o.CreatedAt))
+			s.cfg.OnFinished(o.Status, now.Sub(o.CreatedAt))
 		}
 	}
 	return effects, nil

@@ -44,12 +44,11 @@ func TestApplyOutcomes_Batch(t *testing.T) {
 		newOutcome(third, order.SagaParked, 4),
 	}
 	var ended []order.Status
-	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{},
+	store := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{},
 		OnFinished: func(status order.Status, elapsed time.Duration) {
 			require.Positive(t, elapsed)
 			ended = append(ended, status)
 		}})
-	require.NoError(t, err)
 	effects, err := store.ApplyOutcomes(t.Context(), batch)
 	require.NoError(t, err)
 	require.Equal(t, []order.Effect{

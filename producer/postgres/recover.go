@@ -33,7 +33,7 @@ func (s *Store) LostEvents(ctx context.Context, events []PublishedEvent) ([]int,
 		versions[i] = e.Version
 	}
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, `SELECT e.n - 1
+	rows, _ := s.cfg.Pool.Query(ctx, `SELECT e.n - 1
 		FROM unnest($1::text[], $2::bigint[], $3::bigint[]) WITH ORDINALITY AS e (id, order_id, version, n)
 		LEFT JOIN orders.orders o ON o.id = e.order_id
 		WHERE (o.id IS NULL OR o.version < e.version OR e.version = 1 AND o.created_event::text <> e.id)
@@ -53,7 +53,7 @@ var ErrUnrestorable = errors.New("cannot restore the event")
 // message is the decoded payload. An order's events must be passed in order. It returns false if the
 // order already has the event.
 func (s *Store) RestoreEvent(ctx context.Context, e PublishedEvent, message schemas.Event) (restored bool, err error) {
-	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err = pgx.BeginFunc(ctx, s.cfg.Pool, func(tx pgx.Tx) error {
 		restored, err = applyEvent(ctx, tx, e, message)
 		if err != nil {
 			return err
@@ -143,7 +143,7 @@ func reinsertRow(ctx context.Context, tx pgx.Tx, e outbox.Event) error {
 
 // SkipIDs advances the order ID sequence to at least gap beyond both id and all existing orders.
 func (s *Store) SkipIDs(ctx context.Context, id, gap int64) error {
-	_, err := s.pool.Exec(ctx, `SELECT setval('orders.orders_id_seq',
+	_, err := s.cfg.Pool.Exec(ctx, `SELECT setval('orders.orders_id_seq',
 		greatest(last_value, greatest($1::bigint, (SELECT max(id) FROM orders.orders)) + $2)) FROM orders.orders_id_seq`, id, gap)
 	if err != nil {
 		return fmt.Errorf("advance order ID sequence: %w", classify(err))

@@ -154,7 +154,7 @@ func (s *Store) listOrders(ctx context.Context, f order.Filter, limit int) ([]or
 	}
 	args = append(args, limit)
 	sql += fmt.Sprintf(" ORDER BY id DESC LIMIT $%d", len(args))
-	rows, _ := s.pool.Query(ctx, sql, args...) // CollectRows returns the error
+	rows, _ := s.cfg.Pool.Query(ctx, sql, args...) // CollectRows returns the error
 	found, err := pgx.CollectRows(rows, scanOrder)
 	if err != nil {
 		return nil, fmt.Errorf("list orders: %w", err)

@@ -28,7 +28,7 @@ const verifiedSQL = "verified_instance = orders.server_instance() AND NOT recove
 // Server returns the state of the running instance.
 func (s *Store) Server(ctx context.Context) (Server, error) {
 	var server Server
-	err := s.pool.QueryRow(ctx, "SELECT orders.server_instance(), "+verifiedSQL+", topic_id, recovering FROM orders.server").
+	err := s.cfg.Pool.QueryRow(ctx, "SELECT orders.server_instance(), "+verifiedSQL+", topic_id, recovering FROM orders.server").
 		Scan(&server.Instance, &server.Verified, &server.TopicID, &server.Recovering)
 	if err != nil {
 		return server, fmt.Errorf("read server instance: %w", classify(err))
@@ -58,7 +58,7 @@ func (s *Store) FinishRecovery(ctx context.Context, instance, topicID string) er
 }
 
 func (s *Store) updateServer(ctx context.Context, assignments string, args ...any) error {
-	if _, err := s.pool.Exec(ctx, "UPDATE orders.server SET "+assignments, args...); err != nil {
+	if _, err := s.cfg.Pool.Exec(ctx, "UPDATE orders.server SET "+assignments, args...); err != nil {
 		return fmt.Errorf("update orders.server: %w", classify(err))
 	}
 	return nil

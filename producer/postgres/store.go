@@ -40,49 +40,23 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-func (c Config) withDefaults() (Config, error) {
-	var problems []error
-	if c.Pool == nil {
-		problems = append(problems, errors.New("missing Pool"))
-	}
-	if c.Encoder == nil {
-		problems = append(problems, errors.New("missing Encoder"))
-	}
-	if c.CheckWrite == nil {
-		c.CheckWrite = func(context.Context) error { return nil }
-	}
-	if c.OnFinished == nil {
-		c.OnFinished = func(order.Status, time.Duration) {}
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	if err := errors.Join(problems...); err != nil {
-		return c, fmt.Errorf("order store: invalid config: %w", err)
-	}
-	return c, nil
-}
-
 // Store persists orders and their events. It is safe for concurrent use.
 type Store struct {
-	pool    *pgxpool.Pool
-	encoder Encoder
-	log     *slog.Logger
-
-	checkWrite func(ctx context.Context) error
-	onFinished func(status order.Status, elapsed time.Duration)
+	cfg Config
 }
 
-// New validates cfg and returns a Store. It does not connect.
-func New(cfg Config) (*Store, error) {
-	cfg, err := cfg.withDefaults()
-	if err != nil {
-		return nil, err
+// New returns a Store. It does not connect.
+func New(cfg Config) *Store {
+	if cfg.CheckWrite == nil {
+		cfg.CheckWrite = func(context.Context) error { return nil }
 	}
-	return &Store{
-		pool: cfg.Pool, encoder: cfg.Encoder, log: cfg.Logger,
-		checkWrite: cfg.CheckWrite, onFinished: cfg.OnFinished,
-	}, nil
+	if cfg.OnFinished == nil {
+		cfg.OnFinished = func(order.Status, time.Duration) {}
+	}
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	return &Store{cfg}
 }
 
 // step names the failpoints before and after a transaction's commit.
@@ -106,7 +80,7 @@ func endContext(ctx context.Context) (context.Context, context.CancelFunc) {
 // it batches BEGIN with the initial queries queued by ask, and COMMIT with the final writes queued
 // by work.
 func (s *Store) inTx(ctx context.Context, at step, prepare func(*pgx.Batch), work func(tx pgx.Tx, last *pgx.Batch) error) error {
-	conn, err := s.pool.Acquire(ctx)
+	conn, err := s.cfg.Pool.Acquire(ctx)
 	if err != nil {
 		return classify(fmt.Errorf("begin transaction: %w", err))
 	}
@@ -173,7 +147,7 @@ type change struct {
 
 // call executes a change once per Idempotency-Key.
 func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (order.Result, error) {
-	if err := s.checkWrite(ctx); err != nil {
+	if err := s.cfg.CheckWrite(ctx); err != nil {
 		return order.Result{}, err
 	}
 	var result order.Result
@@ -224,7 +198,7 @@ func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (
 // publish queues the outbox insert for an order event. If id is zero, a new one is generated.
 func (s *Store) publish(ctx context.Context, last *pgx.Batch, o order.Order, r order.Request, id uuid.UUID, event schemas.Event) error {
 	message := schemas.OrderEvents().MessageOf(event)
-	payload, err := s.encoder.Encode(ctx, event)
+	payload, err := s.cfg.Encoder.Encode(ctx, event)
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", message.EventType, err)
 	}
@@ -334,7 +308,7 @@ func (s *Store) SoftDelete(ctx context.Context, id int64) error {
 
 // Get returns the order with the given ID, or an *order.NotFoundError.
 func (s *Store) Get(ctx context.Context, id int64) (order.Order, error) {
-	rows, _ := s.pool.Query(ctx, oneOrderSQL, id) // oneOrder returns the error
+	rows, _ := s.cfg.Pool.Query(ctx, oneOrderSQL, id) // oneOrder returns the error
 	o, err := oneOrder(rows, id)
 	return o, classify(err)
 }

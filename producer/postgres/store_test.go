@@ -29,8 +29,7 @@ func setup(t *testing.T) bundle {
 	t.Helper()
 	dsn := testkit.DB(t, postgres.Migrate)
 	pool := testkit.Pool(t, dsn)
-	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
-	require.NoError(t, err)
+	store := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 	return bundle{store: store, pool: pool, dsn: dsn}
 }
 
@@ -143,9 +142,8 @@ func TestG01_EncodeErrorRollsBack(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
-	failing, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{Fail: errors.New("no schema")}})
-	require.NoError(t, err)
-	_, err = failing.Create(t.Context(), newOrder(t), order.Request{Key: "k"})
+	failing := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{Fail: errors.New("no schema")}})
+	_, err := failing.Create(t.Context(), newOrder(t), order.Request{Key: "k"})
 	require.ErrorContains(t, err, "encode OrderCreated: no schema")
 	_, err = failing.Cancel(t.Context(), o.ID, "no", order.Request{Key: "k2"})
 	require.ErrorContains(t, err, "encode OrderCanceled: no schema")
@@ -329,13 +327,6 @@ func TestSoftDelete_RejectsOpenOrder(t *testing.T) {
 	require.Equal(t, []order.Effect{order.Applied}, effects, "outcomes still apply to a deleted order")
 }
 
-func TestConfig_ReportsAllErrors(t *testing.T) {
-	t.Parallel()
-	_, err := postgres.New(postgres.Config{})
-	require.ErrorContains(t, err, "missing Pool")
-	require.ErrorContains(t, err, "missing Encoder")
-}
-
 func TestUnavailable(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -343,9 +334,8 @@ func TestUnavailable(t *testing.T) {
 
 	t.Run("connection lost mid-transaction", func(t *testing.T) {
 		b := bundle{store: nil, pool: testkit.Pool(t, b.dsn)}
-		disconnecting, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: disconnectingEncoder{pool: b.pool}})
-		require.NoError(t, err)
-		_, err = disconnecting.Cancel(t.Context(), o.ID, "x", order.Request{})
+		disconnecting := postgres.New(postgres.Config{Pool: b.pool, Encoder: disconnectingEncoder{pool: b.pool}})
+		_, err := disconnecting.Cancel(t.Context(), o.ID, "x", order.Request{})
 		var gone *order.UnavailableError
 		require.ErrorAs(t, err, &gone)
 		require.False(t, gone.InDoubt)
@@ -356,8 +346,7 @@ func TestUnavailable(t *testing.T) {
 		pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 		require.NoError(t, err)
 		t.Cleanup(pool.Close)
-		frozen, err := postgres.New(postgres.Config{Pool: pool, Encoder: frozenEncoder{t: t, pool: b.pool}})
-		require.NoError(t, err)
+		frozen := postgres.New(postgres.Config{Pool: pool, Encoder: frozenEncoder{t: t, pool: b.pool}})
 		_, err = frozen.Cancel(t.Context(), o.ID, "x", order.Request{})
 		var gone *order.UnavailableError
 		require.ErrorAs(t, err, &gone)
@@ -365,9 +354,8 @@ func TestUnavailable(t *testing.T) {
 	})
 	t.Run("connection refused", func(t *testing.T) {
 		pool := testkit.Pool(t, "postgres://nobody@127.0.0.1:1/none?connect_timeout=5")
-		store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
-		require.NoError(t, err)
-		_, err = store.Get(t.Context(), 1)
+		store := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
+		_, err := store.Get(t.Context(), 1)
 		var gone *order.UnavailableError
 		require.ErrorAs(t, err, &gone)
 	})

@@ -53,8 +53,7 @@ func setup(t *testing.T) (original, restored *database, client *kgo.Client) {
 	kafka := process.Kafka{Brokers: testkit.Kafka(t, map[string]int32{testkit.TopicOrder: 2, testkit.TopicSaga: 1})}
 	open := func() *database {
 		pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate))
-		store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
-		require.NoError(t, err)
+		store := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 		cfg := recovery.Config{Env: testkit.Env(pool, kafka.Brokers...), Store: store, Decoder: jsonDecoder{}}
 		return &database{t: t, pool: pool, Config: cfg}
 	}

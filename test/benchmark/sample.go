@@ -77,10 +77,7 @@ func connectSample(ctx context.Context, h *host, at addresses) (program, error) 
 	if err != nil {
 		return nil, err
 	}
-	s.store, err = postgres.New(postgres.Config{Pool: s.orders, Encoder: schemas.NewCodec(registry)})
-	if err != nil {
-		return nil, err
-	}
+	s.store = postgres.New(postgres.Config{Pool: s.orders, Encoder: schemas.NewCodec(registry)})
 	// Large fetches use less CPU on the machine being measured.
 	s.sagas, err = kgo.NewClient(kgo.SeedBrokers(at.Brokers...), kgo.ConsumeTopics(names.Default.Topic(schemas.AggregateSaga)),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.FetchMinBytes(32<<10), kgo.FetchMaxWait(20*time.Millisecond))

@@ -49,9 +49,6 @@ var proseExemptions = map[string][]string{
 	},
 	"the value is a code that contains a space": {
 		"debezium/connector/halt.go:Halt",
-		"producer/httpapi/body.go:amount",
-		"producer/httpapi/body.go:text",
-		"producer/httpapi/details.go:lines",
 	},
 }
 

@@ -18,10 +18,3 @@ func (e Encoder) Encode(_ context.Context, v schemas.Event) ([]byte, error) {
 	}
 	return json.Marshal(v)
 }
-
-// Scale returns the number of fractional digits of a currency. It supports three currencies, each
-// with a different scale.
-func Scale(code string) (int, bool) {
-	n, ok := map[string]int{"EUR": 2, "JPY": 0, "KWD": 3}[code]
-	return n, ok
-}
