@@ -51,17 +51,13 @@ func (c *Console) deadLetters(r *http.Request) (deadLettersView, error) {
 
 func (c *Console) deadLettersPage(r *http.Request) (deadLettersView, error) {
 	var in struct {
-		deadLetterFilter
+		inspect.DeadLetterFilter
 		After int64 `json:"after"`
 	}
 	if err := readQuery(r, &in); err != nil {
 		return deadLettersView{}, err
 	}
-	filter, err := in.parse()
-	if err != nil {
-		return deadLettersView{}, err
-	}
-	v, err := c.deadLettersOf(r, filter, in.After, pageSize+1)
+	v, err := c.deadLettersOf(r, in.DeadLetterFilter, in.After, pageSize+1)
 	v.Titles = c.deadLetterTitles()
 	v.Chips = chipsOf(r.URL)
 	v.Latest, v.Pager = paginate(r.URL, v.Latest, func(l inspect.DeadLetter) any { return l.ID })
@@ -134,20 +130,6 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	return v, err
 }
 
-// deadLetterFilter is a dead letter filter. Its field names match the flags of `ebb dlq`.
-type deadLetterFilter struct {
-	IDs   []int64 `json:"id,omitempty"`
-	Topic string  `json:"topic,omitempty"`
-	Cause string  `json:"cause,omitempty"`
-	Since string  `json:"since,omitempty"`
-	Until string  `json:"until,omitempty"`
-}
-
-func (in deadLetterFilter) parse() (inspect.DeadLetterFilter, error) {
-	since, until, err := parseTimeRange(in.Since, in.Until)
-	return inspect.DeadLetterFilter{IDs: in.IDs, Topic: in.Topic, Cause: in.Cause, Since: since, Until: until}, err
-}
-
 // redriveView previews both redriving and dismissing the selected dead letters.
 type redriveView struct {
 	Chips            []chip
@@ -218,12 +200,8 @@ func (c *Console) planDeadLetters(r *http.Request) (bulk.DeadLetterPlan, error) 
 
 // previewDeadLetters previews the action with the filters in the query string.
 func (c *Console) previewDeadLetters(r *http.Request, action bulk.Action) (bulk.DeadLetterPlan, error) {
-	var in deadLetterFilter
-	if err := readQuery(r, &in); err != nil {
-		return bulk.DeadLetterPlan{}, err
-	}
-	filter, err := in.parse()
-	if err != nil {
+	var filter inspect.DeadLetterFilter
+	if err := readQuery(r, &filter); err != nil {
 		return bulk.DeadLetterPlan{}, err
 	}
 	return c.redriver().Preview(r.Context(), action, filter)

@@ -80,23 +80,3 @@ func decodeForm(in any, values url.Values) error {
 	}
 	return err
 }
-
-// parseTimeRange parses the parameters since and until.
-func parseTimeRange(sinceText, untilText string) (since, until time.Time, err error) {
-	now := time.Now()
-	since, err = parseTime("since", sinceText, now)
-	if err != nil {
-		return since, until, err
-	}
-	until, err = parseTime("until", untilText, now)
-	return since, until, err
-}
-
-// parseTime parses the named parameter. It returns the zero time if text is empty.
-func parseTime(name, text string, now time.Time) (time.Time, error) {
-	t, err := timetext.ParseTime(text, now)
-	if err != nil {
-		return t, &inputError{fmt.Errorf("%s: %w", name, err)}
-	}
-	return t, nil
-}

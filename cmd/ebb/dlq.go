@@ -21,22 +21,10 @@ type dlqCmd struct {
 	Dismiss dlqDismissCmd `cmd:"" help:"Dismiss dead letters that were resolved elsewhere or need no action."`
 }
 
-// deadLetterFlags selects dead letters, both for a list and for an action.
-type deadLetterFlags struct {
-	Topic string    `help:"Select the records of this topic." placeholder:"TOPIC" nonempty:""`
-	Cause string    `help:"Select records with this code, such as held, or whose reason contains this text." placeholder:"TEXT" nonempty:""`
-	Since time.Time `help:"Select records stored at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
-	Until time.Time `help:"Select records stored before this time." placeholder:"TIME" nonempty:""`
-}
-
-func (f deadLetterFlags) filter(ids []int64) inspect.DeadLetterFilter {
-	return inspect.DeadLetterFilter{IDs: ids, Topic: f.Topic, Cause: f.Cause, Since: f.Since, Until: f.Until}
-}
-
 type dlqListCmd struct {
-	deadLetterFlags `group:"Filters"`
-	Groups          bool  `help:"Show counts by topic and reason instead of individual dead letters." xor:"page"`
-	After           int64 `help:"ID of the last dead letter on the previous page." placeholder:"ID" xor:"page"`
+	Filter inspect.DeadLetterFilter `embed:"" group:"Filters"`
+	Groups bool                     `help:"Show counts by topic and reason instead of individual dead letters." xor:"page"`
+	After  int64                    `help:"ID of the last dead letter on the previous page." placeholder:"ID" xor:"page"`
 	limitFlag
 	dbFlags
 }
@@ -68,13 +56,13 @@ func (c *dlqListCmd) Run(e *env) error {
 	}
 	defer r.Close()
 	if c.Groups {
-		groups, err := inspect.DeadLetterGroups(e.ctx, r.Pool, c.filter(nil))
+		groups, err := inspect.DeadLetterGroups(e.ctx, r.Pool, c.Filter)
 		if err != nil {
 			return err
 		}
 		return printList(e, groups[:min(len(groups), int(c.Limit))], c.printGroups)
 	}
-	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.filter(nil), c.After, int(c.Limit))
+	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.Filter, c.After, int(c.Limit))
 	if err != nil {
 		return err
 	}
@@ -107,7 +95,7 @@ func (c *dlqListCmd) printGroups(w io.Writer, groups []inspect.DeadLetterGroup) 
 // printAdvice says what to do about the dead letters with each of the listed codes.
 func (c *dlqListCmd) printAdvice(w io.Writer, listed map[sagastore.DeadLetterCode]bool) {
 	for _, code := range slices.Sorted(maps.Keys(listed)) {
-		fmt.Fprintf(w, "next: %s\n", escape(inspect.DeadLettersAdvice(code, c.Topic).String()))
+		fmt.Fprintf(w, "next: %s\n", escape(inspect.DeadLettersAdvice(code, c.Filter.Topic).String()))
 	}
 }
 

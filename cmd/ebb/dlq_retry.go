@@ -11,12 +11,13 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // deadLetterArgs holds the arguments of the commands that act on dead letters.
 type deadLetterArgs struct {
-	IDs             []int64 `arg:"" optional:"" name:"id" help:"Dead letter IDs, in the order in which to process them."`
-	deadLetterFlags `group:"Filters"`
+	IDs    []int64                  `arg:"" optional:"" name:"id" help:"Dead letter IDs, in the order in which to process them."`
+	Filter inspect.DeadLetterFilter `embed:"" group:"Filters"`
 	changeFlags
 	Wait bool `help:"Also wait for delayed outcomes, and exit 1 if a selected record is still a dead letter." xor:"dry-run"`
 	connFlags
@@ -64,7 +65,8 @@ Example:
 func (c *dlqDismissCmd) Run(e *env) error { return c.run(e, bulk.Dismiss) }
 
 func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
-	letters := c.filter(c.IDs)
+	letters := c.Filter
+	letters.IDs = c.IDs
 	if err := c.check(!letters.IsZero()); err != nil {
 		return err
 	}

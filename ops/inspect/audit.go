@@ -32,17 +32,19 @@ type AuditEntry struct {
 	Cursor string
 }
 
-// AuditFilter selects audit entries. Empty fields match all.
+// AuditFilter selects audit entries. Empty fields match all. The tags define the query parameters of the console.
 type AuditFilter struct {
 	// Who and Action are case-insensitive substrings.
-	Who, Action string
+	Who    string `json:"who"`
+	Action string `json:"action"`
 	// Target is an aggregate as TYPE/ID or as a bare ID, which also matches the operations that included it.
 	// It also matches whole words in an action or its target, such as a destination or "operation 3".
-	Target string
+	Target string `json:"target"`
 	// Since is inclusive, and Until is exclusive.
-	Since, Until time.Time
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until"`
 	// After is the Cursor of the last entry on the previous page.
-	After string
+	After string `json:"after"`
 }
 
 // isOperationItem matches an action a that a bulk operation performed on one of its items. Only a

@@ -91,16 +91,17 @@ const deadLetterColumns = `id, topic, partition, record_offset, reason, resoluti
 	cancel_source, held_source, code`
 
 // DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Lists and actions
-// share it. Its zero value selects all.
+// share it. Its zero value selects all. As in [Filter], the tags define flags and query parameters.
 type DeadLetterFilter struct {
 	// IDs selects dead letters in the given order. Empty matches all.
-	IDs []int64
+	IDs []int64 `json:"id" kong:"-"`
 	// Topic is the records' topic. Empty matches all.
-	Topic string
+	Topic string `json:"topic" help:"Select the records of this topic." placeholder:"TOPIC" nonempty:""`
 	// Cause is one of [sagastore.DeadLetterCodes], or else a case-insensitive substring of the reason.
-	Cause string
+	Cause string `json:"cause" help:"Select records with this code, such as held, or whose reason contains this text." placeholder:"TEXT" nonempty:""`
 	// Since (inclusive) and Until (exclusive) limit the time at which the record was stored.
-	Since, Until time.Time
+	Since time.Time `json:"since" help:"Select records stored at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	Until time.Time `json:"until" help:"Select records stored before this time." placeholder:"TIME" nonempty:""`
 }
 
 // IsZero reports whether the filter selects all dead letters.
@@ -157,10 +158,8 @@ func DeadLetters(ctx context.Context, pool *pgxpool.Pool, f DeadLetterFilter, af
 	}
 	args["after"] = after
 	args["limit"] = limit
-	rows, err := pool.Query(ctx, "SELECT "+deadLetterColumns+matching+when(after != 0, "id < @after")+" ORDER BY id DESC LIMIT @limit", args)
-	if err != nil {
-		return nil, fmt.Errorf("read dead letters: %w", err)
-	}
+	sql := "SELECT " + deadLetterColumns + matching + when(after != 0, "id < @after") + " ORDER BY id DESC LIMIT @limit"
+	rows, _ := pool.Query(ctx, sql, args) // CollectRows returns the error
 	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (l DeadLetter, err error) {
 		err = row.Scan(l.columns()...)
 		l.At = l.At.UTC()
@@ -198,11 +197,8 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 	if err != nil {
 		return nil, err
 	}
-	rows, err := db.Query(ctx, "SELECT topic, reason, code, count(*), min(created_at), max(created_at)"+matching+
-		" GROUP BY topic, reason, code ORDER BY count(*) DESC, topic, reason", args)
-	if err != nil {
-		return nil, fmt.Errorf("count dead letters: %w", err)
-	}
+	rows, _ := db.Query(ctx, "SELECT topic, reason, code, count(*), min(created_at), max(created_at)"+matching+
+		" GROUP BY topic, reason, code ORDER BY count(*) DESC, topic, reason", args) // CollectRows returns the error
 	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g DeadLetterGroup, err error) {
 		err = row.Scan(&g.Topic, &g.Reason, &g.Code, &g.Count, &g.First, &g.Last)
 		g.First = g.First.UTC()
