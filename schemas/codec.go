@@ -142,21 +142,11 @@ func (c *Codec) resolve(w *writer, m *message) (*twmb.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := sameSemantics(m, w); err != nil {
+	if err := sameSemantics(m.schema, w.root); err != nil {
 		return nil, err
 	}
 	c.resolved.Store(w, schema)
 	return schema, nil
-}
-
-// sameSemantics rejects a writer schema whose values would be misinterpreted, such as milliseconds
-// as microseconds. Avro schema resolution does not check this.
-func sameSemantics(m *message, w *writer) error {
-	reader, err := compile(m.schema.Root())
-	if err != nil {
-		return err
-	}
-	return (&semanticChecker{seen: map[[2]*node]bool{}}).compare(reader, w.root, reader.name)
 }
 
 // writerOf returns the writer schema and body of an Avro payload.

@@ -43,23 +43,21 @@ func CanRead(reader, writer Source) error {
 	if err := twmb.CheckCompatibility(w, r); err != nil {
 		return errors.New(schemaDetail(err))
 	}
-	rn, wn, err := compilePair(r, w)
+	written, err := compile(w.Root())
 	if err != nil {
-		return err
+		return fmt.Errorf("writer: %w", err)
 	}
-	return (&semanticChecker{seen: map[[2]*node]bool{}}).compare(rn, wn, rn.name)
+	return sameSemantics(r, written)
 }
 
-func compilePair(reader, writer *twmb.Schema) (r, w *node, err error) {
-	r, err = compile(reader.Root())
+// sameSemantics rejects a writer schema whose values would be misinterpreted, such as milliseconds
+// as microseconds. Avro schema resolution does not check this.
+func sameSemantics(reader *twmb.Schema, writer *node) error {
+	root, err := compile(reader.Root())
 	if err != nil {
-		return nil, nil, fmt.Errorf("reader: %w", err)
+		return fmt.Errorf("reader: %w", err)
 	}
-	w, err = compile(writer.Root())
-	if err != nil {
-		return nil, nil, fmt.Errorf("writer: %w", err)
-	}
-	return r, w, nil
+	return (&semanticChecker{seen: map[[2]*node]bool{}}).compare(root, writer, root.name)
 }
 
 // semanticChecker compares the semantics of two schemas. Avro schema resolution mostly ignores

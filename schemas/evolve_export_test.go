@@ -25,7 +25,11 @@ func Evolves(oldSchema, newSchema string) error {
 	if err != nil {
 		return fmt.Errorf("new schema: %w", err)
 	}
-	to, from, err := compilePair(n, o)
+	to, err := compile(n.Root())
+	if err != nil {
+		return err
+	}
+	from, err := compile(o.Root())
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package schemas
 import (
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"math"
 	"math/big"
 	"slices"
@@ -84,10 +85,8 @@ func (w *jsonWriter) record(n *node, v map[string]any, scale int) *DecodeError {
 		}
 	}
 	w.out = append(w.out, '{')
-	for i, f := range n.fields {
-		if i > 0 {
-			w.out = append(w.out, ',')
-		}
+	for _, f := range n.fields {
+		w.out = jsondoc.AppendComma(w.out)
 		w.out = append(w.out, f.key...)
 		if err := w.value(f.node, v[f.name], scale); err != nil {
 			return err.withField(f.name)
@@ -120,9 +119,7 @@ func currencyScaleOf(v any) (int, bool) {
 func (w *jsonWriter) array(n *node, items []any, scale int) *DecodeError {
 	w.out = append(w.out, '[')
 	for i, item := range items {
-		if i > 0 {
-			w.out = append(w.out, ',')
-		}
+		w.out = jsondoc.AppendComma(w.out)
 		if err := w.value(n.items, item, scale); err != nil {
 			return err.withField("[" + strconv.Itoa(i) + "]")
 		}
@@ -132,19 +129,13 @@ func (w *jsonWriter) array(n *node, items []any, scale int) *DecodeError {
 }
 
 func (w *jsonWriter) mapOf(n *node, m map[string]any, scale int) *DecodeError {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		if !utf8.ValidString(k) {
-			return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "map key is not valid UTF-8"}
-		}
-		keys = append(keys, k)
+	keys := slices.Sorted(maps.Keys(m))
+	if slices.ContainsFunc(keys, func(k string) bool { return !utf8.ValidString(k) }) {
+		return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "map key is not valid UTF-8"}
 	}
-	slices.Sort(keys)
 	w.out = append(w.out, '{')
-	for i, k := range keys {
-		if i > 0 {
-			w.out = append(w.out, ',')
-		}
+	for _, k := range keys {
+		w.out = jsondoc.AppendComma(w.out)
 		w.out = append(jsondoc.AppendString(w.out, k), ':')
 		if err := w.value(n.items, m[k], scale); err != nil {
 			return err.withField("{}") // omit the key, which is payload data
@@ -272,7 +263,7 @@ func (w *jsonWriter) timeOfDay(d time.Duration) *DecodeError {
 func (w *jsonWriter) binary(n *node, v any, scale int) *DecodeError {
 	switch v := v.(type) {
 	case []byte:
-		w.base64(v)
+		w.out = jsondoc.AppendString(w.out, base64.StdEncoding.EncodeToString(v))
 		return nil
 	case *big.Rat:
 		return w.decimal(n, v, scale)
@@ -284,10 +275,6 @@ func (w *jsonWriter) binary(n *node, v any, scale int) *DecodeError {
 		return nil
 	}
 	return &DecodeError{Reason: ReasonSchema, Offset: -1, Detail: "logical type " + n.logical + " is not supported"}
-}
-
-func (w *jsonWriter) base64(b []byte) {
-	w.out = append(base64.StdEncoding.AppendEncode(append(w.out, '"'), b), '"')
 }
 
 func (w *jsonWriter) decimal(n *node, r *big.Rat, scale int) *DecodeError {

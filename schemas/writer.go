@@ -165,9 +165,6 @@ func (u *unknownIDs) has(id int) bool {
 }
 
 func (u *unknownIDs) add(id int) {
-	if u.ttl < 0 {
-		return
-	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.ids == nil || len(u.ids) >= maxUnknown {
