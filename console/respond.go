@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -141,13 +142,11 @@ func readInput(r *http.Request, in any) (isForm bool, err error) {
 }
 
 func writeJSON(w http.ResponseWriter, status int, kind string, v any) error {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
+	text, err := jsondoc.Marshal(v)
+	if err != nil {
 		return err
 	}
-	write(w, status, kind, b.Bytes())
+	write(w, status, kind, append(text, '\n'))
 	return nil
 }
 

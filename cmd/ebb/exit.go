@@ -63,7 +63,7 @@ func exitCode(err error) int {
 		return exitUsage
 	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),
-		errors.Is(err, dbidentity.ErrNotVerified), cmderr.Is[*demo.UnreachableError](err):
+		errors.Is(err, dbidentity.ErrNotVerified):
 		return exitUnreachable
 	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err),
 		cmderr.Is[*audit.NoSlotError](err), bulk.IsNotFound(err),
@@ -102,13 +102,9 @@ func (e *env) fail(err error) int {
 		fmt.Fprintln(e.stderr, "ebb:", err)
 		return status
 	}
-	text, encodeErr := json.Marshal(struct {
+	_ = json.NewEncoder(e.stderr).Encode(struct {
 		Error string `json:"error"`
 		Exit  int    `json:"exit"`
 	}{err.Error(), status})
-	if encodeErr != nil { // a string and an int always encode
-		panic("ebb: " + encodeErr.Error())
-	}
-	fmt.Fprintln(e.stderr, string(text))
 	return status
 }

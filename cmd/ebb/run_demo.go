@@ -60,7 +60,7 @@ func (c *demoCmd) Run(e *env) error {
 	api := demo.Client{URL: strings.TrimRight(base, "/"), HTTP: &http.Client{Timeout: 10 * time.Second}, Source: from}
 	probeCtx, stop := context.WithTimeout(e.ctx, dial.Timeout)
 	defer stop()
-	if _, err := api.Get(probeCtx, 1); cmderr.Is[*demo.UnreachableError](err) { // the order need not exist
+	if _, err := api.Get(probeCtx, 1); cmderr.Is[*cmderr.UnreachableError](err) { // the order need not exist
 		return err
 	}
 	reader, err := e.openReader(c.dbFlags)

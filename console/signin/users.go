@@ -122,9 +122,6 @@ func (p *proxy) parse() error {
 // user returns the user name from the proxy header, or "" if the header is repeated or comes from
 // an untrusted address.
 func (p *proxy) user(r *http.Request) string {
-	if p == nil {
-		return ""
-	}
 	sender, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
 		return ""

@@ -240,12 +240,8 @@ func (p *fileParser) oauth2(n *yamlfile.Node) Auth {
 
 // validScope reports whether text is a space-separated list of RFC 6749 scope tokens.
 func validScope(text string) bool {
-	for _, c := range []byte(text) {
-		if c < 0x20 || c > 0x7e || c == '"' || c == '\\' {
-			return false
-		}
-	}
-	return strings.TrimSpace(text) == text
+	forbidden := func(c rune) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }
+	return !strings.ContainsFunc(text, forbidden) && strings.TrimSpace(text) == text
 }
 
 // credential parses a secret that must be a reference. Error messages omit the text because it may

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"mime"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,15 +27,8 @@ func isStandardHeader(name string) bool {
 	return slices.Contains(standardHeaders, strings.ToLower(name))
 }
 
-func validHeaderName(name string) bool {
-	for _, c := range []byte(name) {
-		alnum := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
-		if !alnum && strings.IndexByte("!#$%&'*+-.^_`|~", c) < 0 {
-			return false
-		}
-	}
-	return name != ""
-}
+// validHeaderName reports whether a name is an RFC 9110 token.
+var validHeaderName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$").MatchString
 
 // headers parses a header mapping and merges it over common.
 func (p *fileParser) headers(n *yamlfile.Node, common []Header, in scope) []Header {

@@ -97,16 +97,6 @@ func validEventType(text string) bool {
 	return text != "" && len(text) <= 200 && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
-func validName(text string) bool {
-	if text == "" || len(text) > 63 {
-		return false
-	}
-	for i, c := range []byte(text) {
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
-		other := c >= '0' && c <= '9' || c == '-' || c == '_'
-		if !letter && (i == 0 || !other) {
-			return false
-		}
-	}
-	return true
-}
+var namePattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
+
+func validName(text string) bool { return len(text) <= 63 && namePattern.MatchString(text) }

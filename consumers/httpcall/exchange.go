@@ -209,12 +209,7 @@ func wireName(name string) string {
 }
 
 func printable(text string) bool {
-	for i := range len(text) {
-		if text[i] <= ' ' || text[i] > '~' {
-			return false
-		}
-	}
-	return true
+	return !strings.ContainsFunc(text, func(c rune) bool { return c <= ' ' || c > '~' })
 }
 
 // cloneRequest returns a copy of request with a new body that the transport cannot rewind. The

@@ -55,9 +55,6 @@ func (c *Catalog) duration(keyPath string, fallback, low, high time.Duration) {
 // FormatDuration formats a duration without trailing zero units: 5m instead of 5m0s.
 func FormatDuration(d time.Duration) string {
 	text := d.String()
-	if days := d / (24 * time.Hour); days > 1 && d%(24*time.Hour) == 0 {
-		return fmt.Sprintf("%dh", days*24)
-	}
 	if d >= time.Minute {
 		text = strings.TrimSuffix(text, "0s")
 	}

@@ -106,9 +106,6 @@ func DidYouMean(word string, known []string) string {
 
 // distance returns the edit distance, counting an adjacent transposition as one edit.
 func distance(a, b string) int {
-	if len(a) > 64 || len(b) > 64 {
-		return 64
-	}
 	var before []int
 	last := make([]int, len(b)+1)
 	for j := range last {

@@ -51,7 +51,6 @@ func reject(format string, args ...any) error { return rejection{fmt.Errorf(form
 // Result is the outcome for one source.
 type Result struct {
 	sagastore.Change
-	File string
 	// Warnings lists likely mistakes and the guarantees that the source cannot support, each with its remedy.
 	Warnings []string
 	// Preview is nil if an earlier check has failed.
@@ -152,7 +151,7 @@ func run(ctx context.Context, cfg Config, spec *sources.Spec, f func(*job) (saga
 	defer j.close(ctx)
 	change, err := f(j)
 	change.Name = spec.Aggregate
-	return Result{Change: change, File: spec.File, Warnings: j.warnings, Preview: j.preview, Err: err}
+	return Result{Change: change, Warnings: j.warnings, Preview: j.preview, Err: err}
 }
 
 func (j *job) active() bool { return j.previous.Number > 0 && !j.previous.Removed }

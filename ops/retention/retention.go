@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +26,9 @@ type Cleaner struct{ cfg Config }
 
 // New validates cfg and returns a Cleaner.
 func New(cfg Config) (*Cleaner, error) {
-	cfg = cfg.withDefaults()
-	if err := cfg.validate(); err != nil {
-		return nil, err
+	cfg.Keep = cmp.Or(cfg.Keep, DefaultKeep)
+	if cfg.Keep < sagastore.MinRetention {
+		return nil, fmt.Errorf("retention config: retention must be at least 24h, got %s", cfg.Keep)
 	}
 	return &Cleaner{cfg}, nil
 }
@@ -157,7 +158,7 @@ type partition struct {
 // expiredPartitions returns the table's partitions whose upper bound has expired, oldest first. It
 // excludes the default partition, which has no bounds.
 func (c *Cleaner) expiredPartitions(ctx context.Context, table string, keep time.Duration) ([]partition, error) {
-	rows, err := c.cfg.Pool.Query(ctx, `
+	rows, _ := c.cfg.Pool.Query(ctx, `
 		WITH part AS (
 			SELECT n.nspname || '.' || c.relname AS name, pg_get_expr(c.relpartbound, c.oid) AS bound
 			FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -168,10 +169,7 @@ func (c *Cleaner) expiredPartitions(ctx context.Context, table string, keep time
 		)
 		SELECT name, $1, low, high, until
 		FROM bounds, to_timestamp(('x' || substr(replace(high, '-', ''), 1, 12))::bit(48)::bigint / 1000.0) AS until
-		WHERE low IS NOT NULL AND until <= statement_timestamp() - $2::interval ORDER BY high`, table, keep)
-	if err != nil {
-		return nil, fmt.Errorf("list partitions: %w", err)
-	}
+		WHERE low IS NOT NULL AND until <= statement_timestamp() - $2::interval ORDER BY high`, table, keep) // CollectRows returns the error
 	expiredPartitions, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (p partition, err error) {
 		return p, row.Scan(&p.name, &p.parent, &p.low, &p.high, &p.end)
 	})

@@ -296,9 +296,7 @@ func TestCleaner_ReclosesPartitionAfterRestore(t *testing.T) {
 func TestNew_ValidatesConfig(t *testing.T) {
 	t.Parallel()
 	_, err := retention.New(retention.Config{Keep: time.Hour})
-	for _, want := range []string{"missing Pool", "missing Slot", "must be at least 24h"} {
-		require.ErrorContains(t, err, want)
-	}
+	require.ErrorContains(t, err, "must be at least 24h")
 }
 
 // The pipeline's database role may read the tables but not drop them.

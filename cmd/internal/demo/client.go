@@ -12,17 +12,13 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/auth"
 )
 
 // ErrInvalidURL means that Client.URL cannot be parsed.
 var ErrInvalidURL = errors.New("invalid order API URL: expected a URL such as http://127.0.0.1:8080")
-
-// UnreachableError means that the order API is not responding or not ready.
-type UnreachableError struct{ error }
-
-func (e *UnreachableError) Unwrap() error { return e.error }
 
 // Client calls the order service for the demo.
 type Client struct {
@@ -62,7 +58,7 @@ func (a Client) Get(ctx context.Context, id int64) (Order, error) {
 func (a Client) withRetry(ctx context.Context, request func() (Order, error)) (Order, error) {
 	for {
 		o, err := request()
-		if _, retry := errors.AsType[*UnreachableError](err); !retry || !sleep.For(ctx, 200*time.Millisecond) {
+		if !cmderr.Is[*cmderr.UnreachableError](err) || !sleep.For(ctx, 200*time.Millisecond) {
 			return o, err
 		}
 	}
@@ -81,12 +77,12 @@ func (a Client) call(ctx context.Context, method, path, key string, in any) (o O
 	req.Header.Set("Idempotency-Key", key)
 	resp, err := a.HTTP.Do(req)
 	if err != nil {
-		return o, &UnreachableError{fmt.Errorf("%w%s", &auth.UnreachableError{Server: "the order API", Err: err}, a.Source)}
+		return o, cmderr.Unreachable(fmt.Errorf("%w%s", &auth.UnreachableError{Server: "the order API", Err: err}, a.Source))
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, 64<<20))
 	if err != nil {
-		return o, &UnreachableError{err}
+		return o, cmderr.Unreachable(err)
 	}
 	var problem struct{ Title, Detail string }
 	if resp.StatusCode < 300 {
@@ -99,11 +95,9 @@ func (a Client) call(ctx context.Context, method, path, key string, in any) (o O
 	}
 	switch {
 	case err != nil: // during restarts, another container may briefly have this address
-		return o, &UnreachableError{fmt.Errorf("unexpected response from %s: not the order API%s", a.URL, a.Source)}
+		return o, cmderr.Unreachable(fmt.Errorf("unexpected response from %s: not the order API%s", a.URL, a.Source))
 	case resp.StatusCode == http.StatusServiceUnavailable:
-		return o, &UnreachableError{
-			fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title)),
-		}
+		return o, cmderr.Unreachable(fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title)))
 	case resp.StatusCode >= 300:
 		return o, fmt.Errorf("the order API returned status %d: %s", resp.StatusCode, cmp.Or(problem.Detail, problem.Title))
 	}

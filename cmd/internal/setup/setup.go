@@ -49,21 +49,16 @@ func OwnTopics(ns names.Namespace, partitions int32, replication int16) (out []t
 	return out
 }
 
-// Topics returns all topics that Ebb creates: OwnTopics and those of the active sources' tables.
-func Topics(ns names.Namespace, set sources.Set, partitions int32, replication int16) []topics.Spec {
-	out := OwnTopics(ns, partitions, replication)
+// Retentions returns the retention period of each topic that Ebb creates: OwnTopics and those of the active sources' tables.
+func Retentions(ns names.Namespace, set sources.Set) map[string]time.Duration {
+	specs := OwnTopics(ns, 1, 0)
 	for _, s := range set.Active() {
 		if s.HasStream() {
-			out = append(out, provision.TopicSpec(s.Topic(ns), partitions, replication))
+			specs = append(specs, provision.TopicSpec(s.Topic(ns), 1, 0))
 		}
 	}
-	return out
-}
-
-// Retentions returns the retention period of each of the pipeline's topics.
-func Retentions(ns names.Namespace, set sources.Set) map[string]time.Duration {
 	out := map[string]time.Duration{}
-	for _, t := range Topics(ns, set, 1, 0) {
+	for _, t := range specs {
 		ms, err := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
 		if err != nil { // the value is a constant
 			panic("ebb: retention of " + t.Name + ": " + err.Error())
