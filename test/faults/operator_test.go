@@ -59,6 +59,9 @@ func (f finding) commands() [][]string {
 // is wrong.
 func (o *operator) mayFix(f finding, resumed bool) bool {
 	commands := f.commands()
+	if f.Code == "slot.inactive" && *debeziumImage == "" { // the orchestrator starts the relay, and there is no connector
+		return false
+	}
 	if f.Code == "slot.inactive" && time.Since(o.restartedAt) < time.Minute { // the connector is still starting
 		return false
 	}
