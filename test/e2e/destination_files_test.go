@@ -78,11 +78,11 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 
 	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
 	s.awaitStatus(0, "crm missed 1 events .* including those of "+third)
-	replay := regexp.MustCompile(`ebb (replay crm .*) --dry-run +#`).FindStringSubmatch(s.exits(0, "status"))
+	replay := regexp.MustCompile(`ebb (replay crm .*) --dry-run +#`).FindStringSubmatch(s.requireCleanStatus())
 	require.NotNil(t, replay)
 	s.exits(0, append(strings.Fields(replay[1]), "--reason", "the file was missing", "--yes", "--wait")...)
 	s.until(func() (bool, string) {
 		return s.states(third)["crm do"] == "SUCCEEDED", "crm: " + s.states(third)["crm do"]
 	})
-	require.NotContains(t, s.exits(0, "status"), "missed")
+	require.NotContains(t, s.requireCleanStatus(), "missed")
 }

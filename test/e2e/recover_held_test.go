@@ -3,8 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -35,11 +33,10 @@ func (s shop) decide(want int, command string, names ...string) string {
 func TestRecoverSource_NeverGuessesOrder(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, randomID+", created_at timestamptz DEFAULT now()")
-	file := filepath.Join(t.TempDir(), "shop.yaml")
-	require.NoError(t, os.WriteFile(file, []byte("aggregate: shop\noutbox: {table: public.outbox}\ncreated_by: Placed\n"+
+	save(t, s.sourceDir, "shop", "aggregate: shop\noutbox: {table: public.outbox}\ncreated_by: Placed\n"+
 		"canceled_by: Canceled\nunique_by: {Placed: id, Canceled: id}\n"+
-		"fields: {key: cart, type: kind, payload: body, aggregate: entity, time: created_at}\n"), 0o600))
-	s.applySource(file)
+		"fields: {key: cart, type: kind, payload: body, aggregate: entity, time: created_at}\n")
+	s.awaitText("2", "SELECT max(version)::text FROM ebb.sources WHERE aggregate = 'shop'")
 	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\n"+
 		"request: { url: \"/{{ event.name }}\" }\n%s\n"+
 		"undo: { method: POST, url: \"/refund-{{ event.name }}\", result: [ { succeeded: status == 200 } ] }\n", s.api.url, okResult))

@@ -313,13 +313,12 @@ func TestRecoverSource_RepublishesRowsOfWrongMapping(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, serialID)
 	s.requireCalls("live")
-	mapType := func(field string) {
-		file := filepath.Join(t.TempDir(), "shop.yaml")
-		require.NoError(t, os.WriteFile(file, []byte("aggregate: shop\noutbox: {table: public.outbox}\ncreated_by: Placed\n"+
-			"unique_by: {Placed: id}\nfields: {key: cart, type: "+field+", payload: body, aggregate: entity}\n"), 0o600))
-		s.applySource(file)
+	mapType := func(field, version string) {
+		save(t, s.sourceDir, "shop", "aggregate: shop\noutbox: {table: public.outbox}\ncreated_by: Placed\n"+
+			"unique_by: {Placed: id}\nfields: {key: cart, type: "+field+", payload: body, aggregate: entity}\n")
+		s.awaitText(version, "SELECT max(version)::text FROM ebb.sources WHERE aggregate = 'shop'")
 	}
-	mapType("$.absent")
+	mapType("$.absent", "2")
 	// The relay switches to the new mapping asynchronously, so write until a record lacks the header.
 	written := 0
 	s.until(func() (bool, string) {
@@ -333,7 +332,7 @@ func TestRecoverSource_RepublishesRowsOfWrongMapping(t *testing.T) {
 	s.awaitRows(3, "ebb.dead_letters WHERE key IN ('b', 'c', 'd')")
 	s.exits(0, "dlq", "dismiss", s.text("SELECT id::text FROM ebb.dead_letters WHERE key = 'c'"), "--reason", "test", "--yes")
 
-	mapType("kind")
+	mapType("kind", "3")
 	s.until(func() (bool, string) { // likewise for the corrected mapping
 		s.charge("d", "probe")
 		return s.text("SELECT count(*)::text FROM ebb.sagas WHERE aggregate_id = 'd'") != "0", "no later event was stored"

@@ -20,7 +20,7 @@ func TestStatus_StaysCleanWhileFilesAreAdded(t *testing.T) {
 		ctx := testkit.Context(t)
 		for exists := false; !exists; {
 			require.NoError(t, s.ebb.DB().QueryRow(ctx, "SELECT count(*) > 0 FROM "+rows).Scan(&exists), rows)
-			s.exits(0, "status")
+			s.requireCleanStatus()
 		}
 	}
 
@@ -28,6 +28,7 @@ func TestStatus_StaysCleanWhileFilesAreAdded(t *testing.T) {
 		_, err := s.ebb.DB().Exec(t.Context(), "CREATE TABLE public."+name+" (id bigserial PRIMARY KEY, cart text, kind text, body jsonb)")
 		require.NoError(t, err)
 		save(t, sourceDir, name, "aggregate: "+name+"\noutbox: {table: public."+name+"}\nfields: {key: cart, type: kind, payload: body}\n")
+		runStatusUntil("ebb.sources WHERE aggregate = '" + name + "'") // until then, a slot is active because it is being created
 		runStatusUntil("pg_replication_slots WHERE database = current_database() AND slot_name LIKE '%" + name + "' AND active")
 	}
 

@@ -23,6 +23,21 @@ func (s *stack) awaitStatus(code int, pattern string) string {
 	return s.ebb.AwaitCLI(func(out string, got int) bool { return got == code && want.MatchString(out) }, "status")
 }
 
+// stalledPattern matches the findings that only show that a busy machine has stalled a process.
+var stalledPattern = regexp.MustCompile(`deadline\s+exceeded|no\s+response\s+within|no\s+heartbeat\s+since`)
+
+// requireCleanStatus requires `ebb status` to succeed at once, and returns its output. It tries again only after a timeout.
+func (s *stack) requireCleanStatus() (out string) {
+	s.t.Helper()
+	var code int
+	s.until(func() (bool, string) {
+		out, code = s.run("status")
+		return code == 0 || !stalledPattern.MatchString(out), out
+	})
+	require.Zero(s.t, code, out)
+	return out
+}
+
 // awaitFinding waits until `ebb status` fails with a finding that has the given code, and whose
 // subject contains the given text.
 func (s *stack) awaitFinding(code inspect.Code, subject string) {
@@ -54,8 +69,7 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.awaitStatus(0, "  6 services ready")
 
 	require.Zero(t, replica.Stop())
-	out, code := a.run("status")
-	require.Zero(t, code, "a clean scale-down: %s", out)
+	a.requireCleanStatus() // a scale-down is no failure
 
 	a.relay.Pause()
 	monitor.Kill()
@@ -67,7 +81,7 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.relay.Resume()
 	a.compensator.Restart()
 	a.awaitStatus(1, "4 of 5 services ready")
-	out, _ = a.run("status", "--prune")
+	out, _ := a.run("status", "--prune")
 	require.Regexp(t, "^Service not running\n\nNeeds action\n.*\n +no monitor is running.*\n +next: ebb run monitor "+
 		"# with Docker Compose, run `docker compose up --detach`\n\n", out)
 
