@@ -183,7 +183,12 @@ func (c *Consumer) checkStoredOffsets(ctx context.Context) error {
 		return err
 	}
 	for p, offset := range stored {
-		if _, err := c.checkOffset(ctx, p, offset, observed[p.Topic]); err != nil {
+		topic := observed[p.Topic]
+		_, listed := topic.Partitions[p.Partition]
+		if !listed && topics.AssessID(offset.TopicID, topic) == topics.Intact {
+			continue // the broker's metadata may be behind; WatchLosses finds a partition that is really gone
+		}
+		if _, err := c.checkOffset(ctx, p, offset, topic); err != nil {
 			return err
 		}
 	}

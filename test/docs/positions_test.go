@@ -17,6 +17,8 @@ var (
 	topicObservation = regexp.MustCompile(`\b(ListTopics\w*|List(Start|End|Committed)Offsets|\w*(Metadata|ListOffsets)Request)\b`)
 	// topicIDComparison matches a comparison with a topic ID, in Go or in SQL, except one with an empty ID.
 	topicIDComparison = regexp.MustCompile(`(?i)\btopic_?id\b\S* (==|!=|<>) [^"[]|(==|!=|<>) \S*\btopic_?id\b`)
+	// boundsComparison matches a comparison of an offset with the start or the end of a partition.
+	boundsComparison = regexp.MustCompile(`\.(Next|At|Offset) [<>]=? \S*\.(Start|End)\b|\.(Start|End) [<>]=? \S*\.(Next|At|Offset)\b`)
 )
 
 // A second verdict would soon miss a loss that the first one finds.
@@ -35,6 +37,7 @@ func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
 			// topics.Assess judges: compaction removes records without moving the start.
 			"recovery/audit/expiry.go",
 		},
+		boundsComparison: {},
 		topicIDComparison: {
 			"store/dbidentity/offsets.go",      // compares a stored offset with a committed one, to detect a restore
 			"store/sagastore/held_decision.go", // checks whether a consumer will still read one record
@@ -71,12 +74,13 @@ func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
 	require.Positive(t, scanned)
 }
 
-// linesAboutKafka omits the lines that neither pattern can match, because the patterns are slow.
+// linesAboutKafka omits the lines that no pattern can match, because the patterns are slow.
 func linesAboutKafka(code string) string {
 	var kept strings.Builder
 	for line := range strings.Lines(code) {
 		lower := strings.ToLower(line)
-		if strings.Contains(lower, "topic") || strings.Contains(lower, "offsets") || strings.Contains(lower, "metadata") {
+		mentions := func(word string) bool { return strings.Contains(lower, word) }
+		if slices.ContainsFunc([]string{"topic", "offsets", "metadata", ".start", ".end"}, mentions) {
 			kept.WriteString(line)
 		}
 	}
