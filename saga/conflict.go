@@ -52,7 +52,7 @@ func (a *Aggregate) AcceptFailure(env Env, id ID, dest string, dir Direction, re
 		return ErrNoConflict
 	case t.State != Succeeded:
 		return ErrInProgress
-	case t.completedManually():
+	case t.CompletedManually():
 		return ErrOtherSuccess
 	}
 	var err error

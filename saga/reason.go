@@ -149,6 +149,7 @@ func (t *Step) markCompletedManually() {
 	t.Code = ReasonCompletedManually
 }
 
-func (t *Step) completedManually() bool {
+// CompletedManually reports whether the step's success is an operator's work rather than that of its request.
+func (t *Step) CompletedManually() bool {
 	return t.Code == ReasonCompletedManually || t.Code == ReasonUndoneByRedo && t.CodeArg == string(ReasonCompletedManually)
 }

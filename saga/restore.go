@@ -304,7 +304,8 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 		s.CancelVersion = a.CancelMarker
 		s.abandonPivots()
 	}
-	// Only an operator's compensation also has neither a cause nor a cancel, and that is restored from a checkpoint.
+	// A compensation with neither a cause nor a cancel was requested by an operator, or follows a failed create.
+	// A checkpoint has already restored the first kind, so s is of the second if its create has failed.
 	s.FailedWithCreate = cause == "" && s.CancelVersion == 0 && a.followsFailedCreate(s)
 	a.startFailing(env, s, Step{Dest: cause}, 0, reason)
 }

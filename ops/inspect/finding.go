@@ -108,10 +108,10 @@ type Impact struct {
 	// steps, and the amounts and the oldest are not set.
 	Approximate bool `json:"approximate,omitempty"`
 	// Amounts holds the exact sum of the order totals by currency, which is not what the blocked steps would move.
-	// UnknownAmounts counts the aggregates that it omits. Causes sets neither.
+	// UnknownAmounts counts the aggregates that it omits. The function [Causes] leaves both unset.
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
-	// OldestSource and OldestID identify the longest-waiting aggregate. Causes does not set them.
+	// OldestSource and OldestID identify the longest-waiting aggregate. The function [Causes] leaves both unset.
 	OldestSource string `json:"oldestSource,omitempty"`
 	OldestID     string `json:"oldestAggregateId,omitempty"`
 	// Hold is set for a compensation hold.
