@@ -22,7 +22,8 @@ type lateTypes map[string]time.Time
 const everyType = ""
 
 // mayPrecede reports whether a row may be earlier than the first use of its type. It is false if the row's time shows
-// that it is, because consumers then recognize the row as history. They do not for a row of a former aggregate value.
+// that it is, because consumers then recognize the row as history.
+// A row from before the source took its aggregate value always counts, because consumers cannot recognize that one.
 func (l lateTypes) mayPrecede(eventType string, earliest, latest time.Time) bool {
 	if earliest.Before(l[everyType]) {
 		return true

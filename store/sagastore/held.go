@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -83,6 +84,9 @@ func MayBeOvertaken(events []HeldEvent) bool {
 // heldRow is a row of ebb.held_events.
 type heldRow struct {
 	HeldEvent
+	topicID    [16]byte
+	partition  int32
+	offset     int64
 	resolution string
 	content    []byte
 	encrypted  bool
@@ -100,18 +104,29 @@ type heldContent struct {
 // heldOrder sorts the rows h of ebb.held_events in the order of their records.
 const heldOrder = `min(h.id) OVER (PARTITION BY h.aggregate_type, h.aggregate_id, h.topic_id, h.partition), h.record_offset, h.id`
 
-// mayBeOvertakenSQL is [HeldEvent.MayBeOvertaken] for a row h of ebb.held_events. Until a consumer has reached the
-// row's record, the unread records before it may include a cancel.
+// mayBeOvertakenSQL is [HeldEvent.MayBeOvertaken] for a row h of ebb.held_events, as far as the records that have been
+// read can tell. An earlier record that is a dead letter may belong to any aggregate, and may be a cancel.
 const mayBeOvertakenSQL = `h.version = 0 AND (
 	EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (h.aggregate_type, h.aggregate_id))
 	OR EXISTS (SELECT FROM ebb.cancels c WHERE (c.aggregate_type, c.aggregate_id) = (h.aggregate_type, h.aggregate_id))
-	OR h.record_offset > (SELECT coalesce(max(next_offset), 0) FROM ebb.offsets o WHERE (o.topic, o.partition) = (h.topic, h.partition)))`
+	OR EXISTS (SELECT FROM ebb.dead_letters d WHERE d.resolution = '' AND d.cancel_source = ''
+		AND (d.topic, d.partition) = (h.topic, h.partition) AND d.record_offset < h.record_offset))`
+
+// followsUnread reports whether a consumer of the event's source has yet to read an earlier record, which may be
+// a later event of its aggregate. offsets holds the stored offsets by group.
+func (h heldRow) followsUnread(subs []Subscription, offsets map[string]map[topics.TopicPartition]topics.Position) bool {
+	return slices.ContainsFunc(subs, func(sub Subscription) bool {
+		first, _ := sub.Range(h.topicID, h.partition)
+		stored := offsets[sub.Group][topics.TopicPartition{Topic: h.Topic, Partition: h.partition}]
+		return sub.Source == h.Aggregate.Type && sub.Active() && max(first, stored.Next) < h.offset
+	})
+}
 
 // readHeld returns the rows h that match a condition, in order and grouped by aggregate.
 func readHeld(ctx context.Context, db pgsession.Database, condition string, args ...any) ([]heldRow, error) {
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT id, aggregate_type, aggregate_id, event_id, digest, topic, published_id, type, version, occurred_at,
-			reason, resolution, content, encrypted, `+mayBeOvertakenSQL+`, restores.*
+			topic_id, partition, record_offset, reason, resolution, content, encrypted, `+mayBeOvertakenSQL+`, restores.*
 		FROM ebb.held_events h, LATERAL (SELECT min(lost_from), max(lost_until) FROM ebb.database_identities
 			WHERE lost_from IS NOT NULL AND finished_at >= h.held_at) AS restores
 		WHERE `+condition+` ORDER BY aggregate_type, aggregate_id, `+heldOrder, args...)
@@ -120,7 +135,8 @@ func readHeld(ctx context.Context, db pgsession.Database, condition string, args
 		var digest []byte
 		var occurredAt, from, until pgtype.Timestamptz
 		err := row.Scan(&h.DeadLetter, &h.Aggregate.Type, &h.Aggregate.ID, (*[16]byte)(&h.Event), &digest, &h.Topic, &h.PublishedID, &h.Type,
-			&h.Version, &occurredAt, &h.Reason, &h.resolution, &h.content, &h.encrypted, &h.MayBeOvertaken, &from, &until)
+			&h.Version, &occurredAt, &h.topicID, &h.partition, &h.offset, &h.Reason, &h.resolution, &h.content, &h.encrypted,
+			&h.MayBeOvertaken, &from, &until)
 		copy(h.Digest[:], digest)
 		h.OccurredAt = occurredAt.Time.UTC()
 		h.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
@@ -166,6 +182,14 @@ func (s *Store) HeldWith(ctx context.Context, deadLetters ...int64) ([]HeldEvent
 }
 
 func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([]HeldEvent, error) {
+	subs, err := s.Subscriptions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	offsets, err := AllOffsets(ctx, s.pool) // before the rows, so that a record that is read in between counts as unread
+	if err != nil {
+		return nil, err
+	}
 	rows, err := readHeld(ctx, s.pool, condition+" AND resolution = ''", arg)
 	if err != nil {
 		return nil, err
@@ -173,6 +197,9 @@ func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([
 	out := make([]HeldEvent, len(rows))
 	for i, h := range rows {
 		out[i] = h.HeldEvent
+		if h.Version == 0 && h.followsUnread(subs, offsets) {
+			out[i].MayBeOvertaken = true
+		}
 		if h.encrypted {
 			continue
 		}

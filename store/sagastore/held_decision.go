@@ -101,8 +101,9 @@ func (u *unitOfWork) decideHeld(ctx context.Context, d HeldDecision, restoring b
 // selectRows returns the rows that the decision settles: those that it dismisses, and all that precede the first held
 // event that it does not name.
 //
-// A restore may repeat a decision that the backup has, and has already read the events that were held after it.
-// At any other time, both mean that the operator decided on a list that has since changed.
+// The decision fails if it names an event that is already decided, or releases events while another still needs a
+// decision. A restore allows both, because the backup may already have the decision, and because the events that were
+// held after it have been read again.
 func (d HeldDecision) selectRows(rows []heldRow, restoring bool) ([]heldRow, error) {
 	named := slices.Concat(d.Release, d.Dismiss)
 	var selected []heldRow

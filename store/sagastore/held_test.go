@@ -108,14 +108,18 @@ func TestHeld_ReleaseFailsIfTheEventsHaveChanged(t *testing.T) {
 
 func TestHeld_OrderIsUnknownAfterAnotherEvent(t *testing.T) {
 	t.Parallel()
+	everyone := []string{"pay", "crm", "books", "compensator.booking"}
 	for name, c := range map[string]struct {
 		eventType, booking string
-		read, known        bool
+		// readers have read the earlier event.
+		readers []string
+		known   bool
 	}{
-		"cancel":            {eventType: "Canceled", booking: "bk", read: true},
-		"create":            {eventType: "Placed", booking: "bk", read: true},
+		"cancel":            {eventType: "Canceled", booking: "bk", readers: everyone},
+		"create":            {eventType: "Placed", booking: "bk", readers: everyone},
 		"unread cancel":     {eventType: "Canceled", booking: "bk"},
-		"another aggregate": {eventType: "Placed", booking: "other", read: true, known: true},
+		"unread change":     {eventType: "Moved", booking: "bk", readers: []string{"compensator.booking"}},
+		"another aggregate": {eventType: "Placed", booking: "other", readers: everyone, known: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -123,15 +127,58 @@ func TestHeld_OrderIsUnknownAfterAnotherEvent(t *testing.T) {
 			h.publish(hotelEvent{id: 1, eventType: c.eventType, booking: c.booking})
 			h.publishHeld(2, "Moved")
 			require.NoError(t, h.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
-			if c.read {
-				h.consume("pay")
-			}
-			events, err := h.HeldEvents(t.Context(), "booking")
-			require.NoError(t, err)
-			require.Len(t, events, 1)
-			require.Equal(t, c.known, OrderKnown(events))
+			h.readAs(c.readers...)
+			require.Equal(t, c.known, h.heldOrderKnown())
 		})
 	}
+}
+
+func TestHeld_OrderIsUnknownAfterADeadLetter(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "other"})
+	h.publishHeld(2, "Moved")
+	h.readAs("pay", "crm", "books", "compensator.booking")
+	require.True(t, h.heldOrderKnown())
+	_, err := h.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers)
+		VALUES ($1, 0, 0, 'it may be a renamed cancel', '[]')`, h.topic)
+	require.NoError(t, err)
+	require.False(t, h.heldOrderKnown())
+}
+
+func TestPurge_KeepsTheCancelThatFollowsAHeldEvent(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.publish(hotelEvent{id: 1, eventType: "Canceled", booking: "bk"})
+	h.publishHeld(2, "Moved")
+	h.readAs("pay", "crm", "books", "compensator.booking")
+	_, err := h.pool.Exec(t.Context(), "DELETE FROM ebb.dead_letters") // the cancel has no create, which would keep it too
+	require.NoError(t, err)
+	report := func(_ string, _ int64, err error) { require.NoError(t, err) }
+	Purger{Pool: h.pool}.DeleteExpired(t.Context(), time.Now().Add(time.Hour), report)
+	require.False(t, h.heldOrderKnown())
+}
+
+// readAs reads all bookings as each of the named groups, which belong to destinations or to the compensator.
+func (h *hotel) readAs(groups ...string) {
+	h.t.Helper()
+	for _, group := range groups {
+		p := h.poll(group, "booking")
+		if group == "compensator.booking" {
+			p.Reader.Destination = ""
+		}
+		_, err := h.Ingest(h.t.Context(), p)
+		require.NoError(h.t, err)
+	}
+}
+
+// heldOrderKnown returns OrderKnown for the only held event.
+func (h *hotel) heldOrderKnown() bool {
+	h.t.Helper()
+	events, err := h.HeldEvents(h.t.Context(), "booking")
+	require.NoError(h.t, err)
+	require.Len(h.t, events, 1)
+	return OrderKnown(events)
 }
 
 // Event 2 was streamed between two recoveries, so its place is known.

@@ -34,7 +34,7 @@ const (
 	SagaCheckpoint EntryKind = "SagaCheckpoint"
 	// HeldEventsDecided holds a HeldDecision.
 	HeldEventsDecided EntryKind = "HeldEventsDecided"
-	// AggregateErased holds an Erasure. Package retention writes and applies it.
+	// AggregateErased holds an Erasure.
 	AggregateErased EntryKind = "AggregateErased"
 )
 

@@ -154,7 +154,7 @@ func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned
 
 // byAge lists the remaining tables, each with a condition that matches expired rows.
 var byAge = []struct{ table, old string }{
-	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // stored by Learn for a replay
+	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // stored by a backfill
 	{"ebb.dead_letters", "created_at < $1 AND resolution <> ''"},
 	{"ebb.held_events", "decided_at < $1 AND resolution = 'redriven'"}, // an outbox may keep a dismissed row forever
 	{"ebb.operator_actions", "at < $1"},
@@ -164,11 +164,13 @@ var byAge = []struct{ table, old string }{
 	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE finished_at < $1)"},
 	{"ebb.operations", "finished_at < $1"},
 	{"ebb.plans", "created_at < $1"},
-	{ // the marker of an unmatched cancel still has to stop its create
+	{ // a marker still has to stop the create of an unmatched cancel, or a held event that precedes its cancel
 		"ebb.cancel_markers",
 		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))" +
 			" AND NOT EXISTS (SELECT FROM ebb.dead_letters WHERE " + OpenUnmatchedCancelSQL +
-			" AND cancel_source = t.aggregate_type AND digest = sha256(convert_to(t.aggregate_id, 'UTF8')))",
+			" AND cancel_source = t.aggregate_type AND digest = sha256(convert_to(t.aggregate_id, 'UTF8')))" +
+			" AND NOT EXISTS (SELECT FROM ebb.held_events h WHERE h.resolution = ''" +
+			" AND (h.aggregate_type, h.aggregate_id) = (t.aggregate_type, t.aggregate_id))",
 	},
 	{ // later events are ordered against a marker by the position of its cancel
 		"ebb.cancels",
