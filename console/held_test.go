@@ -38,6 +38,7 @@ func TestHeldEvents_AreReleasedOnlyInAStatedOrder(t *testing.T) {
 	require.Contains(t, b.get("/api/deadletters").text, `"heldSource":"booking"`)
 	require.Contains(t, b.get("/deadletters").text, `&amp;cause=held"`)
 	require.Contains(t, b.get("/api/deadletters/dismiss?cause=held").text, `"plan"`)
+	require.Contains(t, b.get("/api/deadletters/dismiss?cause=held").text, "(order unknown)", "the filter covers every reason")
 	require.NotContains(t, b.get("/api/deadletters/dismiss?cause=held+by+a+recovery").text, `"plan"`, "text is not a code")
 	require.Contains(t, b.get("/api/deadletters/1").text, `"sequenceKnown":false`)
 	page := b.get("/deadletters/1").text

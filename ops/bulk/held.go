@@ -139,7 +139,7 @@ func (r Redriver) applyHeld(ctx context.Context, job redriveJob, a heldSelection
 			result.Result = a.describeRelease(i, job.how)
 		case slices.Contains(d.Dismiss, e.HeldID):
 			result.Action = string(Dismiss)
-			result.Result = "never sends the held event; the events that only wait behind it continue"
+			result.Result = "never sends the held event" + heldBecause(e) + "; the events that only wait behind it continue"
 		default:
 			result.Result = string(skipWaiting)
 		}
@@ -148,15 +148,24 @@ func (r Redriver) applyHeld(ctx context.Context, job redriveJob, a heldSelection
 	return results, nil
 }
 
+// heldBecause returns an event's reason in parentheses, or "". The cause "held" selects events with any reason, so
+// a preview has to tell those that may have been sent before from those that are only out of order.
+func heldBecause(e sagastore.HeldEvent) string {
+	if e.Reason == "" {
+		return ""
+	}
+	return " (" + e.Reason + ")"
+}
+
 // actionRelease is the Action of a held event that is redriven.
 const actionRelease = "release"
 
 // describeRelease returns the Result of the selected event i. A filter's results name no event, so that they add up.
 func (a heldSelection) describeRelease(i int, how intent) string {
-	if how != byID {
-		return "sends the held event, and the events that wait behind it"
-	}
 	e := a.selected[i]
+	if how != byID {
+		return "sends the held event" + heldBecause(e) + ", and the events that wait behind it"
+	}
 	text := fmt.Sprintf("sends %s of %s", e.Type, e.Aggregate)
 	if len(a.selected) > 1 {
 		text += fmt.Sprintf(" as event %d of %d", i+1, len(a.selected))
