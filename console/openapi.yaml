@@ -794,7 +794,7 @@ components:
         topic: { type: string }
         partition: { type: integer }
         offset: { type: integer }
-        code: { enum: [unprocessable, unmentioned, held, reused_id, doubtful_cancel, unmatched_cancel, delayed_outcome] }
+        code: { enum: [unprocessable, unmentioned, held, reused_id, doubtful_event, doubtful_cancel, unmatched_cancel, delayed_outcome] }
         reason: { type: string }
         resolution: { type: string }
         key: { $ref: "#/components/schemas/Bytes" }

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -40,8 +41,8 @@ help. Undo the aggregate at its destinations yourself, and then dismiss the dead
 So is an event that "ebb recover" has held. Its aggregate waits until you retry or dismiss it. The order of this list is
 not the order of the commits. "ebb dlq show" lists the held events of one aggregate, and says how to release them.
 
-Each dead letter has a code, which --cause selects: unprocessable, unmentioned, held, reused_id, doubtful_cancel,
-unmatched_cancel or delayed_outcome. Any other value of --cause is searched for in the reasons.
+Each dead letter has a code, which --cause selects: unprocessable, unmentioned, held, reused_id, doubtful_event,
+doubtful_cancel, unmatched_cancel or delayed_outcome. Any other value of --cause is searched for in the reasons.
 
 Examples:
 
@@ -94,8 +95,14 @@ func (c *dlqListCmd) printGroups(w io.Writer, groups []inspect.DeadLetterGroup) 
 
 // printAdvice says what to do about the dead letters with each of the listed codes.
 func (c *dlqListCmd) printAdvice(w io.Writer, listed map[sagastore.DeadLetterCode]bool) {
+	f := c.Filter
 	for _, code := range slices.Sorted(maps.Keys(listed)) {
-		fmt.Fprintf(w, "next: %s\n", escape(inspect.DeadLettersAdvice(code, c.Filter.Topic).String()))
+		advice := inspect.DeadLettersAdvice(code, f.Topic)
+		listsAll := f.Since.IsZero() && f.Until.IsZero() && (f.Cause == "" || f.Cause == string(code))
+		if !listsAll { // the advice would also act on dead letters that the operator has not seen
+			advice = suggest.ListDeadLetters().WithCause(string(code)).WithNote("lists all with this code, and says what to do")
+		}
+		fmt.Fprintf(w, "next: %s\n", escape(advice.String()))
 	}
 }
 

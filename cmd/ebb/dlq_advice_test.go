@@ -81,7 +81,7 @@ func TestDLQ_AllCommandsAgreeOnARetry(t *testing.T) {
 		VALUES ('t', 0, 1, 'some reason', 'invoice-7', '[]', 'order', 'Renamed')`)
 	for code, retry := range map[sagastore.DeadLetterCode]bool{
 		sagastore.DeadLetterUnprocessable: true, sagastore.DeadLetterUnmentioned: true,
-		sagastore.DeadLetterReusedID: false, sagastore.DeadLetterDoubtfulCancel: false,
+		sagastore.DeadLetterReusedID: false, sagastore.DeadLetterDoubtfulEvent: false, sagastore.DeadLetterDoubtfulCancel: false,
 	} {
 		c.exec("UPDATE ebb.dead_letters SET code = $1", code)
 		work, err := inspect.ReadWork(t.Context(), inspectConfig(testkit.Env(c.pool), c.store))
@@ -95,6 +95,15 @@ func TestDLQ_AllCommandsAgreeOnARetry(t *testing.T) {
 	for _, code := range sagastore.DeadLetterCodes {
 		require.NotEmpty(t, inspect.DeadLettersAdvice(code, "").Note, code)
 	}
+}
+
+func TestDLQ_ListSuggestsNothingWiderThanItself(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 1, 'no header id', '[]')`)
+	require.Regexp(t, pasteableRetry, c.read("dlq", "list", "--topic", "t", "--cause", "unprocessable"))
+	require.NotRegexp(t, pasteableRetry, c.read("dlq", "list", "--cause", "header id"))
+	require.NotRegexp(t, pasteableRetry, c.read("dlq", "list", "--since", "1h"))
 }
 
 func TestStatus_PointsOutAHalfCorrectedRename(t *testing.T) {

@@ -17,6 +17,7 @@ var deadLetterRemedies = map[sagastore.DeadLetterCode]struct {
 		"if a create or a cancel was renamed, also rename it under `created_by`, `canceled_by` and `unique_by` in the source file; " +
 		"if it needs no delivery, list it under `ignore` there instead"},
 	sagastore.DeadLetterReusedID:        {note: "retry it by ID only if the service confirms that it is new, and otherwise dismiss it"},
+	sagastore.DeadLetterDoubtfulEvent:   {note: "it may be old or out of order, so check it first, and then retry or dismiss it by ID"},
 	sagastore.DeadLetterDoubtfulCancel:  {note: "a retry undoes the order, so check it first, and then retry or dismiss the cancel by ID"},
 	sagastore.DeadLetterUnmatchedCancel: {note: "undo the order at its destinations, and then dismiss the cancel by ID"},
 	sagastore.DeadLetterHeld:            {note: "the list is not in commit order; show one to see how to retry or dismiss it"},

@@ -47,6 +47,8 @@ const (
 	DeadLetterDelayedOutcome DeadLetterCode = "delayed_outcome"
 	// DeadLetterReusedID marks an event that has the ID of another. A retry may repeat that event's calls.
 	DeadLetterReusedID DeadLetterCode = "reused_id"
+	// DeadLetterDoubtfulEvent marks an event that may be history, or out of order. A retry sends it as a new event.
+	DeadLetterDoubtfulEvent DeadLetterCode = "doubtful_event"
 	// DeadLetterDoubtfulCancel marks a cancel that may not be meant for the events that a retry would undo.
 	DeadLetterDoubtfulCancel DeadLetterCode = "doubtful_cancel"
 	// DeadLetterUnmentioned marks an event whose name no file mentioned. A retry applies it under the latest files.
@@ -57,8 +59,8 @@ const (
 
 // DeadLetterCodes lists all codes.
 var DeadLetterCodes = []DeadLetterCode{
-	DeadLetterUnprocessable, DeadLetterUnmatchedCancel, DeadLetterDelayedOutcome, DeadLetterReusedID, DeadLetterDoubtfulCancel,
-	DeadLetterUnmentioned, DeadLetterHeld,
+	DeadLetterUnprocessable, DeadLetterUnmatchedCancel, DeadLetterDelayedOutcome, DeadLetterReusedID, DeadLetterDoubtfulEvent,
+	DeadLetterDoubtfulCancel, DeadLetterUnmentioned, DeadLetterHeld,
 }
 
 // DeadLetterCodeSQL is the [DeadLetterCode] of a row of ebb.dead_letters.

@@ -3,7 +3,6 @@ package sagastore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -18,8 +17,8 @@ import (
 // offsets are only ever compared within one partition.
 const baseStep = 10_000_000_000_000
 
-var errUnordered = errors.New("event has no version and is older than an event of its aggregate in another partition; " +
-	"a redrive sends it after that event")
+var errUnordered = withCode(DeadLetterDoubtfulEvent,
+	"event has no version and is older than an event of its aggregate in another partition; a redrive sends it after that event")
 
 // slot is the position of an unversioned event in its aggregate.
 type slot struct {

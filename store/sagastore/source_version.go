@@ -3,7 +3,6 @@ package sagastore
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,8 +15,9 @@ import (
 // maxZoneSkew is how far a time field may be behind if it holds local time.
 const maxZoneSkew = 12*time.Hour + MaxSkew
 
-var errTooOld = errors.New("event time is much older than its record, and precedes the source, a destination or the retention horizon; " +
-	"dismiss it if it is an old event that was published again, or redrive it to send it")
+var errTooOld = withCode(DeadLetterDoubtfulEvent,
+	"event time is much older than its record, and precedes the source, a destination or the retention horizon; "+
+		"dismiss it if it is an old event that was published again, or redrive it to send it")
 
 // WatermarkOf returns the watermark of a source version, or nil if it is unknown.
 func WatermarkOf(v *sources.Version) *Watermark {
