@@ -17,7 +17,7 @@ import (
 // were consumed.
 //
 // After a power failure the broker may have lost its last records. The relay resends them, never at
-// a lower offset than before; see kafkaserver.BrokerConfig.Resent. The broker also restarts a topic
+// a lower offset than before; see kafkaserver.BrokerConfig.Republishable. The broker also restarts a topic
 // at offset 0 if all of its records have expired by startup.
 func Rewind(ctx context.Context, env process.Env, sync bool) error {
 	client, err := env.Kafka.NewClient()
