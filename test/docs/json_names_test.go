@@ -34,7 +34,7 @@ var preferredNames = map[string]string{
 }
 
 // typesWithOwnID may have a field named id, because it is not always an aggregate, saga or event.
-var typesWithOwnID = []string{"Operation", "DeadLetter", "deadLetterFilter", "Filter", "selectionInput", "resultInput"}
+var typesWithOwnID = []string{"Operation", "DeadLetter", "DeadLetterFilter", "Filter", "selectionInput", "resultInput"}
 
 type jsonField struct{ name, goType string }
 
