@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -71,19 +70,21 @@ func TestDocs_GoConsumer(t *testing.T) {
 	sh.Follow("../../docs/guides/go-consumer.md")
 	sh.Await(`find . -name '*.invoice' | wc -l`, "0")
 	sh.Run("go mod tidy -diff")
-	vet(sh, ".")
+	sh.Run("go vet .")
 }
 
 // A handler that nobody has implemented must neither complete nor compensate an order.
 func TestInit_UnimplementedHandlerWaits(t *testing.T) {
-	t.Parallel()
 	requirePrograms(t, "psql")
 	clone, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	sh := newReader(t)
 	sh.Run("ebb init shop --example --handler payments --clone '" + clone + "' && cd shop")
 	sh.Run("cd handlers/payments && go mod tidy && go test -vet=off . && go build -o handler . && cd ../..")
-	vet(sh, "handlers/payments")
+	sh.Run("go vet -C handlers/payments .")
+	// The first module that imports Ebb has to compile and analyze it, which can take over five minutes beside the
+	// other tests. They have not started yet, and TestDocs_GoConsumer will find the results in the build cache.
+	t.Parallel()
 	sh.Start("ebb up")
 	sh.Await("ebb destination list", "…\npayments …\n…")
 	sh.Start("handlers/payments/handler")
@@ -99,17 +100,6 @@ func TestDocs_ProjectExample(t *testing.T) {
 	sh := newReader(t)
 	sh.Run("ebb init shop --example && cd shop")
 	sh.Follow(filepath.Join(sh.Dir, "EXAMPLE.md"))
-}
-
-// vetting is held during `go vet`. The first run analyzes all of Ebb's dependencies, which takes
-// minutes on a slow machine, and later runs find the results in the build cache.
-var vetting sync.Mutex
-
-// vet runs `go vet` on the package in dir.
-func vet(sh *doctest.Shell, dir string) {
-	vetting.Lock()
-	defer vetting.Unlock()
-	sh.Run("go vet -C " + dir + " .")
 }
 
 // requirePrograms skips the test if a program that the page lists as a prerequisite is missing.
