@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -249,6 +250,22 @@ func TestFailover_SourceResumes(t *testing.T) {
 	}
 }
 
+// awaitConfirmed waits until the relay has stored and confirmed a position after all of the shop's commits.
+func (s shop) awaitConfirmed() {
+	s.t.Helper()
+	conn, err := pgx.Connect(s.t.Context(), s.server.DSN())
+	require.NoError(s.t, err)
+	defer conn.Close(s.t.Context())
+	var written string
+	require.NoError(s.t, conn.QueryRow(s.t.Context(), "SELECT pg_current_wal_lsn()::text").Scan(&written))
+	s.until(func() (bool, string) {
+		const query = "SELECT confirmed_flush_lsn >= $1::text::pg_lsn FROM pg_replication_slots WHERE slot_name LIKE '%shop'"
+		var confirmed bool
+		require.NoError(s.t, conn.QueryRow(s.t.Context(), query, written).Scan(&confirmed))
+		return confirmed, "the relay has not confirmed " + written
+	})
+}
+
 func TestFailover_SourceThatLostCommitsWaitsForTheOperator(t *testing.T) {
 	t.Parallel()
 	for name, options := range map[string]shopOptions{
@@ -266,6 +283,7 @@ func TestFailover_SourceThatLostCommitsWaitsForTheOperator(t *testing.T) {
 			standby.CatchUp()
 			standby.Disconnect()
 			s.requireCalls("kept", "lost")
+			s.awaitConfirmed() // if rows are deleted, only the relay's stored position shows what the standby lacks
 
 			standby.Promote()
 			s.write("new")
