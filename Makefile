@@ -180,7 +180,9 @@ api-fuzz: build ## Fuzz the HTTP API with Schemathesis; requires Python; FUZZ_FL
 alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and check dashboard queries
 	test/alerts/run
 
+# With -trimpath, the linter would reuse another checkout's findings, whose paths match no exclusion.
 .PHONY: lint
+lint: export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/lint-cache
 lint: ## Check style and import rules in every module
 	$(GO) run ./test/style
 	for module in $(MODULES); do (cd $$module && $(GOLANGCI_LINT) run --build-tags browser,compose,containers,bench,kubernetes,prometheus,schemathesis ./...) || exit 1; done
