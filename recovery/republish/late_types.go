@@ -21,9 +21,9 @@ type lateTypes map[string]time.Time
 // everyType is the key of the time at which the source last made the rows of another aggregate value its own.
 const everyType = ""
 
-// mayPrecede reports whether a row may be earlier than the first use of its type. It is false if the row's time shows
-// that it is, because consumers then recognize the row as history.
-// A row from before the source took its aggregate value always counts, because consumers cannot recognize that one.
+// mayPrecede reports whether a row may be on either side of the first use of its type. A row that is certainly earlier
+// does not count, because consumers recognize it as history. They cannot recognize a row from before the source took its
+// aggregate value, so such a row always counts.
 func (l lateTypes) mayPrecede(eventType string, earliest, latest time.Time) bool {
 	if earliest.Before(l[everyType]) {
 		return true
