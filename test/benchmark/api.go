@@ -97,7 +97,7 @@ func serveAPI(ctx context.Context) error {
 		return err
 	}
 	fmt.Println("http://" + ln.Addr().String())
-	srv := &http.Server{Handler: &api{latency: apiLatency, seen: map[string]bool{}}, ReadHeaderTimeout: 10 * time.Second}
+	srv := &http.Server{Handler: &api{latency: apiLatency, effects: map[string]effect{}}, ReadHeaderTimeout: 10 * time.Second}
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		_ = srv.Close()
@@ -114,10 +114,19 @@ func serveAPI(ctx context.Context) error {
 type api struct {
 	latency time.Duration
 
-	mu     sync.Mutex
-	seen   map[string]bool // by Idempotency-Key
-	totals ledger
+	mu      sync.Mutex
+	effects map[string]effect // by Idempotency-Key
+	totals  ledger
 }
+
+// effect is what the API did with the first request of a key.
+type effect struct {
+	destination string // empty for an undo
+	rejected    bool
+}
+
+// lookupResponse has the IDs that the undo of any destination reads.
+const lookupResponse = `{"status":"done","reservationId":"R-%[1]s","shipmentId":"S-%[1]s","transaction":{"id":"T-%[1]s"}}`
 
 var responses = map[string]struct{ destination, body, rejection string }{
 	"/api/inventory/reserve": {"inventory", `{"status":"reserved","reservationId":"R-%s"}`, "out_of_stock"},
@@ -134,6 +143,10 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(a.totals)
 		return
 	}
+	if _, key, found := strings.Cut(r.URL.Path, "/by-key/"); found {
+		a.serveLookup(w, key)
+		return
+	}
 	arrived := time.Now()
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -147,7 +160,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	rejected := forward && bytes.Contains(body, []byte("-reject-"+response.destination+`"`))
-	a.record(key, response.destination, rejected)
+	a.record(key, effect{destination: response.destination, rejected: rejected})
 	sleep.For(r.Context(), a.latency-time.Since(arrived))
 	w.Header().Set("Content-Type", "application/json")
 	switch order, _, _ := strings.Cut(key, ":"); {
@@ -161,19 +174,39 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// record adds a request to the ledger. The destination is empty for an undo.
-func (a *api) record(key, destination string, rejected bool) {
+// serveLookup tells what has become of a key. Ebb asks when a lease expires, as it may on an overloaded machine.
+func (a *api) serveLookup(w http.ResponseWriter, key string) {
+	a.mu.Lock()
+	a.totals.Calls++
+	e, found := a.effects[key]
+	a.mu.Unlock()
+	w.Header().Set("Content-Type", "application/json")
+	switch order, _, _ := strings.Cut(key, ":"); {
+	case !found:
+		w.WriteHeader(http.StatusNotFound)
+		_, _ = io.WriteString(w, `{"code":"not_found"}`)
+	case e.rejected:
+		_, _ = io.WriteString(w, `{"status":"rejected"}`)
+	default:
+		_, _ = fmt.Fprintf(w, lookupResponse, order)
+	}
+}
+
+// record adds a request to the ledger.
+func (a *api) record(key string, e effect) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.totals.Calls++
+	if _, repeated := a.effects[key]; repeated {
+		return
+	}
+	a.effects[key] = e
 	switch {
-	case a.seen[key]:
-	case rejected:
+	case e.rejected:
 		a.totals.Rejected++
-	case destination == "billing":
+	case e.destination == "billing":
 		a.totals.Charged++
-	case destination == "":
+	case e.destination == "":
 		a.totals.Undone++
 	}
-	a.seen[key] = true
 }

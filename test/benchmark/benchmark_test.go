@@ -15,7 +15,7 @@ import (
 
 func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 	t.Parallel()
-	a := &api{seen: map[string]bool{}}
+	a := &api{effects: map[string]effect{}}
 	ask := func(method, path, key, customer string) int {
 		r := httptest.NewRequestWithContext(t.Context(), method, path, strings.NewReader(`{"customerId":"`+customer+`"}`))
 		r.Header.Set("Idempotency-Key", key)
@@ -33,9 +33,23 @@ func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 	require.Equal(t, http.StatusBadRequest, ask(http.MethodPost, "/api/billing", "", customer(1)))
 }
 
+func TestAPI_AnswersLookups(t *testing.T) {
+	t.Parallel()
+	a := &api{effects: map[string]effect{"1:billing:do": {destination: "billing"}, "30:billing:do": {destination: "billing", rejected: true}}}
+	lookUp := func(key string) *httptest.ResponseRecorder {
+		w := httptest.NewRecorder()
+		a.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/api/billing/by-key/"+key, nil))
+		return w
+	}
+	require.Contains(t, lookUp("1:billing:do").Body.String(), `"transaction":{"id":"T-1"}`)
+	require.JSONEq(t, `{"status":"rejected"}`, lookUp("30:billing:do").Body.String())
+	require.Equal(t, http.StatusNotFound, lookUp("2:billing:do").Code)
+	require.Equal(t, ledger{Calls: 3}, a.totals)
+}
+
 func TestCompare_FailsOnLedgerMismatch(t *testing.T) {
 	t.Parallel()
-	a := &api{seen: map[string]bool{}, totals: ledger{Calls: 4, Charged: 1}}
+	a := &api{effects: map[string]effect{}, totals: ledger{Calls: 4, Charged: 1}}
 	server := httptest.NewServer(a)
 	defer server.Close()
 	process := &apiProcess{url: server.URL}
