@@ -44,6 +44,7 @@ paths:
                         reason: { type: string, description: Why the audit is not advancing }
                         sql: { type: string, description: Adds the column or index that the table lacks }
                         stalledAt: { type: string, format: date-time }
+                        waiting: { type: integer, description: At least this many rows wait for the recovery of a stopped stream }
                   checks:
                     type: array
                     items:
@@ -590,7 +591,7 @@ components:
         code: { type: string, description: "The kind of problem, such as slot.inactive. The monitoring reference lists all codes." }
         subject: { type: string, description: "What has the problem, such as `source booking`" }
         severity: { enum: [error, warning] }
-        group: { enum: [needs-action, retrying, paused, warnings] }
+        group: { enum: [needs-action, in-progress, retrying, paused, warnings] }
         headline:
           type: object
           description: What happened, in plain words

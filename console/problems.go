@@ -21,6 +21,7 @@ type problemGroup struct {
 
 var groupLooks = map[inspect.Group]any{
 	inspect.NeedsAction: wording.NeedsAction,
+	inspect.InProgress:  wording.Waiting,
 	inspect.Retrying:    wording.Waiting,
 	inspect.Paused:      wording.Paused,
 	inspect.Warnings:    wording.Waiting,

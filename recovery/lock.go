@@ -14,6 +14,23 @@ import (
 // ErrLocked means that another process is running the same recovery.
 var ErrLocked = errors.New("another recovery is running")
 
+// lockPrefix and the name of a source are hashed to the key of its advisory lock.
+const lockPrefix = "ebb recovery of "
+
+// Running returns those of the sources for which [TryLock] is held. db is Ebb's database, for which "" stands in
+// sources.
+func Running(ctx context.Context, db pgsession.Database, sources []string) (running []string, err error) {
+	// pg_locks shows the halves of a 64-bit key in classid and objid.
+	err = db.QueryRow(ctx, `SELECT ARRAY(SELECT source FROM unnest($1::text[]) source WHERE hashtextextended($2::text || source, 0) IN (
+		SELECT classid::int8 << 32 | objid::int8 FROM pg_locks
+		WHERE locktype = 'advisory' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())))`,
+		sources, lockPrefix).Scan(&running)
+	if err != nil {
+		return nil, fmt.Errorf("look for running recoveries: %w", err)
+	}
+	return running, nil
+}
+
 // TryLock excludes other recoveries of a source, or of Ebb's database if source is "", until unlock
 // is called. It returns [ErrLocked] if one is running. Call it before reading the state of anything,
 // which the other recovery would make obsolete. dsn is that of Ebb's database.
@@ -24,7 +41,7 @@ func TryLock(ctx context.Context, dsn, source string) (unlock func(), err error)
 	}
 	unlock = func() { _ = conn.Close(context.WithoutCancel(ctx)) }
 	var locked bool
-	err = conn.QueryRow(ctx, "SELECT pg_try_advisory_lock(hashtextextended('ebb recovery of ' || $1, 0))", source).Scan(&locked)
+	err = conn.QueryRow(ctx, "SELECT pg_try_advisory_lock(hashtextextended($1, 0))", lockPrefix+source).Scan(&locked)
 	if err != nil {
 		unlock()
 		return nil, fmt.Errorf("lock the recovery: %w", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
@@ -165,7 +166,7 @@ func (r *Runner) Err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.loaded {
-		return errors.New("the destinations are not loaded yet")
+		return heartbeat.ErrStarting
 	}
 	if len(r.running) == 0 && r.cfg.Only != "" {
 		message := "destination " + r.cfg.Only + " is not registered"

@@ -78,6 +78,10 @@ type Gap struct {
 	FoundAt time.Time `json:"foundAt,omitzero"`
 	// ClosedAt is zero while the gap is open. RecordGap ignores it.
 	ClosedAt time.Time `json:"closedAt,omitzero"`
+	// Blocked reports whether a recovery has stopped at a loss that an operator must accept. LostEvents is then the
+	// number of events that the table no longer has, or 0 if that is unknown. Only [BlockGaps] stores them.
+	Blocked    bool `json:"-"`
+	LostEvents int  `json:"-"`
 
 	// id and revision identify the stored state from which the gap was read.
 	id       uuid.UUID
@@ -183,6 +187,12 @@ func AcceptedGaps(ctx context.Context, db pgsession.Database) (Gaps, error) {
 	return readGaps(ctx, db, "resolution = 'accepted'")
 }
 
+// RecentRepairs returns the gaps of all streams that were closed in the last week, oldest first. It omits those that
+// an operator has requested, because they show no fault.
+func RecentRepairs(ctx context.Context, db pgsession.Database) (Gaps, error) {
+	return readGaps(ctx, db, fmt.Sprintf("closed_at > statement_timestamp() - interval '7 days' AND cause <> '%s'", Requested))
+}
+
 // Backfills returns the gaps of the finished backfills of all sources, oldest first.
 func Backfills(ctx context.Context, db pgsession.Database) (Gaps, error) {
 	return readGaps(ctx, db, fmt.Sprintf("resolution IS NOT NULL AND (cause, key) = ('%s', '%s')", Requested, KeyBackfill))
@@ -199,11 +209,11 @@ func LastClosed(ctx context.Context, db pgsession.Database, source string) (time
 
 func readGaps(ctx context.Context, db pgsession.Database, condition string) (Gaps, error) {
 	// CollectRows returns the error
-	rows, _ := db.Query(ctx, `SELECT id, revision, source, cause, key, reason, lower(period), upper(period), aggregates, found_at, closed_at
-		FROM ebb.gaps WHERE `+condition+` ORDER BY found_at, id`)
+	rows, _ := db.Query(ctx, `SELECT id, revision, source, cause, key, reason, lower(period), upper(period), aggregates, found_at, closed_at,
+		lost IS NOT NULL, coalesce(lost, 0) FROM ebb.gaps WHERE `+condition+` ORDER BY found_at, id`)
 	gaps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g Gap, err error) {
 		err = row.Scan(&g.id, &g.revision, &g.Source, &g.Cause, &g.Key, &g.Reason, (*zeronull.Timestamptz)(&g.From),
-			(*zeronull.Timestamptz)(&g.To), &g.Aggregates, &g.FoundAt, (*zeronull.Timestamptz)(&g.ClosedAt))
+			(*zeronull.Timestamptz)(&g.To), &g.Aggregates, &g.FoundAt, (*zeronull.Timestamptz)(&g.ClosedAt), &g.Blocked, &g.LostEvents)
 		return g, err
 	})
 	if err != nil {
@@ -229,6 +239,16 @@ func CloseGaps(ctx context.Context, db pgsession.Execer, gaps []Gap, how Resolut
 		WHERE resolution IS NULL AND (id, revision) IN (SELECT * FROM unnest($1::uuid[], $2::int[]))`, ids, revisions, string(how))
 	if err != nil {
 		return fmt.Errorf("close gaps: %w", err)
+	}
+	return nil
+}
+
+// BlockGaps stores on the open gaps of a source that a recovery has stopped at a loss. See [Gap.Blocked].
+func BlockGaps(ctx context.Context, db pgsession.Execer, source string, lostEvents int) error {
+	_, err := db.Exec(ctx, "UPDATE ebb.gaps SET lost = $2 WHERE source = $1 AND resolution IS NULL AND lost IS DISTINCT FROM $2",
+		source, lostEvents)
+	if err != nil {
+		return fmt.Errorf("store the loss: %w", err)
 	}
 	return nil
 }

@@ -237,6 +237,8 @@ type Instance struct {
 	Service string
 	Host    string
 	PID     int
+	// StartedAt is when the process started, or last began or ceased to wait for a recovery.
+	StartedAt time.Time
 	// SeenAt is the time of the last heartbeat. Failures lists the checks that were failing then.
 	SeenAt   time.Time
 	Failures []string
@@ -275,6 +277,16 @@ func (in Instance) FailsWith(check string, code FailureCode) bool {
 	return slices.Contains(in.Failures, check+": "+string(code))
 }
 
+// Starting reports whether some checks have returned [ErrStarting], which they may wrap, and all others pass.
+func (in Instance) Starting() bool {
+	hasFailed := func(failure string) bool { return !strings.HasSuffix(failure, ": "+string(ErrStarting)) }
+	return len(in.Failures) > 0 && !slices.ContainsFunc(in.Failures, hasFailed)
+}
+
+// CheckResume is the name of the readiness check that fails once a process that waits for a recovery has tried to
+// resume. For the monitor, that includes its attempt to run the recovery.
+const CheckResume = "resume"
+
 // CheckRelay is the name of the readiness check with which a relay reports on Ebb's own stream.
 const CheckRelay = "relay"
 
@@ -288,7 +300,8 @@ func CheckRecords(destination string) string { return "records for " + destinati
 // Instances returns all instances, ordered by service. It omits those last seen before a recovery,
 // because their rows came from a backup.
 func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {
-	rows, _ := pool.Query(ctx, `SELECT DISTINCT service, host, pid, seen_at, failures, exit_error, `+silentSQL+`, `+connectedSQL+`, report
+	rows, _ := pool.Query(ctx, `SELECT DISTINCT service, host, pid, started_at, seen_at, failures, exit_error,
+			`+silentSQL+`, `+connectedSQL+`, report
 		FROM ebb.services WHERE `+connectedSQL+`
 			OR NOT EXISTS (SELECT FROM ebb.database_identities WHERE number > 1 AND finished_at BETWEEN seen_at AND clock_timestamp())
 		ORDER BY service, host, pid`) // CollectRows returns the error

@@ -45,7 +45,7 @@ func (r *round) readRejection(ctx context.Context) (*inspect.Finding, error) {
 	case id != nil && !id.Done:
 		return &inspect.Finding{
 			Code: RecoveryUnfinished, Message: "a recovery has not finished: services cannot work until it completes",
-			Fix: suggest.Recover("").WithNote("unless it is still running"),
+			Fix: suggest.Run(suggest.Recover("")),
 		}, nil
 	case r.Identity == nil || r.pingKafka() != nil:
 		return nil, errNoKafka

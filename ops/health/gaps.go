@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/recovery/audit"
 )
 
 // gapPrefix and its cause form the code of a gap.
@@ -27,11 +29,10 @@ func checkGaps(_ context.Context, p *probe) error {
 	for _, g := range p.gaps {
 		unprobed := p.source == nil && !slices.Contains(p.sources.Names(), g.Source)
 		if g.Source == p.sourceName() || unprobed {
-			f := p.gapFinding(g)
-			f.Subject = streamSubject(g.Source)
-			p.report(f)
+			p.report(p.gapFinding(g))
 		}
 	}
+	p.reportRunningRecovery()
 	return nil
 }
 
@@ -40,7 +41,65 @@ func (r *round) gapFinding(g cdc.Gap) inspect.Finding {
 	if len(g.Aggregates) > 0 {
 		message += ", including those of " + strings.Join(g.Aggregates, ", ")
 	}
-	return inspect.Finding{Code: gapCode(g.Cause), Message: message, Fix: r.recoverFix(g.Source), Since: g.FoundAt}
+	f := inspect.Finding{Code: gapCode(g.Cause), Subject: streamSubject(g.Source), Message: message, Since: g.FoundAt}
+	f.Fix = r.recoverFix(g.Source)
+	f.Headline = withHeadline(f).Headline
+	repairedAt := lastClosed(r.repairs.Of(g.Source).With(g.Cause))
+	switch {
+	case g.Blocked && g.Cause.StopsStream():
+		f.Headline = blockedHeadline(g)
+		f.Fix = f.Fix.AddNote("lists the loss, and says how to resume")
+	case !repairedAt.IsZero() && g.Cause != cdc.Moved: // another failover does not show that a repair has failed
+		f.Headline.Title += " again"
+		f.Message += "; this has returned after the repair at " + formatTime(repairedAt)
+		f.Fix = f.Fix.AddNote("repairs the loss but not its cause, so remove that first")
+	}
+	if waiting := r.waitingEvents(g.Source); waiting > 0 && g.Cause.StopsStream() {
+		f.Headline.Detail += ", and at least " + wording.Quantity(waiting, "new event") + wording.Agree(waiting, " is", " are") + " waiting"
+	}
+	return f
+}
+
+// blockedHeadline says what a recovery has found, in place of what the gap only suspects.
+func blockedHeadline(g cdc.Gap) wording.Headline {
+	subject := describeSubject(streamSubject(g.Source))
+	if g.LostEvents == 0 {
+		return wording.Headline{Title: "Recovery needs a decision", Detail: "It cannot account for all events of " + subject}
+	}
+	return wording.Headline{
+		Title:  "Service lost " + wording.Quantity(g.LostEvents, "event"),
+		Detail: "The database of " + subject + " no longer has events that Ebb has received, so its recovery needs a decision",
+	}
+}
+
+// waitingEvents returns the value of [audit.Coverage.Waiting] for a stream, or 0 if it is unknown.
+func (r *round) waitingEvents(source string) int {
+	all, _ := r.coverage() // checkAudit reports the error
+	if i := slices.IndexFunc(all, func(c audit.Coverage) bool { return c.Source == source }); i >= 0 {
+		return all[i].Waiting
+	}
+	return 0
+}
+
+// lastClosed returns when the last of the gaps was closed, or the zero time.
+func lastClosed(gaps cdc.Gaps) (last time.Time) {
+	for _, g := range gaps {
+		if g.ClosedAt.After(last) {
+			last = g.ClosedAt
+		}
+	}
+	return last
+}
+
+// resendMargin keeps a record that a repair has resent from counting as new, although its timestamp comes from
+// another clock than the time of the repair.
+const resendMargin = time.Second
+
+// isRepairUnconfirmed reports whether a source was repaired, and its topic has had no event since. Resent rows prove
+// nothing, because they do not pass through the publication and the slot.
+func (r *round) isRepairUnconfirmed(s Source) bool {
+	repairedAt := lastClosed(r.repairs.Of(s.Aggregate))
+	return !repairedAt.IsZero() && s.LastEvent != nil && s.LastEvent.Before(repairedAt.Add(resendMargin))
 }
 
 func describePeriod(g cdc.Gap) string {

@@ -36,6 +36,9 @@ type Source struct {
 	// LastEvent is the time of the latest record in its topic. It is zero if the topic is empty, and nil if
 	// it could not be read.
 	LastEvent *time.Time
+	// RepairUnconfirmed reports whether the source has no error, but no new event has arrived since its last repair.
+	// That is no finding, because the source may be idle.
+	RepairUnconfirmed bool
 	// Findings holds those of [Status.Findings] that are about the source or its topic.
 	Findings []inspect.Finding
 }
@@ -70,7 +73,7 @@ func (r *round) indicators(all []inspect.Finding) []Indicator {
 	database := Indicator{Text: "Database reachable", Tone: Good}
 	isDatabaseError := func(f inspect.Finding) bool { return f.Subject == subjectDatabase && f.Severity == inspect.Error }
 	if i := slices.IndexFunc(all, isDatabaseError); i >= 0 {
-		database = Indicator{Text: headlines[all[i].Code].Title, Tone: Bad}
+		database = Indicator{Text: all[i].Headline.Title, Tone: Bad}
 	}
 	return []Indicator{database, r.captureIndicator(all), r.kafkaIndicator(all), r.servicesIndicator(all)}
 }
@@ -127,7 +130,7 @@ func (r *round) servicesIndicator(all []inspect.Finding) Indicator {
 		switch f.Code {
 		case ServiceMissing:
 			total++
-		case ServiceDead, ServiceUnready:
+		case ServiceDead, ServiceUnready, ServiceStarting:
 			ready--
 		}
 	}
@@ -164,6 +167,10 @@ func (r *round) sourceStates(s Status) []Source {
 		}
 		state.Audit = auditIndicator(state.Coverage, state.Findings)
 		state.Audit.Note = state.Coverage.Reason
+		state.RepairUnconfirmed = Count(state.Findings, inspect.Error) == 0 && r.isRepairUnconfirmed(state)
+		if state.RepairUnconfirmed && state.Audit.Tone == Good {
+			state.Audit = Indicator{Text: "Repair not confirmed yet", Tone: Neutral, Note: "no new event has arrived since"}
+		}
 		states = append(states, state)
 	}
 	return states
@@ -184,6 +191,8 @@ func auditIndicator(c audit.Coverage, findings []inspect.Finding) Indicator {
 	switch {
 	case slices.ContainsFunc(findings, isGap) || hasCode(findings, TopicReset):
 		return Indicator{Text: eventsMissing, Tone: Bad}
+	case hasCode(findings, RecoveryRunning):
+		return Indicator{Text: headlines[RecoveryRunning].Title, Tone: Warn}
 	case hasCode(findings, inspect.DeadLettersOpen):
 		return Indicator{Text: "Events not delivered", Tone: Bad}
 	case hasCode(findings, EventsMissed):

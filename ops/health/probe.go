@@ -19,8 +19,10 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/recovery/audit"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -33,6 +35,10 @@ type round struct {
 	sources   sources.Set
 	instances []heartbeat.Instance
 	gaps      cdc.Gaps
+	repairs   cdc.Gaps // recently closed
+	recovered dbidentity.FinishedRecovery
+	// recovering holds the sources whose recovery is running, and "" for that of Ebb's database.
+	recovering []string
 
 	// These read on their first call.
 	pingKafka func() error
@@ -50,7 +56,7 @@ func newRound(ctx context.Context, c *Checker) *round {
 	r := &round{Config: c.cfg, slots: c.slots, now: time.Now().UTC()}
 	r.pingKafka = sync.OnceValue(func() error { return r.ping(ctx) })
 	r.lag = once(ctx, r.readLag)
-	r.rejection = once(ctx, r.readRejection)
+	r.rejection = once(ctx, r.readStoppage)
 	r.coverage = once(ctx, func(ctx context.Context) ([]audit.Coverage, error) { return audit.ReadCoverage(ctx, r.Pool) })
 	r.work = once(ctx, func(ctx context.Context) (inspect.Work, error) { return inspect.ReadWork(ctx, r.StatusConfig) })
 	if err := r.load(ctx); err != nil {
@@ -91,7 +97,20 @@ func (r *round) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// This precedes the gaps and the identity, or a recovery that ends during the round would seem never to have run.
+	r.recovering, err = recovery.Running(ctx, r.Pool, append(r.sources.Names(), ""))
+	if err != nil {
+		return err
+	}
 	r.gaps, err = cdc.OpenGaps(ctx, r.Pool)
+	if err != nil {
+		return err
+	}
+	r.repairs, err = cdc.RecentRepairs(ctx, r.Pool)
+	if err != nil {
+		return err
+	}
+	r.recovered, err = dbidentity.LastRecovery(ctx, r.Pool)
 	if err != nil {
 		return err
 	}

@@ -51,13 +51,14 @@ func (p *probe) hasRelay() bool {
 	return p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && heartbeat.Streams(in.Service, p.needsRelay()) })
 }
 
-// startTimeout is how long a reader may take to begin streaming a source whose file has just been applied.
+// startTimeout is how long something may take to start: a process, the work after a recovery, or the reader of a source
+// whose file has just been applied.
 const startTimeout = 30 * time.Second
 
 // isReaderStarting reports whether the subject is a source that was just added or changed, and has a reader that
 // should soon stream it. A reader that fails in the meantime is still reported, with its error.
 func (p *probe) isReaderStarting() bool {
-	if p.source == nil || p.now.Sub(p.source.AppliedAt).Abs() > startTimeout {
+	if p.source == nil || !p.isRecent(p.source.AppliedAt) {
 		return false
 	}
 	return p.hasRelay() || p.Connect != nil && !p.needsRelay()

@@ -26,7 +26,11 @@ const (
 func checkServices(ctx context.Context, p *probe) error {
 	ready := 0
 	for _, in := range p.instances {
-		f, unhealthy := instanceFinding(p.withoutStreamFailures(in))
+		in = p.withoutStreamFailures(in)
+		f, unhealthy := instanceFinding(in)
+		if p.isStarting(in) {
+			f.Code = ServiceStarting
+		}
 		if unhealthy {
 			p.report(f)
 		} else {

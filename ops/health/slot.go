@@ -97,6 +97,9 @@ func (p *probe) reportAssessment(a cdc.Assessment) {
 		p.fail(PublicationDefect, suggest.Run(suggest.Migrate()),
 			"publication %s must publish only inserts, or another change will block the stream", a.Stream.Publication)
 	}
+	if p.isRecoveryDue(a) {
+		p.report(runningRecovery("its database has failed over"))
+	}
 	for _, g := range a.Found {
 		if !p.gaps.Of(g.Source).Has(g.Cause) { // otherwise checkGaps reports it
 			p.report(p.gapFinding(g))

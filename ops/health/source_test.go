@@ -112,6 +112,7 @@ func TestStatus_GivesNewSourceTimeToStart(t *testing.T) {
 	})
 
 	pretendApplied(time.Minute)
+	f.exec("UPDATE ebb.services SET started_at = now() - interval '1 min'")
 	require.Contains(t, startProblems(), "has no reader")
 }
 

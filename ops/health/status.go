@@ -84,7 +84,7 @@ func (r *round) status() Status {
 		}
 		s.Checks = append(s.Checks, got.state())
 	}
-	s.Findings = rootCauses(all)
+	s.Findings = r.foldStarting(rootCauses(all))
 	slices.SortStableFunc(s.Findings, func(x, y inspect.Finding) int { return cmp.Compare(x.Severity, y.Severity) })
 	subjects := []string{subjectDatabase, subjectOutbox, subjectKafka, subjectServices}
 	for _, v := range r.sources.Active() {

@@ -44,7 +44,7 @@ func (s Summary) Line() string {
 // Summary sums up the status. It counts each order once, and never adds different currencies.
 func (s Status) Summary() Summary {
 	if len(s.Findings) == 0 {
-		return Summary{Tone: Good, Title: nothingNeedsAction, Detail: "No problems found."}
+		return Summary{Tone: Good, Title: nothingNeedsAction, Detail: joinSentences("No problems found", s.unconfirmedClause())}
 	}
 	summary := Summary{Tone: Warn}
 	if slices.ContainsFunc(s.Findings, func(f inspect.Finding) bool { return f.Group == inspect.NeedsAction }) {
@@ -53,22 +53,52 @@ func (s Status) Summary() Summary {
 	clauses := slices.Concat(s.urgentClauses(), s.destinationClauses())
 	if stopped := s.Backlog.NeedsAction; stopped.Number > 0 {
 		summary.Tone = Bad
-		summary.Totals = summarizeTotals(s.Backlog.Totals)
 		title := stopped.String() + wording.Agree(stopped.Number, " needs action", " need action")
 		clauses = slices.Insert(clauses, 0, title, s.resumingClause())
+		summary.Totals = summarizeTotals(s.Backlog.Totals)
+	}
+	if first := s.Findings[0]; stopsEverything(first) { // no order can move until it ends, so it leads
+		clauses = slices.DeleteFunc(clauses, func(clause string) bool { return clause == first.Headline.Title })
+		clauses = slices.Insert(clauses, 0, first.Headline.Title)
+		summary.Totals = ""
 	}
 	if len(clauses) == 0 {
 		clauses = []string{s.fallbackTitle()}
 	}
 	summary.Title = clauses[0]
+	closing := []string{s.retryingClause(), s.repeatedClause(), s.unconfirmedClause(), s.warningsClause()}
+	summary.Detail = joinSentences(slices.Concat(clauses[1:], closing)...)
+	return summary
+}
+
+// stopsEverything reports whether f keeps all services from working.
+func stopsEverything(f inspect.Finding) bool {
+	return f.Subject == subjectDatabase &&
+		slices.Contains([]inspect.Code{DatabaseReadOnly, DatabaseRejected, RecoveryUnfinished, RecoveryRunning}, f.Code)
+}
+
+// joinSentences makes a sentence of each clause that is not empty.
+func joinSentences(clauses ...string) string {
 	var sentences []string
-	for _, clause := range slices.Concat(clauses[1:], []string{s.retryingClause(), s.repeatedClause(), s.warningsClause()}) {
+	for _, clause := range clauses {
 		if clause != "" {
 			sentences = append(sentences, clause+".")
 		}
 	}
-	summary.Detail = strings.Join(sentences, " ")
-	return summary
+	return strings.Join(sentences, " ")
+}
+
+func (s Status) unconfirmedClause() string {
+	var names []string
+	for _, source := range s.Sources {
+		if source.RepairUnconfirmed {
+			names = append(names, source.Aggregate)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "The repair of " + wording.List(names) + " is not confirmed until a new event arrives"
 }
 
 const (

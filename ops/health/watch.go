@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/ops/inspect"
 )
@@ -119,7 +120,7 @@ func (w *Watcher) Ready(context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.checked {
-		return errors.New("the checks have not run yet")
+		return heartbeat.ErrStarting
 	}
 	return nil
 }

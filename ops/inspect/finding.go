@@ -45,6 +45,7 @@ type Group string
 // Groups.
 const (
 	NeedsAction Group = "needs-action"
+	InProgress  Group = "in-progress"
 	Retrying    Group = "retrying"
 	Paused      Group = "paused"
 	Warnings    Group = "warnings"
@@ -52,6 +53,7 @@ const (
 
 var groupTexts = map[Group]struct{ title, meaning string }{
 	NeedsAction: {"Needs action", "Stopped until someone acts"},
+	InProgress:  {"In progress", "Ends without an operator"},
 	Retrying:    {"Retrying automatically", "Continues when the API recovers"},
 	Paused:      {"Paused", "Stopped on purpose"},
 	Warnings:    {"Warnings", "Work continues for now"},

@@ -103,8 +103,9 @@ func (a *Auditor) RunOnce(ctx context.Context, source string) error {
 	if unauditable, ok := errors.AsType[*UnauditableError](err); ok {
 		o = obstacle{problem: unauditable.Reason, fix: unauditable.SQL, unauditable: true, expected: true}
 	}
-	if errors.Is(err, errAwaitsRecovery) {
+	if stopped, ok := errors.AsType[stoppedError](err); ok {
 		o.expected = true // the gap is the finding
+		o.waiting = stopped.waiting
 	}
 	saveErr := o.save(ctx, a.cfg.Pool, source, a.stallAfter())
 	if _, behind := errors.AsType[*SlotBehindError](err); behind || o.expected {
@@ -126,7 +127,15 @@ func (a *Auditor) runTurn(ctx context.Context, source string) error {
 	}
 	defer s.close(ctx)
 	t := &turn{stream: s, interval: a.interval, stallAfter: a.stallAfter()}
-	return t.run(ctx, latest(mappedAt, time.Now().Add(-DefaultWindow)))
+	since := latest(mappedAt, time.Now().Add(-DefaultWindow))
+	if err := t.run(ctx, since); !errors.Is(err, errAwaitsRecovery) {
+		return err
+	}
+	waiting, err := t.countWaiting(ctx, since)
+	if err != nil { // whatever has stopped the stream may also prevent the count
+		s.Logger.DebugContext(ctx, "audit: failed to count waiting rows", "stream", StreamName(source), "error", err)
+	}
+	return stoppedError{waiting}
 }
 
 // loadSource returns the file of an active source, or nil if source is "". mappedAt is when its ID or

@@ -337,3 +337,40 @@ func TestAuditor_SharesWorkAndIsolatesSources(t *testing.T) {
 	testkit.Eventually(t, func() (bool, string) { return len(s.gaps()) > 0, "no gap" })
 	require.Equal(t, []string{"lost"}, s.gaps().Of(source)[0].Aggregates)
 }
+
+func TestAuditor_ExplainsWhereMissingRowsWent(t *testing.T) {
+	t.Parallel()
+	for name, l := range map[string]layout{"serial ID": serialID, "time": indexedTime} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newService(t, l)
+			s.insert("skipped")
+			s.audit()
+			require.Contains(t, s.requireGap(cdc.RowsMissing, "skipped").Reason, "Kafka; the outbox table has no child table")
+
+			s.exec(`CREATE TABLE old_trips () INHERITS (trips); CREATE TABLE new_trips () INHERITS (trips);
+				CREATE RULE route AS ON INSERT TO trips DO INSTEAD INSERT INTO new_trips VALUES (NEW.*)`)
+			s.insert("routed")
+			s.audit()
+			require.Regexp(t, "stored in table public.new_trips; .* child tables public.new_trips and public.old_trips, rule route; "+
+				"publication .* includes table public.trips;", s.requireGap(cdc.RowsMissing, "skipped", "routed").Reason)
+		})
+	}
+}
+
+func TestAuditor_CountsRowsThatWaitForRecovery(t *testing.T) {
+	t.Parallel()
+	s := newService(t, serialID)
+	s.deliver("audited")
+	s.audit()
+	s.deliver("delivered")
+	require.NoError(t, cdc.RecordGap(t.Context(), s.env.Pool, cdc.Gap{Source: source, Cause: cdc.SlotLost, Reason: "test"}))
+	s.insert("a", "b")
+	s.audit()
+	require.Equal(t, 2, s.coverage().Waiting)
+
+	s.publish("a", "b")
+	require.NoError(t, cdc.CloseGaps(t.Context(), s.env.Pool, s.gaps(), cdc.Repaired))
+	s.audit()
+	require.Zero(t, s.coverage().Waiting)
+}

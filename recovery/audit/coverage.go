@@ -47,6 +47,8 @@ type Coverage struct {
 	SQL string `json:"sql,omitempty"`
 	// StalledAt is when a stalled audit came to count as such.
 	StalledAt time.Time `json:"stalledAt,omitzero"`
+	// Waiting is a lower bound on the number of rows that wait for the recovery of a stopped stream.
+	Waiting int `json:"waiting,omitempty"`
 }
 
 // Describe returns a phrase such as "audited through 12:03", given a function that formats times. It
@@ -80,7 +82,7 @@ func ReadCoverage(ctx context.Context, db pgsession.Database) ([]Coverage, error
 	}
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT source, through, expired_before, problem, fix, auditable,
-		CASE WHEN stalls_at < statement_timestamp() THEN stalls_at END FROM ebb.audits`)
+		CASE WHEN stalls_at < statement_timestamp() THEN stalls_at END, waiting FROM ebb.audits`)
 	stored, err := pgx.CollectRows(rows, scanCoverage)
 	if err != nil {
 		return nil, fmt.Errorf("read audit coverage: %w", err)
@@ -108,7 +110,7 @@ func scanCoverage(row pgx.CollectableRow) (Coverage, error) {
 	c := Coverage{State: Auditing}
 	var through, expiredBefore, stalledAt pgtype.Timestamptz
 	var auditable bool
-	if err := row.Scan(&c.Source, &through, &expiredBefore, &c.Reason, &c.SQL, &auditable, &stalledAt); err != nil {
+	if err := row.Scan(&c.Source, &through, &expiredBefore, &c.Reason, &c.SQL, &auditable, &stalledAt, &c.Waiting); err != nil {
 		return c, err
 	}
 	c.Through = through.Time.UTC()

@@ -69,7 +69,7 @@ func (st *state) save(ctx context.Context, db pgsession.Execer, source string, s
 	tag, err := db.Exec(ctx, `INSERT INTO ebb.audits AS a (source, revision, state, through, expired_before, stalls_at)
 		VALUES ($1, $2::bigint + 1, $3, $4, $5, clock_timestamp() + $6::interval)
 		ON CONFLICT (source) DO UPDATE SET revision = excluded.revision, state = excluded.state, through = excluded.through,
-			expired_before = excluded.expired_before, stalls_at = excluded.stalls_at, auditable = true, problem = '', fix = ''
+			expired_before = excluded.expired_before, stalls_at = excluded.stalls_at, auditable = true, problem = '', fix = '', waiting = 0
 		WHERE a.revision = $2`,
 		source, st.revision, st, zeronull.Timestamptz(st.through), zeronull.Timestamptz(st.expiredBefore), stallAfter)
 	if err != nil {
@@ -89,15 +89,17 @@ type obstacle struct {
 	unauditable bool
 	// expected is set if the obstacle does not count as a stall.
 	expected bool
+	// waiting is the value of [Coverage.Waiting].
+	waiting int
 }
 
 // save stores the obstacle for [ReadCoverage], and leaves the cursors as they are.
 func (o obstacle) save(ctx context.Context, db pgsession.Execer, source string, stallAfter time.Duration) error {
-	_, err := db.Exec(ctx, `INSERT INTO ebb.audits AS a (source, problem, fix, auditable, stalls_at)
-		VALUES ($1, $2, $3, $4, clock_timestamp() + $5::interval)
+	_, err := db.Exec(ctx, `INSERT INTO ebb.audits AS a (source, problem, fix, auditable, stalls_at, waiting)
+		VALUES ($1, $2, $3, $4, clock_timestamp() + $5::interval, $7)
 		ON CONFLICT (source) DO UPDATE SET problem = excluded.problem, fix = excluded.fix, auditable = excluded.auditable,
-			stalls_at = CASE WHEN $6 THEN excluded.stalls_at ELSE a.stalls_at END`,
-		source, Storable(o.problem), o.fix, !o.unauditable, stallAfter, o.expected)
+			stalls_at = CASE WHEN $6 THEN excluded.stalls_at ELSE a.stalls_at END, waiting = excluded.waiting`,
+		source, Storable(o.problem), o.fix, !o.unauditable, stallAfter, o.expected, o.waiting)
 	if err != nil {
 		return fmt.Errorf("store the audit's problem: %w", err)
 	}

@@ -153,7 +153,7 @@ func (t *turn) auditNewRows(ctx context.Context) error {
 		}
 		st.Head.advance(b, readAt)
 		st.noteHead(b, missing, readAt.Through)
-		if err := t.commit(ctx, t.missingRowsGap(missing, readAt.Through)); err != nil {
+		if err := t.commit(ctx, t.missingRowsGap(ctx, b, missing, readAt.Through)); err != nil {
 			return err
 		}
 		if !b.more {
@@ -202,7 +202,7 @@ func (t *turn) rereadRows(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		gap := t.missingRowsGap(missing, time.Now())
+		gap := t.missingRowsGap(ctx, b, missing, time.Now())
 		st.Tail.advance(b, st.Mark.moment)
 		if !b.more {
 			st.Tail.Position = st.Mark.Position
@@ -217,8 +217,8 @@ func (t *turn) rereadRows(ctx context.Context) error {
 	}
 }
 
-// missingRowsGap returns the gap of the rows that are known to be lost, or nil if there are none.
-func (s *stream) missingRowsGap(missing []Missing, readAt time.Time) *cdc.Gap {
+// missingRowsGap returns the gap of the rows of a batch that are known to be lost, or nil if there are none.
+func (s *stream) missingRowsGap(ctx context.Context, b batch, missing []Missing, readAt time.Time) *cdc.Gap {
 	var gap *cdc.Gap
 	for _, m := range missing {
 		if m.Expired {
@@ -231,9 +231,8 @@ func (s *stream) missingRowsGap(missing []Missing, readAt time.Time) *cdc.Gap {
 			to = readAt
 		}
 		if gap == nil {
-			gap = &cdc.Gap{
-				Source: s.source, Cause: cdc.RowsMissing, Reason: "rows of table " + s.tableName + " are missing from Kafka", From: from,
-			}
+			reason := "rows of table " + s.tableName + " are missing from Kafka" + s.explainLoss(ctx, b.rows, missing)
+			gap = &cdc.Gap{Source: s.source, Cause: cdc.RowsMissing, Reason: reason, From: from}
 		}
 		if from.Before(gap.From) {
 			gap.From = from

@@ -170,6 +170,9 @@ func (s *Stream) Apply(ctx context.Context, acceptLoss bool, stopConnector func(
 		return err
 	}
 	if s.Report.blocked(acceptLoss) {
+		if err := cdc.BlockGaps(ctx, s.cfg.Pool, s.Report.Source, s.Report.LostCount); err != nil {
+			return err
+		}
 		return s.Report.pending(acceptLoss)
 	}
 	if err := s.resendRows(ctx); err != nil {

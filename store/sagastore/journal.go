@@ -120,8 +120,8 @@ var restorers = map[EntryKind]restorer{
 	SessionRevoked: insertRow("revoked_sessions"),
 	// If the same gap was found again after the restore, the two are merged.
 	GapChanged: {apply: []string{
-		`UPDATE ebb.gaps g SET (revision, reason, period, aggregates, resolution, closed_at)
-				= (j.revision, j.reason, range_merge(g.period, j.period), j.aggregates, j.resolution, j.closed_at)
+		`UPDATE ebb.gaps g SET (revision, reason, period, aggregates, lost, resolution, closed_at)
+				= (j.revision, j.reason, range_merge(g.period, j.period), j.aggregates, j.lost, j.resolution, j.closed_at)
 			FROM jsonb_populate_record(NULL::ebb.gaps, $1) j WHERE g.id = j.id AND g.resolution IS NULL AND g.revision <= j.revision
 				AND (j.resolution IS NULL OR j.period @> g.period)`,
 		`INSERT INTO ebb.gaps AS g SELECT * FROM jsonb_populate_record(NULL::ebb.gaps, $1) j

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -24,7 +25,7 @@ type SchemaWaiter struct {
 }
 
 func newSchemaWaiter(registry *schemas.Client, log *slog.Logger) *SchemaWaiter {
-	return &SchemaWaiter{registry: registry, log: log, known: make(chan struct{}), err: errors.New("not checked yet")}
+	return &SchemaWaiter{registry: registry, log: log, known: make(chan struct{}), err: heartbeat.ErrStarting}
 }
 
 // Wait polls the registry until the IDs are known. It fails if the registry is reachable but lacks

@@ -2,12 +2,14 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -129,6 +131,12 @@ const identityCheck = "database identity"
 
 // AddIdentityCheck runs guard in the group and registers its readiness check.
 func AddIdentityCheck(g *lifecycle.Group, ops *lifecycle.Ops, guard *dbidentity.Checker) {
-	ops.Check(identityCheck, func(context.Context) error { return guard.Verified() })
+	ops.Check(identityCheck, func(context.Context) error {
+		err := guard.Verified()
+		if errors.Is(err, dbidentity.ErrNotVerified) { // the first check is still running
+			return heartbeat.ErrStarting
+		}
+		return err
+	})
 	g.Add(identityCheck, guard.Run)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
@@ -93,6 +94,7 @@ func (v Service) awaitRecovery(ctx context.Context, task Task, rejection error) 
 			err := task.Check(ctx)
 			if err != nil {
 				reason.Store(&err)
+				ops.Check(heartbeat.CheckResume, func(context.Context) error { return err })
 				return err
 			}
 			resume()

@@ -191,7 +191,7 @@ func TestFailover_LeavesALossToTheOperator(t *testing.T) {
 	require.Contains(t, s.ebb.WaitLine("the failover needs an operator"), "ebb recover --accept-loss")
 	s.ebb.DB().Reset()
 	require.Equal(t, "1", s.text("SELECT count(*)::text FROM ebb.database_identities"), "the old primary is not fenced off")
-	require.Contains(t, s.exits(exitFailed, "status"), "ebb recover")
+	s.awaitStatus(exitFailed, "(?s)^Database failed over.*cannot account for all events.*next: ebb recover")
 
 	s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms")
 	s.awaitResumed()
@@ -288,7 +288,7 @@ func TestFailover_SourceThatLostCommitsWaitsForTheOperator(t *testing.T) {
 			standby.Promote()
 			s.write("new")
 			require.Contains(t, s.ebb.WaitLine("needs an operator"), "ebb recover --source shop --accept-loss")
-			require.Contains(t, s.exits(exitFailed, "status"), "ebb recover --source shop")
+			s.awaitStatus(exitFailed, "(?s)^(Service lost 1 event|Recovery needs a decision).*next: ebb recover --source shop")
 			require.Equal(t, []string{"kept", "lost"}, s.charges())
 
 			s.recover(0, "--accept-loss")

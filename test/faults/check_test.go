@@ -158,7 +158,9 @@ func (f finding) names(m mismatch) bool {
 	}
 	const rounding = time.Second
 	switch {
-	case f.Code == "database.rejected" || f.Code == "recovery.unfinished": // nothing is delivered or trusted
+	case f.Code == "database.rejected" || f.Code == "recovery.unfinished" || f.Code == "database.read-only":
+		return true // nothing is delivered or trusted
+	case f.Code == "recovery.running": // it reports what remains when it ends
 		return true
 	case f.concernsFiles():
 		return f.Since.Before(last.Add(rounding))

@@ -243,3 +243,57 @@ func (in *installation) uncalled() string {
 	}
 	return strings.Join(waiting, " ")
 }
+
+// awaitFinding waits for a finding with a code whose message contains text, and returns it.
+func (in *installation) awaitFinding(code, text string) (found finding) {
+	in.waitFor("status does not report "+code+" with: "+text, func() string {
+		s := in.readStatus()
+		for _, f := range s.Findings {
+			if f.Code == code && strings.Contains(f.Message, text) {
+				found = f
+				return ""
+			}
+		}
+		return "it reports: " + s.objections()
+	})
+	return found
+}
+
+// routeRowsToChildTable partitions the outbox with a trigger, as was usual before PostgreSQL 10. A recovery
+// cannot end this fault. The service's developer does, once status has said that the loss has returned and why.
+func routeRowsToChildTable(in *installation) func() {
+	in.source.cluster.Exec(in.source.database, `CREATE TABLE hotel.message_log_new (PRIMARY KEY (message_id)) INHERITS (hotel.message_log);
+		CREATE FUNCTION hotel.route() RETURNS trigger LANGUAGE plpgsql AS
+			$$ BEGIN INSERT INTO hotel.message_log_new VALUES (NEW.*); RETURN NULL; END $$;
+		CREATE TRIGGER route_messages BEFORE INSERT ON hotel.message_log FOR EACH ROW EXECUTE FUNCTION hotel.route()`)
+	return func() {
+		in.awaitFinding("gap.rows-missing", "stored in table hotel.message_log_new")
+		in.waitFor("the operator could not repair the first loss", (&operator{installation: in}).work)
+		require.Contains(in.t, in.run("status").Stdout, "not confirmed")
+
+		in.hotel.takeBookings()
+		returned := in.awaitFinding("gap.rows-missing", "returned after the repair")
+		require.Contains(in.t, returned.Message, "trigger route_messages")
+		in.source.cluster.Exec(in.source.database, "DROP TRIGGER route_messages ON hotel.message_log")
+	}
+}
+
+// makeReadOnly does to Ebb's database what some providers do when its disk is full. The operator ends the fault.
+func makeReadOnly(in *installation) func() {
+	in.own.cluster.Exec(in.own.database, `ALTER DATABASE ebb SET default_transaction_read_only = on`,
+		`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()`)
+	return func() {
+		in.waitFor("the services still send heartbeats", func() string {
+			for _, component := range in.readStatus().Pipeline {
+				if component.Name == "services" && !strings.HasPrefix(component.State, "0 of") {
+					return component.State
+				}
+			}
+			return ""
+		})
+		s := in.readStatus()
+		require.NotEmpty(in.t, s.Findings)
+		require.Equal(in.t, "database.read-only", s.Findings[0].Code)
+		require.NotContains(in.t, s.objections(), "service.dead")
+	}
+}

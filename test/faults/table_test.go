@@ -98,6 +98,8 @@ var otherFaults = []fault{
 	{name: "consumer groups moved to the end", begin: skipUnreadRecords},
 	{name: "partitions added", begin: addPartitions},
 	{name: "outbox rebuilt", begin: rebuildOutbox, destroys: sourceRecords, group: "table lock"},
+	{name: "rows routed to a child table", begin: routeRowsToChildTable, destroys: sourceRecords, alone: true},
+	{name: "own database read-only", begin: makeReadOnly, alone: true},
 	{name: "slot lost during overlapping transactions", prepare: useTransactionTime, begin: dropSlotDuringOverlap, destroys: sourceRecords},
 	{name: "slot lost and rows pruned", begin: dropSlotAndPrune, destroys: sourceRecords | sourceRows},
 	{name: "Kafka proxy keeps dead connections", begin: freezeKafka, harm: harmless},

@@ -40,7 +40,7 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 	}
 	ops.Registry.MustRegister(latency)
 	if !c.BesideDebezium {
-		ops.Check(heartbeat.CheckRelay, func(context.Context) error { return r.Healthy() })
+		ops.Check(heartbeat.CheckRelay, func(context.Context) error { return markStarting(r.Healthy()) })
 		g.Add("relay", r.Serve)
 	}
 	// A broken source is retried often, so it uses the guard's last result instead of querying Kafka.
@@ -79,11 +79,13 @@ func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Su
 
 // streamCheck returns a check that passes while a source is streaming.
 func streamCheck(supervisor *relay.Supervisor, aggregate string) func(context.Context) error {
-	return func(context.Context) error {
-		err := supervisor.Healthy(aggregate)
-		if errors.Is(err, relay.ErrStarting) {
-			return heartbeat.ErrStarting
-		}
-		return err
+	return func(context.Context) error { return markStarting(supervisor.Healthy(aggregate)) }
+}
+
+// markStarting replaces the error of a stream that has yet to start with [heartbeat.ErrStarting].
+func markStarting(err error) error {
+	if errors.Is(err, relay.ErrStarting) || errors.Is(err, dbidentity.ErrNotVerified) {
+		return heartbeat.ErrStarting
 	}
+	return err
 }

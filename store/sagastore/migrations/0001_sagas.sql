@@ -657,6 +657,7 @@ CREATE TABLE ebb.gaps (
 	reason     text        NOT NULL,
 	period     tstzrange   NOT NULL DEFAULT '(,)', -- when the affected events were written; unbounded where that is unknown
 	aggregates text[]      NOT NULL DEFAULT '{}', -- IDs of some affected aggregates
+	lost       int, -- set if a recovery has stopped at a loss: the number of lost events, or 0 if that is unknown
 	found_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
 	resolution text        CHECK (resolution IN ('repaired', 'accepted')), -- null while the gap is open
 	closed_at  timestamptz,
@@ -674,6 +675,7 @@ CREATE TABLE ebb.audits (
 	auditable      boolean     NOT NULL DEFAULT true,
 	problem        text        NOT NULL DEFAULT '', -- why the last turn did not finish
 	fix            text        NOT NULL DEFAULT '', -- SQL that makes the table auditable
+	waiting        int         NOT NULL DEFAULT 0, -- at least this many rows wait for the recovery of a stopped stream
 	stalls_at      timestamptz NOT NULL -- each step forward postpones it
 );
 COMMENT ON TABLE ebb.audits IS 'How far the outbox rows of each stream have been compared with Kafka.';

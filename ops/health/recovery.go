@@ -1,0 +1,149 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/store/dbidentity"
+)
+
+// Codes of the findings that need only time.
+const (
+	RecoveryRunning inspect.Code = "recovery.running"
+	ServiceStarting inspect.Code = "service.starting"
+)
+
+func runningRecovery(reason string) inspect.Finding {
+	return inspect.Finding{
+		Code: RecoveryRunning, Message: "a recovery is running, because " + reason,
+		Fix: suggest.Fix{Note: "wait; if the recovery needs a decision, status will say so"},
+	}
+}
+
+// readStoppage returns why the services cannot use the database and what is being done about it, or nil if
+// they can use it.
+func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
+	promoted, promotedErr := dbidentity.Promoted(ctx, r.Pool) // first, because a recovery may end at any moment
+	rejection, err := r.readRejection(ctx)
+	report := r.monitorObjection()
+	if errors.Is(err, errNoKafka) && report != "" { // the monitor has made the comparison that this process cannot
+		return &inspect.Finding{Code: DatabaseRejected, Message: "the monitor reports: " + report, Fix: suggest.Run(suggest.Recover(""))}, nil
+	}
+	if rejection == nil {
+		return nil, err
+	}
+	running := slices.Contains(r.recovering, "")
+	switch {
+	case promoted && (running || r.hasMonitor() && report == ""): // the monitor takes a few seconds to notice a failover
+		*rejection = runningRecovery("Ebb's database has failed over")
+	case running:
+		*rejection = runningRecovery("Ebb's database did not match Kafka")
+	case promoted:
+		rejection.Headline = wording.Headline{
+			Title: "Database failed over", Detail: "A standby or a backup was promoted, and nothing is delivered until it is recovered",
+		}
+	}
+	if promoted && report != "" {
+		rejection.Message += "; the monitor reports: " + report
+	}
+	return rejection, promotedErr
+}
+
+func isRunningMonitor(in heartbeat.Instance) bool {
+	return in.Alive() && (in.Service == heartbeat.Monitor || in.Service == heartbeat.AllInOne)
+}
+
+func (r *round) hasMonitor() bool { return r.anyInstance(isRunningMonitor) }
+
+// monitorObjection returns why a waiting monitor has failed to resume, or "" if none has.
+func (r *round) monitorObjection() string {
+	for _, in := range r.instances {
+		reason, failed := strings.CutPrefix(in.Failure(heartbeat.CheckResume), heartbeat.CheckResume+": ")
+		if failed && isRunningMonitor(in) {
+			return reason
+		}
+	}
+	return ""
+}
+
+// reportRunningRecovery reports a recovery that is repairing the gaps of the probe's stream. That of Ebb's database
+// repairs every stream.
+func (p *probe) reportRunningRecovery() {
+	gaps := p.gaps.Of(p.sourceName())
+	running := slices.Contains(p.recovering, p.sourceName()) || slices.Contains(p.recovering, "")
+	if running && len(gaps) > 0 {
+		p.report(runningRecovery(strings.Join(gaps.Reasons(), "; ")))
+	}
+}
+
+// isRecoveryDue reports whether the monitor is about to recover a source that has failed over. If its attempts
+// keep failing, the gap is reported after startTimeout.
+func (p *probe) isRecoveryDue(a cdc.Assessment) bool {
+	if p.source == nil || !a.Server.Succeeds(a.Record.Server) || !p.hasMonitor() {
+		return false
+	}
+	return !slices.ContainsFunc(a.Gaps, func(g cdc.Gap) bool { return g.Blocked || !g.FoundAt.IsZero() && !p.isRecent(g.FoundAt) })
+}
+
+// isRecent reports whether something that began at t may still be starting.
+func (r *round) isRecent(t time.Time) bool { return r.now.Sub(t).Abs() <= startTimeout }
+
+// isStarting reports whether a process has just started, and none of its checks has really failed.
+func (r *round) isStarting(in heartbeat.Instance) bool {
+	return in.Alive() && r.isRecent(in.StartedAt) && in.Starting()
+}
+
+// isResuming reports whether f is to be expected for a moment, because the services are starting or a recovery
+// has just finished.
+func (r *round) isResuming(f inspect.Finding) bool {
+	switch f.Code {
+	case ServiceMissing, ServiceUnready, ConsumerStalled, inspect.SagaUnattended:
+		return r.isDatabaseResuming()
+	case RelayStopped, AuditStalled:
+		return r.isDatabaseResuming() || r.isStreamResuming(f.Subject)
+	case SlotInactive:
+		isRelay := func(in heartbeat.Instance) bool { return in.Alive() && heartbeat.Streams(in.Service, true) }
+		isStartingRelay := func(in heartbeat.Instance) bool { return isRelay(in) && r.isStarting(in) }
+		return r.isDatabaseResuming() || r.anyInstance(isStartingRelay) || r.isStreamResuming(f.Subject) && r.anyInstance(isRelay)
+	}
+	return false
+}
+
+// isDatabaseResuming reports whether Ebb's database has just been recovered, and has services that will resume.
+// An operator who has stopped them all must be told to start them.
+func (r *round) isDatabaseResuming() bool {
+	return r.isRecent(r.recovered.At) && (r.recovered.Automatic || r.anyInstance(heartbeat.Instance.Alive))
+}
+
+func (r *round) isStreamResuming(subject string) bool {
+	return slices.ContainsFunc(r.repairs, func(g cdc.Gap) bool { return streamSubject(g.Source) == subject && r.isRecent(g.ClosedAt) })
+}
+
+// foldStarting replaces the findings of everything that is starting or resuming with one that says to wait.
+func (r *round) foldStarting(findings []inspect.Finding) []inspect.Finding {
+	var rest []inspect.Finding
+	var awaited []string
+	for _, f := range findings {
+		if f.Code != ServiceStarting && !r.isResuming(f) {
+			rest = append(rest, f)
+		} else if name := describeSubject(f.Subject); !slices.Contains(awaited, name) {
+			awaited = append(awaited, name)
+		}
+	}
+	if len(awaited) == 0 {
+		return findings
+	}
+	return append(rest, withHeadline(inspect.Finding{
+		Code: ServiceStarting, Subject: subjectServices, Severity: inspect.Error, CheckedAt: r.now,
+		Message: "waiting for " + wording.List(awaited),
+		Fix:     suggest.Fix{Note: "wait; whatever has not started after " + startTimeout.String() + " is reported with its cause"},
+	}))
+}

@@ -1,0 +1,167 @@
+package health_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/recovery"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// requireFinding returns the only finding with a code.
+func (f *healthFixture) requireFinding(code inspect.Code) inspect.Finding {
+	f.Helper()
+	all := f.status().Findings
+	found := withCode(all, code)
+	require.Len(f, found, 1, text(all))
+	return found[0]
+}
+
+// startAndAwait starts a service with the given failures, and waits for its first heartbeat.
+func (f *healthFixture) startAndAwait(service string, failures ...string) (stop func(error)) {
+	f.Helper()
+	stop = f.startService(service, "none", failures...)
+	testkit.Eventually(f, func() (bool, string) {
+		var found bool
+		require.NoError(f, f.Pool.QueryRow(f.Context(), "SELECT count(*) > 0 FROM ebb.services WHERE service = $1", service).Scan(&found))
+		return found, "no heartbeat of " + service
+	})
+	return stop
+}
+
+// addIdentity stores a finished identity of the database, on its own timeline or an earlier one.
+func (f *healthFixture) addIdentity(number int, timelinesAgo int64) {
+	f.Helper()
+	server, err := dbidentity.ReadServer(f.Context(), f.Pool)
+	require.NoError(f, err)
+	f.exec(`INSERT INTO ebb.database_identities (number, token, system_id, timeline, oids, kafka, finished_at)
+		VALUES ($1, gen_random_uuid(), $2, $3, $4, gen_random_uuid(), now())`,
+		number, server.SystemID, server.Timeline-timelinesAgo, server.Database)
+}
+
+func TestStatus_NamesReadOnlyDatabase(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', 'consumer', 'a', 1, now() - interval '1 min')")
+	f.exec("ALTER DATABASE " + pgx.Identifier{f.Pool.Config().ConnConfig.Database}.Sanitize() + " SET default_transaction_read_only = on")
+	f.Pool.Reset()
+	s := f.status()
+	require.Equal(t, "Database rejects writes", s.Summary().Title)
+	require.Equal(t, health.Indicator{Text: "Database rejects writes", Tone: health.Bad}, s.Indicators[0])
+	require.Empty(t, withCode(s.Findings, health.ServiceDead))
+
+	f.exec(s.Findings[0].Fix.SQL)
+	f.Pool.Reset()
+	require.Empty(t, f.problems(health.DatabaseReadOnly))
+	require.NotEmpty(t, f.problems(health.ServiceDead))
+}
+
+func TestStatus_FollowsRecoveryFromFailover(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.addIdentity(1, 1)
+	f.Identity = func(context.Context) error {
+		return &dbidentity.RejectedError{Code: dbidentity.ServerChanged, What: "it has moved"}
+	}
+	requireWait := func() {
+		t.Helper()
+		s := f.status()
+		require.Equal(t, "Recovery in progress", s.Summary().Title)
+		require.Equal(t, inspect.InProgress, s.Findings[0].Group)
+		require.NotContains(t, text(s.Findings), "ebb recover")
+	}
+	require.Equal(t, "Database failed over", f.status().Summary().Title)
+	require.Equal(t, []string{"recover"}, f.requireFinding(health.DatabaseRejected).Fix.Args, "no monitor will recover it")
+
+	stop := f.startAndAwait(heartbeat.Monitor)
+	requireWait()
+	stop(nil)
+
+	f.startAndAwait(heartbeat.Monitor, heartbeat.CheckResume+": the failover needs an operator")
+	require.Contains(t, f.requireFinding(health.DatabaseRejected).Message, "the failover needs an operator")
+
+	unlock, err := recovery.TryLock(t.Context(), f.dsn, "")
+	require.NoError(t, err)
+	defer unlock()
+	requireWait()
+}
+
+func TestStatus_WaitsForServicesAfterRecovery(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.addIdentity(2, 0)
+	require.NotEmpty(t, f.problems(health.ServiceMissing), "the operator has to start them")
+
+	f.startAndAwait(heartbeat.Compensator, "database identity: a recovery is running")
+	f.exec("UPDATE ebb.database_identities SET finished_at = now()")
+	require.Empty(t, f.problems(health.ServiceMissing, health.ServiceUnready))
+	require.Contains(t, f.requireFinding(health.ServiceStarting).Message, "ebb run compensator")
+
+	f.exec("UPDATE ebb.database_identities SET finished_at = now() - interval '1 min'")
+	require.Empty(t, f.problems(health.ServiceStarting))
+	require.NotEmpty(t, f.problems(health.ServiceUnready))
+}
+
+func TestStatus_GivesProcessTimeToStart(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.startAndAwait(heartbeat.Monitor, "first checks: "+heartbeat.ErrStarting.Error())
+	f.requireFinding(health.ServiceStarting)
+	require.Empty(t, f.problems(health.ServiceUnready))
+
+	f.exec("UPDATE ebb.services SET started_at = now() - interval '1 min'")
+	f.requireFinding(health.ServiceUnready)
+}
+
+func TestStatus_SaysWhatRecoveryOfSourceFound(t *testing.T) {
+	t.Parallel()
+	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.events}")
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, cdc.Gap{Source: "booking", Cause: cdc.Moved, Reason: cdc.MovedReason}))
+	unlock, err := recovery.TryLock(t.Context(), f.dsn, "booking")
+	require.NoError(t, err)
+	require.Equal(t, "source booking", f.requireFinding(health.RecoveryRunning).Subject)
+	require.Empty(t, f.problems("gap.moved"))
+
+	require.NoError(t, cdc.BlockGaps(t.Context(), f.Pool, "booking", 7))
+	f.exec("INSERT INTO ebb.audits (source, waiting, stalls_at) VALUES ('booking', 150, now() + interval '1 hour')")
+	unlock()
+	testkit.Eventually(t, func() (bool, string) { return f.problems(health.RecoveryRunning) == "", "the lock is still held" })
+	require.Regexp(t, `^Service lost 7 events\. .* at least 150 new events are waiting\.$`, f.requireFinding("gap.moved").Headline.String())
+}
+
+func TestStatus_ConfirmsRepairWithNewEvent(t *testing.T) {
+	t.Parallel()
+	f := newSourceFixture(t, "aggregate: trip\ntopic: Trips\ncreated_by: Booked")
+	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
+		VALUES ('pay', 1, '', '', 'trip', '{Booked}', '{}')`)
+	produce := func(at time.Time) {
+		require.NoError(t, f.KafkaClient.ProduceSync(t.Context(), &kgo.Record{Topic: "Trips", Timestamp: at}).FirstErr())
+	}
+	gap := cdc.Gap{Source: "trip", Cause: cdc.RowsMissing, Reason: "rows are missing"}
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
+	require.Equal(t, "Events missing", f.requireFinding("gap.rows-missing").Headline.Title)
+
+	produce(time.Now())
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), f.Pool, "trip", cdc.Repaired))
+	s := f.status()
+	require.Contains(t, s.Summary().Detail, "The repair of trip is not confirmed")
+	require.Empty(t, s.Sources[0].Findings, "the source may be idle")
+
+	produce(time.Now().Add(time.Minute))
+	require.NotContains(t, f.status().Summary().Detail, "not confirmed")
+
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
+	returned := f.requireFinding("gap.rows-missing")
+	require.Equal(t, "Events missing again", returned.Headline.Title)
+	require.Contains(t, returned.Message, "returned after the repair at")
+}
