@@ -34,7 +34,8 @@ func (s *stack) config(t *testing.T) signin.Config {
 	t.Helper()
 	return config(write(t, `users: [{ name: ada@example.com, role: viewer, token_sha256: %s }]
 proxy: { header: X-User, from: [192.0.2.1/32] }
-openid: { issuer: "%s", client: ebb, secret_file: %s, url: "%s" }`, hash("SECRET-valid"), s.provider, write(t, "s3cret"), s.url))
+openid: { issuer: "%s", client: ebb, secret_file: %s, session_key_file: %s, url: "%s" }`,
+		hash("SECRET-valid"), s.provider, write(t, "s3cret"), write(t, sessionKey), s.url))
 }
 
 func TestSignOut_RevokesSessionInEveryProcess(t *testing.T) {

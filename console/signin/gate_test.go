@@ -181,7 +181,8 @@ func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 		user + "proxy: { from: [10.1] }":                             `proxy.from: invalid network "10.1"; use CIDR notation`,
 		user + "openid: { client: ebb }":                             "openid.issuer is required",
 		user + "openid: { url: ebb }":                                `openid.url: invalid URL "ebb"; use Ebb's public URL`,
-		user + "openid: { issuer: https://a.example, client: ebb, secret_file: /nowhere, url: " +
+		user + "openid: { issuer: https://a.example }":               "openid.session_key_file is required",
+		user + "openid: { issuer: https://a.example, client: ebb, secret_file: /nowhere, session_key_file: /nowhere, url: " +
 			"https://ebb.example }": "openid.secret_file: file is unreadable",
 		"users: [{ name: ada, role: admin, " +
 			"token_sha256: hunter2 }]": "use the 64 hex digits that sha256sum prints",
@@ -204,7 +205,8 @@ func TestNewGate_AcceptsDocumentedExamples(t *testing.T) {
 	examples := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(text), -1)
 	require.Len(t, examples, 2)
 	secret := write(t, "s3cret")
-	fill := strings.NewReplacer("/etc/ebb/users/openid-secret", secret, "HASH_OF_YOUR_TOKEN", hash("a-token"))
+	fill := strings.NewReplacer("/etc/ebb/users/openid-secret", secret, "/etc/ebb/users/session-key", write(t, sessionKey),
+		"HASH_OF_YOUR_TOKEN", hash("a-token"))
 	for _, e := range examples {
 		_, err := signin.NewGate(config(write(t, "%s", fill.Replace(e[1]))))
 		require.NoError(t, err)

@@ -3,9 +3,7 @@ package signin
 import (
 	"cmp"
 	"context"
-	"crypto/hkdf"
 	"crypto/rand"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/http"
@@ -24,12 +22,15 @@ import (
 	"github.com/ebbline/ebb/internal/secretfile"
 )
 
-// Cookie lifetimes. When a session expires, the browser is sent to the identity provider, which
-// does not prompt if the user is still signed in there.
+// Maximum ages of cookies. When a session expires, the browser is sent to the identity provider,
+// which does not prompt if the user is still signed in there.
 const (
 	sessionTTL = time.Hour
 	signInTTL  = 10 * time.Minute
 )
+
+// maxClockSkew is how far the clock of the replica that issued a cookie may be ahead of this one's.
+const maxClockSkew = time.Minute
 
 // Cookie names. The sign-in cookie is suffixed with the state parameter so that several pages can
 // sign in concurrently.
@@ -45,6 +46,8 @@ type openID struct {
 	Client     string `yaml:"client"`
 	SecretFile string `yaml:"secret_file"`
 	URL        string `yaml:"url"`
+	// SessionKeyFile holds the random key that signs cookies. All replicas must have the same key.
+	SessionKeyFile string `yaml:"session_key_file"`
 	// Claim is the claim that holds the user name. It defaults to "email".
 	Claim string `yaml:"claim"`
 	// Scopes lists the scopes to request in addition to "openid". It defaults to "email" and
@@ -68,22 +71,50 @@ func (o *openID) parse() error {
 		check(o.Issuer != "", "openid.issuer is required; set it to the identity provider's URL"),
 		check(o.Client != "", "openid.client is required; set it to the OAuth client ID"),
 		check(o.SecretFile != "", "openid.secret_file is required; set it to the path of the client secret file"),
+		check(o.SessionKeyFile != "", "openid.session_key_file is required; set it to a file with the output of `%s`", generateSecret),
 		check(err == nil && at.Host != "" && strings.Trim(at.Path, "/") == "",
 			"openid.url: invalid URL %q; use Ebb's public URL, such as https://ebb.example.com", o.URL),
 	)
 	if problems != nil {
 		return problems
 	}
-	text, err := os.ReadFile(o.SecretFile)
+	return o.loadSecrets()
+}
+
+// loadSecrets reads the client secret and the session key. The two must be unrelated: the identity
+// provider and its administrators know the client secret, and the session key can sign in anyone.
+func (o *openID) loadSecrets() error {
+	secret, err := readSecret(o.SecretFile)
 	if err != nil {
-		return fmt.Errorf("openid.secret_file: file is unreadable: %w", secretfile.Explain(err))
+		return fmt.Errorf("openid.secret_file: %w", err)
 	}
-	o.secret = strings.TrimSpace(string(text))
-	if o.secret == "" {
-		return fmt.Errorf("openid.secret_file: file is empty: %s", o.SecretFile)
+	key, err := readSecret(o.SessionKeyFile)
+	if err != nil {
+		return fmt.Errorf("openid.session_key_file: %w", err)
 	}
-	o.key, err = hkdf.Key(sha256.New, []byte(o.secret), nil, "ebb cookies", sha256.Size)
-	return err
+	if len(key) < minSecretLength {
+		return fmt.Errorf("openid.session_key_file: the key has fewer than %d characters; generate one with `%s`",
+			minSecretLength, generateSecret)
+	}
+	if strings.Contains(key, secret) || strings.Contains(secret, key) {
+		return fmt.Errorf("openid.session_key_file: the key repeats the client secret; generate one with `%s`", generateSecret)
+	}
+	o.secret = secret
+	o.key = []byte(key)
+	return nil
+}
+
+// readSecret returns a file's text without surrounding white space. An empty file is an error.
+func readSecret(path string) (string, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("file is unreadable: %w", secretfile.Explain(err))
+	}
+	secret := strings.TrimSpace(string(text))
+	if secret == "" {
+		return "", fmt.Errorf("file is empty: %s", path)
+	}
+	return secret, nil
 }
 
 // flow is the content of the sign-in cookie.
@@ -119,7 +150,7 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 	q := r.URL.Query()
 	cookie := signInCookie + q.Get("state")
 	var f flow
-	if !o.readSignedCookie(r, cookie, &f) {
+	if !o.readSignedCookie(r, cookie, signInTTL, &f) {
 		return errors.New("the request has expired or was started in another browser")
 	}
 	o.setCookie(w, cookie, "", -1) // state is single-use
@@ -184,7 +215,7 @@ func (o *openID) sessionOf(id *oidc.IDToken, u *users) (s session, err error) {
 
 // session returns the session of a request.
 func (o *openID) session(r *http.Request) (s session, ok bool) {
-	ok = o.readSignedCookie(r, sessionCookie, &s)
+	ok = o.readSignedCookie(r, sessionCookie, sessionTTL, &s)
 	return s, ok && s.ID != ""
 }
 
@@ -214,7 +245,7 @@ func (o *openID) setSignedCookie(w http.ResponseWriter, name string, ttl time.Du
 	if err != nil {
 		return err
 	}
-	claims := jwt.Claims{Audience: jwt.Audience{name}, Expiry: jwt.NewNumericDate(time.Now().Add(ttl))}
+	claims := jwt.Claims{Audience: jwt.Audience{name}, IssuedAt: jwt.NewNumericDate(time.Now())}
 	text, err := jwt.Signed(signer).Claims(content).Claims(claims).Serialize()
 	if err == nil {
 		o.setCookie(w, name, text, int(ttl.Seconds()))
@@ -222,8 +253,9 @@ func (o *openID) setSignedCookie(w http.ResponseWriter, name string, ttl time.Du
 	return err
 }
 
-// readSignedCookie reads the content of a signed cookie, and reports whether it is valid.
-func (o *openID) readSignedCookie(r *http.Request, name string, content any) bool {
+// readSignedCookie reads the content of a signed cookie, and reports whether it is valid and no
+// older than ttl. A cookie states only when it was issued, so it cannot extend its own life.
+func (o *openID) readSignedCookie(r *http.Request, name string, ttl time.Duration, content any) bool {
 	cookie, err := r.Cookie(name)
 	if err != nil {
 		return false
@@ -233,8 +265,14 @@ func (o *openID) readSignedCookie(r *http.Request, name string, content any) boo
 		return false
 	}
 	var claims jwt.Claims
-	return token.Claims(o.key, &claims,
-		content) == nil && claims.ValidateWithLeeway(jwt.Expected{AnyAudience: jwt.Audience{name}, Time: time.Now()}, 0) == nil
+	if err := token.Claims(o.key, &claims, content); err != nil {
+		return false
+	}
+	if claims.IssuedAt == nil || !claims.Audience.Contains(name) {
+		return false
+	}
+	age := time.Since(claims.IssuedAt.Time())
+	return -maxClockSkew <= age && age <= ttl
 }
 
 func (o *openID) setCookie(w http.ResponseWriter, name, value string, seconds int) {

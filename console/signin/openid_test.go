@@ -82,7 +82,8 @@ func start(t *testing.T) *stack {
 	require.NoError(t, os.WriteFile(secret, []byte("s3cret\n"), 0o600))
 	ebb := httptest.NewUnstartedServer(nil)
 	ebb.Config.Handler = protected(t, write(t, `users: [{ name: ada@example.com, role: viewer }, { group: on-call, role: operator }]
-openid: { issuer: "%s", client: ebb, secret_file: %s, url: "http://%s" }`, provider.URL, secret, ebb.Listener.Addr()))
+openid: { issuer: "%s", client: ebb, secret_file: %s, session_key_file: %s, url: "http://%s" }`,
+		provider.URL, secret, write(t, sessionKey+"\n"), ebb.Listener.Addr()))
 	ebb.Start()
 	t.Cleanup(ebb.Close)
 	jar, err := cookiejar.New(nil)
@@ -178,7 +179,8 @@ func TestCookies(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	h := protected(t, write(t, `users: [{ name: ada, role: viewer }]
-openid: { issuer: "%s", client: ebb, secret_file: %s, url: "https://ebb.example.com" }`, s.provider, write(t, "s3cret")))
+openid: { issuer: "%s", client: ebb, secret_file: %s, session_key_file: %s, url: "https://ebb.example.com" }`,
+		s.provider, write(t, "s3cret"), write(t, sessionKey)))
 	status, text, header := send(h, "GET", "/aggregates", "Accept", "text/html")
 	require.Equal(t, http.StatusUnauthorized, status)
 	require.Contains(t, text, `>Sign in</a>`)

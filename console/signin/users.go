@@ -16,6 +16,13 @@ import (
 	"github.com/ebbline/ebb/internal/secretfile"
 )
 
+const (
+	// minSecretLength is the length of 128 random bits in hexadecimal.
+	minSecretLength = 32
+	// generateSecret is the command that errors suggest for a new secret.
+	generateSecret = "openssl rand -hex 32"
+)
+
 // users is the content of a users file.
 type users struct {
 	Users  []entry `yaml:"users"`

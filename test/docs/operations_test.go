@@ -70,3 +70,16 @@ func TestAccessGuide_PrintsTokenAndItsHash(t *testing.T) {
 	require.Len(t, values, 2)
 	require.Equal(t, fmt.Sprintf("%x", sha256.Sum256([]byte(values[0]))), values[1])
 }
+
+func TestAccessGuide_CreatesSessionKey(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("openssl"); err != nil {
+		t.Skip("openssl is not installed")
+	}
+	script := sectionScript(t, "docs/guides/access-control.md", "Use OpenID Connect")
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script+"cat session-key")
+	cmd.Dir = t.TempDir()
+	key, err := cmd.Output()
+	require.NoError(t, err)
+	require.Regexp(t, `^[0-9a-f]{64}\n$`, string(key))
+}
