@@ -20,7 +20,8 @@ type initCmd struct {
 
 func (initCmd) Help() string {
 	return `Creates the directories for your sources, destinations and secrets, and the files that deploy them with Docker Compose or
-Kubernetes. In an existing project, it writes only the missing files.
+Kubernetes. In an existing project, it writes only the missing files. It always closes secrets/ to everyone but you and
+Ebb's containers.
 
 Examples:
 
@@ -57,6 +58,7 @@ func (c *initCmd) print(w io.Writer, result project.Initialized) {
 			printWarnings(w, []string{"make sure that it lists .env and .ebb/"})
 		}
 	}
+	printWarnings(w, result.Warnings)
 	switch {
 	case c.Handler != "":
 		c.printHandlerSteps(w, c.Dir)

@@ -1,5 +1,5 @@
-# Requires sign-in to the console and its API, for the users in secrets/users/users.yaml. The file
-# must be readable by user 65532. See docs/guides/access-control.md.
+# Requires sign-in to the console and its API, for the users in secrets/users/users.yaml.
+# See docs/guides/access-control.md.
 #
 #   docker compose --file docker-compose.yml --file deploy/compose/users.yml up --detach --wait
 

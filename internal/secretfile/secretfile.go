@@ -14,8 +14,8 @@ func Advice(err error, fallback string) string {
 	if !errors.Is(err, fs.ErrPermission) {
 		return fallback
 	}
-	return fmt.Sprintf("Ebb runs as user %d and group %d: use chown or chmod to give either one read access to the file and its directory",
-		os.Geteuid(), os.Getegid())
+	return fmt.Sprintf("Ebb runs as user %d and group %d: give either one read access to the file and its directory "+
+		"(for a project's secrets/, run `ebb init .`)", os.Geteuid(), os.Getegid())
 }
 
 // Explain appends the advice to a permission error. It returns any other error, or nil, unchanged.

@@ -18,28 +18,36 @@ import (
 // sectionScript returns the first shell block under a second-level heading.
 func sectionScript(t *testing.T, page, heading string) string {
 	t.Helper()
+	return sectionScripts(t, page, heading)[0]
+}
+
+// sectionScripts returns the shell blocks under a second-level heading, of which there must be at least one.
+func sectionScripts(t *testing.T, page, heading string) (scripts []string) {
+	t.Helper()
 	_, section, _ := strings.Cut(read(t, page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(section)
-	require.NotNil(t, block, "%s has no commands under %q", page, heading)
-	return block[1]
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		scripts = append(scripts, block[1])
+	}
+	require.NotEmpty(t, scripts, "%s has no commands under %q", page, heading)
+	return scripts
 }
 
 func TestDeployGuide_PermissionsAdmitOnlyContainers(t *testing.T) {
 	t.Parallel()
-	script := sectionScript(t, "docs/guides/deploy.md", "Set file permissions")
+	script := strings.Join(sectionScripts(t, "docs/guides/deploy.md", "Set file permissions"), "")
 	requireContains(t, "Dockerfile", read(t, "Dockerfile"), "\nUSER 65532:65532\n")
-	require.Contains(t, script, "sudo chgrp 65532 secrets/payments-key")
+	require.Contains(t, script, "sudo chgrp -R 65532 secrets")
 
 	// Start with modes that are wrong in both directions. Changing to our own group needs no sudo.
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `umask 077; mkdir secrets consumers sources
 		touch consumers/a.yaml sources/a.yaml; umask 022; touch secrets/destinations.env secrets/payments-key
-		`+strings.Replace(script, "sudo chgrp 65532", "chgrp "+strconv.Itoa(os.Getgid()), 1))
+		`+strings.NewReplacer("sudo ", "", "65532", strconv.Itoa(os.Getgid())).Replace(script))
 	cmd.Dir = t.TempDir()
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, string(out))
 	for name, want := range map[string]fs.FileMode{
-		"secrets": 0o711, "secrets/destinations.env": 0o600, "secrets/payments-key": 0o640,
+		"secrets": 0o750, "secrets/destinations.env": 0o640, "secrets/payments-key": 0o640,
 		"consumers": 0o755, "consumers/a.yaml": 0o644, "sources": 0o755, "sources/a.yaml": 0o644,
 	} {
 		info, err := os.Stat(filepath.Join(cmd.Dir, name))

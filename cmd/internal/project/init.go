@@ -43,10 +43,12 @@ type Initialized struct {
 	Written []string `json:"written"`
 	// Kept lists the existing files that differ from those of a new project.
 	Kept []string `json:"kept"`
+	// Warnings names the secrets that Ebb's containers may be unable to read.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Init writes the missing files of a project in dir. It returns a usage error, and writes nothing, if dir is
-// not a project yet and has deployment files of its own.
+// Init writes the missing files of a project in dir, and hides its secrets from other users. It returns a
+// usage error, and changes nothing, if dir is not a project yet and has deployment files of its own.
 func Init(dir string, opts InitOptions) (Initialized, error) {
 	files, err := projectFiles(dir, opts)
 	if err != nil {
@@ -70,6 +72,10 @@ func Init(dir string, opts InitOptions) (Initialized, error) {
 		return Initialized{}, err
 	}
 	if err := Create(missing); err != nil {
+		return Initialized{}, err
+	}
+	result.Warnings, err = protectSecrets(filepath.Join(dir, secretsDir))
+	if err != nil {
 		return Initialized{}, err
 	}
 	settings := filepath.Join(dir, settingsFile)
@@ -129,7 +135,7 @@ func projectFiles(dir string, opts InitOptions) ([]File, error) {
 	files = append(files,
 		File{Path: filepath.Join(dir, apply.SourceDir, ".gitkeep")},
 		File{Path: filepath.Join(dir, apply.DestinationDir, ".gitkeep")},
-		File{Path: filepath.Join(dir, "secrets", ".gitignore"), Text: []byte("*\n!.gitignore\n")},
+		File{Path: filepath.Join(dir, secretsDir, ".gitignore"), Text: []byte("*\n!.gitignore\n")},
 	)
 	for _, tree := range []struct {
 		files fs.FS

@@ -83,3 +83,17 @@ func TestInit_SetsEveryComposeVariable(t *testing.T) {
 		}
 	}
 }
+
+// Git does not keep the permissions of a directory, so a clone's secrets/ is open until Init runs in it.
+func TestInit_ClosesSecretsToOtherUsers(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	secrets := filepath.Join(dir, secretsDir)
+	for _, project := range []string{"new", "cloned"} {
+		initProject(t, dir)
+		info, err := os.Stat(secrets)
+		require.NoError(t, err)
+		require.Zero(t, info.Mode().Perm()&0o027, "%s project: secrets/ has mode %s", project, info.Mode())
+		require.NoError(t, os.Chmod(secrets, 0o777))
+	}
+}

@@ -22,11 +22,15 @@ import (
 
 const deployPage = "docs/guides/deploy.md"
 
+// paymentsKey is the credential of the hotel's API.
+const paymentsKey = "key-from-a-private-file"
+
 // hotelDestination takes the destination's name, its path and any further keys.
 const hotelDestination = `destination: %s
 aggregate: booking
 on: booking.placed
 base_url: "${env:PAYMENTS_URL}"
+auth: { bearer: "${file:secrets/payments-key}" }
 idempotent: true
 request: { method: POST, url: /%s, body: { booking: "{{ meta.aggregateId }}" } }
 result:
@@ -118,6 +122,7 @@ func deployHotel(t *testing.T) *hotel {
 	h.writeFile(t, "secrets/sources.env", strings.ReplaceAll(documentedFile(t, deployPage, "secrets/sources.env"), "5432", databasePort))
 	h.writeFile(t, "secrets/destinations.env",
 		strings.ReplaceAll(documentedFile(t, deployPage, "secrets/destinations.env"), "9000", apiPort))
+	h.run(t, "umask 077; echo "+paymentsKey+" >secrets/payments-key") // only `ebb init` has admitted the containers
 	h.run(t, steps[1])
 	added := h.run(t, steps[2])
 	require.Contains(t, added, "reader: Debezium\n")
@@ -198,6 +203,10 @@ func (h *hotel) addHandler(t *testing.T) {
 
 // ServeHTTP records each idempotency key once. It has no room for the booking "full".
 func (h *hotel) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Authorization") != "Bearer "+paymentsKey {
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
 	var call struct{ Booking string }
 	if err := json.NewDecoder(r.Body).Decode(&call); err != nil {
 		w.WriteHeader(http.StatusBadRequest)
