@@ -4,6 +4,7 @@ info:
   version: "0.1"
   description: |
     The console API is served by `ebb run console` and `ebb up`. The console uses it for its actions. `x-role` is the minimum required role.
+    A token with the `callback` or `outcomes` role can use only the operations that name its role, for its own destinations or sources.
     Every change requires a reason, which is recorded with the caller's name.
 security: [{}, { token: [] }]
 tags:
@@ -92,8 +93,10 @@ paths:
     get:
       tags: [status]
       summary: Retrieve the outcomes of an aggregate's events
-      description: Returns the documents that the outcome webhook sends. See docs/reference/outcomes.md.
-      x-role: viewer
+      description: >-
+        Returns the documents that the outcome webhook sends. See docs/reference/outcomes.md. Responds with 403 if a token with the
+        `outcomes` role does not list the source, whether or not the aggregate exists.
+      x-role: outcomes
       parameters:
         - { name: source, in: path, required: true, schema: { type: string } }
         - { name: aggregateId, in: path, required: true, description: The percent-encoded aggregate ID, schema: { type: string } }
@@ -518,7 +521,7 @@ paths:
 
 components:
   securitySchemes:
-    token: { type: http, scheme: bearer, description: "Required if a users file is configured (`--users`)" }
+    token: { type: http, scheme: bearer, description: "Required if a users file is configured (`--users`). At least 32 characters." }
   parameters:
     Number: { name: id, in: path, required: true, schema: { type: integer, minimum: 1 } }
     Name: { name: name, in: path, required: true, schema: { type: string } }

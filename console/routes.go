@@ -17,7 +17,8 @@ type route struct {
 	handle func(c *Console, w http.ResponseWriter, r *http.Request) error
 }
 
-// routeTable lists all routes with their minimum roles.
+// routeTable lists all routes with their minimum roles. A scoped token reaches only the routes that
+// name its role. A route for signin.Outcomes must serve nothing but the {source} in its path.
 var routeTable = []route{
 	{"GET", "/{$}", signin.Viewer, livePage("status", (*Console).statusPage)},
 	{"GET", "/find", signin.Viewer, (*Console).find},
@@ -30,7 +31,7 @@ var routeTable = []route{
 	{"GET", "/api/status", signin.Viewer, query(live((*Console).status))},
 	{"GET", "/api/activity", signin.Viewer, query((*Console).activity)},
 	{"GET", "/api/why/{id}", signin.Viewer, query((*Console).why)},
-	{"GET", "/api/aggregates/{source}/{aggregateId}", signin.Viewer, query((*Console).outcomes)},
+	{"GET", "/api/aggregates/{source}/{aggregateId}", signin.Outcomes, query((*Console).outcomes)},
 	{"GET", "/api/actions/{sagaId}", signin.Viewer, query((*Console).availableActions)},
 	{"POST", "/api/actions/preview", signin.Operator, (*Console).previewAction},
 	{"POST", "/api/actions", signin.Operator, actionHandler((*Console).performAction)},
@@ -99,7 +100,7 @@ func (c *Console) serve(methods []route, w http.ResponseWriter, r *http.Request)
 	var allowed []string
 	for _, m := range methods {
 		if m.method == r.Method || m.method == http.MethodGet && r.Method == http.MethodHead {
-			if err := signin.Require(r.Context(), m.role); err != nil {
+			if err := signin.RequireForSource(r.Context(), m.role, r.PathValue("source")); err != nil {
 				return err
 			}
 			if err := c.admit(r.Context(), m); err != nil {

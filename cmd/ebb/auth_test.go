@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -34,10 +35,18 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.yaml")
-	require.NoError(t, os.WriteFile(file,
-		fmt.Appendf(nil, "users:\n- { name: ada, role: operator, token_sha256: %x }\n- { name: bob, role: viewer, token_sha256: %x }\n"+
-			"- { name: hooks, role: callback, destinations: [billing], token_sha256: %x }\n",
-			sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b")), sha256.Sum256([]byte("c"))), 0o600))
+	operator := rand.Text() + rand.Text()
+	viewer := rand.Text() + rand.Text()
+	callback := rand.Text() + rand.Text()
+	outcomes := rand.Text() + rand.Text()
+	hash := func(token string) [sha256.Size]byte { return sha256.Sum256([]byte(token)) }
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, `users:
+- { name: ada, role: operator, token_sha256: %x }
+- { name: bob, role: viewer, token_sha256: %x }
+- { name: hooks, role: callback, destinations: [billing], token_sha256: %x }
+- { name: shop, role: outcomes, sources: [order], token_sha256: %x }
+- { name: short, role: admin, token_sha256: %x }
+`, hash(operator), hash(viewer), hash(callback), hash(outcomes), hash("short")), 0o600))
 	p := startPipeline(t, "testdata/destinations", "--users", file)
 	const order, reason = `{"customerId":"c","totalAmount":1,"currency":"EUR","shippingType":"domestic"}`, `{"reason":"double bookings"}`
 	send := func(token, method, path, body string) int {
@@ -58,16 +67,21 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 	}{
 		{"", "GET", "/", "", http.StatusUnauthorized},
 		{"", "GET", "/api/orders", "", http.StatusUnauthorized},
-		{"wrong", "GET", "/api/orders", "", http.StatusUnauthorized},
+		{"short", "GET", "/api/orders", "", http.StatusUnauthorized},
+		{"wrong" + viewer, "GET", "/api/orders", "", http.StatusUnauthorized},
 		{"", "GET", "/readyz", "", http.StatusOK},
-		{"b", "GET", "/", "", http.StatusOK},
-		{"b", "GET", "/api/orders", "", http.StatusOK},
-		{"b", "POST", "/api/orders", order, http.StatusForbidden},
-		{"b", "POST", "/api/destinations/billing/pause", reason, http.StatusForbidden},
-		{"c", "GET", "/api/orders", "", http.StatusForbidden},
-		{"c", "POST", "/api/orders", order, http.StatusForbidden},
-		{"c", "POST", "/api/results", "{}", http.StatusBadRequest},
-		{"a", "POST", "/api/orders", order, http.StatusCreated},
+		{viewer, "GET", "/", "", http.StatusOK},
+		{viewer, "GET", "/api/orders", "", http.StatusOK},
+		{viewer, "POST", "/api/orders", order, http.StatusForbidden},
+		{viewer, "POST", "/api/destinations/billing/pause", reason, http.StatusForbidden},
+		{callback, "GET", "/api/orders", "", http.StatusForbidden},
+		{callback, "POST", "/api/orders", order, http.StatusForbidden},
+		{callback, "POST", "/api/results", "{}", http.StatusBadRequest},
+		{outcomes, "GET", "/api/aggregates/order/1", "", http.StatusNotFound},
+		{outcomes, "GET", "/api/aggregates/booking/1", "", http.StatusForbidden},
+		{outcomes, "GET", "/api/orders", "", http.StatusForbidden},
+		{outcomes, "GET", "/sample/", "", http.StatusForbidden},
+		{operator, "POST", "/api/orders", order, http.StatusCreated},
 	} {
 		require.Equal(t, c.status, send(c.token, c.method, c.path, c.body), "%q %s %s", c.token, c.method, c.path)
 	}
@@ -75,12 +89,12 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 		status, _, stderr := p.ebb("saga", "show", "1")
 		return status == exitOK, stderr
 	})
-	require.Equal(t, http.StatusOK, send("a", "POST", "/api/orders/1/cancel", reason))
+	require.Equal(t, http.StatusOK, send(operator, "POST", "/api/orders/1/cancel", reason))
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.mustRun("saga", "show", "1")
 		return strings.Contains(text, "canceled: double bookings (by ada)"), text
 	})
-	require.Equal(t, http.StatusOK, send("a", "POST", "/api/destinations/billing/pause", reason))
+	require.Equal(t, http.StatusOK, send(operator, "POST", "/api/destinations/billing/pause", reason))
 	p.mustRun("destination", "resume", "billing", "--reason", "issue resolved", "--by", "eve")
 	rows, err := testkit.Pool(t, p.run.DSN).Query(t.Context(), "SELECT who || ': ' || reason FROM ebb.operator_actions ORDER BY id")
 	require.NoError(t, err)

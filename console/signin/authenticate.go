@@ -11,6 +11,10 @@ import (
 // errUnauthenticated means that a request has no valid credentials.
 var errUnauthenticated = errors.New("not signed in")
 
+// errShortToken means that a request's token is short enough to be guessed. The users file has only
+// hashes, so the length is unknown until a token is used.
+var errShortToken = fmt.Errorf("%w: the token has fewer than %d characters", errUnauthenticated, minSecretLength)
+
 // authenticate returns the user who sent a request, and logs every credential that it rejects. An
 // error other than errUnauthenticated means that the credentials could not be checked.
 func (g *Gate) authenticate(r *http.Request, u *users) (User, error) {
@@ -37,11 +41,15 @@ func (g *Gate) tokenUser(r *http.Request, u *users) (User, error) {
 		method = "bearer"
 		token = strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 	}
-	if user, ok := u.byToken(token); ok && (!basic || name == user.Name) {
-		return user, nil
-	}
 	if !slices.ContainsFunc(u.Users, func(e entry) bool { return e.Name == name }) {
 		name = "" // it may be a token in the wrong field
+	}
+	if len(token) < minSecretLength {
+		g.logFailure(r, method, name, "token is too short")
+		return User{}, errShortToken
+	}
+	if user, ok := u.byToken(token); ok && (!basic || name == user.Name) {
+		return user, nil
 	}
 	g.logFailure(r, method, name, "invalid credentials")
 	return User{}, errUnauthenticated

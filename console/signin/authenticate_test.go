@@ -17,6 +17,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
+// validToken must never appear in a log.
+const validToken = "SECRET-" + adaToken
+
 func TestMain(m *testing.M) { testkit.Main(m) }
 
 // newSession signs in, removes the session cookie from the browser, and returns it.
@@ -35,7 +38,7 @@ func (s *stack) config(t *testing.T) signin.Config {
 	return config(write(t, `users: [{ name: ada@example.com, role: viewer, token_sha256: %s }]
 proxy: { header: X-User, from: [192.0.2.1/32] }
 openid: { issuer: "%s", client: ebb, secret_file: %s, session_key_file: %s, url: "%s" }`,
-		hash("SECRET-valid"), s.provider, write(t, "s3cret"), write(t, sessionKey), s.url))
+		hash(validToken), s.provider, write(t, "s3cret"), write(t, sessionKey), s.url))
 }
 
 func TestSignOut_RevokesSessionInEveryProcess(t *testing.T) {
@@ -90,7 +93,7 @@ func TestGate_LogsFailuresWithoutSecrets(t *testing.T) {
 	cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	h := protectedBy(t, cfg)
 	send(h, "POST", "/signout", "Cookie", revoked)
-	send(h, "GET", "/", "Authorization", "Bearer SECRET-valid")
+	send(h, "GET", "/", "Authorization", "Bearer "+validToken)
 	_, _, header := send(h, "GET", "/", "Accept", "text/html")
 	require.Empty(t, log.String(), "valid and missing credentials are not failures")
 	flow, _, _ := strings.Cut(header.Get("Set-Cookie"), ";")
@@ -100,9 +103,10 @@ func TestGate_LogsFailuresWithoutSecrets(t *testing.T) {
 	basic := func(text string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(text)) }
 	for _, c := range []struct{ path, header, value, want string }{
 		{"/?token=SECRET", "Authorization", "Bearer SECRET", `bearer user=""`},
+		{"/", "Authorization", "Bearer SECRET-" + bobToken, `bearer user=""`},
 		{"/", "Authorization", "Digest SECRET", `bearer user=""`},
 		{"/", "Authorization", basic("ada@example.com:SECRET"), "basic user=ada@example.com"},
-		{"/", "Authorization", basic("SECRET-valid:"), `basic user=""`},
+		{"/", "Authorization", basic(validToken + ":"), `basic user=""`},
 		{"/", "X-User", "", `proxy user=""`},
 		{"/", "X-User", "eve", "proxy user=eve"},
 		{"/", "Cookie", "ebb-session=SECRET", `session user=""`},
@@ -135,7 +139,7 @@ func TestNewGate_RejectsExampleToken(t *testing.T) {
 	text, err := os.ReadFile("../../docs/guides/access-control.md")
 	require.NoError(t, err)
 	require.NotRegexp(t, "[0-9a-fA-F]{64}", string(text))
-	for _, sum := range []string{"HASH_OF_YOUR_TOKEN", hash("hello"), hash("")} {
+	for _, sum := range []string{"HASH_OF_YOUR_TOKEN", hash("")} {
 		_, err := signin.NewGate(config(write(t, "users: [{ name: shop, role: admin, token_sha256: %s }]", sum)))
 		require.ErrorContains(t, err, "users[0].token_sha256")
 	}

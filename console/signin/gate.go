@@ -2,6 +2,7 @@ package signin
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
@@ -111,6 +112,13 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 		switch user, err := g.authenticate(r, u); {
 		case err == nil:
 			next.ServeHTTP(w, r.WithContext(WithUser(r.Context(), user)))
+		case errors.Is(err, errShortToken):
+			u.setChallengeHeader(w, r)
+			respond(w, r, http.StatusUnauthorized, message{
+				Title: "Sign in to continue",
+				Text: fmt.Sprintf("You are not signed in, because a token must have at least %d characters. Generate one with `%s`.",
+					minSecretLength, generateSecret),
+			})
 		case errors.Is(err, errUnauthenticated):
 			u.challenge(w, r, g.Logger)
 		default:
@@ -130,11 +138,7 @@ const PollHeader = "Ebb-Poll"
 // challenge responds with an authentication challenge. Browser page loads are sent to the identity
 // provider, if one is configured.
 func (u *users) challenge(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
-	if u.OpenID == nil && u.Proxy == nil && r.Header.Get(PollHeader) == "" {
-		w.Header().Set("WWW-Authenticate", `Basic realm="Ebb", charset="UTF-8"`) // triggers the browser's password prompt
-	} else {
-		w.Header().Set("WWW-Authenticate", `Bearer realm="Ebb"`)
-	}
+	u.setChallengeHeader(w, r)
 	if u.OpenID == nil || r.Method != http.MethodGet || !strings.Contains(r.Header.Get("Accept"), "text/html") {
 		respond(w, r, http.StatusUnauthorized, message{
 			Title: "Sign in to continue", Text: "You are not signed in, so nothing was changed. Sign in and try again.",
@@ -153,4 +157,12 @@ func (u *users) challenge(w http.ResponseWriter, r *http.Request, log *slog.Logg
 	// search form is submitted.
 	w.Header().Set("Refresh", "0; url="+provider)
 	respond(w, r, http.StatusUnauthorized, message{Title: "Sign in to continue", Text: "You are not signed in.", Link: provider})
+}
+
+func (u *users) setChallengeHeader(w http.ResponseWriter, r *http.Request) {
+	if u.OpenID == nil && u.Proxy == nil && r.Header.Get(PollHeader) == "" {
+		w.Header().Set("WWW-Authenticate", `Basic realm="Ebb", charset="UTF-8"`) // triggers the browser's password prompt
+	} else {
+		w.Header().Set("WWW-Authenticate", `Bearer realm="Ebb"`)
+	}
 }

@@ -20,6 +20,11 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 )
 
+const (
+	adaToken = "a7c41e9b03d85f26c1b0e47a9d3f5c82"
+	bobToken = "b2e90d6f4a17c853e6f1a09b7d24c5e3"
+)
+
 // write writes a users file.
 func write(t *testing.T, format string, args ...any) string {
 	t.Helper()
@@ -96,7 +101,7 @@ func TestTokens(t *testing.T) {
   - { name: ada, role: operator, token_sha256: %s }
   - { name: bob, role: viewer, token_sha256: %s }
   - { name: eve, role: admin }
-`, hash("a-token"), hash("b-token"))
+`, hash(adaToken), hash(bobToken))
 	h := protected(t, path)
 	basic := func(name, token string) string {
 		r := httptest.NewRequest("GET", "/", nil)
@@ -108,12 +113,12 @@ func TestTokens(t *testing.T) {
 		status                int
 		text                  string
 	}{
-		{"POST", "Bearer a-token", http.StatusOK, "ada operator"},
-		{"POST", basic("ada", "a-token"), http.StatusOK, "ada operator"},
-		{"GET", "Bearer b-token", http.StatusOK, "bob viewer"},
-		{"POST", "Bearer b-token", http.StatusForbidden, "the operator role is required, but bob has the viewer role"},
-		{"GET", basic("ada", "b-token"), http.StatusUnauthorized, "not signed in"},
-		{"GET", "Bearer " + hash("a-token"), http.StatusUnauthorized, "not signed in"},
+		{"POST", "Bearer " + adaToken, http.StatusOK, "ada operator"},
+		{"POST", basic("ada", adaToken), http.StatusOK, "ada operator"},
+		{"GET", "Bearer " + bobToken, http.StatusOK, "bob viewer"},
+		{"POST", "Bearer " + bobToken, http.StatusForbidden, "the operator role is required, but bob has the viewer role"},
+		{"GET", basic("ada", bobToken), http.StatusUnauthorized, "not signed in"},
+		{"GET", "Bearer " + hash(adaToken), http.StatusUnauthorized, "not signed in"},
 		{"GET", basic("eve", ""), http.StatusUnauthorized, "not signed in"},
 		{"GET", "", http.StatusUnauthorized, "not signed in"},
 	} {
@@ -128,12 +133,12 @@ func TestTokens(t *testing.T) {
 
 	// Changes to the file take effect immediately, and an invalid file is ignored.
 	require.NoError(t, os.WriteFile(path, []byte("users: [{ name: bob, role: boss }]"), 0o600))
-	_, text, _ = send(h, "GET", "/", "Authorization", "Bearer a-token")
+	_, text, _ = send(h, "GET", "/", "Authorization", "Bearer "+adaToken)
 	require.Equal(t, "ada operator", text)
-	require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, "users: [{ name: bob, role: admin, token_sha256: %s }]", hash("b-token")), 0o600))
-	_, text, _ = send(h, "GET", "/", "Authorization", "Bearer b-token")
+	require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, "users: [{ name: bob, role: admin, token_sha256: %s }]", hash(bobToken)), 0o600))
+	_, text, _ = send(h, "GET", "/", "Authorization", "Bearer "+bobToken)
 	require.Equal(t, "bob admin", text)
-	status, _, _ := send(h, "GET", "/", "Authorization", "Bearer a-token")
+	status, _, _ := send(h, "GET", "/", "Authorization", "Bearer "+adaToken)
 	require.Equal(t, http.StatusUnauthorized, status)
 }
 
@@ -141,8 +146,8 @@ func TestGate_TrustedProxyHeader(t *testing.T) {
 	t.Parallel()
 	const file = `users: [{ name: Ada@example.com, role: operator }, { name: hooks, role: callback, destinations: [pay], token_sha256: %s }]
 proxy: { header: X-Forwarded-User, from: [%s] }`
-	trusted := protected(t, write(t, file, hash("token"), "10.0.0.0/8, 192.0.2.1/32"))
-	foreign := protected(t, write(t, file, hash("token"), "10.0.0.0/8"))
+	trusted := protected(t, write(t, file, hash(adaToken), "10.0.0.0/8, 192.0.2.1/32"))
+	foreign := protected(t, write(t, file, hash(adaToken), "10.0.0.0/8"))
 	for _, c := range []struct {
 		h       http.Handler
 		headers []string
@@ -171,10 +176,14 @@ func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 	const user = "users: [{ name: ada, role: admin }]\n"
 	for text, want := range map[string]string{
 		"users: []":              "users must not be empty; add at least one user",
-		"users: [{ name: ada }]": `users[0].role: invalid role ""; use viewer, operator, admin or callback`,
+		"users: [{ name: ada }]": `users[0].role: invalid role ""; use viewer, operator, admin, callback or outcomes`,
 		"users: [{ name: hooks, role: callback }]":                   "users[0].token_sha256 is required for the callback role",
 		"users: [{ name: hooks, role: callback, destinations: [] }]": "users[0].destinations is required for the callback role",
 		"users: [{ name: ada, role: admin, destinations: [pay] }]":   "users[0].destinations applies only to the callback role",
+		"users: [{ name: shop, role: outcomes }]":                    "users[0].token_sha256 is required for the outcomes role",
+		"users: [{ name: shop, role: outcomes, sources: [] }]":       "users[0].sources is required for the outcomes role",
+		"users: [{ name: shop, role: outcomes, sources: [''] }]":     "users[0].sources: a name is empty",
+		"users: [{ name: ada, role: viewer, sources: [order] }]":     "users[0].sources applies only to the outcomes role",
 		"users: [{ role: admin }]":                                   "users[0]: exactly one of name and group is required",
 		"user: []":                                                   `unknown field "user"`,
 		user + "proxy: { header: X-A }":                              "proxy.from is required",
@@ -206,7 +215,7 @@ func TestNewGate_AcceptsDocumentedExamples(t *testing.T) {
 	require.Len(t, examples, 2)
 	secret := write(t, "s3cret")
 	fill := strings.NewReplacer("/etc/ebb/users/openid-secret", secret, "/etc/ebb/users/session-key", write(t, sessionKey),
-		"HASH_OF_YOUR_TOKEN", hash("a-token"))
+		"HASH_OF_YOUR_TOKEN", hash(adaToken), "HASH_OF_ANOTHER_TOKEN", hash(bobToken))
 	for _, e := range examples {
 		_, err := signin.NewGate(config(write(t, "%s", fill.Replace(e[1]))))
 		require.NoError(t, err)
@@ -216,10 +225,10 @@ func TestNewGate_AcceptsDocumentedExamples(t *testing.T) {
 func TestGate_RemovingLastUserRevokesAccess(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"users: []", "users:\n", "users:\n# - { name: ada }\n"} {
-		path := write(t, "users: [{ name: ada, role: admin, token_sha256: %s }]", hash("a-token"))
+		path := write(t, "users: [{ name: ada, role: admin, token_sha256: %s }]", hash(adaToken))
 		h := protected(t, path)
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-		status, _, _ := send(h, "GET", "/", "Authorization", "Bearer a-token")
+		status, _, _ := send(h, "GET", "/", "Authorization", "Bearer "+adaToken)
 		require.Equal(t, http.StatusUnauthorized, status, text)
 	}
 }
@@ -241,7 +250,7 @@ func TestGate_StaleWhileUsersFileIsUnusable(t *testing.T) {
 
 func TestGate_ServesOnlyItsOwnAssetsWithoutCredentials(t *testing.T) {
 	t.Parallel()
-	h := protected(t, write(t, "users: [{ name: ada, role: admin, token_sha256: %s }]", hash("a-token")))
+	h := protected(t, write(t, "users: [{ name: ada, role: admin, token_sha256: %s }]", hash(adaToken)))
 	_, page, header := send(h, "GET", "/")
 	require.Contains(t, header.Get("Content-Security-Policy"), "default-src 'none'; style-src 'self'")
 	paths := regexp.MustCompile(`/signin/assets/[^"]+`).FindAllString(page, -1)

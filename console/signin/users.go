@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// minSecretLength is the length of 128 random bits in hexadecimal.
+	// minSecretLength applies to tokens and to the session key. It is the length of 128 random bits
+	// in hexadecimal.
 	minSecretLength = 32
 	// generateSecret is the command that errors suggest for a new secret.
 	generateSecret = "openssl rand -hex 32"
@@ -38,6 +39,8 @@ type entry struct {
 	TokenSHA256 string `yaml:"token_sha256"`
 	// Destinations is the scope of a token with the callback role.
 	Destinations []string `yaml:"destinations"`
+	// Sources is the scope of a token with the outcomes role.
+	Sources []string `yaml:"sources"`
 
 	role  Role
 	token []byte // token hash, or nil
@@ -67,6 +70,7 @@ func readUsers(path string, allowNone bool) (*users, error) {
 	for i := range u.Users {
 		problems = append(problems, u.Users[i].parse(fmt.Sprintf("users[%d]", i)))
 	}
+	problems = append(problems, u.checkTokensDiffer())
 	if u.Proxy != nil {
 		problems = append(problems, u.Proxy.parse())
 	}
@@ -77,6 +81,18 @@ func readUsers(path string, allowNone bool) (*users, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return u, nil
+}
+
+// checkTokensDiffer returns an error if two entries share a token, which would have only one of their
+// roles and scopes.
+func (u *users) checkTokensDiffer() error {
+	for i, e := range u.Users {
+		first := slices.IndexFunc(u.Users, func(other entry) bool { return slices.Equal(other.token, e.token) })
+		if len(e.token) > 0 && first != i {
+			return fmt.Errorf("users[%d].token_sha256: users[%d] has the same token; give each entry its own", i, first)
+		}
+	}
+	return nil
 }
 
 // check returns a formatted error if the condition is false.
@@ -96,14 +112,17 @@ func (e *entry) parse(field string) error {
 	}
 	return errors.Join(
 		check((e.Name == "") != (e.Group == ""), "%s: exactly one of name and group is required", field),
-		check(e.role != NoRole, "%s.role: invalid role %q; use viewer, operator, admin or callback", field, e.Role),
+		check(e.role != NoRole, "%s.role: invalid role %q; use viewer, operator, admin, callback or outcomes", field, e.Role),
 		check(err == nil, "%s.token_sha256: invalid SHA-256 hash; use the 64 hex digits that sha256sum prints for the token", field),
-		check(!e.hasToken("") && !e.hasToken("hello"),
-			"%s.token_sha256: this is the hash of an empty or example token; generate a token with `openssl rand -hex 32`", field),
-		check(e.role != Callback || e.TokenSHA256 != "", "%s.token_sha256 is required for the callback role", field),
+		check(!e.hasToken(""), "%s.token_sha256: this is the hash of an empty token; generate a token with `%s`", field, generateSecret),
+		check(!e.role.scoped() || e.TokenSHA256 != "", "%s.token_sha256 is required for the %s role", field, e.role),
 		check(e.role != Callback || len(e.Destinations) > 0,
 			"%s.destinations is required for the callback role; list those for which the token may deliver results", field),
 		check(e.role == Callback || e.Destinations == nil, "%s.destinations applies only to the callback role", field),
+		check(e.role != Outcomes || len(e.Sources) > 0,
+			"%s.sources is required for the outcomes role; list those whose outcomes the token may read", field),
+		check(e.role == Outcomes || e.Sources == nil, "%s.sources applies only to the outcomes role", field),
+		check(!slices.Contains(e.Sources, ""), "%s.sources: a name is empty", field),
 		check(e.Group == "" || e.TokenSHA256 == "", "%s.token_sha256: a group cannot have a token; set it on a named user", field),
 	)
 }
@@ -146,7 +165,7 @@ func (u *users) byToken(token string) (found User, ok bool) {
 	sum := sha256.Sum256([]byte(token))
 	for _, e := range u.Users {
 		if subtle.ConstantTimeCompare(sum[:], e.token) == 1 {
-			found = User{Name: e.Name, Role: e.role, Destinations: e.Destinations}
+			found = User{Name: e.Name, Role: e.role, Destinations: e.Destinations, Sources: e.Sources}
 			ok = true
 		}
 	}
@@ -157,7 +176,7 @@ func (u *users) byToken(token string) (found User, ok bool) {
 func (u *users) named(name string, groups []string) User {
 	user := User{Name: name}
 	for _, e := range u.Users {
-		if e.role == Callback {
+		if e.role.scoped() {
 			continue // applies only to its token
 		}
 		if e.Name != "" && lowerASCII(e.Name) == lowerASCII(name) || e.Group != "" && slices.Contains(groups, e.Group) {

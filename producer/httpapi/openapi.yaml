@@ -75,7 +75,7 @@ paths:
 
 components:
   securitySchemes:
-    token: { type: http, scheme: bearer, description: "Required if a users file is configured (`--users`)" }
+    token: { type: http, scheme: bearer, description: "Required if a users file is configured (`--users`). At least 32 characters." }
   parameters:
     OrderID: { name: id, in: path, required: true, schema: { type: integer, minimum: 1 } }
     IdempotencyKey: { name: Idempotency-Key, in: header, description: Repeating a request with the same key returns the original response, schema: { type: string, minLength: 1, maxLength: 255 } }
