@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -127,4 +128,20 @@ func TestSearch_PagesThroughCandidates(t *testing.T) {
 	common := b.search("EUR")
 	require.Len(t, common.Matches, 50)
 	require.True(t, common.Incomplete)
+}
+
+func TestSearch_FindsValuesInEncryptedBodies(t *testing.T) {
+	t.Parallel()
+	keys, err := keyring.Parse(encryptKey)
+	require.NoError(t, err)
+	b := withoutSources(t, keys)
+	b.registerSource("booking", "")
+	file := b.registerFile(payHead + `request: { url: /pay, body: { email: "{{ event.email }}" } }
+result: [{ succeeded: status == 200 }]
+undo: none`)
+	b.charge(file, `{"email":"first@example.com"}`, 200, `{"id":"ch_250"}`)
+	b.charge(file, `{"email":"second@example.com"}`, 200, `{"id":"ch_2500"}`)
+	require.Equal(t, "1", b.search("ch_250").AggregateID)
+	require.Equal(t, "2", b.search("second@example.com").AggregateID)
+	require.Empty(t, b.search("ch_25").Matches)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/dbidentity"
@@ -34,6 +35,7 @@ var (
 type testBundle struct {
 	external
 	t     *testing.T
+	keys  keyring.Keyring
 	pool  *pgxpool.Pool
 	codec *schemas.Codec
 	store *sagastore.Store
@@ -70,7 +72,7 @@ func setup(t *testing.T) *testBundle {
 
 func (b *testBundle) open() {
 	var err error
-	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.codec})
+	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.codec, Keyring: b.keys})
 	require.NoError(b.t, err)
 }
 

@@ -182,6 +182,7 @@ func (r *Recovery) groupResults(ctx context.Context, h *history, owners map[saga
 	reviser := endpoint.NewReviser(r.cfg.Store)
 	for id, k := range owners {
 		for _, step := range h.steps[id] {
+			step = r.cfg.Store.DecryptStep(step)
 			step.Identity = identityOf(ctx, reviser, step)
 			at(k).Steps = append(at(k).Steps, r.withUndo(ctx, step))
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
@@ -406,4 +407,28 @@ func TestRecovery_RestoresBulkOperations(t *testing.T) {
 	}
 	requireLosses(t, b.recover(b.restore(before, running)), `operation 1 \(cancel, by ops\).*unfinished`)
 	requireLosses(t, b.recover(b.restore(before, stopped)))
+}
+
+// The first call comes back from its step event, and the resend also from a checkpoint.
+func TestRecovery_RestoresEncryptedBodies(t *testing.T) {
+	t.Parallel()
+	keys, err := keyring.Parse(strings.Repeat("A", 43) + "=")
+	require.NoError(t, err)
+	b := setup(t)
+	b.keys = keys
+	b.open()
+	b.run("billing create")
+	backup := b.snapshot()
+	var crashes []snapshot
+	for _, script := range []string{"call", "resend call"} {
+		b.run(script)
+		crashes = append(crashes, b.snapshot())
+	}
+	for _, crash := range crashes {
+		b.restore(crash, crash)
+		want := b.finish()
+		require.Empty(t, b.recover(b.restore(backup, crash)).Losses)
+		require.Equal(t, []string{"true"}, b.query("SELECT DISTINCT (get_byte(content, 0) = 0)::text FROM ebb.requests"), "encrypted")
+		require.Equal(t, want, b.finish())
+	}
 }

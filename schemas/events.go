@@ -61,7 +61,8 @@ type DestinationState struct {
 	Undone bool   `avro:"undone"` // set only on a do step
 }
 
-// StepEvent reports the outcome of a step. It is shared by three event types.
+// StepEvent reports the outcome of a step. It is shared by three event types. If Ebb has an encryption key,
+// Request, Response and UndoRequest are encrypted.
 type StepEvent struct {
 	Type           string    `avro:"-"` // EventStepSucceeded and so on
 	SagaID         uuid.UUID `avro:"sagaId"`

@@ -2,7 +2,7 @@
 //
 // # Model
 //
-//	Ring ── first key ──▶ Seal   "<key ID>:<base64 of nonce and ciphertext>"
+//	Ring ── first key ──▶ Seal   "<key ID>:<nonce and ciphertext>"
 //	     └─ every key ──▶ Open   selected by key ID
 //
 // A key is 32 base64-encoded bytes. Its ID is a prefix of its SHA-256 hash, so keys need no names.

@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hmac"
@@ -26,7 +27,7 @@ const (
 
 const keyBytes = 32
 
-// Errors returned by Encrypt and Decrypt. See also KeyError.
+// Errors returned by encryption and decryption. See also KeyError.
 var (
 	ErrNoKey   = errors.New("no encryption key; set " + Env + " to 32 random bytes in base64, or " + FileEnv + " to a key file")
 	ErrCorrupt = errors.New("ciphertext is corrupt or belongs to another row")
@@ -157,30 +158,51 @@ func decode(text string) ([]byte, error) {
 	return base64.RawStdEncoding.DecodeString(text)
 }
 
-// Encrypt encrypts plain. Decrypt requires the same key and row to decrypt it.
-func (r Keyring) Encrypt(plain []byte, row string) (string, error) {
+// Seal encrypts plain. The result is the key ID, a colon, the nonce and the ciphertext. Open requires the
+// same key and row to decrypt it.
+func (r Keyring) Seal(plain []byte, row string) ([]byte, error) {
 	if r.IsZero() {
-		return "", ErrNoKey
+		return nil, ErrNoKey
 	}
 	k := r.current()[0]
-	return k.id + ":" + base64.StdEncoding.EncodeToString(k.aead.Seal(nil, nil, plain, []byte(row))), nil
+	return k.aead.Seal([]byte(k.id+":"), nil, plain, []byte(row)), nil
+}
+
+// Open decrypts data that was sealed for row.
+func (r Keyring) Open(sealed []byte, row string) ([]byte, error) {
+	id, ciphertext, _ := bytes.Cut(sealed, []byte(":"))
+	return r.open(string(id), ciphertext, row)
+}
+
+// Encrypt is like Seal, but returns text, in which the part after the colon is in base64.
+func (r Keyring) Encrypt(plain []byte, row string) (string, error) {
+	sealed, err := r.Seal(plain, row)
+	if err != nil {
+		return "", err
+	}
+	id, ciphertext, _ := bytes.Cut(sealed, []byte(":"))
+	return string(id) + ":" + base64.StdEncoding.EncodeToString(ciphertext), nil
 }
 
 // Decrypt decrypts text that was encrypted for row.
 func (r Keyring) Decrypt(text, row string) ([]byte, error) {
-	id, encrypted, _ := strings.Cut(text, ":")
-	if id == "" {
+	id, encoded, _ := strings.Cut(text, ":")
+	ciphertext, err := base64.StdEncoding.DecodeString(encoded)
+	if err != nil {
 		return nil, ErrCorrupt
 	}
-	raw, err := base64.StdEncoding.DecodeString(encrypted)
-	if err != nil {
+	return r.open(id, ciphertext, row)
+}
+
+func (r Keyring) open(id string, ciphertext []byte, row string) ([]byte, error) {
+	if id == "" {
 		return nil, ErrCorrupt
 	}
 	for _, k := range r.current() {
 		if k.id != id {
 			continue
 		}
-		plain, err := k.aead.Open(nil, nil, raw, []byte(row))
+		plain, err := k.aead.Open(nil, nil, ciphertext, []byte(row))
 		if err != nil {
 			return nil, ErrCorrupt
 		}

@@ -11,26 +11,32 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
+// Bodies is the part of the saga store that is needed to show stored requests and responses.
+type Bodies interface {
+	Versions
+	DecryptBody(stored []byte, id saga.ID) ([]byte, error)
+}
+
 // Details adds attempts, with masked requests and responses, to the sagas' steps. If brief is set,
 // it omits the requests and responses that do not explain a failure.
-func Details(ctx context.Context, db Database, versions Versions, brief bool, sagas []sagastore.SagaView) error {
+func Details(ctx context.Context, db Database, store Bodies, brief bool, sagas []sagastore.SagaView) error {
 	ids := make([]saga.ID, len(sagas))
 	for i, v := range sagas {
 		ids[i] = v.ID
 	}
-	stored, err := exchanges(ctx, db, ids)
+	stored, err := exchanges(ctx, db, store, ids)
 	if err != nil {
 		return err
 	}
-	masked, err := loadMasks(ctx, versions)
+	masked, err := loadMasks(ctx, store)
 	if err != nil {
 		return err
 	}
 	for _, v := range sagas {
 		for i := range v.Steps {
 			t := &v.Steps[i]
-			version, err := versions.VersionOf(ctx, t.Dest, t.SpecVersion)
-			t.StepDetails = masked.show(stored[stepKey{v.ID.String(), t.Dest, t.Dir.String()}], t.Dest, version)
+			version, err := store.VersionOf(ctx, t.Dest, t.SpecVersion)
+			t.StepDetails = masked.show(stored[stepKey{v.ID, t.Dest, t.Dir.String()}], t.Dest, version)
 			if err == nil {
 				t.MaxAttempts = version.Rules.Attempts(t.Dir)
 			}
@@ -49,6 +55,16 @@ type exchange struct {
 	attempts       []sagastore.AttemptView
 	responseBodies []body    // one per attempt
 	forward        *exchange // for an undo, a copy of the forward step
+	err            error     // why a body cannot be decrypted; nothing is shown if it is set
+}
+
+// decrypt returns the plaintext of one of the step's stored bodies, and records a failure in x.err.
+func (x *exchange) decrypt(store Bodies, stored []byte, id saga.ID) []byte {
+	content, err := store.DecryptBody(stored, id)
+	if err != nil {
+		x.err = err
+	}
+	return content
 }
 
 // body is a stored request or response body. If it is too large to show, only size is set.
@@ -58,19 +74,20 @@ type body struct {
 }
 
 type stepKey struct {
-	saga      string
+	saga      saga.ID
 	dest, dir string
 }
 
 // attemptRow is a row of attemptsSQL.
 type attemptRow struct {
 	sagastore.AttemptView
-	Saga, Destination, Direction string
-	Body                         []byte
-	BodySize                     int
+	Saga                   [16]byte
+	Destination, Direction string
+	Body                   []byte
+	BodySize               int
 }
 
-const attemptsSQL = `SELECT saga_id::text AS saga, destination, direction, epoch, attempt, outcome, status, sent, fenced, settled,
+const attemptsSQL = `SELECT saga_id AS saga, destination, direction, epoch, attempt, outcome, status, sent, fenced, settled,
 	delivered, queried, error, worker, duration_us AS micros,
 	recorded_at - duration_us * interval '1 microsecond' AS started_at, -- database time, like all other timestamps
 	CASE WHEN nth <= $2 AND length(response_body) <= $3 THEN response_body END AS body,
@@ -80,11 +97,11 @@ FROM (
 	FROM ebb.calls WHERE saga_id = ANY ($1::uuid[])
 ) c ORDER BY saga_id, destination, direction, epoch, recorded_at`
 
-const requestsSQL = `SELECT saga_id::text, destination, direction, CASE WHEN length(content) <= $2 THEN content END, length(content)
+const requestsSQL = `SELECT saga_id, destination, direction, CASE WHEN length(content) <= $2 THEN content END, length(content)
 FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) ORDER BY since_epoch, spec_version, renewed_epoch`
 
 // exchanges reads the sagas' requests and responses, with attempts in claim order.
-func exchanges(ctx context.Context, db Database, ids []saga.ID) (map[stepKey]*exchange, error) {
+func exchanges(ctx context.Context, db Database, store Bodies, ids []saga.ID) (map[stepKey]*exchange, error) {
 	out := map[stepKey]*exchange{}
 	exchangeOf := func(key stepKey) *exchange {
 		if out[key] == nil {
@@ -101,17 +118,17 @@ func exchanges(ctx context.Context, db Database, ids []saga.ID) (map[stepKey]*ex
 		a.StartedAt = a.StartedAt.UTC()
 		x := exchangeOf(stepKey{a.Saga, a.Destination, a.Direction})
 		x.attempts = append(x.attempts, a.AttemptView)
-		x.responseBodies = append(x.responseBodies, body{content: a.Body, size: a.BodySize})
+		x.responseBodies = append(x.responseBodies, body{content: x.decrypt(store, a.Body, a.Saga), size: a.BodySize})
 	}
 	var step stepKey
 	var request body
 	rows, _ = db.Query(ctx, requestsSQL, ids, maxBodySize) // ForEachRow returns the error
-	_, err = pgx.ForEachRow(rows, []any{&step.saga, &step.dest, &step.dir, &request.content, &request.size}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&step.saga), &step.dest, &step.dir, &request.content, &request.size}, func() error {
 		x := exchangeOf(step)
 		if x.request.content != nil {
 			x.earlier = append(x.earlier, x.request.content)
 		}
-		x.request = request
+		x.request = body{content: x.decrypt(store, request.content, step.saga), size: request.size}
 		return nil
 	})
 	if err != nil {
@@ -119,7 +136,7 @@ func exchanges(ctx context.Context, db Database, ids []saga.ID) (map[stepKey]*ex
 	}
 	for key, x := range out {
 		if do := out[stepKey{key.saga, key.dest, saga.Do.String()}]; do != nil && do != x {
-			x.forward = &exchange{request: do.request, earlier: do.earlier, responseBodies: slices.Clone(do.responseBodies)}
+			x.forward = &exchange{request: do.request, earlier: do.earlier, responseBodies: slices.Clone(do.responseBodies), err: do.err}
 		}
 	}
 	return out, nil

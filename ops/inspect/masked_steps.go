@@ -20,8 +20,8 @@ type maskedStep struct {
 }
 
 // steps returns the masked steps of sagas. It omits steps that cannot be masked.
-func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []saga.ID) (map[saga.ID][]maskedStep, error) {
-	stored, err := exchanges(ctx, db, ids)
+func (m masks) steps(ctx context.Context, db Database, store Bodies, ids []saga.ID) (map[saga.ID][]maskedStep, error) {
+	stored, err := exchanges(ctx, db, store, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -39,14 +39,14 @@ func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []
 	for _, c := range calls {
 		files := []*sagastore.Version{m.latest[c.Destination]}
 		for _, n := range c.Versions {
-			pinned, err := versions.VersionOf(ctx, c.Destination, n)
+			pinned, err := store.VersionOf(ctx, c.Destination, n)
 			if err != nil && !errors.Is(err, sagastore.ErrUnknownVersion) { // apply rejects a nil version
 				return nil, err
 			}
 			files = append(files, pinned)
 		}
 		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-			if x := stored[stepKey{saga.ID(c.Saga).String(), c.Destination, dir.String()}]; x != nil {
+			if x := stored[stepKey{c.Saga, c.Destination, dir.String()}]; x != nil {
 				if request, err := m.apply(x, files...); err == nil {
 					out[c.Saga] = append(out[c.Saga], maskedStep{c.Destination, request, x.responses()})
 				}

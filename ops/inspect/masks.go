@@ -117,6 +117,9 @@ func (m masks) apply(x *exchange, versions ...*sagastore.Version) (*render.Reque
 }
 
 func (x *exchange) maskWith(redactor *httpcall.Redactor) (*render.Request, error) {
+	if x.err != nil {
+		return nil, x.err
+	}
 	for _, content := range x.earlier { // their responses may echo a value that was not redacted yet
 		if _, err := endpoint.MaskedRequest(content, nil, redactor); err != nil {
 			return nil, err

@@ -35,7 +35,7 @@ ORDER BY c.saga_id, c.destination, c.outcome, c.epoch DESC, c.recorded_at DESC`
 
 // StepResponses returns the latest success, rejection and pending response of each do step of the sagas.
 // Unlike in Details, bodies are not truncated.
-func StepResponses(ctx context.Context, db Database, versions Versions, ids []saga.ID) (map[StepResult]StepResponse, error) {
+func StepResponses(ctx context.Context, db Database, store Bodies, ids []saga.ID) (map[StepResult]StepResponse, error) {
 	rows, _ := db.Query(ctx, stepResponsesSQL, ids) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct {
 		Saga        [16]byte
@@ -49,17 +49,21 @@ func StepResponses(ctx context.Context, db Database, versions Versions, ids []sa
 	if err != nil {
 		return nil, fmt.Errorf("read responses: %w", err)
 	}
-	m, err := loadMasks(ctx, versions)
+	m, err := loadMasks(ctx, store)
 	if err != nil {
 		return nil, err
 	}
 	out := map[StepResult]StepResponse{}
 	for _, c := range calls {
-		pinned, err := versions.VersionOf(ctx, c.Destination, c.Version)
+		pinned, err := store.VersionOf(ctx, c.Destination, c.Version)
 		if err != nil {
 			return nil, err
 		}
-		x := &exchange{earlier: c.Requests, responseBodies: []body{{content: c.Body}}}
+		x := &exchange{}
+		for _, request := range c.Requests {
+			x.earlier = append(x.earlier, x.decrypt(store, request, c.Saga))
+		}
+		x.responseBodies = []body{{content: x.decrypt(store, c.Body, c.Saga)}}
 		r := StepResponse{Response: sagastore.Response{Status: c.Status}}
 		if _, err := m.apply(x, pinned, m.latest[c.Destination]); err != nil {
 			r.Withheld = err.Error()

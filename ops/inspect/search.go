@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"bytes"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -72,6 +73,8 @@ const (
 	// Payloads are scanned only for values of these lengths, in bytes.
 	minScanned, maxScanned = 3, 512
 	scanBatch              = 100
+	// decryptBatch is the number of sagas whose bodies are read at a time if they are encrypted.
+	decryptBatch = 500
 )
 
 // search collects the aggregates that contain a value, keeping the first match for each.
@@ -81,7 +84,7 @@ type search struct {
 	matches    []Match
 	identified []Target // what the value is an ID of
 	incomplete bool
-	missingKey error // set if some IDs were hashed with a key that the process lacks
+	missingKey error // set if some IDs or bodies need a key that the process lacks
 }
 
 func (s *search) add(m Match) {
@@ -215,7 +218,7 @@ func (s *search) payloads(ctx context.Context, m eventMasks) error {
 			if len(s.matches) > 0 && time.Until(deadline) > searchTimeoutAfterMatch {
 				deadline = time.Now().Add(searchTimeoutAfterMatch)
 			}
-			ids, err := s.candidates(ctx, deadline, from, before)
+			ids, next, err := s.candidates(ctx, deadline, from, before)
 			if err != nil && ctx.Err() == nil && time.Until(deadline) <= 0 {
 				s.incomplete = true
 				return nil
@@ -226,10 +229,7 @@ func (s *search) payloads(ctx context.Context, m eventMasks) error {
 			if err != nil {
 				return fmt.Errorf("search events, requests and responses: %w", err)
 			}
-			before = from
-			if len(ids) == scanBatch {
-				before = ids[scanBatch-1]
-			}
+			before = next
 		}
 	}
 	return nil
@@ -243,11 +243,57 @@ func firstID(t time.Time) (id saga.ID) {
 	return id
 }
 
-// candidates returns the latest sagas in [from, before) whose stored bytes contain the value
-// between delimiters. It sees unmasked data, so only verify may decide what matches.
-func (s *search) candidates(ctx context.Context, deadline time.Time, from, before saga.ID) ([]saga.ID, error) {
+// candidates scans the latest sagas in [from, before), down to next, and returns those whose stored bytes contain the
+// value. It sees unmasked data, so only verify may decide what matches.
+func (s *search) candidates(ctx context.Context, deadline time.Time, from, before saga.ID) (ids []saga.ID, next saga.ID, err error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	if s.Store.EncryptsEvents() {
+		return s.scanDecrypted(ctx, from, before)
+	}
+	ids, err = s.scanInDatabase(ctx, from, before)
+	if len(ids) == scanBatch {
+		return ids, ids[scanBatch-1], err
+	}
+	return ids, from, err
+}
+
+// searchedData lists the columns that are searched, each with its saga. Encrypted events are left out, because
+// viewers may not read them.
+var searchedData = []string{
+	"id, coalesce(body, payload) FROM ebb.events WHERE NOT encrypted",
+	"saga_id, response_body FROM ebb.calls",
+	"saga_id, content FROM ebb.requests",
+}
+
+// scanDecrypted implements candidates for bodies that the database cannot read.
+func (s *search) scanDecrypted(ctx context.Context, from, before saga.ID) (ids []saga.ID, next saga.ID, err error) {
+	err = s.Pool.QueryRow(ctx, `SELECT coalesce((SELECT id FROM ebb.sagas WHERE id >= $1 AND id < $2 ORDER BY id DESC OFFSET $3 LIMIT 1), $1)`,
+		[16]byte(from), [16]byte(before), decryptBatch-1).Scan((*[16]byte)(&next))
+	if err != nil {
+		return nil, next, err
+	}
+	sql := "SELECT * FROM (SELECT " + strings.Join(searchedData, " UNION ALL SELECT ") + ") t (id, data) WHERE id >= $1 AND id < $2"
+	rows, _ := s.Pool.Query(ctx, sql, [16]byte(next), [16]byte(before)) // ForEachRow returns the error
+	forms := encodings(s.value)
+	var id saga.ID
+	var stored []byte
+	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &stored}, func() error {
+		data, err := s.Store.DecryptBody(stored, id)
+		if _, missing := errors.AsType[*keyring.KeyError](err); missing {
+			s.missingKey = err
+		}
+		contains := func(form string) bool { return bytes.Contains(data, []byte(form)) }
+		if slices.ContainsFunc(forms, contains) && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+		return nil
+	})
+	return ids, next, err
+}
+
+// scanInDatabase returns the latest scanBatch sagas in [from, before) that have the value between delimiters.
+func (s *search) scanInDatabase(ctx context.Context, from, before saga.ID) ([]saga.ID, error) {
 	var contains, forms []string
 	for _, form := range encodings(s.value) {
 		digits := hex.EncodeToString([]byte(form))
@@ -258,11 +304,7 @@ func (s *search) candidates(ctx context.Context, deadline time.Time, from, befor
 	delimiter := strings.ReplaceAll(fmt.Sprintf("% x", delimiters), " ", "|")
 	pattern := fmt.Sprintf("(^|%s)(%s)($|%[1]s)", delimiter, strings.Join(forms, "|"))
 	var scans []string
-	for _, table := range []string{
-		"id, coalesce(body, payload) FROM ebb.events WHERE NOT encrypted",
-		"saga_id, response_body FROM ebb.calls",
-		"saga_id, content FROM ebb.requests",
-	} {
+	for _, table := range searchedData {
 		scans = append(scans, `(SELECT DISTINCT id FROM (SELECT `+table+`) t (id, data) WHERE id >= $1::uuid AND id < $2::uuid
 			AND CASE WHEN `+strings.Join(contains, " OR ")+` THEN encode(data, 'hex') ~ $3 END ORDER BY id DESC LIMIT $4)`)
 	}

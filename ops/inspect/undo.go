@@ -27,9 +27,9 @@ FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo'
 // Undos describes the undo request for each of the sagas' calls, such as "refund 467.48 USD
 // (TXN-1)". Calls without a known undo request are omitted. The requests in planned, which a dry
 // run has rendered, replace the stored ones.
-func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID, planned map[Call]*sagastore.CorrectedUndo,
+func Undos(ctx context.Context, db Database, store Bodies, sagas []saga.ID, planned map[Call]*sagastore.CorrectedUndo,
 ) (map[Call]string, error) {
-	masked, err := loadMasks(ctx, versions)
+	masked, err := loadMasks(ctx, store)
 	if err != nil {
 		return nil, err
 	}
@@ -50,19 +50,20 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID,
 	}
 	var stored map[stepKey]*exchange
 	if masked.redacts() {
-		stored, err = exchanges(ctx, db, sagas)
+		stored, err = exchanges(ctx, db, store, sagas)
 		if err != nil {
 			return nil, err
 		}
 	}
 	out := map[Call]string{}
 	for _, r := range list {
-		version, err := versions.VersionOf(ctx, r.Destination, r.version)
+		version, err := store.VersionOf(ctx, r.Destination, r.version)
 		if err != nil {
 			return nil, err
 		}
-		forward := stored[stepKey{r.Saga.String(), r.Destination, saga.Do.String()}]
-		shown, err := masked.mask(&exchange{request: r.body, forward: forward}, version, masked.latest[r.Destination])
+		x := &exchange{forward: stored[stepKey{r.Saga, r.Destination, saga.Do.String()}]}
+		x.request = body{content: x.decrypt(store, r.content, r.Saga), size: r.size}
+		shown, err := masked.mask(x, version, masked.latest[r.Destination])
 		switch {
 		case err != nil:
 			out[r.Call] = "not shown: " + err.Error()

@@ -295,6 +295,12 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	if err != nil {
 		return // claimed by another process, or not ready
 	}
+	if stored == nil && m.err == nil {
+		if err := u.addEarlierResponses(ctx, c.key, s, t, m); err != nil {
+			u.fail(err)
+			return
+		}
+	}
 	if m.err != nil { // this process is misconfigured; retry the step later
 		out.Settled++
 		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch,
@@ -315,10 +321,6 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	claimed.Key = secret.Key(c.saga, t.Dest, t.Dir, m.requests)
 	claimed.UndoKey = secret.Key(c.saga, t.Dest, saga.Undo, m.undos+1)
 	if stored == nil {
-		if err := u.addEarlierResponses(ctx, c.key, s, t, m.responses); err != nil {
-			u.fail(err)
-			return
-		}
 		p := u.prepare(ctx, req, claimed, m.responses)
 		if p.Outcome != 0 {
 			out.Settled++
@@ -328,12 +330,12 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		}
 		stored = &request{t.Since, t.SpecVersion, p.Route, p.Content}
 		claimed.Rendered = p.Rendered
-		u.rows.request(c.saga, t, t.Dir, p.Route, p.Content)
+		u.saveRequest(c.saga, t, t.Dir, p.Route, p.Content)
 		if m.requests > 1 || t.Since > 0 || len(p.Content) > maxEventBody {
 			u.checkpoint(c.saga) // the step event alone cannot restore this request under its key
 		}
 		if p.Undo != nil {
-			u.rows.request(c.saga, t, saga.Undo, p.Route, p.Undo)
+			u.saveRequest(c.saga, t, saga.Undo, p.Route, p.Undo)
 		}
 	}
 	claimed.Route = stored.route
@@ -358,14 +360,14 @@ func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, r
 	return p
 }
 
-// request adds a row for a step's own request or for the request that undoes it.
-func (r *rows) request(sagaID saga.ID, t *saga.Step, dir saga.Direction, route int, content []byte) {
-	r.addRequest(stepKey{sagaID, t.Dest, dir}, request{t.Since, t.SpecVersion, route, content}, 0)
+// saveRequest adds a row for a step's own request or for the request that undoes it.
+func (u *unitOfWork) saveRequest(sagaID saga.ID, t *saga.Step, dir saga.Direction, route int, content []byte) {
+	u.addRequest(stepKey{sagaID, t.Dest, dir}, request{t.Since, t.SpecVersion, route, content}, 0)
 }
 
 // addRequest adds a row to ebb.requests. renewed is the value of renewed_epoch.
-func (r *rows) addRequest(k stepKey, req request, renewed int64) {
-	w := r.requests.row(newRequest)
+func (u *unitOfWork) addRequest(k stepKey, req request, renewed int64) {
+	w := u.rows.requests.row(newRequest)
 	w.uuid(k.saga)
 	w.name(k.dest)
 	w.name(k.dir.String())
@@ -373,7 +375,7 @@ func (r *rows) addRequest(k stepKey, req request, renewed int64) {
 	w.int32(int32(req.version))
 	w.int64(renewed)
 	w.int32(int32(req.route))
-	w.bytes(req.content)
+	w.bytes(u.encryptBody(req.content, k.saga))
 }
 
 // leaseFor returns the lease of the step's next claim.

@@ -37,7 +37,16 @@ type requestInput struct {
 	request     *request // the step's latest request, or nil
 	requests    int
 	undos       int   // number of undo requests for a do step
-	err         error // error reading body
+	err         error // why the event, the request or a response cannot be decrypted
+}
+
+// decrypt returns the plaintext of a stored body. A failure is recorded in m.err, because it must delay only this step.
+func (m *requestInput) decrypt(s *Store, stored []byte, id saga.ID) []byte {
+	body, err := s.DecryptBody(stored, id)
+	if err != nil {
+		m.err = err
+	}
+	return body
 }
 
 type request struct {
@@ -73,7 +82,7 @@ func (u *unitOfWork) loadForClaim(
 	l := u.queueLoad(b, nowSQL)
 	u.store.queueInputs(b, req, ids, inputs)
 	if req.Direction == saga.Do { // undo requests are already rendered
-		queueResponses(b, ids, inputs)
+		u.store.queueResponses(b, ids, inputs)
 	}
 	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
 		return nil, err
@@ -110,6 +119,7 @@ func (s *Store) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, i
 				inputs[sagaID].undos++
 				continue
 			}
+			r.content = inputs[sagaID].decrypt(s, r.content, sagaID)
 			inputs[sagaID].request = &r
 			inputs[sagaID].requests++
 		}
@@ -117,7 +127,7 @@ func (s *Store) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, i
 	})
 }
 
-func queueResponses(b *pgx.Batch, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
+func (s *Store) queueResponses(b *pgx.Batch, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
 	order := func(x, y pgtype.UUID) int { return bytes.Compare(x.Bytes[:], y.Bytes[:]) }
 	b.Queue(inputResponsesSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
@@ -127,6 +137,7 @@ func queueResponses(b *pgx.Batch, ids []pgtype.UUID, inputs map[saga.ID]*request
 			if err := rows.Scan((*[16]byte)(&sagaID), &from, &r.Status, &r.Body); err != nil {
 				return err
 			}
+			r.Body = inputs[sagaID].decrypt(s, r.Body, sagaID)
 			inputs[sagaID].responses[from] = r
 		}
 		return rows.Err()

@@ -18,7 +18,8 @@ type Conflict struct {
 	step stepKey
 	// reference is the vendor ID or the key with which the result was delivered.
 	reference string
-	payload   Exchange
+	// payload is in its stored form, so that a conflict can be explained without the encryption key.
+	payload Exchange
 	// otherSuccess is set if another request of the step has a success that was never recorded, or
 	// if the result is the failure of a request that has been superseded.
 	otherSuccess bool
@@ -102,7 +103,7 @@ func (s *Store) AcceptConflict(ctx context.Context, id saga.ID, dest string, dir
 	})
 }
 
-// acceptance is a conflict with what was rendered for it before its aggregate was locked.
+// acceptance is a conflict with its payload decrypted, and with what was rendered for it before its aggregate was locked.
 type acceptance struct {
 	Conflict
 	// open is the step. For the success of a do step, it has the request that succeeded.
@@ -115,6 +116,10 @@ type acceptance struct {
 }
 
 func (s *Store) renderAcceptance(ctx context.Context, x *acceptance, renderer UndoRenderer) (err error) {
+	x.payload, err = s.decryptExchange(x.payload, x.step.saga)
+	if err != nil {
+		return err
+	}
 	switch {
 	case x.Outcome == saga.OutcomeRejected && x.step.dir == saga.Undo:
 		x.renewed, err = s.renderUndo(ctx, SelectedStep{Saga: x.step.saga, Dest: x.step.dest}, renderer.RenewUndo)
@@ -149,12 +154,18 @@ func (s *Store) withRequestOf(ctx context.Context, do OpenStep, reference string
 	n := 0
 	_, err = pgx.ForEachRow(rows, []any{&r.version, &r.route, &r.content, &precedes}, func() error {
 		n++
-		if key := secret.Key(do.Saga, do.Dest, saga.Do, n); precedes || key == reference {
-			do.Key = key
-			do.SpecVersion = r.version
-			do.Route = r.route
-			do.Content = r.content
+		key := secret.Key(do.Saga, do.Dest, saga.Do, n)
+		if !precedes && key != reference {
+			return nil
 		}
+		content, err := s.DecryptBody(r.content, do.Saga)
+		if err != nil {
+			return err
+		}
+		do.Key = key
+		do.SpecVersion = r.version
+		do.Route = r.route
+		do.Content = content
 		return nil
 	})
 	if err != nil {

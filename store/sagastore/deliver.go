@@ -1,6 +1,7 @@
 package sagastore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -332,8 +333,8 @@ const deliveryHistorySQL = `WITH c AS MATERIALIZED (SELECT * FROM ebb.calls WHER
 	seen AS (SELECT epoch FROM c WHERE vendor_id = $4 AND NOT delivered)
 SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch), true) AS stale,
 	EXISTS (SELECT FROM c WHERE settled AND (vendor_id = $4 OR epoch IN (SELECT epoch FROM seen))) AS succeeded,
-	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6) AS redelivered,
-	(SELECT max(epoch) FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6) AS conflict_epoch,
+	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND vendor_id = $4 AND response_body = ANY ($6)) AS redelivered,
+	(SELECT max(epoch) FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4 AND response_body = ANY ($6)) AS conflict_epoch,
 	coalesce((SELECT outcome = 'REJECTED' FROM c WHERE delivered AND NOT fenced AND vendor_id = $4 ORDER BY recorded_at DESC LIMIT 1), false)
 		AS failed,
 	(SELECT max(vendor_id) FROM c WHERE settled AND delivered AND epoch >= since_epoch
@@ -355,8 +356,12 @@ type deliveryHistoryRow struct {
 }
 
 func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *saga.Step) (deliveryHistory, error) {
+	copies, err := u.storedCopies(ctx, d)
+	if err != nil {
+		return deliveryHistory{}, err
+	}
 	rows, _ := u.tx.Query(ctx, deliveryHistorySQL, [16]byte(d.saga), d.dest, d.Dir.String(), d.reference(),
-		d.result.Result.Outcome.String(), d.result.Exchange.Body) // CollectOneRow returns the error
+		d.result.Result.Outcome.String(), copies) // CollectOneRow returns the error
 	row, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[deliveryHistoryRow])
 	h := row.deliveryHistory
 	switch {
@@ -379,6 +384,28 @@ func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *sa
 		h.conflictStored = h.Stale || d.result.Result.Outcome == saga.OutcomeSucceeded || *row.ConflictEpoch >= t.Since
 	}
 	return h, nil
+}
+
+// storedCopies returns the stored forms of the step's earlier deliveries that have the payload of d. The database cannot
+// compare payloads, because their ciphertexts differ.
+func (u *unitOfWork) storedCopies(ctx context.Context, d *delivery) ([][]byte, error) {
+	rows, _ := u.tx.Query(ctx, "SELECT response_body FROM ebb.calls WHERE "+ofStep+" AND delivered AND vendor_id = $4",
+		[16]byte(d.saga), d.dest, d.Dir.String(), d.reference()) // CollectRows returns the error
+	payloads, err := pgx.CollectRows(rows, pgx.RowTo[[]byte])
+	if err != nil {
+		return nil, fmt.Errorf("load delivered payloads: %w", err)
+	}
+	var copies [][]byte
+	for _, stored := range payloads {
+		payload, err := u.store.DecryptBody(stored, d.saga)
+		if err != nil {
+			return nil, err
+		}
+		if bytes.Equal(payload, d.result.Exchange.Body) {
+			copies = append(copies, stored)
+		}
+	}
+	return copies, nil
 }
 
 // requestHistory holds the since_epoch and renewed_epoch of each request of a step, the version of

@@ -117,15 +117,18 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	out := schemas.StepEvent{
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest,
 		Direction: e.Step.Dir.String(), Seq: e.Step.Seq,
-		Attempt: int32(e.Step.Attempt), SpecHash: ev.specHash, ResponseStatus: int32(ev.status), UndoRequest: ev.undo,
+		Attempt: int32(e.Step.Attempt), SpecHash: ev.specHash, ResponseStatus: int32(ev.status),
 		Generation: e.Step.Since, Route: int32(ev.route), Redo: e.Redo(), AggregateType: k.Type,
 	}
 	var notes []string
 	if e.Step.Reason != "" {
 		notes = append(notes, sanitize(e.Step.Reason))
 	}
-	out.Request, notes = limitBody("request", ev.request, notes)
-	out.Response, notes = limitBody("response", ev.response, notes)
+	request, notes := limitBody("request", ev.request, notes)
+	response, notes := limitBody("response", ev.response, notes)
+	out.Request = u.encryptBody(request, e.Saga.ID)
+	out.Response = u.encryptBody(response, e.Saga.ID)
+	out.UndoRequest = u.encryptBody(ev.undo, e.Saga.ID)
 	out.Reason = strings.Join(notes, "; ")
 	return out
 }

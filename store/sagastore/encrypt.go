@@ -1,7 +1,9 @@
 package sagastore
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
@@ -38,5 +40,80 @@ func (s *Store) DecryptEvent(body []byte, event saga.ID) ([]byte, error) {
 	return s.decryptEvent(body, true, event)
 }
 
-// EncryptsEvents reports whether new events are stored encrypted.
+// EncryptsEvents reports whether new events, requests and responses are stored encrypted.
 func (s *Store) EncryptsEvents() bool { return !s.cfg.Keyring.IsZero() }
+
+// A body is a request, or the header or body of a response. Its stored form tells whether it is encrypted, so it can be
+// copied as it is between ebb.requests, ebb.calls, step events and checkpoints.
+const (
+	// bodyMarker starts every stored form that differs from its body. The output of keyring.Seal follows it.
+	bodyMarker = "\x00ebb:"
+	// escapeMarker precedes an unencrypted body that itself starts with bodyMarker, as a hostile response might.
+	escapeMarker = bodyMarker + ":"
+)
+
+// bodyRow returns the associated data of a saga's bodies.
+func bodyRow(id saga.ID) string { return id.String() + " body" }
+
+// encryptBody returns the stored form of a body of a saga. Every body passes through it on its way to the
+// database or to Kafka.
+func (u *unitOfWork) encryptBody(body []byte, id saga.ID) []byte {
+	isMarked := bytes.HasPrefix(body, []byte(bodyMarker))
+	if len(body) == 0 || isMarked && u.rows.restored { // see DecryptStep
+		return body
+	}
+	sealed, err := u.store.cfg.Keyring.Seal(body, bodyRow(id))
+	switch {
+	case err == nil:
+		return slices.Concat([]byte(bodyMarker), sealed)
+	case isMarked:
+		return slices.Concat([]byte(escapeMarker), body)
+	}
+	return body // there is no key
+}
+
+// DecryptBody returns the plaintext of a saga's stored request, response header or response body, which need not be
+// encrypted. It returns a *keyring.KeyError if the key is missing.
+func (s *Store) DecryptBody(stored []byte, id saga.ID) ([]byte, error) {
+	if body, isEscaped := bytes.CutPrefix(stored, []byte(escapeMarker)); isEscaped {
+		return body, nil
+	}
+	sealed, isEncrypted := bytes.CutPrefix(stored, []byte(bodyMarker))
+	if !isEncrypted {
+		return stored, nil
+	}
+	body, err := s.cfg.Keyring.Open(sealed, bodyRow(id))
+	if err != nil {
+		return nil, fmt.Errorf("decrypt stored request or response: %w", err)
+	}
+	return body, nil
+}
+
+// decryptExchange returns x with its header and body decrypted.
+func (s *Store) decryptExchange(x Exchange, id saga.ID) (Exchange, error) {
+	var err error
+	x.Header, err = s.DecryptBody(x.Header, id)
+	if err != nil {
+		return Exchange{}, err
+	}
+	x.Body, err = s.DecryptBody(x.Body, id)
+	return x, err
+}
+
+// DecryptStep returns p with the bodies of its step event decrypted. A missing key must not cost a result, so a body that
+// cannot be decrypted stays as it is, and Restore stores it unchanged.
+func (s *Store) DecryptStep(p LostStep) LostStep {
+	decrypt := func(stored []byte) []byte {
+		body, err := s.DecryptBody(stored, p.Saga)
+		if err != nil {
+			return stored
+		}
+		return body
+	}
+	p.Request = decrypt(p.Request)
+	p.Undo = decrypt(p.Undo)
+	if p.Response != nil {
+		p.Response = &Response{Status: p.Response.Status, Body: decrypt(p.Response.Body)}
+	}
+	return p
+}

@@ -17,8 +17,7 @@ import (
 func TestStore_EncryptsEvents(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	keys, err := keyring.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
-	require.NoError(t, err)
+	keys := testKeys(t, "k")
 	b.cfg.Keyring = keys
 	b.read("a", event(1, "OrderCreated", "card-4111", 1))
 	require.Equal(t, []string{"t"}, b.texts(`SELECT (encrypted AND payload IS NULL
@@ -29,7 +28,7 @@ func TestStore_EncryptsEvents(t *testing.T) {
 	waiting := b.saga(1).Steps[0]
 	require.Equal(t, "READY", waiting.State)
 	require.Contains(t, waiting.Reason, "not in EBB_ENCRYPTION_KEY")
-	_, err = b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
+	_, err := b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
 	require.ErrorContains(t, err, "not in EBB_ENCRYPTION_KEY")
 
 	b.cfg.Keyring = keys
@@ -38,4 +37,66 @@ func TestStore_EncryptsEvents(t *testing.T) {
 	claimed := b.claim("a")
 	require.Len(t, claimed, 1)
 	require.JSONEq(t, `{"orderId":"card-4111"}`, string(claimed[0].EventBody))
+}
+
+func testKeys(t *testing.T, letters ...string) keyring.Keyring {
+	t.Helper()
+	var encoded []string
+	for _, letter := range letters {
+		encoded = append(encoded, base64.StdEncoding.EncodeToString([]byte(strings.Repeat(letter, 32))))
+	}
+	keys, err := keyring.Parse(strings.Join(encoded, ","))
+	require.NoError(t, err)
+	return keys
+}
+
+// The event and the request predate the first key.
+func TestStore_EncryptsBodiesAcrossRotation(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	c := b.pendingOrder(1, "psp-1")
+	b.cfg.Keyring = testKeys(t, "a")
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
+	require.Empty(t, b.texts(`SELECT 'call' FROM ebb.calls WHERE position('payload ' in response_body) > 0
+		UNION ALL SELECT type FROM ebb.outbox WHERE position(convert_to(encode('payload ', 'hex'), 'UTF8') in payload) > 0`))
+
+	b.cfg.Keyring = testKeys(t, "b", "a")
+	require.NoError(t, b.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim))
+	before := b.writes()
+	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
+	require.Equal(t, before, b.writes(), "a redelivered payload is recognized")
+	step, _, err := b.FindSucceededCall(t.Context(), "pay", saga.Do, time.Hour)
+	require.NoError(t, err)
+	require.Equal(t, "payload SUCCEEDED", string(step.Response))
+
+	b.cfg.Keyring = testKeys(t, "b")
+	_, _, err = b.FindSucceededCall(t.Context(), "pay", saga.Do, time.Hour)
+	require.ErrorAs(t, err, new(*keyring.KeyError))
+}
+
+func TestEncryptBody_RoundTrips(t *testing.T) {
+	t.Parallel()
+	for _, keys := range []keyring.Keyring{{}, testKeys(t, "a")} {
+		u := &unitOfWork{store: &Store{cfg: Config{Keyring: keys}}, rows: &rows{}}
+		for _, body := range []string{"", "{}", bodyMarker + "0badc0de:forged", escapeMarker + "x"} {
+			got, err := u.store.DecryptBody(u.encryptBody([]byte(body), eventID(1)), eventID(1))
+			require.NoError(t, err)
+			require.Equal(t, body, string(got))
+		}
+	}
+}
+
+func TestDecryptStep_RestoresBodiesWithOrWithoutKey(t *testing.T) {
+	t.Parallel()
+	writer := &unitOfWork{store: &Store{cfg: Config{Keyring: testKeys(t, "a")}}, rows: &rows{}}
+	published := LostStep{PublishedStep: saga.PublishedStep{Saga: eventID(1)}, Undo: writer.encryptBody([]byte("refund"), eventID(1))}
+	for _, keys := range []keyring.Keyring{{}, testKeys(t, "a"), testKeys(t, "b")} {
+		recovery := &unitOfWork{store: &Store{cfg: Config{Keyring: keys}}, rows: &rows{restored: true}}
+		stored := recovery.encryptBody(recovery.store.DecryptStep(published).Undo, eventID(1))
+		require.NotContains(t, string(stored), "refund")
+		got, err := writer.store.DecryptBody(stored, eventID(1))
+		require.NoError(t, err)
+		require.Equal(t, "refund", string(got))
+	}
 }

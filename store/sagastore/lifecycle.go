@@ -125,7 +125,7 @@ func (u *unitOfWork) loadMore(ctx context.Context, k Key, sql string, args ...an
 }
 
 // addEarlierResponses adds the responses that do step t reads from earlier events.
-func (u *unitOfWork) addEarlierResponses(ctx context.Context, k Key, s *saga.Saga, t *saga.Step, to map[string]Response) error {
+func (u *unitOfWork) addEarlierResponses(ctx context.Context, k Key, s *saga.Saga, t *saga.Step, to *requestInput) error {
 	names := s.EarlierDependencies(t)
 	if len(names) == 0 || len(u.store.catalog.sourceSet().Get(k.Type).CreatedBy) == 0 {
 		return nil
@@ -136,16 +136,18 @@ func (u *unitOfWork) addEarlierResponses(ctx context.Context, k Key, s *saga.Sag
 	for _, name := range names {
 		from, success, err := u.aggs[k].agg.EarlierSuccess(s, name)
 		if err != nil {
-			to[name] = Response{Missing: err.Error()}
+			to.responses[name] = Response{Missing: err.Error()}
 			continue
 		}
 		if from == nil {
 			continue
 		}
-		to[name], err = readResponse(ctx, u.tx, from, success)
+		response, err := readResponse(ctx, u.tx, from, success)
 		if err != nil {
 			return err
 		}
+		response.Body = to.decrypt(u.store, response.Body, from.ID)
+		to.responses[name] = response
 	}
 	return nil
 }
@@ -164,7 +166,7 @@ func (u *unitOfWork) loadEarlierSuccesses(ctx context.Context, k Key, s *saga.Sa
 	return u.aggs[k].err
 }
 
-// readResponse returns the response to a successful do step.
+// readResponse returns the response to a successful do step, with the body in its stored form.
 func readResponse(ctx context.Context, db eventReader, s *saga.Saga, t *saga.Step) (Response, error) {
 	var r Response
 	var lost bool
@@ -186,21 +188,21 @@ func readResponse(ctx context.Context, db eventReader, s *saga.Saga, t *saga.Ste
 func (s *Store) Responses(ctx context.Context, c Claimed) (map[string]Response, error) {
 	b := &pgx.Batch{}
 	in := &requestInput{responses: map[string]Response{}}
-	queueResponses(b, uuidsOf([]saga.ID{c.Saga}), map[saga.ID]*requestInput{c.Saga: in})
+	s.queueResponses(b, uuidsOf([]saga.ID{c.Saga}), map[saga.ID]*requestInput{c.Saga: in})
 	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
 		return nil, fmt.Errorf("load responses: %w", err)
 	}
 	if !s.SpansEvents(c.Aggregate.Type) {
-		return in.responses, nil
+		return in.responses, in.err
 	}
-	if err := s.readEarlierResponses(ctx, c, in.responses); err != nil {
+	if err := s.readEarlierResponses(ctx, c, in); err != nil {
 		return nil, fmt.Errorf("load responses: %w", err)
 	}
-	return in.responses, nil
+	return in.responses, in.err
 }
 
 // readEarlierResponses is like addEarlierResponses, in a transaction of its own.
-func (s *Store) readEarlierResponses(ctx context.Context, c Claimed, to map[string]Response) error {
+func (s *Store) readEarlierResponses(ctx context.Context, c Claimed, to *requestInput) error {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ ORDER BY recorded_at DESC LIMIT 1`, [16]byte(c.Saga), c.Dest, c.Dir.String(), c.
 	case err != nil:
 		return x, fmt.Errorf("load stored response: %w", err)
 	}
-	return x, nil
+	return s.decryptExchange(x, c.Saga)
 }
 
 // Reviser applies a destination's latest file to a parked step.
@@ -180,6 +180,10 @@ ORDER BY epoch DESC, recorded_at DESC LIMIT 1`, [16]byte(p.Saga), p.Dest, saga.D
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) { // the undo may not need a response
 		return nil, fmt.Errorf("load response: %w", err)
 	}
+	x, err = s.decryptExchange(x, p.Saga)
+	if err != nil {
+		return nil, err
+	}
 	return render(ctx, undo, do, x)
 }
 
@@ -212,7 +216,7 @@ func (u *unitOfWork) retryRejectedUndo(a *saga.Aggregate, p SelectedStep, c *Cor
 // saveNewUndo stores another request for an undo step, under the success that it undoes.
 func (u *unitOfWork) saveNewUndo(a *saga.Aggregate, id saga.ID, dest string, c *CorrectedUndo) {
 	req := request{since: step(a, id, dest, saga.Do).Since, version: c.Version, route: c.Route, content: c.Content}
-	u.rows.addRequest(stepKey{id, dest, saga.Undo}, req, step(a, id, dest, saga.Undo).Since)
+	u.addRequest(stepKey{id, dest, saga.Undo}, req, step(a, id, dest, saga.Undo).Since)
 	u.renderedUndo = c
 }
 

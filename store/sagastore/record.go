@@ -172,7 +172,7 @@ func (u *unitOfWork) saveResult(m *AttemptResult, t *saga.Step, was saga.StepSta
 
 // saveUndo stores the request that undoes the latest success of do step t.
 func (u *unitOfWork) saveUndo(id saga.ID, t *saga.Step, route int, content []byte) {
-	u.rows.request(id, t, saga.Undo, route, content)
+	u.saveRequest(id, t, saga.Undo, route, content)
 	if u.byOperator {
 		u.renderedUndo = &CorrectedUndo{Version: t.SpecVersion, Route: route, Content: content}
 	}
@@ -204,8 +204,8 @@ func (u *unitOfWork) saveCall(now saga.Instant, m *AttemptResult, settled, fence
 	w.bool(fenced)
 	w.name(m.Result.Outcome.String())
 	w.int32(int32(x.Status))
-	w.bytes(x.Header)
-	w.bytes(x.Body)
+	w.bytes(u.encryptBody(x.Header, m.Saga))
+	w.bytes(u.encryptBody(x.Body, m.Saga))
 	w.text(x.Err)
 	w.time(started)
 	w.int64(x.Duration.Microseconds())

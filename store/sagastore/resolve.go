@@ -92,6 +92,10 @@ func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.
 	out.Key = secret.Key(id, dest, dir, row.Requests)
 	out.UndoKey = secret.Key(id, dest, saga.Undo, row.UndoRequests+1)
 	out.EventBody, err = s.decryptEvent(row.EventBody, row.Encrypted, id)
+	if err != nil {
+		return out, err
+	}
+	out.Content, err = s.DecryptBody(row.Content, id)
 	return out, err
 }
 
@@ -121,7 +125,10 @@ UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_a
 		return OpenStep{}, false, fmt.Errorf("find successful call to %s: %w", dest, err)
 	}
 	step, err = s.OpenStep(ctx, id, dest, dir)
-	step.Response = response
+	if err != nil {
+		return step, later, err
+	}
+	step.Response, err = s.DecryptBody(response, id)
 	return step, later, err
 }
 

@@ -155,15 +155,15 @@ func (u *unitOfWork) restoreRequests(a *saga.Aggregate, p LostStep, r saga.Resto
 	t := &r.Step
 	if t.Dir == saga.Undo {
 		if do := step(a, p.Saga, p.Dest, saga.Do); do.UndoByKey && do.Since == 0 && p.Request != nil {
-			u.rows.request(p.Saga, do, saga.Undo, p.Route, p.Request)
+			u.saveRequest(p.Saga, do, saga.Undo, p.Route, p.Request)
 		}
 		return
 	}
 	if p.Request != nil && !r.Resent {
-		u.rows.request(p.Saga, t, saga.Do, p.Route, p.Request)
+		u.saveRequest(p.Saga, t, saga.Do, p.Route, p.Request)
 	}
 	if t.UndoMode == saga.UndoPinned && p.Undo != nil && (!r.Resent || !t.Rules.UndoByKey) {
-		u.rows.request(p.Saga, t, saga.Undo, p.Route, p.Undo)
+		u.saveRequest(p.Saga, t, saga.Undo, p.Route, p.Undo)
 	}
 }
 

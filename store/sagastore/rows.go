@@ -23,7 +23,7 @@ type rows struct {
 	deadLetters   table
 	cancelMarkers table
 
-	// restored is set by a recovery, which does not know when a saga reached its outcome.
+	// restored is set by a recovery, which does not know when a saga reached its outcome, and may copy encrypted bodies.
 	restored bool
 
 	outboxSQL  string

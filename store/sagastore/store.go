@@ -32,8 +32,8 @@ type Config struct {
 	process.Env
 	// Encoder encodes published events. Required.
 	Encoder Encoder
-	// Keyring is the keyring that encrypts stored events. If it is empty, events are stored
-	// unencrypted.
+	// Keyring is the keyring that encrypts stored events, requests and responses. If it is empty,
+	// they are stored unencrypted.
 	Keyring keyring.Keyring
 	// Watermark returns a topic's current end offsets. If nil, timestamps alone determine whether
 	// an event precedes a destination version.

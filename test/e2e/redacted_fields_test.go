@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/base64"
+	"encoding/hex"
 	"fmt"
 	"net/http"
 	"strings"
@@ -95,7 +96,48 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 			require.Contains(t, out, "***")
 		}
 	}
-	shown := s.text(`SELECT convert_from(content, 'UTF8')::json ->> 'Body' FROM ebb.requests
-		WHERE saga_id = $1::uuid AND destination = 'vault' AND direction = 'do'`, id)
-	require.Equal(t, `{"card":"***","amount":10.50}`, shown, "other fields remain visible")
+}
+
+// TestEncryption_DumpHoldsNoBodies checks that a key alone, without redact, keeps events, requests and responses out
+// of Ebb's tables and topics, and that later steps, undos and operators can still read them.
+func TestEncryption_DumpHoldsNoBodies(t *testing.T) {
+	t.Parallel()
+	const (
+		email = "canary@example.com"     // from the event
+		iban  = "DE89370400440532013000" // from a response
+		name  = "Canary Holder"          // from a response header and an error
+	)
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+		if c.Destination == "debit" {
+			return respondWith(422, fmt.Sprintf(`{"message":"account %s of %s is closed"}`, iban, name))
+		}
+		return apiResponse{status: 200, header: http.Header{"X-Holder": {name}}, body: fmt.Sprintf(`{"iban":%q}`, iban)}
+	})
+	s := w.pipeline(t, map[string]string{
+		"bank": destinationFile("bank", "Paid", `request: { url: /accounts, body: { email: "{{ event.email }}" } }
+undo: { method: POST, url: "/close/{{ response.iban }}", result: [ { succeeded: status == 200 } ] }
+`),
+		"debit": destinationFile("debit", "Paid", `request: { url: "/debit/{{ from.bank.iban }}" }`+"\nundo: none\n"),
+	}, "EBB_ENCRYPTION_KEY="+base64.StdEncoding.EncodeToString(make([]byte, 32)))
+
+	id := s.event("45", "Paid", `{"email":"`+email+`"}`)
+	s.awaitSagaState(id, "COMPENSATED")
+	require.Equal(t, []string{"POST /debit/" + iban}, w.targets("45", "debit"))
+	require.Equal(t, []string{"POST /accounts", "POST /close/" + iban}, w.targets("45", "bank"))
+	shown, code := s.run("saga", "show", id, "--json")
+	require.Zero(t, code, shown)
+
+	client, _ := s.ebb.Kafka()
+	records := harness.Records(t, client, testkit.TopicCompensation, testkit.TopicSaga, testkit.TopicStep, testkit.TopicJournal)
+	require.NotEmpty(t, records)
+	for _, value := range []string{email, iban, name} {
+		require.Contains(t, shown, value)
+		for _, table := range harness.TablesWith(t, s.ebb, value) {
+			require.False(t, strings.HasPrefix(table, "ebb."), "%s is in %s", value, table)
+		}
+		for _, r := range records {
+			require.NotContains(t, string(r.Value), value)
+			require.NotContains(t, string(r.Value), hex.EncodeToString([]byte(value)), "checkpoints hold bytea in hex")
+		}
+	}
 }

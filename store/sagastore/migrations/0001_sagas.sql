@@ -199,7 +199,7 @@ CREATE TABLE ebb.requests (
 	spec_version  int         NOT NULL,
 	renewed_epoch bigint      NOT NULL DEFAULT 0, -- since_epoch of an undo step whose request was rendered again
 	route         int         NOT NULL, -- index of the route in the destination file
-	content       bytea       NOT NULL,
+	content       bytea       NOT NULL, -- encrypted if there is a key; see sagastore.Store.DecryptBody
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (saga_id, destination, direction, since_epoch, spec_version, renewed_epoch)
 );
@@ -218,7 +218,7 @@ CREATE TABLE ebb.calls (
 	fenced          boolean     NOT NULL, -- the response arrived after the lease was lost
 	outcome         text        NOT NULL, -- saga.Outcome
 	status          int         NOT NULL DEFAULT 0,
-	response_header bytea,
+	response_header bytea, -- this and the body are encrypted like ebb.requests.content
 	response_body   bytea,
 	error           text        NOT NULL DEFAULT '',
 	started_at      timestamptz NOT NULL,
