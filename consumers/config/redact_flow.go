@@ -9,14 +9,23 @@ import (
 	"github.com/ebbline/ebb/consumers/expr"
 )
 
-// WholeEvent selects everything in an event.
-var WholeEvent = pathOf(nil)
+// WholeDocument selects everything in an event or a body.
+var WholeDocument = pathOf(nil)
 
-// RedactedEventPaths returns paths that select every part of an event that may flow into a redacted field of
-// a request. It reads only the templates, so it errs toward selecting too much: all that an expression reads,
-// all of the list that a $for repeats over, and all of the input of a Go handler.
-func (s *Spec) RedactedEventPaths() []Path {
-	f := flow{redact: s.Redact}
+// Origins selects the data that may flow into the redacted fields of a destination's requests.
+type Origins struct {
+	// Event selects parts of the event.
+	Event []Path
+	// Bodies selects parts of requests and responses, by destination. It includes the destination's own,
+	// which its undo and its queries can read.
+	Bodies map[string][]Path
+}
+
+// RedactedOrigins returns the origins of the redacted fields. It reads only the templates, so it errs toward
+// selecting too much: all that an expression reads, all of the list that a $for repeats over, and all of the
+// input of a Go handler.
+func (s *Spec) RedactedOrigins() Origins {
+	f := flow{destination: s.Name, redact: s.Redact, found: Origins{Bodies: map[string][]Path{}}}
 	for _, route := range s.Routes {
 		if s.Handler && !s.Redact.IsZero() { // it may return any input in a redacted field
 			f.traceValue(*route.Call.Body, nil, place{})
@@ -89,10 +98,11 @@ func (p pattern) lastName() (pathspec.Name, bool) {
 	return "", false
 }
 
-// flow traces redacted fields back through the templates to the event.
+// flow traces redacted fields back through the templates to their origins.
 type flow struct {
-	redact Redact
-	found  []Path
+	destination string
+	redact      Redact
+	found       Origins
 }
 
 // place describes the surroundings of a template.
@@ -176,14 +186,26 @@ func (f *flow) traceExpression(e *expr.Expr, p pattern, at place) {
 func (f *flow) traceVariable(variable string, p pattern, at place) {
 	switch variable {
 	case expr.Event:
-		f.found = append(f.found, pathOf(p))
+		f.found.Event = append(f.found.Event, pathOf(p))
+	case expr.From: // the parser requires a destination's name as the first step
+		name, _ := p[0].Selectors()[0].(pathspec.Name)
+		f.addBody(string(name), p[1:])
+	case expr.Response, expr.Accepted:
+		f.addBody(f.destination, p)
+	case expr.Body:
+		f.addBody(f.destination, nil)
 	case expr.Request:
+		f.addBody(f.destination, p)
 		for i, c := range at.requests {
 			if c.Body != nil {
 				f.traceValue(*c.Body, p, place{requests: at.requests[:i]})
 			}
 		}
 	}
+}
+
+func (f *flow) addBody(destination string, p pattern) {
+	f.found.Bodies[destination] = append(f.found.Bodies[destination], pathOf(p))
 }
 
 func patternOf(steps []Step) pattern {

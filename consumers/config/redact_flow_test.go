@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 )
 
-func TestRedactedEventPaths(t *testing.T) {
+func TestRedactedOrigins_Event(t *testing.T) {
 	t.Parallel()
 	const (
 		head = "destination: pay\non: placed\nidempotent: true\n"
@@ -45,7 +45,43 @@ undo: { method: POST, url: /undo, body: { card: "{{ request.x }}" }, result: [{ 
 		var masked []string
 		for _, field := range fields {
 			covers := func(p config.Path) bool { return p.Covers(jsonpath.MustParse("$." + field)) }
-			if slices.ContainsFunc(spec.RedactedEventPaths(), covers) {
+			if slices.ContainsFunc(spec.RedactedOrigins().Event, covers) {
+				masked = append(masked, field)
+			}
+		}
+		require.Equal(t, c.masked, strings.Join(masked, " "), name)
+	}
+}
+
+func TestRedactedOrigins_Bodies(t *testing.T) {
+	t.Parallel()
+	const head = `destination: pay
+on: placed
+idempotent: true
+base_url: https://pay.example.com
+result: [{ succeeded: status == 200 }]
+redact: { body: $.card, headers: X-Card }
+`
+	request := func(keys string) string { return "undo: none\nrequest: { url: /pay, " + keys + " }" }
+	undo := func(body string) string {
+		return `request: { url: /pay, body: { b: "{{ from.vault.a }}" } }
+undo: { method: POST, url: /undo, result: [{ succeeded: status == 200 }], body: ` + body + " }"
+	}
+	for name, c := range map[string]struct{ file, masked string }{
+		"earlier step":    {request(`body: { card: "{{ from.vault.a }}", other: "{{ from.vault.b }}" }`), "vault.a"},
+		"header":          {request(`headers: { X-Card: "{{ from.vault.b }}" }`), "vault.b"},
+		"whole response":  {request(`body: { card: "{{ from.vault }}" }`), "vault.a vault.b"},
+		"not redacted":    {request(`body: { other: "{{ from.vault.a }}" }`), ""},
+		"undo's response": {undo(`{ card: "{{ response.a }}" }`), "pay.a"},
+		"undo's request":  {undo(`{ card: "{{ request.b }}" }`), "vault.a pay.b"},
+	} {
+		spec, err := config.Parse("pay.yaml", []byte(head+c.file))
+		require.NoError(t, err, name)
+		var masked []string
+		for _, field := range strings.Fields("vault.a vault.b pay.a pay.b") {
+			destination, member, _ := strings.Cut(field, ".")
+			covers := func(p config.Path) bool { return p.Covers(jsonpath.MustParse("$." + member)) }
+			if slices.ContainsFunc(spec.RedactedOrigins().Bodies[destination], covers) {
 				masked = append(masked, field)
 			}
 		}

@@ -71,6 +71,11 @@ func (r *Redactor) Learn(in render.Request) {
 	}
 }
 
+// LearnResponse records the values of a response's redacted fields.
+func (r *Redactor) LearnResponse(body []byte) {
+	r.learn(render.Selected(body, r.rule.Body)...)
+}
+
 // requestBody masks a request body. For a handler's Undo, paths are relative to each argument.
 func (r *Redactor) requestBody(in render.Request) ([]byte, bool) {
 	input, output, ok := in.UndoArguments()
@@ -96,7 +101,7 @@ func (r *Redactor) Response(header http.Header, body []byte) (http.Header, []byt
 			}
 		}
 	}
-	r.learn(render.Selected(body, r.rule.Body)...)
+	r.LearnResponse(body)
 	body, _ = r.body(body)
 	newScrubber(r.values).header(out)
 	return out, body

@@ -47,10 +47,10 @@ func (m eventMasks) pathsOf(source string) []config.Path {
 		}
 		file, err := parsedFile(v)
 		if err != nil {
-			paths = append(paths, config.WholeEvent)
+			paths = append(paths, config.WholeDocument)
 			break
 		}
-		paths = append(paths, file.RedactedEventPaths()...)
+		paths = append(paths, file.RedactedOrigins().Event...)
 	}
 	m.paths[source] = paths
 	return paths

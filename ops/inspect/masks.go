@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -30,11 +32,40 @@ const (
 type masks struct {
 	all    []*sagastore.Version
 	latest map[string]*sagastore.Version
+	// origins selects, by destination, the parts of requests and responses that flow into redacted fields.
+	origins map[string][]config.Path
 }
 
 func loadMasks(ctx context.Context, from Versions) (masks, error) {
 	list, err := from.Versions(ctx)
-	return masks{list, sagastore.Latest(list)}, err
+	return masks{all: list, latest: sagastore.Latest(list), origins: originsOf(list)}, err
+}
+
+// originsOf returns masks.origins. Every version counts, so that a change of a file does not reveal an older value. A
+// file that cannot be parsed masks everything that it may read.
+func originsOf(versions []*sagastore.Version) map[string][]config.Path {
+	origins := map[string][]config.Path{}
+	for _, v := range versions {
+		file, err := parsedFile(v)
+		if err != nil {
+			for _, name := range v.Rules.After {
+				origins[name] = append(origins[name], config.WholeDocument)
+			}
+			continue
+		}
+		for name, paths := range file.RedactedOrigins().Bodies {
+			origins[name] = append(origins[name], paths...)
+		}
+	}
+	// A step can read a response that was stored under another name of its destination.
+	shared := maps.Clone(origins)
+	for _, v := range versions {
+		for _, former := range v.FormerNames {
+			shared[former] = slices.Concat(shared[former], origins[v.Name])
+			shared[v.Name] = slices.Concat(shared[v.Name], origins[former])
+		}
+	}
+	return shared
 }
 
 // fileKey identifies a destination file by its content.
@@ -104,7 +135,7 @@ func (m masks) apply(x *exchange, versions ...*sagastore.Version) (*render.Reque
 		if err != nil {
 			return nil, err
 		}
-		rules = append(rules, file.Redact)
+		rules = append(rules, file.Redact, config.Redact{Body: m.origins[v.Name]})
 	}
 	redactor := httpcall.NewRedactor(rules...)
 	if x.forward != nil {
@@ -119,6 +150,9 @@ func (m masks) apply(x *exchange, versions ...*sagastore.Version) (*render.Reque
 func (x *exchange) maskWith(redactor *httpcall.Redactor) (*render.Request, error) {
 	if x.err != nil {
 		return nil, x.err
+	}
+	for _, response := range x.responseBodies { // the request, or an earlier response, may hold the same value
+		redactor.LearnResponse(response.content)
 	}
 	for _, content := range x.earlier { // their responses may echo a value that was not redacted yet
 		if _, err := endpoint.MaskedRequest(content, nil, redactor); err != nil {

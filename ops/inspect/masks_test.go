@@ -58,6 +58,32 @@ func TestMasks_AppliesLatestRules(t *testing.T) {
 	require.Contains(t, got.Attempts[0].Response, "no vouchers", "unredacted fields stay visible")
 }
 
+// A value that a later step redacts is also masked in the step that it comes from, wherever that step repeats it.
+func TestMasks_HidesOriginsOfRedactedFields(t *testing.T) {
+	t.Parallel()
+	version := func(name, source string, former ...string) *sagastore.Version {
+		return &sagastore.Version{Version: 1, Destination: sagastore.Destination{Name: name, Source: []byte(source), FormerNames: former}}
+	}
+	reader := func(origin string) *sagastore.Version {
+		return version("debit", `destination: debit
+on: OrderCreated
+base_url: http://debit
+idempotent: true
+request: { url: /debits, body: { account: "{{ from.`+origin+`.number }}" } }
+result: [{ succeeded: status == 200 }]
+undo: none
+redact: { body: $.account }
+`)
+	}
+	crm := version("crm", crmFile)
+	renamed := version("sales", strings.Replace(crmFile, "destination: crm", "destination: sales", 1), "crm")
+	for name, m := range map[string]masks{"direct": maskedBy(t, crm, reader("crm")), "renamed": maskedBy(t, crm, renamed, reader("sales"))} {
+		got := m.show(newExchange(t, `{"id":"d-1","number":"card-4111"}`), "crm", crm)
+		require.JSONEq(t, `{"id":"d-1","number":"***"}`, got.Attempts[0].Response, name)
+		require.JSONEq(t, `{"card":"***"}`, got.Request.Body, name)
+	}
+}
+
 func maskedBy(t *testing.T, list ...*sagastore.Version) masks {
 	t.Helper()
 	m, err := loadMasks(t.Context(), registered(list))

@@ -22,6 +22,7 @@ func TestRedact_FieldsDoNotLeak(t *testing.T) {
 	const (
 		card  = "card-canary-4111"  // from the event
 		token = "token-canary-9f3e" // from the destination
+		iban  = "iban-canary-7d21"  // from the destination, and redacted only by a later step
 	)
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		echo := http.Header{"X-Card": {c.Header.Get("X-Card")}, "X-Echo": {"got " + token}}
@@ -33,7 +34,8 @@ func TestRedact_FieldsDoNotLeak(t *testing.T) {
 		case c.Destination == "vault" && c.Nth == 2 && c.Method == "POST" && strings.HasPrefix(c.Target, "/cards"):
 			return respondWith(503, "<html>"+card+token)
 		}
-		return apiResponse{status: 200, header: echo, body: fmt.Sprintf(`{"id":"t/1","token":%q,"again":{"card":%q}}`, token, card)}
+		body := fmt.Sprintf(`{"id":"t/1","token":%q,"iban":%q,"again":{"card":%q}}`, token, iban, card)
+		return apiResponse{status: 200, header: echo, body: body}
 	})
 	key := func(b byte) string { return base64.StdEncoding.EncodeToString([]byte(strings.Repeat(string(b), 32))) }
 	s := w.pipeline(t, map[string]string{
@@ -49,7 +51,10 @@ undo:
   result: [ { succeeded: status == 200 } ]
 redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 `),
-		"late": destinationFile("late", "Paid", "after: vault\nrequest: { url: /late }\nundo: none\n"),
+		"late": destinationFile("late", "Paid", `request: { url: /late, body: { account: "{{ from.vault.iban }}" } }
+undo: none
+redact: { body: $.account }
+`),
 	}, "EBB_ENCRYPTION_KEY="+key('a'))
 
 	id := s.event("45", "Paid", `{"amount":10.50,"card":"`+card+`"}`)
@@ -62,8 +67,10 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 		require.Equal(t, card, c.Header.Get("X-Card"))
 	}
 	require.Equal(t, `{"pan":"`+card+`","amount":10.50}`, calls[3].Body, "the undo uses the stored response")
+	require.Equal(t, `{"account":"`+iban+`"}`, w.calls("45", "late")[0].Body, "a later step reads the real value")
 
 	harness.RequireNoLeak(t, s.ebb, token)
+	harness.RequireNoLeak(t, s.ebb, iban)
 	// The card may appear only in the Kafka event and in its producer's outbox.
 	for _, column := range []string{
 		"ebb.events.payload", "ebb.events.body", "ebb.requests.content", "ebb.calls.response_header",
@@ -91,6 +98,7 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 		require.Zero(t, code, out)
 		require.NotContains(t, out, card)
 		require.NotContains(t, out, token)
+		require.NotContains(t, out, iban)
 		if len(args) == 4 {
 			require.Contains(t, out, "10.50", "the request is shown with secrets redacted")
 			require.Contains(t, out, "***")
