@@ -607,10 +607,22 @@ components:
             args: { type: array, items: { type: string }, description: "An ebb command, without the program name. Uppercase words are placeholders." }
             sql: { type: string, description: "Statements for the subject's database, one per line" }
             note: { type: string, description: A manual step or a condition }
-        alternative:
-          type: object
-          description: Present if an operator has to choose. fix is then the safer of the two, and the notes say which applies.
-          properties: { args: { type: array, items: { type: string } }, note: { type: string } }
+            choice:
+              type: object
+              description: Present if an operator has to decide. A command that moves or abandons money appears only with such a choice.
+              required: [question, answers]
+              properties:
+                question: { type: string }
+                answers:
+                  type: array
+                  minItems: 2
+                  items:
+                    type: object
+                    required: [if]
+                    properties:
+                      if: { type: string, description: The case to which the answer applies }
+                      args: { type: array, items: { type: string } }
+                      note: { type: string }
         since: { type: string, format: date-time }
         checkedAt: { type: string, format: date-time }
         impact:

@@ -91,10 +91,13 @@ func formatFix(fix suggest.Fix) template.HTML {
 		return formatCode(fix.String())
 	}
 	html := template.HTML("<code>" + template.HTMLEscapeString(fix.Command()) + "</code>")
-	if fix.Note == "" {
-		return html
+	if fix.Note != "" {
+		html += ", " + formatCode(fix.Note)
 	}
-	return html + ", " + formatCode(fix.Note)
+	if !fix.Choice.IsZero() {
+		html += ". " + formatCode(fix.Choice.String()) + "."
+	}
+	return html
 }
 
 // formatCode renders text as HTML with its backquoted parts in code tags.

@@ -30,13 +30,13 @@ type LossError struct {
 
 func (e *LossError) Error() string {
 	const layout = time.DateTime + "Z"
-	msg := fmt.Sprintf("cannot account for all events between %s and %s; services remain stopped. "+
-		"Reconcile that period with your external systems, then run %s",
-		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout), suggest.AcceptLossUntil(e.StoppedAt).Code())
+	choice := suggest.Ask("Have you reconciled that period with your external systems?",
+		suggest.Answer{If: "you have not", Note: "do that first"}, suggest.AcceptLossUntil(e.StoppedAt).If("you have"))
 	if e.Unproven {
-		msg += ". If you are certain that the database has every commit, run " + suggest.RecoverNothingLost().Code() + " instead"
+		choice.Answers = append(choice.Answers, suggest.RecoverNothingLost().If("you are certain that the database has every commit"))
 	}
-	return msg
+	return fmt.Sprintf("cannot account for all events between %s and %s; services remain stopped. %s",
+		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout), choice)
 }
 
 // Err returns a [*LossError] if the report lists losses that were not accepted.

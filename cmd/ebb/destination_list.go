@@ -83,7 +83,7 @@ func printDestination(w io.Writer, d inspect.DestinationDetail) {
 	printLine(w, "  ", "health", fmt.Sprintf("%s, %d waiting, %d parked", d.Health.Title(), d.Waiting, d.Parked))
 	for _, cause := range d.Causes {
 		printLine(w, "  ", "cause", cause.Headline.String())
-		printLine(w, "    ", "next", cause.Fix.String())
+		printFix(w, "    ", cause.Fix)
 	}
 	printDefinition(w, d.Definition)
 }

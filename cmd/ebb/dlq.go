@@ -69,9 +69,9 @@ func (c *dlqListCmd) Run(e *env) error {
 	}
 	return printList(e, letters, func(w io.Writer, letters []inspect.DeadLetter) {
 		rows := make([][]string, len(letters))
-		codes := map[sagastore.DeadLetterCode]bool{}
+		codes := map[sagastore.DeadLetterCode]int64{}
 		for i, l := range letters {
-			codes[l.Code] = true
+			codes[l.Code] = l.ID
 			rows[i] = []string{strconv.FormatInt(l.ID, 10), formatBytes(l.Key), l.Topic, formatTime(l.At), string(l.Code), l.Reason}
 		}
 		printTable(w, "dead letters", []string{"ID", "KEY", "TOPIC", "STORED", "CODE", "REASON"}, rows)
@@ -84,25 +84,30 @@ func (c *dlqListCmd) Run(e *env) error {
 
 func (c *dlqListCmd) printGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 	rows := make([][]string, len(groups))
-	codes := map[sagastore.DeadLetterCode]bool{}
+	codes := map[sagastore.DeadLetterCode]int64{}
 	for i, g := range groups {
-		codes[g.Code] = true
+		codes[g.Code] = 0
 		rows[i] = []string{strconv.FormatInt(g.Count, 10), g.Topic, formatTime(g.First), formatTime(g.Last), g.Reason}
 	}
 	printTable(w, "dead letters", []string{"COUNT", "TOPIC", "FIRST", "LAST", "REASON"}, rows)
 	c.printAdvice(w, codes)
 }
 
-// printAdvice says what to do about the dead letters with each of the listed codes.
-func (c *dlqListCmd) printAdvice(w io.Writer, listed map[sagastore.DeadLetterCode]bool) {
+// printAdvice says what to do about the dead letters with each of the listed codes. listed has the ID of an
+// example of each, or zero.
+func (c *dlqListCmd) printAdvice(w io.Writer, listed map[sagastore.DeadLetterCode]int64) {
 	f := c.Filter
 	for _, code := range slices.Sorted(maps.Keys(listed)) {
 		advice := inspect.DeadLettersAdvice(code, f.Topic)
 		listsAll := f.Since.IsZero() && f.Until.IsZero() && (f.Cause == "" || f.Cause == string(code))
-		if !listsAll { // the advice would also act on dead letters that the operator has not seen
-			advice = suggest.ListDeadLetters().WithCause(string(code)).WithNote("lists all with this code, and says what to do")
+		list := suggest.ListDeadLetters().WithCause(string(code))
+		switch {
+		case !listsAll: // the advice would also act on dead letters that the operator has not seen
+			advice = list.WithNote("lists all with this code, and says what to do")
+		case listed[code] != 0 && slices.Equal(advice.Args, list.Args()):
+			advice = suggest.ShowDeadLetter(listed[code]).WithChoice(advice.Choice)
 		}
-		fmt.Fprintf(w, "next: %s\n", escape(advice.String()))
+		printFix(w, "", advice)
 	}
 }
 
@@ -144,7 +149,7 @@ func (c *dlqShowCmd) Run(e *env) error {
 		if l.Held != nil {
 			printHeldAggregate(w, l.DeadLetter, *l.Held)
 		} else if l.Resolution == "" {
-			fmt.Fprintf(w, "next:     %s\n", escape(l.Advice().String()))
+			printFix(w, "", l.Advice().After(suggest.ShowDeadLetter(l.ID)))
 		}
 	})
 }
@@ -185,7 +190,7 @@ func printHeldAggregate(w io.Writer, l inspect.DeadLetter, a inspect.HeldAggrega
 	if a.MayBeOvertaken {
 		fmt.Fprintf(w, "warning:  %s\n", escape(l.OvertakenWarning()))
 	}
-	fmt.Fprintf(w, "next:     %s\n", a.Advice())
+	printFix(w, "", a.Advice())
 }
 
 func formatPosition(l inspect.DeadLetter) string {

@@ -2,12 +2,14 @@ package main
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/suggest/suggesttest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
@@ -74,26 +76,25 @@ func TestDLQ_FailsIfAnEventIsHeldAfterThePreview(t *testing.T) {
 	c.retryDeadLetters(exitRejected, "--plan", plan[1], "--wait")
 }
 
-func TestDLQ_AllCommandsAgreeOnARetry(t *testing.T) {
+func TestDLQ_NoCommandLeadsWithADecision(t *testing.T) {
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers, source, event_type)
 		VALUES ('t', 0, 1, 'some reason', 'invoice-7', '[]', 'order', 'Renamed')`)
-	for code, retry := range map[sagastore.DeadLetterCode]bool{
-		sagastore.DeadLetterUnprocessable: true, sagastore.DeadLetterUnmentioned: true,
-		sagastore.DeadLetterReusedID: false, sagastore.DeadLetterDoubtfulEvent: false, sagastore.DeadLetterDoubtfulCancel: false,
+	next := regexp.MustCompile(`next: (.*)\n *ask:  .*\?\n`)
+	for _, code := range []sagastore.DeadLetterCode{
+		sagastore.DeadLetterUnprocessable, sagastore.DeadLetterUnmentioned,
+		sagastore.DeadLetterReusedID, sagastore.DeadLetterDoubtfulEvent, sagastore.DeadLetterDoubtfulCancel,
 	} {
 		c.exec("UPDATE ebb.dead_letters SET code = $1", code)
 		work, err := inspect.ReadWork(t.Context(), inspectConfig(testkit.Env(c.pool), c.store))
 		require.NoError(t, err)
-		status := "next: " + work.Blocked[0].Fix.String()
+		status := strings.Join(work.Blocked[0].Fix.Lines(), "\n")
 		for _, out := range []string{status, c.read("dlq", "list"), c.read("dlq", "show", "1"), c.read("why", "invoice-7", "--slot", "none")} {
-			require.Contains(t, out, "next: ", code)
-			require.Equal(t, retry, pasteableRetry.MatchString(out), "%s: %s", code, out)
+			require.Regexp(t, next, out, code)
+			require.False(t, suggesttest.MovesMoney(next.FindStringSubmatch(out)[1]), "%s: %s", code, out)
+			require.Contains(t, out, ": ebb dlq dismiss ", code)
 		}
-	}
-	for _, code := range sagastore.DeadLetterCodes {
-		require.NotEmpty(t, inspect.DeadLettersAdvice(code, "").Note, code)
 	}
 }
 
@@ -120,5 +121,8 @@ func TestStatus_PointsOutAHalfCorrectedRename(t *testing.T) {
 	require.Contains(t, finding().Fix.Note, keys)
 	c.apply("pay", "OrderPlaced", "", saga.Rules{})
 	require.Contains(t, finding().Message, "now for pay, but not for crm; not under created_by")
-	require.Contains(t, finding().Fix.Note, keys)
+	fix := finding().Fix
+	require.Contains(t, fix.Note, keys)
+	require.Empty(t, fix.Args, "a retry would send a create as a change")
+	require.Equal(t, "Was a create or a cancel renamed?", fix.Choice.Question)
 }

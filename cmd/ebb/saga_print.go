@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -40,7 +41,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 			printLine(w, "  ", "reason", s.Reason)
 		}
 		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Next.Equal(s.Next.Fix) }) {
-			printLine(w, "  ", "next", s.Next.String())
+			printFix(w, "  ", s.Next.After(suggest.ShowSaga(s.ID.String())))
 		}
 		for _, t := range s.Steps {
 			printStep(w, s, t)
@@ -68,7 +69,7 @@ func printStep(w io.Writer, s sagastore.SagaView, t sagastore.StepView) {
 	case t.NextTry != nil:
 		printLine(w, indent, "next try", formatNextTry(*t.NextTry, time.Now()))
 	}
-	printLine(w, indent, "next", t.Next.String())
+	printFix(w, indent, t.Next.After(suggest.ShowSaga(s.ID.String())))
 }
 
 // formatNextTry formats when a call is due. That time passes during an outage, because only a few calls probe the API.
@@ -83,6 +84,13 @@ func formatNextTry(due, now time.Time) string {
 func printLine(w io.Writer, indent, label, text string) {
 	if text != "" {
 		fmt.Fprintf(w, "%s%s: %s\n", indent, label, escape(text))
+	}
+}
+
+// printFix prints what to do next, and any question that an operator has to decide.
+func printFix(w io.Writer, indent string, fix suggest.Fix) {
+	for _, line := range fix.Lines() {
+		fmt.Fprintln(w, indent+escape(line))
 	}
 }
 

@@ -65,10 +65,7 @@ func findingLines(f inspect.Finding, now time.Time) []string {
 	if f.Impact != nil && f.Impact.Hold != nil {
 		details = append(details, holdLines(f.Impact.Hold)...)
 	}
-	details = append(details, "next: "+f.Fix.String())
-	if f.Alternative != nil {
-		details = append(details, "or:   "+f.Alternative.String())
-	}
+	details = append(details, f.Fix.Lines()...)
 	for _, text := range details {
 		if text != "" {
 			lines = append(lines, "  "+text)

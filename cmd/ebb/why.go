@@ -47,7 +47,7 @@ func (c *whyCmd) Run(e *env) error {
 		if a.NextTry != nil {
 			printLine(w, "  ", "next try", formatNextTry(*a.NextTry, time.Now()))
 		}
-		printLine(w, "  ", "next", a.Next.String())
+		printFix(w, "  ", a.Next.Fix)
 		printLine(w, "  ", "event", a.Event)
 		if a.AggregateID != "" {
 			printLine(w, "  ", "more", suggest.ShowSaga(a.Ref()).String())

@@ -147,8 +147,8 @@ func (c *whyFixture) sweep() {
 	require.NoError(c, err)
 }
 
-// requireWhy runs `ebb why` and checks the explanation and the suggested command. It also runs the
-// suggestion if that is possible in the current state.
+// requireWhy runs `ebb why` and checks the explanation, and that a command is suggested or among the answers. It also runs
+// that command if that is possible in the current state.
 func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 	c.Helper()
 	status, out, stderr := ebb(c.T, append([]string{"why", id, "--dsn", c.dsn, "--slot", "none"}, flags...)...)
@@ -160,12 +160,13 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 	}
 	require.Regexp(c, want, sentence)
 	rest = regexp.MustCompile(`  next try: .*\n`).ReplaceAllString(rest, "")
-	found, _, _ := strings.Cut(strings.TrimPrefix(strings.Split(rest, "\n")[0], "  next: "), " #")
 	if next == "" {
 		require.NotContains(c, rest, "next: ")
 		return
 	}
-	require.Contains(c, rest, "  next: "+next)
+	offered := regexp.MustCompile(`(?m)^ +(?:next|if .*?): (` + regexp.QuoteMeta(next) + `.*)`).FindStringSubmatch(rest)
+	require.NotNil(c, offered, "%s is not offered:\n%s", next, rest)
+	found, _, _ := strings.Cut(offered[1], " #")
 	if !regexp.MustCompile(`^ebb (saga|destination|operation|why|status) [^,]*$`).MatchString(found) {
 		return
 	}

@@ -39,9 +39,7 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 		require.Equal(t, exitOK, status, stderr)
 		require.Contains(t, stdout, "the OrderCreated saga of order 1")
 	}
-	resolve := "ebb saga resolve " + created.String()
-	c.requireWhy("order/1", "Decision needed. The cancel came after the pivot.",
-		resolve+" --keep --reason TEXT # to undo nothing; to undo the completed steps: `"+resolve+" --compensate")
+	c.requireWhy("order/1", "Decision needed. The cancel came after the pivot.", "ebb saga resolve "+created.String()+" --keep")
 	c.requireWhy("order/1", "^order 1: Kept despite a cancel", "")
 }
 
@@ -69,7 +67,7 @@ func TestWhy_ShipmentOfFailedCreate(t *testing.T) {
 	shipped := c.ingest("capture", "OrderShipped", "1", 2)
 	c.call("crm", saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"})
 	const blocked = "Call blocked. The event cannot be taken back, but the steps that capture builds on have failed"
-	c.requireWhy("order/1", blocked, "ebb why "+shipped.String())
+	c.requireWhy("order/1", blocked, "ebb saga show "+shipped.String())
 	c.sweep()
 	c.requireWhy("order/1", blocked, "ebb saga resolve "+shipped.String()+" capture --manual")
 	require.Empty(t, c.claim("capture", saga.Do, sagastore.Prepared{}))
@@ -127,8 +125,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	require.Len(t, causes, 1, "an extra create is one problem, however many destinations it has")
 	require.Equal(t, "Created twice", causes[0].Headline.Title)
 
-	c.requireWhy("order/1", "^order 1: Created twice",
-		"ebb saga resolve "+parked.String()+" --skip --reason TEXT # to dismiss the second event; to send it as a change: `ebb saga retry ")
+	c.requireWhy("order/1", "^order 1: Created twice", "ebb saga resolve "+parked.String()+" --skip")
 	ctx, stop := context.WithCancel(t.Context())
 	var runner sync.WaitGroup
 	defer runner.Wait()
@@ -166,7 +163,7 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 	why, err := inspect.Why(t.Context(), cfg, "order/1")
 	require.NoError(t, err)
 	require.Regexp(t, `^order 1: Capture rejected and still open\. capture returned 422.* ItemReturned event is blocked`, why.Why)
-	require.Regexp(t, `^ebb saga retry .* --manual .* --compensate`, why.Next.String())
+	require.Regexp(t, `^ebb saga retry .* --compensate .* --manual `, why.Next.String())
 	actions, err := inspect.AvailableActions(t.Context(), cfg, shipped)
 	require.NoError(t, err)
 	var titles []string

@@ -123,12 +123,11 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	waiting = create("i-reject-crm", "j-reject-crm")
 	const onHold = `Undo on hold. crm returned 4\d\d`
 	says(waiting[0], onHold)
-	next, _ = says(waiting[1], onHold)
-	_, compensate, _ := strings.Cut(next, "if the rejection is valid: ")
-	does(strings.Trim(compensate, "`") + " --yes")
+	says(waiting[1], onHold)
+	compensate := regexp.MustCompile(`must be undone: (.*)`)
+	does(compensate.FindStringSubmatch(show(waiting[1]))[1] + " --yes")
 	ends("COMPENSATED", waiting[1])
-	compensate = regexp.MustCompile(`or: +(.*) # if the rejections are valid`).FindStringSubmatch(p.status())[1]
-	does(compensate + " --yes")
+	does(compensate.FindStringSubmatch(p.status())[1] + " --yes")
 	ends("COMPENSATED", waiting...)
 
 	save("loyalty", loyaltyFile)

@@ -7,19 +7,21 @@ import (
 
 // Fix is the action that solves a problem. The zero value means that there is none.
 type Fix struct {
-	// Args is an ebb command, without the program name. It may contain placeholders.
+	// Args is an ebb command, without the program name. It is safe to run without reading the rest, and may contain placeholders.
 	Args []string `json:"args,omitempty"`
 	// SQL holds statements for the subject's database, one per line. They precede Args.
 	SQL string `json:"sql,omitempty"`
 	// Note is a manual step or a condition.
 	Note string `json:"note,omitempty"`
+	// Choice is set if an operator has to decide. Args then shows the evidence, or is the answer that cannot be wrong.
+	Choice Choice `json:"choice,omitzero"`
 }
 
-// Run returns the fix that runs a command.
-func Run(c Command) Fix { return Fix{Args: c.Args()} }
+// Run returns the fix that runs a command, or previews it if it moves or abandons money.
+func Run(c Command) Fix { return c.WithChoice(Choice{}) }
 
-// WithNote returns the fix that runs c, with a note such as "after fixing the cause".
-func (c Command) WithNote(note string) Fix { return Fix{Args: c.Args(), Note: note} }
+// WithNote is like [Run], with a note such as "after fixing the cause".
+func (c Command) WithNote(note string) Fix { return Run(c).AddNote(note) }
 
 // AddNote returns f with another clause in its note. An empty clause changes nothing.
 func (f Fix) AddNote(clause string) Fix {
@@ -31,11 +33,19 @@ func (f Fix) AddNote(clause string) Fix {
 }
 
 // IsZero reports whether f suggests nothing.
-func (f Fix) IsZero() bool { return len(f.Args) == 0 && f.SQL == "" && f.Note == "" }
+func (f Fix) IsZero() bool {
+	return len(f.Args) == 0 && f.SQL == "" && f.Note == "" && f.Choice.IsZero()
+}
 
 // Equal reports whether f and other suggest the same.
-func (f Fix) Equal(other Fix) bool {
-	return slices.Equal(f.Args, other.Args) && f.SQL == other.SQL && f.Note == other.Note
+func (f Fix) Equal(other Fix) bool { return f.String() == other.String() }
+
+// After returns what remains of f for an operator who has just run a command.
+func (f Fix) After(c Command) Fix {
+	if slices.Equal(f.Args, c.Args()) {
+		f.Args = nil
+	}
+	return f
 }
 
 // Command returns the command line of the fix, or "" if it has none.
@@ -46,8 +56,36 @@ func (f Fix) Command() string {
 	return Line(f.Args)
 }
 
-// String returns the fix as one line, in which a note that follows a command is a comment.
-func (f Fix) String() string {
+// String returns the fix as one line, in which whatever follows a command is a comment.
+func (f Fix) String() string { return f.AddNote(f.Choice.String()).firstLine() }
+
+// Lines returns the fix as a terminal shows it. The answers have lines of their own, so that pasting the first
+// line never runs one of them:
+//
+//	next: ebb saga show 7
+//	ask:  Did payment process the charge?
+//	      if it did: ebb saga resolve 7 payment --happened --response FILE --reason TEXT
+//	      if it did not: ebb saga resolve 7 payment --not-happened --reason TEXT
+func (f Fix) Lines() (lines []string) {
+	if first := f.firstLine(); first != "" {
+		lines = append(lines, "next: "+first)
+	}
+	if f.Choice.IsZero() {
+		return lines
+	}
+	lines = append(lines, "ask:  "+f.Choice.Question)
+	for _, a := range f.Choice.Answers {
+		action := Fix{Args: a.Args, Note: a.Note}.firstLine()
+		if len(a.Args) > 0 && slices.Equal(a.Args, f.Args) {
+			action = "run the command above"
+		}
+		lines = append(lines, "      if "+a.If+": "+action)
+	}
+	return lines
+}
+
+// firstLine returns the fix without its choice.
+func (f Fix) firstLine() string {
 	var steps []string
 	if f.SQL != "" {
 		steps = append(steps, strings.ReplaceAll(f.SQL, "\n", " "))

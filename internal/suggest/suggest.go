@@ -5,6 +5,13 @@
 // for values that only the operator knows: TEXT is a reason, FILE holds a destination's response,
 // WHERE refers to the record of manual work, TIME is the start of a period, and URL is that of Kafka
 // Connect.
+//
+// # Safe advice
+//
+// People paste the first command that they see. A command that moves or abandons money therefore appears
+// only in a [Choice], beside its alternatives and the question that decides between them. The command of a
+// [Fix] is harmless: it shows the evidence, repairs Ebb, or retries what the order's plan asks for.
+// [Command.WithChoice] enforces this.
 package suggest
 
 import (
@@ -22,6 +29,8 @@ type Command struct {
 	operands []string
 	flags    []string
 	reason   bool // the command changes something, so it requires --reason
+	stake    stake
+	evidence *Command // see withEvidence
 }
 
 // command returns the command with the given space-separated path.
@@ -55,6 +64,7 @@ func (c Command) withReason() Command {
 // DryRun returns the command that previews c. A preview requires no reason.
 func (c Command) DryRun() Command {
 	c.reason = false
+	c.stake = harmless
 	return c.with("--dry-run")
 }
 

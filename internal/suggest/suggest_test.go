@@ -66,3 +66,17 @@ func TestInline_IsOneLineInJSON(t *testing.T) {
 		require.Equal(t, f.String(), decoded.Next.String())
 	}
 }
+
+func TestFix_KeepsAnswersOffTheFirstLine(t *testing.T) {
+	t.Parallel()
+	retry := suggest.Retry("7", "pay")
+	choice := suggest.Ask("Can it succeed?", retry.If("it can"), suggest.Compensate("7").If("it cannot"))
+	require.Equal(t, []string{
+		"next: ebb saga retry 7 --destination pay --reason TEXT",
+		"ask:  Can it succeed?",
+		"      if it can: run the command above",
+		"      if it cannot: ebb saga resolve 7 --compensate --reason TEXT",
+	}, retry.WithChoice(choice).Lines())
+	require.Equal(t, "ebb saga resolve 7 --compensate --dry-run", suggest.Compensate("7").WithChoice(choice).Command())
+	require.Equal(t, "ebb saga retry 7 --destination pay --dry-run", suggest.Run(retry).Command(), "it has no alternative")
+}

@@ -57,7 +57,7 @@ func TestStatus_SuggestsResolvingRejectedResend(t *testing.T) {
 
 	problem := b.problems(inspect.SagaParked)[0]
 	require.Contains(t, problem.Impact.Reason, "an earlier attempt is in doubt")
-	require.Regexp(t, `^ebb saga resolve \S+ billing --happened .* --not-happened or --rejected$`, problem.Fix.String())
+	require.Regexp(t, `^ebb saga show \S+ # Did billing process .* --happened .* --not-happened .* --rejected `, problem.Fix.String())
 }
 
 func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
@@ -73,5 +73,5 @@ func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
 	b.answerDue(reject(0))
 
 	problem := b.problems(inspect.SagaParked)[0]
-	require.Regexp(t, "to keep the result from before the resend: `ebb saga resolve \\S+ billing --skip", problem.Fix.String())
+	require.Regexp(t, "the result from before the resend should stand, run `ebb saga resolve \\S+ billing --skip", problem.Fix.String())
 }

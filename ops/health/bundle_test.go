@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/suggest/suggesttest"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/schemas"
@@ -113,6 +114,9 @@ func (b *bundle) status() health.Status {
 	b.t.Helper()
 	s, err := health.NewChecker(b.cfg).Status(b.t.Context())
 	require.NoError(b.t, err)
+	for _, f := range s.Findings {
+		require.NoError(b.t, suggesttest.Check(f.Fix), f.Code)
+	}
 	return s
 }
 

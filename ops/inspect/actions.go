@@ -195,9 +195,10 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	if t.HasRejectedResend() && len(out) > 0 && out[0].Action == Retry {
 		out = append(out[1:], out[0]) // it would probably be rejected again
 	}
-	// A superseded event is probably obsolete. A step can never be sent if its event is oversized or a
-	// response that it reads is missing.
-	if (t.Superseded || t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse) && !t.InDoubt() {
+	// A superseded change is probably obsolete, whereas a create still needs its charge. A step can never be
+	// sent if its event is oversized or a response that it reads is missing.
+	obsolete := t.Superseded && s.Kind != saga.Create
+	if (obsolete || t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse) && !t.InDoubt() {
 		slices.Reverse(out)
 	}
 	return out

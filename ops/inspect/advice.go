@@ -10,16 +10,20 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// decisionAdvice returns the suggested command for a saga that requires operator action as a whole.
+// evidence returns the command that shows the saga's requests, responses and idempotency keys.
+func (x *explainer) evidence() suggest.Command { return suggest.ShowSaga(x.saga.ID.String()) }
+
+// noun returns the word for the saga's aggregate, such as "booking".
+func (x *explainer) noun() string { return Noun([]string{x.saga.Aggregate.Type}) }
+
+// decisionAdvice returns the advice for a saga that requires operator action as a whole.
 func (x *explainer) decisionAdvice() suggest.Fix {
-	best := x.firstAction(func(AvailableAction) bool { return true })
-	if best.Action != Keep {
-		return suggest.Run(best.Command)
-	}
-	return best.Command.WithNote("to undo nothing; to undo the completed steps: " + suggest.Compensate(x.saga.ID.String()).Code())
+	id := x.saga.ID.String()
+	return x.evidence().WithChoice(suggest.Ask("Should the completed steps stay in effect?",
+		suggest.Keep(id).If("they should"), suggest.Compensate(id).If("they must be undone")))
 }
 
-// stepAdvice returns the suggested command for an unfinished step, or the zero Fix.
+// stepAdvice returns the advice for an unfinished step, or the zero Fix.
 func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 	switch {
 	case f.HasConflict():
@@ -38,163 +42,197 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 	return suggest.Fix{}
 }
 
-// bestAction returns the most useful action on a step, or the zero AvailableAction.
-func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
-	return x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) })
-}
-
-// conflictAdvice returns the suggested command for a step with an open conflict.
+// conflictAdvice returns the advice for a step with an open conflict.
 func (x *explainer) conflictAdvice(t sagastore.StepView) suggest.Fix {
-	best := x.bestAction(t)
-	if best.Action != AcceptConflict {
-		return best.Command.WithNote("after reconciling it with " + t.Dest)
+	accept := suggest.Answer{If: "it does", Note: "reconcile that result with " + t.Dest + " yourself, and then dismiss the conflict"}
+	if x.allows(t, AcceptConflict) {
+		accept = x.command(t, AcceptConflict).If("it does")
 	}
-	return best.Command.WithNote("if " + t.Dest + " confirms the delivered result; otherwise use --dismiss-conflict")
+	dismiss := suggest.Resolve(x.saga.ID.String(), t.Dest, t.Dir.String(), suggest.DismissConflict)
+	return x.evidence().WithChoice(suggest.Ask("Does "+t.Dest+" confirm the delivered result?",
+		accept, dismiss.If("it does not, or you have reconciled it")))
 }
 
-// command returns the command for an action on a step, or the zero Command if the step does not allow it.
-func (x *explainer) command(t sagastore.StepView, action Action) suggest.Command {
-	return x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) && m.Action == action }).Command
-}
-
-func (x *explainer) allows(t sagastore.StepView, action Action) bool {
-	return !x.command(t, action).IsZero()
-}
-
-// parkedAdvice returns the suggested command for a parked step.
+// parkedAdvice returns the advice for a parked step. It offers the step's options together, and leads with a
+// retry only if that cannot be wrong.
 func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
-	switch t.Code {
-	case saga.ReasonExtraCreate, saga.ReasonUncompared:
+	if t.Code.ParksWholeEvent() {
 		return x.wholeEventAdvice(t)
-	case saga.ReasonCreateCompensated:
-		if !t.InDoubt() {
-			return x.settleAdvice(t)
+	}
+	options := x.options(t)
+	if len(options) < 2 || x.isBeforeItsTurn(t) {
+		return x.evidence().WithNote("first resolve the steps that must finish before it; you can then make the " + x.callNoun(t) + " yourself")
+	}
+	answers := make([]suggest.Answer, len(options))
+	for i, option := range options {
+		answers[i] = option.Command.If(x.condition(t, option.Action))
+	}
+	choice := suggest.Ask(x.question(t), answers[0], answers[1], answers[2:]...)
+	if x.leadsWithRetry(t) {
+		return x.command(t, Retry).WithChoice(choice).AddNote(retryHint(t.Step))
+	}
+	return x.evidence().WithChoice(choice)
+}
+
+// isBeforeItsTurn reports whether a step has to be made manually, but must wait for other steps. An example is the
+// refund of an erased order, behind the return of its goods. The only thing that it allows yet is to give up.
+func (x *explainer) isBeforeItsTurn(t sagastore.StepView) bool {
+	needsManualWork := !x.allows(t, Retry) || t.Code == saga.ReasonCreateCompensated
+	return needsManualWork && !t.InDoubt() && !x.allows(t, Manual)
+}
+
+// leadsWithRetry reports whether a retry of a parked step is the likeliest remedy, and sends only what the order asks for.
+func (x *explainer) leadsWithRetry(t sagastore.StepView) bool {
+	mayBeUnwanted := t.Code == saga.ReasonCanceledFirst || t.Code == saga.ReasonCreateCompensated || t.Code.ParksWholeEvent()
+	best := x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) })
+	return best.Action == Retry && !mayBeUnwanted
+}
+
+// options returns the allowed actions that decide a parked step, likeliest first.
+func (x *explainer) options(t sagastore.StepView) []AvailableAction {
+	options := slices.DeleteFunc(slices.Clone(x.actions), func(m AvailableAction) bool { return !m.AppliesTo(x.saga, t) })
+	if x.allows(t, Happened) { // what became of the call comes first, and a skip would leave that open
+		return slices.DeleteFunc(options, func(m AvailableAction) bool {
+			return m.Action == Manual || m.Action == Skip && !t.HasPriorSuccess()
+		})
+	}
+	retry := x.action(t, Retry)
+	compensate := x.compensation()
+	if t.Code == saga.ReasonCanceledFirst && x.allows(t, Retry) && compensate.Action == Compensate {
+		return []AvailableAction{compensate, retry}
+	}
+	if t.Code == saga.ReasonCreateCompensated && x.allows(t, Retry) { // what the call builds on has been undone
+		options = slices.DeleteFunc(options, func(m AvailableAction) bool { return m.Action == Retry })
+		options = append(options, retry)
+	}
+	if t.Dir == saga.Do && compensate.Action == Compensate {
+		options = slices.Insert(options, min(1, len(options)), compensate)
+	}
+	return options
+}
+
+// compensation returns the action that undoes the saga, or the zero AvailableAction if operators may not do that.
+func (x *explainer) compensation() AvailableAction {
+	if sagastore.CompensateRejection(x.sources.Get(x.saga.Aggregate.Type), x.saga.Saga) != "" {
+		return AvailableAction{}
+	}
+	return x.firstAction(func(m AvailableAction) bool { return m.Action == Compensate })
+}
+
+// question returns the question that decides between the options of a parked step.
+func (x *explainer) question(t sagastore.StepView) string {
+	switch {
+	case x.allows(t, Happened):
+		return "Did " + t.Dest + " process the " + x.callNoun(t) + "?"
+	case t.Code == saga.ReasonCanceledFirst:
+		return "Was the earlier cancel meant for this " + x.noun() + "?"
+	case x.leadsWithRetry(t):
+		return "Can the " + x.callNoun(t) + " still succeed?"
+	}
+	return "Does the " + x.noun() + " still need the " + x.callNoun(t) + "?"
+}
+
+// condition returns the case in which an action is right for a parked step.
+func (x *explainer) condition(t sagastore.StepView, action Action) string {
+	switch action {
+	case Retry:
+		return x.retryCondition(t)
+	case Happened:
+		return "it did"
+	case NotHappened:
+		return "it did not, and no longer can"
+	case Rejected:
+		return t.Dest + " declined it"
+	case Manual:
+		return "you have made the " + x.callNoun(t) + " yourself"
+	case Compensate:
+		if t.Code == saga.ReasonCanceledFirst {
+			return "it was"
 		}
-	case saga.ReasonMissingResponse:
-		return x.command(t, Manual).WithNote("after making the call yourself").
-			AddNote("if it is not needed: " + x.command(t, Skip).Code()).
-			AddNote("after correcting the file, or if the earlier step has succeeded since: " + x.command(t, Retry).Code())
+		return "you give up on it, and the completed steps must be undone"
+	default:
+		return x.skipCondition(t)
 	}
-	best := x.bestAction(t)
-	if t.Debt && !t.InDoubt() && best.Action == Retry {
-		return best.Command.WithNote(afterFixHint).AddNote(x.settleHint(t))
-	}
-	if best.Action == Happened {
-		return best.Command.WithNote("if " + t.Dest + " processed the call; otherwise use --not-happened or --rejected").
-			AddNote(x.dropResendHint(t))
-	}
-	if best.Action != Retry {
-		return suggest.Run(best.Command)
-	}
-	if t.Code == saga.ReasonCanceledFirst {
-		return x.abandonCommand(t).WithNote("if the cancel was meant for this create; if the create is new: " + best.Command.Code())
-	}
-	retry := best.Command.WithNote(retryHint(t.Step)).AddNote(x.dropResendHint(t))
+}
+
+func (x *explainer) retryCondition(t sagastore.StepView) string {
 	switch {
-	case t.Unmatched() && !t.InDoubt():
-		retry.Note += ", or fixing the request"
-	case t.Pending() && x.allows(t, Rejected):
-		return retry.AddNote("if " + t.Dest + " declined it: " + x.command(t, Rejected).Code())
-	case x.allows(t, NotHappened):
-		return retry.AddNote("or, if " + t.Dest + " did not process the call: " + x.command(t, NotHappened).Code()).
-			AddNote("if it did, use --happened")
-	case t.Dir == saga.Do && t.NeedsNewKey() && x.saga.AwaitsCompensation():
-		return retry.AddNote("if the rejection is valid: " + suggest.Compensate(x.saga.ID.String()).Code())
-	case t.Dir == saga.Undo && x.allows(t, Manual):
-		return retry.AddNote("if it was already undone: " + x.command(t, Manual).Code())
+	case t.Pending():
+		return "the result may still arrive"
+	case x.allows(t, Happened):
+		return "Ebb should try again to find out"
+	case t.Code == saga.ReasonCanceledFirst:
+		return "the " + x.noun() + " is new"
+	case t.Code == saga.ReasonMissingResponse:
+		return "you have corrected the file, or the earlier step has succeeded since"
+	case x.leadsWithRetry(t):
+		return "it can"
 	}
-	return retry
+	return "Ebb should send it anyway"
 }
 
-// settleHint returns the clause of a note that offers the ways to close a debt without a retry.
-func (x *explainer) settleHint(t sagastore.StepView) string {
-	return "if you have settled it yourself: " + x.command(t, Manual).Code() +
-		"; to give up on it: " + suggest.Compensate(x.saga.ID.String()).Code()
-}
-
-// settleAdvice returns the suggested command for a step whose create has failed. A retry would rarely help, because
-// what the step builds on has been undone.
-func (x *explainer) settleAdvice(t sagastore.StepView) suggest.Fix {
-	manual := x.command(t, Manual)
-	if manual.IsZero() { // the create is still being undone
-		return suggest.Why(x.saga.ID.String()).WithNote("you can settle it once the earlier steps are undone")
+func (x *explainer) skipCondition(t sagastore.StepView) string {
+	switch {
+	case t.HasPriorSuccess():
+		return "the result from before the resend should stand"
+	case t.Dir == saga.Undo:
+		return "you give up on it, and " + t.Dest + " may stay in effect"
 	}
-	return manual.WithNote("after settling it yourself; to give up on it: " + suggest.Compensate(x.saga.ID.String()).Code())
+	return "the " + x.noun() + " may stand without the " + x.callNoun(t)
 }
 
-// wholeEventAdvice returns the suggested command for a step whose code parks the whole event.
+// wholeEventAdvice returns the advice for a step whose code parks the whole event.
 func (x *explainer) wholeEventAdvice(t sagastore.StepView) suggest.Fix {
-	retry := suggest.RetrySaga(x.saga.ID.String())
-	skip := suggest.SkipSaga(x.saga.ID.String())
-	isNew := isProbablyNew(x.saga.Aggregate, x.saga.Saga, t.Step)
-	switch {
-	case t.Code == saga.ReasonUncompared && isNew:
-		return retry.WithNote("it is the first event of its type; correct the event or unique_by for later ones")
-	case t.Code == saga.ReasonUncompared:
-		return skip.WithNote("if it repeats an earlier " + x.saga.EventType + " event; if it is new: " + retry.Code())
-	case isNew:
-		return retry.WithNote("if it is a new " + Noun([]string{x.saga.Aggregate.Type}) + "; otherwise: " + skip.Code())
+	question := "Does it repeat an earlier " + x.saga.EventType + " event?"
+	send := suggest.RetrySaga(x.saga.ID.String()).If("it is new")
+	skip := suggest.SkipSaga(x.saga.ID.String()).If("it does")
+	if isProbablyNew(x.saga.Aggregate, x.saga.Saga, t.Step) {
+		return x.evidence().WithChoice(suggest.Ask(question, send, skip))
 	}
-	return skip.WithNote("to dismiss the second event; to send it as a change: " + retry.Code())
+	return x.evidence().WithChoice(suggest.Ask(question, skip, send))
 }
 
-// abandonCommand returns the command that keeps a step from being called.
-func (x *explainer) abandonCommand(t sagastore.StepView) suggest.Command {
-	compensate := x.firstAction(func(m AvailableAction) bool { return m.Action == Compensate })
-	if compensate.Command.IsZero() {
-		return x.command(t, Skip)
-	}
-	return compensate.Command
+// retriesGroup reports whether the advice for all steps that are parked for the same reason as t leads with their retry.
+func (x *explainer) retriesGroup(t sagastore.StepView) bool {
+	isHarmless := x.leadsWithRetry(t) || t.Code == saga.ReasonMissingResponse // a retry that still lacks the response sends nothing
+	return isHarmless && t.Next.Choice.Index(x.command(t, Retry)) >= 0
 }
 
-// dropResendHint returns the clause of a note that offers to return a resent step to its earlier
-// success, or "" if the resend may have had an effect of its own.
-func (x *explainer) dropResendHint(t sagastore.StepView) string {
-	skip := x.command(t, Skip)
-	if skip.IsZero() || !t.HasPriorSuccess() {
-		return ""
-	}
-	return "to keep the result from before the resend: " + skip.Code()
-}
-
-// groupAdvice is like parkedAdvice, for all steps that are parked for the same reason as t. An action
-// that needs evidence about each step, such as its response, is suggested only for t.
+// groupAdvice is like parkedAdvice, for all steps that are parked for the same reason as t, whose Next must be set.
+// An answer that needs evidence about each step, such as its response, applies only to t.
 func (x *explainer) groupAdvice(t sagastore.StepView) suggest.Fix {
-	switch t.Code {
-	case saga.ReasonCanceledFirst, saga.ReasonExtraCreate, saga.ReasonUncompared, saga.ReasonCreateCompensated:
-		return t.Next.Fix // each needs a decision of its own
+	next := t.Next.Fix
+	if next.Choice.IsZero() {
+		return next
 	}
 	group := suggest.Steps{
 		Destination: t.Dest, Direction: t.Dir.String(), Code: string(cmp.Or(t.Code, CodeOther)), Error: cmp.Or(t.Error, NoError),
 	}
-	resolve := func(v suggest.Verdict) string { return suggest.ResolveAll(group, v).Code() }
-	if t.Code == saga.ReasonMissingResponse { // a retry that still lacks the response sends nothing
-		return suggest.RetryAll(group).WithNote("after correcting the file").
-			AddNote("or make each call yourself, and record it: " + x.command(t, Manual).Code())
-	}
-	var next suggest.Fix
-	switch x.bestAction(t).Action {
-	case Retry:
-		next = suggest.RetryAll(group).WithNote(retryHint(t.Step))
-	case Happened:
-		next = x.parkedAdvice(t)
-	default:
-		return t.Next.Fix
+	var answers []suggest.Answer
+	for _, answer := range next.Choice.Answers {
+		answers = append(answers, answer.WithNote(cmp.Or(answer.Note, "only for "+suggest.Quote(x.saga.Key().String()))))
 	}
 	switch {
-	case t.Debt && !t.InDoubt():
-		return next.AddNote("or decide each one, starting with " + x.saga.Key().String() + ": " + x.settleHint(t))
 	case t.Pending() && x.allows(t, Rejected):
-		return next.AddNote("if " + t.Dest + " declined all of them: " + resolve(suggest.Rejected))
+		answers = append(answers, suggest.ResolveAll(group, suggest.Rejected).If(t.Dest+" declined all of them"))
 	case x.allows(t, NotHappened):
-		return next.AddNote("if " + t.Dest + " processed none of them: " + resolve(suggest.NotHappened))
+		none := "you have checked each one, and " + t.Dest + " processed none"
+		answers = append(answers, suggest.ResolveAll(group, suggest.NotHappened).If(none))
 	}
-	return next
+	retry := next.Choice.Index(x.command(t, Retry))
+	next.Choice.Answers = answers
+	if !x.retriesGroup(t) {
+		return next
+	}
+	answers[retry] = suggest.RetryAll(group).If(answers[retry].If)
+	return suggest.RetryAll(group).WithChoice(next.Choice).AddNote(retryHint(t.Step))
 }
 
 // retryHint returns a note that says when a retry of a parked step helps.
 func retryHint(t *saga.Step) string {
 	switch {
+	case t.Code == saga.ReasonUnmatched && !t.InDoubt():
+		return afterRuleHint + ", or fixing the request"
 	case t.Code == saga.ReasonUnmatched:
 		return afterRuleHint
 	case t.Pending():
@@ -208,6 +246,25 @@ const afterFixHint = "after fixing the cause"
 
 // afterRuleHint is like afterFixHint, for a step with an unmatched response.
 const afterRuleHint = "after adding a result rule for the response"
+
+// callNoun returns the word for a step's call, such as "refund".
+func (x *explainer) callNoun(t sagastore.StepView) string {
+	return callNoun(x.words.labels[t.Dest], t.Dir)
+}
+
+// action returns an action on a step, or the zero AvailableAction if the step does not allow it.
+func (x *explainer) action(t sagastore.StepView, action Action) AvailableAction {
+	return x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) && m.Action == action })
+}
+
+// command returns the command for an action on a step, or the zero Command if the step does not allow it.
+func (x *explainer) command(t sagastore.StepView, action Action) suggest.Command {
+	return x.action(t, action).Command
+}
+
+func (x *explainer) allows(t sagastore.StepView, action Action) bool {
+	return !x.command(t, action).IsZero()
+}
 
 // firstAction returns the first action that matches, or the zero AvailableAction.
 func (x *explainer) firstAction(match func(AvailableAction) bool) AvailableAction {

@@ -206,7 +206,8 @@ func (w *waitRow) cause() Finding {
 func (w *waitRow) classify() (code Code, since *time.Time, fix suggest.Fix) {
 	switch {
 	case w.Paused != nil:
-		return DestinationPaused, w.Paused, suggest.Run(suggest.ResumeDestination(w.Name))
+		resume := suggest.ResumeDestination(w.Name)
+		return DestinationPaused, w.Paused, resume.WithChoice(resumeChoice(resume))
 	case w.Failing != nil && w.IsMisconfigured:
 		return DestinationMisconfigured, w.Failing, suggest.Fix{Note: w.suggestedFix()}
 	case w.Failing != nil && w.Code == saga.ReasonUnreadableEvent:
@@ -243,3 +244,8 @@ func (w *waitRow) suggestedFix() string {
 }
 
 func formatTime(t *time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
+
+// resumeChoice returns the choice whether to resume something that an operator has paused.
+func resumeChoice(resume suggest.Command) suggest.Choice {
+	return suggest.Ask("Is the reason for the pause gone?", resume.If("it is"), suggest.Answer{If: "it is not", Note: "leave it paused"})
+}

@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -290,8 +289,7 @@ func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Find
 		c.Headline = delayedOutcomesHeadline(source)
 		c.Message = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
 			source, reason, formatTime(&c.Since), strings.Join(waiting, ", "))
-		c.Fix = DeadLetter{ID: id, Code: sagastore.DeadLetterDelayedOutcome}.Advice().
-			AddNote(fmt.Sprintf("to skip this outcome of %s: %s", waiting[0], suggest.DismissDeadLetter(id)))
+		c.Fix = DeadLetter{ID: id, Code: sagastore.DeadLetterDelayedOutcome}.Advice()
 		return c, nil
 	})
 	if err != nil {

@@ -99,7 +99,7 @@ func TestExplain_RecommendsWhatAnswersTheHeadline(t *testing.T) {
 		"completed": {idempotent, (*order).charge, `^Completed\. 1 step succeeded\.$`, nil},
 		"blocked refund": {
 			idempotent, (*order).rejectRefund,
-			`^Refund blocked\. pay returned 409 no_balance\. 5.00 EUR is still charged\. Canceled by your service\.$`, []Action{Retry},
+			`^Refund blocked\. pay returned 409 no_balance\. 5.00 EUR is still charged\. Canceled by your service\.$`, []Action{Retry, Manual},
 		},
 		"skipped refund": {
 			idempotent,
@@ -111,7 +111,7 @@ func TestExplain_RecommendsWhatAnswersTheHeadline(t *testing.T) {
 		},
 		"in doubt": {
 			saga.Rules{}, func(o *order) { o.call(saga.Do, unmatched) },
-			`^Outcome unknown\. pay returned 400 receipt_failed\.$`, []Action{Happened},
+			`^Outcome unknown\. pay returned 400 receipt_failed\.$`, []Action{Happened, Retry},
 		},
 		"in doubt before a change": {
 			saga.Rules{},
@@ -119,7 +119,7 @@ func TestExplain_RecommendsWhatAnswersTheHeadline(t *testing.T) {
 				o.call(saga.Do, unmatched)
 				o.ingest("changed", saga.Change)
 			},
-			`^Outcome unknown\. .* The later changed event is blocked behind pay\.$`, []Action{Happened},
+			`^Outcome unknown\. .* The later changed event is blocked behind pay\.$`, []Action{Happened, Retry},
 		},
 		"awaited callback": {
 			saga.Rules{PendingTimeout: 24 * time.Hour},

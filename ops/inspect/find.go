@@ -244,7 +244,7 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 		return fmt.Errorf("read operations: %w", err)
 	case state == "PAUSED":
 		a.Notes = append(a.Notes, fmt.Sprintf("It is queued in operation %d (%s), which is paused", operation, action))
-		a.Next.Fix = suggest.Run(suggest.ResumeOperation(operation))
+		a.Next.Fix = suggest.ShowOperation(operation).WithChoice(resumeChoice(suggest.ResumeOperation(operation)))
 	default:
 		a.Notes = append(a.Notes, fmt.Sprintf("It is queued in operation %d (%s)", operation, action))
 		a.Next.Fix = suggest.Run(suggest.ShowOperation(operation))

@@ -80,8 +80,6 @@ type Finding struct {
 	// without the other fields.
 	Message string      `json:"message"`
 	Fix     suggest.Fix `json:"fix"`
-	// Alternative is set if an operator has to choose. Fix is then the safer of the two, and the notes say which applies.
-	Alternative *suggest.Fix `json:"alternative,omitempty"`
 	// Since is when the problem began, or zero if that is unknown.
 	Since time.Time `json:"since,omitzero"`
 	// CheckedAt is when the problem was last seen.

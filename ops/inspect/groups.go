@@ -162,6 +162,8 @@ func distinct(ids []saga.ID) []saga.ID {
 	return slices.Compact(ids)
 }
 
+const keepsTrying = "Ebb keeps trying, and asks for a decision if that does not help"
+
 func (f *Finding) describeLike(v sagastore.SagaView) {
 	dir, _ := saga.ParseDirection(f.Impact.Filter.Direction)
 	t := v.FindStep(f.Impact.Destination, dir)
@@ -180,9 +182,12 @@ func (f *Finding) describeLike(v sagastore.SagaView) {
 	f.Impact.Diagnosis = diagnosis(t.Failure, t.Reason)
 	switch {
 	case f.Code == SagaInDoubt && t.Code == saga.ReasonUnmatched:
-		f.Fix = suggest.Retry(v.ID.String(), f.Impact.Destination).WithNote(afterRuleHint)
+		retry := suggest.Retry(v.ID.String(), f.Impact.Destination)
+		wait := suggest.Answer{If: "it does not", Note: "wait; " + keepsTrying}
+		choice := suggest.Ask("Does the response tell what became of the call?", retry.If("it does"), wait)
+		f.Fix = retry.WithChoice(choice).AddNote(afterRuleHint)
 	case f.Code == SagaInDoubt:
-		f.Fix = suggest.Why(v.ID.String()).WithNote("Ebb keeps trying, and asks for a decision if that does not help")
+		f.Fix = suggest.Why(v.ID.String()).WithNote(keepsTrying)
 	case f.Impact.Filter.Step == StepParked && f.Impact.Aggregates > 1:
 		f.Fix = t.NextForAll
 		f.Impact.BulkRetry = t.NextIsRetry

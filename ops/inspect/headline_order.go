@@ -101,6 +101,7 @@ type sagaFacts struct {
 func decidingStep(steps []sagastore.StepView) *sagastore.StepView {
 	for _, match := range []func(sagastore.StepView) bool{
 		func(t sagastore.StepView) bool { return isParked(t) && t.Code == saga.ReasonHeld },
+		func(t sagastore.StepView) bool { return isParked(t) && !t.Next.Choice.IsZero() }, // the others wait for such a step
 		isParked,
 		func(t sagastore.StepView) bool { return t.Status == wording.NeedsAction },
 		func(t sagastore.StepView) bool { return t.Status == wording.Waiting },

@@ -45,7 +45,7 @@ func (l DeadLetter) OvertakenWarning() string {
 		"does not undo the held event. A dismissed event is never sent."
 }
 
-// Advice returns how to release the events. If their order is unknown it has no command, which would be pasted
+// Advice returns how to decide on the events. If their order is unknown it has no command, which would be pasted
 // with a guessed order in it.
 func (a HeldAggregate) Advice() suggest.Fix {
 	if !a.OrderKnown && len(a.Events) == 1 {
@@ -60,7 +60,12 @@ func (a HeldAggregate) Advice() suggest.Fix {
 	for i, e := range a.Events {
 		ids[i] = e.DeadLetter
 	}
-	return suggest.RetryDeadLetter(ids...).WithNote("after checking the destinations; first dismiss any event that must not be sent")
+	retry := suggest.RetryDeadLetter(ids...)
+	fix := retry.DryRun().WithChoice(deadLetterQuestions[sagastore.DeadLetterHeld].ask(retry, suggest.DismissDeadLetter(ids...)))
+	if len(ids) > 1 {
+		fix = fix.AddNote("if the answer differs between the events, first dismiss those that must not be sent")
+	}
+	return fix
 }
 
 // addHeld sets Held and the value of a held event, unless it has been decided.

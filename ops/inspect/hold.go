@@ -43,15 +43,20 @@ func (h *Hold) countUndone(ctx context.Context, cfg StatusConfig) error {
 // hold returns the cause for the destination's active compensation hold. It suggests a retry first, because
 // a retry that is rejected again changes nothing, whereas an undo is final.
 func (w *waitRow) hold() Finding {
-	c := Finding{Code: DestinationHeld, Headline: w.holdHeadline(), Fix: suggest.Run(suggest.CompensateHeld(w.Name)), Since: w.Held.UTC()}
+	c := Finding{Code: DestinationHeld, Headline: w.holdHeadline(), Since: w.Held.UTC()}
 	c.Impact = &Impact{
 		Source: w.Aggregate, Destination: w.Name, Aggregates: w.HeldAggregates, Reason: w.HoldReason, Hold: w.holdOrigin(),
 		Filter: Filter{Source: w.Aggregate, Destination: w.Name, Step: StepHeld},
 	}
+	retry := suggest.RetryHeld(w.Name)
+	compensate := suggest.CompensateHeld(w.Name)
 	if w.HeldAggregates > 0 {
-		c.Fix = suggest.RetryHeld(w.Name).WithNote(afterFixHint)
-		c.Alternative = new(suggest.CompensateHeld(w.Name).WithNote("if the rejections are valid"))
+		choice := suggest.Ask("Are the rejections valid?", retry.If("they are not"), compensate.If("they are, and the orders must be undone"))
+		c.Fix = retry.WithChoice(choice).AddNote(afterFixHint)
 		c.Impact.BulkRetry = true
+	} else {
+		c.Fix = compensate.DryRun().WithChoice(suggest.Ask("May further rejections undo their orders?",
+			compensate.If("they may").WithNote("this releases the hold"), suggest.Answer{If: "they may not", Note: "fix their cause first"}))
 	}
 	c.describe()
 	return c

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -56,20 +55,6 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 			require.Equal(t, tt.want, views[0].Steps[0].Waits)
 		})
 	}
-}
-
-// Retrying would charge a booking whose cancel is already spent.
-func TestExplainer_DoesNotLeadWithRetryAfterCancel(t *testing.T) {
-	t.Parallel()
-	parked := with(doStep("billing", saga.Parked), func(t *saga.Step) { t.Code = saga.ReasonCanceledFirst })
-	v := sagastore.ViewsOf(aggregateOf(createSaga(saga.Running, parked)), testEnv)[0]
-	x := explainer{saga: v, actions: []AvailableAction{
-		{Action: Retry, Saga: v.ID.String(), Destination: "billing", Direction: "do", Command: suggest.RetrySaga("1")},
-		{Action: Compensate, Saga: v.ID.String(), Command: suggest.Compensate("1")},
-	}}
-	next := x.parkedAdvice(v.Steps[0])
-	require.Equal(t, suggest.Compensate("1").Args(), next.Args)
-	require.Equal(t, "if the cancel was meant for this create; if the create is new: "+suggest.RetrySaga("1").Code(), next.Note)
 }
 
 func TestBytes_MarshalsLosslessly(t *testing.T) {

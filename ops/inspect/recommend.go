@@ -50,20 +50,24 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return onStep(Skip)
 	case t.Code.ParksWholeEvent() && onSaga(Skip) >= 0:
 		return min(onSaga(Skip), onSaga(Retry))
+	case t.Next.Choice.IsZero(): // it is not its turn yet
+		return -1
 	case t.Code == saga.ReasonMissingResponse, t.Code == saga.ReasonCreateCompensated && onStep(Manual) >= 0:
 		return onStep(Manual)
 	}
 	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) })
 }
 
-// Alternative returns the index of the other answer if an explained saga asks for a choice between two, or -1.
-// The actions must not include the recommended one.
+// Alternative returns the index of the action that is the likeliest answer to the question of an explained saga,
+// or -1. The actions must not include the recommended one.
 func Alternative(v sagastore.SagaView, actions []AvailableAction) int {
-	t := DecidingStep(v)
-	if !v.AwaitsDecision() && (t == nil || !withholdsUndo(*t) && !t.Code.ParksWholeEvent()) {
-		return -1
+	for _, answer := range v.Next.Choice.Answers {
+		i := slices.IndexFunc(actions, func(a AvailableAction) bool { return slices.Equal(a.Command.Args(), answer.Args) })
+		if i >= 0 {
+			return i
+		}
 	}
-	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.isOnSaga(v) })
+	return -1
 }
 
 // SameError returns the filter for the unfinished steps that share the error of the deciding step of an explained

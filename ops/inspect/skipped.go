@@ -65,6 +65,7 @@ func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	c.Message = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
 		Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource}))
 	first := sagastore.Key{Type: c.Impact.OldestSource, ID: c.Impact.OldestID}
-	c.Fix = suggest.Cancel(first.String()).WithNote("if it should still be canceled; see also: " + suggest.ShowOperation(operation).String())
+	c.Fix = suggest.ShowOperation(operation).WithChoice(suggest.Ask("Should "+suggest.Quote(first.String())+" still be canceled?",
+		suggest.Cancel(first.String()).If("it should"), suggest.Answer{If: "it should not", Note: "leave it as it is"}))
 	return c, nil
 }

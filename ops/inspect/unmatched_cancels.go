@@ -46,17 +46,11 @@ func scanUnmatchedCancels(row pgx.CollectableRow) (Finding, error) {
 	c.Headline = unmatchedCancelsHeadline(c.Impact.Source, count)
 	c.Impact.Diagnosis = "Canceled: " + strings.Join(names, ", ")
 	c.Message = fmt.Sprintf("%s %s since %s", c.Headline, c.Impact.Diagnosis, formatTime(&c.Since))
-	c.Fix = unmatchedCancelAdvice(oldest, names[0])
+	c.Fix = DeadLetter{ID: oldest, Code: sagastore.DeadLetterUnmatchedCancel}.Advice()
 	if count > 1 {
 		c.Fix = c.Fix.AddNote("to list the others: " + suggest.ListDeadLetters().Code())
 	}
 	return c, nil
-}
-
-// unmatchedCancelAdvice returns the suggested command for the dead letter of an unmatched cancel. ref is its
-// aggregate as TYPE/ID.
-func unmatchedCancelAdvice(id int64, ref string) suggest.Fix {
-	return suggest.DismissDeadLetter(id).WithNote("after checking " + ref + " at its destinations, and undoing what is still in effect")
 }
 
 // addUnmatchedCancel adds the open unmatched cancel of the explained aggregate, if it has one.
@@ -73,7 +67,7 @@ func (a *Explanation) addUnmatchedCancel(ctx context.Context, cfg StatusConfig) 
 	a.UnmatchedCancel = id
 	a.Notes = append(a.Notes, fmt.Sprintf("Its %s (dead letter %d)", sagastore.UnmatchedCancelReason, id))
 	if a.Next.IsZero() {
-		a.Next.Fix = unmatchedCancelAdvice(id, a.Ref())
+		a.Next.Fix = DeadLetter{ID: id, Code: sagastore.DeadLetterUnmatchedCancel}.Advice()
 	}
 	return nil
 }

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -63,8 +65,31 @@ func unmentionedFinding(cfg StatusConfig, source *sources.Version, counts []saga
 	f.Headline = unmentionedHeadline(source.Aggregate, events)
 	f.Impact = &Impact{Reason: diagnosis, Diagnosis: diagnosis}
 	f.Message = f.Headline.Detail + ", because " + diagnosis
-	f.Fix = DeadLettersAdvice(sagastore.DeadLetterUnmentioned, source.Topic(cfg.Namespace))
+	f.Fix = unmentionedAdvice(cfg, source, counts)
 	return f
+}
+
+// unmentionedAdvice returns what to do about a source's counts. Once a type has a destination, a retry sends its events.
+// If they are renamed creates that created_by lacks, nothing would then stop a second one from charging again.
+func unmentionedAdvice(cfg StatusConfig, source *sources.Version, counts []sagastore.Unmentioned) suggest.Fix {
+	topic := source.Topic(cfg.Namespace)
+	var changes []string
+	for _, c := range counts {
+		isChange := cfg.Store.Handles(c.Source, c.EventName) && sagastore.EventKindOf(source.Spec, c.Type) == saga.Change
+		if isChange && !slices.Contains(changes, c.Type) {
+			changes = append(changes, c.Type)
+		}
+	}
+	if len(changes) == 0 || len(source.CreatedBy) == 0 {
+		return DeadLettersAdvice(sagastore.DeadLetterUnmentioned, topic)
+	}
+	rename := suggest.Answer{If: "one was", Note: "add the new name there and run " + suggest.Apply().Code() + " before any retry"}
+	retry := suggest.RetryDeadLetters(topic).WithCause(string(sagastore.DeadLetterUnmentioned))
+	return suggest.Fix{
+		Note: "check `created_by`, `canceled_by` and `unique_by` in " + source.File + ", by which Ebb takes " + wording.List(changes) +
+			" for a change",
+		Choice: suggest.Ask("Was a create or a cancel renamed?", rename, retry.If("none was, and the events are changes")),
+	}
 }
 
 // describeHandling says what the latest files do with an event type. It also says what they do not, because a rename

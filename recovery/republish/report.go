@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 // Report describes the repair of one stream.
@@ -40,6 +41,9 @@ type Report struct {
 	Outcomes int `json:"outcomes"`
 	// Finished reports whether the stream may be read again.
 	Finished bool `json:"finished"`
+
+	// unrelated is set if the table is in another database than before, and shares no event with Ebb.
+	unrelated bool
 }
 
 // Period is a period whose events may be lost.
@@ -94,25 +98,48 @@ type PendingError string
 
 func (e PendingError) Error() string { return string(e) }
 
-// pending returns a [PendingError] that names the decisions that the recovery still requires, or nil.
+// pending returns a [PendingError] that names the decision that the recovery still requires, or nil.
 func (r *Report) pending(acceptLoss bool) error {
-	var steps []string
-	if len(r.Lost) > 0 && !acceptLoss {
-		steps = append(steps, fmt.Sprintf("the service has lost %d events, and Ebb undoes none of them: reconcile them and advance the "+
-			"service's sequences, then run %s", r.LostCount, suggest.AcceptLoss(r.Source).Code()))
-	}
-	if len(r.Periods) > 0 && !acceptLoss {
-		advice := "have the service publish the events of the listed period again with their original IDs, or reconcile them"
-		if r.Source == "" {
-			advice = "check that the services have the outcomes of the listed period"
-		}
-		steps = append(steps, fmt.Sprintf("events may be lost: %s, then run %s", advice, suggest.AcceptLoss(r.Source).Code()))
-	}
-	if len(steps) == 0 {
+	if acceptLoss || len(r.Lost) == 0 && len(r.Periods) == 0 {
 		return nil
 	}
-	if r.Finished {
-		return PendingError(strings.Join(steps, "; "))
+	var problems []string
+	if !r.Finished {
+		problems = append(problems, "nothing was republished, and the stream stays stopped")
 	}
-	return PendingError("nothing was republished, and the stream stays stopped; " + strings.Join(steps, "; "))
+	if len(r.Lost) > 0 {
+		problems = append(problems, fmt.Sprintf("the service has lost %d events, and Ebb undoes none of them", r.LostCount))
+	}
+	if len(r.Periods) > 0 {
+		problems = append(problems, "events may be lost")
+	}
+	return PendingError(strings.Join(problems, "; ") + ". " + r.choice().String())
+}
+
+// choice returns the question that decides whether to accept the listed losses.
+//
+// Ebb cannot tell a restore of the service's database from a copy of another environment's. Both lack events that
+// it knows, and may have rows that it does not.
+func (r *Report) choice() suggest.Choice {
+	var work []string
+	if len(r.Lost) > 0 {
+		work = append(work, "reconciled the lost events and advanced the service's sequences")
+	}
+	if len(r.Periods) > 0 && r.Source == "" {
+		work = append(work, "checked that the services have the outcomes of the listed period")
+	} else if len(r.Periods) > 0 {
+		work = append(work, "had the service publish the events of the listed period again with their original IDs, or reconciled them")
+	}
+	done := "you have " + strings.Join(work, ", and ")
+	accept := suggest.AcceptLoss(r.Source)
+	if len(r.Lost) == 0 && !r.unrelated {
+		return suggest.Ask("Have you made up for the loss?", suggest.Answer{If: "you have not", Note: "do that first"}, accept.If(done))
+	}
+	copied := suggest.ForceRemoveSource(r.Source).If("it is a copy from elsewhere, such as production's in staging").
+		WithNote("then apply the source's file again, and Ebb sends none of the copied rows")
+	own := accept.If("it is, and " + done).WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
+	if r.unrelated {
+		return suggest.Ask("The table has none of the events that Ebb knows. Is this the service's own database?", copied, own)
+	}
+	return suggest.Ask("Is this the service's own database?", own, copied)
 }

@@ -118,6 +118,25 @@ func (s *sourceStream) compare(ctx context.Context) error {
 			s.Report.addPeriod("possible loss: rows of this period are older than Ebb's retention, so Ebb cannot tell whether it sent them", g)
 		}
 	}
+	return s.findUnrelatedRows(ctx, c)
+}
+
+// findUnrelatedRows keeps the stream stopped if nothing shows that the new rows of a replaced database belong to this
+// installation. Usually the events that the table has lost do that, but a staging installation may have had none.
+func (s *sourceStream) findUnrelatedRows(ctx context.Context, c *comparison) error {
+	r := &s.Report
+	was := s.outbox.Record
+	moved := s.outbox.Gaps.With(cdc.Moved)
+	replaced := s.foreign && len(moved) > 0 && was.Exists() && !was.Server.SharesCatalog(s.outbox.Server)
+	if !replaced || s.cfg.NothingLost || r.New == 0 {
+		return nil
+	}
+	if err := c.db.QueryRow(ctx, "SELECT NOT EXISTS (SELECT FROM pg_temp.matches)").Scan(&r.unrelated); err != nil {
+		return fmt.Errorf("look for known rows: %w", err)
+	}
+	if r.unrelated && r.LostCount == 0 {
+		r.addPeriod("the table is in another database, and has none of the events that Ebb knows", moved[0])
+	}
 	return nil
 }
 

@@ -10,20 +10,19 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/suggest/suggesttest"
 )
 
 // finding is an element of `ebb status --json`.
 type finding struct {
-	Code     string    `json:"code"`
-	Subject  string    `json:"subject"`
-	Severity string    `json:"severity"`
-	Message  string    `json:"message"`
-	Since    time.Time `json:"since"`
-	Fix      struct {
-		Args []string `json:"args"`
-		SQL  string   `json:"sql"`
-		Note string   `json:"note"`
-	} `json:"fix"`
+	Code     string      `json:"code"`
+	Subject  string      `json:"subject"`
+	Severity string      `json:"severity"`
+	Message  string      `json:"message"`
+	Since    time.Time   `json:"since"`
+	Fix      suggest.Fix `json:"fix"`
 }
 
 func (f finding) String() string {
@@ -62,6 +61,7 @@ func (in *installation) readStatus() status {
 
 	var summary string
 	for _, f := range s.Findings {
+		require.NoError(in.t, suggesttest.Check(f.Fix), f.Code)
 		summary += f.Code + " " + f.Subject + "\n"
 	}
 	if summary != in.lastFindings {

@@ -86,7 +86,9 @@ func (o *operator) fix(f finding) {
 		return
 	}
 	if f.Code == "events.held" {
-		o.releaseHeldEvents(f)
+		if !o.dismissHistory(f) {
+			o.releaseHeldEvents(f)
+		}
 		return
 	}
 	if f.concernsFiles() && len(o.corrections) > 0 {
@@ -116,15 +118,43 @@ func (o *operator) fix(f finding) {
 	}
 }
 
-// retryDeadLetters dismisses the dead letters only if Ebb has said to republish their rows instead.
+// answerWith returns the command of the answer to a finding's question that has a word, or nil.
+func (f finding) answerWith(word string) []string {
+	for _, answer := range f.Fix.Choice.Answers {
+		if slices.Contains(answer.Args, word) {
+			return answer.Args
+		}
+	}
+	return nil
+}
+
+// retryDeadLetters dismisses the dead letters only if Ebb has said to republish their rows instead, or if they
+// can only be rows from before Ebb.
 func (o *operator) retryDeadLetters(f finding) {
 	o.t.Helper()
-	report := o.runAndRecord(o.complete(f.Fix.Args)...).Output()
+	retry := f.answerWith("retry")
+	if retry == nil {
+		o.dismissHistory(f)
+		return
+	}
+	report := o.runAndRecord(o.complete(retry)...).Output()
 	if !strings.Contains(strings.Join(strings.Fields(report), " "), "then dismiss the dead letter") {
 		return
 	}
 	o.follow(commandsIn(report)[0], report)
-	o.follow(commandsIn(f.Fix.Note)[0], f.Fix.Note)
+	o.follow(f.answerWith("dismiss"), "")
+}
+
+// dismissHistory runs the command that lists some dead letters. It dismisses them, and reports true, if all of
+// them are rows from before Ebb.
+func (o *operator) dismissHistory(f finding) bool {
+	o.t.Helper()
+	listed := o.runAndRecord(slices.Concat(f.Fix.Args, []string{"--limit", "1000", "--json"})...).Stdout
+	if listed == "" || strings.Count(listed, `"utf8":"`+historyPrefix) != strings.Count(listed, "\n") {
+		return false
+	}
+	o.follow(f.answerWith("dismiss"), "")
+	return true
 }
 
 func (o *operator) runSQL(f finding) {
@@ -170,6 +200,9 @@ func (o *operator) complete(args []string) []string {
 	}
 	if i := slices.Index(args, "TEXT"); i >= 0 {
 		args[i] = "as status suggests"
+	}
+	if i := slices.Index(args, "WHERE"); i >= 0 {
+		args[i] = "the ledger"
 	}
 	switch {
 	case slices.Contains(args, "--dry-run"):
@@ -309,13 +342,16 @@ func (o *operator) answerParkedSteps() {
 	}
 }
 
-// answer returns the suggested command for a step, with the verdict that the ledger supports.
+// answer returns the likeliest answer to the question about a step, with the verdict that the ledger supports.
 func (o *operator) answer(v sagaView, step stepView) []string {
 	got := o.api.ledger()[v.Reference]
 	effects := map[string]int{"payment do": got.charges, "payment undo": got.refunds, "voucher do": got.vouchers, "email do": got.emails}
 	happened := effects[step.Destination+" "+step.Direction] > 0
-	command, _, _ := strings.Cut(step.Next, " # ")
+	command, comment, _ := strings.Cut(step.Next, " # ")
 	args := splitCommand(command)
+	if answers := commandsIn(comment); len(answers) > 0 {
+		args = answers[0]
+	}
 	require.NotEmpty(o.t, args, "Ebb suggests nothing for the parked step")
 	resolve := []string{"saga", "resolve", v.ID, step.Destination, step.Direction, "--reason", "see the ledger"}
 	switch {

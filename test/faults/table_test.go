@@ -100,6 +100,8 @@ var otherFaults = []fault{
 	{name: "outbox rebuilt", begin: rebuildOutbox, destroys: sourceRecords, group: "table lock"},
 	{name: "rows routed to a child table", begin: routeRowsToChildTable, destroys: sourceRecords, alone: true},
 	{name: "own database read-only", begin: makeReadOnly, alone: true},
+	{name: "rows from before Ebb reinserted", prepare: writeHistory, begin: reinsertHistory, alone: true},
+	{name: "erased booking canceled", begin: cancelErasedBooking, harm: unattended, alone: true},
 	{name: "slot lost during overlapping transactions", prepare: useTransactionTime, begin: dropSlotDuringOverlap, destroys: sourceRecords},
 	{name: "slot lost and rows pruned", begin: dropSlotAndPrune, destroys: sourceRecords | sourceRows},
 	{name: "Kafka proxy keeps dead connections", begin: freezeKafka, harm: harmless},
