@@ -207,16 +207,22 @@ func (s *ownStream) rowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Tim
 		// else has pruned the table: a record has no row, and no row from before the gap remains.
 		// See prunedDuring.
 		//
-		// While the database is being restored, a record from after the gap's start is no sign of
-		// pruning, because the restore may have removed its row.
+		// If the database was restored, a record from after the gap's start is no sign of pruning,
+		// because the restore may have removed its row.
 		err = db.QueryRow(ctx, `SELECT coalesce($1::timestamptz < $3, false)
 			OR EXISTS (SELECT FROM pg_temp.records r WHERE written_at >= $3 AND (NOT $4 OR written_at < $1)
 				AND NOT EXISTS (SELECT FROM ebb.outbox WHERE id = r.id))
 			AND NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at <= $1)
 			AND NOT EXISTS (SELECT FROM ebb.outbox JOIN pg_temp.records USING (id) WHERE created_at <= $2)`,
-			zeronull.Timestamptz(g.From), streamedBefore(g), horizon, s.restoring).Scan(&deleted)
+			zeronull.Timestamptz(g.From), streamedBefore(g), horizon, s.wasRestored()).Scan(&deleted)
 	}
 	return deleted, err
+}
+
+// wasRestored reports whether the server or the publication confirms a restore. That Ebb's database is being
+// recovered does not: records without rows start that recovery, and emptying the outbox leaves such records too.
+func (s *ownStream) wasRestored() bool {
+	return s.restoring && (s.outbox.Gaps.Has(cdc.Moved) || s.outbox.PublicationReplaced())
 }
 
 // ownPeriodEnd returns the end of a gap's period, or zero. It allows for a time that was taken from an ID.

@@ -25,6 +25,8 @@ func TestOwnRowsDeleted_RestoreExplainsOnlyLaterRows(t *testing.T) {
 		require.NoError(t, err)
 		return deleted
 	}
+	require.True(t, deletedAfterRecord(gap.From.Add(time.Minute)), "the server is unchanged, so someone has emptied the table")
+	s.outbox.Gaps = cdc.Gaps{{Cause: cdc.Moved}}
 	require.False(t, deletedAfterRecord(gap.From.Add(time.Minute)))
 	require.True(t, deletedAfterRecord(gap.From.Add(-time.Minute)))
 }
