@@ -3,8 +3,10 @@ package cdc
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 )
@@ -80,24 +82,67 @@ func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) 
 // FindPriorRows returns the indexes of the keys whose rows predate a source. The keys are values of
 // [RowKeySQL], and ebb is Ebb's database.
 func FindPriorRows(ctx context.Context, ebb pgsession.Database, source string, keys [][]byte) ([]int, error) {
-	return findPrior(ctx, ebb, source, keys, "r.key = ANY (keys)")
-}
-
-// FindPriorIDs is like [FindPriorRows], but compares only the rows' IDs. It also finds a row whose
-// aggregate ID was overwritten, and a new row that reuses an ID.
-func FindPriorIDs(ctx context.Context, ebb pgsession.Database, source string, keys [][]byte) ([]int, error) {
-	return findPrior(ctx, ebb, source, keys, fmt.Sprintf("substr(r.key, 1, %d) IN (SELECT substr(unnest(keys), 1, %[1]d))", hashSize))
-}
-
-func findPrior(ctx context.Context, ebb pgsession.Database, source string, keys [][]byte, match string) ([]int, error) {
 	// CollectRows returns the error
 	rows, _ := ebb.Query(ctx, `SELECT n - 1 FROM unnest($2::bytea[]) WITH ORDINALITY AS r (key, n) WHERE EXISTS (
-		SELECT FROM ebb.excluded_rows WHERE aggregate = $1 AND prior AND prefix = substr(r.key, 1, 2) AND `+match+")", source, keys)
+		SELECT FROM ebb.excluded_rows WHERE aggregate = $1 AND prior AND prefix = substr(r.key, 1, 2) AND r.key = ANY (keys))`, source, keys)
 	indexes, err := pgx.CollectRows(rows, pgx.RowTo[int])
 	if err != nil {
 		return nil, fmt.Errorf("read excluded rows: %w", err)
 	}
 	return indexes, nil
+}
+
+// Candidate is a row that appears to be new, in a source's table or in its topic.
+type Candidate struct {
+	Source string
+	// Key is the row's value of [RowKeySQL].
+	Key []byte
+	// WrittenAt is the earliest time that the row's time field allows, or zero.
+	WrittenAt time.Time
+	// PublishedAt is the timestamp of the row's record, or zero.
+	PublishedAt time.Time
+}
+
+// priorCheckSQL probes the index once for each candidate. It reads ebb.streams only for those whose ID is recorded.
+var priorCheckSQL = fmt.Sprintf(`SELECT n - 1
+FROM unnest($1::text[], $2::bytea[], $3::timestamptz[], $4::timestamptz[]) WITH ORDINALITY AS r (source, key, written_at, published_at, n),
+LATERAL (
+	SELECT bool_or(r.key = recorded) AS same_key FROM ebb.excluded_rows, unnest(keys) AS recorded
+	WHERE aggregate = r.source AND prior AND prefix = substr(r.key, 1, 2) AND substr(recorded, 1, %d) = substr(r.key, 1, %[1]d)
+	HAVING count(*) > 0
+) same_id,
+LATERAL (SELECT started_at FROM ebb.streams WHERE source = r.source) stream
+WHERE coalesce(published_at >= started_at, true) AND (same_key OR coalesce(written_at <= started_at, true))`, hashSize)
+
+// QueuePriorCheck queues a statement for Ebb's database that calls found with the index of each candidate that
+// may predate its source. Recoveries and consumers both use it, and neither sends such a row on its own.
+//
+// A row may predate its source if its key is recorded. It also may if only its ID is, because its aggregate ID
+// may have been erased. In that case, a time after the start of the stream shows that it merely reuses the ID.
+//
+// A record from before that start belongs to an earlier stream, to which its row was new. For example, a source
+// may be removed and added again while a consumer has a backlog.
+func QueuePriorCheck(b *pgx.Batch, candidates []Candidate, found func(index int)) {
+	if len(candidates) == 0 {
+		return
+	}
+	var sourceNames []string
+	var keys [][]byte
+	var written, published []pgtype.Timestamptz
+	for _, c := range candidates {
+		sourceNames = append(sourceNames, c.Source)
+		keys = append(keys, c.Key)
+		written = append(written, pgtype.Timestamptz{Time: c.WrittenAt, Valid: !c.WrittenAt.IsZero()})
+		published = append(published, pgtype.Timestamptz{Time: c.PublishedAt, Valid: !c.PublishedAt.IsZero()})
+	}
+	b.Queue(priorCheckSQL, sourceNames, keys, written, published).Query(func(rows pgx.Rows) error {
+		var index int
+		_, err := pgx.ForEachRow(rows, []any{&index}, func() error {
+			found(index)
+			return nil
+		})
+		return err
+	})
 }
 
 // KeepPriorRows replaces the keys of the rows that predate the source with those that the query keys

@@ -1,8 +1,10 @@
 package cdc
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"math"
 	"slices"
@@ -151,6 +153,20 @@ func RowKeySQL(spec *sources.Spec) string {
 	}
 	id := columnOf(spec, spec.Fields.ID)
 	return "(" + hash(id) + " || " + hash(id+", "+columnOf(spec, spec.Fields.Key)) + ")"
+}
+
+// RowKey evaluates [RowKeySQL] for the text of a row's ID column and key column. A null value is nil.
+func RowKey(id, key []byte) []byte {
+	var hashes []byte
+	var parts [][]byte
+	for _, value := range [][]byte{id, key} {
+		if value != nil {
+			parts = append(parts, value)
+		}
+		sum := sha256.Sum256(bytes.Join(parts, []byte("/")))
+		hashes = append(hashes, sum[:hashSize]...)
+	}
+	return hashes
 }
 
 // MaxZoneOffset bounds the error of a time that was written in an unknown time zone.

@@ -1,10 +1,8 @@
 package cdc
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -19,15 +17,8 @@ import (
 // deliver, without consuming them. There are none if the slot is missing or in use. slot is the slot of
 // Ebb's own stream.
 func PendingRows(ctx context.Context, conn pgsession.Database, spec *sources.Spec, slot string, each func(key []byte) error) error {
-	stream := spec.Stream(slot)
-	// ForEachRow returns the error
-	rows, _ := conn.Query(ctx, `SELECT data FROM pg_replication_slots s,
-		pg_logical_slot_peek_binary_changes(s.slot_name, NULL, NULL, 'proto_version', '1', 'publication_names', $2)
-		WHERE s.slot_name = $1 AND NOT s.active`, stream.Slot, pgx.Identifier{stream.Publication}.Sanitize())
 	relations := map[uint32]*pglogrepl.RelationMessage{}
-	var data []byte
-	_, err := pgx.ForEachRow(rows, []any{&data}, func() error {
-		message, err := pglogrepl.Parse(data)
+	return SourceStream(spec, slot).peek(ctx, conn, "RI", func(message pglogrepl.Message) error {
 		switch m := message.(type) {
 		case *pglogrepl.RelationMessage:
 			relations[m.RelationID] = m
@@ -36,26 +27,54 @@ func PendingRows(ctx context.Context, conn pgsession.Database, spec *sources.Spe
 				return each(rowKey(spec, r, m.Tuple))
 			}
 		}
-		return err
+		return nil
+	})
+}
+
+// HasIncompleteRows reports whether the slot has yet to deliver a row that has [Stream.MissingColumns]. It consumes
+// nothing, and returns false if the slot is missing or in use. conn is connected to the table's database.
+func (s Stream) HasIncompleteRows(ctx context.Context, conn pgsession.Database) (found bool, err error) {
+	err = s.peek(ctx, conn, "R", func(message pglogrepl.Message) error {
+		relation, ok := message.(*pglogrepl.RelationMessage)
+		if ok && len(s.MissingColumns(relation)) > 0 {
+			found = true
+		}
+		return nil
+	})
+	return found, err
+}
+
+// peek calls each for the slot's pending messages of some types. types holds their first bytes, such as R for a
+// Relation message and I for an Insert message (PostgreSQL, "Logical Replication Message Formats").
+func (s Stream) peek(ctx context.Context, conn pgsession.Database, types string, each func(pglogrepl.Message) error) error {
+	// ForEachRow returns the error
+	rows, _ := conn.Query(ctx, `SELECT data FROM pg_replication_slots s,
+		pg_logical_slot_peek_binary_changes(s.slot_name, NULL, NULL, 'proto_version', '1', 'publication_names', $2)
+		WHERE s.slot_name = $1 AND NOT s.active AND strpos($3::text, chr(get_byte(data, 0))) > 0`,
+		s.Slot, pgx.Identifier{s.Publication}.Sanitize(), types)
+	var data []byte
+	_, err := pgx.ForEachRow(rows, []any{&data}, func() error {
+		message, err := pglogrepl.Parse(data)
+		if err != nil {
+			return err
+		}
+		return each(message)
 	})
 	if err != nil {
-		return fmt.Errorf("read the pending rows of slot %s: %w", stream.Slot, err)
+		return fmt.Errorf("read the pending rows of slot %s: %w", s.Slot, err)
 	}
 	return nil
 }
 
 // rowKey evaluates [RowKeySQL] for a tuple in text format.
 func rowKey(spec *sources.Spec, r *pglogrepl.RelationMessage, tuple *pglogrepl.TupleData) []byte {
-	var key []byte
-	var parts [][]byte
-	for _, f := range []sources.Field{spec.Fields.ID, spec.Fields.Key} {
+	text := func(f sources.Field) []byte {
 		name := cmp.Or(f.Name, spec.Fields.Payload.Name)
 		i := slices.IndexFunc(r.Columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Name == name })
-		if i >= 0 && tuple.Columns[i].DataType == pglogrepl.TupleDataTypeText {
-			parts = append(parts, tuple.Columns[i].Data)
+		if i < 0 || tuple.Columns[i].DataType != pglogrepl.TupleDataTypeText {
+			return nil
 		}
-		sum := sha256.Sum256(bytes.Join(parts, []byte("/")))
-		key = append(key, sum[:hashSize]...)
+		return tuple.Columns[i].Data
 	}
-	return key
+	return RowKey(text(spec.Fields.ID), text(spec.Fields.Key))
 }

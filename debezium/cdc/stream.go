@@ -1,6 +1,10 @@
 package cdc
 
 import (
+	"slices"
+
+	"github.com/jackc/pglogrepl"
+
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -44,4 +48,19 @@ func (s Stream) columns() []string {
 		mapped = append(mapped, h.Column)
 	}
 	return mapped
+}
+
+// MissingColumns returns the mapped columns that the rows of a Relation message lack. The message has only the
+// columns that the table and its publication had when those rows were written.
+func (s Stream) MissingColumns(m *pglogrepl.RelationMessage) (missing []string) {
+	if s.Spec == nil && m.Namespace+"."+m.RelationName != s.Table { // Ebb's own publication may have other tables
+		return nil
+	}
+	for _, name := range s.columns() {
+		present := slices.ContainsFunc(m.Columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Name == name })
+		if name != "" && !present && !slices.Contains(missing, name) {
+			missing = append(missing, name)
+		}
+	}
+	return missing
 }

@@ -114,20 +114,34 @@ func (s *stream) report() {
 	e.relay.setProgress(p, e.tracker.position())
 }
 
-// drain completes a graceful shutdown. It waits up to Config.Grace for Kafka to acknowledge all
-// records and then stores the position. The confirm goroutine keeps the connection alive in the
-// meantime and sends the final status update.
-func (s *stream) drain() error {
-	e := s.engine
-	if err := e.events.Flush(e.ctx); err != nil {
-		return fmt.Errorf("shutdown: in-flight records were not acknowledged within the grace period and will be resent: %w", err)
+// briefDrain is how long a stream that has ended by itself waits for Kafka.
+const briefDrain = 2 * time.Second
+
+// drainBriefly stores the position of a stream that has ended by itself. Its server may be gone for good, and only
+// that position can show that a promoted standby lacks the last commits.
+func (s *stream) drainBriefly() {
+	ctx, cancel := context.WithTimeout(s.engine.ctx, briefDrain)
+	defer cancel()
+	if err := s.drain(ctx); err != nil {
+		cfg := s.engine.relay.cfg
+		cfg.Logger.WarnContext(ctx, "relay: could not store the position of a closed stream", "slot", cfg.Slot, "error", err)
 	}
-	for e.ctx.Err() == nil && e.failure() == nil {
+}
+
+// drain waits until Kafka has acknowledged all records or ctx is canceled, and then stores the position.
+// In a graceful shutdown, the confirm goroutine keeps the connection alive in the meantime and sends the
+// final status update.
+func (s *stream) drain(ctx context.Context) error {
+	e := s.engine
+	if err := e.events.Flush(ctx); err != nil {
+		return fmt.Errorf("in-flight records were not acknowledged in time and may be resent: %w", err)
+	}
+	for ctx.Err() == nil && e.failure() == nil {
 		target := e.tracker.position()
 		if uint64(target) <= e.stored.Load() {
 			break
 		}
-		if err := e.state.store(e.ctx, e.positionAt(target)); err != nil {
+		if err := e.state.store(ctx, e.positionAt(target)); err != nil {
 			return err
 		}
 		for {

@@ -117,16 +117,16 @@ func (f mappedField) find(columns []tableColumn) (column, bool) {
 	return c, c.convert != nil
 }
 
-// newPlan returns the plan for rows with the given columns, and the names of the mapped columns that
-// find did not locate. Their values are null.
+// newPlan returns the plan for rows with the given columns, and the mapped fields that find did not
+// locate. Their values are null.
 func newPlan(
 	ns names.Namespace, spec *sources.Spec, columns []tableColumn, find func(mappedField) (column, bool),
-) (p *plan, missing []string) {
+) (p *plan, missing []mappedField) {
 	p = &plan{table: spec.Outbox.Table, topic: spec.Topic(ns), columns: len(columns)}
 	for _, f := range mappedFields(spec, columns) {
 		c, ok := find(f)
 		if !ok {
-			missing = append(missing, f.Name)
+			missing = append(missing, f)
 		}
 		c.header = f.header
 		switch f.key {
@@ -223,10 +223,21 @@ func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessag
 	s.router.plans[m.RelationID], missing = newPlan(cfg.Namespace, cfg.Source, columns, func(f mappedField) (column, bool) {
 		return f.findEarlier(columns, now.columns, cfg.Earlier)
 	})
-	if len(missing) > 0 {
-		cfg.Logger.WarnContext(ctx, "relay: publishing null for columns that earlier rows lack", "table", name, "columns", missing)
+	var lacking []string
+	for _, f := range missing {
+		if !f.addedSince(cfg.Earlier, columns) {
+			lacking = append(lacking, f.Name)
+		}
 	}
-	return nil
+	return s.requireColumns(lacking)
+}
+
+// addedSince reports whether an earlier mapping did without the field. Rows that were written under it cannot
+// be expected to have the column.
+func (f mappedField) addedSince(earlier []*sources.Spec, columns []tableColumn) bool {
+	return slices.ContainsFunc(earlier, func(spec *sources.Spec) bool {
+		return !slices.ContainsFunc(mappedFields(spec, columns), func(old mappedField) bool { return old.key == f.key })
+	})
 }
 
 // awaitTable blocks until the source's table matches its mapping. It keeps the stream open, because

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -119,10 +121,6 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 			"ALTER TABLE outbox RENAME TO x", "INSERT INTO x VALUES (DEFAULT, 'k', 't', 'p')", "ALTER TABLE x RENAME TO outbox", complete,
 			"rename it back",
 		},
-		"column dropped and added": {
-			"ALTER TABLE outbox DROP payload", "INSERT INTO outbox VALUES (DEFAULT, 'k', 't')", "ALTER TABLE outbox ADD payload text",
-			"k - id=2 eventType=t", "o.yaml",
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -150,6 +148,60 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 		b.start(t)
 		require.Equal(t, []string{"k p id=1 eventType=t", complete}, describe(b.read(t, topic, 2)))
 	})
+}
+
+func TestSource_StopsBeforeRowsThatLackAMappedColumn(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	const insert = "INSERT INTO outbox (aggregateid, type, payload) VALUES ('k', 't', 'p')"
+	for name, statements := range map[string][]string{
+		"omitted by the publication": {
+			"ALTER PUBLICATION pub SET TABLE outbox (id, aggregateid, type)", insert, "ALTER PUBLICATION pub SET TABLE outbox",
+		},
+		"dropped and added": {
+			"ALTER TABLE outbox DROP payload", "INSERT INTO outbox VALUES (DEFAULT, 'k', 't')", "ALTER TABLE outbox ADD payload text",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, sourceTable, map[string]int32{topic: 1})
+			b.cfg.Source = source(t, "public.outbox", "")
+			b.exec(t, insert)
+			for _, sql := range statements {
+				b.exec(t, sql)
+			}
+			b.exec(t, insert)
+			b.cfg.StatusInterval = time.Hour // so that only the end of the stream stores the position
+			var stopped *cdc.GapError
+			require.ErrorAs(t, b.runToError(t), &stopped)
+			require.Contains(t, stopped.Reason, "lack column payload")
+			require.Equal(t, []string{"k p id=1 eventType=t"}, describe(b.read(t, topic, 1)))
+
+			require.ErrorAs(t, b.runToError(t), &stopped)
+			client, err := b.cfg.Kafka.NewClient()
+			require.NoError(t, err)
+			defer client.Close()
+			records, err := topicread.All(t.Context(), client, topic)
+			require.NoError(t, err)
+			require.Len(t, records, 1, "the first row was sent again, or a later one was published")
+
+			incomplete, err := b.cfg.Stream().HasIncompleteRows(t.Context(), b.pool)
+			require.NoError(t, err)
+			require.True(t, incomplete)
+		})
+	}
+}
+
+func TestSource_PublishesRowsFromBeforeAFieldWasMapped(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	b := setup(t, sourceTable, map[string]int32{topic: 1})
+	b.exec(t, "INSERT INTO outbox VALUES (1, 'k', 't', 'p')")
+	b.exec(t, "ALTER TABLE outbox ADD at timestamptz")
+	b.cfg.Source = source(t, "public.outbox", "time: at")
+	b.cfg.Earlier = []*sources.Spec{source(t, "public.outbox", "")}
+	b.start(t)
+	require.Equal(t, []string{"k p id=1 eventType=t eventTime=-"}, describe(b.read(t, topic, 1)))
 }
 
 // A column that is copied to a header as well can make a record too large although its payload is not.

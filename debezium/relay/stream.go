@@ -112,7 +112,7 @@ func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
 }
 
 // run reads until the connection is lost or ctx is canceled, confirming progress in a separate
-// goroutine. On cancellation, it calls drain.
+// goroutine. In both cases, it then stores the position.
 func (s *stream) run(ctx context.Context) error {
 	interrupt := func() { _ = s.conn.PgConn().Conn().SetReadDeadline(time.Unix(1, 0)) }
 	defer context.AfterFunc(ctx, interrupt)()
@@ -133,8 +133,12 @@ func (s *stream) run(ctx context.Context) error {
 	if s.tx != nil {
 		s.engine.tracker.abandon(s.tx)
 	}
-	if ctx.Err() != nil && s.engine.failure() == nil {
-		err = s.drain()
+	switch {
+	case s.engine.failure() != nil:
+	case ctx.Err() != nil:
+		err = s.drain(s.engine.ctx)
+	default:
+		s.drainBriefly()
 	}
 	stopConfirming()
 	return errors.Join(err, <-confirmed)
@@ -188,13 +192,31 @@ func (s *stream) notice(msg *pgproto3.NoticeResponse) error {
 // publicationTooNew stores a gap that only decoding reveals if the stream has no record.
 func (s *stream) publicationTooNew() error {
 	cfg := s.engine.relay.cfg
+	return s.checkAgain(fmt.Sprintf("publication %s is newer than the pending WAL of slot %s", cfg.Publication, cfg.Slot))
+}
+
+// requireColumns stops the stream before rows that lack mapped columns, so that a recovery sends them from the
+// table. Even if lacking is empty, it stops a stream whose publication has changed: a column that seems to have
+// been renamed or added later may then have been omitted instead.
+func (s *stream) requireColumns(lacking []string) error {
+	if len(lacking) == 0 {
+		return s.checkAgain("")
+	}
+	return s.checkAgain(fmt.Sprintf("slot %s has rows that lack column %s", s.engine.relay.cfg.Slot, strings.Join(lacking, ", ")))
+}
+
+// checkAgain checks the open stream. If it has a gap, checkAgain stores that and returns a [*cdc.GapError].
+// unpublished is the reason for a gap that decoding has revealed, or "".
+func (s *stream) checkAgain(unpublished string) error {
+	cfg := s.engine.relay.cfg
 	return s.withConn(func(ctx context.Context, conn *pgx.Conn) error {
 		a, err := cdc.Check(ctx, cfg.ebbDatabase(), conn, cfg.Stream(), nil)
 		if err != nil {
 			return err
 		}
-		reason := fmt.Sprintf("publication %s is newer than the pending WAL of slot %s", cfg.Publication, cfg.Slot)
-		a.Add(cdc.Gap{Source: a.Stream.Source(), Cause: cdc.Unpublished, Reason: reason, From: a.Record.StreamedUntil})
+		if unpublished != "" {
+			a.Add(cdc.Gap{Source: a.Stream.Source(), Cause: cdc.Unpublished, Reason: unpublished, From: a.Record.StreamedUntil})
+		}
 		return cfg.reject(ctx, a)
 	})
 }
@@ -268,6 +290,9 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 			// The server also sends this message when a table rejoins the publication. Its new rows
 			// must not overtake those that were missed.
 			return e.verifyDatabase(ctx)
+		}
+		if lacking := e.relay.cfg.Stream().MissingColumns(m); len(lacking) > 0 {
+			return s.requireColumns(lacking)
 		}
 		return s.skipRow(ctx, m.RelationID, s.router.relation(m))
 	case *pglogrepl.UpdateMessage:

@@ -371,7 +371,7 @@ func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, recor
 	result.setEvent(set, events[0])
 	var recipients []string
 	for _, e := range events {
-		to, err := r.preview(ctx, set, e)
+		to, err := r.preview(ctx, set, record.Record, e)
 		if err != nil {
 			return err
 		}
@@ -419,7 +419,7 @@ func (r Redriver) events(ctx context.Context, set sources.Set, record storedReco
 }
 
 // republishHint returns the remedy for a record that lacks a column because the source file did not
-// map it at the time. It returns "" if a recovery could not find the record's row.
+// map it at the time, or the publication omitted it. It returns "" if a recovery could not find the record's row.
 func republishHint(source *sources.Version, r *kgo.Record, err error) string {
 	_, invalid := errors.AsType[inbox.InvalidError](err)
 	identified := len(topicread.Header(r, schemas.HeaderID)) > 0
@@ -432,7 +432,7 @@ func republishHint(source *sources.Version, r *kgo.Record, err error) string {
 }
 
 // preview returns the recipients of a redriven event, or "" if there are none.
-func (r Redriver) preview(ctx context.Context, set sources.Set, e *sagastore.Event) (string, error) {
+func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Record, e *sagastore.Event) (string, error) {
 	if err := r.Store.CheckRetention(ctx, e); err != nil {
 		return "", err
 	}
@@ -448,7 +448,7 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, e *sagastore.Eve
 	case len(destinations) == 0:
 		return "", nil
 	case e.NoPayload != nil:
-		return "", skipError(e.NoPayload.Error())
+		return "", skipError(e.NoPayload.Error() + republishHint(set.Get(e.Aggregate.Type), record, e.NoPayload))
 	}
 	admission, err := r.Store.PreviewRedrive(ctx, e)
 	to := strings.Join(destinations, ", ") + matchNotes[admission.Match]

@@ -60,6 +60,7 @@ func TestPreview_JudgesRows(t *testing.T) {
 		placed   = "(1, 'a', 'placed', " + body + ", 'purchase')"
 		again    = "(3, 'a', 'placed', " + body + ", 'purchase')"
 		canceled = "(2, 'a', 'canceled', NULL, 'purchase')"
+		empty    = "(2, 'a', 'canceled', '{}', 'purchase')"
 		viewed   = "(4, NULL, 'viewed', 'secret', 'invoice')"
 		pickled  = `(1, 'a', 'placed', '\x80049506000000000000007d942e', 'purchase')`
 		roles    = "created_by: placed\ncanceled_by: canceled\n"
@@ -94,10 +95,10 @@ func TestPreview_JudgesRows(t *testing.T) {
 		"only other aggregates":   {keys: "fields: {aggregate: kind}", rows: viewed, warning: "aggregate type purchase (found invoice)"},
 		"misspelled create":       {keys: "created_by: Placed", rows: placed, warning: "created_by lists Placed, which no recent row has"},
 		"misspelled cancel": {
-			keys: "created_by: placed\ncanceled_by: dropped", rows: placed + "," + canceled, warning: "canceled_by lists dropped",
+			keys: "created_by: placed\ncanceled_by: dropped", rows: placed + "," + empty, warning: "canceled_by lists dropped",
 		},
 		"no cancel yet":  {keys: roles, rows: placed},
-		"shared ID":      {keys: "fields: {id: aggregateid}", rows: placed + "," + canceled, warning: "different events have the ID a"},
+		"shared ID":      {keys: "fields: {id: aggregateid}", rows: placed + "," + empty, warning: "different events have the ID a"},
 		"wrong customer": {keys: roles + "customer: $.none", rows: placed, warning: "customer ($.none) has no valid value"},
 		"second create": {
 			keys: roles + "unique_by: {placed: id}", rows: placed + "," + again, warning: "second create without a cancel (key a)",

@@ -34,6 +34,8 @@ type Event struct {
 	Time    time.Time
 	// Digest is the SHA-256 of the payload. It is nil if the record may hold a placeholder instead.
 	Digest []byte
+	// NoPayload reports whether the payload is missing where the source expects one.
+	NoPayload bool
 }
 
 // EventOf describes a source's record. It returns inbox.ErrNoEvent for a record of another aggregate type.
@@ -46,7 +48,7 @@ func EventOf(ctx context.Context, m inbox.Mapping, r *kgo.Record) (Event, error)
 	if err != nil {
 		return Event{}, err
 	}
-	out := Event{Identity: Identity{e.ID, e.Aggregate.ID}, ID: e.PublishedID, Type: e.Type, Time: e.OccurredAt}
+	out := Event{Identity: Identity{e.ID, e.Aggregate.ID}, ID: e.PublishedID, Type: e.Type, Time: e.OccurredAt, NoPayload: e.NoPayload != nil}
 	if !e.Unversioned {
 		out.Version = e.Version
 	}

@@ -32,7 +32,8 @@ CREATE TEMP TABLE sightings (
 	at timestamptz, -- record time
 	written_at timestamptz, -- the source's time field
 	place text, -- events, cancels or topic
-	unmapped boolean DEFAULT false, -- an open dead letter that does not match the mapping
+	unmapped boolean DEFAULT false, -- a record that does not match the mapping, on which no operator has decided
+	null_value boolean DEFAULT false, -- a record without a value, such as a cancel whose payload was not published
 	held boolean DEFAULT false, -- a record with a hold reason, on which no operator has decided
 	partition int, record_offset bigint
 );
@@ -43,11 +44,12 @@ CREATE TEMP TABLE events (
 	in_topic boolean, unmapped boolean,
 	key bytea, -- in ebb.excluded_rows
 	expected boolean, -- the table should have its row, unless that was pruned
-	held boolean
+	held boolean, null_value boolean
 );
 CREATE TEMP TABLE table_rows (
 	n bigint, key bytea, location text, age int, old_default boolean,
-	event uuid, aggregate_id text COLLATE "C", id text COLLATE "C", type text, version bigint, written_at timestamptz, digest bytea
+	event uuid, aggregate_id text COLLATE "C", id text COLLATE "C", type text, version bigint, written_at timestamptz, digest bytea,
+	no_payload boolean DEFAULT false
 );
 -- The events of the rows. An inexact match has another payload.
 CREATE TEMP TABLE matches (row_n bigint, event_n bigint, exact boolean);
@@ -118,7 +120,7 @@ func (c *comparison) loadStored(ctx context.Context) error {
 func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Mapping) error {
 	topic := c.outbox.Spec.Topic(cfg.Namespace)
 	w := c.db.writer("sightings", "event", "aggregate_id", "id", "type", "digest", "at", "written_at", "place", "partition", "record_offset",
-		"held")
+		"held", "unmapped", "null_value")
 	add := func(r *kgo.Record) error {
 		e, err := audit.EventOf(ctx, mapping, r)
 		if errors.Is(err, inbox.ErrNoEvent) {
@@ -127,8 +129,12 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 		if err != nil {
 			return err
 		}
+		if e.NoPayload { // the row may have any payload
+			e.Digest = nil
+		}
+		held := topicread.Header(r, schemas.HeaderHoldReason) != nil
 		return w.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), audit.Storable(e.ID), audit.Storable(e.Type), e.Digest,
-			r.Timestamp, zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset, topicread.Header(r, schemas.HeaderHoldReason) != nil)
+			r.Timestamp, zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset, held, e.NoPayload, r.Value == nil)
 	}
 	if err := readTopics(ctx, cfg, time.Time{}, []string{topic}, add); err != nil {
 		return err
@@ -140,9 +146,10 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 		return err
 	}
 	// A recreated topic reuses offsets, so a position can have several dead letters.
-	_, err := c.db.Exec(ctx, `UPDATE pg_temp.sightings SET unmapped = true WHERE type = '' AND (partition, record_offset) IN (
-		SELECT partition, record_offset FROM ebb.dead_letters WHERE topic = $1 AND cancel_source = ''
-		GROUP BY 1, 2 HAVING bool_and(resolution = ''))`, topic)
+	_, err := c.db.Exec(ctx, `UPDATE pg_temp.sightings s SET unmapped = d.undecided FROM (
+			SELECT partition, record_offset, bool_and(resolution = '') AS undecided FROM ebb.dead_letters
+			WHERE topic = $1 AND cancel_source = '' GROUP BY 1, 2
+		) d WHERE (s.partition, s.record_offset) = (d.partition, d.record_offset) AND (s.type = '' OR s.unmapped)`, topic)
 	if err != nil {
 		return fmt.Errorf("read dead letters: %w", err)
 	}
@@ -210,7 +217,8 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 	}
 	spec := c.outbox.Spec
 	w := c.db.writer("table_rows",
-		"n", "key", "location", "age", "old_default", "event", "aggregate_id", "id", "type", "version", "written_at", "digest")
+		"n", "key", "location", "age", "old_default", "event", "aggregate_id", "id", "type", "version", "written_at", "digest",
+		"no_payload")
 	q := relay.Query{Extra: []string{"encode(" + cdc.RowKeySQL(spec) + ", 'hex')", "ctid", "age(xmin)"}}
 	var n int64
 	err = relay.ReadRecords(ctx, c.snapshot, stream.Namespace, spec, q, func(r *kgo.Record, extra []pgtype.Text) error {
@@ -231,7 +239,7 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 		}
 		n++
 		return w.add(ctx, n, key, extra[1].String, age, age >= clockAge, [16]byte(e.Event), audit.Storable(e.AggregateID),
-			audit.Storable(e.ID), audit.Storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), e.Digest)
+			audit.Storable(e.ID), audit.Storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), e.Digest, e.NoPayload)
 	})
 	if err != nil {
 		return err
@@ -261,13 +269,13 @@ WHERE s.aggregate_id = '' AND s.id <> '' AND r.event = s.event`
 const mergeSightingsSQL = `INSERT INTO pg_temp.events
 SELECT row_number() OVER (ORDER BY at, CASE WHEN $1 THEN length(id) END, CASE WHEN $1 THEN id END, written_at NULLS FIRST),
 	event, aggregate_id, id, type, digest, at, in_topic, unmapped, e.key,
-	x.key IS NULL AND at >= $2 AND NOT cancel_only AND (id, aggregate_id) <> ('', ''), held
+	x.key IS NULL AND at >= $2 AND NOT cancel_only AND (id, aggregate_id) <> ('', ''), held, null_value
 FROM (
 	SELECT *, uuid_send(event) || coalesce(digest, '') || convert_to(aggregate_id, 'UTF8') AS key FROM (
 		SELECT event, aggregate_id, max(id) AS id, max(type) AS type, decode(min(hash), 'hex') AS digest,
 			coalesce(min(at) FILTER (WHERE place <> 'topic'), min(at)) AS at, max(written_at) AS written_at,
 			bool_or(place = 'topic') AS in_topic, bool_and(unmapped) AS unmapped, bool_and(place = 'cancels') AS cancel_only,
-			bool_or(held) AS held
+			bool_or(held) AS held, bool_and(null_value) FILTER (WHERE place = 'topic') IS TRUE AS null_value
 		FROM (
 			SELECT *, coalesce(encode(digest, 'hex'), min(encode(digest, 'hex')) OVER (PARTITION BY event, aggregate_id)) AS hash
 			FROM pg_temp.sightings
@@ -276,12 +284,12 @@ FROM (
 ) e LEFT JOIN pg_temp.accepted x ON x.key = e.key`
 
 // matchRowsSQL pairs rows with events of the same identity. If IDs are serial ($1) and the payloads
-// differ, the match is inexact.
+// differ, the match is inexact. A record without a value does not show the payload, so its type must match instead.
 //
 // Exact matches take precedence. For example, if Ebb knows two events with ID 7 and the row has the
 // payload of the second, the row does not also match the first, which is left without a row.
 const matchRowsSQL = `WITH pairs AS (
-	SELECT r.n AS row_n, e.n AS event_n, NOT $1 OR coalesce(r.digest = e.digest, true) AS exact,
+	SELECT r.n AS row_n, e.n AS event_n, NOT $1 OR coalesce(r.digest = e.digest, true) OR e.null_value AND r.type = e.type AS exact,
 		e.expected AND r.type IN (e.type, '') AS alike
 	FROM pg_temp.table_rows r JOIN pg_temp.events e USING (event, aggregate_id)
 )

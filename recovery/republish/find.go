@@ -57,6 +57,9 @@ func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	if err := s.compareWithReader(ctx, connectorLSN); err != nil {
 		return err
 	}
+	if err := s.findIncompleteRows(ctx); err != nil {
+		return err
+	}
 	if _, lost := s.cfg.LostPeriods[s.Report.Source]; lost {
 		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: "its topic has lost records that Ebb's database lacks too"})
 	}
@@ -125,6 +128,16 @@ func (s *Stream) findUnusableSlot(ctx context.Context) error {
 		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + o.Stream.Slot + " is unusable: " + unusable, From: o.Record.StreamedUntil})
 	}
 	return nil
+}
+
+// findIncompleteRows sets dropSlot if the slot holds rows that lack a mapped column. They stay that way once the
+// publication is repaired, so only the table can supply them. It finds none while the slot is being read.
+func (s *Stream) findIncompleteRows(ctx context.Context) (err error) {
+	if s.dropSlot || !s.outbox.Gaps.Has(cdc.Unpublished) {
+		return nil
+	}
+	s.dropSlot, err = s.outbox.Stream.HasIncompleteRows(ctx, s.conn)
+	return err
 }
 
 // compareWithReader compares the server and the slot with the reader's position, which is kept in Kafka.

@@ -281,6 +281,9 @@ func (s *Stream) renew(ctx context.Context) error {
 	if _, err := topics.Ensure(ctx, s.cfg.Kafka, specs); err != nil {
 		return err
 	}
+	if err := s.findIncompleteRows(ctx); err != nil { // the reader has stopped only now
+		return err
+	}
 	if s.dropSlot {
 		if err := cdc.DropSlot(ctx, s.conn, s.relay.Slot); err != nil {
 			return err

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -32,14 +31,14 @@ type row struct {
 	location   string    // ctid in the comparison's snapshot
 	position   int64     // in the most likely commit order of the whole table
 	oldDefault bool      // it was written before the time column got its current default
-	priorID    bool      // a row that predates the source had its ID
+	priorID    bool      // it may be a row that was recorded as prior; see cdc.QueuePriorCheck
 	stored     bool      // Ebb or the topic has the event, so consumers deduplicate it
 	storedAt   time.Time // the stored event's time
 	held       bool      // an earlier run has published it with a hold reason, and it is still undecided
 	lastStored time.Time // the latest storedAt of this row and of the aggregate's rows before it
 	published  bool      // resending it is unnecessary
 	pending    bool      // the slot has yet to deliver it
-	unmapped   bool      // the row matches the mapping, but its only record is an open dead letter
+	unmapped   bool      // the row matches the mapping, but its only record does not
 	ignored    bool      // its type is listed under ignore, and no destination or cancel rule has it
 	inDoubt    bool      // it may have been sent in the lost period
 	holdReason string    // why it requires an operator's decision, or ""
@@ -61,7 +60,7 @@ func (c *comparison) rowsSQL() string {
 		position = "max(rank) OVER (PARTITION BY aggregate_id, version = 0 ORDER BY version, rank)"
 	}
 	return `SELECT id, aggregate_id, type, version, written_at, r.key, location, ` + position + ` AS position,
-		x.key IS NOT NULL, e.at, coalesce(e.published, false), coalesce(e.unmapped, false), p.key IS NOT NULL,
+		x.key IS NOT NULL, e.at, coalesce(e.published, false), coalesce(e.unmapped AND NOT r.no_payload, false), p.key IS NOT NULL,
 		coalesce(e.held, false), old_default
 	FROM (SELECT *, row_number() OVER (ORDER BY ` + order + `) AS rank FROM pg_temp.table_rows) r
 	LEFT JOIN (
@@ -79,7 +78,7 @@ func scanRow(from pgx.CollectableRow) (r row, err error) {
 		&r.Prior, &storedAt, &r.published, &r.unmapped, &r.pending, &r.held, &r.oldDefault)
 	r.Time = writtenAt.Time
 	r.storedAt = storedAt.Time
-	// If an earlier mapping left a column out of the record, only the row can supply the event.
+	// If an earlier mapping or the publication left a column out of the record, only the row can supply the event.
 	r.unmapped = r.unmapped && r.Type != ""
 	r.stored = storedAt.Valid && !r.unmapped
 	r.published = r.published && r.stored
@@ -92,11 +91,16 @@ type planner struct {
 	*Plan
 	since     time.Time // of the oldest row to consider
 	usedTypes []string
-	ebb       pgsession.Database
+	ebb       batchSender
 
 	sends     *tableWriter
 	sent      int64
 	aggregate []row
+}
+
+// batchSender is a pool or a connection.
+type batchSender interface {
+	SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults
 }
 
 // plan decides on the compared rows.
@@ -169,22 +173,18 @@ func (p *planner) run(ctx context.Context, c *comparison) error {
 // markPriorIDs sets priorID in the rows that appear to be new.
 func (p *planner) markPriorIDs(ctx context.Context, rows []row) error {
 	var unknown []*row
-	var keys [][]byte
+	var candidates []cdc.Candidate
 	for i, r := range rows {
 		if !r.stored && !r.Prior {
+			earliest, _ := r.timeBounds(p.outbox)
 			unknown = append(unknown, &rows[i])
-			keys = append(keys, r.Key)
+			candidates = append(candidates, cdc.Candidate{Source: p.outbox.Spec.Aggregate, Key: r.Key, WrittenAt: earliest})
 		}
 	}
-	if len(unknown) == 0 {
-		return nil
-	}
-	found, err := cdc.FindPriorIDs(ctx, p.ebb, p.outbox.Spec.Aggregate, keys)
-	if err != nil {
-		return err
-	}
-	for _, i := range found {
-		unknown[i].priorID = true
+	var b pgx.Batch
+	cdc.QueuePriorCheck(&b, candidates, func(i int) { unknown[i].priorID = true })
+	if err := p.ebb.SendBatch(ctx, &b).Close(); err != nil {
+		return fmt.Errorf("read excluded rows: %w", err)
 	}
 	return nil
 }
@@ -318,10 +318,10 @@ func (r row) mayPredate(o cdc.Outbox) bool {
 	if r.Prior {
 		return false
 	}
-	earliest, latest := r.timeBounds(o)
 	if r.priorID {
-		return !earliest.After(o.Start)
+		return true
 	}
+	_, latest := r.timeBounds(o)
 	return !latest.IsZero() && latest.Before(o.Start.Add(-time.Second)) // the column may hold whole seconds
 }
 

@@ -35,12 +35,13 @@ type hotel struct {
 	pool   *pgxpool.Pool
 	store  *sagastore.Store
 	kafka  *stream.Stream
+	topic  string
 	events int
 }
 
 func newHotel(t *testing.T) *hotel {
 	t.Helper()
-	h := &hotel{t: t, pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate)), kafka: stream.New(t, 1)}
+	h := &hotel{t: t, pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate)), kafka: stream.New(t, 1), topic: hotelTopic}
 	_, err := h.kafka.Admin.CreateTopic(t.Context(), 1, 1, nil, hotelTopic)
 	require.NoError(t, err)
 	h.store, err = sagastore.Open(sagastore.Config{
@@ -96,12 +97,12 @@ func (h *hotel) read(name string) {
 	ctx := h.t.Context()
 	set, err := h.store.Sources(ctx)
 	require.NoError(h.t, err)
-	records, err := topicread.All(ctx, h.client(), hotelTopic)
+	records, err := topicread.All(ctx, h.client(), h.topic)
 	require.NoError(h.t, err)
-	mark, err := inbox.Watermark(ctx, h.kafka.Client, hotelTopic)
+	mark, err := inbox.Watermark(ctx, h.kafka.Client, h.topic)
 	require.NoError(h.t, err)
 	poll := sagastore.Poll{Source: set.Get("booking")}
-	poll.Reader = sagastore.Reader{Name: names.Default.Group(name), TopicIDs: map[string][16]byte{hotelTopic: mark.TopicID}}
+	poll.Reader = sagastore.Reader{Name: names.Default.Group(name), TopicIDs: map[string][16]byte{h.topic: mark.TopicID}}
 	mapping := inbox.NewMapping(names.Default, poll.Source.Spec, h.kafka.Codec)
 	if name == sourceReader {
 		poll.RejectUnmentioned = true

@@ -77,11 +77,17 @@ func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, er
 	e := &sagastore.Event{
 		ID: meta.ID, PublishedID: meta.PublishedID, Type: meta.Type, Aggregate: sagastore.Key{Type: m.source.Aggregate, ID: meta.Key},
 		Version: meta.Version, Unversioned: meta.Unversioned, TraceParent: meta.TraceParent, CreatedAt: meta.Time, OccurredAt: meta.OccurredAt,
-		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp},
+		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp}, Rows: p.rows(meta),
 	}
 	e.Origin.RowTime = p.rowTime()
 	e.Origin.InDoubt = p.headers[schemas.HeaderInDoubt] != ""
 	e.Origin.HoldReason = p.headers[schemas.HeaderHoldReason]
+	// A record also has no value if the publication omitted the column. Unlike a saga, a dead letter can be
+	// replaced with the row.
+	if r.Value == nil && m.source.HasStream() && !slices.Contains(m.source.CanceledBy, e.Type) {
+		e.NoPayload = missingError{invalidf("column %s is null or was not published; it must contain the payload", m.source.Fields.Payload.Name)}
+		return e, nil
+	}
 	e.Payload, err = p.payload(ctx)
 	if err == nil && p.fields.Payload.Path != nil {
 		err = p.checkSelected(ctx, e.Payload)

@@ -147,11 +147,15 @@ func TestMapping_WaitsForRegistry(t *testing.T) {
 // A table's stream has no tombstones, so a null value is never skipped.
 func TestMapping_ReadsRowWithoutPayload(t *testing.T) {
 	t.Parallel()
-	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\noutbox: {table: hotel.outbox}"))
+	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\noutbox: {table: hotel.outbox}\n"+
+		"created_by: Placed\ncanceled_by: Canceled\nunique_by: {Placed: id, Canceled: id}"))
 	require.NoError(t, err)
 	e, err := inbox.NewMapping("", spec, nil).Event(t.Context(), record("bk-1", "", "id=7", "eventType=Canceled"))
 	require.NoError(t, err)
 	require.Equal(t, "{}", string(e.Payload))
+	e, err = inbox.NewMapping("", spec, nil).Event(t.Context(), record("bk-1", "", "id=7", "eventType=Placed"))
+	require.NoError(t, err)
+	require.ErrorIs(t, e.NoPayload, inbox.ErrMissing)
 	_, err = inbox.NewMapping("", spec, nil).Event(t.Context(), record("bk-1", "", "id=7"))
 	require.ErrorAs(t, err, new(inbox.InvalidError))
 }

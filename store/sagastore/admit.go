@@ -78,12 +78,14 @@ type priorEvents struct {
 	// holds and lost are loaded only for Ingest and Redrive.
 	holds knownHolds
 	lost  lostPeriods
+	// rows is loaded only for Ingest.
+	rows priorRows
 }
 
 // queuePriorEvents queues the statements that fill the result, for events and for the aggregates of
 // cancels.
 func queuePriorEvents(b *pgx.Batch, events []*Event, canceled []Key) priorEvents {
-	p := priorEvents{knownEvents{}, knownCancels{}, timelines{}, knownHolds{}, lostPeriods{}}
+	p := priorEvents{knownEvents{}, knownCancels{}, timelines{}, knownHolds{}, lostPeriods{}, priorRows{}}
 	p.byID.queue(b, events)
 	p.cancels.queue(b, canceled)
 	p.timelines.queue(b, events, canceled...)
@@ -172,6 +174,8 @@ func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Pl
 		return rec.reject(ErrNotComparable)
 	case m == ReusedID:
 		return rec.reject(ErrReusedID)
+	case prior.rows.has(e):
+		return rec.reject(errPriorRow)
 	}
 	switch old, err := u.mayBeHistory(ctx, e, plan); {
 	case err != nil:

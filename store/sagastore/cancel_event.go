@@ -136,6 +136,8 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 		switch rejected, err := u.wasUnordered(ctx, e); {
 		case err != nil:
 			return fmt.Errorf("find dead letter: %w", err)
+		case prior.rows.has(e):
+			return rec.reject(errPriorCancel)
 		case doubt != nil:
 			return rec.reject(doubt)
 		case rejected:

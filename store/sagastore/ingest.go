@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
@@ -63,6 +64,9 @@ type Event struct {
 	BodyOmitted bool
 	// Origin is zero for an event that was not read from Kafka.
 	Origin Origin
+	// Rows describes the outbox row from which the record was made, once for each key that it may have.
+	// It is empty if the source has no table.
+	Rows []cdc.Candidate `json:"-"`
 
 	// reusedID is the ID that the event was published with, if a redrive gave it a new one.
 	reusedID saga.ID
@@ -160,7 +164,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	revision := s.catalog.at()
 	plans := make([][][]saga.Planned, len(polls))
 	var needs []loadScope
-	var events []*Event
+	var events, applied []*Event
 	var canceled []Key
 	roles := make([][]role, len(polls))
 	for i, p := range polls {
@@ -181,6 +185,9 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 				needs = append(needs, s.scopeForEvent(rec.Event, p.Reader))
 				events = append(events, rec.Event)
 			}
+			if roles[i][j].starts || roles[i][j].cancels {
+				applied = append(applied, rec.Event)
+			}
 		}
 	}
 	var prior priorEvents
@@ -191,6 +198,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 		if len(needs) > 0 {
 			prior.holds.queue(b, needs)
 			prior.lost.queue(b)
+			prior.rows.queue(b, applied)
 		}
 	})
 	if err != nil {

@@ -82,7 +82,11 @@ func (in *installation) unaudited() func() string {
 		for _, component := range in.readStatus().Pipeline {
 			states[component.Name] = component.State
 		}
-		for _, name := range []string{"source booking", "outbox"} {
+		audited := []string{"outbox"}
+		if !in.untimed {
+			audited = append(audited, "source booking")
+		}
+		for _, name := range audited {
 			_, through, _ := strings.Cut(states[name], "audited through ")
 			if times := timesIn(through); len(times) == 0 || times[0].Before(now) {
 				return name + ": " + states[name]

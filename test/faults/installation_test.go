@@ -98,6 +98,8 @@ type installation struct {
 	// overlapping is set if another fault may have stopped what a fault waits for.
 	overlapping bool
 	harm        harm // of the worst fault
+	// untimed is set if the source maps no time, so that Ebb cannot audit its table.
+	untimed bool
 
 	transcript   []string
 	lastFindings string

@@ -106,6 +106,34 @@ func filterRows(in *installation, s *stream) func() {
 	}
 }
 
+// omitPayload needs PostgreSQL 15.
+func omitPayload(in *installation, s *stream) func() {
+	columns := "message_id, reference, name, logged_at"
+	if s == in.own {
+		columns = "id, aggregatetype, aggregateid, type, version, schema_version, traceparent, created_at"
+	}
+	onPublication(s, "ALTER PUBLICATION %I SET TABLE "+s.table+" ("+columns+")")
+	return func() {
+		in.reachWrites(s)
+		onPublication(s, "ALTER PUBLICATION %I SET TABLE "+s.table)
+	}
+}
+
+// writeUntimedHistory gives the outbox rows from before Ebb, and maps no time that could reveal them.
+func writeUntimedHistory(in *installation) {
+	in.editFiles("sources/*", ", time: logged_at", "")
+	in.untimed = true
+	writeHistory(in)
+}
+
+// reloadOutbox inserts the source's rows again, as a table restore or a move to another partition does.
+func reloadOutbox(in *installation) func() {
+	in.source.cluster.Exec(in.source.database, `CREATE TEMP TABLE backup AS SELECT * FROM hotel.message_log;
+		TRUNCATE hotel.message_log;
+		INSERT INTO hotel.message_log SELECT * FROM backup ORDER BY logged_at`)
+	return nil
+}
+
 // rebuildOutbox replaces the source's table with a copy, as some migration tools do.
 func rebuildOutbox(in *installation) func() {
 	in.source.cluster.Exec(in.source.database, `CREATE TABLE hotel.copy (LIKE hotel.message_log INCLUDING ALL);

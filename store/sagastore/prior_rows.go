@@ -1,0 +1,46 @@
+package sagastore
+
+import (
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+)
+
+// PostgreSQL streams an old row as an insert if an update moves it to another partition, or if its table is
+// reloaded. Consumers look for such rows, because Debezium could not.
+//
+// A row that is found becomes a dead letter rather than being skipped. It may be new after all: once the
+// sequences have restarted, the first event of order 1 has the ID and the key of an old row.
+
+// Reasons why a row from before its source becomes a dead letter.
+var (
+	errPriorRow = withCode(DeadLetterDoubtfulEvent, priorRowReason+"dismiss it if the old row was inserted again, "+
+		"as by a partition move or a table restore, or redrive it to send it as a new event")
+	errPriorCancel = doubtfulCancel(priorRowReason + "dismiss it if the old row was inserted again, " +
+		"as by a partition move or a table restore, or redrive it to cancel the aggregate")
+)
+
+const priorRowReason = "the outbox had a row with this ID before the source was added; "
+
+// priorRows holds the positions of the records whose rows may predate their source.
+type priorRows map[Position]bool
+
+// queue queues the statement that looks up the rows of events. It leaves out those that a recovery has
+// published, because that has looked them up already, or was asked for a backfill.
+func (p priorRows) queue(b *pgx.Batch, events []*Event) {
+	var candidates []cdc.Candidate
+	var positions []Position
+	for _, e := range events {
+		if !e.Origin.RowTime.IsZero() || e.Origin.HoldReason != "" {
+			continue
+		}
+		for _, row := range e.Rows {
+			candidates = append(candidates, row)
+			positions = append(positions, e.Origin.Position)
+		}
+	}
+	cdc.QueuePriorCheck(b, candidates, func(i int) { p[positions[i]] = true })
+}
+
+// has reports whether the row of an event may predate its source.
+func (p priorRows) has(e *Event) bool { return p[e.Origin.Position] }
