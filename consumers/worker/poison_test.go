@@ -318,7 +318,7 @@ func TestConsumer_IgnoresAbortedTransactions(t *testing.T) {
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.dead_letters"))
 }
 
-func TestConsumer_CountsEventWithoutPayloadAsEvent(t *testing.T) {
+func TestConsumer_StoresEventWithoutPayloadAsDeadLetter(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
@@ -327,5 +327,10 @@ func TestConsumer_CountsEventWithoutPayloadAsEvent(t *testing.T) {
 	b.start(func(c *settings) { c.Metrics = metrics })
 	headers := stream.Headers(stream.EventID(1), "OrderCreated", 1)
 	b.kafka.Write(&kgo.Record{Topic: testkit.TopicOrder, Key: orderKey(1), Headers: headers})
+	b.kafka.Write(&kgo.Record{
+		Topic: testkit.TopicOrder, Key: orderKey(2), Value: []byte(`{"orderId":2}`), Headers: stream.Headers(stream.EventID(2), "OrderCreated", 1),
+	})
 	b.awaitCompleted(1)
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.sagas WHERE aggregate_id = '1'"))
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters"))
 }

@@ -45,8 +45,10 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	withoutID := &kgo.Record{
 		Topic: testkit.TopicOrder, Key: []byte("24"), Value: []byte(`{"orderId":24}`), Headers: cdcHeaders("", schemas.EventOrderCreated)[1:],
 	}
+	orders := poison(testkit.TopicOrder, schemas.EventOrderCreated)
+	withoutPayload := orders[0]
 	saga := poison(testkit.TopicSaga, schemas.EventSagaCompleted)
-	s.write(append(poison(testkit.TopicOrder, schemas.EventOrderCreated), withoutID)...)
+	s.write(append(orders, withoutID)...)
 	s.write(saga...)
 	s.write(poison(testkit.TopicCompensation, schemas.EventCompensationRequested)...)
 
@@ -55,7 +57,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	rejected := s.create()
 	s.await(rejected, "REJECTED")
 
-	s.requireDeadLettersMatch(testkit.TopicOrder, withoutID)
+	s.requireDeadLettersMatch(testkit.TopicOrder, withoutPayload, withoutID)
 	for _, r := range saga[1:] {
 		stored := s.ordersText("SELECT encode(value, 'hex') FROM orders.dead_letters WHERE record_offset = $1", r.Offset)
 		require.Equal(t, hex.EncodeToString(r.Value), stored, "the order service stores the outcomes that it cannot apply")
@@ -71,7 +73,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	}
 	s.oracle()
 	s.rerun()
-	s.requireDeadLettersMatch(testkit.TopicOrder, withoutID)
+	s.requireDeadLettersMatch(testkit.TopicOrder, withoutPayload, withoutID)
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE body IS NULL`), "redelivery must not add dead letters")
 }
 
