@@ -43,7 +43,7 @@ type Initialized struct {
 	Written []string `json:"written"`
 	// Kept lists the existing files that differ from those of a new project.
 	Kept []string `json:"kept"`
-	// Warnings names the secrets that Ebb's containers may be unable to read.
+	// Warnings names the secrets that other users can read, or that Ebb's containers may be unable to read.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

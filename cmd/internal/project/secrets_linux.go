@@ -6,9 +6,6 @@ import (
 	"syscall"
 )
 
-// containerUser is the USER of Ebb's Dockerfile.
-const containerUser = 65532
-
 // Linux stores POSIX access control lists in extended attributes. The format is defined in its headers
 // linux/posix_acl.h and linux/posix_acl_xattr.h.
 const (

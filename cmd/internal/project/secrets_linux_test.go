@@ -1,6 +1,7 @@
 package project
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -40,6 +41,9 @@ func TestInit_OnlyContainersReadSecrets(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can act as other users")
 	}
+	if errors.Is(restrictDir(t.TempDir()), errors.ErrUnsupported) {
+		t.Skip("the file system has no access control lists")
+	}
 	container := syscall.Credential{Uid: containerUser, Gid: containerUser}
 	stranger := syscall.Credential{Uid: 12345, Gid: 12345}
 	colleague := syscall.Credential{Uid: 12345, Gid: uint32(os.Getegid())}
@@ -59,14 +63,30 @@ func TestInit_OnlyContainersReadSecrets(t *testing.T) {
 	}
 }
 
-func TestInit_KeepsSecretsThatWereGivenToGroup(t *testing.T) {
+func TestInit_KeepsOnlyTheContainersGroup(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a directory to another group")
+	}
+	const team = 12345
+	for _, group := range []int{containerUser, team} {
+		dir := t.TempDir()
+		secrets := filepath.Join(dir, secretsDir)
+		runScript(t, dir, fmt.Sprintf("umask 007; mkdir secrets; chgrp %d secrets; chmod g+s secrets; touch secrets/key", group))
+		initProject(t, dir)
+		member := syscall.Credential{Uid: 12345, Gid: uint32(group)}
+		require.Equal(t, group == containerUser, canRead(t, member, secrets, "key"), "group %d", group)
+	}
+}
+
+func TestRestrictToOwner_ClosesDirectoryAndWarns(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	secrets := filepath.Join(dir, secretsDir)
-	initProject(t, dir)
-	require.NoError(t, os.Chmod(secrets, fs.ModeSetgid|0o770))
-	initProject(t, dir)
-	info, err := os.Stat(secrets)
+	require.NoError(t, os.Chmod(dir, 0o755))
+	warnings, err := restrictToOwner(dir, syscall.ENOTSUP)
 	require.NoError(t, err)
-	require.Equal(t, fs.ModeDir|fs.ModeSetgid|0o770, info.Mode())
+	require.Equal(t, []string{unreadableWarning(dir, syscall.ENOTSUP)}, warnings)
+	info, err := os.Stat(dir)
+	require.NoError(t, err)
+	require.Equal(t, fs.ModeDir|0o700, info.Mode())
 }
