@@ -253,7 +253,7 @@ func (s *stream) awaitTable(ctx context.Context) (t *table, err error) {
 		if !ok {
 			return t, err
 		}
-		blocked := &RowError{Table: spec.Outbox.Table, LSN: s.commit.lsn, Err: err, fix: MappingFix(spec, mismatch)}
+		blocked := &RowError{Table: spec.Outbox.Table, LSN: s.commit.lsn, Err: err, fix: MappingFix(spec, mismatch).String()}
 		s.engine.relay.setRowError(ctx, blocked)
 		if !sleep.For(ctx, time.Second) || s.engine.failure() != nil {
 			return nil, blocked
@@ -262,11 +262,15 @@ func (s *stream) awaitTable(ctx context.Context) (t *table, err error) {
 }
 
 // MappingFix returns the advice for a table that no longer matches its source's mapping.
-func MappingFix(spec *sources.Spec, err *TableError) string {
-	if err.Missing { // a registered source cannot be applied with another table name
-		return fmt.Sprintf("if the table was renamed, rename it back to %s; if it was dropped, recreate it and run %s, "+
-			"or run %s if it is retired",
-			err.Table, suggest.Recover(spec.Aggregate).Code(), suggest.ForceRemoveSource(spec.Aggregate).Code())
+func MappingFix(spec *sources.Spec, err *TableError) suggest.Fix {
+	if !err.Missing {
+		return suggest.Fix{Note: fmt.Sprintf("change the table back, or correct %s and run `ebb apply`; no rows are lost", spec.File)}
 	}
-	return fmt.Sprintf("change the table back, or correct %s and run `ebb apply`; no rows are lost", spec.File)
+	// A registered source cannot be applied with another table name.
+	return suggest.Fix{
+		Note: "if the table was renamed, rename it back to " + err.Table,
+		Choice: suggest.Ask("If it was dropped, is the source still in use?",
+			suggest.Recover(spec.Aggregate).If("it is, and you have recreated the table"),
+			suggest.ForceRemoveSource(spec.Aggregate).If("it is retired")),
+	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/suggest/suggesttest"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/dbidentity"
@@ -70,6 +71,9 @@ func (f *healthFixture) status() health.Status {
 	f.Helper()
 	s, err := health.NewChecker(f.Config).Status(f.Context())
 	require.NoError(f, err)
+	for _, finding := range s.Findings {
+		require.NoError(f, suggesttest.Check(finding.Fix), finding.Code)
+	}
 	return s
 }
 

@@ -73,7 +73,7 @@ func TestStatus_DetectsProblems(t *testing.T) {
 			{func(b *bundle) { b.cfg.CDCRole = "pg_monitor" }, "error role.privileges .*cannot read ebb.outbox"},
 			{func(b *bundle) {
 				b.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ($1, 0, 1, 'no ID', '[]')", order)
-			}, "error dlq.open .*no ID -> ebb dlq retry --cause unprocessable --reason TEXT"},
+			}, "error dlq.open .*no ID -> ebb dlq retry --cause unprocessable --dry-run # .*`ebb dlq dismiss "},
 			{func(b *bundle) { b.alter(order, "cleanup.policy", "compact") }, "error topic.setting .*is compacted"},
 			{func(b *bundle) { b.alter(order, "max.message.bytes", "1000") }, "error topic.setting .*1000 bytes"},
 			{func(b *bundle) { b.storeOffset([16]byte{1}, 0) }, "error topic.reset .*was recreated"},
@@ -109,7 +109,7 @@ func TestStatus_DetectsProblems(t *testing.T) {
 			{func(b *bundle) {
 				b.exec(`INSERT INTO ebb.dead_letters (cancel_source, key, topic, partition, record_offset, reason, headers)
 					VALUES ('booking', '77', 'bookings', 0, 0, '', '[]')`)
-			}, "error cancel.unmatched .*Canceled: booking/77 .*-> ebb dlq dismiss"},
+			}, "error cancel.unmatched .*Canceled: booking/77 .*-> ebb dlq show .*`ebb dlq dismiss "},
 			{func(b *bundle) {
 				b.exec(`INSERT INTO ebb.held_events (aggregate_type, aggregate_id, event_id, digest, published_id, type, reason, encrypted,
 					topic, topic_id, partition, record_offset)

@@ -53,7 +53,7 @@ func checkTable(ctx context.Context, p *probe) error {
 	}
 	err = relay.CheckTable(ctx, db, p.source.Spec)
 	if mismatch, ok := errors.AsType[*relay.TableError](err); ok {
-		p.fail(SourceMapping, suggest.Fix{Note: relay.MappingFix(p.source.Spec, mismatch)}, "%s", err)
+		p.fail(SourceMapping, relay.MappingFix(p.source.Spec, mismatch), "%s", err)
 		return nil
 	}
 	return err

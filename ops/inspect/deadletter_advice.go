@@ -50,9 +50,9 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]deadLetterQuestion{
 }
 
 const (
-	isEventNew = "Have the destinations yet to receive the event?"
+	isEventNew = "Is the event new?"
 	eventIsNew = "it is new, and the destinations have no trace of it"
-	eventIsOld = "it was handled before, as a row from before Ebb was"
+	eventIsOld = "it was already handled, for example before Ebb was installed"
 )
 
 // ask returns the choice between two commands on the same dead letters.

@@ -85,6 +85,10 @@ func (o *operator) fix(f finding) {
 		o.answerParkedSteps()
 		return
 	}
+	if f.Code == "cancel.unmatched" {
+		o.follow(f.answerWith("dismiss"), "")
+		return
+	}
 	if f.Code == "events.held" {
 		if !o.dismissHistory(f) {
 			o.releaseHeldEvents(f)
