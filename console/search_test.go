@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
@@ -144,4 +145,17 @@ undo: none`)
 	require.Equal(t, "1", b.search("ch_250").AggregateID)
 	require.Equal(t, "2", b.search("second@example.com").AggregateID)
 	require.Empty(t, b.search("ch_25").Matches)
+
+	// Search decrypts 500 sagas at a time, so booking 2 ends the first batch and booking 1 starts the second.
+	for range 499 {
+		b.ingestBooking("pay", `{}`)
+	}
+	require.Equal(t, "2", b.search("ch_2500").AggregateID)
+	require.Equal(t, "1", b.search("ch_250").AggregateID)
+
+	keyless, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: encoder{}})
+	require.NoError(t, err)
+	_, err = inspect.Why(t.Context(), inspect.StatusConfig{Env: testkit.Env(b.pool), Store: keyless}, "ch_250")
+	require.ErrorContains(t, err, "the search is incomplete")
+	require.ErrorContains(t, err, "EBB_ENCRYPTION_KEY")
 }

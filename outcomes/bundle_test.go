@@ -24,6 +24,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/outcomes"
 	"github.com/ebbline/ebb/saga"
@@ -58,10 +59,17 @@ func setup(t *testing.T) *bundle {
 		T: t, pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate)), stream: stream.New(t, 1),
 		destinations: map[string]sagastore.Destination{}, relayed: []uuid.UUID{},
 	}
-	var err error
-	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.stream.Codec})
-	require.NoError(t, err)
+	b.openStore("")
 	return b
+}
+
+// openStore replaces the store with one that has the given encryption keys.
+func (b *bundle) openStore(encodedKeys string) {
+	b.Helper()
+	keys, err := keyring.Parse(encodedKeys)
+	require.NoError(b, err)
+	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.stream.Codec, Keyring: keys})
+	require.NoError(b, err)
 }
 
 // destination registers a destination for the event type "placed".

@@ -122,6 +122,10 @@ func (w *webhook) sendOrDelay(ctx context.Context, r *kgo.Record, o *Outcome, fa
 		w.finish(r, a.letter)
 		return nil
 	}
+	if o.missingKey != nil { // the service is not at fault, and other outcomes may not need the key
+		w.finish(r, a.letter)
+		return nil
+	}
 	if !a.sent || ctx.Err() != nil { // the outcome cannot be the cause
 		return a.failure
 	}
@@ -208,6 +212,9 @@ func (w *webhook) send(ctx context.Context, r *kgo.Record, o *Outcome) (a attemp
 			"source", w.source.Aggregate, "partition", r.Partition, "offset", r.Offset)
 		w.deliveries.WithLabelValues("dropped").Inc()
 		return a, nil
+	}
+	if o.missingKey != nil { // an outcome is delivered once, so the service would never get the response
+		return attempt{letter: w.delayedLetter(r, o.missingKey.Error()), failure: o.missingKey}, nil
 	}
 	request := w.request
 	request.Body, err = json.Marshal(o)

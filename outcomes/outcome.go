@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -11,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
@@ -43,6 +45,9 @@ type Outcome struct {
 	RemainingEffects []string `json:"remainingEffects"`
 	// Results has an entry for each destination in the saga's plan.
 	Results map[string]Result `json:"results"`
+
+	// missingKey is set if a response is withheld because this process lacks its encryption key.
+	missingKey error
 }
 
 // Result is the result of one destination's step. At most one of the response fields is set.
@@ -54,7 +59,7 @@ type Result struct {
 	// Response is the masked response if it is JSON, and ResponseText if it is not.
 	Response     json.RawMessage `json:"response,omitempty"`
 	ResponseText string          `json:"responseText,omitempty"`
-	// ResponseWithheld is the reason the response could not be masked.
+	// ResponseWithheld is the reason the response could not be decrypted or masked.
 	ResponseWithheld string `json:"responseWithheld,omitempty"`
 }
 
@@ -129,15 +134,23 @@ func (d details) outcome(e schemas.SagaEvent) *Outcome {
 		RemainingEffects: append([]string{}, e.RemainingEffects...), Results: map[string]Result{},
 	}
 	for _, step := range e.Destinations {
-		if !strings.HasPrefix(step.State, saga.Undo.String()) {
-			o.Results[step.Name] = result(step, d.responses[inspect.StepResult{Saga: id, Destination: step.Name, State: step.State}])
+		if strings.HasPrefix(step.State, saga.Undo.String()) {
+			continue
+		}
+		response := d.responses[inspect.StepResult{Saga: id, Destination: step.Name, State: step.State}]
+		o.Results[step.Name] = result(step, response)
+		if _, missing := errors.AsType[*keyring.KeyError](response.Withheld); missing {
+			o.missingKey = response.Withheld
 		}
 	}
 	return o
 }
 
 func result(step schemas.DestinationState, response inspect.StepResponse) Result {
-	r := Result{State: step.State, Status: response.Status, ResponseWithheld: response.Withheld}
+	r := Result{State: step.State, Status: response.Status}
+	if response.Withheld != nil {
+		r.ResponseWithheld = response.Withheld.Error()
+	}
 	if step.Undone {
 		r.State = Undone
 	}

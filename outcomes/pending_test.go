@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestOutcomes_ReportPendingStepAndTimeout(t *testing.T) {
@@ -56,4 +57,39 @@ func TestOf_ReportsKeptCancel(t *testing.T) {
 	require.Contains(t, b.current("booking", "1"), `"kept":false`)
 	require.NoError(t, b.store.KeepPastPivot(t.Context(), id, by))
 	require.Contains(t, b.current("booking", "1"), `"kept":true`)
+}
+
+func TestOutcomes_WaitForEncryptionKey(t *testing.T) {
+	t.Parallel()
+	key := strings.Repeat("A", 43) + "="
+	b := setup(t)
+	service := newReceiver(t, http.StatusNoContent)
+	b.source("booking", service)
+	b.destination("pay", "booking", "")
+	b.openStore(key)
+	b.complete("pay", "1")
+	b.openStore("")
+	b.complete("pay", "2")
+	b.relay()
+
+	_, stop := b.start()
+	b.awaitDeadLetters(1)
+	require.Equal(t, []string{"2 COMPLETED 1"}, service.await(1), "an outcome that needs no key does not wait")
+	require.Contains(t, b.delayedCause().Message, "not in EBB_ENCRYPTION_KEY")
+	require.Contains(t, b.current("booking", "1"), `"responseWithheld":`)
+
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.dead_letters SET reason = 'not retried yet'")
+	require.NoError(t, err)
+	testkit.Eventually(t, func() (bool, string) {
+		message := b.delayedCause().Message
+		return strings.Contains(message, "not in EBB_ENCRYPTION_KEY"), message
+	})
+	stop()
+
+	b.openStore(key)
+	_, err = b.pool.Exec(t.Context(), "UPDATE ebb.dead_letters SET retry_at = now()")
+	require.NoError(t, err)
+	b.run()
+	require.Equal(t, []string{"2 COMPLETED 1", "1 COMPLETED 1"}, service.await(2))
+	require.Contains(t, service.bodies()[1], `"response":{"id":"pay-1"}`)
 }

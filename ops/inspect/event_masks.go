@@ -70,7 +70,7 @@ const maxExcerptLength = 120
 func (m eventMasks) excerpt(source string, body []byte) string {
 	var line bytes.Buffer
 	switch {
-	case m.store.EncryptsEvents():
+	case m.store.EncryptsData():
 		return "(encrypted)"
 	case json.Compact(&line, body) != nil:
 		return "(no readable payload)"

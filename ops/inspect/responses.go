@@ -21,8 +21,8 @@ type StepResult struct {
 // StepResponse is the masked response that gave a do step a result.
 type StepResponse struct {
 	sagastore.Response
-	// Withheld is the reason Body is omitted, or "".
-	Withheld string
+	// Withheld is the reason Body is omitted, or nil. It wraps a *keyring.KeyError if the process lacks the key.
+	Withheld error
 }
 
 const stepResponsesSQL = `SELECT DISTINCT ON (c.saga_id, c.destination, c.outcome) c.saga_id, c.destination,
@@ -66,7 +66,7 @@ func StepResponses(ctx context.Context, db Database, store Bodies, ids []saga.ID
 		x.responseBodies = []body{{content: x.decrypt(store, c.Body, c.Saga)}}
 		r := StepResponse{Response: sagastore.Response{Status: c.Status}}
 		if _, err := m.apply(x, pinned, m.latest[c.Destination]); err != nil {
-			r.Withheld = err.Error()
+			r.Withheld = err
 		} else {
 			r.Body = x.responseBodies[0].content
 		}

@@ -248,14 +248,38 @@ func firstID(t time.Time) (id saga.ID) {
 func (s *search) candidates(ctx context.Context, deadline time.Time, from, before saga.ID) (ids []saga.ID, next saga.ID, err error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	if s.Store.EncryptsEvents() {
+	if s.Store.EncryptsData() {
 		return s.scanDecrypted(ctx, from, before)
 	}
 	ids, err = s.scanInDatabase(ctx, from, before)
-	if len(ids) == scanBatch {
-		return ids, ids[scanBatch-1], err
+	if err != nil {
+		return nil, from, err
 	}
-	return ids, from, err
+	next = from
+	if len(ids) == scanBatch {
+		next = ids[scanBatch-1]
+	}
+	return ids, next, s.noteEncrypted(ctx, next, before)
+}
+
+// noteEncrypted sets s.missingKey if a saga in [from, before) has an encrypted body. It is for a process without
+// a key, whose scan cannot tell ciphertext from a body that lacks the value.
+func (s *search) noteEncrypted(ctx context.Context, from, before saga.ID) error {
+	if s.missingKey != nil {
+		return nil
+	}
+	var id saga.ID
+	var stored []byte
+	sql := searchedRangeSQL + " AND " + sagastore.IsEncryptedSQL("data") + " LIMIT 1"
+	err := s.Pool.QueryRow(ctx, sql, [16]byte(from), [16]byte(before)).Scan((*[16]byte)(&id), &stored)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	_, s.missingKey = s.Store.DecryptBody(stored, id)
+	return nil
 }
 
 // searchedData lists the columns that are searched, each with its saga. Encrypted events are left out, because
@@ -266,6 +290,10 @@ var searchedData = []string{
 	"saga_id, content FROM ebb.requests",
 }
 
+// searchedRangeSQL selects the searchedData of the sagas in [$1, $2).
+var searchedRangeSQL = "SELECT * FROM (SELECT " + strings.Join(searchedData, " UNION ALL SELECT ") +
+	") t (id, data) WHERE id >= $1 AND id < $2"
+
 // scanDecrypted implements candidates for bodies that the database cannot read.
 func (s *search) scanDecrypted(ctx context.Context, from, before saga.ID) (ids []saga.ID, next saga.ID, err error) {
 	err = s.Pool.QueryRow(ctx, `SELECT coalesce((SELECT id FROM ebb.sagas WHERE id >= $1 AND id < $2 ORDER BY id DESC OFFSET $3 LIMIT 1), $1)`,
@@ -273,8 +301,7 @@ func (s *search) scanDecrypted(ctx context.Context, from, before saga.ID) (ids [
 	if err != nil {
 		return nil, next, err
 	}
-	sql := "SELECT * FROM (SELECT " + strings.Join(searchedData, " UNION ALL SELECT ") + ") t (id, data) WHERE id >= $1 AND id < $2"
-	rows, _ := s.Pool.Query(ctx, sql, [16]byte(next), [16]byte(before)) // ForEachRow returns the error
+	rows, _ := s.Pool.Query(ctx, searchedRangeSQL, [16]byte(next), [16]byte(before)) // ForEachRow returns the error
 	forms := encodings(s.value)
 	var id saga.ID
 	var stored []byte

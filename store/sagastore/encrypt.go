@@ -40,8 +40,8 @@ func (s *Store) DecryptEvent(body []byte, event saga.ID) ([]byte, error) {
 	return s.decryptEvent(body, true, event)
 }
 
-// EncryptsEvents reports whether new events, requests and responses are stored encrypted.
-func (s *Store) EncryptsEvents() bool { return !s.cfg.Keyring.IsZero() }
+// EncryptsData reports whether new events, requests and responses are stored encrypted.
+func (s *Store) EncryptsData() bool { return !s.cfg.Keyring.IsZero() }
 
 // A body is a request, or the header or body of a response. Its stored form tells whether it is encrypted, so it can be
 // copied as it is between ebb.requests, ebb.calls, step events and checkpoints.
@@ -51,6 +51,14 @@ const (
 	// escapeMarker precedes an unencrypted body that itself starts with bodyMarker, as a hostile response might.
 	escapeMarker = bodyMarker + ":"
 )
+
+// IsEncryptedSQL returns an SQL condition that is true if column holds an encrypted request or response.
+func IsEncryptedSQL(column string) string {
+	startsWith := func(prefix string) string {
+		return fmt.Sprintf("substring(%s FOR %d) = decode('%x', 'hex')", column, len(prefix), prefix)
+	}
+	return "(" + startsWith(bodyMarker) + " AND NOT " + startsWith(escapeMarker) + ")"
+}
 
 // bodyRow returns the associated data of a saga's bodies.
 func bodyRow(id saga.ID) string { return id.String() + " body" }

@@ -100,3 +100,18 @@ func TestDecryptStep_RestoresBodiesWithOrWithoutKey(t *testing.T) {
 		require.Equal(t, "refund", string(got))
 	}
 }
+
+func TestCheckpoint_KeepsEncryptedResponseAtLimit(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	c := b.pendingOrder(1, "psp-1")
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	writer := &unitOfWork{store: &Store{cfg: Config{Keyring: testKeys(t, "a")}}, rows: &rows{}}
+	stored := writer.encryptBody(make([]byte, maxEventBody), c.Saga)
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.calls SET response_body = $1 WHERE settled", stored)
+	require.NoError(t, err)
+	_, err = b.pool.Exec(t.Context(), "SELECT ebb.checkpoint(id) FROM ebb.sagas")
+	require.NoError(t, err)
+	require.Equal(t, []string{"SagaCheckpoint"}, b.texts(`SELECT o.type FROM ebb.outbox o, ebb.calls c
+		WHERE c.settled AND position(convert_to(encode(c.response_body, 'hex'), 'UTF8') in o.payload) > 0`))
+}

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -69,6 +71,11 @@ redact: { body: $.account }
 	require.Equal(t, `{"pan":"`+card+`","amount":10.50}`, calls[3].Body, "the undo uses the stored response")
 	require.Equal(t, `{"account":"`+iban+`"}`, w.calls("45", "late")[0].Body, "a later step reads the real value")
 
+	responses := decryptedResponses(t, s, key('a'))
+	require.NotContains(t, responses, token, "a file's own fields are masked before they are stored")
+	require.NotContains(t, responses, card)
+	require.Contains(t, responses, iban, "a later step must be able to read it")
+
 	harness.RequireNoLeak(t, s.ebb, token)
 	harness.RequireNoLeak(t, s.ebb, iban)
 	// The card may appear only in the Kafka event and in its producer's outbox.
@@ -104,6 +111,24 @@ redact: { body: $.account }
 			require.Contains(t, out, "***")
 		}
 	}
+}
+
+// decryptedResponses returns the stored response headers and bodies of the only saga, joined.
+func decryptedResponses(t *testing.T, s *stack, key string) string {
+	t.Helper()
+	keys, err := keyring.Parse(key)
+	require.NoError(t, err)
+	row := s.text("SELECT id::text FROM ebb.sagas") + " body"
+	list := s.text(`SELECT string_agg(encode(part, 'hex'), ' ') FROM ebb.calls, unnest(ARRAY[response_header, response_body]) part`)
+	var responses strings.Builder
+	for digits := range strings.FieldsSeq(list) {
+		stored, err := hex.DecodeString(digits)
+		require.NoError(t, err)
+		plain, err := keys.Open(bytes.TrimPrefix(stored, []byte("\x00ebb:")), row)
+		require.NoError(t, err)
+		responses.Write(plain)
+	}
+	return responses.String()
 }
 
 // TestEncryption_DumpHoldsNoBodies checks that a key alone, without redact, keeps events, requests and responses out

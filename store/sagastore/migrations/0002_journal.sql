@@ -37,8 +37,9 @@ AS $ebb$
 $ebb$;
 
 -- A checkpoint includes all requests because their count determines the idempotency keys. Response
--- bodies have the same size limit as in step events. Calls are included if they hold a final result,
--- the response that an open step depends on, or the latest use of a vendor ID.
+-- bodies have the same size limit as in step events, plus 64 bytes for what encryption adds. Calls are
+-- included if they hold a final result, the response that an open step depends on, or the latest use
+-- of a vendor ID.
 CREATE FUNCTION ebb.checkpoint(saga uuid) RETURNS void
 LANGUAGE sql
 AS $ebb$
@@ -48,7 +49,7 @@ AS $ebb$
 		'requests', ARRAY(SELECT to_jsonb(r) FROM ebb.requests r WHERE r.saga_id = saga),
 		'events', ARRAY(SELECT to_jsonb(e) FROM ebb.events e WHERE e.id = saga AND octet_length(coalesce(e.body, e.payload)) <= 65536),
 		'calls', ARRAY(SELECT to_jsonb(c) - CASE WHEN c.epoch = t.response_epoch THEN '' ELSE 'response_header' END
-				|| CASE WHEN octet_length(c.response_body) > 65536
+				|| CASE WHEN octet_length(c.response_body) > 65536 + 64
 					THEN '{"response_body": null, "error": "response was too large to restore"}'::jsonb ELSE '{}' END
 			FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
 			WHERE c.saga_id = saga AND (c.settled OR c.outcome = 'REJECTED' OR c.delivered OR c.epoch = t.response_epoch
