@@ -17,25 +17,37 @@ var ErrLocked = errors.New("another recovery is running")
 // lockPrefix and the name of a source are hashed to the key of its advisory lock.
 const lockPrefix = "ebb recovery of "
 
-// Running returns those of the sources for which [TryLock] is held. db is Ebb's database, for which "" stands in
-// sources.
-func Running(ctx context.Context, db pgsession.Database, sources []string) (running []string, err error) {
+// The application_name of the session that holds a lock tells whose recovery it is.
+const (
+	operatorApp = "ebb-recover"
+	monitorApp  = "ebb-recover-failover"
+)
+
+// Running returns those of the sources whose recovery is locked, and those of them that an operator has locked. db is
+// Ebb's database, for which "" stands in sources.
+func Running(ctx context.Context, db pgsession.Database, sources []string) (all, manual []string, err error) {
 	// pg_locks shows the halves of a 64-bit key in classid and objid.
-	err = db.QueryRow(ctx, `SELECT ARRAY(SELECT source FROM unnest($1::text[]) source WHERE hashtextextended($2::text || source, 0) IN (
-		SELECT classid::int8 << 32 | objid::int8 FROM pg_locks
-		WHERE locktype = 'advisory' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())))`,
-		sources, lockPrefix).Scan(&running)
+	err = db.QueryRow(ctx, `SELECT array_agg(source), array_agg(source) FILTER (WHERE application_name = $3)
+		FROM unnest($1::text[]) source
+		JOIN pg_locks ON locktype = 'advisory' AND (classid::int8 << 32 | objid::int8) = hashtextextended($2::text || source, 0)
+		JOIN pg_stat_activity USING (pid) WHERE datname = current_database()`,
+		sources, lockPrefix, operatorApp).Scan(&all, &manual)
 	if err != nil {
-		return nil, fmt.Errorf("look for running recoveries: %w", err)
+		return nil, nil, fmt.Errorf("look for running recoveries: %w", err)
 	}
-	return running, nil
+	return all, manual, nil
 }
 
 // TryLock excludes other recoveries of a source, or of Ebb's database if source is "", until unlock
 // is called. It returns [ErrLocked] if one is running. Call it before reading the state of anything,
-// which the other recovery would make obsolete. dsn is that of Ebb's database.
+// which the other recovery would make obsolete. dsn is that of Ebb's database. It is for the monitor,
+// and [Lock] is for an operator.
 func TryLock(ctx context.Context, dsn, source string) (unlock func(), err error) {
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-recover")
+	return tryLock(ctx, dsn, source, monitorApp)
+}
+
+func tryLock(ctx context.Context, dsn, source, app string) (unlock func(), err error) {
+	conn, err := pgsession.Connect(ctx, dsn, app)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +68,7 @@ func TryLock(ctx context.Context, dsn, source string) (unlock func(), err error)
 // Lock is like [TryLock], but waits for the other recovery to end.
 func Lock(ctx context.Context, env process.Env, source string) (unlock func(), err error) {
 	for first := true; ; first = false {
-		unlock, err = TryLock(ctx, env.DSN, source)
+		unlock, err = tryLock(ctx, env.DSN, source, operatorApp)
 		if !errors.Is(err, ErrLocked) {
 			return unlock, err
 		}

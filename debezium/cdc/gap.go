@@ -78,6 +78,8 @@ type Gap struct {
 	FoundAt time.Time `json:"foundAt,omitzero"`
 	// ClosedAt is zero while the gap is open. RecordGap ignores it.
 	ClosedAt time.Time `json:"closedAt,omitzero"`
+	// Resolution is "" while the gap is open. RecordGap ignores it.
+	Resolution Resolution `json:"-"`
 	// Blocked reports whether a recovery has stopped at a loss that an operator must accept. LostEvents is then the
 	// number of events that the table no longer has, or 0 if that is unknown. Only [BlockGaps] stores them.
 	Blocked    bool `json:"-"`
@@ -187,9 +189,9 @@ func AcceptedGaps(ctx context.Context, db pgsession.Database) (Gaps, error) {
 	return readGaps(ctx, db, "resolution = 'accepted'")
 }
 
-// RecentRepairs returns the gaps of all streams that were closed in the last week, oldest first. It omits those that
+// RecentlyClosed returns the gaps of all streams that were closed in the last week, oldest first. It omits those that
 // an operator has requested, because they show no fault.
-func RecentRepairs(ctx context.Context, db pgsession.Database) (Gaps, error) {
+func RecentlyClosed(ctx context.Context, db pgsession.Database) (Gaps, error) {
 	return readGaps(ctx, db, fmt.Sprintf("closed_at > statement_timestamp() - interval '7 days' AND cause <> '%s'", Requested))
 }
 
@@ -210,10 +212,11 @@ func LastClosed(ctx context.Context, db pgsession.Database, source string) (time
 func readGaps(ctx context.Context, db pgsession.Database, condition string) (Gaps, error) {
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT id, revision, source, cause, key, reason, lower(period), upper(period), aggregates, found_at, closed_at,
-		lost IS NOT NULL, coalesce(lost, 0) FROM ebb.gaps WHERE `+condition+` ORDER BY found_at, id`)
+		lost IS NOT NULL, coalesce(lost, 0), coalesce(resolution, '') FROM ebb.gaps WHERE `+condition+` ORDER BY found_at, id`)
 	gaps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g Gap, err error) {
 		err = row.Scan(&g.id, &g.revision, &g.Source, &g.Cause, &g.Key, &g.Reason, (*zeronull.Timestamptz)(&g.From),
-			(*zeronull.Timestamptz)(&g.To), &g.Aggregates, &g.FoundAt, (*zeronull.Timestamptz)(&g.ClosedAt), &g.Blocked, &g.LostEvents)
+			(*zeronull.Timestamptz)(&g.To), &g.Aggregates, &g.FoundAt, (*zeronull.Timestamptz)(&g.ClosedAt), &g.Blocked, &g.LostEvents,
+			&g.Resolution)
 		return g, err
 	})
 	if err != nil {

@@ -287,6 +287,9 @@ func (in Instance) Starting() bool {
 // resume. For the monitor, that includes its attempt to run the recovery.
 const CheckResume = "resume"
 
+// ErrInUse is the failure of [CheckResume] on a copy whose original is still in use.
+const ErrInUse FailureCode = "services are running on another copy of this database"
+
 // CheckRelay is the name of the readiness check with which a relay reports on Ebb's own stream.
 const CheckRelay = "relay"
 
@@ -310,6 +313,17 @@ func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {
 		return nil, fmt.Errorf("read services: %w", err)
 	}
 	return instances, nil
+}
+
+// SilentRoles returns the database roles of the instances that are silent but still connected.
+func SilentRoles(ctx context.Context, pool *pgxpool.Pool) (roles []string, err error) {
+	err = pool.QueryRow(ctx, `SELECT array_agg(DISTINCT usename::text)
+		FROM ebb.services JOIN pg_stat_activity ON application_name = $1::text || id
+		WHERE datname = current_database() AND `+silentSQL, appPrefix).Scan(&roles)
+	if err != nil {
+		return nil, fmt.Errorf("read the roles of silent services: %w", err)
+	}
+	return roles, nil
 }
 
 // Prune removes the instances that have died. Frozen instances remain.

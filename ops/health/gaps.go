@@ -44,7 +44,7 @@ func (r *round) gapFinding(g cdc.Gap) inspect.Finding {
 	f := inspect.Finding{Code: gapCode(g.Cause), Subject: streamSubject(g.Source), Message: message, Since: g.FoundAt}
 	f.Fix = r.recoverFix(g.Source)
 	f.Headline = withHeadline(f).Headline
-	repairedAt := lastClosed(r.repairs.Of(g.Source).With(g.Cause))
+	repairedAt := lastRepaired(r.closed.Of(g.Source).With(g.Cause))
 	switch {
 	case g.Blocked && g.Cause.StopsStream():
 		f.Headline = blockedHeadline(g)
@@ -81,10 +81,10 @@ func (r *round) waitingEvents(source string) int {
 	return 0
 }
 
-// lastClosed returns when the last of the gaps was closed, or the zero time.
-func lastClosed(gaps cdc.Gaps) (last time.Time) {
+// lastRepaired returns when the last of the gaps was repaired, or the zero time. Accepting a loss repairs nothing.
+func lastRepaired(gaps cdc.Gaps) (last time.Time) {
 	for _, g := range gaps {
-		if g.ClosedAt.After(last) {
+		if g.Resolution == cdc.Repaired && g.ClosedAt.After(last) {
 			last = g.ClosedAt
 		}
 	}
@@ -98,7 +98,7 @@ const resendMargin = time.Second
 // isRepairUnconfirmed reports whether a source was repaired, and its topic has had no event since. Resent rows prove
 // nothing, because they do not pass through the publication and the slot.
 func (r *round) isRepairUnconfirmed(s Source) bool {
-	repairedAt := lastClosed(r.repairs.Of(s.Aggregate))
+	repairedAt := lastRepaired(r.closed.Of(s.Aggregate))
 	return !repairedAt.IsZero() && s.LastEvent != nil && s.LastEvent.Before(repairedAt.Add(resendMargin))
 }
 

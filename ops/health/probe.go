@@ -35,10 +35,12 @@ type round struct {
 	sources   sources.Set
 	instances []heartbeat.Instance
 	gaps      cdc.Gaps
-	repairs   cdc.Gaps // recently closed
+	closed    cdc.Gaps // recently
 	recovered dbidentity.FinishedRecovery
 	// recovering holds the sources whose recovery is running, and "" for that of Ebb's database.
 	recovering []string
+	// recoveringManually holds those of them that an operator is recovering.
+	recoveringManually []string
 
 	// These read on their first call.
 	pingKafka func() error
@@ -98,7 +100,7 @@ func (r *round) load(ctx context.Context) error {
 		return err
 	}
 	// This precedes the gaps and the identity, or a recovery that ends during the round would seem never to have run.
-	r.recovering, err = recovery.Running(ctx, r.Pool, append(r.sources.Names(), ""))
+	r.recovering, r.recoveringManually, err = recovery.Running(ctx, r.Pool, append(r.sources.Names(), ""))
 	if err != nil {
 		return err
 	}
@@ -106,7 +108,7 @@ func (r *round) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.repairs, err = cdc.RecentRepairs(ctx, r.Pool)
+	r.closed, err = cdc.RecentlyClosed(ctx, r.Pool)
 	if err != nil {
 		return err
 	}

@@ -35,23 +35,26 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 	rejection, err := r.readRejection(ctx)
 	report := r.monitorObjection()
 	if errors.Is(err, errNoKafka) && report != "" { // the monitor has made the comparison that this process cannot
-		return &inspect.Finding{Code: DatabaseRejected, Message: "the monitor reports: " + report, Fix: suggest.Run(suggest.Recover(""))}, nil
+		rejection = &inspect.Finding{Code: DatabaseRejected, Message: "the database does not match Kafka", Fix: suggest.Run(suggest.Recover(""))}
 	}
 	if rejection == nil {
 		return nil, err
 	}
-	running := slices.Contains(r.recovering, "")
+	// A monitor that has failed keeps trying, and may hold the lock nearly all the time.
+	running := slices.Contains(r.recoveringManually, "") || report == "" && slices.Contains(r.recovering, "")
 	switch {
 	case promoted && (running || r.hasMonitor() && report == ""): // the monitor takes a few seconds to notice a failover
 		*rejection = runningRecovery("Ebb's database has failed over")
 	case running:
 		*rejection = runningRecovery("Ebb's database did not match Kafka")
+	case r.anyInstance(hasFoundCopyInUse):
+		rejection.Fix = suggest.Fix{Note: (&dbidentity.RejectedError{Code: dbidentity.InUse}).Fix()}
 	case promoted:
 		rejection.Headline = wording.Headline{
 			Title: "Database failed over", Detail: "A standby or a backup was promoted, and nothing is delivered until it is recovered",
 		}
 	}
-	if promoted && report != "" {
+	if report != "" && !running && (promoted || errors.Is(err, errNoKafka)) {
 		rejection.Message += "; the monitor reports: " + report
 	}
 	return rejection, promotedErr
@@ -59,6 +62,10 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 
 func isRunningMonitor(in heartbeat.Instance) bool {
 	return in.Alive() && (in.Service == heartbeat.Monitor || in.Service == heartbeat.AllInOne)
+}
+
+func hasFoundCopyInUse(in heartbeat.Instance) bool {
+	return isRunningMonitor(in) && in.FailsWith(heartbeat.CheckResume, heartbeat.ErrInUse)
 }
 
 func (r *round) hasMonitor() bool { return r.anyInstance(isRunningMonitor) }
@@ -77,6 +84,9 @@ func (r *round) monitorObjection() string {
 // reportRunningRecovery reports a recovery that is repairing the gaps of the probe's stream. That of Ebb's database
 // repairs every stream.
 func (p *probe) reportRunningRecovery() {
+	if p.isDatabaseStopped() {
+		return
+	}
 	gaps := p.gaps.Of(p.sourceName())
 	running := slices.Contains(p.recovering, p.sourceName()) || slices.Contains(p.recovering, "")
 	if running && len(gaps) > 0 {
@@ -84,10 +94,17 @@ func (p *probe) reportRunningRecovery() {
 	}
 }
 
-// isRecoveryDue reports whether the monitor is about to recover a source that has failed over. If its attempts
-// keep failing, the gap is reported after startTimeout.
+// isDatabaseStopped reports whether the services cannot use Ebb's database. No source is recovered on its own until they
+// can, so only checkIdentity may say to wait.
+func (r *round) isDatabaseStopped() bool {
+	rejection, _ := r.rejection() // checkIdentity reports the error
+	return rejection != nil
+}
+
+// isRecoveryDue reports whether the monitor is about to recover a source that has failed over. The monitor first stores
+// the gap, and then has startTimeout to begin.
 func (p *probe) isRecoveryDue(a cdc.Assessment) bool {
-	if p.source == nil || !a.Server.Succeeds(a.Record.Server) || !p.hasMonitor() {
+	if p.source == nil || !a.Server.Succeeds(a.Record.Server) || !p.hasMonitor() || p.isDatabaseStopped() {
 		return false
 	}
 	return !slices.ContainsFunc(a.Gaps, func(g cdc.Gap) bool { return g.Blocked || !g.FoundAt.IsZero() && !p.isRecent(g.FoundAt) })
@@ -124,7 +141,7 @@ func (r *round) isDatabaseResuming() bool {
 }
 
 func (r *round) isStreamResuming(subject string) bool {
-	return slices.ContainsFunc(r.repairs, func(g cdc.Gap) bool { return streamSubject(g.Source) == subject && r.isRecent(g.ClosedAt) })
+	return slices.ContainsFunc(r.closed, func(g cdc.Gap) bool { return streamSubject(g.Source) == subject && r.isRecent(g.ClosedAt) })
 }
 
 // foldStarting replaces the findings of everything that is starting or resuming with one that says to wait.

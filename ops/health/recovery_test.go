@@ -2,6 +2,7 @@ package health_test
 
 import (
 	"context"
+	"regexp"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/recovery"
@@ -62,17 +64,61 @@ func TestStatus_NamesReadOnlyDatabase(t *testing.T) {
 
 	f.exec(s.Findings[0].Fix.SQL)
 	f.Pool.Reset()
+	f.exec(resetIn(f.requireFinding(health.DatabaseReadOnly))) // pasting the fix has not removed what may be a fence
+	f.Pool.Reset()
 	require.Empty(t, f.problems(health.DatabaseReadOnly))
 	require.NotEmpty(t, f.problems(health.ServiceDead))
+}
+
+// resetIn returns the statements in the note of a finding about a read-only database.
+func resetIn(f inspect.Finding) string {
+	return regexp.MustCompile("BEGIN .* COMMIT;").FindString(f.Fix.Note)
+}
+
+func TestStatus_NamesReadOnlyRoleOfServices(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	cfg := f.Pool.Config().ConnConfig
+	cfg.User = testkit.Name(t, "services")
+	cfg.Password = "secret"
+	cfg.RuntimeParams["application_name"] = "ebb-health a"
+	f.exec("CREATE ROLE " + cfg.User + " LOGIN PASSWORD 'secret'")
+	defer f.exec("DROP ROLE " + cfg.User)
+	conn, err := pgx.ConnectConfig(t.Context(), cfg)
+	require.NoError(t, err)
+	defer conn.Close(t.Context())
+	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', 'consumer', 'a', 1, now() - interval '1 min')")
+	require.Empty(t, f.problems(health.DatabaseReadOnly), "it is frozen")
+
+	f.exec("ALTER ROLE " + cfg.User + " SET default_transaction_read_only = on")
+	found := f.requireFinding(health.DatabaseReadOnly)
+	require.Contains(t, found.Message, "ROLE "+cfg.User)
+	require.Empty(t, f.problems(health.ServiceDead))
+
+	f.exec(resetIn(found))
+	require.Empty(t, f.problems(health.DatabaseReadOnly))
+}
+
+func TestStatus_IgnoresReadOnlyRoleOfOperator(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', 'consumer', 'a', 1, now() - interval '1 min')")
+	database := pgx.Identifier{f.Pool.Config().ConnConfig.Database}.Sanitize()
+	f.exec("ALTER ROLE SESSION_USER IN DATABASE " + database + " SET default_transaction_read_only = on")
+	f.Pool.Reset()
+	require.Empty(t, f.problems(health.DatabaseReadOnly))
+	require.NotEmpty(t, f.problems(health.ServiceDead))
+}
+
+func rejectAsMoved(context.Context) error {
+	return &dbidentity.RejectedError{Code: dbidentity.ServerChanged, What: "it has moved"}
 }
 
 func TestStatus_FollowsRecoveryFromFailover(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
 	f.addIdentity(1, 1)
-	f.Identity = func(context.Context) error {
-		return &dbidentity.RejectedError{Code: dbidentity.ServerChanged, What: "it has moved"}
-	}
+	f.Identity = rejectAsMoved
 	requireWait := func() {
 		t.Helper()
 		s := f.status()
@@ -90,10 +136,55 @@ func TestStatus_FollowsRecoveryFromFailover(t *testing.T) {
 	f.startAndAwait(heartbeat.Monitor, heartbeat.CheckResume+": the failover needs an operator")
 	require.Contains(t, f.requireFinding(health.DatabaseRejected).Message, "the failover needs an operator")
 
-	unlock, err := recovery.TryLock(t.Context(), f.dsn, "")
+	unlock, err := recovery.Lock(t.Context(), process.Env{DSN: f.dsn}, "")
 	require.NoError(t, err)
 	defer unlock()
 	requireWait()
+
+	f.Identity = nil // as without Kafka
+	requireWait()
+}
+
+func TestStatus_DoesNotWaitForRecoveryOfCopy(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.addIdentity(1, 1)
+	f.Identity = rejectAsMoved
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, cdc.Gap{Cause: cdc.Moved, Reason: cdc.MovedReason}))
+	f.startAndAwait(heartbeat.Monitor, heartbeat.CheckResume+": "+heartbeat.ErrInUse.Error())
+	unlock, err := recovery.TryLock(t.Context(), f.dsn, "") // the monitor's next attempt
+	require.NoError(t, err)
+	defer unlock()
+	require.Contains(t, f.requireFinding(health.DatabaseRejected).Fix.Note, "stop those services")
+	require.Empty(t, f.problems(health.RecoveryRunning))
+	require.NotContains(t, text(f.status().Findings), "ebb recover")
+}
+
+func TestStatus_WaitsForSourceOnlyIfMonitorCanRecoverIt(t *testing.T) {
+	t.Parallel()
+	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.events}\nfields: {key: ref, type: name, payload: body}")
+	stream := f.Slot + "_booking"
+	f.exec("CREATE TABLE public.events (id int, ref text, name text, body jsonb); CREATE PUBLICATION " + stream + " FOR TABLE public.events")
+	server, err := cdc.ReadServer(t.Context(), f.Pool)
+	require.NoError(t, err)
+	f.exec(`INSERT INTO ebb.streams (source, slot, system_id, timeline, database, publication, publication_xmin, publication_owner,
+		membership, confirmed, mark, marked_at) VALUES ('booking', $1, $2, $3, $4, 0, 0, 0, $5, 0, 0, now())`,
+		stream, server.SystemID, server.Timeline-1, server.Database, cdc.PublicationVersion{}.Membership)
+	require.Empty(t, f.problems(health.RecoveryRunning), "no monitor will recover it")
+
+	stop := f.startAndAwait(heartbeat.Monitor)
+	require.Equal(t, "source booking", f.requireFinding(health.RecoveryRunning).Subject)
+
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, cdc.Gap{Source: "booking", Cause: cdc.Moved, Reason: cdc.MovedReason}))
+	f.exec("UPDATE ebb.gaps SET found_at = now() - interval '1 min'")
+	require.Empty(t, f.problems(health.RecoveryRunning), "the monitor has had enough time")
+	stop(nil)
+
+	f.exec("UPDATE ebb.gaps SET found_at = now()")
+	f.addIdentity(1, 1)
+	f.Identity = rejectAsMoved
+	f.startAndAwait(heartbeat.Monitor, heartbeat.CheckResume+": the failover needs an operator")
+	require.Empty(t, f.problems(health.RecoveryRunning), "Ebb's database comes first")
 }
 
 func TestStatus_WaitsForServicesAfterRecovery(t *testing.T) {
@@ -149,7 +240,9 @@ func TestStatus_ConfirmsRepairWithNewEvent(t *testing.T) {
 	}
 	gap := cdc.Gap{Source: "trip", Cause: cdc.RowsMissing, Reason: "rows are missing"}
 	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
-	require.Equal(t, "Events missing", f.requireFinding("gap.rows-missing").Headline.Title)
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), f.Pool, "trip", cdc.Accepted))
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
+	require.Equal(t, "Events missing", f.requireFinding("gap.rows-missing").Headline.Title, "an accepted loss is no repair")
 
 	produce(time.Now())
 	require.NoError(t, cdc.CloseGapsOf(t.Context(), f.Pool, "trip", cdc.Repaired))

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/recovery/republish"
@@ -77,7 +79,11 @@ func (r *Recoverer) RecoverDatabase(ctx context.Context) error {
 	if reason := r.undecided[key]; reason != nil {
 		return reason
 	}
-	err = r.withRecovery(ctx, "", func(cfg recovery.Config) error { return r.recoverDatabase(ctx, cfg) })
+	run := func(cfg recovery.Config) error { return r.recoverDatabase(ctx, cfg) }
+	err = r.withRecovery(ctx, "", run)
+	for errors.Is(err, recovery.ErrLocked) && sleep.For(ctx, time.Second) { // status would take the error for a failed attempt
+		err = r.withRecovery(ctx, "", run)
+	}
 	if needsDecision(err) {
 		r.undecided[key] = fmt.Errorf("the failover needs an operator: %w", err)
 		return r.undecided[key]

@@ -94,7 +94,7 @@ func (v Service) awaitRecovery(ctx context.Context, task Task, rejection error) 
 			err := task.Check(ctx)
 			if err != nil {
 				reason.Store(&err)
-				ops.Check(heartbeat.CheckResume, func(context.Context) error { return err })
+				ops.Check(heartbeat.CheckResume, func(context.Context) error { return resumeFailure(err) })
 				return err
 			}
 			resume()
@@ -106,6 +106,14 @@ func (v Service) awaitRecovery(ctx context.Context, task Task, rejection error) 
 		return g.Run(ctx)
 	}
 	return v.RunGroup(ctx, process.Env{DSN: v.DSN, Logger: v.Logger}, &g, ops)
+}
+
+// resumeFailure returns the result of [heartbeat.CheckResume] after a failed attempt.
+func resumeFailure(err error) error {
+	if rejected, ok := errors.AsType[*dbidentity.RejectedError](err); ok && rejected.Code == dbidentity.InUse {
+		return heartbeat.ErrInUse
+	}
+	return err
 }
 
 // recoveryTimeout limits Task.Check. A recovery reads as much of the topics as the database has

@@ -288,7 +288,11 @@ func TestFailover_SourceThatLostCommitsWaitsForTheOperator(t *testing.T) {
 			standby.Promote()
 			s.write("new")
 			require.Contains(t, s.ebb.WaitLine("needs an operator"), "ebb recover --source shop --accept-loss")
-			s.awaitStatus(exitFailed, "(?s)^(Service lost 1 event|Recovery needs a decision).*next: ebb recover --source shop")
+			headline := "Service lost 1 event"
+			if options.deleted { // the table may not show which events it has lost
+				headline = "(Service lost 1 event|Recovery needs a decision)"
+			}
+			s.awaitStatus(exitFailed, "(?s)^"+headline+".*next: ebb recover --source shop")
 			require.Equal(t, []string{"kept", "lost"}, s.charges())
 
 			s.recover(0, "--accept-loss")

@@ -136,6 +136,9 @@ func (in *installation) unreported() string {
 		return ""
 	}
 	s := in.readStatus()
+	if slices.ContainsFunc(s.Findings, func(f finding) bool { return f.Code == "recovery.running" }) {
+		return "a recovery is still running" // status reports what remains when it ends
+	}
 	// Status counts parked sagas and dead letters, and a list names them.
 	var listed string
 	if slices.ContainsFunc(s.Findings, finding.concernsSagas) {
@@ -164,8 +167,6 @@ func (f finding) names(m mismatch) bool {
 	switch {
 	case f.Code == "database.rejected" || f.Code == "recovery.unfinished" || f.Code == "database.read-only":
 		return true // nothing is delivered or trusted
-	case f.Code == "recovery.running": // it reports what remains when it ends
-		return true
 	case f.concernsFiles():
 		return f.Since.Before(last.Add(rounding))
 	case !f.reportsLoss():

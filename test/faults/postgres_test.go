@@ -306,7 +306,8 @@ func routeRowsToChildTable(in *installation) func() {
 	}
 }
 
-// makeReadOnly does to Ebb's database what some providers do when its disk is full. The operator ends the fault.
+// makeReadOnly does to Ebb's database what some providers do when its disk is full.
+// Only the operator can know that the disk has room again, and then runs the statement in the note.
 func makeReadOnly(in *installation) func() {
 	in.own.cluster.Exec(in.own.database, `ALTER DATABASE ebb SET default_transaction_read_only = on`,
 		`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()`)
@@ -323,5 +324,8 @@ func makeReadOnly(in *installation) func() {
 		require.NotEmpty(in.t, s.Findings)
 		require.Equal(in.t, "database.read-only", s.Findings[0].Code)
 		require.NotContains(in.t, s.objections(), "service.dead")
+		const reset = "BEGIN READ WRITE; ALTER DATABASE ebb RESET default_transaction_read_only; COMMIT;"
+		require.Contains(in.t, s.Findings[0].Fix.Note, reset)
+		in.own.cluster.Exec(in.own.database, s.Findings[0].Fix.SQL, reset)
 	}
 }
