@@ -31,17 +31,23 @@ func PendingRows(ctx context.Context, conn pgsession.Database, spec *sources.Spe
 	})
 }
 
-// HasIncompleteRows reports whether the slot has yet to deliver a row that has [Stream.MissingColumns]. It consumes
-// nothing, and returns false if the slot is missing or in use. conn is connected to the table's database.
-func (s Stream) HasIncompleteRows(ctx context.Context, conn pgsession.Database) (found bool, err error) {
-	err = s.peek(ctx, conn, "R", func(message pglogrepl.Message) error {
-		relation, ok := message.(*pglogrepl.RelationMessage)
-		if ok && len(s.MissingColumns(relation)) > 0 {
-			found = true
+// PendingLayouts returns the Relation messages of the rows that the slot has yet to deliver, and the Type messages
+// of their columns by OID. It consumes nothing, and returns none if the slot is missing or in use. conn is connected
+// to the table's database.
+func (s Stream) PendingLayouts(
+	ctx context.Context, conn pgsession.Database,
+) (relations []*pglogrepl.RelationMessage, types map[uint32]*pglogrepl.TypeMessage, err error) {
+	types = map[uint32]*pglogrepl.TypeMessage{}
+	err = s.peek(ctx, conn, "RY", func(message pglogrepl.Message) error {
+		switch m := message.(type) {
+		case *pglogrepl.RelationMessage:
+			relations = append(relations, m)
+		case *pglogrepl.TypeMessage:
+			types[m.DataType] = m
 		}
 		return nil
 	})
-	return found, err
+	return relations, types, err
 }
 
 // peek calls each for the slot's pending messages of some types. types holds their first bytes, such as R for a

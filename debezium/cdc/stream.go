@@ -50,15 +50,15 @@ func (s Stream) columns() []string {
 	return mapped
 }
 
-// MissingColumns returns the mapped columns that the rows of a Relation message lack. The message has only the
-// columns that the table and its publication had when those rows were written.
+// MissingColumns returns the columns that the rows of a Relation message lack, in the stream of Ebb's own outbox. The
+// message has only the columns that the table and its publication had when those rows were written.
 func (s Stream) MissingColumns(m *pglogrepl.RelationMessage) (missing []string) {
-	if s.Spec == nil && m.Namespace+"."+m.RelationName != s.Table { // Ebb's own publication may have other tables
+	if m.Namespace+"."+m.RelationName != s.Table { // the publication may have other tables
 		return nil
 	}
 	for _, name := range s.columns() {
 		present := slices.ContainsFunc(m.Columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Name == name })
-		if name != "" && !present && !slices.Contains(missing, name) {
+		if !present {
 			missing = append(missing, name)
 		}
 	}

@@ -44,8 +44,8 @@
 // fields are published, so that readers store them as dead letters. If the table no longer matches
 // the mapping, the stream blocks until either is fixed. Rows written in between are then matched by
 // earlier versions of the mapping, or by column position. If they still lack a mapped column, as when the
-// publication omitted it, the relay stores a gap and does not publish them. A [Supervisor] runs a relay
-// per source.
+// publication omitted it, the relay stores a gap and does not publish them, unless the table keeps no rows
+// from which a recovery could send them. A [Supervisor] runs a relay per source.
 //
 // # Safety checks
 //

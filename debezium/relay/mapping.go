@@ -185,18 +185,12 @@ func formerName(name string, then, now []tableColumn) string {
 
 // sourceRelation builds the plan for a relation in a source's stream. The message describes the
 // table as it was when the next row was written.
-func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessage) (err error) {
+func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessage) error {
 	cfg := s.engine.relay.cfg
 	name := m.Namespace + "." + m.RelationName
-	columns := make([]tableColumn, len(m.Columns))
-	for i, c := range m.Columns {
-		columns[i] = tableColumn{Name: c.Name, OID: c.DataType, Modifier: c.TypeModifier}
-		if c.DataType >= firstUserOID {
-			columns[i].OID, err = s.baseType(c.DataType)
-			if err != nil {
-				return fmt.Errorf("read type of column %s: %w", c.Name, err)
-			}
-		}
+	columns, err := relationColumns(s.queryRow, s.types, m)
+	if err != nil {
+		return err
 	}
 	p, missing := newPlan(cfg.Namespace, cfg.Source, columns, func(f mappedField) (column, bool) { return f.find(columns) })
 	s.router.plans[m.RelationID] = p
@@ -207,29 +201,64 @@ func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessag
 	if err != nil {
 		return err
 	}
-	owned := slices.ContainsFunc(append([]*sources.Spec{cfg.Source}, cfg.Earlier...),
-		func(v *sources.Spec) bool { return v.Outbox.Table == name })
-	if !owned { // it may have been renamed, or be a partition
-		if err := s.queryRow("SELECT $1::oid = $2::oid OR $1::oid IN (SELECT relid FROM pg_partition_tree($2::oid))",
-			[]any{m.RelationID, now.oid}, &owned); err != nil {
-			return err
-		}
+	owned, err := cfg.ownsRelation(s.queryRow, m, now)
+	if err != nil {
+		return err
 	}
 	if !owned {
 		cfg.Logger.WarnContext(ctx, "relay: ignoring a published table that is not the source's outbox", "table", name)
 		s.router.plans[m.RelationID] = nil
 		return nil
 	}
-	s.router.plans[m.RelationID], missing = newPlan(cfg.Namespace, cfg.Source, columns, func(f mappedField) (column, bool) {
-		return f.findEarlier(columns, now.columns, cfg.Earlier)
+	p, lacking := cfg.earlierPlan(columns, now)
+	s.router.plans[m.RelationID] = p
+	if cfg.Source.Outbox.RowsDeleted() {
+		// No table could supply these rows, and the slot has the only copy of the complete ones behind them.
+		// They are published with null values, so that readers store them as dead letters.
+		lacking = nil
+	}
+	return s.requireColumns(lacking)
+}
+
+// relationColumns returns the columns of a Relation message, with their wire types.
+func relationColumns(query rowQuery, types map[uint32]*pglogrepl.TypeMessage, m *pglogrepl.RelationMessage) ([]tableColumn, error) {
+	columns := make([]tableColumn, len(m.Columns))
+	for i, c := range m.Columns {
+		columns[i] = tableColumn{Name: c.Name, OID: c.DataType, Modifier: c.TypeModifier}
+		if c.DataType < firstUserOID {
+			continue
+		}
+		base, err := readBaseType(query, types, c.DataType)
+		if err != nil {
+			return nil, fmt.Errorf("read type of column %s: %w", c.Name, err)
+		}
+		columns[i].OID = base
+	}
+	return columns, nil
+}
+
+// ownsRelation reports whether a relation is the source's table, under any name, or one of its partitions.
+func (c Config) ownsRelation(query rowQuery, m *pglogrepl.RelationMessage, now *table) (owned bool, err error) {
+	hasName := func(spec *sources.Spec) bool { return spec.Outbox.Table == m.Namespace+"."+m.RelationName }
+	if hasName(c.Source) || slices.ContainsFunc(c.Earlier, hasName) {
+		return true, nil
+	}
+	err = query("SELECT $1::oid = $2::oid OR $1::oid IN (SELECT relid FROM pg_partition_tree($2::oid))", []any{m.RelationID, now.oid}, &owned)
+	return owned, err
+}
+
+// earlierPlan returns the plan for rows that were written with the given columns. The rows are incomplete if lacking
+// names any mapped columns, which were then absent or had an unsupported type.
+func (c Config) earlierPlan(columns []tableColumn, now *table) (p *plan, lacking []string) {
+	p, missing := newPlan(c.Namespace, c.Source, columns, func(f mappedField) (column, bool) {
+		return f.findEarlier(columns, now.columns, c.Earlier)
 	})
-	var lacking []string
 	for _, f := range missing {
-		if !f.addedSince(cfg.Earlier, columns) {
+		if !f.addedSince(c.Earlier, columns) {
 			lacking = append(lacking, f.Name)
 		}
 	}
-	return s.requireColumns(lacking)
+	return p, lacking
 }
 
 // addedSince reports whether an earlier mapping did without the field. Rows that were written under it cannot

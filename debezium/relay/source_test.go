@@ -158,6 +158,9 @@ func TestSource_StopsBeforeRowsThatLackAMappedColumn(t *testing.T) {
 		"omitted by the publication": {
 			"ALTER PUBLICATION pub SET TABLE outbox (id, aggregateid, type)", insert, "ALTER PUBLICATION pub SET TABLE outbox",
 		},
+		"unsupported type for a time": {
+			"ALTER TABLE outbox ALTER payload TYPE tsvector USING payload::tsvector", insert, "ALTER TABLE outbox ALTER payload TYPE text",
+		},
 		"dropped and added": {
 			"ALTER TABLE outbox DROP payload", "INSERT INTO outbox VALUES (DEFAULT, 'k', 't')", "ALTER TABLE outbox ADD payload text",
 		},
@@ -185,7 +188,7 @@ func TestSource_StopsBeforeRowsThatLackAMappedColumn(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, records, 1, "the first row was sent again, or a later one was published")
 
-			incomplete, err := b.cfg.Stream().HasIncompleteRows(t.Context(), b.pool)
+			incomplete, err := relay.HasIncompleteRows(t.Context(), b.cfg, b.pool)
 			require.NoError(t, err)
 			require.True(t, incomplete)
 		})
@@ -200,8 +203,24 @@ func TestSource_PublishesRowsFromBeforeAFieldWasMapped(t *testing.T) {
 	b.exec(t, "ALTER TABLE outbox ADD at timestamptz")
 	b.cfg.Source = source(t, "public.outbox", "time: at")
 	b.cfg.Earlier = []*sources.Spec{source(t, "public.outbox", "")}
+	incomplete, err := relay.HasIncompleteRows(t.Context(), b.cfg, b.pool)
+	require.NoError(t, err)
+	require.False(t, incomplete)
 	b.start(t)
 	require.Equal(t, []string{"k p id=1 eventType=t eventTime=-"}, describe(b.read(t, topic, 1)))
+}
+
+func TestSource_PublishesIncompleteRowsIfTheTableKeepsNone(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	b := setup(t, sourceTable, map[string]int32{topic: 1})
+	b.cfg.Source = source(t, "public.outbox, rows: deleted", "")
+	b.exec(t, "ALTER PUBLICATION pub SET TABLE outbox (id, aggregateid, type)")
+	b.exec(t, "INSERT INTO outbox VALUES (1, 'k', 't', 'p')")
+	b.exec(t, "ALTER PUBLICATION pub SET TABLE outbox")
+	b.exec(t, "INSERT INTO outbox VALUES (2, 'k', 't', 'p')")
+	b.start(t)
+	require.Equal(t, []string{"k - id=1 eventType=t", "k p id=2 eventType=t"}, describe(b.read(t, topic, 2)))
 }
 
 // A column that is copied to a header as well can make a record too large although its payload is not.

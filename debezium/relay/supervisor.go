@@ -107,12 +107,18 @@ func (s *Supervisor) config(set sources.Set, v *sources.Version) (Config, error)
 		return cfg, err
 	}
 	cfg.Logger = cfg.Logger.With("source", v.Aggregate)
+	cfg.Earlier = EarlierSpecs(set, v)
+	return cfg, nil
+}
+
+// EarlierSpecs returns the value of Config.Earlier for a version of a source.
+func EarlierSpecs(set sources.Set, v *sources.Version) (earlier []*sources.Spec) {
 	for _, old := range slices.Backward(set) {
 		if old.Aggregate == v.Aggregate && old != v && old.HasStream() {
-			cfg.Earlier = append(cfg.Earlier, old.Spec)
+			earlier = append(earlier, old.Spec)
 		}
 	}
-	return cfg, nil
+	return earlier
 }
 
 // start starts a stream once previous, which may be nil, has released the slot. If invalid is set,

@@ -17,10 +17,15 @@ const baseTypeSQL = `WITH RECURSIVE base AS (
 	)
 	SELECT CASE WHEN typcategory IN ('E', 'S') THEN $2 ELSE oid END FROM base WHERE typtype <> 'd'`
 
-func (s *stream) baseType(oid uint32) (base uint32, err error) {
-	err = s.queryRow(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
+// rowQuery runs a query in the table's database and scans its only row.
+type rowQuery func(sql string, args []any, into ...any) error
+
+func (s *stream) baseType(oid uint32) (uint32, error) { return readBaseType(s.queryRow, s.types, oid) }
+
+func readBaseType(query rowQuery, types map[uint32]*pglogrepl.TypeMessage, oid uint32) (base uint32, err error) {
+	err = query(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return droppedType(s.types[oid]), nil
+		return droppedType(types[oid]), nil
 	}
 	return base, err
 }

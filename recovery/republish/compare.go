@@ -97,7 +97,7 @@ func (s *sourceStream) load(ctx context.Context, c *comparison) error {
 	if err := c.loadRows(ctx, s.relay, mapping); err != nil {
 		return fmt.Errorf("read rows of %s: %w", s.spec.Outbox.Table, cdc.ExplainDenied(ctx, s.conn, s.spec.Outbox, err))
 	}
-	if !s.dropSlot {
+	if !s.replacesSlot() {
 		if err := c.loadPending(ctx, s.conn, s.cfg.Slot); err != nil {
 			return err
 		}

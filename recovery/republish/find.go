@@ -121,24 +121,33 @@ func (s *Stream) findUnusableSlot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A slot cannot decode rows from a time at which its publication did not exist, nor the columns
-	// that it omitted.
-	s.dropSlot = unusable != "" || o.PublicationReplaced() || o.Publication.Defect.OmitsColumns
+	// A slot cannot decode rows from a time at which its publication did not exist.
+	s.dropSlot = unusable != "" || o.PublicationReplaced()
 	if unusable != "" {
 		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + o.Stream.Slot + " is unusable: " + unusable, From: o.Record.StreamedUntil})
 	}
 	return nil
 }
 
-// findIncompleteRows sets dropSlot if the slot holds rows that lack a mapped column. They stay that way once the
-// publication is repaired, so only the table can supply them. It finds none while the slot is being read.
+// findIncompleteRows sets incomplete if the slot holds rows that lack a mapped column. They stay that way once the
+// publication is repaired, so only the table can supply them. It may find none while the slot is being read.
+//
+// The slot of a table that keeps no rows is never replaced for that, because it has the only copy of the others.
 func (s *Stream) findIncompleteRows(ctx context.Context) (err error) {
-	if s.dropSlot || !s.outbox.Gaps.Has(cdc.Unpublished) {
+	keepsRows := s.relay.Source == nil || !s.relay.Source.Outbox.RowsDeleted()
+	if s.dropSlot || !keepsRows || !s.outbox.Gaps.Has(cdc.Unpublished) {
 		return nil
 	}
-	s.dropSlot, err = s.outbox.Stream.HasIncompleteRows(ctx, s.conn)
+	if s.outbox.Publication.Defect.OmitsColumns {
+		s.incomplete = true
+		return nil
+	}
+	s.incomplete, err = relay.HasIncompleteRows(ctx, s.relay, s.conn)
 	return err
 }
+
+// replacesSlot reports whether the repair discards what the slot has yet to deliver.
+func (s *Stream) replacesSlot() bool { return s.dropSlot || s.incomplete }
 
 // compareWithReader compares the server and the slot with the reader's position, which is kept in Kafka.
 func (s *Stream) compareWithReader(ctx context.Context, connectorLSN uint64) error {

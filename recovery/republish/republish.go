@@ -64,7 +64,10 @@ type Stream struct {
 	// outbox has no Layout for Ebb's own outbox, and only Gaps if there is no table.
 	outbox cdc.Outbox
 
-	dropSlot bool
+	// dropSlot is set if the slot cannot be read, and incomplete if it can but must be replaced.
+	dropSlot   bool
+	incomplete bool
+
 	expired  []inbox.Loss // not yet stored as gaps
 	compared *comparison
 }
@@ -162,18 +165,15 @@ func (s *Stream) Apply(ctx context.Context, acceptLoss bool, stopConnector func(
 		if err := s.stopReader(ctx, stopConnector); err != nil {
 			return err
 		}
+		if err := s.protectSlot(ctx, acceptLoss); err != nil {
+			return err
+		}
 		if err := s.renew(ctx); err != nil {
 			return err
 		}
 	}
-	if err := s.Preview(ctx); err != nil {
+	if err := s.previewOrBlock(ctx, acceptLoss); err != nil {
 		return err
-	}
-	if s.Report.blocked(acceptLoss) {
-		if err := cdc.BlockGaps(ctx, s.cfg.Pool, s.Report.Source, s.Report.LostCount); err != nil {
-			return err
-		}
-		return s.Report.pending(acceptLoss)
 	}
 	if err := s.resendRows(ctx); err != nil {
 		return err
@@ -186,6 +186,34 @@ func (s *Stream) Apply(ctx context.Context, acceptLoss bool, stopConnector func(
 		return err
 	}
 	return s.checkClosed(ctx)
+}
+
+// previewOrBlock calls Preview. If that lists a loss on which the stream must wait, it stores the fact and returns
+// a [PendingError].
+func (s *Stream) previewOrBlock(ctx context.Context, acceptLoss bool) error {
+	if err := s.Preview(ctx); err != nil {
+		return err
+	}
+	if !s.Report.blocked(acceptLoss) {
+		return nil
+	}
+	if err := cdc.BlockGaps(ctx, s.cfg.Pool, s.Report.Source, s.Report.LostCount); err != nil {
+		return err
+	}
+	return s.Report.pending(acceptLoss)
+}
+
+// protectSlot blocks the repair before it replaces a readable slot, unless the table has all the rows or the operator
+// accepts the loss. The slot may have the only copy of rows that the service has pruned.
+func (s *Stream) protectSlot(ctx context.Context, acceptLoss bool) error {
+	if err := s.findIncompleteRows(ctx); err != nil { // the reader has stopped only now
+		return err
+	}
+	if !s.incomplete || acceptLoss {
+		return nil
+	}
+	defer s.closeComparison() // its snapshot holds a lock on the table
+	return s.previewOrBlock(ctx, acceptLoss)
 }
 
 // lockSource keeps a registered source from changing until unlock is called.
@@ -281,10 +309,7 @@ func (s *Stream) renew(ctx context.Context) error {
 	if _, err := topics.Ensure(ctx, s.cfg.Kafka, specs); err != nil {
 		return err
 	}
-	if err := s.findIncompleteRows(ctx); err != nil { // the reader has stopped only now
-		return err
-	}
-	if s.dropSlot {
+	if s.replacesSlot() {
 		if err := cdc.DropSlot(ctx, s.conn, s.relay.Slot); err != nil {
 			return err
 		}
@@ -296,6 +321,7 @@ func (s *Stream) renew(ctx context.Context) error {
 		return err
 	}
 	s.dropSlot = false
+	s.incomplete = false
 	renewed, err := s.kind.readOutbox(ctx)
 	if err != nil {
 		return err

@@ -36,7 +36,8 @@ func ForSource(cfg Config, source string) *Stream {
 func (s *sourceStream) topic() string { return s.spec.Topic(s.cfg.Namespace) }
 
 func (s *sourceStream) relayConfig() (relay.Config, error) {
-	return relay.Config{Env: s.cfg.Env}.ForSource(s.spec)
+	earlier := relay.EarlierSpecs(s.cfg.Sources, s.cfg.Sources.Get(s.spec.Aggregate))
+	return relay.Config{Env: s.cfg.Env, Earlier: earlier}.ForSource(s.spec)
 }
 
 func (s *sourceStream) readOutbox(ctx context.Context) (cdc.Outbox, error) {
