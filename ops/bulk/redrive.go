@@ -46,7 +46,7 @@ type RedriveResult struct {
 }
 
 const deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id, webhook <> '',
-		cancel_source FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
+		cancel_source, code FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 
 // CountSkipped returns the number of dead letters that the action did not apply to.
 func CountSkipped(results []RedriveResult) (n int) {
@@ -224,7 +224,7 @@ func (r Redriver) applyRecords(ctx context.Context, job redriveJob, ids []int64,
 	first := 0 // of the results whose events have yet to be redriven
 	for i, id := range ids {
 		r.reportProgress(i, total)
-		result, err := r.apply(ctx, job.action, id, job.dryRun, job.by)
+		result, err := r.apply(ctx, job, id)
 		err = result.skipFor(err)
 		if err != nil {
 			return out, err
@@ -296,7 +296,8 @@ func skipReasonOf(err error) (reason string, skipped bool) {
 	return "", false
 }
 
-func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun bool, by sagastore.Action) (RecordResult, error) {
+func (r Redriver) apply(ctx context.Context, job redriveJob, id int64) (RecordResult, error) {
+	action := job.action
 	record, err := r.record(ctx, id)
 	result := RecordResult{ID: id, Topic: record.Topic, Action: string(action)}
 	switch {
@@ -307,13 +308,13 @@ func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun boo
 	case record.cancelSource != "":
 		result.UnmatchedCancel = true
 		result.Aggregate = sagastore.Key{Type: record.cancelSource, ID: string(record.Key)}
-		result.Result, err = r.dismissUnmatchedCancel(ctx, action, id, dryRun, by)
+		result.Result, err = r.dismissUnmatchedCancel(ctx, action, id, job.dryRun, job.by)
 	case action == Redrive && record.Topic == r.Namespace.Topic(schemas.AggregateSaga):
-		result.Result, err = r.redriveOutcome(ctx, id, record, dryRun, by)
+		result.Result, err = r.redriveOutcome(ctx, id, record, job.dryRun, job.by)
 	case action == Redrive:
-		err = r.prepareEvents(ctx, &result, record)
-	case !dryRun:
-		err = r.Store.CloseDeadLetter(ctx, id, "dismissed", by)
+		err = r.prepareEvents(ctx, &result, record, job.how)
+	case !job.dryRun:
+		err = r.Store.CloseDeadLetter(ctx, id, "dismissed", job.by)
 	}
 	return result, err
 }
@@ -336,6 +337,7 @@ type storedRecord struct {
 	topicID      [16]byte
 	delayed      bool   // a webhook retries it
 	cancelSource string // see inspect.DeadLetter.CancelSource
+	code         sagastore.DeadLetterCode
 }
 
 // record returns the record of a dead letter as it was read from Kafka.
@@ -344,7 +346,7 @@ func (r Redriver) record(ctx context.Context, id int64) (storedRecord, error) {
 	var column []byte
 	var at pgtype.Timestamptz
 	if err := r.Pool.QueryRow(ctx, deadLetterSQL, id).Scan(&out.Topic, &out.Partition,
-		&out.Offset, &out.Key, &column, &out.Value, &at, &out.topicID, &out.delayed, &out.cancelSource); err != nil {
+		&out.Offset, &out.Key, &column, &out.Value, &at, &out.topicID, &out.delayed, &out.cancelSource, &out.code); err != nil {
 		return out, err
 	}
 	out.Timestamp = at.Time
@@ -359,7 +361,7 @@ type skipError string
 func (s skipError) Error() string { return string(s) }
 
 // prepareEvents reads a source's record, and adds its events, aggregate and recipients to result.
-func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, record storedRecord) error {
+func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, record storedRecord, how intent) error {
 	set, err := r.Store.Sources(ctx)
 	if err != nil {
 		return err
@@ -375,9 +377,20 @@ func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, recor
 		if err != nil {
 			return err
 		}
-		if to != "" {
-			recipients = append(recipients, to)
+		if to == "" {
+			continue
 		}
+		old, err := r.hasUnreportedPriorRow(ctx, record, e)
+		if err != nil {
+			return err
+		}
+		if old && how != byID {
+			return skipError(priorRowWarning + "; dismiss it if the old row was inserted again, or retry it by its ID if it is new")
+		}
+		if old {
+			to += " (" + priorRowWarning + ")"
+		}
+		recipients = append(recipients, to)
 	}
 	if len(recipients) == 0 {
 		return skipError("no destination subscribes to event type " + events[0].Type)
@@ -385,6 +398,17 @@ func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, recor
 	result.Result = strings.Join(recipients, "; ")
 	result.pending = &sagastore.Redriven{ID: result.ID, Position: inbox.PositionOf(record.Record), Events: events}
 	return nil
+}
+
+const priorRowWarning = "the outbox had a row with this ID before the source was added"
+
+// hasUnreportedPriorRow reports whether an event's row may predate its source, although it became a dead letter for
+// another reason. For example, adding a legacy event type and retrying its dead letters must not charge old bookings.
+func (r Redriver) hasUnreportedPriorRow(ctx context.Context, record storedRecord, e *sagastore.Event) (bool, error) {
+	if record.code == sagastore.DeadLetterDoubtfulEvent || record.code == sagastore.DeadLetterDoubtfulCancel {
+		return false, nil
+	}
+	return r.Store.MayPredateSource(ctx, e)
 }
 
 func (r *RecordResult) setEvent(set sources.Set, e *sagastore.Event) {
@@ -440,6 +464,9 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Reco
 	switch {
 	case err != nil:
 		return "", err
+	case r.Store.RedriveCancels(e) && r.Store.LacksPayload(e):
+		return "", skipError(e.NoPayload.Error() + republishHint(set.Get(e.Aggregate.Type), record, e.NoPayload) +
+			"; if the row has no payload and the cancel applies, run " + suggest.Cancel(e.Aggregate.String()).Code() + ", then dismiss it")
 	case r.Store.RedriveCancels(e):
 		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
 	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:

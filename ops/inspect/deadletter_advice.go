@@ -72,7 +72,12 @@ func DeadLettersAdvice(code sagastore.DeadLetterCode, topic string) suggest.Fix 
 		return retry.DryRun().WithChoice(q.ask(retry, dismiss)).AddNote(q.before)
 	}
 	each := suggest.Answer{If: "you have not checked all of them", Note: "decide each by its ID, which `ebb dlq show` explains"}
-	choice := suggest.Ask(q.text, each, dismiss.If(q.dismissIf+", and that is true of every one"))
+	const ofAll = ", and that is true of every one"
+	var more []suggest.Answer
+	if code == sagastore.DeadLetterDoubtfulEvent { // a restarted ID sequence makes every new event doubtful
+		more = append(more, retry.If(q.retryIf+ofAll))
+	}
+	choice := suggest.Ask(q.text, each, dismiss.If(q.dismissIf+ofAll), more...)
 	return suggest.ListDeadLetters().WithCause(string(code)).WithChoice(choice)
 }
 

@@ -46,7 +46,8 @@ func TestComparison_ReplacesRecordsWithoutPayload(t *testing.T) {
 		{"unread", "Placed", payload, nil},
 		{"dismissed", "Placed", payload, "dismissed"},
 		{"null in the table", "Placed", nil, ""},
-		{"cancel", "Canceled", payload, nil},
+		{"unread cancel", "Canceled", payload, nil},
+		{"applied cancel", "Canceled", payload, nil},
 	} {
 		_, err = cfg.Pool.Exec(ctx, "INSERT INTO public.log VALUES ($1, $2, $3, $4)", n, row.key, row.eventType, row.payload)
 		require.NoError(t, err)
@@ -61,6 +62,8 @@ func TestComparison_ReplacesRecordsWithoutPayload(t *testing.T) {
 
 	mapping := inbox.NewMapping(cfg.Namespace, spec, kafka.Codec)
 	require.NoError(t, f.loadTopic(ctx, cfg, mapping))
+	f.exec(`INSERT INTO sightings (event, aggregate_id, id, type, at, place)
+		SELECT event, aggregate_id, '', '', at, 'cancels' FROM sightings WHERE aggregate_id = 'applied cancel'`)
 	require.NoError(t, f.loadRows(ctx, relay.Config{Env: cfg.Env}, mapping))
 	require.NoError(t, f.match(ctx))
 	found, err := f.findLosses(ctx, false)
@@ -73,5 +76,5 @@ func TestComparison_ReplacesRecordsWithoutPayload(t *testing.T) {
 	var sent []string
 	require.NoError(t, f.db.QueryRow(ctx, `SELECT array_agg(aggregate_id ORDER BY aggregate_id)
 		FROM sends JOIN table_rows USING (key) WHERE hold_reason = ''`).Scan(&sent))
-	require.Equal(t, []string{"dead letter", "unread"}, sent)
+	require.Equal(t, []string{"dead letter", "unread", "unread cancel"}, sent)
 }

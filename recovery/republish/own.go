@@ -219,8 +219,9 @@ func (s *ownStream) rowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Tim
 	return deleted, err
 }
 
-// wasRestored reports whether the server or the publication confirms a restore. That Ebb's database is being
-// recovered does not: records without rows start that recovery, and emptying the outbox leaves such records too.
+// wasRestored reports whether the server or the publication suggests a restore. A replaced publication is no proof,
+// because it may only have been dropped. That Ebb's database is being recovered is not enough: records without rows
+// start that recovery, and emptying the outbox leaves such records too.
 func (s *ownStream) wasRestored() bool {
 	return s.restoring && (s.outbox.Gaps.Has(cdc.Moved) || s.outbox.PublicationReplaced())
 }

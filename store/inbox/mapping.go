@@ -51,8 +51,8 @@ func (m Mapping) EventID(published string) saga.ID {
 	return EventID(m.ns, m.source.Aggregate, published)
 }
 
-// eventMeta is like meta, but recognizes tombstones. A null value with valid metadata is an event
-// without a payload, such as a cancel, except under the event contract, which requires one.
+// eventMeta is like meta, but recognizes tombstones. A null value is one under the event contract, and in an
+// external topic if its metadata is invalid. Otherwise it is an event without a payload; see [Mapping.Event].
 func (p *parser) eventMeta(ctx context.Context) (Meta, error) {
 	if p.record.Attrs.IsControl() || p.record.Value == nil && !p.source.HasFile() {
 		return Meta{}, ErrNoEvent
@@ -84,7 +84,7 @@ func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, er
 	e.Origin.HoldReason = p.headers[schemas.HeaderHoldReason]
 	// A record also has no value if the publication omitted the column. Unlike a saga, a dead letter can be
 	// replaced with the row.
-	if r.Value == nil && m.source.HasStream() && !slices.Contains(m.source.CanceledBy, e.Type) {
+	if r.Value == nil && m.source.HasStream() {
 		e.NoPayload = missingError{invalidf("column %s is null or was not published; it must contain the payload", m.source.Fields.Payload.Name)}
 		return e, nil
 	}

@@ -152,7 +152,7 @@ func TestMapping_ReadsRowWithoutPayload(t *testing.T) {
 	require.NoError(t, err)
 	e, err := inbox.NewMapping("", spec, nil).Event(t.Context(), record("bk-1", "", "id=7", "eventType=Canceled"))
 	require.NoError(t, err)
-	require.Equal(t, "{}", string(e.Payload))
+	require.ErrorIs(t, e.NoPayload, inbox.ErrMissing, "the saga store decides whether a cancel needs one")
 	e, err = inbox.NewMapping("", spec, nil).Event(t.Context(), record("bk-1", "", "id=7", "eventType=Placed"))
 	require.NoError(t, err)
 	require.ErrorIs(t, e.NoPayload, inbox.ErrMissing)

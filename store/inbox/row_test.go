@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -27,11 +28,17 @@ type outboxHotel struct {
 // newOutboxHotel adds a source whose table already has a booking and a cancel, with the IDs 1 and 2.
 func newOutboxHotel(t *testing.T, fields string) outboxHotel {
 	t.Helper()
+	return newOutboxHotelWithRules(t, fields, "Placed: id, Canceled: id")
+}
+
+// newOutboxHotelWithRules is like newOutboxHotel, with the given entries in unique_by.
+func newOutboxHotelWithRules(t *testing.T, fields, rules string) outboxHotel {
+	t.Helper()
 	ctx := t.Context()
 	dsn := testkit.DB(t)
 	slot := testkit.Name(t, "slot")
 	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\noutbox: {table: public.log}\nfields: {"+fields+"}\n"+
-		"created_by: Placed\ncanceled_by: Canceled\nunique_by: {Placed: id, Canceled: id}"))
+		"created_by: Placed\ncanceled_by: Canceled\nunique_by: {"+rules+"}"))
 	require.NoError(t, err)
 	conn, err := pgx.Connect(ctx, dsn)
 	require.NoError(t, err)
@@ -152,4 +159,32 @@ func TestIngest_LetsRowReplaceRecordWithoutPayload(t *testing.T) {
 	h.insert(4, "new", "Canceled", time.Now())
 	h.stream("id = 4", omitPayload)
 	require.Contains(t, h.results(), "cancel new", "a cancel needs no payload")
+}
+
+func TestIngest_WaitsForPayloadOfCancelThatNamesItsAttempt(t *testing.T) {
+	t.Parallel()
+	h := newOutboxHotelWithRules(t, "", "Placed: $.ref, Canceled: $.ref")
+	h.insert(3, "new", "Placed", time.Now())
+	h.stream("id = 3", unchanged)
+	h.insert(4, "new", "Canceled", time.Now())
+	h.stream("id = 4", func(r *kgo.Record) { r.Value = nil })
+	require.ElementsMatch(t, []string{"saga new", "dead letter new"}, h.results())
+	h.stream("id = 4", unchanged)
+	require.ElementsMatch(t, []string{"saga new", "dead letter new", "cancel new"}, h.results())
+}
+
+func TestMayPredateSource_FindsPriorRowOfAnyType(t *testing.T) {
+	t.Parallel()
+	h := newOutboxHotel(t, "")
+	for id, want := range map[string]bool{"1": true, "3": false} {
+		e, err := inbox.NewMapping(names.Default, h.spec, nil).Event(t.Context(), &kgo.Record{
+			Key: []byte("old"), Headers: []kgo.RecordHeader{
+				{Key: schemas.HeaderID, Value: []byte(id)}, {Key: schemas.HeaderEventType, Value: []byte("Legacy")},
+			},
+		})
+		require.NoError(t, err)
+		got, err := h.store.MayPredateSource(t.Context(), e)
+		require.NoError(t, err)
+		require.Equal(t, want, got, id)
+	}
 }

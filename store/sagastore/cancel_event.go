@@ -138,6 +138,8 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 			return fmt.Errorf("find dead letter: %w", err)
 		case prior.rows.has(e):
 			return rec.reject(errPriorCancel)
+		case u.store.catalog.cancelNeedsPayload(e):
+			return rec.reject(e.NoPayload)
 		case doubt != nil:
 			return rec.reject(doubt)
 		case rejected:

@@ -172,6 +172,9 @@ func (s *Store) RedriveCancels(e *Event) bool {
 	return s.catalog.kindOf(s.catalog.asRedriven(e)) == saga.Canceling
 }
 
+// LacksPayload reports whether an event cannot be redriven, because it needs a payload and has none.
+func (s *Store) LacksPayload(e *Event) bool { return s.catalog.lacksPayload(s.catalog.asRedriven(e)) }
+
 // DestinationsOf returns the destinations of a dead letter's event.
 func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) {
 	if err := s.refresh(ctx); err != nil {

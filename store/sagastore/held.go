@@ -242,9 +242,12 @@ func (s *Store) Hold(ctx context.Context, topicID [16]byte, records []Record) er
 	})
 }
 
-// lacksPayload reports whether an event cannot be applied because its destinations need a payload.
+// lacksPayload reports whether an event cannot be applied because it needs a payload.
 func (c *catalog) lacksPayload(e *Event) bool {
-	return e.NoPayload != nil && c.kindOf(e) != saga.Canceling && len(c.plan(e)) > 0
+	if c.kindOf(e) == saga.Canceling {
+		return c.cancelNeedsPayload(e)
+	}
+	return e.NoPayload != nil && len(c.plan(e)) > 0
 }
 
 // admitHeld stores a held event that its reader has no other use for, and skips the record. No file may mention the

@@ -1,6 +1,9 @@
 package sagastore
 
 import (
+	"context"
+	"fmt"
+
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/debezium/cdc"
@@ -15,18 +18,21 @@ import (
 // Reasons why a row from before its source becomes a dead letter.
 var (
 	errPriorRow = withCode(DeadLetterDoubtfulEvent, priorRowReason+"dismiss it if the old row was inserted again, "+
-		"as by a partition move or a table restore, or redrive it to send it as a new event")
+		"as by a partition move or a table restore, or redrive it to send it as a new event"+priorRowRemedy)
 	errPriorCancel = doubtfulCancel(priorRowReason + "dismiss it if the old row was inserted again, " +
-		"as by a partition move or a table restore, or redrive it to cancel the aggregate")
+		"as by a partition move or a table restore, or redrive it to cancel the aggregate" + priorRowRemedy)
 )
 
-const priorRowReason = "the outbox had a row with this ID before the source was added; "
+const (
+	priorRowReason = "the outbox had a row with this ID before the source was added; "
+	priorRowRemedy = "; if the ID sequence was restarted, advance it past the old IDs"
+)
 
 // priorRows holds the positions of the records whose rows may predate their source.
 type priorRows map[Position]bool
 
-// queue queues the statement that looks up the rows of events. It leaves out those that a recovery has
-// published, because that has looked them up already, or was asked for a backfill.
+// queue queues the statement that looks up the rows of events. It leaves out the records to which a recovery has
+// added a row time or a hold reason, because that has looked them up already, or was asked for a backfill.
 func (p priorRows) queue(b *pgx.Batch, events []*Event) {
 	var candidates []cdc.Candidate
 	var positions []Position
@@ -44,3 +50,17 @@ func (p priorRows) queue(b *pgx.Batch, events []*Event) {
 
 // has reports whether the row of an event may predate its source.
 func (p priorRows) has(e *Event) bool { return p[e.Origin.Position] }
+
+// MayPredateSource reports whether the outbox row of an event may predate its source.
+func (s *Store) MayPredateSource(ctx context.Context, e *Event) (bool, error) {
+	var b pgx.Batch
+	rows := priorRows{}
+	rows.queue(&b, []*Event{e})
+	if b.Len() == 0 {
+		return false, nil
+	}
+	if err := s.pool.SendBatch(ctx, &b).Close(); err != nil {
+		return false, fmt.Errorf("read excluded rows: %w", err)
+	}
+	return rows.has(e), nil
+}
