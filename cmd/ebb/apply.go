@@ -42,8 +42,8 @@ func (f dirFlags) destinationDir() apply.Dir {
 type applyCmd struct {
 	dirFlags
 	DryRun bool `help:"Print the plan and check every source's table and topic, without changing anything." xor:"mode"`
-	Prune  bool `help:"Remove the sources and destinations that have no file. With --watch, only destinations are removed."`
-	Watch  bool `help:"Keep running, apply each change to the files, and retry those that fail." xor:"mode"`
+	Prune  bool `help:"Remove the sources and destinations that have no file." xor:"prune"`
+	Watch  bool `help:"Keep running, apply each change to the files, and retry those that fail. Nothing is removed." xor:"mode,prune"`
 	topicFlags
 	connectorFlags
 	connFlags
@@ -57,8 +57,10 @@ destinations. Running services pick up the changes without a restart. The files 
 back. Events written before a source or destination was added are not delivered to it.
 
 A file that fails does not stop the others. The command then exits nonzero, and "ebb status" reports the file until
-the next apply. Nothing is removed without --prune, or while a directory is missing, is empty or has an invalid
-file. With --watch, "ebb status" also reports what is still active without a file.
+the next apply.
+
+A source or destination whose file is missing keeps running. With --watch, "ebb status" reports it. Only --prune removes
+it, and not while its directory has an invalid file.
 
 A dry run also fails if a source's mapping matches none of its recent rows. Without --dry-run, that is only a warning.
 
@@ -66,7 +68,8 @@ Examples:
 
   ebb apply --dry-run
   ebb apply
-  ebb apply --watch --prune
+  ebb apply --watch
+  ebb apply --prune --dry-run
   ebb apply --connect http://127.0.0.1:8083 --set max.batch.size=4096`
 }
 

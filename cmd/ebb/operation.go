@@ -196,7 +196,10 @@ func (c *operationResumeCmd) Run(e *env) error { return c.apply(e, bulk.Resume) 
 type operationStopCmd struct{ operationArgs }
 
 func (operationStopCmd) Help() string {
-	return `Example:
+	return `If a cancel has already ended, the command gives up on the aggregates that it skipped because they had changed. They
+stay in effect, and "ebb status" no longer reports them.
+
+Example:
 
   ebb operation stop 7 --reason "the wrong sagas were selected"`
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/recovery/republish"
 	"github.com/ebbline/ebb/sources"
@@ -129,6 +131,9 @@ func (c *recoverCmd) Run(e *env) error {
 	decisions := recovery.Decisions{AcceptLoss: c.AcceptLoss, Who: e.operator, Reason: c.Reason}
 	if c.Source != "" {
 		out, err := c.recoverSource(e.ctx, r, decisions)
+		if err == nil && c.AcceptLoss {
+			err = c.acceptMissedRows(e, s, out)
+		}
 		return reportRecovery(e, c, out, err, c.printSource)
 	}
 	out, err := c.recoverAll(e.ctx, r, decisions)
@@ -158,6 +163,22 @@ func (c *recoverCmd) recoverSource(ctx context.Context, r *recovery.Recovery, d 
 		return plan.Preview(ctx), nil
 	}
 	return plan.Apply(ctx, d)
+}
+
+// acceptMissedRows accepts the loss of the rows that were written while the source was removed. If the recovery had
+// anything else to do, the operator probably meant that loss, so this one stays reported.
+func (c *recoverCmd) acceptMissedRows(e *env, s *service.Session, out *recovery.StreamResult) error {
+	if len(out.Reasons) > 0 || out.Err() != nil {
+		return nil
+	}
+	accepted, err := health.AcceptMissedRows(e.ctx, s.Pool, c.Source, e.auditInfo(cmp.Or(c.Reason, "no reason given")))
+	if err != nil {
+		return err
+	}
+	if accepted {
+		out.Notes = append(out.Notes, "the loss of the rows that were written while the source was removed is accepted")
+	}
+	return nil
 }
 
 // reportRecovery prints out unless the recovery has failed with err, and returns the command's error.

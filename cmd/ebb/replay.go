@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -12,8 +15,9 @@ import (
 )
 
 type replayCmd struct {
-	Receiver string `arg:"" name:"destination" help:"Destination to send to."`
-	Mode     string `help:"What to send: missed events, the same calls again (resend), or an undo and a corrected call (redo). With resend, --since and --until apply to the calls instead of their events." enum:"missed,resend,redo" default:"missed" placeholder:"MODE"`
+	Receiver   string `arg:"" name:"destination" help:"Destination to send to."`
+	Mode       string `help:"What to send: missed events, the same calls again (resend), or an undo and a corrected call (redo). With resend, --since and --until apply to the calls instead of their events." enum:"missed,resend,redo" default:"missed" placeholder:"MODE"`
+	AcceptLoss bool   `help:"Send nothing, and stop reporting the events that the destination missed while it was removed or did not subscribe to them."`
 	sagaFilter
 	bulkFlags
 	connFlags
@@ -50,6 +54,9 @@ func (c *replayCmd) Run(e *env) error {
 	}
 	s := bulk.Selection{Action: replayActions[c.Mode], Filter: c.filter()}
 	s.Destination = c.Receiver
+	if c.AcceptLoss {
+		return c.acceptLoss(e, s)
+	}
 	return c.startOperation(e, c.dbFlags, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		w := c.connFlags
 		if err := w.resolveAddrs(true, true); err != nil {
@@ -62,4 +69,70 @@ func (c *replayCmd) Run(e *env) error {
 		defer open.Close()
 		return services.TopicScanner(open)(ctx, v, from, until)
 	})
+}
+
+// missedEvents is what --accept-loss gives up on.
+type missedEvents struct {
+	Destination string `json:"destination"`
+	Events      int    `json:"events"`
+	// Examples holds some of the aggregate IDs.
+	Examples []string `json:"examples"`
+}
+
+func (m missedEvents) print(w io.Writer) {
+	fmt.Fprintf(w, "%s missed %d events", m.Destination, m.Events)
+	if m.Events > 0 {
+		fmt.Fprintf(w, ", including those of %s", escape(strings.Join(m.Examples, ", ")))
+	}
+	fmt.Fprintln(w)
+}
+
+// acceptLoss ends the finding about the destination's missed events, after confirmation.
+func (c *replayCmd) acceptLoss(e *env, s bulk.Selection) error {
+	if s.Action != bulk.Replay || s.HasFilters() || c.Plan != "" || c.Rate != 0 || c.Wait {
+		return cmderr.Usage(errors.New("--accept-loss cannot be combined with filters, --mode, --plan, --rate or --wait"))
+	}
+	if err := c.confirmFlags.check(); err != nil {
+		return err
+	}
+	r, err := e.openReader(c.dbFlags)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	missed, err := readMissedEvents(e.ctx, r.Store, c.Receiver)
+	if err != nil {
+		return err
+	}
+	if c.DryRun || missed.Events == 0 {
+		return printOne(e, missed, func(w io.Writer, m missedEvents) { m.print(w) })
+	}
+	summary := fmt.Sprintf("Accept that %s never receives %d events", missed.Destination, missed.Events)
+	if err := c.requireConfirmation(e, preview{bulk.Header{Summary: summary}, missed, missed.print}); err != nil {
+		return err
+	}
+	if err := sagastore.AcceptLoss(e.ctx, r.Pool, "destination", missed.Destination, e.auditInfo(c.Reason)); err != nil {
+		return err
+	}
+	return printOne(e, missed, func(w io.Writer, _ missedEvents) { fmt.Fprintln(w, "The loss is accepted.") })
+}
+
+func readMissedEvents(ctx context.Context, store *sagastore.Store, destination string) (missedEvents, error) {
+	const maxExamples = 10
+	latest, err := store.Latest(ctx, destination)
+	if err != nil {
+		return missedEvents{}, err
+	}
+	all, err := store.MissedEvents(ctx, maxExamples)
+	if err != nil {
+		return missedEvents{}, err
+	}
+	out := missedEvents{Destination: latest.Name, Examples: []string{}}
+	for _, m := range all {
+		if m.Destination == latest.Name {
+			out.Events += m.Events
+			out.Examples = append(out.Examples, m.Aggregates...)
+		}
+	}
+	return out, nil
 }

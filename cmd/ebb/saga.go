@@ -172,7 +172,7 @@ one aggregate at a time until one is compensated, then increases the batch size.
 later batch fails, the operation stops and skips the rest.
 
 An aggregate that changes after the preview, for example by completing another step, is not canceled. "ebb status" reports
-it until you cancel it again, or for a day.
+it until you cancel it again, or give up on it with "ebb operation stop".
 
 The compensator compensates the create event's saga and the later ones. Ebb does not change the service's tables, so the
 service learns of the cancel from the outcome. If a pivot has succeeded or has an unknown result, the cancel waits for

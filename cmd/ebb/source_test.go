@@ -203,6 +203,7 @@ func (p *projectTest) checkUnsetVariables() {
 		p.awaitStatus("${env:EBB_TEST_UNSET} is not set")
 		p.requireExit(exitFailed, "status")
 		require.NoError(p.t, os.Remove(filepath.Join(p.dir, path)))
+		p.mustRun("apply", "--prune", "--sources=", "--destinations", p.dir+"/consumers") // only its consumer needs a destination's variable
 		p.awaitStatus("No problems found")
 	}
 }
@@ -246,7 +247,7 @@ func (p *projectTest) checkOrdering() {
 	_, stderr := p.requireExit(exitRejected, "apply", "--sources", versioned)
 	require.Contains(t, stderr, "fields.version cannot be added or removed")
 	require.NoError(t, os.Remove(p.dir+"/sources/booking.yaml"))
-	p.awaitStatus("source booking: it is still active, but has no file")
+	p.awaitStatus("source booking has no file")
 	require.NotContains(t, p.mustRun("source", "remove", "booking"), "warning")
 	p.requireExit(exitRejected, "apply", "--sources", versioned)
 	p.mustRun("apply", "--sources", dirWith(t, "aggregate: stay"+outbox+", version: seq}"))

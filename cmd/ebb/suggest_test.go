@@ -63,6 +63,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"CompensateHeld":     {suggest.CompensateHeld("billing")},
 		"ShowOperation":      {suggest.ShowOperation(7)},
 		"ResumeOperation":    {suggest.ResumeOperation(7)},
+		"StopOperation":      {suggest.StopOperation(7)},
+		"AcceptMissedEvents": {suggest.AcceptMissedEvents("crm")},
 		"ListDeadLetters":    {suggest.ListDeadLetters()},
 		"ShowDeadLetter":     {suggest.ShowDeadLetter(7)},
 		"RetryDeadLetter":    {suggest.RetryDeadLetter(7), suggest.RetryDeadLetter(8, 7)},

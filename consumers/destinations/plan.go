@@ -64,15 +64,12 @@ type Entry struct {
 // ErrInactiveSource refuses a destination of one of [PlanConfig.InactiveSources].
 var ErrInactiveSource = errors.New("its source was not applied")
 
-// Reasons for which a destination without a file is not pruned.
-var (
-	errNoFiles     = errors.New("the directory has no destination files, which may be a mistake")
-	errInvalidFile = errors.New("an invalid file may belong to it")
-)
+// errInvalidFile is the reason why a destination without a file is not pruned.
+var errInvalidFile = errors.New("an invalid file may belong to it")
 
 // NewPlan compares files with the registered versions. A file that is invalid, or that conflicts
 // with other destinations, is refused and does not affect unrelated files. Nothing is pruned while a
-// file is invalid or if there are no files.
+// file is invalid.
 func NewPlan(cfg PlanConfig) Plan {
 	p := &planner{
 		PlanConfig: cfg,
@@ -195,8 +192,6 @@ func (p *planner) proposeChanges() changeSet {
 	for _, orphan := range p.orphans() {
 		switch {
 		case p.skips(orphan):
-		case len(p.Files) == 0:
-			p.refused[orphan.Name] = errNoFiles
 		case len(p.invalid) > 0 || p.refusesNewFile():
 			p.refused[orphan.Name] = errInvalidFile
 		default:

@@ -104,7 +104,7 @@ func TestNewPlan_RefusesOnlyWhatIsAtFault(t *testing.T) {
 		want, reason string
 	}{
 		"deleted file":    {files{billing, shipping}, "mail removed 2", ""},
-		"no files":        {nil, "billing refused, mail refused, shipping refused", "may be a mistake"},
+		"no files":        {nil, "billing refused, mail refused, shipping refused", "no destination subscribes"},
 		"invalid file":    {files{billing, shipping, halfWritten, crm}, "crm added 1, mail refused", "mail.yaml:1:"},
 		"unreadable file": {files{billing, shipping, {Path: "mail.yaml", Err: errors.New("denied")}}, "mail refused", "denied"},
 		"invalid file of an unknown destination": {

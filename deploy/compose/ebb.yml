@@ -223,11 +223,11 @@ services:
       registry: { condition: service_healthy }
 
   # Applies the files in sources/ and consumers/ whenever one is saved, and keeps the connectors in
-  # step. Deleting a file removes a destination, but never a source. `ebb status` reports a file that
-  # cannot be applied.
+  # step. `ebb status` reports a file that is missing or cannot be applied. Only `ebb apply --prune`
+  # removes a source or destination.
   apply:
     <<: *service
-    command: [apply, --watch, --prune, --partitions=12]
+    command: [apply, --watch, --partitions=12]
     environment: *owner-env
     env_file: [*source-settings, *encryption-key]
     volumes: [*source-files, *destination-files, *secret-files]

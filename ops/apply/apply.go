@@ -22,7 +22,7 @@ type Config struct {
 	provision.Config
 
 	Sources, Destinations Dir
-	// Prune removes the sources and destinations that have no file.
+	// Prune removes the sources and destinations that have no file. It does not apply to a [Watcher].
 	Prune bool
 	// DryRun changes and stores nothing. It also checks the tables and topics of unchanged sources.
 	DryRun bool
@@ -86,6 +86,9 @@ func (r Result) failed(err error, fix string) Result {
 	r.Fix = fix
 	return r
 }
+
+// fileMissing reports whether r is the failure of a source or destination that a watcher keeps without a file.
+func (r Result) fileMissing() bool { return errors.Is(r.Err, errNoFile) }
 
 // key identifies the subject of a result across passes.
 type key struct {

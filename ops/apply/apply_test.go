@@ -127,13 +127,15 @@ func TestRun_PrunesOnlyOnRequestAndOnlyWhenSure(t *testing.T) {
 
 	p.cfg.Prune = true
 	files := p.cfg
-	p.cfg.Sources.Path = t.TempDir()
-	p.cfg.Destinations.Path = t.TempDir()
-	p.apply()
-	require.Equal(t, all, p.active(), "empty directories")
 	p.cfg.Destinations.Path = filepath.Join(t.TempDir(), "missing")
 	_, err := apply.Run(t.Context(), p.cfg)
 	require.ErrorIs(t, err, os.ErrNotExist)
+
+	p.cfg = files
+	p.cfg.Sources = apply.Dir{Path: filepath.Join(t.TempDir(), "absent"), Optional: true}
+	p.cfg.Destinations = apply.Dir{Path: filepath.Join(t.TempDir(), "absent"), Optional: true}
+	_, err = apply.Run(t.Context(), p.cfg)
+	require.ErrorIs(t, err, apply.ErrNoFiles)
 
 	p.cfg = files
 	p.saveSource("half", "aggre")
@@ -150,6 +152,10 @@ func TestRun_PrunesOnlyOnRequestAndOnlyWhenSure(t *testing.T) {
 	require.NoError(t, p.cfg.Pool.QueryRow(t.Context(),
 		"SELECT count(*) FROM pg_replication_slots WHERE database = current_database()").Scan(&slots))
 	require.Equal(t, 1, slots)
+
+	p.delete(p.cfg.Destinations, "room")
+	p.cfg.Sources = apply.Dir{Path: filepath.Join(t.TempDir(), "absent"), Optional: true}
+	require.Equal(t, []string{"destination room removed"}, p.apply(), "the last destination, and no directory of sources")
 }
 
 func TestRun_KeepsSourceWithUnstreamedRows(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -76,7 +75,7 @@ func (p *pass) planConfig(ctx context.Context) (destinations.PlanConfig, error) 
 		Sources:           p.expectedSources(registered),
 		InactiveSources:   p.inactiveSources(registered),
 		SourcesIncomplete: slices.ContainsFunc(p.invalid, func(f invalidFile) bool { return registeredFrom(registered, f.Path) == nil }),
-		Prune:             p.Prune && !p.files.destinations.usesDefaults(),
+		Prune:             p.Prune,
 		CanEncrypt:        !keys.IsZero(),
 		Skip: func(s *config.Spec) bool {
 			return p.sourcePending(s.Aggregate) || p.isSettled(key{Destination, s.Name, s.File})
@@ -117,9 +116,6 @@ func (p *pass) inactiveSources(registered sources.Set) []string {
 // retainedFiles returns the files of [Dir.Retained] that are in effect and that no file replaces.
 func (p *pass) retainedFiles(versions []*sagastore.Version) []yamlfile.File {
 	own := p.files.destinations.files
-	if len(own) == 0 { // they would hide that the directory is missing or empty
-		return nil
-	}
 	latest := sagastore.Latest(versions)
 	var retained []yamlfile.File
 	for _, file := range p.Destinations.Retained {
@@ -151,9 +147,6 @@ func (p *pass) destinationResult(e destinations.Entry) Result {
 		return r.failed(fmt.Errorf("it has no file, but was not removed: %w", e.Err), p.fix("restore its file, or correct the cause"))
 	case e.File != "" || r.Action == Removed:
 		return r
-	case p.watching:
-		return r.failed(errNoFile, "restore its file, or run "+suggest.Prune().Code())
 	}
-	r.Action = Kept
-	return r
+	return p.keptResult(r)
 }

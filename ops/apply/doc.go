@@ -15,7 +15,9 @@
 //
 // # Removal
 //
-// Only [Config.Prune] removes what has no file, and never while its directory is missing, is empty
-// or has an invalid file. A Watcher never removes a source, because rows written without a slot
-// cannot be delivered later. It stores a problem for everything that it keeps without a file.
+// Only [Run] with [Config.Prune] removes what has no file. It removes nothing of a kind that has an
+// invalid file, because that may be the missing one.
+//
+// A Watcher never removes anything, because it cannot tell a deleted file from an incomplete deployment.
+// The registered version keeps running, and a [Problem] says that its file is missing.
 package apply

@@ -20,7 +20,7 @@ type Dir struct {
 	Optional bool
 	Defaults []yamlfile.File
 	// Retained holds destination files that count as part of the directory for as long as they are in
-	// effect. A first file in a directory thus joins the Defaults instead of replacing them all.
+	// effect. A first file in a directory thus joins the Defaults, which would otherwise be reported as missing.
 	Retained []yamlfile.File
 }
 
@@ -51,10 +51,6 @@ func (d Dir) Exists() bool { return isDir(d.Path) }
 
 // Files returns the files that are in the directory now, or none if it cannot be read.
 func (d Dir) Files() []yamlfile.File { return d.read().files }
-
-// usesDefaults reports whether default files stand in for a missing directory. They say nothing about
-// the files that the directory had, so they must not cause a removal.
-func (l listing) usesDefaults() bool { return l.defaults && !l.absent }
 
 func (l listing) equal(other listing) bool {
 	return l.absent == other.absent && (l.err == nil) == (other.err == nil) && slices.EqualFunc(l.files, other.files, yamlfile.File.Equal)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -114,17 +115,21 @@ func (p *project) withOtherFiles() *project {
 	return other
 }
 
-// status returns one line for each problem of configuration that `ebb status` shows, with its fix.
-func (p *project) status() string {
+// fileFindings returns the problems of configuration that `ebb status` shows.
+func (p *project) fileFindings() []inspect.Finding {
 	p.t.Helper()
 	checker := health.NewChecker(health.Config{StatusConfig: inspect.StatusConfig{Env: p.cfg.Env, Store: p.cfg.Store}})
 	status, err := checker.Status(p.t.Context())
 	require.NoError(p.t, err)
+	return slices.DeleteFunc(status.Findings, func(f inspect.Finding) bool { return !strings.HasPrefix(string(f.Code), "file.") })
+}
+
+// status returns one line for each of the fileFindings, with its fix.
+func (p *project) status() string {
+	p.t.Helper()
 	var lines []string
-	for _, f := range status.Findings {
-		if strings.HasPrefix(string(f.Code), "file.") {
-			lines = append(lines, f.Message+" | "+f.Fix.String())
-		}
+	for _, f := range p.fileFindings() {
+		lines = append(lines, f.Message+" | "+f.Fix.String())
 	}
 	return strings.Join(lines, "\n")
 }

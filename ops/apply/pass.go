@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -176,6 +177,18 @@ func (p *pass) addUnreadableDir(kind Kind, dir Dir, l listing) {
 	if l.err != nil {
 		p.add(Result{Kind: kind, File: dir.Path}.failed(l.err, "restore the directory"))
 	}
+}
+
+var errNoFile = errors.New("it is still active, but has no file")
+
+// keptResult returns r for a source or destination that stays active without a file. For a watcher
+// that is a failure, because nobody reads its results.
+func (p *pass) keptResult(r Result) Result {
+	if p.watching {
+		return r.failed(errNoFile, p.fix("restore its file"))
+	}
+	r.Action = Kept
+	return r
 }
 
 // fix returns the advice for a failure that the user has to resolve by doing what.

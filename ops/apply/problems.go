@@ -19,6 +19,8 @@ type Problem struct {
 	Version int
 	Reason  string
 	Fix     string
+	// Missing is set if the only problem is that an active source or destination has no file.
+	Missing bool
 	// Since is the time of the first of the consecutive failures.
 	Since time.Time
 }
@@ -30,6 +32,8 @@ func (p Problem) String() string {
 	switch {
 	case p.Name == "":
 		return fmt.Sprintf("the %s files cannot be read: %s", p.Kind, reason)
+	case p.Missing:
+		return fmt.Sprintf("%s has no file, so version %d remains in effect", subject, p.Version)
 	case p.File == "":
 		return fmt.Sprintf("%s: %s", subject, reason)
 	case p.Version > 0:
@@ -40,7 +44,7 @@ func (p Problem) String() string {
 
 // Problems returns the stored problems, in the order in which their kinds are applied.
 func Problems(ctx context.Context, pool *pgxpool.Pool) ([]Problem, error) {
-	rows, _ := pool.Query(ctx, `SELECT kind, name, file, version, reason, fix, since FROM ebb.apply_problems
+	rows, _ := pool.Query(ctx, `SELECT kind, name, file, version, reason, fix, missing, since FROM ebb.apply_problems
 		ORDER BY array_position($1::text[], kind), name, file`, kinds) // CollectRows returns the error
 	problems, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Problem])
 	if err != nil {
@@ -80,9 +84,9 @@ func (p *pass) storeProblems(ctx context.Context) error {
 		}
 	}
 	for k, r := range failures {
-		batch.Queue(`INSERT INTO ebb.apply_problems (kind, name, file, version, reason, fix) VALUES ($1, $2, $3, $4, $5, $6)
-			ON CONFLICT (kind, name, file) DO UPDATE SET version = $4, reason = $5, fix = $6`,
-			k.kind, k.name, k.file, r.Version, validText(r.Reason), r.Fix)
+		batch.Queue(`INSERT INTO ebb.apply_problems (kind, name, file, version, reason, fix, missing) VALUES ($1, $2, $3, $4, $5, $6, $7)
+			ON CONFLICT (kind, name, file) DO UPDATE SET version = $4, reason = $5, fix = $6, missing = $7`,
+			k.kind, k.name, k.file, r.Version, validText(r.Reason), r.Fix, r.fileMissing())
 	}
 	if err := p.Pool.SendBatch(ctx, &batch).Close(); err != nil {
 		return fmt.Errorf("store the problems of files: %w", err)

@@ -23,8 +23,6 @@ const (
 	connectorTimeout = 2 * time.Minute
 )
 
-var errNoFile = errors.New("it is still active, but has no file")
-
 // task applies one source and then its connector, or only the main connector if aggregate is empty.
 type task struct {
 	aggregate string
@@ -56,18 +54,12 @@ func (p *pass) addSourcesWithoutTask(registered sources.Set) {
 		p.add(r.failed(file.reason, p.fix("correct or delete the file")))
 	}
 	for _, v := range p.orphanedSources(registered) {
-		r := Result{Kind: Source, Name: v.Aggregate, Action: Kept, Version: v.Number}
-		fix := "restore its file, or run " + suggest.RemoveSource(v.Aggregate).Code()
+		r := Result{Kind: Source, Name: v.Aggregate, Version: v.Number}
 		switch {
-		case p.prunesSources():
-		case p.watching:
-			p.add(r.failed(errNoFile, fix))
 		case !p.Prune:
-			p.add(r)
+			p.add(p.keptResult(r))
 		case len(p.invalid) > 0:
-			p.add(r.failed(errors.New("it was not removed: an invalid file may belong to it"), fix))
-		default:
-			p.add(r.failed(errors.New("it was not removed: the directory has no source files, which may be a mistake"), fix))
+			p.add(r.failed(errors.New("it was not removed: an invalid file may belong to it"), "correct or delete that file"))
 		}
 	}
 }
@@ -93,9 +85,7 @@ func (p *pass) orphanedSources(registered sources.Set) []*sources.Version {
 	})
 }
 
-func (p *pass) prunesSources() bool {
-	return p.Prune && !p.watching && len(p.specs) > 0 && len(p.invalid) == 0
-}
+func (p *pass) prunesSources() bool { return p.Prune && p.covers(Source) && len(p.invalid) == 0 }
 
 // specOf returns the valid file of a source, or nil.
 func (p *pass) specOf(aggregate string) *sources.Spec {

@@ -24,7 +24,8 @@ const (
 )
 
 // Watcher applies the files when it starts, whenever they change, and whenever another process
-// changes the registered state. It also retries what has failed.
+// changes the registered state. It also retries what has failed. It never removes a source or
+// destination whose file is missing.
 //
 // While several Watchers run, none undoes the changes of other processes, or they would register
 // their versions in turn without end. [Watchers] reveals that state.
@@ -54,6 +55,7 @@ type progress struct {
 
 // NewWatcher returns a Watcher. cfg.DryRun must be false.
 func NewWatcher(cfg Config) *Watcher {
+	cfg.Prune = false
 	return &Watcher{cfg: cfg, presence: presence{dsn: cfg.DSN}, logged: map[key]Result{}}
 }
 
@@ -132,6 +134,9 @@ func (w *Watcher) reconcile(ctx context.Context, state *progress) error {
 	if state.done {
 		return nil
 	}
+	if !w.cfg.readFiles().equal(state.files) { // the old files would restore what was just deleted and pruned
+		return nil
+	}
 	return w.runPass(ctx, state)
 }
 
@@ -203,6 +208,8 @@ func (w *Watcher) logResult(ctx context.Context, r Result) {
 	w.logged[r.key()] = r
 	log := w.cfg.Logger.With("name", r.Name, "file", r.File)
 	switch {
+	case r.fileMissing() && !last.fileMissing():
+		log.ErrorContext(ctx, string(r.Kind)+" has no file, and keeps running", "version", r.Version, "fix", r.Fix)
 	case r.Action == Failed && r.Reason != last.Reason:
 		log.ErrorContext(ctx, string(r.Kind)+" not applied", "problem", r.Reason, "fix", r.Fix)
 	case r.Action == Added || r.Action == Changed || r.Action == Removed:

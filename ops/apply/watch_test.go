@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -16,7 +17,6 @@ import (
 func TestWatcher_FollowsChanges(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.cfg.Prune = true
 	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/rooms")
 	p.watch()
@@ -30,57 +30,58 @@ func TestWatcher_FollowsChanges(t *testing.T) {
 	p.awaitProblems(`^destination mail .* version 1 remains in effect: .*mail.yaml:2:1`)
 	require.Equal(t, "booking:1 crm:1 mail:1 room:1", p.active())
 
-	p.delete(p.cfg.Destinations, "mail")
-	p.awaitActive("booking:1 crm:1 room:1")
+	p.saveDestination("mail", "booking", "/letters")
+	p.awaitActive("booking:1 crm:1 mail:2 room:1")
 	p.awaitProblems(`^$`)
 }
 
-func TestWatcher_ReportsWhatItKeepsWithoutFile(t *testing.T) {
+func TestWatcher_KeepsWhatHasNoFileUntilItIsPruned(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.saveSource("booking", tableSource("booking"))
-	p.saveDestination("room", "booking", "/rooms")
-	p.saveDestination("mail", "booking", "/mail")
-	p.watch()
-	p.awaitActive("booking:1 mail:1 room:1")
-	p.delete(p.cfg.Destinations, "mail")
-	p.awaitProblems("^destination mail: it is still active, but has no file .*`ebb apply --prune`$")
-
-	p.cfg.Prune = true
-	require.Contains(t, p.apply(), "destination mail removed")
-	require.Empty(t, p.problems())
-}
-
-func TestWatcher_NeverRemovesSourcesOrFollowsLostDirectory(t *testing.T) {
-	t.Parallel()
-	p := newProject(t)
-	p.cfg.Prune = true
+	p.cfg.Prune = true // for apply; a watcher must not follow it
 	p.saveSource("booking", tableSource("booking"))
 	p.saveSource("trip", tableSource("trip"))
 	p.saveDestination("room", "booking", "/rooms")
+	p.saveDestination("mail", "booking", "/mail")
 	p.watch()
-	p.awaitActive("booking:1 trip:1 room:1")
-	p.delete(p.cfg.Sources, "trip")
-	require.NoError(t, os.RemoveAll(p.cfg.Destinations.Path))
-	p.awaitProblems("^source trip: .*`ebb source remove trip`\nthe destination files cannot be read: .*\ndestination room: .* not removed")
-	require.Equal(t, "booking:1 trip:1 room:1", p.active())
+	const all = "booking:1 trip:1 mail:1 room:1"
+	p.awaitActive(all)
+	deleteFiles := func() {
+		p.delete(p.cfg.Sources, "trip")
+		p.delete(p.cfg.Destinations, "mail")
+		p.awaitProblems("^source trip has no file, so version 1 .*\ndestination mail has no file, so version 1 .*$")
+		require.Equal(t, all, p.active())
+	}
+
+	deleteFiles()
+	findings := p.fileFindings()
+	require.Len(t, findings, 2)
+	for _, f := range findings {
+		require.Equal(t, health.FileMissing, f.Code)
+		require.Equal(t, "File missing", f.Headline.Title)
+		require.Empty(t, f.Fix.Args)
+		require.Contains(t, f.Fix.Choice.String(), "ebb apply --prune")
+	}
+	p.saveSource("trip", tableSource("trip"))
+	p.saveDestination("mail", "booking", "/mail")
+	p.awaitProblems(`^$`)
+
+	deleteFiles()
+	require.Subset(t, p.apply(), []string{"source trip removed", "destination mail removed"})
+	require.Equal(t, "booking:1 room:1", p.active())
+	require.Empty(t, p.problems())
 }
 
-func TestWatcher_DefaultFilesRemoveNothing(t *testing.T) {
+func TestWatcher_KeepsDestinationsOfLostDirectory(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.cfg.Prune = true
 	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/rooms")
-	p.saveDestination("mail", "booking", "/mail")
-	p.apply()
-
-	require.NoError(t, os.RemoveAll(p.cfg.Destinations.Path))
-	p.cfg.Destinations.Optional = true
-	p.cfg.Destinations.Defaults = []yamlfile.File{{Path: "room.yaml", Data: []byte(destination("room", "booking", "/rooms"))}}
 	p.watch()
-	p.awaitProblems("^destination mail: it is still active, but has no file")
-	require.Equal(t, "booking:1 mail:1 room:1", p.active())
+	p.awaitActive("booking:1 room:1")
+	require.NoError(t, os.RemoveAll(p.cfg.Destinations.Path))
+	p.awaitProblems("^the destination files cannot be read: .*\ndestination room has no file")
+	require.Equal(t, "booking:1 room:1", p.active())
 }
 
 func TestWatcher_SlowSourceDelaysOnlyItsOwnDestinations(t *testing.T) {
@@ -107,7 +108,6 @@ func TestWatcher_SlowSourceDelaysOnlyItsOwnDestinations(t *testing.T) {
 func TestWatcher_FirstFileJoinsRetainedFiles(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.cfg.Prune = true
 	p.saveSource("booking", tableSource("booking"))
 	bundled := []yamlfile.File{{Path: "room.yaml", Data: []byte(destination("room", "booking", "/rooms"))}}
 	p.cfg.Destinations = apply.Dir{Path: p.cfg.Destinations.Path + "/new", Optional: true, Defaults: bundled, Retained: bundled}
@@ -116,8 +116,10 @@ func TestWatcher_FirstFileJoinsRetainedFiles(t *testing.T) {
 	require.NoError(t, os.Mkdir(p.cfg.Destinations.Path, 0o700))
 	p.saveDestination("mail", "booking", "/mail")
 	p.awaitActive("booking:1 mail:1 room:1")
+	require.Empty(t, p.problems())
 
 	p.cfg.Destinations.Retained = nil
+	p.cfg.Prune = true
 	require.Contains(t, p.apply(), "destination room removed")
 	p.saveDestination("mail", "booking", "/letters")
 	p.awaitActive("booking:1 mail:2")
@@ -151,11 +153,10 @@ func TestWatcher_UndoesChangesOfOtherProcesses(t *testing.T) {
 }
 
 // A container keeps reading a mounted directory after it has been replaced.
-func TestWatcher_ReportsDestinationThatItRemovedAgain(t *testing.T) {
+func TestWatcher_KeepsDestinationThatAnotherProcessAdded(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	p := newProject(t)
-	p.cfg.Prune = true
 	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/rooms")
 	ctx, stop := context.WithCancel(t.Context())
@@ -167,12 +168,11 @@ func TestWatcher_ReportsDestinationThatItRemovedAgain(t *testing.T) {
 	replaced.saveDestination("room", "booking", "/rooms")
 	replaced.saveDestination("audit", "booking", "/audit")
 	replaced.apply()
-	p.awaitProblems("^destination audit: .*undid")
-	require.Contains(t, p.status(), "restart the watcher")
+	p.awaitProblems("^destination audit has no file")
 
 	stop()
 	replaced.watch()
-	p.awaitActive("booking:1 audit:3 room:1")
+	p.awaitActive("booking:1 audit:1 room:1")
 	p.awaitProblems("^$")
 }
 

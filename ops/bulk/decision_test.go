@@ -153,6 +153,27 @@ func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
 	require.Empty(t, b.problems(inspect.CancelSkipped))
 }
 
+func TestCancel_SkippedAggregateIsReportedUntilOperatorGivesUp(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	charges := b.keepLedger()
+	b.book(101, "placed", "7", `{}`)
+	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Source: "booking"}})
+	b.book(102, "moved", "7", `{}`)
+	b.finish(plan)
+	_, err := b.pool.Exec(t.Context(), `UPDATE ebb.sagas SET created_at = created_at - interval '1 year';
+		UPDATE ebb.operations SET created_at = created_at - interval '1 year', finished_at = finished_at - interval '1 year'`)
+	require.NoError(t, err)
+
+	reported := b.problems(inspect.CancelSkipped)
+	require.Len(t, reported, 1)
+	require.Contains(t, reported[0].Fix.Choice.String(), "ebb operation stop 1 ")
+	require.NoError(t, Stop(t.Context(), b.pool, 1, by))
+	require.Empty(t, b.problems(inspect.CancelSkipped))
+	require.Equal(t, []int{1, 1}, charges.of(101, 102))
+}
+
 func TestCancel_SkipsAggregateThatWasCreatedAgain(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -242,8 +242,18 @@ func Resume(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Acti
 	return changeState(ctx, pool, id, Running, by, Paused)
 }
 
-// Stop aborts an operation. Released items continue, and the rest are skipped.
+// Stop aborts an operation. Released items continue, and the rest are skipped. For a cancel that has
+// ended, it gives up on the aggregates that were skipped because they had changed, so that status omits them.
 func Stop(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
+	var leftCancels bool
+	err := pool.QueryRow(ctx, "SELECT EXISTS (SELECT "+sagastore.SkippedCancelsSQL+" AND o.id = $1 AND o.state = ANY ($2))",
+		id, []State{Stopped, Finished}).Scan(&leftCancels)
+	if err != nil {
+		return fmt.Errorf("operation %d: %w", id, err)
+	}
+	if leftCancels {
+		return sagastore.AcceptLoss(ctx, pool, "operation", fmt.Sprint(id), by)
+	}
 	return changeState(ctx, pool, id, Stopped, by, Running, Paused)
 }
 

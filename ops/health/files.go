@@ -16,6 +16,7 @@ import (
 // Codes of the findings about source and destination files.
 const (
 	FileUnapplied inspect.Code = "file.unapplied"
+	FileMissing   inspect.Code = "file.missing"
 	FileWatchers  inspect.Code = "file.watchers"
 	FileNoSource  inspect.Code = "file.no-source"
 )
@@ -26,10 +27,7 @@ func checkFiles(ctx context.Context, p *probe) error {
 		return err
 	}
 	for _, problem := range problems {
-		p.report(inspect.Finding{
-			Code: FileUnapplied, Subject: strings.TrimSpace(string(problem.Kind) + " " + problem.Name),
-			Message: problem.String(), Fix: suggest.Fix{Note: problem.Fix}, Since: problem.Since,
-		})
+		p.report(fileFinding(problem))
 	}
 	watchers, since, err := apply.Watchers(ctx, p.Pool)
 	if err != nil {
@@ -43,6 +41,20 @@ func checkFiles(ctx context.Context, p *probe) error {
 		})
 	}
 	return p.reportMissingSources(ctx)
+}
+
+func fileFinding(problem apply.Problem) inspect.Finding {
+	f := inspect.Finding{
+		Code: FileUnapplied, Subject: strings.TrimSpace(string(problem.Kind) + " " + problem.Name),
+		Message: problem.String(), Fix: suggest.Fix{Note: problem.Fix}, Since: problem.Since,
+	}
+	if problem.Missing {
+		f.Code = FileMissing
+		f.Fix = suggest.Fix{Choice: suggest.Ask("Was the file deleted on purpose?",
+			suggest.Answer{If: "it was not", Note: problem.Fix},
+			suggest.Prune().If("it was").WithNote("this removes everything that has no file"))}
+	}
+	return f
 }
 
 // reportMissingSources reports the active destinations whose source is not active, except in a

@@ -196,7 +196,7 @@ func auditIndicator(c audit.Coverage, findings []inspect.Finding) Indicator {
 	case hasCode(findings, inspect.DeadLettersOpen):
 		return Indicator{Text: "Events not delivered", Tone: Bad}
 	case hasCode(findings, EventsMissed):
-		return Indicator{Text: eventsMissing, Tone: Warn}
+		return Indicator{Text: eventsMissing, Tone: Bad}
 	case c.State == audit.Stalled:
 		return Indicator{Text: "Audit stalled", Tone: Bad}
 	case c.State == audit.Unauditable:

@@ -33,7 +33,8 @@ type Severity string
 
 // Severities.
 const (
-	// Error means that events or effects are lost, blocked or unchecked, now or at the next crash.
+	// Error means that events or effects are lost, blocked or unchecked, now or at the next crash. Anything that
+	// leaves an order short of its plan is an error. It ends with a repair or an operator's decision, never with time.
 	Error Severity = "error"
 	// Warning means that work proceeds, but something may become an error.
 	Warning Severity = "warning"

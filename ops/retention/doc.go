@@ -8,7 +8,8 @@
 // store/sagastore. It is therefore safe to reread a topic or to kill the cleaner at any time.
 //
 // An aggregate's sagas are deleted together, once all have finished and it has had no activity
-// since the horizon, or for the longer retention of its source.
+// since the horizon, or for the longer retention of its source. An aggregate with a missed event, a
+// skipped cancel or a delayed outcome is kept, because no such problem may end with time.
 //
 // # Erasure
 //

@@ -86,13 +86,16 @@ type purge struct {
 	since   time.Time
 	seconds map[string]int64 // retention by aggregate type
 	whole   []string         // aggregate types with a create event
+	// unsettled holds the aggregates to keep regardless of their age.
+	unsettled map[Key]bool
 	// lastTime and lastID identify the last event scanned.
 	lastTime pgtype.Timestamptz
 	lastID   pgtype.UUID
 }
 
 // DeleteSagas deletes sagas that finished before since, and their related rows, in small
-// transactions. Calls in daily partitions are left to DeleteOrphanedCalls.
+// transactions. Calls in daily partitions are left to DeleteOrphanedCalls. It keeps the aggregates
+// that have a missed event, a skipped cancel or a delayed outcome.
 //
 // Keeping a source's sagas beyond the horizon is safe: their events are known, so they are
 // recognized as duplicates.
@@ -100,6 +103,10 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 	run := purge{
 		Purger: p, since: since, seconds: map[string]int64{}, whole: []string{},
 		lastTime: pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}, lastID: pgtype.UUID{Valid: true},
+	}
+	run.unsettled, err = unsettledAggregates(ctx, p.Pool)
+	if err != nil {
+		return 0, err
 	}
 	for _, v := range p.Sources { // the latest version comes last
 		run.seconds[v.Aggregate] = int64(v.Retention / time.Second)
@@ -135,7 +142,7 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 	return deleted, nil
 }
 
-// next scans the next expired events. It returns those whose aggregates it locked.
+// next scans the next expired events. It returns those whose aggregates are settled and that it locked.
 func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned int, err error) {
 	// ForEachRow returns the error
 	rows, _ := tx.Query(ctx, oldEventsSQL, p.since, p.seconds, p.lastTime, p.lastID, purgeAggregates)
@@ -144,7 +151,7 @@ func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned
 	var locked bool
 	_, err = pgx.ForEachRow(rows, []any{&p.lastTime, &p.lastID, &k.Type, &k.ID, &locked}, func() error {
 		scanned++
-		if locked {
+		if locked && !p.unsettled[k] {
 			events[k] = append(events[k], p.lastID)
 		}
 		return nil
@@ -152,17 +159,20 @@ func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned
 	return slices.Concat(slices.Collect(maps.Values(events))...), scanned, err
 }
 
+// expiredOperation matches an operation that finished before $1, and has no skipped cancel to report.
+const expiredOperation = "finished_at < $1 AND id NOT IN (SELECT o.id " + SkippedCancelsSQL + ")"
+
 // byAge lists the remaining tables, each with a condition that matches expired rows.
 var byAge = []struct{ table, old string }{
 	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // stored by a backfill
 	{"ebb.dead_letters", "created_at < $1 AND resolution <> ''"},
 	{"ebb.held_events", "decided_at < $1 AND resolution = 'redriven'"}, // an outbox may keep a dismissed row forever
-	{"ebb.operator_actions", "at < $1"},
+	{"ebb.operator_actions", "at < $1 AND action <> '" + acceptLoss + "'"},
 	{"ebb.erased_events", "erased_at < $1"},
 	{"ebb.erased_payloads", "erased_at < $1 AND NOT EXISTS (SELECT FROM ebb.events e WHERE e.id = t.id)"},
 	{"ebb.restored_entries", "restored_at < $1"},
-	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE finished_at < $1)"},
-	{"ebb.operations", "finished_at < $1"},
+	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE " + expiredOperation + ")"},
+	{"ebb.operations", expiredOperation},
 	{"ebb.plans", "created_at < $1"},
 	{ // a marker still has to stop the create of an unmatched cancel, or a held event that precedes its cancel
 		"ebb.cancel_markers",

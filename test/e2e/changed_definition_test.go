@@ -30,6 +30,7 @@ func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 	require.Equal(t, 2, strings.Count(files["billing.yaml"], "/reversal"))
 	harness.RewriteDestinations(t, s.dir, files)
 	s.ebb.Restart()
+	s.prune()
 	require.Equal(t, "true", s.text(`SELECT removed::text FROM ebb.destinations WHERE name = 'shipping' ORDER BY version DESC LIMIT 1`))
 
 	s.cancel(id)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/health"
 )
 
 // extra returns the file for an additional destination that receives notifications.
@@ -55,8 +57,8 @@ func TestDestinationFiles_ConsumersFollowWatcher(t *testing.T) {
 	require.Zero(t, watcher.Stop())
 }
 
-// Saving a file adds a destination, starting with the next order. Deleting the file removes the
-// destination for new orders only. If the file returns, status reports the orders in between.
+// Saving a file adds a destination, starting with the next order. Without its file, the destination
+// keeps running until it is pruned. If the file then returns, status reports the orders in between.
 func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
@@ -71,18 +73,37 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	require.Empty(t, s.states(first)["crm do"])
 
 	require.NoError(t, os.Remove(filepath.Join(s.dir, "crm.yaml")))
-	s.until(func() (bool, string) { got := s.registered("crm"); return strings.HasSuffix(got, "ended"), got })
+	s.awaitFinding(health.FileMissing, "crm")
+	kept := s.create()
+	s.until(func() (bool, string) {
+		return s.states(kept)["crm do"] == "SUCCEEDED", "crm: " + s.states(kept)["crm do"]
+	})
+	s.exits(exitUsage, "apply", "--watch", "--prune")
+	s.prune()
 	third := s.create()
 	s.awaitCompleted(third, 1)
 	require.Empty(t, s.states(third)["crm do"])
 
 	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
-	s.awaitStatus(0, "crm missed 1 events .* including those of "+third)
-	replay := regexp.MustCompile(`ebb (replay crm .*) --dry-run +#`).FindStringSubmatch(s.requireCleanStatus())
+	report := s.awaitStatus(exitFailed, "crm missed 1 events .* including those of "+third)
+	replay := regexp.MustCompile(`ebb (replay crm .*) --dry-run`).FindStringSubmatch(report)
 	require.NotNil(t, replay)
 	s.exits(0, append(strings.Fields(replay[1]), "--reason", "the file was missing", "--yes", "--wait")...)
 	s.until(func() (bool, string) {
 		return s.states(third)["crm do"] == "SUCCEEDED", "crm: " + s.states(third)["crm do"]
 	})
 	require.NotContains(t, s.requireCleanStatus(), "missed")
+
+	// An operator may also decide that the destination does not need the events.
+	require.NoError(t, os.Remove(filepath.Join(s.dir, "crm.yaml")))
+	s.awaitFinding(health.FileMissing, "crm")
+	s.prune()
+	fourth := s.create()
+	s.awaitCompleted(fourth, 1)
+	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
+	s.awaitStatus(exitFailed, "ebb replay crm --accept-loss")
+	s.exits(exitUsage, "replay", "crm", "--accept-loss", "--since", "1h", "--reason", "not needed", "--yes")
+	require.Contains(t, s.exits(0, "replay", "crm", "--accept-loss", "--reason", "not needed", "--yes"), "missed 1 events")
+	s.awaitStatus(0, "No problems found")
+	require.Empty(t, s.states(fourth)["crm do"])
 }

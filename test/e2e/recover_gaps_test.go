@@ -121,7 +121,7 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 		require.NotRegexp(t, `"(slot\.inactive|relay\.stopped|service\.unready)"`, justAdded, "a stream that is starting needs no action")
 	}
 	suggestion := regexp.MustCompile("ebb (recover .*--backfill shop) --dry-run")
-	backfill := suggestion.FindStringSubmatch(s.awaitStatus(0, suggestion.String()))
+	backfill := suggestion.FindStringSubmatch(s.awaitStatus(exitFailed, suggestion.String()))
 	require.Contains(t, s.recover(0, "--dry-run"), "2 rows predate the source")
 	s.exits(exitUsage, "recover", "--backfill", "shop", "--since", "1h")
 	s.exits(0, strings.Fields(backfill[1])...)
@@ -131,6 +131,15 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 		out, _ := s.run("status")
 		return !suggestion.MatchString(out), out
 	})
+
+	// An operator may also decide that the rows need no delivery.
+	require.NoError(t, os.Rename(filepath.Join(s.sourceDir, "shop.yaml"), file))
+	s.ebb.AwaitCLI(func(_ string, code int) bool { return code == 0 }, "source", "remove", "shop")
+	s.applySource(file)
+	s.awaitStatus(exitFailed, "ebb recover --source shop --accept-loss")
+	require.Contains(t, s.exits(0, "recover", "--source", "shop", "--accept-loss"), "while the source was removed is accepted")
+	status, _ := s.run("status", "--json")
+	require.NotContains(t, status, "events.missed")
 }
 
 func TestRecover_OmitsDismissedEventWhoseRecordHasExpired(t *testing.T) {

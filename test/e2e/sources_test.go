@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -213,9 +214,8 @@ func (s *sourceSuite) testReplay() {
 	})
 	require.Len(s.t, s.api.calls("", "crm"), 1, "compensated sagas are not replayed")
 	require.NoError(s.t, os.Remove(filepath.Join(s.dir, "crm.yaml")))
-	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.destinations WHERE removed") == "1", "crm is still registered"
-	})
+	s.awaitFinding(health.FileMissing, "crm")
+	s.prune()
 }
 
 func (s *sourceSuite) testHealth() {

@@ -389,6 +389,12 @@ func (s *stack) rewrite(f *fixture) {
 	harness.RewriteDestinations(s.t, s.dir, f.texts())
 }
 
+// prune removes the destinations that have no file.
+func (s *stack) prune() {
+	s.t.Helper()
+	s.exits(0, "apply", "--prune", "--sources=", "--destinations", s.dir)
+}
+
 func (s *stack) admin() *kadm.Client {
 	s.t.Helper()
 	_, admin := s.ebb.Kafka()

@@ -1,7 +1,10 @@
 package faults
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 
 	"github.com/stretchr/testify/require"
 )
@@ -64,6 +67,28 @@ func addDestination(in *installation) func() {
 func addDestinationWhileFrozen(in *installation) func() {
 	in.own.proxy.FreezeOpen()
 	return addDestination(in)
+}
+
+// unchainVoucher makes the voucher independent of the payment. The dependency would prevent the payment's removal.
+func unchainVoucher(in *installation) {
+	in.editFiles("consumers/voucher.yaml", "after: payment\n", "")
+}
+
+// omitPaymentFile gives a watcher a deployment without the payment's file. Bookings must be charged all the same.
+func omitPaymentFile(in *installation) func() {
+	const file = "consumers/payment.yaml"
+	in.ebb.StartCommand("apply", "--watch", "--partitions", strconv.Itoa(partitions))
+	require.NoError(in.t, os.Remove(filepath.Join(in.dir, file)))
+	in.reach("a report of the missing file", func() string {
+		if slices.ContainsFunc(in.readStatus().Findings, func(f finding) bool { return f.Code == "file.missing" }) {
+			return ""
+		}
+		return "status does not report it"
+	})
+	return func() {
+		in.reach("delivered bookings", in.wrongAccounts)
+		in.addFile(file)
+	}
 }
 
 // killDuringCall kills every service between the issue of a voucher and the API's response.

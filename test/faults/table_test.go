@@ -92,6 +92,7 @@ var otherFaults = []fault{
 	{name: "half-read records deleted", begin: deleteHalfReadRecords, destroys: sourceRecords, alone: true},
 	{name: "half-read records deleted and rows pruned", begin: deleteHalfReadEvents, destroys: sourceRecords | sourceRows, alone: true},
 	{name: "file maps the wrong column", begin: mapWrongColumn, group: "files"},
+	{name: "deployment lacks the payment file", prepare: unchainVoucher, begin: omitPaymentFile, harm: harmless, alone: true},
 	{name: "destination added behind dead connections", begin: addDestinationWhileFrozen, harm: harmless, group: "files"},
 	{name: "database and Kafka lost", begin: loseDatabaseAndKafka, destroys: ownCommits | sourceRecords, group: "own server"},
 	{name: "Kafka lost", begin: loseKafka, destroys: sourceRecords},

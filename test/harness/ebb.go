@@ -303,7 +303,7 @@ func (e *Ebb) closePools() {
 	}
 }
 
-// ApplyDestinations registers the destination files, as `ebb up` does automatically.
+// ApplyDestinations registers the destination files, and removes the destinations that have none.
 func (e *Ebb) ApplyDestinations() {
 	e.t.Helper()
 	e.Run(0, "apply", "--slot", e.slot, "--prune", "--destinations", e.opts.Destinations)

@@ -114,7 +114,7 @@ func (p *project) install(t *testing.T) {
 
 // removeSecret checks that upload refuses to remove a key, and that its advice works.
 func (p *project) removeSecret(t *testing.T) {
-	upload := guide(t, "Change files and secrets", 2)[0]
+	upload := guide(t, "Change files and secrets", 3)[0]
 	p.write(t, "production-secrets/encryption.env", "UNUSED=1\n")
 	p.run(t, upload)
 	p.run(t, "rm production-secrets/encryption.env")
@@ -144,7 +144,7 @@ func (p *project) openConsole(t *testing.T) {
 func (p *project) restartUnderLoad(t *testing.T) {
 	const listPods = "kubectl -n ebb get pods -l ebb/service -o name"
 	oldPods := strings.Fields(p.run(t, listPods))
-	script := guide(t, "Change files and secrets", 2)[1] + "kubectl -n ebb wait --for=delete --timeout=5m " + strings.Join(oldPods, " ")
+	script := guide(t, "Change files and secrets", 3)[1] + "kubectl -n ebb wait --for=delete --timeout=5m " + strings.Join(oldPods, " ")
 	p.placeOrders(t)
 	done := make(chan error, 1)
 	go func() {
@@ -198,8 +198,9 @@ func (p *project) restore(t *testing.T) {
 func (p *project) changeFiles(t *testing.T) {
 	p.addDestination(t, "purchase", "pack", "purchase-charge")
 	p.run(t, "rm consumers/purchase-ship.yaml")
-	p.run(t, guide(t, "Change files and secrets", 2)[0])
-	p.await(t, "kubectl -n ebb logs deployment/ebb-apply | grep purchase-ship | grep removed")
+	p.run(t, guide(t, "Change files and secrets", 3)[0])
+	p.await(t, "kubectl -n ebb logs deployment/ebb-apply | grep purchase-ship | grep 'has no file'")
+	p.run(t, guide(t, "Change files and secrets", 3)[2])
 	p.run(t, guide(t, "Install or upgrade", 1)[0])
 	p.await(t, cli+"status")
 	p.run(t, shopSQL+strconv.Quote(insertEvent("purchase", "packed", "placed", "")))

@@ -98,7 +98,7 @@ func (a *AllInOne) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.O
 	}
 	watcher := apply.NewWatcher(apply.Config{
 		Config:  provision.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Partitions: a.Partitions},
-		Sources: a.Sources, Destinations: a.Destinations, Prune: true,
+		Sources: a.Sources, Destinations: a.Destinations,
 	})
 	if err := watcher.ApplyFirst(ctx); err != nil { // events written before it would not be delivered
 		return err

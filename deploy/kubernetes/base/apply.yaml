@@ -16,7 +16,7 @@ spec:
     spec:
       containers:
         - name: ebb
-          args: [apply, --watch, --prune, --partitions=12]
+          args: [apply, --watch, --partitions=12]
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: OWNER_DSN } }

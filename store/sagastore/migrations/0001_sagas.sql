@@ -521,6 +521,7 @@ CREATE TABLE ebb.apply_problems (
 	version int         NOT NULL, -- the version that remains in effect, or zero
 	reason  text        NOT NULL,
 	fix     text        NOT NULL,
+	missing boolean     NOT NULL DEFAULT false, -- it is active, but has no file
 	since   timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (kind, name, file)
 );

@@ -40,9 +40,7 @@ func (s *stack) testAddDestinations(t *testing.T) {
 	require.Equal(t, before, s.startTimes(t), "a container was restarted")
 	s.awaitSuccess(t, checkStatus)
 
-	s.run(t, "rm consumers/crm.yaml consumers/audit.yaml")
-	s.awaitRemoved(t, "crm")
-	s.awaitRemoved(t, "audit")
+	s.removeDestinations(t, "crm", "audit")
 	s.exec(t, "monitor", "ebb", "run", "simulator", "ledger", "--check")
 }
 
@@ -93,9 +91,17 @@ func (s *stack) awaitActive(t *testing.T, destination string) {
 	s.awaitDestination(t, destination, true)
 }
 
-func (s *stack) awaitRemoved(t *testing.T, destination string) {
+// removeDestinations deletes the files of destinations, which the watcher only reports, and then prunes them.
+func (s *stack) removeDestinations(t *testing.T, names ...string) {
 	t.Helper()
-	s.awaitDestination(t, destination, false)
+	for _, name := range names {
+		s.run(t, "rm consumers/"+name+".yaml")
+		s.awaitSQL(t, ebbDB, "1", "SELECT count(*) FROM ebb.apply_problems WHERE name = '%s' AND missing", name)
+	}
+	s.exec(t, "apply", "ebb", "apply", "--prune")
+	for _, name := range names {
+		s.awaitDestination(t, name, false)
+	}
 }
 
 // awaitDestination waits until the latest version of a destination is active or removed.

@@ -63,8 +63,7 @@ func (s *stack) testHostAPI(t *testing.T) {
 		require.NoError(t, err)
 		require.NotContains(t, strings.Join(info.Config.Env, "\n"), "PAYMENTS_KEY", service)
 	}
-	s.run(t, "rm consumers/payments.yaml")
-	s.awaitRemoved(t, "payments")
+	s.removeDestinations(t, "payments")
 }
 
 // serveOnHost serves an API that containers can reach at host.docker.internal, and returns its port.
