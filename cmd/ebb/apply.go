@@ -81,6 +81,10 @@ func (c *applyCmd) Run(e *env, command *kong.Context) error {
 	if err := rejectServerFlags(command); err != nil {
 		return err
 	}
+	// As in `ebb up`, a first file joins the sample's bundled destinations. A prune is the way to remove those.
+	if !c.Prune && cfg.Destinations.Optional && !cfg.Sources.Exists() {
+		cfg.Destinations.Retained = services.BundledFiles(apply.DestinationDir)
+	}
 	open := e.openInstallation
 	if c.DryRun {
 		open = e.openInstallationIfRunning

@@ -32,7 +32,7 @@ type recoverCmd struct {
 	Backfill    []string      `help:"Also send the rows written before this source was added, or with --source only those since --since. Destinations are called as for new events." placeholder:"SOURCE"`
 	StoppedAt   time.Time     `help:"Time by which all of Ebb's processes had stopped before the restore. Events written later are not in doubt. Rejected if Kafka shows later activity." placeholder:"TIME" xor:"stopped"`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss,stopped"`
-	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set." xor:"loss,dry"`
+	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set. If that source needs no other recovery, accept the loss of the rows written while it was removed." xor:"loss,dry"`
 	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to stop."`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"${in_flight}"`
 

@@ -290,7 +290,10 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 // problems validates the destinations that would be active after the changes.
 func (p *planner) problems(changes changeSet) []yamlfile.Problem {
 	after := p.after(changes)
-	problems := duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.orphans(), p.latest)
+	problems := unfinishedReplacements(p.before, after, p.orphans())
+	if len(problems) == 0 { // the advice about a duplicate would not help while the other file is missing
+		problems = duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.latest)
+	}
 	problems = append(problems, p.relationProblems(changes, after)...)
 	return slices.Concat(problems, undeclaredRenames(p.before, after, p.latest), yamlfile.ProblemsOf("", config.CheckSet(after)))
 }

@@ -21,8 +21,7 @@ func specNamed(specs []*config.Spec, name string) *config.Spec {
 
 // duplicates reports the files that would start repeating the call of a destination that stays
 // active. The two would use different idempotency keys, so the API could not deduplicate them.
-// orphans holds the active destinations without a file.
-func duplicates(before, after, files, orphans []*config.Spec, latest map[string]*sagastore.Version) []yamlfile.Problem {
+func duplicates(before, after, files []*config.Spec, latest map[string]*sagastore.Version) []yamlfile.Problem {
 	var problems []yamlfile.Problem
 	for _, s := range after {
 		previous := specNamed(before, s.Name)
@@ -43,15 +42,37 @@ func duplicates(before, after, files, orphans []*config.Spec, latest map[string]
 			switch {
 			case old != nil && introduces(same):
 				message = fmt.Sprintf("%q appears to make the same call as %q, which is still active", s.Name, other.Name)
-			case previous == nil && specNamed(orphans, other.Name) != nil && !other.Handler && s.Overlaps(other):
-				message = fmt.Sprintf("%[1]q may be a rename of %[2]q, which is still active but has no valid file; "+
-					"if that file has an error, fix it first", s.Name, other.Name)
 			case introduces(func(a, b *config.Spec) bool { return related(a, b, latest) }):
 				message = fmt.Sprintf("%q and %q are names of the same renamed destination, and both would be active", s.Name, other.Name)
 			default:
 				continue
 			}
 			problems = append(problems, renameProblem(s, other, message))
+		}
+	}
+	return problems
+}
+
+// unfinishedReplacements reports the new files that share an event with a destination that stays active
+// without a file. If a deployment swaps stripe.yaml for adyen.yaml, both would charge every order.
+// distinct_from does not lift this, because two providers are distinct and still must not both run.
+func unfinishedReplacements(before, after, orphans []*config.Spec) []yamlfile.Problem {
+	ends := func(name string) bool { return specNamed(before, name) != nil && specNamed(after, name) == nil }
+	var problems []yamlfile.Problem
+	for _, s := range after {
+		if specNamed(before, s.Name) != nil || slices.ContainsFunc(s.RenamedFrom, ends) {
+			continue
+		}
+		for _, orphan := range orphans {
+			if ends(orphan.Name) || s.Aggregate != orphan.Aggregate || !s.SharesEventType(orphan) {
+				continue
+			}
+			problems = append(problems, yamlfile.Problem{
+				File: s.File, Line: 1, Column: 1,
+				Message: fmt.Sprintf("%q would receive the same events as %q, which is still active but has no valid file", s.Name, orphan.Name),
+				Suggestion: fmt.Sprintf("restore the file of %[1]s to run both, apply with --prune to replace it, "+
+					"or add `renamed_from: %[1]s` if only the name has changed", orphan.Name),
+			})
 		}
 	}
 	return problems

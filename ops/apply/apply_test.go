@@ -127,6 +127,13 @@ func TestRun_PrunesOnlyOnRequestAndOnlyWhenSure(t *testing.T) {
 
 	p.cfg.Prune = true
 	files := p.cfg
+	p.cfg.Sources.Path = t.TempDir()
+	p.cfg.Destinations = apply.Dir{}
+	require.Subset(t, p.apply(), []string{"source booking failed", "source trip failed"})
+	require.Equal(t, all, p.active(), "an empty directory of sources")
+	require.Contains(t, p.problems(), "`ebb source remove booking`")
+
+	p.cfg = files
 	p.cfg.Destinations.Path = filepath.Join(t.TempDir(), "missing")
 	_, err := apply.Run(t.Context(), p.cfg)
 	require.ErrorIs(t, err, os.ErrNotExist)
@@ -173,7 +180,7 @@ func TestRun_KeepsSourceWithUnstreamedRows(t *testing.T) {
 	require.Contains(t, predicted, "source trip failed")
 	p.cfg.DryRun = false
 	require.Equal(t, predicted, p.apply())
-	require.Regexp(t, "rows that were not streamed.* \\| let its stream catch up .*`ebb apply --prune` again$", p.problems())
+	require.Regexp(t, "rows that were not streamed.* \\| let its stream catch up and prune again", p.problems())
 
 	_, err = p.cfg.Pool.Exec(t.Context(), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", p.cfg.Slot+"_trip")
 	require.NoError(t, err)

@@ -16,8 +16,11 @@
 // # Removal
 //
 // Only [Run] with [Config.Prune] removes what has no file. It removes nothing of a kind that has an
-// invalid file, because that may be the missing one.
+// invalid file, because that may be the missing one, and no source if their directory is empty.
 //
-// A Watcher never removes anything, because it cannot tell a deleted file from an incomplete deployment.
-// The registered version keeps running, and a [Problem] says that its file is missing.
+// A Watcher never prunes, because it cannot tell a deleted file from an incomplete deployment.
+// The registered version keeps running, and a [Problem] says that its file is missing. Until that is
+// resolved, a new destination for the same events is refused, because it may be the replacement.
+//
+// A file that declares renamed_from removes the former name in any pass, also in a Watcher's.
 package apply

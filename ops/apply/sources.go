@@ -60,6 +60,10 @@ func (p *pass) addSourcesWithoutTask(registered sources.Set) {
 			p.add(p.keptResult(r))
 		case len(p.invalid) > 0:
 			p.add(r.failed(errors.New("it was not removed: an invalid file may belong to it"), "correct or delete that file"))
+		case len(p.specs) == 0:
+			err := errors.New("it was not removed: the directory has no source files, which may be a mistake; " +
+				"to remove the last source, run " + suggest.RemoveSource(v.Aggregate).Code())
+			p.add(r.failed(err, p.fix("restore its file")))
 		}
 	}
 }
@@ -85,7 +89,9 @@ func (p *pass) orphanedSources(registered sources.Set) []*sources.Version {
 	})
 }
 
-func (p *pass) prunesSources() bool { return p.Prune && p.covers(Source) && len(p.invalid) == 0 }
+// prunesSources reports whether the pass removes the sources that have no file. An empty directory is no
+// evidence: Docker creates one for a missing bind mount, and a removal drops the source's replication slot.
+func (p *pass) prunesSources() bool { return p.Prune && len(p.specs) > 0 && len(p.invalid) == 0 }
 
 // specOf returns the valid file of a source, or nil.
 func (p *pass) specOf(aggregate string) *sources.Spec {
@@ -212,7 +218,7 @@ func (p *pass) pruneSource(ctx context.Context, r Result) Result {
 		return r.failed(err, "complete the cleanup, then run "+suggest.Apply().Code())
 	}
 	if err != nil {
-		return r.failed(err, "let its stream catch up or restore its file, then run "+suggest.Prune().Code()+" again")
+		return r.failed(err, "let its stream catch up and prune again, or restore its file")
 	}
 	r.Action = Removed
 	r.Version++

@@ -76,8 +76,9 @@ func (p *probe) reportMissingSources(ctx context.Context) error {
 		p.report(inspect.Finding{
 			Code: FileNoSource, Subject: "destination " + name, Since: source.AppliedAt,
 			Message: fmt.Sprintf("destination %s receives no new events, because its source %s is not active", name, source.Aggregate),
-			Fix: suggest.Fix{Note: "add the source's file and run " + suggest.Apply().Code() +
-				", or correct or delete the destination's file and run " + suggest.Prune().Code()},
+			Fix: suggest.Fix{Choice: suggest.Ask("Is "+name+" still needed?",
+				suggest.Apply().If("it is").WithNote("first add the source's file, or correct the destination's"),
+				suggest.Prune().If("it is not").WithNote("first delete its file; this removes everything that has no file"))},
 		})
 	}
 	return nil

@@ -27,12 +27,17 @@ const maxMissedExamples = 5
 func checkMissed(ctx context.Context, p *probe) error {
 	missed, err := p.Store.MissedEvents(ctx, maxMissedExamples)
 	for _, m := range missed {
-		p.report(missedFinding(m))
+		p.report(missedFinding(m, missed))
 	}
 	return err
 }
 
-func missedFinding(m sagastore.Missed) inspect.Finding {
+// missedFinding describes m, which is one of all. A destination can have both replayable and other events, and
+// accepting the loss covers both.
+func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
+	hasBoth := slices.ContainsFunc(all, func(other sagastore.Missed) bool {
+		return other.Destination == m.Destination && other.Replayable != m.Replayable
+	})
 	f := inspect.Finding{Code: EventsMissed, Subject: "destination " + m.Destination, Since: m.First}
 	f.Message = fmt.Sprintf("destination %s missed %d events while it was removed or did not subscribe to them, including those of %s",
 		m.Destination, m.Events, strings.Join(m.Aggregates, ", "))
@@ -42,11 +47,19 @@ func missedFinding(m sagastore.Missed) inspect.Finding {
 	question := "Does " + m.Destination + " need these events?"
 	if !m.Replayable {
 		f.Message += "; they cannot be replayed, because they were erased or it has received later events of their aggregates"
+		if hasBoth {
+			f.Fix = suggest.Fix{Note: "first decide about the events of " + m.Destination + " that can be replayed"}
+			return f
+		}
 		manual := suggest.Answer{If: "it does", Note: "apply them at the destination yourself"}
 		f.Fix = accept.WithChoice(suggest.Ask(question, manual, accept.If("it does not, or has them now")))
 		return f
 	}
-	f.Fix = replay.WithChoice(suggest.Ask(question, replay.If("it does"), accept.If("it does not")))
+	giveUp := accept.If("it does not")
+	if hasBoth {
+		giveUp = giveUp.WithNote("this also gives up on its events that cannot be replayed")
+	}
+	f.Fix = replay.WithChoice(suggest.Ask(question, replay.If("it does"), giveUp))
 	return f
 }
 

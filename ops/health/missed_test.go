@@ -7,7 +7,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/sagastore"
 )
+
+func TestMissedFinding_DoesNotGiveUpOnReplayableEvents(t *testing.T) {
+	t.Parallel()
+	erased := sagastore.Missed{Destination: "crm"}
+	fixBeside := func(destination string) string {
+		return missedFinding(erased, []sagastore.Missed{{Destination: destination, Replayable: true}, erased}).Fix.String()
+	}
+	require.NotContains(t, fixBeside("crm"), "--accept-loss")
+	require.Contains(t, fixBeside("mail"), "ebb replay crm --accept-loss")
+}
 
 func TestSourceInterruptions(t *testing.T) {
 	t.Parallel()

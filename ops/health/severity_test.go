@@ -14,16 +14,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mayWarn holds the functions that may report a warning, each with the reason why no order is short of its plan.
+// mayWarn holds the files and functions that may report a warning, each with the reason why no order is short of its plan.
 var mayWarn = map[string]string{
-	"checkFailovers":      "every order was recovered, or is parked and has a finding of its own",
-	"checkLossless":       "no failover has happened",
-	"checkPartitions":     "rows go to the default partition",
-	"checkTopicSettings":  "no record has expired",
-	"replicationFindings": "the slot is intact",
-	"storeFindings":       "the server has not failed",
-	"slotFindings":        "a slot that is behind still delivers every row",
-	"finding":             "a slow vacuum only delays",
+	"failover.go checkFailovers":      "every order was recovered, or is parked and has a finding of its own",
+	"failover.go checkLossless":       "no failover has happened",
+	"database.go checkPartitions":     "rows go to the default partition",
+	"kafka.go checkTopicSettings":     "no record has expired",
+	"database.go replicationFindings": "the slot is intact",
+	"database.go storeFindings":       "the server has not failed",
+	"slot.go slotFindings":            "a slot that is behind still delivers every row",
+	"horizon.go finding":              "a slow vacuum only delays",
 }
 
 // Anything that leaves an order short of its plan is an error, so each warning needs a justification.
@@ -42,7 +42,7 @@ func TestWarnings_LeaveNoOrderShortOfItsPlan(t *testing.T) {
 		require.NoError(t, err)
 		for _, declaration := range file.Decls {
 			if function, ok := declaration.(*ast.FuncDecl); ok && function.Name.Name != "warn" && reportsWarning(function) {
-				warning[function.Name.Name] = true
+				warning[path+" "+function.Name.Name] = true
 			}
 		}
 	}

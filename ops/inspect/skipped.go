@@ -12,7 +12,7 @@ import (
 )
 
 // skippedCancelsSQL lists the skipped cancels of each operation.
-const skippedCancelsSQL = `SELECT o.id, o.created_at,
+const skippedCancelsSQL = `SELECT o.id, o.created_at, o.state IN ('STOPPED', 'FINISHED'),
 	array_agg(i.aggregate_type ORDER BY i.number), array_agg(i.aggregate_id ORDER BY i.number), array_agg(i.saga_id ORDER BY i.number)
 ` + sagastore.SkippedCancelsSQL + ` GROUP BY o.id ORDER BY o.id`
 
@@ -36,9 +36,10 @@ func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Findi
 func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	c := Finding{Code: CancelSkipped, Impact: &Impact{}}
 	var operation int64
+	var ended bool
 	var types, ids []string
 	var sagas []saga.ID
-	if err := row.Scan(&operation, &c.Since, &types, &ids, &sagas); err != nil {
+	if err := row.Scan(&operation, &c.Since, &ended, &types, &ids, &sagas); err != nil {
 		return Finding{}, err
 	}
 	members := make([]member, len(ids))
@@ -52,7 +53,11 @@ func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	c.Message = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
 		Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource}))
 	first := sagastore.Key{Type: c.Impact.OldestSource, ID: c.Impact.OldestID}
+	giveUp := suggest.StopOperation(operation).If("none of them should")
+	if !ended { // a stop would also abandon the cancels that are still pending
+		giveUp = suggest.Answer{If: "none of them should", Note: "let the operation end, and then give up on them"}
+	}
 	c.Fix = suggest.ShowOperation(operation).WithChoice(suggest.Ask("Should "+suggest.Quote(first.String())+" still be canceled?",
-		suggest.Cancel(first.String()).If("it should"), suggest.StopOperation(operation).If("none of them should")))
+		suggest.Cancel(first.String()).If("it should"), giveUp))
 	return c, nil
 }

@@ -102,7 +102,8 @@ func interruptions(latest *Version, versions []*Version, after time.Time) (found
 }
 
 // missedSQL describes the uncompensated sagas of some periods that lack a destination's step. A replay
-// refuses an event that was erased, or whose successor has been sent.
+// refuses an event that was erased, or whose successor has been sent. The scalar bounds let the planner
+// read only that range of events.
 const missedSQL = `WITH missed AS (
 	SELECT e.aggregate_id, e.created_at, (e.body IS NOT NULL OR e.payload IS NOT NULL) AND NOT EXISTS (
 		SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
@@ -110,16 +111,18 @@ const missedSQL = `WITH missed AS (
 			AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED')
 	) AS replayable
 	FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
-	WHERE e.id IN (
-			SELECT during.id FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[]) AS i (type, from_at, to_at)
-			JOIN ebb.events during ON during.type = i.type AND during.created_at BETWEEN from_at AND to_at)
-		AND e.aggregate_type = @source AND s.state IN ('RUNNING', 'COMPLETED')
+	WHERE e.aggregate_type = @source AND e.created_at BETWEEN @earliest AND @latest AND s.state IN ('RUNNING', 'COMPLETED')
+		AND EXISTS (SELECT FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[]) AS i (type, from_at, to_at)
+			WHERE i.type = e.type AND e.created_at BETWEEN from_at AND to_at)
 		AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))
 )
 SELECT replayable, count(*), min(created_at), max(created_at), (array_agg(aggregate_id ORDER BY created_at))[1 : @limit::int]
 FROM missed GROUP BY 1 ORDER BY 1 DESC`
 
 func readMissed(ctx context.Context, db pgsession.Database, destination *Version, periods []interruption, limit int) ([]Missed, error) {
+	if len(periods) == 0 {
+		return nil, nil
+	}
 	var types []string
 	var froms, tos []time.Time
 	for _, i := range periods {
@@ -131,6 +134,7 @@ func readMissed(ctx context.Context, db pgsession.Database, destination *Version
 	rows, _ := db.Query(ctx, missedSQL, pgx.NamedArgs{
 		"source": destination.Aggregate, "names": append([]string{destination.Name}, destination.FormerNames...),
 		"types": types, "froms": froms, "tos": tos, "limit": limit,
+		"earliest": slices.MinFunc(froms, time.Time.Compare), "latest": slices.MaxFunc(tos, time.Time.Compare),
 	})
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Missed])
 	if err != nil {

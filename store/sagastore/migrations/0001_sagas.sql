@@ -592,6 +592,7 @@ CREATE TABLE ebb.operation_items (
 );
 CREATE INDEX operation_items_state ON ebb.operation_items (operation, state, number);
 CREATE INDEX operation_items_batch ON ebb.operation_items (operation, batch) WHERE batch > 0;
+CREATE INDEX operation_items_changed ON ebb.operation_items (operation) WHERE changed;
 CREATE INDEX operation_items_cancels ON ebb.operation_items (saga_id) WHERE destination = '';
 
 CREATE TABLE ebb.plans (

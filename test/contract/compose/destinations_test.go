@@ -30,7 +30,7 @@ result:
 undo: none
 `
 
-// testAddDestinations adds and removes destinations on a running stack by changing only files.
+// testAddDestinations adds destinations to a running stack by saving files, and then prunes them.
 func (s *stack) testAddDestinations(t *testing.T) {
 	s.lowerFailureRates(t)
 	s.writeFile(t, "secrets/crm-token", "secret\n")
