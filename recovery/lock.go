@@ -15,7 +15,7 @@ import (
 var ErrLocked = errors.New("another recovery is running")
 
 // lockPrefix and the name of a source are hashed to the key of its advisory lock.
-const lockPrefix = "ebb recovery of "
+const lockPrefix = "ebb-recovery of "
 
 // The application_name of the session that holds a lock tells whose recovery it is.
 const (

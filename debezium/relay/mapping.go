@@ -214,7 +214,7 @@ func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessag
 	s.router.plans[m.RelationID] = p
 	if cfg.Source.Outbox.RowsDeleted() {
 		// No table could supply these rows, and the slot has the only copy of the complete ones behind them.
-		// They are published with null values, so that readers store them as dead letters.
+		// They are published with null values, so that readers reject those that lack a required field.
 		lacking = nil
 	}
 	return s.requireColumns(lacking)

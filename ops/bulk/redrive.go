@@ -455,6 +455,13 @@ func republishHint(source *sources.Version, r *kgo.Record, err error) string {
 		", then dismiss the dead letter"
 }
 
+// cancelWithoutPayloadError explains how to settle a cancel that cannot be applied without its payload.
+func cancelWithoutPayloadError(source *sources.Version, record *kgo.Record, e *sagastore.Event) error {
+	return skipError("this is a cancel, and dismissing it undoes nothing, so dismiss it only once the order shows the cancel: " +
+		e.NoPayload.Error() + republishHint(source, record, e.NoPayload) +
+		"; if its row has no payload, or is gone, run " + suggest.Cancel(e.Aggregate.String()).Code() + ", which undoes every attempt")
+}
+
 // preview returns the recipients of a redriven event, or "" if there are none.
 func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Record, e *sagastore.Event) (string, error) {
 	if err := r.Store.CheckRetention(ctx, e); err != nil {
@@ -465,8 +472,7 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Reco
 	case err != nil:
 		return "", err
 	case r.Store.RedriveCancels(e) && r.Store.LacksPayload(e):
-		return "", skipError(e.NoPayload.Error() + republishHint(set.Get(e.Aggregate.Type), record, e.NoPayload) +
-			"; if the row has no payload and the cancel applies, run " + suggest.Cancel(e.Aggregate.String()).Code() + ", then dismiss it")
+		return "", cancelWithoutPayloadError(set.Get(e.Aggregate.Type), record, e)
 	case r.Store.RedriveCancels(e):
 		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
 	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:

@@ -109,8 +109,11 @@ func TestPreview_JudgesRows(t *testing.T) {
 		},
 		"same value in another aggregate": {keys: roles + "unique_by: {placed: $.ref}", rows: placed + `, (3, 'b', 'placed', ` + body + `, NULL)`},
 		"no unique value": {
-			keys: roles + "unique_by: {canceled: $.ref}", rows: placed + "," + canceled,
+			keys: roles + "unique_by: {canceled: $.ref}", rows: placed + "," + empty,
 			warning: "1 of 1 recent rows of canceled have no value at $.ref (key a)",
+		},
+		"no payload for the unique value": {
+			keys: roles + "unique_by: {canceled: $.ref}", rows: placed + "," + canceled, warning: "matches 1 of 2 recent rows",
 		},
 		"duplicate row":         {keys: roles, rows: placed + "," + placed},
 		"create after a cancel": {keys: roles, rows: placed + "," + canceled + "," + again},

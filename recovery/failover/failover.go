@@ -66,7 +66,7 @@ func (r *Recoverer) Lossless() bool { return r.cfg.Lossless }
 
 // RecoverDatabase recovers Ebb's database if it has failed over, and otherwise does nothing. The
 // caller's service must have stopped. An error means that the database still requires the recovery,
-// and the call can be repeated.
+// and the call can be repeated. If another recovery is running, RecoverDatabase waits for it to end.
 func (r *Recoverer) RecoverDatabase(ctx context.Context) error {
 	state, err := r.inspect(ctx)
 	if err != nil {

@@ -213,7 +213,12 @@ func (s *Stream) protectSlot(ctx context.Context, acceptLoss bool) error {
 		return nil
 	}
 	defer s.closeComparison() // its snapshot holds a lock on the table
-	return s.previewOrBlock(ctx, acceptLoss)
+	err := s.previewOrBlock(ctx, acceptLoss)
+	if _, blocked := errors.AsType[PendingError](err); blocked {
+		s.Report.note("the replication slot still has the complete rows that the service has pruned; " +
+			"read them with pg_logical_slot_peek_binary_changes before you accept the loss, which drops the slot")
+	}
+	return err
 }
 
 // lockSource keeps a registered source from changing until unlock is called.

@@ -16,7 +16,7 @@ import (
 // cancels the first. If that cancel covered every earlier event, it would void the second card's payment.
 
 // hidesItsAttempt reports whether a cancel may name an attempt, but could not be decoded. A cancel without a
-// payload names none.
+// payload is left to cancelNeedsPayload.
 func (c *catalog) hidesItsAttempt(e *Event) bool {
 	return e.Body == nil && e.NoPayload == nil && len(c.sourceSet().Get(e.Aggregate.Type).CreatesNamedBy(e.Type)) > 0
 }

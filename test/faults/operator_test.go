@@ -136,9 +136,11 @@ func (f finding) answerWith(word string) []string {
 // can only be rows from before Ebb.
 func (o *operator) retryDeadLetters(f finding) {
 	o.t.Helper()
+	if slices.Contains(f.Fix.Args, "list") && o.dismissHistory(f) {
+		return
+	}
 	retry := f.answerWith("retry")
 	if retry == nil {
-		o.dismissHistory(f)
 		return
 	}
 	report := o.runAndRecord(o.complete(retry)...).Output()
