@@ -78,7 +78,8 @@ func TestAggregatePage_LeadsWithBlockedRefund(t *testing.T) {
 
 	page := b.get(firstBooking).text
 	lead := between(t, page, `id="why"`, "<details")
-	require.Regexp(t, `^Refund blocked pay returned 409 no_balance ?\. 1,612.50 CHF is still charged\. .* Retry refund…$`, lead)
+	require.Regexp(t, `^Refund blocked pay returned 409 no_balance ?\. 1,612.50 CHF is still charged\. .* Retry refund… Record a manual refund…$`,
+		lead)
 	require.NotContains(t, lead, "matched")
 	require.Equal(t, 1, strings.Count(page, `id="primary"`))
 	require.Equal(t, "Still in effect pay ch_209 1,612.50 CHF charged", between(t, page, `id="effects"`, "</section>"))
