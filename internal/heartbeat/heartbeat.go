@@ -264,6 +264,11 @@ func (in Instance) Failure(check string) string {
 	return ""
 }
 
+// FailureMessage returns the error of the named check, without the check's name. failed is false if the check passes.
+func (in Instance) FailureMessage(check string) (message string, failed bool) {
+	return strings.CutPrefix(in.Failure(check), check+": ")
+}
+
 // FailureCode is an error that keeps its identity in a heartbeat, if a check returns it unwrapped.
 type FailureCode string
 

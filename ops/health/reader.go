@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
@@ -37,7 +36,7 @@ func relayCheck(source string) string {
 func checkRelay(_ context.Context, p *probe) error {
 	name := relayCheck(p.sourceName())
 	for _, in := range p.instances {
-		failure, failed := strings.CutPrefix(in.Failure(name), name+": ")
+		failure, failed := in.FailureMessage(name)
 		if failed && in.Alive() && !in.FailsWith(name, heartbeat.ErrStarting) {
 			p.fail(RelayStopped, suggest.Fix{Note: "if the error persists, fix its cause; streaming resumes automatically"},
 				"%s reports: %s", heartbeat.Program(in.Service), failure)

@@ -73,7 +73,7 @@ func (r *round) hasMonitor() bool { return r.anyInstance(isRunningMonitor) }
 // monitorObjection returns why a waiting monitor has failed to resume, or "" if none has.
 func (r *round) monitorObjection() string {
 	for _, in := range r.instances {
-		reason, failed := strings.CutPrefix(in.Failure(heartbeat.CheckResume), heartbeat.CheckResume+": ")
+		reason, failed := in.FailureMessage(heartbeat.CheckResume)
 		if failed && isRunningMonitor(in) {
 			return reason
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/wording"
 )
@@ -65,7 +66,7 @@ type routing struct {
 	// Triggers and Rules hold those that are enabled and apply to inserts.
 	Triggers, Rules []string
 	// Published holds the tables of the stream's publication.
-	Published []string
+	Published []string `db:"-"`
 }
 
 // insertTriggerBit is TRIGGER_TYPE_INSERT in pg_trigger.tgtype, and insertRuleType is that event in pg_rewrite.ev_type.
@@ -75,7 +76,7 @@ const (
 )
 
 func (s *stream) readRouting(ctx context.Context, db pgsession.Database, positions []string) (routing, error) {
-	located := fmt.Sprintf("SELECT tableoid FROM %s WHERE %s = ANY ($3::text[]::%s[])", s.identifier, s.order.identifier(), s.order.sqlType)
+	located := fmt.Sprintf("SELECT tableoid FROM %s WHERE %s = ANY ($2::text[]::%s[])", s.identifier, s.order.identifier(), s.order.sqlType)
 	// CollectExactlyOneRow returns the error
 	rows, _ := db.Query(ctx, `SELECT
 		ARRAY(SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_class
@@ -84,10 +85,20 @@ func (s *stream) readRouting(ctx context.Context, db pgsession.Database, positio
 			WHERE inhparent = t.id AND NOT relispartition ORDER BY 1),
 		ARRAY(SELECT tgname::text FROM pg_trigger
 			WHERE tgrelid = t.id AND NOT tgisinternal AND tgenabled <> 'D' AND tgtype & `+insertTriggerBit+` <> 0 ORDER BY 1),
-		ARRAY(SELECT rulename::text FROM pg_rewrite WHERE ev_class = t.id AND ev_enabled <> 'D' AND ev_type = `+insertRuleType+` ORDER BY 1),
-		ARRAY(SELECT format('%I.%I', schemaname, tablename) FROM pg_publication_tables WHERE pubname = $2 ORDER BY 1)
-		FROM (SELECT $1::text::regclass::oid AS id) t`, s.identifier, s.names.Publication, positions)
-	return pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[routing])
+		ARRAY(SELECT rulename::text FROM pg_rewrite WHERE ev_class = t.id AND ev_enabled <> 'D' AND ev_type = `+insertRuleType+` ORDER BY 1)
+		FROM (SELECT $1::text::regclass::oid AS id) t`, s.identifier, positions)
+	found, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[routing])
+	if err != nil {
+		return routing{}, err
+	}
+	tables, err := cdc.PublishedTables(ctx, db, s.names.Publication)
+	if err != nil {
+		return routing{}, err
+	}
+	for _, table := range tables {
+		found.Published = append(found.Published, table.Schema+"."+table.Name)
+	}
+	return found, nil
 }
 
 func (r routing) describe(publication string) string {

@@ -39,6 +39,7 @@ var proseExemptions = map[string][]string{
 		"console/signin/gate.go:current",
 		"debezium/cdc/gap.go:Reasons",
 		"debezium/relay/relay.go:Serve",
+		"ops/health/summary.go:Summary",
 		"store/sagastore/deliver_guard.go:audit",
 	},
 	"it looks for text that a user has supplied": {
@@ -49,6 +50,7 @@ var proseExemptions = map[string][]string{
 	},
 	"the value is a code that contains a space": {
 		"debezium/connector/halt.go:Halt",
+		"ops/health/readonly.go:checkWritable", // pg_settings.source
 	},
 }
 
