@@ -73,8 +73,11 @@ func startSourceSuite(t *testing.T, start func(*sourceSuite) sourceCase) *source
 	})
 	s.started()
 	s.ebb.AwaitReady()
-	s.until(func() (bool, string) { // the source may wait for a topic that started has just created
-		return s.text("SELECT count(*)::text FROM ebb.sources") == "1", "the source is not applied"
+	// The source may wait for a topic that started has just created. Its destinations are applied after it, and
+	// receive no earlier event.
+	s.until(func() (bool, string) {
+		applied := s.text("SELECT count(DISTINCT name)::text FROM ebb.destinations WHERE name IN ('reserve', 'charge')")
+		return applied == "2", "the destinations are not applied"
 	})
 	return s
 }
