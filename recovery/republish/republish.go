@@ -216,7 +216,7 @@ func (s *Stream) protectSlot(ctx context.Context, acceptLoss bool) error {
 	err := s.previewOrBlock(ctx, acceptLoss)
 	if _, blocked := errors.AsType[PendingError](err); blocked {
 		s.Report.note("the replication slot still has the complete rows that the service has pruned; " +
-			"read them with pg_logical_slot_peek_binary_changes before you accept the loss, which drops the slot")
+			"have an administrator decode them before you accept the loss, which drops the slot")
 	}
 	return err
 }
