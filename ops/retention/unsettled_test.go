@@ -32,7 +32,8 @@ func TestCleaner_KeepsOrderUntilItsProblemIsSettled(t *testing.T) {
 			cause: `UPDATE ebb.sagas SET created_at = now() - interval '20 days';
 				INSERT INTO ebb.operations (action, selection, who, reason, rate, state, created_at, finished_at)
 				VALUES ('cancel', '', 'ops', 'fraud', 0, 'FINISHED', now() - interval '19 days', now() - interval '19 days');
-				INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch, state, changed, aggregate_type, aggregate_id)
+				INSERT INTO ebb.operation_items
+					(operation, number, saga_id, destination, direction, epoch, state, changed, aggregate_type, aggregate_id)
 				SELECT 1, 1, id, '', '', 1, 'SKIPPED', true, aggregate_type, aggregate_id FROM ebb.sagas WHERE aggregate_id = 'open'`,
 			settle: accept("operation", "1"), accepted: []string{"operation 1"},
 		},
