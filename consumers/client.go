@@ -167,6 +167,7 @@ func discover(cfg *service.Config, dir string) error {
 	}
 	if cfg.DSN == "" {
 		cfg.DSN = local.DSN
+		cfg.EmbeddedPostgres = local.Postgres != ""
 		cfg.Namespace = cmp.Or(cfg.Namespace, local.Namespace)
 	}
 	if len(cfg.Brokers) == 0 {

@@ -10,6 +10,7 @@ services:
     environment:
       EBB_DSN: postgres://pipeline:${PIPELINE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
       EBB_NAMESPACE: ${EBB_NAMESPACE}
+      EBB_DEPLOYMENT: ${COMPOSE_PROJECT_NAME}
       EBB_BROKERS: kafka:9092
       EBB_REGISTRY_URL: http://registry:8080/apis/ccompat/v7
       EBB_OPS: 0.0.0.0:8081

@@ -77,6 +77,7 @@ var stepKinds = map[string]saga.EmissionKind{
 }
 
 func (h *history) addStep(e *lostEvent, m *schemas.StepEvent) {
+	e.source = m.AggregateType
 	e.subject = fmt.Sprintf("%s %s, destination %s, saga %s", m.AggregateType, e.key, m.Destination, m.SagaID)
 	step := sagastore.LostStep{
 		PublishedStep: saga.PublishedStep{

@@ -9,8 +9,9 @@
 //
 // # Model
 //
-//	owner     reject another installation's database, or a copy of a running one (read-only)
+//	owner     reject another installation's database, a copy of a running one, or an unknown address (read-only)
 //	look      find lost events, which follow the stored offsets and have unknown IDs (read-only)
+//	foreign   if another database has used Kafka, require a [ForeignChoice] (read-only)
 //	begin     insert a row into ebb.database_identities, which prevents services from starting
 //	stream    recreate a lost slot or topics, and republish missing events (package republish)
 //	ids       advance the completion sequence past the numbers in Kafka

@@ -39,8 +39,12 @@ func (e *LossError) Error() string {
 		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout), choice)
 }
 
-// Err returns a [*LossError] if the report lists losses that were not accepted.
+// Err returns a [*ForeignError] if the operator must choose what to do with foreign results, or else a [*LossError] if
+// the report lists losses that were not accepted.
 func (r *Report) Err() error {
+	if r.awaitsChoice() {
+		return &ForeignError{Takeover: r.Foreign.takeover}
+	}
 	if len(r.Losses) == 0 || r.Accepted {
 		return nil
 	}

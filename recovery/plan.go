@@ -67,8 +67,8 @@ type Plan struct {
 // Plan compares Ebb's database with Kafka. It changes nothing, and works while services are running. A caller
 // that will apply the plan must hold the [Lock] of Ebb's database already.
 //
-// It returns a [*dbidentity.RejectedError] if the recovery would take Kafka away from another installation or
-// from a running copy, unless Config.Takeover is set. It may also return ErrInvalid or ErrContradicted.
+// It returns a [*dbidentity.RejectedError] if the recovery would take Kafka away from another installation, a
+// running copy or another address, unless Config.Takeover is set. It may also return ErrInvalid or ErrContradicted.
 func (r *Recovery) Plan(ctx context.Context) (*Plan, error) {
 	cfg := r.cfg
 	if err := cfg.validate(cfg.Stream.SourceSpecs()); err != nil {

@@ -41,9 +41,12 @@ type Config struct {
 	// StoppedAt is when Ebb's last process stopped before the restore. Events written later were never
 	// sent. If it is zero, the lost period ends at the recovery.
 	StoppedAt time.Time
-	// Takeover makes this database the owner of Kafka even if it belongs to another installation or
-	// services are running on another copy. Those services stop.
+	// Takeover makes this database the owner of Kafka even if it belongs to another installation,
+	// services are running on another copy, or no service has used this address. Those services stop.
 	Takeover bool
+	// ForeignResults is required if another database has used Kafka, and invalid otherwise. An unfinished
+	// recovery remembers it.
+	ForeignResults ForeignChoice
 	// Progress, if set, is called at the start of each phase with the number of finished phases.
 	// The count restarts for each source, and total is 0 until it is known that recovery is required.
 	Progress func(done, total int, phase string)
@@ -84,6 +87,8 @@ type Report struct {
 	// SourcesInDoubt lists the sources whose topic has lost records too. Their events start in doubt if
 	// they are unknown and were written before To.
 	SourcesInDoubt []string `json:"sourcesInDoubt,omitempty"`
+	// Foreign is nil unless another database has used Kafka since this one did.
+	Foreign *Foreign `json:"foreign,omitempty"`
 	// Losses lists what cannot be restored.
 	Losses []Loss `json:"losses"`
 	// Accepted reports whether the recovery finished despite the losses.
@@ -145,8 +150,8 @@ func (r *Recovery) Close() {
 }
 
 // checkOwner returns a [*dbidentity.RejectedError] if recovering this database would take Kafka
-// away from another installation or from a running copy, unless Config.Takeover is set. Call it
-// before anything else. It changes nothing.
+// away from another installation, a running copy or another address, unless Config.Takeover is set.
+// Call it before anything else. It changes nothing.
 func (r *Recovery) checkOwner(ctx context.Context) error {
 	state, err := r.identity.Inspect(ctx)
 	if err != nil {
@@ -158,7 +163,14 @@ func (r *Recovery) checkOwner(ctx context.Context) error {
 	if state.Rejected != nil && state.Rejected.Code == dbidentity.OtherDatabase {
 		return state.Rejected
 	}
-	return r.identity.WaitForServices(ctx, state.Server)
+	// Running services are the stronger evidence that this is a copy, so they are reported first.
+	if err := r.identity.WaitForServices(ctx, state.Server); err != nil {
+		return err
+	}
+	if state.Rejected != nil && state.Rejected.Code == dbidentity.OtherAddress {
+		return state.Rejected
+	}
+	return nil
 }
 
 // inspect compares the database with Kafka. It changes nothing.
@@ -166,6 +178,9 @@ func (r *Recovery) inspect(ctx context.Context) (*Report, error) {
 	out, err := r.compare(ctx)
 	if err != nil {
 		return out, err
+	}
+	if err := r.assessForeign(ctx, out); err != nil {
+		return nil, err
 	}
 	if out.From.IsZero() && !r.cfg.StoppedAt.IsZero() {
 		return nil, fmt.Errorf("%w: --stopped-at does not apply, because Ebb's database has lost nothing", ErrInvalid)
@@ -261,7 +276,7 @@ func (r *Recovery) restoreDatabase(ctx context.Context, planned *Report, d Decis
 	if err != nil {
 		return out, err
 	}
-	if out.Reason == "" {
+	if out.Reason == "" || out.awaitsChoice() {
 		return out, nil
 	}
 	if len(out.Losses) > 0 && !out.provesLoss() && !d.AcceptLoss {
@@ -313,6 +328,7 @@ func (r *Recovery) start(ctx context.Context, out *Report, d Decisions) (*Report
 	}
 	plan := dbidentity.Plan{
 		From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Automatic: d.Automatic, Who: d.Who, Reason: d.Reason,
+		ForeignResults: string(out.foreignChoice()), Takeover: r.cfg.Takeover,
 	}
 	id, err := r.identity.Begin(ctx, out.state, plan)
 	if err == nil {
@@ -348,6 +364,11 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 		}
 		out.Accepted = true
 		accepted = map[string]any{"by": d.Who, "reason": d.Reason, "losses": out.Losses}
+	}
+	if out.foreignChoice() == DoubtForeign { // after Finish, a rerun would take the discarded results for its own
+		if _, err := recordEndOffsets(ctx, r.cfg.Namespace, r.cfg.Store, r.client, nil); err != nil {
+			return err
+		}
 	}
 	if err := r.identity.Finish(ctx, *id, accepted); err != nil {
 		return err

@@ -12,6 +12,7 @@ type lostEvent struct {
 	id        saga.ID
 	eventType string
 	key       string
+	source    string // set only for the result of a step
 	// subject names what the event is about, as far as it could be decoded.
 	subject string
 	// unapplied is the reason why the event was not applied, or "".
@@ -37,6 +38,9 @@ func (h *history) takeLosses() []Loss {
 
 // markOrphans marks the step and saga events whose saga is not in owners.
 func (h *history) markOrphans(owners map[saga.ID]sagastore.Key) {
+	if h.discarded { // a saga that only the other database had is no loss
+		return
+	}
 	mark := func(id, event saga.ID) {
 		if _, ok := owners[id]; !ok {
 			h.markUnapplied(event, "the event that started the saga is missing")

@@ -45,6 +45,9 @@ type connFlags struct {
 	// authentication.
 	embedded struct{ postgres, kafka, registry bool }
 	app      string // application_name, if not the service's
+
+	// upRunsPostgres reports whether DSN is that of a server that `ebb up` runs, as opposed to one given to it.
+	upRunsPostgres bool
 }
 
 // namespaceFlag selects the installation among those that share servers.
@@ -82,6 +85,7 @@ func (w *connFlags) fillFromRunFile() error {
 		w.DSN = r.DSN
 		w.Namespace = cmp.Or(w.Namespace, r.Namespace)
 		w.embedded.postgres = true
+		w.upRunsPostgres = r.Postgres != ""
 		if err := r.ExportVariables(); err != nil {
 			return err
 		}
@@ -143,7 +147,7 @@ func (e *env) openSession(ctx context.Context, w connFlags, conns int32) (*servi
 func (w *connFlags) serviceConfig(log *slog.Logger) service.Config {
 	return service.Config{
 		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry, SchemaFile: w.schemaFile,
-		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry,
+		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry, EmbeddedPostgres: w.upRunsPostgres,
 		Slot: slotFlag{w.slotName}.slot(*w), App: w.app, PoolSize: w.poolSize, Logger: log,
 	}
 }

@@ -123,6 +123,7 @@ func (c *upCmd) applySources(e *env, servers *infra.Servers) error {
 func embeddedConn(servers *infra.Servers) connFlags {
 	conn := connFlags{dbFlags: dbFlags{DSN: servers.RunFile.DSN}, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
 	conn.Namespace = servers.RunFile.Namespace
+	conn.upRunsPostgres = servers.RunFile.Postgres != ""
 	conn.embedded.kafka = true
 	conn.embedded.registry = true
 	return conn

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"runtime/debug"
@@ -17,7 +16,6 @@ import (
 	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/recovery/republish"
 	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/store/service"
 )
 
@@ -33,7 +31,8 @@ type recoverCmd struct {
 	StoppedAt   time.Time     `help:"Time by which all of Ebb's processes had stopped before the restore. Events written later are not in doubt. Rejected if Kafka shows later activity." placeholder:"TIME" xor:"stopped"`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss,stopped"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set. If that source needs no other recovery, accept the loss of the rows written while it was removed." xor:"loss,dry"`
-	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to stop."`
+	Takeover    bool          `help:"Take over Kafka for a database at a new address, or from another installation or a running copy. The other database is fenced off, and its services stop."`
+	Foreign     string        `help:"What to do with the results of another database that has used this Kafka cluster: import them, or doubt them, so that each call is looked up, resent if idempotent, or parked." name:"foreign-results" placeholder:"CHOICE"`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"${in_flight}"`
 
 	bar *progressBar
@@ -49,6 +48,10 @@ Anything that cannot be restored is listed with the affected period, and remains
 --accept-loss. The command refuses to run on another installation's database, or on a copy while services still use the
 original.
 
+Run it where the services run. After a restore or a restart, it needs --takeover unless a service has used the same
+hosts, ports and database in its DSN, and the same EBB_DEPLOYMENT. If another database has used Kafka in the meantime,
+the command lists its address and calls, and changes nothing until you pass --foreign-results.
+
 If a source's topic has lost records too, every row that the database does not know starts in doubt, and is listed. That
 applies to the rows written until the recovery, or until --stopped-at.
 
@@ -63,8 +66,9 @@ retry or dismiss the event with "ebb dlq". The rest of the source resumes.
 If the Kafka Connect URL is set, the stream's connector is stopped, its offsets are deleted, and it is started again
 afterward, unless it was paused or a relay is running. Pass --connect= if you use the relay.
 
-Exits 0 if everything was restored or accepted, 1 if losses are listed, and 5 if the database is rejected, services are
-still running, or Kafka contradicts --nothing-lost. Exits 6 if only held events remain; services can then run.
+Exits 0 if everything was restored or accepted, 1 if losses or foreign results are listed, and 5 if the database is
+rejected, services are still running, or Kafka contradicts --nothing-lost. Exits 6 if only held events remain; services
+can then run.
 
 --dry-run also works while services are running. Unless Ebb's database requires recovery, it verifies that every outbox
 row of the last 24 hours has a Kafka record. It exits 1 if recovery is required, or if rows are missing that Kafka
@@ -88,6 +92,9 @@ func (c *recoverCmd) Run(e *env) error {
 	}
 	if c.Source != "" && (c.Takeover || c.Name != "" || !c.StoppedAt.IsZero()) {
 		return cmderr.Usage(errors.New("--takeover, --name and --stopped-at apply to Ebb's database and cannot be combined with --source"))
+	}
+	if err := c.validateForeign(); err != nil {
+		return cmderr.Usage(err)
 	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50) // the buffers for a large table would otherwise count five times
@@ -142,11 +149,8 @@ func (c *recoverCmd) Run(e *env) error {
 
 func (c *recoverCmd) recoverAll(ctx context.Context, r *recovery.Recovery, d recovery.Decisions) (recovery.Result, error) {
 	plan, err := r.Plan(ctx)
-	if cmderr.Is[*dbidentity.RejectedError](err) {
-		err = fmt.Errorf("%w. Nothing was changed. To permanently fence off the other database, pass --takeover", err)
-	}
 	if err != nil {
-		return recovery.Result{}, err
+		return recovery.Result{}, withTakeoverHint(err)
 	}
 	if c.DryRun {
 		return plan.Preview(ctx)
@@ -246,7 +250,7 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 	}
 	cfg = recovery.Config{
 		Env: s.Env, Store: s.Store, Codec: s.Codec,
-		InFlight: c.InFlight, Takeover: c.Takeover, StoppedAt: c.StoppedAt,
+		InFlight: c.InFlight, Takeover: c.Takeover, ForeignResults: recovery.ForeignChoice(c.Foreign), StoppedAt: c.StoppedAt,
 		Stream: republish.Config{
 			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: setup.OwnTopics(c.Namespace, c.partitions(), 0),
 			Since: c.Since, Backfill: c.Backfill, NothingLost: c.NothingLost,

@@ -82,6 +82,7 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	} else {
 		fmt.Fprintf(w, "events lost unknown (found in Kafka: %s)\n", found)
 	}
+	printForeign(w, r.Foreign)
 	for _, loss := range r.Losses {
 		fmt.Fprintf(w, "LOSS        %s  %s\n", formatTime(loss.From), loss.Description)
 	}

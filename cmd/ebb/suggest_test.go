@@ -93,6 +93,8 @@ func suggestions(text string) map[string][]suggest.Command {
 			suggest.Start("up"), suggest.Start("apply --watch"), suggest.Start("consumer --destination billing"),
 			suggest.Start(heartbeat.RelayBesideDebezium),
 		},
+		"RecoverForeignResults": {suggest.RecoverForeignResults("doubt"), suggest.RecoverForeignResults("import")},
+		"WithTakeover":          {suggest.Recover("").WithTakeover().DryRun(), suggest.RecoverForeignResults("doubt").WithTakeover()},
 		"DryRun": {
 			suggest.Recover("").DryRun(), suggest.CompensateHeld("billing").DryRun(),
 			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters("").DryRun(),

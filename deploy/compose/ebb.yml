@@ -39,6 +39,7 @@ x-destination-files: &destination-files ../../consumers:/etc/ebb/consumers:ro
 
 x-env: &env
   EBB_NAMESPACE: ${EBB_NAMESPACE:-}
+  EBB_DEPLOYMENT: ${COMPOSE_PROJECT_NAME} # every project calls its database postgres:5432, so this tells a copy from the original
   EBB_BROKERS: kafka:9092
   EBB_REGISTRY_URL: http://registry:8080/apis/ccompat/v7
   EBB_OPS: 0.0.0.0:8081 # health, readiness and metrics; not published

@@ -20,6 +20,11 @@ type Env struct {
 	// DSN locates the same database, for sessions that cannot be pooled. In the sample order service,
 	// it locates that service's own.
 	DSN string
+	// Deployment tells apart the places in which one DSN leads to different servers, such as two
+	// Kubernetes namespaces. It may be empty.
+	Deployment string
+	// EmbeddedPostgres marks the server that `ebb up` runs itself, whose port changes between runs.
+	EmbeddedPostgres bool
 	// Kafka creates the Kafka clients.
 	Kafka Kafka
 	// Namespace qualifies topics, consumer groups and schema subjects.

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/dbidentity"
 )
@@ -57,13 +58,22 @@ func (r *round) readRejection(ctx context.Context) (*inspect.Finding, error) {
 	}
 	f := &inspect.Finding{
 		Code: DatabaseRejected, Message: "the database does not match Kafka: " + rejected.What,
-		Fix: suggest.Run(suggest.Recover("")),
+		Fix: recoverUnlessCopy(),
 	}
 	switch rejected.Code {
 	case dbidentity.OtherDatabase, dbidentity.OtherNamespace, dbidentity.InUse: // no recovery helps
 		f.Fix = suggest.Fix{Note: rejected.Fix()}
+	case dbidentity.OtherAddress:
+		f.Headline = wording.Headline{Title: "Database may be a copy", Detail: "No service has used it at this address, so services here wait"}
+		f.Message = rejected.What
+		f.Fix = suggest.Recover("").DryRun().WithNote("changes nothing, and lists the options; if this is a copy, stop its services")
 	}
 	return f, nil
+}
+
+// recoverUnlessCopy returns the fix for a rejected database, which may be a copy even at a stored address.
+func recoverUnlessCopy() suggest.Fix {
+	return suggest.Recover("").WithNote("unless this database is a copy, because the recovery fences off any other")
 }
 
 // recoverFix returns the fix for the stream of a source, or for Ebb's own if source is "".

@@ -35,7 +35,7 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 	rejection, err := r.readRejection(ctx)
 	report := r.monitorObjection()
 	if errors.Is(err, errNoKafka) && report != "" { // the monitor has made the comparison that this process cannot
-		rejection = &inspect.Finding{Code: DatabaseRejected, Message: "the database does not match Kafka", Fix: suggest.Run(suggest.Recover(""))}
+		rejection = &inspect.Finding{Code: DatabaseRejected, Message: "the database does not match Kafka", Fix: recoverUnlessCopy()}
 	}
 	if rejection == nil {
 		return nil, err
@@ -49,7 +49,7 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 		*rejection = runningRecovery("Ebb's database did not match Kafka")
 	case r.anyInstance(hasFoundCopyInUse):
 		rejection.Fix = suggest.Fix{Note: (&dbidentity.RejectedError{Code: dbidentity.InUse}).Fix()}
-	case promoted:
+	case promoted && rejection.Headline.Title == "":
 		rejection.Headline = wording.Headline{
 			Title: "Database failed over", Detail: "A standby or a backup was promoted, and nothing is delivered until it is recovered",
 		}

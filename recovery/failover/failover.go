@@ -147,6 +147,9 @@ func planAndApply(ctx context.Context, cfg recovery.Config, server dbidentity.Se
 	if err := plan.Err(); err != nil {
 		return err
 	}
+	if span := plan.LostSpan(); span > maxLostSpan {
+		return &staleError{span}
+	}
 	cfg.Logger.InfoContext(ctx, "recovering the database after a failover", "server", server.String(), "lossless", cfg.Stream.NothingLost)
 	out, err := plan.Apply(ctx, monitorDecisions("failover to "+server.String()))
 	if err != nil {
@@ -164,7 +167,9 @@ func monitorDecisions(reason string) recovery.Decisions {
 func needsDecision(err error) bool {
 	_, lost := errors.AsType[*recovery.LossError](err)
 	_, pending := errors.AsType[republish.PendingError](err)
-	return lost || pending
+	_, foreign := errors.AsType[*recovery.ForeignError](err)
+	_, stale := errors.AsType[*staleError](err)
+	return lost || pending || foreign || stale
 }
 
 // withRecovery calls f with new connections, while it holds the lock on the recovery of a source, or

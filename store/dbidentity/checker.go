@@ -28,7 +28,7 @@ type Config struct {
 	Interval time.Duration
 	// StopTimeout is how long a recovery waits for running services to stop. The default is 30s.
 	StopTimeout time.Duration
-	// ReadOnly admits a new database without claiming it.
+	// ReadOnly admits a new database without claiming it. A service still stores its address.
 	ReadOnly bool
 }
 
@@ -59,6 +59,8 @@ type Checker struct {
 	number   int // first admitted identity
 	token    uuid.UUID
 	last     error // why connections are rejected
+
+	isService bool // Start or Run was called; guarded by mu
 }
 
 // New validates cfg and returns a Checker. It does not connect.
@@ -125,6 +127,7 @@ func (c *Checker) checkServer(s Server) error {
 func (c *Checker) Start(ctx context.Context) error {
 	c.mu.Lock()
 	c.started = true
+	c.isService = true
 	c.mu.Unlock()
 	err := c.Verify(ctx)
 	var rejected *RejectedError
@@ -137,6 +140,9 @@ func (c *Checker) Start(ctx context.Context) error {
 // Run checks the database periodically until it is rejected, or until ctx is canceled, in which
 // case it returns nil. Once the database is admitted, Run keeps this process in the presence group.
 func (c *Checker) Run(ctx context.Context) error {
+	c.mu.Lock()
+	c.isService = true
+	c.mu.Unlock()
 	running, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	member := &presence{cfg: c.cfg, denied: fail}
@@ -271,7 +277,7 @@ func (c *Checker) verifyOrClaim(ctx context.Context) (Server, *Identity, error) 
 		}
 		topic = id.Kafka
 	}
-	if err := c.compare(server, id, known, topic); err != nil {
+	if err := c.compareWithAddress(ctx, server, id, known, topic); err != nil {
 		return server, id, err
 	}
 	if err := c.checkOffsets(ctx); err != nil {
@@ -280,8 +286,11 @@ func (c *Checker) verifyOrClaim(ctx context.Context) (Server, *Identity, error) 
 	if err := c.checkAndSaveHistory(ctx, server); err != nil {
 		return server, id, err
 	}
+	if err := c.saveAddress(ctx, *id); err != nil {
+		return server, id, err
+	}
 	if known == nil && !c.cfg.ReadOnly {
-		err = c.kafka.publish(ctx, c.conn, *id)
+		err = c.kafka.publish(ctx, c.conn, *id, c.address())
 	}
 	return server, id, err
 }

@@ -4,7 +4,7 @@
 // # Model
 //
 //   - ebb.database_identities holds the identity number, token, server (system identifier and
-//     timeline) and topic ID. It is restored with the database.
+//     timeline), topic ID and the addresses of the services. It is restored with the database.
 //   - ebb.database-identity holds the number, token and server, and a copy of ebb.key_secret. It is
 //     a compacted topic, so it is never restored with the database.
 //   - ebb.namespace holds the namespace of the topics and groups, which never changes.
@@ -23,6 +23,13 @@
 //	   │ rejected                │ rejected
 //	   ▼                         ▼
 //	service stops            service stops
+//
+// # Addresses
+//
+// Nothing inside a promoted copy or a disk snapshot tells it from a successor, but a successor is
+// reached at the same address: the hosts, ports and database of the DSN, and the name of the
+// deployment. Only a process with a stored address may admit or recover a new server instance.
+// Once it has, services at any other address are admitted too, and store theirs.
 //
 // # Invariants
 //

@@ -2,6 +2,8 @@ package dbidentity
 
 import (
 	"fmt"
+
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 // Code identifies why a database was rejected.
@@ -25,6 +27,9 @@ const (
 	OtherDatabase Code = "other database"
 	// OtherNamespace means that the database was migrated in another namespace. No recovery changes it.
 	OtherNamespace Code = "other namespace"
+	// OtherAddress means that no service has admitted this server instance, and that this process reaches it at an
+	// address that no service has used. The database may be a copy.
+	OtherAddress Code = "other address"
 	// InUse means that services are running on another copy of the database. Only a recovery
 	// reports it.
 	InUse Code = "in use"
@@ -58,6 +63,9 @@ func (e *RejectedError) Fix() string {
 			"of EBB_NAMESPACE"
 	case OtherNamespace:
 		return "check --dsn and --namespace (EBB_NAMESPACE); a database and its copies cannot move to another namespace"
+	case OtherAddress:
+		return "if it is a copy, stop its services; otherwise they resume once a service or `ebb recover` has checked it from a known " +
+			"address, and " + suggest.Recover("").DryRun().Code() + " explains how to move to a new one"
 	case InUse:
 		return "check --dsn, or stop those services if this database replaces theirs"
 	}

@@ -12,10 +12,13 @@ import (
 
 // FailedOver reports whether the database may be recovered without an operator. It must be the
 // latest one that Kafka knows, and either be on a later timeline of the same server or have an
-// unfinished recovery that no operator has touched.
+// unfinished recovery that no operator has touched. This process must reach it at a stored address.
 func (s State) FailedOver() bool {
 	id := s.Identity
 	if id == nil || s.Rejected == nil || s.superseded() || id.Kafka != s.topic {
+		return false
+	}
+	if s.Rejected.Code == OtherAddress {
 		return false
 	}
 	if id.Server.SystemID != s.Server.SystemID || id.Server.Database != s.Server.Database {

@@ -133,7 +133,11 @@ func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 	s.published = known
 	s.topic = topic
 	s.Behind = rolledBack != nil || s.superseded()
-	s.Rejected, _ = errors.AsType[*RejectedError](cmp.Or(c.compare(s.Server, s.Identity, known, topic), rolledBack, s.History.check()))
+	mismatch := c.compareWithAddress(ctx, s.Server, s.Identity, known, topic)
+	if mismatch != nil && !errors.As(mismatch, &s.Rejected) {
+		return s, mismatch
+	}
+	s.Rejected, _ = errors.AsType[*RejectedError](cmp.Or(mismatch, rolledBack, s.History.check()))
 	return s, nil
 }
 
@@ -194,8 +198,8 @@ func (r *Recovery) Lock(ctx context.Context) error {
 	}
 }
 
-// Plan describes the recovery that Begin records. From, Gaps and Automatic are those of the
-// [Identity].
+// Plan describes the recovery that Begin records. From, Gaps, Automatic and ForeignResults are
+// those of the [Identity].
 type Plan struct {
 	From      time.Time
 	Gaps      []string
@@ -203,6 +207,10 @@ type Plan struct {
 	// InFlight is how long a request that was already sent may still take effect.
 	InFlight    time.Duration
 	Who, Reason string
+
+	ForeignResults string
+	// Takeover makes the address of this process the only stored one.
+	Takeover bool
 }
 
 // Begin records that a recovery is in progress, or continues an unfinished one. No service is
@@ -228,12 +236,16 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 		number = s.Identity.Number
 	}
 	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities AS i
-			(number, token, installation, system_id, timeline, oids, kafka, lost_from, lost_until, gaps, who, reason, automatic)
-		VALUES ($1, gen_random_uuid(), $2::text::uuid, $3, $4, $5, $6::text::uuid, $7, clock_timestamp() + $8::interval, $9, $10, $11, $12)
+			(number, token, installation, system_id, timeline, oids, kafka, lost_from, lost_until, gaps, who, reason, automatic,
+			addresses, foreign_results)
+		VALUES ($1, gen_random_uuid(), $2::text::uuid, $3, $4, $5, $6::text::uuid, $7, clock_timestamp() + $8::interval, $9, $10, $11, $12,
+			$13, $14)
 		ON CONFLICT (number) DO UPDATE SET system_id = $3, timeline = $4, oids = $5, kafka = excluded.kafka, gaps = $9, automatic = $12,
+			addresses = $13, foreign_results = $14,
 			lost_from = least(i.lost_from, $7), lost_until = greatest(i.lost_until, excluded.lost_until)`,
 		number, installation.String(), s.Server.SystemID, s.Server.Timeline, s.Server.Database, topic.String(),
-		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason, p.Automatic)
+		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason, p.Automatic,
+		c.addressesAfter(s, p), p.ForeignResults)
 	if err != nil {
 		return nil, fmt.Errorf("start recovery: %w", err)
 	}
@@ -241,7 +253,7 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 	if err != nil {
 		return nil, err
 	}
-	if err := c.kafka.publish(ctx, c.conn, *id); err != nil {
+	if err := c.kafka.publish(ctx, c.conn, *id, c.address()); err != nil {
 		return nil, err
 	}
 	return id, r.AcceptTopics(ctx) // the identity now records what was lost

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// topicKey is the only key of the topic.
+// topicKey starts the key of an identity's record. The token follows, so that compaction keeps every identity.
 const topicKey = "database"
 
 // identityRecord is the value of a record in the topic.
@@ -27,6 +28,8 @@ type identityRecord struct {
 	SystemID     string    `json:"systemId"`
 	Timeline     int64     `json:"timeline"`
 	At           time.Time `json:"at"`
+	// Address is that of the process that published the record.
+	Address string `json:"address"`
 	// KeySecret lets a recovery derive the same idempotency keys after the database is lost.
 	KeySecret []byte `json:"keySecret"`
 }
@@ -67,18 +70,31 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 	}
 }
 
-// latest returns the latest published identity, or nil if there is none.
-func (k *kafka) latest(ctx context.Context) (*identityRecord, error) {
+// identities returns the published identities in the order of their records.
+func (k *kafka) identities(ctx context.Context) ([]identityRecord, error) {
 	records, err := topicread.All(ctx, k.client, k.topic)
 	if err != nil {
 		return nil, err
 	}
-	var out *identityRecord
+	var out []identityRecord
 	for _, r := range records {
 		var p identityRecord
-		if string(r.Key) != topicKey || json.Unmarshal(r.Value, &p) != nil {
-			continue // not written by Ebb
+		if !strings.HasPrefix(string(r.Key), topicKey) || json.Unmarshal(r.Value, &p) != nil {
+			continue // not an identity
 		}
+		out = append(out, p)
+	}
+	return out, nil
+}
+
+// latest returns the latest published identity, or nil if there is none.
+func (k *kafka) latest(ctx context.Context) (*identityRecord, error) {
+	published, err := k.identities(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var out *identityRecord
+	for _, p := range published {
 		if out == nil || p.Number >= out.Number {
 			out = &p
 		}
@@ -87,19 +103,20 @@ func (k *kafka) latest(ctx context.Context) (*identityRecord, error) {
 }
 
 // publish writes id to the topic, with the key secret of db.
-func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity) error {
+func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity, address string) error {
 	var secret []byte
 	if err := db.QueryRow(ctx, "SELECT secret FROM ebb.key_secret").Scan(&secret); err != nil {
 		return fmt.Errorf("read ebb.key_secret: %w", err)
 	}
 	value, err := json.Marshal(identityRecord{
 		Number: id.Number, Token: id.Token, Installation: id.Installation, SystemID: id.Server.SystemID, Timeline: id.Server.Timeline,
-		At: time.Now().UTC(), KeySecret: secret,
+		At: time.Now().UTC(), Address: address, KeySecret: secret,
 	})
 	if err != nil {
 		return err
 	}
-	if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(topicKey), Value: value}); err != nil {
+	key := topicKey + "/" + id.Token.String()
+	if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(key), Value: value}); err != nil {
 		return fmt.Errorf("write to topic %s: %w", k.topic, err)
 	}
 	return nil

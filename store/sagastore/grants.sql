@@ -33,6 +33,7 @@ BEGIN
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
 		GRANT UPDATE ON ebb.streams, ebb.gaps TO ebb_pipeline;
+		GRANT UPDATE (addresses) ON ebb.database_identities TO ebb_pipeline;
 		-- For events that are decoded later, and for creates that prove to be repeats or extra creates.
 		GRANT UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search, unique_hash, is_create)
 			ON ebb.events TO ebb_pipeline;
@@ -41,6 +42,7 @@ BEGIN
 		GRANT USAGE ON SCHEMA ebb TO ebb_cdc;
 		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations, ebb.sources, ebb.streams,
 			ebb.excluded_rows, ebb.namespace TO ebb_cdc;
+		GRANT UPDATE (addresses) ON ebb.database_identities TO ebb_cdc;
 		-- The relay records and widens gaps, but does not close them.
 		GRANT SELECT, INSERT, UPDATE (revision, reason, period, aggregates) ON ebb.gaps TO ebb_cdc;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ebb.services TO ebb_cdc; -- the relay's heartbeat

@@ -28,13 +28,14 @@ func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 		"SELECT nextval('ebb.completion')", "SELECT ebb.calls_make_partitions()", "SELECT ebb.outbox_make_partitions()", "SELECT ebb.uuid7()",
 		"DELETE FROM ebb.offsets", "UPDATE ebb.sagas SET reason = ''", "DELETE FROM ebb.later",
 		"SELECT FROM ebb.calls", "UPDATE ebb.events SET body = '', unique_hash = NULL, is_create = false",
+		"UPDATE ebb.database_identities SET addresses = array_append(addresses, 'db:5432/ebb')",
 	} {
 		_, err = conn.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
 	for _, sql := range []string{
 		"UPDATE ebb.outbox SET type = ''", "UPDATE ebb.events SET type = ''", "DELETE FROM ebb.outbox",
-		"DELETE FROM ebb.events", "DELETE FROM ebb.requests",
+		"DELETE FROM ebb.events", "DELETE FROM ebb.requests", "UPDATE ebb.database_identities SET timeline = 2",
 		"DELETE FROM ebb.calls", "DELETE FROM ebb.operator_actions", "TRUNCATE ebb.sagas", "CREATE TABLE ebb.x (id int)", "DROP TABLE ebb.sagas",
 	} {
 		_, err = conn.Exec(t.Context(), sql)

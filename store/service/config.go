@@ -22,8 +22,8 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// Config holds connection settings. Kafka and registry credentials and encryption keys are read
-// from the environment.
+// Config holds connection settings. Kafka and registry credentials, encryption keys and
+// EBB_DEPLOYMENT are read from the environment.
 type Config struct {
 	DSN string
 	// DSNSource names the flag or variable that DSN came from, for error messages.
@@ -36,6 +36,8 @@ type Config struct {
 	Slot string
 	// EmbeddedKafka and EmbeddedRegistry mark the servers of `ebb up`, which take no credentials.
 	EmbeddedKafka, EmbeddedRegistry bool
+	// EmbeddedPostgres is that of [process.Env].
+	EmbeddedPostgres bool
 	// SchemaFile optionally caches schemas, so that the process can start without the registry.
 	SchemaFile string
 	// App is the PostgreSQL application_name. The default is "ebb".
@@ -104,6 +106,9 @@ func (c Config) Env() (process.Env, error) {
 		Namespace: c.Namespace,
 		Slot:      cmp.Or(c.Slot, c.Namespace.Slot()),
 		Logger:    c.Logger,
+
+		Deployment:       os.Getenv("EBB_DEPLOYMENT"),
+		EmbeddedPostgres: c.EmbeddedPostgres,
 	}
 	if c.EmbeddedKafka || len(c.Brokers) == 0 {
 		return env, nil

@@ -83,6 +83,9 @@ func TestCompose_DefinesAllVariables(t *testing.T) {
 		if m[1] == "EBB_CDC_" || m[1] == "VERSION" || m[1] == "USER" { // in a comment, or has a default
 			continue
 		}
+		if m[1] == "COMPOSE_PROJECT_NAME" { // Compose sets it
+			continue
+		}
 		requireContains(t, ".env", "\n"+env, "\n"+m[1]+"=")
 	}
 	references := regexp.MustCompile(`\$\{env:([A-Z_]+)\}`).FindAllStringSubmatch(read(t, "debezium/connector.json"), -1)

@@ -154,7 +154,7 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 }
 
 // TestRecover_FencesStaleCopy runs a copy of the database, with the same identity, against the same
-// Kafka. The copy is rejected while the original keeps working. Once the copy is recovered, the
+// Kafka. The copy is rejected while the original keeps working. Once the copy has taken over, the
 // original is the stale one.
 func TestRecover_FencesStaleCopy(t *testing.T) {
 	t.Parallel()
@@ -178,7 +178,9 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		out, code := infra.CLIWith(onCopy(copied), "run", "producer", "recover")
 		require.Zero(t, code, out)
-		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--reason", "the copy takes over", "--in-flight", "1ms")
+		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied)
+		require.Equal(t, exitRejected, code, out)
+		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover", "--in-flight", "1ms")
 		require.Zero(t, code, out)
 	})
 	s.ebb.Launch()

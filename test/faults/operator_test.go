@@ -241,6 +241,8 @@ func (o *operator) choose(last []string, r harness.Result) []string {
 		return nil
 	case with("connector") != nil: // the recovery needs that first
 		return with("connector")
+	case with("import") != nil: // no fault starts a copy, so a backup from before a recovery was restored
+		return with("import")
 	case with("--nothing-lost") != nil && o.destroyed&ownCommits == 0:
 		return with("--nothing-lost")
 	case with("--accept-loss") != nil:

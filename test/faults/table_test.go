@@ -95,6 +95,8 @@ var otherFaults = []fault{
 	{name: "deployment lacks the payment file", prepare: unchainVoucher, begin: omitPaymentFile, harm: harmless, alone: true},
 	{name: "destination added behind dead connections", begin: addDestinationWhileFrozen, harm: harmless, group: "files"},
 	{name: "database and Kafka lost", begin: loseDatabaseAndKafka, destroys: ownCommits | sourceRecords, group: "own server"},
+	{name: "promoted copy runs during a deployment", begin: promoteCopy, harm: harmless, alone: true},
+	{name: "snapshot copy runs during a deployment", begin: startSnapshotCopy, harm: harmless, alone: true},
 	{name: "Kafka lost", begin: loseKafka, destroys: sourceRecords},
 	{name: "Kafka loses its latest records", begin: rewindKafka, destroys: sourceRecords},
 	{name: "consumer groups moved to the end", begin: skipUnreadRecords},

@@ -224,6 +224,13 @@ func (p *Process) AwaitRejection() string {
 	return p.WaitLine("stopped until the database is recovered")
 }
 
+// AwaitRefusalToResume waits until the current run awaits a recovery, has checked its database again and
+// still rejects it. A monitor has then had its chance to recover. It returns the log line with the reason.
+func (p *Process) AwaitRefusalToResume() string {
+	p.t.Helper()
+	return p.WaitLine("failed to resume")
+}
+
 // HasLine reports whether the current run has written a line containing text.
 func (p *Process) HasLine(text string) bool {
 	_, ok := p.find(text)

@@ -708,7 +708,10 @@ CREATE TABLE ebb.database_identities (
 	who           text        NOT NULL DEFAULT '',
 	reason        text        NOT NULL DEFAULT '',
 	started_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
-	finished_at   timestamptz -- null during a recovery, which blocks all services
+	finished_at   timestamptz, -- null during a recovery, which blocks all services
+
+	addresses       text[] NOT NULL DEFAULT '{}', -- where services have reached this database; only these may admit a new server instance
+	foreign_results text   NOT NULL DEFAULT '' CHECK (foreign_results IN ('', 'import', 'doubt')) -- see ebb recover --foreign-results
 );
 COMMENT ON TABLE ebb.database_identities IS
 	'Server identity of this database: one row for the first start and one per recovery. The highest number is current.';

@@ -35,6 +35,8 @@ spec:
           image: ebb
           env:
             - { name: EBB_OPS, value: "0.0.0.0:8081" }
+            - name: EBB_DEPLOYMENT # a host name can mean another database in each namespace, so this tells a copy from the original
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
           ports:
             - { name: ops, containerPort: 8081 }
           startupProbe: # allows two minutes for a slow database or broker
