@@ -16,7 +16,8 @@
 //	stream    recreate a lost slot or topics, and republish missing events (package republish)
 //	ids       advance the completion sequence past the numbers in Kafka
 //	doubt     store the lost period of each source whose topic has lost records too
-//	sagas     store all destinations' events up to the end offsets, without claiming steps
+//	sagas     store the events that the lost database may have had, without claiming steps; that is all of
+//	          them unless every process has reported (dbidentity.Reach)
 //	decisions apply journal entries: saga checkpoints, pauses, holds and erasures
 //	          (destination versions are applied before the sagas)
 //	results   resolve steps from their published results; other open steps may have taken effect

@@ -20,28 +20,6 @@ import (
 // again. If the topic has lost records too, neither can be told from the other, so the source gets a
 // sagastore.LostPeriod.
 
-// endLostPeriod applies Config.StoppedAt to the report. It returns ErrInvalid if Ebb is known to have
-// run later.
-func (r *Recovery) endLostPeriod(out *Report) error {
-	stopped := r.cfg.StoppedAt
-	if stopped.IsZero() {
-		return nil
-	}
-	last := out.From
-	for _, e := range out.lost.all {
-		if e.id.Time().After(last) {
-			last = e.id.Time()
-		}
-	}
-	if stopped.Before(last) {
-		return fmt.Errorf("%w: --stopped-at is too early, because Ebb was still running; the earliest possible time is %s",
-			ErrInvalid, last.Add(time.Second-1).UTC().Format(time.RFC3339))
-	}
-	out.To = stopped
-	out.stoppedAt = stopped
-	return nil
-}
-
 // knownTopicIDsSQL selects the IDs that the database has recorded for topic $1.
 const knownTopicIDsSQL = `SELECT DISTINCT id FROM (
 	SELECT topic_id FROM ebb.verified_topics WHERE topic = $1

@@ -24,14 +24,12 @@ type LossError struct {
 	From, To time.Time
 	// Unproven is true if there is no evidence either way that the database lost commits.
 	Unproven bool
-	// StoppedAt is Config.StoppedAt.
-	StoppedAt time.Time
 }
 
 func (e *LossError) Error() string {
 	const layout = time.DateTime + "Z"
 	choice := suggest.Ask("Have you reconciled that period with your external systems?",
-		suggest.Answer{If: "you have not", Note: "do that first"}, suggest.AcceptLossUntil(e.StoppedAt).If("you have"))
+		suggest.Answer{If: "you have not", Note: "do that first"}, suggest.AcceptLoss("").If("you have"))
 	if e.Unproven {
 		choice.Answers = append(choice.Answers, suggest.RecoverNothingLost().If("you are certain that the database has every commit"))
 	}
@@ -48,7 +46,7 @@ func (r *Report) Err() error {
 	if len(r.Losses) == 0 || r.Accepted {
 		return nil
 	}
-	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Changes == nil && !r.provesLoss(), StoppedAt: r.stoppedAt}
+	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Changes == nil && !r.provesLoss()}
 	for _, l := range r.Losses {
 		if l.From.Before(e.From) {
 			e.From = l.From

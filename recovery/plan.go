@@ -48,9 +48,6 @@ func (c Config) validate(specs []*sources.Spec) error {
 	if c.Stream.Since.After(time.Now()) {
 		return fmt.Errorf("%w: --since must be in the past", ErrInvalid)
 	}
-	if c.StoppedAt.After(time.Now()) {
-		return fmt.Errorf("%w: --stopped-at must be in the past", ErrInvalid)
-	}
 	if err := c.Stream.ValidateBackfill(specs); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}

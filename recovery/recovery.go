@@ -38,9 +38,6 @@ type Config struct {
 	Connect *connector.Client
 	// InFlight is how long a request that was sent may still take effect.
 	InFlight time.Duration
-	// StoppedAt is when Ebb's last process stopped before the restore. Events written later were never
-	// sent. If it is zero, the lost period ends at the recovery.
-	StoppedAt time.Time
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation,
 	// services are running on another copy, or no service has used this address. Those services stop.
 	Takeover bool
@@ -100,7 +97,6 @@ type Report struct {
 	gaps  []string
 	// damagedTopics lists the topics that have gaps.
 	damagedTopics []string
-	stoppedAt     time.Time // see Config.StoppedAt
 	// stream is what the phase "stream" has done.
 	stream republish.Report
 }
@@ -111,6 +107,9 @@ type Changes struct {
 	// require operator action.
 	InDoubt int `json:"inDoubt"`
 	Parked  int `json:"parked"`
+	// Unreported names the processes that did not report which events they had stored, as "HOST/PID". Every
+	// event that the database lacked is then in doubt.
+	Unreported []string `json:"unreported,omitempty"`
 	// Decisions describes the restored destination versions, pauses, holds, dead letters,
 	// operations and erasures.
 	Decisions []string `json:"decisions"`
@@ -182,9 +181,6 @@ func (r *Recovery) inspect(ctx context.Context) (*Report, error) {
 	if err := r.assessForeign(ctx, out); err != nil {
 		return nil, err
 	}
-	if out.From.IsZero() && !r.cfg.StoppedAt.IsZero() {
-		return nil, fmt.Errorf("%w: --stopped-at does not apply, because Ebb's database has lost nothing", ErrInvalid)
-	}
 	return out, nil
 }
 
@@ -234,9 +230,6 @@ func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
 		starts = append(starts, out.state.Identity.From)
 	}
 	out.From = slices.MinFunc(slices.DeleteFunc(starts, time.Time.IsZero), time.Time.Compare)
-	if err := r.endLostPeriod(out); err != nil {
-		return err
-	}
 	out.gaps, out.damagedTopics, err = r.gaps(ctx, out.state)
 	if err != nil {
 		return err

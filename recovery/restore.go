@@ -23,9 +23,9 @@ type reader struct {
 	stored             map[topics.TopicPartition]topics.Position
 }
 
-// restoreSagas ingests events up to the end offsets for every destination ever registered, without
-// claiming steps.
-func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
+// ingestWithin ingests the events within a reach for every destination ever registered, without claiming
+// steps. If reach is nil, it ingests them up to the end offsets.
+func (r *Recovery) ingestWithin(ctx context.Context, reach dbidentity.Reach) error {
 	versions, err := r.cfg.Store.Versions(ctx)
 	if err != nil {
 		return err
@@ -57,7 +57,16 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 		earliest := func(partition int32) int64 {
 			return earliestOffset(readers, topics.TopicPartition{Topic: topic, Partition: partition}, observed[topic])
 		}
-		ingest := func(records []*kgo.Record) error { return r.ingest(ctx, source, readers, ids, records) }
+		isBeyond := func(rec *kgo.Record) bool {
+			return reach != nil && !reach.Includes(ids[topic], topics.TopicPartition{Topic: topic, Partition: rec.Partition}, rec.Offset)
+		}
+		ingest := func(records []*kgo.Record) error {
+			records = slices.DeleteFunc(records, isBeyond)
+			if len(records) == 0 {
+				return nil
+			}
+			return r.ingest(ctx, source, readers, ids, records)
+		}
 		if err := r.read(ctx, topic, earliest, ingest); err != nil {
 			return err
 		}
@@ -124,7 +133,7 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 		}
 		after = open[len(open)-1]
 	}
-	loss := sagastore.Loss{From: id.From, To: out.stoppedAt, Until: id.Until}
+	loss := sagastore.Loss{From: id.From, Until: id.Until}
 	for list := range slices.Chunk(slices.Collect(maps.Values(known)), 50) {
 		restored, err := r.cfg.Store.Restore(ctx, loss, list)
 		if err != nil {

@@ -14,9 +14,7 @@ func (p LostPeriod) IsZero() bool { return p.Until == 0 }
 
 // PublishedHistory holds the published events of an aggregate whose saga store has lost data.
 type PublishedHistory struct {
-	Lost LostPeriod
-	// Later lists the sagas whose events were written after the lost period, and so were never sent.
-	Later   []ID
+	Lost    LostPeriod
 	Steps   []PublishedStep
 	Sagas   []PublishedSaga
 	Cancels []PublishedCancel
@@ -98,9 +96,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	}
 	// Mark in-doubt steps first, because fencing the compensated sagas below depends on it.
 	for _, s := range a.Sagas {
-		if !slices.Contains(history.Later, s.ID) {
-			s.markInDoubt(env, history.Lost)
-		}
+		s.markInDoubt(env, history.Lost)
 	}
 	a.restoreTimeouts(env, history.Sagas)
 	for _, p := range history.Cancels {

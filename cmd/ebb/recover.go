@@ -28,8 +28,7 @@ type recoverCmd struct {
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
 	Since       time.Time     `help:"Republish events since this time, even if no loss is detected. Applies to Ebb's own database unless --source is set. With --dry-run, also compare the rows of all outboxes since this time. Accepts ${times}." placeholder:"TIME"`
 	Backfill    []string      `help:"Also send the rows written before this source was added, or with --source only those since --since. Destinations are called as for new events." placeholder:"SOURCE"`
-	StoppedAt   time.Time     `help:"Time by which all of Ebb's processes had stopped before the restore. Events written later are not in doubt. Rejected if Kafka shows later activity." placeholder:"TIME" xor:"stopped"`
-	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss,stopped"`
+	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set. If that source needs no other recovery, accept the loss of the rows written while it was removed." xor:"loss,dry"`
 	Takeover    bool          `help:"Take over Kafka for a database at a new address, or from another installation or a running copy. The other database is fenced off, and its services stop."`
 	Foreign     string        `help:"What to do with the results of another database that has used this Kafka cluster: import them, or doubt them, so that each call is looked up, resent if idempotent, or parked." name:"foreign-results" placeholder:"CHOICE"`
@@ -43,6 +42,9 @@ func (*recoverCmd) Help() string {
 system. Lost commits are rebuilt from Kafka. A step that may have run without leaving a record is looked up, resent with
 its idempotency key, or parked. The command is safe to interrupt and rerun.
 
+Events that were written after the consumers and compensators stopped are not in doubt, unless one of those processes was
+killed or could not reach Kafka. The command then names it.
+
 The command acts on every gap that "ebb status" lists. Services can keep running, unless Ebb's database was restored.
 Anything that cannot be restored is listed with the affected period, and remains a problem until you pass
 --accept-loss. The command refuses to run on another installation's database, or on a copy while services still use the
@@ -53,7 +55,7 @@ hosts, ports and database in its DSN, and the same EBB_DEPLOYMENT. If another da
 the command lists its address and calls, and changes nothing until you pass --foreign-results.
 
 If a source's topic has lost records too, every row that the database does not know starts in doubt, and is listed. That
-applies to the rows written until the recovery, or until --stopped-at.
+applies to the rows written until the recovery.
 
 With --source, the command repairs one source after the loss of its slot, publication or topic, or a restore of its
 database. It lists the events that the service has lost, undoes none of them, and keeps the source stopped until you pass
@@ -90,8 +92,8 @@ func (c *recoverCmd) Run(e *env) error {
 	if c.InFlight <= 0 {
 		return cmderr.Usage(errors.New("--in-flight must be positive"))
 	}
-	if c.Source != "" && (c.Takeover || c.Name != "" || !c.StoppedAt.IsZero()) {
-		return cmderr.Usage(errors.New("--takeover, --name and --stopped-at apply to Ebb's database and cannot be combined with --source"))
+	if c.Source != "" && (c.Takeover || c.Name != "") {
+		return cmderr.Usage(errors.New("--takeover and --name apply to Ebb's database and cannot be combined with --source"))
 	}
 	if err := c.validateForeign(); err != nil {
 		return cmderr.Usage(err)
@@ -250,7 +252,7 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 	}
 	cfg = recovery.Config{
 		Env: s.Env, Store: s.Store, Codec: s.Codec,
-		InFlight: c.InFlight, Takeover: c.Takeover, ForeignResults: recovery.ForeignChoice(c.Foreign), StoppedAt: c.StoppedAt,
+		InFlight: c.InFlight, Takeover: c.Takeover, ForeignResults: recovery.ForeignChoice(c.Foreign),
 		Stream: republish.Config{
 			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: setup.OwnTopics(c.Namespace, c.partitions(), 0),
 			Since: c.Since, Backfill: c.Backfill, NothingLost: c.NothingLost,

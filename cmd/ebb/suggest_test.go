@@ -78,7 +78,6 @@ func suggestions(text string) map[string][]suggest.Command {
 		"RecoverSince":       {suggest.RecoverSince("booking", time.Now().Add(-time.Hour)), suggest.RecoverSince("", time.Time{})},
 		"AcceptLoss":         forEachStream(suggest.AcceptLoss),
 		"RecoverNothingLost": {suggest.RecoverNothingLost()},
-		"AcceptLossUntil":    {suggest.AcceptLossUntil(time.Time{}), suggest.AcceptLossUntil(time.Now())},
 		"RemoveSource":       {suggest.RemoveSource("booking")},
 		"ForceRemoveSource":  {suggest.ForceRemoveSource("booking")},
 		"RestartConnector":   forEachStream(suggest.RestartConnector),

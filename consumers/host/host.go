@@ -122,6 +122,9 @@ func NewProcess(g *lifecycle.Group, s *service.Session, cfg worker.ProcessConfig
 	cfg.Env = s.Env
 	cfg.Store = s.Store
 	p := worker.NewProcess(cfg)
+	announcer := s.Guard.NewAnnouncer(s.Pool, s.Store)
+	s.OnClose(announcer.Close) // after the process has stopped, and before the guard lets a recovery begin
+	g.Add("announcements", s.Guard.WhenVerified(announcer.Run))
 	g.Add("results", func(ctx context.Context) error {
 		s.OnClose(p.Start(ctx))
 		<-ctx.Done()

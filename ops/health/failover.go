@@ -23,10 +23,13 @@ const (
 func checkFailovers(ctx context.Context, p *probe) error {
 	failovers, err := dbidentity.UnreviewedFailovers(ctx, p.Pool)
 	for _, f := range failovers {
+		message := fmt.Sprintf("Ebb's database failed over and was recovered; commits between %s and %s that had not reached Kafka may be lost",
+			formatTime(f.From), formatTime(f.To))
+		if len(f.Unreported) > 0 {
+			message += "; all events of that period started in doubt, because there was no report from " + strings.Join(f.Unreported, ", ")
+		}
 		p.report(inspect.Finding{
-			Code: FailoverUnreviewed, Severity: inspect.Warning, Since: f.To,
-			Message: fmt.Sprintf("Ebb's database failed over and was recovered; commits between %s and %s that had not reached Kafka may be lost",
-				formatTime(f.From), formatTime(f.To)),
+			Code: FailoverUnreviewed, Severity: inspect.Warning, Since: f.To, Message: message,
 			Fix: suggest.Recover("").WithNote("clears this warning; first check that the operator actions of that period are in effect"),
 		})
 	}

@@ -28,6 +28,8 @@ type Config struct {
 	Interval time.Duration
 	// StopTimeout is how long a recovery waits for running services to stop. The default is 30s.
 	StopTimeout time.Duration
+	// ReportTimeout is how long a recovery then waits for their reports. The default is 5s.
+	ReportTimeout time.Duration
 	// ReadOnly admits a new database without claiming it. A service still stores its address.
 	ReadOnly bool
 }
@@ -35,6 +37,7 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	c.Interval = cmp.Or(c.Interval, 10*time.Second)
 	c.StopTimeout = cmp.Or(c.StopTimeout, 30*time.Second)
+	c.ReportTimeout = cmp.Or(c.ReportTimeout, 5*time.Second)
 	return c
 }
 

@@ -31,6 +31,15 @@
 // deployment. Only a process with a stored address may admit or recover a new server instance.
 // Once it has, services at any other address are admitted too, and store theirs.
 //
+// # Announcements
+//
+// A recovery needs to know which events the lost database may have had. A process therefore announces itself
+// in the identity topic before it stores a record, and replaces the announcement with a report of its [Reach]
+// when it stops. A killed process never reports, so each new process fences off and deletes the earlier
+// announcements, and includes the stored offsets in its own report. See [Announcer].
+//
+// Every record that was ever stored is thus covered by a report, or by an announcement that awaits one.
+//
 // # Invariants
 //
 //   - After [Checker.Start], a pool guarded by [Checker.GuardPool] connects only to the admitted

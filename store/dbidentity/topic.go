@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
@@ -38,6 +37,7 @@ type identityRecord struct {
 type kafka struct {
 	client *kgo.Client
 	topic  string
+	cache  topicCache
 }
 
 func newKafka(cluster process.Kafka, topic string) (*kafka, error) {
@@ -48,7 +48,7 @@ func newKafka(cluster process.Kafka, topic string) (*kafka, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
-	return &kafka{client, topic}, nil
+	return &kafka{client: client, topic: topic}, nil
 }
 
 // ensure creates the topic if necessary, and returns its ID.
@@ -72,7 +72,7 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 
 // identities returns the published identities in the order of their records.
 func (k *kafka) identities(ctx context.Context) ([]identityRecord, error) {
-	records, err := topicread.All(ctx, k.client, k.topic)
+	records, err := k.identityRecords(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ BEGIN
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
 		GRANT UPDATE ON ebb.streams, ebb.gaps TO ebb_pipeline;
-		GRANT UPDATE (addresses) ON ebb.database_identities TO ebb_pipeline;
+		GRANT UPDATE (addresses, announced_from) ON ebb.database_identities TO ebb_pipeline;
 		-- For events that are decoded later, and for creates that prove to be repeats or extra creates.
 		GRANT UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search, unique_hash, is_create)
 			ON ebb.events TO ebb_pipeline;

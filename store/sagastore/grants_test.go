@@ -29,6 +29,7 @@ func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 		"DELETE FROM ebb.offsets", "UPDATE ebb.sagas SET reason = ''", "DELETE FROM ebb.later",
 		"SELECT FROM ebb.calls", "UPDATE ebb.events SET body = '', unique_hash = NULL, is_create = false",
 		"UPDATE ebb.database_identities SET addresses = array_append(addresses, 'db:5432/ebb')",
+		"UPDATE ebb.database_identities SET announced_from = 1",
 	} {
 		_, err = conn.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)

@@ -267,16 +267,3 @@ func TestLostPeriod_StartsItsEventsInDoubt(t *testing.T) {
 	h.startCompensation(1)
 	require.ElementsMatch(t, []string{"canceled undo", "marked do", "old do"}, h.inDoubt())
 }
-
-func TestRestore_LeavesLaterEventsAlone(t *testing.T) {
-	t.Parallel()
-	h := startHotel(t)
-	stopped := time.Now().Add(-time.Minute)
-	h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "before"}).OccurredAt = stopped
-	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "after"})
-	h.consume("pay")
-	_, err := h.Restore(t.Context(), Loss{From: stopped.Add(-time.Hour), To: stopped, Until: time.Now()},
-		[]*Lost{{Aggregate: Key{"booking", "before"}}, {Aggregate: Key{"booking", "after"}}})
-	require.NoError(t, err)
-	require.Equal(t, []string{"before do"}, h.inDoubt())
-}

@@ -103,7 +103,7 @@ type IngestResult struct {
 	Settled int
 }
 
-// errStale indicates that destinations changed during ingestion, so the plans are out of date.
+// errStale indicates that an ingestion must start over, because its plans or its announcement are out of date.
 var errStale = errors.New("destinations have changed")
 
 // ErrSourceChanged is returned for records that must be read again under a newer source version.
@@ -156,6 +156,10 @@ func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, erro
 }
 
 func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error) {
+	announced, err := s.announce(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("ingest: %w", err)
+	}
 	conn, err := s.acquire(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
@@ -193,7 +197,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	var prior priorEvents
 	u, err := s.begin(ctx, conn, needs, func(b *pgx.Batch) {
 		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
-	}, func(b *pgx.Batch) {
+	}, announced.queue, func(b *pgx.Batch) {
 		prior = queuePriorEvents(b, events, canceled)
 		if len(needs) > 0 {
 			prior.holds.queue(b, needs)
@@ -211,6 +215,10 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	if set := s.catalog.sourceSet(); slices.ContainsFunc(polls, func(p Poll) bool { return p.Source != nil && !set.IsLatest(p.Source) }) {
 		u.rollback(ctx)
 		return nil, ErrSourceChanged
+	}
+	if err := announced.noteCommit(polls); err != nil {
+		u.rollback(ctx)
+		return nil, fmt.Errorf("ingest: %w", err)
 	}
 	got := make([]IngestResult, len(polls))
 	polls = slices.Clone(polls)

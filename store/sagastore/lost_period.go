@@ -109,18 +109,3 @@ func (l lostPeriods) mark(e *Event) {
 func (l Loss) period() saga.LostPeriod {
 	return saga.LostPeriod{From: saga.At(l.From), Until: saga.At(l.Until)}
 }
-
-// sagasWrittenAfter returns the aggregate's sagas whose events are certain to be later than t.
-func (u *unitOfWork) sagasWrittenAfter(ctx context.Context, k Key, t time.Time) ([]saga.ID, error) {
-	// CollectRows returns the error
-	rows, _ := u.tx.Query(ctx, `SELECT id FROM ebb.sagas s JOIN ebb.events e USING (id)
-		WHERE s.aggregate_type = $1 AND s.aggregate_id = $2 AND least(e.created_at, e.occurred_at, s.created_at) > $3`, k.Type, k.ID, t)
-	ids, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (id saga.ID, err error) {
-		err = row.Scan((*[16]byte)(&id))
-		return id, err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("find later events: %w", err)
-	}
-	return ids, nil
-}

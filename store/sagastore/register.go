@@ -46,6 +46,7 @@ var (
 
 // configLock is held in shared mode by Ingest and exclusively by Register. It prevents ingestion
 // between a version's timestamp and its commit, so an event's plan is a function of its time.
+// FenceAnnouncements takes it too, to wait for the ingestions in progress.
 const configLock = 0x6562622d636f6e66 // "ebb-conf"
 
 const lockConfigSQL = "SELECT clock_timestamp() FROM pg_advisory_xact_lock($1)"

@@ -46,7 +46,7 @@ type LostStep struct {
 
 // Loss is the period for which data was lost.
 type Loss struct {
-	// From and To bound the period. Events written after To were never sent. To is zero if it is unknown.
+	// From and To bound the period. Only a [LostPeriod] needs To.
 	From, To time.Time
 	// Until is the latest time at which a request sent in the period may take effect.
 	Until time.Time
@@ -84,14 +84,7 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 			if err != nil {
 				return err
 			}
-			history := saga.PublishedHistory{Lost: loss.period()}
-			if !loss.To.IsZero() {
-				history.Later, err = u.sagasWrittenAfter(ctx, l.Aggregate, loss.To)
-				if err != nil {
-					return err
-				}
-			}
-			u.restore(history, l, cancels, at.agg)
+			u.restore(saga.PublishedHistory{Lost: loss.period()}, l, cancels, at.agg)
 			out.countInDoubt(at.agg)
 			out.verify(l, at.agg, versions)
 			out.Manual[l.Aggregate] = at.agg.ManualSteps(u.env)

@@ -88,6 +88,7 @@ type Store struct {
 	hub            *hub
 	starts         scanStarts
 	follower       *sources.Follower
+	announcer      Announcer    // nil unless the process reads topics as a service
 	listenFailures loop.Failure // Listen's connection failures
 	// histories caches which aggregates are loaded partially.
 	histories *longHistories

@@ -46,6 +46,10 @@ func smoke(t *testing.T) {
 }
 
 func TestMain(m *testing.M) {
+	if url := os.Getenv(guideAPIVariable); url != "" {
+		fmt.Println(serveGuide(url))
+		os.Exit(1)
+	}
 	flag.Parse()
 	setDefault("test.parallel", parallelism)
 	smokePattern := "^(" + strings.Join(smokeTests, "|") + ")$"

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -22,27 +21,23 @@ func TestRecover_StartsUnknownRowsInDoubtIfKafkaIsLostToo(t *testing.T) {
 	s.awaitCharges(2)
 	require.Zero(t, s.ebb.Stop())
 	s.charge("c", "unsent")
-	stoppedAt := time.Now().Format(time.RFC3339Nano)
-	s.charge("d", "later")
 	s.loseKafka()
 	restore()
 	s.recoverOrders()
 
-	require.Contains(t, s.exits(exitUsage, "recover", "--stopped-at", "1h"), "Ebb was still running")
-	require.Equal(t, 3, strings.Count(s.exits(exitFailed, "recover"), "IN DOUBT"))
-	out := s.exits(exitFailed, "recover", "--stopped-at", stoppedAt)
+	out := s.exits(exitFailed, "recover")
 	require.Equal(t, 2, strings.Count(out, "IN DOUBT"), out)
 	require.Contains(t, out, "shop/b  Due")
 	accept := regexp.MustCompile("`ebb (recover --accept-loss.*?)`").FindStringSubmatch(out)
 	s.exits(0, append(strings.Fields(accept[1]), "--in-flight", "1ms")...)
 	s.ebb.Restart()
 	s.awaitRows(2, "ebb.steps WHERE destination = 'psp' AND state = 'PARKED' AND doubt <> ''")
-	s.awaitRows(2, "ebb.sagas WHERE state = 'COMPLETED'")
+	s.awaitRows(1, "ebb.sagas WHERE state = 'COMPLETED'")
 
 	ledger := filepath.Join(t.TempDir(), "ledger.txt")
-	require.NoError(t, os.WriteFile(ledger, []byte("a\nb\nd\n"), 0o600))
+	require.NoError(t, os.WriteFile(ledger, []byte("a\nb\n"), 0o600))
 	resolve := []string{"saga", "resolve", "--destination", "psp", "--reason", "reconciled", "--yes", "--wait"}
 	s.exits(0, append(resolve, "--ids", ledger, "--happened")...)
 	s.exits(0, append(resolve, "--except-ids", ledger, "--not-happened")...)
-	s.requireCalls("known", "sent", "later", "unsent", "last")
+	s.requireCalls("known", "sent", "unsent", "last")
 }

@@ -710,6 +710,8 @@ CREATE TABLE ebb.database_identities (
 	started_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
 	finished_at   timestamptz, -- null during a recovery, which blocks all services
 
+	announced_from  bigint NOT NULL DEFAULT 0, -- offset in ebb.database-identity; a process that was announced earlier cannot ingest
+	unreported      text[], -- processes that did not tell this recovery which records they had stored
 	addresses       text[] NOT NULL DEFAULT '{}', -- where services have reached this database; only these may admit a new server instance
 	foreign_results text   NOT NULL DEFAULT '' CHECK (foreign_results IN ('', 'import', 'doubt')) -- see ebb recover --foreign-results
 );

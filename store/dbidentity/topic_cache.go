@@ -1,0 +1,58 @@
+package dbidentity
+
+import (
+	"bytes"
+	"context"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/kafka/topicread"
+)
+
+// topicCache holds what has been read of the identity topic. Every service checks the identity every few seconds,
+// and announcements pile up until Kafka compacts them, so a check reads only the new records.
+type topicCache struct {
+	// identities lists the records that are not announcements.
+	identities []*kgo.Record
+	// start is the topic's start offset, and last is its last record or nil.
+	start int64
+	last  *kgo.Record
+}
+
+// identityRecords returns the records that are not announcements, oldest first. It is not safe for concurrent use.
+func (k *kafka) identityRecords(ctx context.Context) ([]*kgo.Record, error) {
+	cached := k.cache
+	var start int64
+	from := func(_ string, _ int32, first, _ int64) int64 {
+		start = first
+		if cached.last == nil {
+			return first
+		}
+		return max(first, cached.last.Offset)
+	}
+	var records []*kgo.Record
+	if err := topicread.Each(ctx, k.client, from, func(r *kgo.Record) { records = append(records, r) }, k.topic); err != nil {
+		return nil, err
+	}
+	if cached.last != nil {
+		// The last record is read again, which shows whether the topic was recreated or truncated.
+		if start != cached.start || len(records) == 0 || !sameRecord(records[0], cached.last) {
+			k.cache = topicCache{}
+			return k.identityRecords(ctx)
+		}
+		records = records[1:]
+	}
+	k.cache.start = start
+	for _, r := range records {
+		k.cache.last = r
+		if !strings.HasPrefix(string(r.Key), announcementPrefix) {
+			k.cache.identities = append(k.cache.identities, r)
+		}
+	}
+	return k.cache.identities, nil
+}
+
+func sameRecord(a, b *kgo.Record) bool {
+	return a.Offset == b.Offset && a.Timestamp.Equal(b.Timestamp) && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value)
+}
