@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/internal/timetext"
 	"github.com/ebbline/ebb/store/service"
@@ -108,7 +109,7 @@ func (c *Client) Run(ctx context.Context) error {
 		return fmt.Errorf("consumers: %w", err)
 	}
 	svc.Name = heartbeat.Handlers(slices.Sorted(maps.Keys(c.handlers)))
-	err = host.Run(ctx, svc, host.Config{Handlers: c.handlers, Worker: host.ProcessName(), Lookup: config.OSLookup()})
+	err = host.Run(ctx, svc, host.Config{Handlers: c.handlers, Worker: process.Name(), Lookup: config.OSLookup()})
 	if errors.Is(err, ctx.Err()) { // canceled during startup
 		return nil
 	}

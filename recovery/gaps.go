@@ -29,6 +29,10 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) (gaps, dama
 	if err != nil {
 		return nil, nil, err
 	}
+	reported, err := r.identity.ReportedSoFar(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	observed, err := topics.Observe(ctx, r.client, state.History.Topics...)
 	if err != nil {
 		return nil, nil, err
@@ -40,13 +44,16 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) (gaps, dama
 		for partition, bounds := range topic.Partitions {
 			// Only a topic that was replaced after the database's last check can have taken lost events with
 			// it. History.Lost lists those, so the stored IDs are not compared again.
-			was := topics.Position{TopicID: topic.ID, Next: seen[topics.TopicPartition{Topic: name, Partition: partition}]}
+			p := topics.TopicPartition{Topic: name, Partition: partition}
+			was := topics.Position{TopicID: topic.ID, Next: seen[p]}
+			// The reports also show the records that were read in the lost period.
+			furthest := topics.Position{TopicID: topic.ID, Next: max(seen[p], reported.Next(topic.ID, p))}
 			at := fmt.Sprintf("topic %s partition %d", name, partition)
-			switch topics.Assess(was, topic, partition) {
-			case topics.Expired:
+			if topics.Assess(was, topic, partition) == topics.Expired {
 				gaps = append(gaps, fmt.Sprintf("%s no longer has offsets %d to %d", at, was.Next, bounds.Start-1))
 				damaged = append(damaged, name)
-			case topics.Truncated:
+			}
+			if topics.Assess(furthest, topic, partition) == topics.Truncated {
 				gaps = append(gaps, fmt.Sprintf("%s was truncated at offset %d", at, bounds.End))
 				damaged = append(damaged, name)
 			}

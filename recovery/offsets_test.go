@@ -28,6 +28,6 @@ func TestEarliestOffset_StartsOverIfAnyReaderCannotResume(t *testing.T) {
 		"regrown":   {readerAt(topics.Position{TopicID: id, Next: 8, Invalid: true}), 0},
 	} {
 		readers := []reader{readerAt(topics.Position{TopicID: id, Next: 5}), c.other}
-		require.Equal(t, c.want, earliestOffset(readers, p, topic), name)
+		require.Equal(t, c.want, sourceTopic{name: p.Topic, state: topic, readers: readers}.earliestOffset(p.Partition), name)
 	}
 }

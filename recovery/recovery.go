@@ -107,9 +107,9 @@ type Changes struct {
 	// require operator action.
 	InDoubt int `json:"inDoubt"`
 	Parked  int `json:"parked"`
-	// Unreported names the processes that did not report which events they had stored, as "HOST/PID". Every
-	// event that the database lacked is then in doubt.
-	Unreported []string `json:"unreported,omitempty"`
+	// AllInDoubt says why every event that the database lacked is in doubt, even those of the outage. It is empty
+	// if the processes' reports have ruled those out.
+	AllInDoubt string `json:"allInDoubt,omitempty"`
 	// Decisions describes the restored destination versions, pauses, holds, dead letters,
 	// operations and erasures.
 	Decisions []string `json:"decisions"`

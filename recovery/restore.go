@@ -9,8 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/store/inbox"
@@ -23,83 +25,119 @@ type reader struct {
 	stored             map[topics.TopicPartition]topics.Position
 }
 
-// ingestWithin ingests the events within a reach for every destination ever registered, without claiming
-// steps. If reach is nil, it ingests them up to the end offsets.
-func (r *Recovery) ingestWithin(ctx context.Context, reach dbidentity.Reach) error {
+// sourceTopic is the topic of a source, with the readers of every destination ever registered for it.
+type sourceTopic struct {
+	source  *sources.Version
+	name    string
+	state   topics.Topic
+	readers []reader
+}
+
+// sourceTopics returns the topics that exist and have readers.
+func (r *Recovery) sourceTopics(ctx context.Context) ([]sourceTopic, error) {
 	versions, err := r.cfg.Store.Versions(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	set, err := r.cfg.Store.Sources(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	bySource := map[string][]reader{}
 	for name, v := range sagastore.Latest(versions) {
 		d := reader{destination: name, group: r.cfg.Namespace.Group(name)}
 		d.stored, err = r.cfg.Store.Offsets(ctx, d.group)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		bySource[v.Aggregate] = append(bySource[v.Aggregate], d)
 	}
+	var list []sourceTopic
 	for aggregate, readers := range bySource {
 		source := set.Get(aggregate)
-		topic := source.Topic(r.cfg.Namespace)
-		observed, err := topics.Observe(ctx, r.client, topic)
+		name := source.Topic(r.cfg.Namespace)
+		observed, err := topics.Observe(ctx, r.client, name)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if !observed[topic].Exists {
-			continue
+		if observed[name].Exists {
+			list = append(list, sourceTopic{source: source, name: name, state: observed[name], readers: readers})
 		}
-		ids := map[string][16]byte{topic: observed[topic].ID}
-		earliest := func(partition int32) int64 {
-			return earliestOffset(readers, topics.TopicPartition{Topic: topic, Partition: partition}, observed[topic])
-		}
-		isBeyond := func(rec *kgo.Record) bool {
-			return reach != nil && !reach.Includes(ids[topic], topics.TopicPartition{Topic: topic, Partition: rec.Partition}, rec.Offset)
-		}
-		ingest := func(records []*kgo.Record) error {
-			records = slices.DeleteFunc(records, isBeyond)
-			if len(records) == 0 {
-				return nil
+	}
+	return list, nil
+}
+
+// earliestOffset returns the first offset of a partition that one of the readers may not have stored.
+func (t sourceTopic) earliestOffset(partition int32) int64 {
+	offsets := make([]int64, len(t.readers))
+	for i, d := range t.readers {
+		offsets[i] = resumeOffset(d.stored[topics.TopicPartition{Topic: t.name, Partition: partition}], t.state, partition)
+	}
+	return slices.Min(offsets)
+}
+
+// firstBeyond returns the first offset of a partition that lies beyond a reach.
+func (t sourceTopic) firstBeyond(reach dbidentity.Reach, partition int32) int64 {
+	return reach.Next(t.state.ID, topics.TopicPartition{Topic: t.name, Partition: partition})
+}
+
+// ingestWithin ingests the events within a reach, without claiming steps. If reach is nil, it ingests them up to
+// the end offsets.
+func (r *Recovery) ingestWithin(ctx context.Context, reach dbidentity.Reach) error {
+	list, err := r.sourceTopics(ctx)
+	if err != nil {
+		return err
+	}
+	for _, t := range list {
+		isBeyond := func(rec *kgo.Record) bool { return reach != nil && rec.Offset >= t.firstBeyond(reach, rec.Partition) }
+		err := r.read(ctx, t.name, t.earliestOffset, func(records []*kgo.Record) error {
+			if err := r.hold(ctx, t, records); err != nil {
+				return err
 			}
-			return r.ingest(ctx, source, readers, ids, records)
-		}
-		if err := r.read(ctx, topic, earliest, ingest); err != nil {
+			return r.ingest(ctx, t, slices.DeleteFunc(records, isBeyond))
+		})
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// earliestOffset returns the first offset of a partition that one of the readers may not have stored.
-func earliestOffset(readers []reader, p topics.TopicPartition, topic topics.Topic) int64 {
-	offsets := make([]int64, len(readers))
-	for i, d := range readers {
-		offsets[i] = resumeOffset(d.stored[p], topic, p.Partition)
-	}
-	return slices.Min(offsets)
+func hasHoldReason(rec *kgo.Record) bool {
+	return topicread.Header(rec, schemas.HeaderHoldReason) != nil
 }
 
-// ingest stores records for all consumers of their source in one transaction.
-func (r *Recovery) ingest(
-	ctx context.Context, source *sources.Version, readers []reader, ids map[string][16]byte, records []*kgo.Record,
-) error {
-	list, err := inbox.NewMapping(r.cfg.Namespace, source.Spec, r.cfg.Codec).Records(ctx, records)
+// hold stores the held events among records. No reach applies to them, because the repair of a source stores them
+// ahead of the consumers, and an operator may have decided on them since.
+func (r *Recovery) hold(ctx context.Context, t sourceTopic, records []*kgo.Record) error {
+	held := slices.DeleteFunc(slices.Clone(records), func(rec *kgo.Record) bool { return !hasHoldReason(rec) })
+	list, err := r.mappingOf(t).Records(ctx, held)
 	if err != nil {
 		return err
 	}
-	if err := r.cfg.Store.Hold(ctx, ids[source.Topic(r.cfg.Namespace)], list); err != nil {
+	return r.cfg.Store.Hold(ctx, t.state.ID, list)
+}
+
+func (r *Recovery) mappingOf(t sourceTopic) inbox.Mapping {
+	return inbox.NewMapping(r.cfg.Namespace, t.source.Spec, r.cfg.Codec)
+}
+
+// ingest stores records for all readers of their topic in one transaction.
+func (r *Recovery) ingest(ctx context.Context, t sourceTopic, records []*kgo.Record) error {
+	if len(records) == 0 {
+		return nil
+	}
+	list, err := r.mappingOf(t).Records(ctx, records)
+	if err != nil {
 		return err
 	}
-	polls := make([]sagastore.Poll, len(readers))
-	for i, d := range readers {
+	ids := map[string][16]byte{t.name: t.state.ID}
+	polls := make([]sagastore.Poll, len(t.readers))
+	for i, d := range t.readers {
 		polls[i] = sagastore.Poll{
 			Reader:       sagastore.Reader{Name: d.group, Destination: d.destination, TopicIDs: ids},
 			Records:      list,
-			Source:       source,
+			Source:       t.source,
 			DeferCancels: true,
 		}
 	}

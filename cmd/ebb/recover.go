@@ -43,7 +43,7 @@ system. Lost commits are rebuilt from Kafka. A step that may have run without le
 its idempotency key, or parked. The command is safe to interrupt and rerun.
 
 Events that were written after the consumers and compensators stopped are not in doubt, unless one of those processes was
-killed or could not reach Kafka. The command then names it.
+killed or could not reach Kafka, or Kafka has lost records. The command then prints the reason.
 
 The command acts on every gap that "ebb status" lists. Services can keep running, unless Ebb's database was restored.
 Anything that cannot be restored is listed with the affected period, and remains a problem until you pass

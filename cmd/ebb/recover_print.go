@@ -19,7 +19,7 @@ func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
 	for _, f := range r.Failovers {
 		fmt.Fprintf(w, "the monitor recovered from a failover; commits between %s and %s that had not reached Kafka may be lost, "+
 			"so check the operator actions of that period\n", formatTime(f.From), formatTime(f.To))
-		printUnreported(w, f.Unreported)
+		printAllInDoubt(w, f.AllInDoubt)
 	}
 	switch {
 	case r.Reason != "":
@@ -97,7 +97,7 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	}
 	fmt.Fprintf(w, "in doubt    %d steps, of which %d are parked; others park if a rejection leaves their outcome unknown\n",
 		d.InDoubt, d.Parked)
-	printUnreported(w, d.Unreported)
+	printAllInDoubt(w, d.AllInDoubt)
 	for _, decision := range d.Decisions {
 		fmt.Fprintf(w, "restored    %s\n", decision)
 	}
@@ -231,9 +231,9 @@ func printComparison(w io.Writer, c *audit.Report) {
 	fmt.Fprintf(w, "%d missing, %d confirmed lost\n", len(c.Missing), c.Lost())
 }
 
-// printUnreported explains why a recovery has put the events of the whole outage in doubt.
-func printUnreported(w io.Writer, processes []string) {
-	for _, name := range processes {
-		fmt.Fprintf(w, "no report   process %s did not say which events it had stored, so those written until the recovery are in doubt\n", name)
+// printAllInDoubt says why a recovery has put the events of the outage in doubt, if it has.
+func printAllInDoubt(w io.Writer, reason string) {
+	if reason != "" {
+		fmt.Fprintf(w, "in doubt    all new events until the recovery, because %s\n", reason)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/store/service"
 )
 
@@ -31,7 +32,7 @@ func (c *compensatorCmd) Run(e *env) error {
 	svc := e.service(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags)
 	return svc.Run(e.ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := host.NewProcess(g, s, worker.ProcessConfig{
-			Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
+			Worker: process.Name(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
 			MemoryBudget: c.MemoryBudget.bytes(),
 		})
 		return services.AddCompensator(g, ops, s, p, config.OSLookup())

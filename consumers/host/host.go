@@ -5,9 +5,7 @@ package host
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"time"
 
@@ -122,7 +120,7 @@ func NewProcess(g *lifecycle.Group, s *service.Session, cfg worker.ProcessConfig
 	cfg.Env = s.Env
 	cfg.Store = s.Store
 	p := worker.NewProcess(cfg)
-	announcer := s.Guard.NewAnnouncer(s.Pool, s.Store)
+	announcer := s.Guard.NewAnnouncer(s.Store)
 	s.OnClose(announcer.Close) // after the process has stopped, and before the guard lets a recovery begin
 	g.Add("announcements", s.Guard.WhenVerified(announcer.Run))
 	g.Add("results", func(ctx context.Context) error {
@@ -131,12 +129,6 @@ func NewProcess(g *lifecycle.Group, s *service.Session, cfg worker.ProcessConfig
 		return nil
 	})
 	return p
-}
-
-// ProcessName returns the name that identifies this process in claims.
-func ProcessName() string {
-	host, _ := os.Hostname()
-	return fmt.Sprintf("%s/%d", host, os.Getpid())
 }
 
 // checkEncryptionKey returns an error if any destination redacts fields and this process has no

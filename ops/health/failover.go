@@ -25,8 +25,8 @@ func checkFailovers(ctx context.Context, p *probe) error {
 	for _, f := range failovers {
 		message := fmt.Sprintf("Ebb's database failed over and was recovered; commits between %s and %s that had not reached Kafka may be lost",
 			formatTime(f.From), formatTime(f.To))
-		if len(f.Unreported) > 0 {
-			message += "; all events of that period started in doubt, because there was no report from " + strings.Join(f.Unreported, ", ")
+		if f.AllInDoubt != "" {
+			message += "; all events of that period started in doubt, because " + f.AllInDoubt
 		}
 		p.report(inspect.Finding{
 			Code: FailoverUnreviewed, Severity: inspect.Warning, Since: f.To, Message: message,

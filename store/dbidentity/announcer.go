@@ -4,16 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -22,18 +21,19 @@ import (
 // [sagastore.Announcer], and is safe for concurrent use.
 type Announcer struct {
 	checker *Checker
-	pool    *pgxpool.Pool
 	store   *sagastore.Store
 
-	mu    sync.Mutex
-	kafka *kafka // nil until the first announcement
-	state announcementState
-	// offset is that of the current announcement, unless state is unannounced.
-	offset       int64
-	installation uuid.UUID
+	// announcing is held during requests to Kafka, so a transaction must not wait for it.
+	announcing sync.Mutex
+	kafka      *kafka // nil until the first announcement
 	// keys lists the announcements that need a report. A write that failed may still have left one.
-	keys  []string
-	reach Reach
+	keys []string
+
+	mu    sync.Mutex
+	state announcementState
+	// offset is that of the current announcement, unless state is unannounced or invalidated.
+	offset int64
+	reach  Reach
 }
 
 type announcementState int
@@ -42,73 +42,95 @@ const (
 	unannounced announcementState = iota
 	written                       // but a recovery may have begun before that
 	valid
+	invalidated
 	closed
 )
 
 var errAnnouncerClosed = errors.New("the process has already reported which records it stored")
 
-// NewAnnouncer returns the announcer of a store, and installs it there. pool is the store's, which c must guard. It does
-// not connect. Call Run once the database is admitted, and Close once nothing is ingested any more.
-func (c *Checker) NewAnnouncer(pool *pgxpool.Pool, store *sagastore.Store) *Announcer {
-	a := &Announcer{checker: c, pool: pool, store: store, reach: Reach{}}
+// NewAnnouncer returns the announcer of a store, and installs it there. c must guard the store's pool. It does not
+// connect. Call Run once the database is admitted, and Close once nothing is ingested any more.
+func (c *Checker) NewAnnouncer(store *sagastore.Store) *Announcer {
+	a := &Announcer{checker: c, store: store, reach: Reach{}}
 	store.SetAnnouncer(a)
 	return a
 }
 
-func processName() string {
-	host, _ := os.Hostname() // only shown in messages
-	return fmt.Sprintf("%s/%d", host, os.Getpid())
+// admitted returns the number and token of the identity that the checker has admitted. The number is 0 if there is none.
+func (c *Checker) admitted() (number int, token uuid.UUID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.number, c.token
+}
+
+func (a *Announcer) current() (state announcementState, offset int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.state, a.offset
+}
+
+func (a *Announcer) setCurrent(state announcementState, offset int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.state = state
+	a.offset = offset
 }
 
 // announceTimeout limits an announcement, for which every ingestion of the process waits.
 const announceTimeout = 10 * time.Second
 
-// Announce implements [sagastore.Announcer].
+// Announce implements [sagastore.Announcer]. Unless the database is admitted, it writes nothing and returns
+// [ErrNotVerified], so a copy that waits leaves no trace in its original's topic.
 func (a *Announcer) Announce(ctx context.Context) (int64, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	switch a.state {
+	a.announcing.Lock()
+	defer a.announcing.Unlock()
+	state, offset := a.current()
+	switch state {
 	case valid:
-		return a.offset, nil
+		return offset, nil
 	case closed:
 		return 0, errAnnouncerClosed
+	case invalidated:
+		a.keys = nil // the process that invalidated them deletes them
+		a.setCurrent(unannounced, 0)
 	}
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
-	if a.state == unannounced {
-		if err := a.write(ctx); err != nil {
+	if state != written {
+		var err error
+		offset, err = a.write(ctx)
+		if err != nil {
 			return 0, fmt.Errorf("announce the process: %w", err)
 		}
-		a.state = written
+		a.setCurrent(written, offset)
 	}
 	if err := a.checkIdentity(ctx); err != nil {
 		return 0, fmt.Errorf("announce the process: %w", err)
 	}
-	a.state = valid
-	return a.offset, nil
+	a.setCurrent(valid, offset)
+	return offset, nil
 }
 
-// write writes a new announcement.
-func (a *Announcer) write(ctx context.Context) error {
-	cfg := a.checker.cfg
-	id, err := ReadIdentity(ctx, a.pool)
-	if err != nil {
-		return err
+// write writes a new announcement, and returns its offset.
+func (a *Announcer) write(ctx context.Context) (offset int64, err error) {
+	number, _ := a.checker.admitted()
+	if number == 0 || a.checker.Verified() != nil {
+		return 0, ErrNotVerified
 	}
-	if id == nil {
-		return ErrNotVerified
-	}
-	a.installation = id.Installation
-	if a.kafka == nil { // the checker's client cannot read for two callers at once
-		a.kafka, err = newKafka(cfg.Kafka, cfg.Namespace.IdentityTopic())
+	if a.kafka == nil {
+		a.kafka, err = a.newKafka()
 		if err != nil {
-			return err
+			return 0, err
 		}
 	}
 	key := newAnnouncementKey()
 	a.keys = append(a.keys, key)
-	a.offset, err = a.kafka.writeAnnouncement(ctx, key, announcement{Installation: a.installation, Process: processName()})
-	return err
+	return a.kafka.writeAnnouncement(ctx, key, announcement{Identity: number, Process: process.Name()})
+}
+
+// newKafka returns another client, because one cannot read for two callers at once.
+func (a *Announcer) newKafka() (*kafka, error) {
+	return newKafka(a.checker.cfg.Kafka, a.checker.cfg.Namespace.IdentityTopic())
 }
 
 // checkIdentity returns ErrNotVerified if a recovery has begun. A recovery publishes its identity before it reads
@@ -118,9 +140,8 @@ func (a *Announcer) checkIdentity(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.checker.mu.Lock()
-	defer a.checker.mu.Unlock()
-	if known == nil || known.Token != a.checker.token {
+	_, token := a.checker.admitted()
+	if known == nil || known.Token != token {
 		return ErrNotVerified
 	}
 	return nil
@@ -130,11 +151,9 @@ func (a *Announcer) checkIdentity(ctx context.Context) error {
 func (a *Announcer) Invalidate(offset int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.state != valid || a.offset != offset {
-		return
+	if a.state == valid && a.offset == offset {
+		a.state = invalidated
 	}
-	a.state = unannounced
-	a.keys = nil // the process that invalidated them deletes them
 }
 
 // NoteCommit implements [sagastore.Announcer].
@@ -176,9 +195,9 @@ func (a *Announcer) Run(ctx context.Context) error {
 	return nil
 }
 
-// ReplaceEarlier announces the process, invalidates and deletes all earlier announcements and reports, and adds
-// what was stored under them to its own reach. Otherwise one killed process would leave the reach unknown forever.
-// A process that is still running announces itself again before it stores another record.
+// ReplaceEarlier announces the process, invalidates the earlier announcements in its database, and replaces them and all
+// earlier reports with one report. Otherwise one killed process would leave the reach unknown forever. A process that is
+// still running announces itself again before it stores another record.
 func (a *Announcer) ReplaceEarlier(ctx context.Context) error {
 	offset, err := a.Announce(ctx)
 	if err != nil {
@@ -188,39 +207,37 @@ func (a *Announcer) ReplaceEarlier(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	earlier, err := a.adoptEarlier(ctx, offset, stored)
+	k, err := a.newKafka()
 	if err != nil {
 		return err
 	}
-	for _, key := range earlier {
-		if err := topics.Produce(ctx, a.kafka.client, &kgo.Record{Topic: a.kafka.topic, Key: []byte(key)}); err != nil {
-			return fmt.Errorf("delete announcement from topic %s: %w", a.kafka.topic, err)
+	defer k.client.Close()
+	announcements, err := k.readAnnouncements(ctx)
+	if err != nil {
+		return err
+	}
+	number, _ := a.checker.admitted()
+	replaced := slices.DeleteFunc(announcements, func(earlier storedAnnouncement) bool {
+		return !earlier.isCoveredByFence(number, offset)
+	})
+	// The stored offsets alone may cover less than the reports, for example in a copy that has taken over.
+	reach := reachOf(replaced)
+	reach.extendToOffsets(stored)
+	if err := k.writeReport(ctx, newAnnouncementKey(), reach); err != nil {
+		return err
+	}
+	for _, earlier := range replaced {
+		if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(earlier.key)}); err != nil {
+			return fmt.Errorf("delete announcement from topic %s: %w", k.topic, err)
 		}
 	}
 	return nil
 }
 
-// adoptEarlier extends the reach to the stored offsets, and returns the keys of the records before an offset.
-func (a *Announcer) adoptEarlier(
-	ctx context.Context, before int64, stored map[string]map[topics.TopicPartition]topics.Position,
-) ([]string, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.state == closed {
-		return nil, errAnnouncerClosed
-	}
-	a.reach.extendToOffsets(stored)
-	records, err := a.kafka.readAnnouncements(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var keys []string
-	for key, record := range records {
-		if record.Offset < before {
-			keys = append(keys, key)
-		}
-	}
-	return keys, nil
+// isCoveredByFence reports whether a record can be replaced once the database with an identity has fenced off the
+// announcements before an offset. That database knows nothing of what a process has stored under another identity.
+func (a storedAnnouncement) isCoveredByFence(identity int, before int64) bool {
+	return a.offset < before && (a.Reported || a.unreadable || a.Identity == identity)
 }
 
 // closeTimeout is how long an unreachable Kafka can delay a shutdown.
@@ -229,19 +246,18 @@ const closeTimeout = 3 * time.Second
 // Close reports the reach. The store ingests nothing afterward. A failure is only logged, because a recovery
 // does not rely on the report of a process that has none.
 func (a *Announcer) Close() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	connected := a.kafka != nil && a.state != closed
-	a.state = closed
-	if !connected {
+	a.announcing.Lock()
+	defer a.announcing.Unlock()
+	state, _ := a.current()
+	a.setCurrent(closed, 0) // from now on, the reach does not change
+	if a.kafka == nil || state == closed {
 		return
 	}
 	defer a.kafka.client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	report := announcement{Installation: a.installation, Process: processName(), Reported: true, Reach: a.reach}
 	for _, key := range slices.Backward(a.keys) {
-		if _, err := a.kafka.writeAnnouncement(ctx, key, report); err != nil {
+		if err := a.kafka.writeReport(ctx, key, a.reach); err != nil {
 			a.checker.cfg.Logger.Warn("failed to report the stored records; a recovery would put more steps in doubt", "error", err)
 			return
 		}

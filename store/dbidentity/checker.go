@@ -150,7 +150,7 @@ func (c *Checker) Run(ctx context.Context) error {
 	defer fail(nil)
 	member := &presence{cfg: c.cfg, denied: fail}
 	defer member.leave()
-	if err := c.announce(member); err != nil {
+	if err := c.joinPresence(member); err != nil {
 		return err
 	}
 	checks := loop.Loop{
@@ -165,7 +165,7 @@ func (c *Checker) Run(ctx context.Context) error {
 			fail(err)
 			return err
 		}
-		if err := c.announce(member); err != nil {
+		if err := c.joinPresence(member); err != nil {
 			fail(err)
 		}
 		checks.Interval = c.cfg.Interval
@@ -180,9 +180,9 @@ func (c *Checker) Run(ctx context.Context) error {
 	return context.Cause(running)
 }
 
-// announce joins the presence group for the admitted server. A service that has lost its database
-// stays a member, because it resumes work if that database returns.
-func (c *Checker) announce(member *presence) error {
+// joinPresence joins the presence group for the admitted server. A service that has lost its
+// database stays a member, because it resumes work if that database returns.
+func (c *Checker) joinPresence(member *presence) error {
 	c.mu.Lock()
 	server := c.verified
 	c.mu.Unlock()

@@ -35,8 +35,8 @@
 //
 // A recovery needs to know which events the lost database may have had. A process therefore announces itself
 // in the identity topic before it stores a record, and replaces the announcement with a report of its [Reach]
-// when it stops. A killed process never reports, so each new process fences off and deletes the earlier
-// announcements, and includes the stored offsets in its own report. See [Announcer].
+// when it stops. A killed process never reports, so each new process fences off the earlier announcements in
+// its database, and replaces them and the earlier reports with one report. See [Announcer].
 //
 // Every record that was ever stored is thus covered by a report, or by an announcement that awaits one.
 //

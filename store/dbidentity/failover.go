@@ -35,8 +35,8 @@ type Failover struct {
 	// From and To bound the period whose commits may have been lost.
 	From time.Time `json:"since"`
 	To   time.Time `json:"until"`
-	// Unreported is [Reports.Unreported].
-	Unreported []string `json:"unreported,omitempty"`
+	// AllInDoubt says why the events of the outage were put in doubt too. It is empty if they were not.
+	AllInDoubt string `json:"allInDoubt,omitempty"`
 }
 
 const unreviewedSQL = "automatic AND lost_from IS NOT NULL AND finished_at IS NOT NULL"
@@ -44,14 +44,14 @@ const unreviewedSQL = "automatic AND lost_from IS NOT NULL AND finished_at IS NO
 // UnreviewedFailovers returns the failovers that no operator has seen, oldest first.
 func UnreviewedFailovers(ctx context.Context, db pgsession.Database) ([]Failover, error) {
 	return queryFailovers(ctx, db,
-		"SELECT lost_from, started_at, unreported FROM ebb.database_identities WHERE "+unreviewedSQL+" ORDER BY number")
+		"SELECT lost_from, started_at, all_in_doubt FROM ebb.database_identities WHERE "+unreviewedSQL+" ORDER BY number")
 }
 
 // MarkFailoversReviewed is like [UnreviewedFailovers], but later calls omit the failovers that it
 // returns.
 func MarkFailoversReviewed(ctx context.Context, db pgsession.Database) ([]Failover, error) {
 	return queryFailovers(ctx, db, `WITH reviewed AS (UPDATE ebb.database_identities SET automatic = false WHERE `+unreviewedSQL+`
-		RETURNING number, lost_from, started_at, unreported) SELECT lost_from, started_at, unreported FROM reviewed ORDER BY number`)
+		RETURNING number, lost_from, started_at, all_in_doubt) SELECT lost_from, started_at, all_in_doubt FROM reviewed ORDER BY number`)
 }
 
 func queryFailovers(ctx context.Context, db pgsession.Database, sql string) ([]Failover, error) {

@@ -3,6 +3,7 @@ package dbidentity
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,8 +11,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -26,10 +29,8 @@ func reachKey(topicID [16]byte, p topics.TopicPartition) string {
 	return fmt.Sprintf("%s/%s/%d", p.Topic, uuid.UUID(topicID), p.Partition)
 }
 
-// Includes reports whether the record at an offset may have been stored.
-func (r Reach) Includes(topicID [16]byte, p topics.TopicPartition, offset int64) bool {
-	return offset < r[reachKey(topicID, p)]
-}
+// Next returns the offset that follows the last record of a partition that may have been stored.
+func (r Reach) Next(topicID [16]byte, p topics.TopicPartition) int64 { return r[reachKey(topicID, p)] }
 
 func (r Reach) extend(key string, next int64) { r[key] = max(r[key], next) }
 
@@ -50,11 +51,31 @@ func newAnnouncementKey() string { return announcementPrefix + uuid.NewString() 
 
 // announcement is the value of an announcement, and of the report that replaces it.
 type announcement struct {
-	Installation uuid.UUID `json:"installation"`
 	// Process is "HOST/PID".
-	Process  string `json:"process"`
-	Reported bool   `json:"reported,omitempty"`
-	Reach    Reach  `json:"reach,omitempty"`
+	Process string `json:"process"`
+	// Identity is the number of the database's identity. A report has none, because it holds for every database.
+	Identity int   `json:"identity,omitempty"`
+	Reported bool  `json:"reported,omitempty"`
+	Reach    Reach `json:"reach,omitempty"`
+}
+
+// storedAnnouncement is an announcement or a report that was read from the topic.
+type storedAnnouncement struct {
+	announcement
+	key        string
+	offset     int64
+	unreadable bool
+}
+
+// reachOf returns the reach that covers all reports in a list.
+func reachOf(list []storedAnnouncement) Reach {
+	reach := Reach{}
+	for _, a := range list {
+		for key, next := range a.Reach {
+			reach.extend(key, next)
+		}
+	}
+	return reach
 }
 
 // writeAnnouncement writes an announcement or a report, and returns its offset.
@@ -70,56 +91,122 @@ func (k *kafka) writeAnnouncement(ctx context.Context, key string, a announcemen
 	return record.Offset, nil
 }
 
-// readAnnouncements returns the latest record of each announcement that has not been deleted, by key.
-func (k *kafka) readAnnouncements(ctx context.Context) (map[string]*kgo.Record, error) {
+// writeReport writes a report, which replaces the announcement that has its key.
+func (k *kafka) writeReport(ctx context.Context, key string, reach Reach) error {
+	_, err := k.writeAnnouncement(ctx, key, announcement{Process: process.Name(), Reported: true, Reach: reach})
+	return err
+}
+
+// readAnnouncements returns the announcements and reports that have not been replaced or deleted, in no order.
+func (k *kafka) readAnnouncements(ctx context.Context) ([]storedAnnouncement, error) {
 	records, err := topicread.All(ctx, k.client, k.topic)
 	if err != nil {
 		return nil, err
 	}
-	latest := map[string]*kgo.Record{}
+	latest := map[string]storedAnnouncement{}
 	for _, r := range records {
-		key := string(r.Key)
+		a := storedAnnouncement{key: string(r.Key), offset: r.Offset}
 		switch {
-		case !strings.HasPrefix(key, announcementPrefix):
+		case !strings.HasPrefix(a.key, announcementPrefix):
 		case r.Value == nil:
-			delete(latest, key)
+			delete(latest, a.key)
 		default:
-			latest[key] = r
+			a.unreadable = json.Unmarshal(r.Value, &a.announcement) != nil
+			latest[a.key] = a
 		}
 	}
-	return latest, nil
+	return slices.Collect(maps.Values(latest)), nil
 }
 
-// Reports is what the processes have reported about the records that they stored.
-type Reports struct {
-	// Reach covers every record that any state of the database has had. It is nil if that is unknown.
-	Reach Reach
-	// Unreported names the processes that have not reported, as "HOST/PID". Reach is then nil.
-	Unreported []string
+// readAnnouncementsAtRest is like readAnnouncements, but starts over if the topic changes meanwhile. Compaction
+// could then remove an announcement in favor of a report that lies beyond the end of the read. It also returns the
+// state of the topic.
+func (k *kafka) readAnnouncementsAtRest(ctx context.Context) ([]storedAnnouncement, topics.Topic, error) {
+	for {
+		before, err := topics.Observe(ctx, k.client, k.topic)
+		if err != nil {
+			return nil, topics.Topic{}, err
+		}
+		list, err := k.readAnnouncements(ctx)
+		if err != nil {
+			return nil, topics.Topic{}, err
+		}
+		after, err := topics.Observe(ctx, k.client, k.topic)
+		if err != nil {
+			return nil, topics.Topic{}, err
+		}
+		if maps.Equal(before[k.topic].Partitions, after[k.topic].Partitions) {
+			return list, after[k.topic], nil
+		}
+	}
 }
+
+// ReportedSoFar returns the reach of the reports that Kafka has now. It shows that the topics once had those records,
+// but not that later ones were never stored. It changes nothing.
+func (r *Recovery) ReportedSoFar(ctx context.Context) (Reach, error) {
+	list, err := r.checker.kafka.readAnnouncements(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return reachOf(list), nil
+}
+
+// Reports is what the processes have reported about the records that they stored. Exactly one field is set.
+type Reports struct {
+	// Reach covers every record that any state of the database has had.
+	Reach Reach
+	// WhyUnknown says why the reach is unknown, such as "there is no report from process web-1/7".
+	WhyUnknown string
+}
+
+// baseline is what the database knows about the announcements.
+type baseline struct {
+	// identity is the number of the last identity whose recovery has finished. That recovery has accounted for the
+	// processes of earlier identities.
+	identity int
+	// position is where the announcements begin that the database has not fenced off.
+	position topics.Position
+	// allInDoubt is the reason that an unfinished recovery has saved, or "".
+	allInDoubt string
+}
+
+const baselineSQL = `SELECT number, kafka, announced_from,
+		(SELECT coalesce(max(all_in_doubt), '') FROM ebb.database_identities later WHERE later.number > i.number)
+	FROM ebb.database_identities i WHERE finished_at IS NOT NULL ORDER BY number DESC LIMIT 1`
 
 // AwaitReports returns the reports once every process that has announced itself has reported, or after
 // Config.ReportTimeout. Call it after Begin, because until then a process can announce itself on the old primary.
-func (r *Recovery) AwaitReports(ctx context.Context, id Identity) (Reports, error) {
-	// Announcements are lost with their topic, and a database that was never used has none.
-	var sameTopic bool
-	err := r.checker.conn.QueryRow(ctx, `SELECT coalesce((SELECT kafka = $1::text::uuid FROM ebb.database_identities
-		WHERE finished_at IS NOT NULL ORDER BY number DESC LIMIT 1), false)`, id.Kafka.String()).Scan(&sameTopic)
+func (r *Recovery) AwaitReports(ctx context.Context) (Reports, error) {
+	c := r.checker
+	var b baseline
+	err := c.conn.QueryRow(ctx, baselineSQL).Scan(&b.identity, &b.position.TopicID, &b.position.Next, &b.allInDoubt)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return Reports{WhyUnknown: "this database has never been used"}, nil
+	}
 	if err != nil {
 		return Reports{}, fmt.Errorf("read ebb.database_identities: %w", err)
 	}
-	if !sameTopic {
-		return Reports{}, nil
+	if b.allInDoubt != "" {
+		return Reports{WhyUnknown: b.allInDoubt}, nil
 	}
-	deadline := time.Now().Add(r.checker.cfg.ReportTimeout)
+	deadline := time.Now().Add(c.cfg.ReportTimeout)
 	for {
-		records, err := r.checker.kafka.readAnnouncementsAtRest(ctx)
+		list, topic, err := c.kafka.readAnnouncementsAtRest(ctx)
 		if err != nil {
 			return Reports{}, err
 		}
-		reports := combineReports(records, id.Installation)
-		if len(reports.Unreported) == 0 || time.Now().After(deadline) {
-			return reports, nil
+		silent := silentProcesses(list, b.identity)
+		switch verdict := topics.Assess(b.position, topic, 0); {
+		case verdict != topics.Intact:
+			return Reports{WhyUnknown: fmt.Sprintf("topic %s may have lost announcements (%s)", c.kafka.topic, verdict)}, nil
+		case len(list) == 0:
+			return Reports{WhyUnknown: "no process has announced itself in topic " + c.kafka.topic}, nil
+		case slices.ContainsFunc(list, func(a storedAnnouncement) bool { return a.unreadable }):
+			return Reports{WhyUnknown: fmt.Sprintf("topic %s has an unreadable announcement", c.kafka.topic)}, nil
+		case len(silent) == 0:
+			return Reports{Reach: reachOf(list)}, nil
+		case time.Now().After(deadline):
+			return Reports{WhyUnknown: "there is no report from process " + strings.Join(silent, ", ")}, nil
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
 			return Reports{}, ctx.Err()
@@ -127,69 +214,37 @@ func (r *Recovery) AwaitReports(ctx context.Context, id Identity) (Reports, erro
 	}
 }
 
-// readAnnouncementsAtRest is like readAnnouncements, but starts over if the topic grows meanwhile. Compaction
-// could then remove an announcement in favor of a report that lies beyond the end of the read.
-func (k *kafka) readAnnouncementsAtRest(ctx context.Context) (map[string]*kgo.Record, error) {
-	for {
-		before, err := topics.Observe(ctx, k.client, k.topic)
-		if err != nil {
-			return nil, err
-		}
-		records, err := k.readAnnouncements(ctx)
-		if err != nil {
-			return nil, err
-		}
-		after, err := topics.Observe(ctx, k.client, k.topic)
-		if err != nil {
-			return nil, err
-		}
-		if maps.Equal(before[k.topic].Partitions, after[k.topic].Partitions) {
-			return records, nil
+// silentProcesses returns the sorted names of the processes that have announced themselves under an identity or a later
+// one, and have not reported.
+func silentProcesses(list []storedAnnouncement, identity int) []string {
+	var names []string
+	for _, a := range list {
+		if !a.Reported && a.Identity >= identity {
+			names = append(names, a.Process)
 		}
 	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
-func combineReports(records map[string]*kgo.Record, installation uuid.UUID) Reports {
-	reach := Reach{}
-	known := len(records) > 0
-	var unreported []string
-	for _, record := range records {
-		var a announcement
-		err := json.Unmarshal(record.Value, &a)
-		switch {
-		case err != nil, a.Installation != installation: // another installation may have deleted announcements of this one
-			known = false
-		case !a.Reported:
-			known = false
-			unreported = append(unreported, a.Process)
-		}
-		for key, next := range a.Reach {
-			reach.extend(key, next)
-		}
+// SaveAllInDoubt saves why the recovery puts every new event in doubt, for [UnreviewedFailovers]. AwaitReports then
+// returns that reason until a recovery has finished. Call it before storing the events, which can destroy the evidence.
+func (r *Recovery) SaveAllInDoubt(ctx context.Context, id Identity, reason string) error {
+	_, err := r.checker.conn.Exec(ctx, "UPDATE ebb.database_identities SET all_in_doubt = $2 WHERE number = $1", id.Number, reason)
+	if err != nil {
+		return fmt.Errorf("save the reason for the doubt: %w", err)
 	}
-	if known {
-		return Reports{Reach: reach}
-	}
-	slices.Sort(unreported)
-	return Reports{Unreported: slices.Compact(unreported)}
+	return nil
 }
 
 // ReportStored reports the records that the recovery has stored, as a process does. Call it before Finish, after
-// which their events can be sent. unreported is from [Reports], and is saved for [UnreviewedFailovers].
-func (r *Recovery) ReportStored(ctx context.Context, id Identity, unreported []string) error {
-	c := r.checker
-	// A rerun must keep the names, because the events that the first run has stored remain in doubt.
-	_, err := c.conn.Exec(ctx, "UPDATE ebb.database_identities SET unreported = coalesce($2, unreported) WHERE number = $1",
-		id.Number, unreported)
-	if err != nil {
-		return fmt.Errorf("save the processes that have not reported: %w", err)
-	}
-	stored, err := sagastore.AllOffsets(ctx, c.conn)
+// which their events can be sent.
+func (r *Recovery) ReportStored(ctx context.Context) error {
+	stored, err := sagastore.AllOffsets(ctx, r.checker.conn)
 	if err != nil {
 		return err
 	}
-	report := announcement{Installation: id.Installation, Process: processName(), Reported: true, Reach: Reach{}}
-	report.Reach.extendToOffsets(stored)
-	_, err = c.kafka.writeAnnouncement(ctx, newAnnouncementKey(), report)
-	return err
+	reach := Reach{}
+	reach.extendToOffsets(stored)
+	return r.checker.kafka.writeReport(ctx, newAnnouncementKey(), reach)
 }

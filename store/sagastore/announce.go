@@ -29,7 +29,8 @@ func (s *Store) SetAnnouncer(a Announcer) { s.announcer = a }
 const fenceTimeout = "500ms"
 
 // FenceAnnouncements invalidates the announcements before an offset, and returns the offsets of all consumers.
-// These cover every record that was stored, or ever will be, under one of those announcements.
+// Nothing more is stored under one of those announcements, so the offsets cover what was, unless a repair has
+// deleted them since.
 func (s *Store) FenceAnnouncements(ctx context.Context, before int64) (map[string]map[topics.TopicPartition]topics.Position, error) {
 	var stored map[string]map[topics.TopicPartition]topics.Position
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) (err error) {

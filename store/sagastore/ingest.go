@@ -104,7 +104,7 @@ type IngestResult struct {
 }
 
 // errStale indicates that an ingestion must start over, because its plans or its announcement are out of date.
-var errStale = errors.New("destinations have changed")
+var errStale = errors.New("destinations or announcements have changed")
 
 // ErrSourceChanged is returned for records that must be read again under a newer source version.
 var ErrSourceChanged = errors.New("source has changed")

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -58,6 +59,16 @@ func ParseEntry(id saga.ID, eventType string, value []byte) (Entry, error) {
 	e := Entry{ID: id, Kind: EntryKind(eventType)}
 	err := json.Unmarshal(value, &e)
 	return e, err
+}
+
+// CheckpointedSaga returns the ID of the saga that the entry restores, or false if it restores none.
+func (e Entry) CheckpointedSaga() (saga.ID, bool) {
+	if e.Kind != SagaCheckpoint || e.Data == nil {
+		return saga.ID{}, false
+	}
+	var checkpoint struct{ Saga struct{ ID uuid.UUID } }
+	err := json.Unmarshal(*e.Data, &checkpoint)
+	return saga.ID(checkpoint.Saga.ID), err == nil
 }
 
 // Compact sorts entries into apply order and drops superseded saga, operation and gap states and

@@ -46,9 +46,9 @@ func operations(list ...kmsg.ACLOperation) []kmsg.ACLOperation { return list }
 // users returns the Kafka users for the services. Each is named after its secrets directory.
 func users(ns names.Namespace) []user {
 	// identity lets a service verify its database against the identity stored in Kafka, and record that
-	// identity on first start.
+	// identity on first start. Consumers and compensators also write their announcements there.
 	identity := permission{topic: ns.IdentityTopic(), operations: operations(create, read, write, describe)}
-	// presence lets a service announce that it is running.
+	// presence lets a service show that it is running.
 	presence := permission{group: ns.PresenceGroup(), operations: operations(read)}
 	events := ns.Topic("")
 	groups := ns.Group("")

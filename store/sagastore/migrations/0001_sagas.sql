@@ -711,7 +711,7 @@ CREATE TABLE ebb.database_identities (
 	finished_at   timestamptz, -- null during a recovery, which blocks all services
 
 	announced_from  bigint NOT NULL DEFAULT 0, -- offset in ebb.database-identity; a process that was announced earlier cannot ingest
-	unreported      text[], -- processes that did not tell this recovery which records they had stored
+	all_in_doubt    text   NOT NULL DEFAULT '', -- why this recovery put every new event in doubt, if it did
 	addresses       text[] NOT NULL DEFAULT '{}', -- where services have reached this database; only these may admit a new server instance
 	foreign_results text   NOT NULL DEFAULT '' CHECK (foreign_results IN ('', 'import', 'doubt')) -- see ebb recover --foreign-results
 );
