@@ -193,9 +193,12 @@ var retriedStatuses = []int{
 	http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusRequestTimeout, http.StatusTooManyRequests,
 }
 
+// expiredReason is the reason for the dead letter of an outcome whose saga no longer exists.
+const expiredReason = "the outcome cannot be sent, because its saga has been deleted; check that the service knows it, and then dismiss it"
+
 // attempt is the result of one attempt to deliver an outcome.
 type attempt struct {
-	// letter is nil if the outcome was delivered or dropped.
+	// letter is nil if the outcome was delivered.
 	letter *sagastore.DeadLetter
 	// failure is set if the attempt must be repeated. sent then reports whether the service may have
 	// seen the outcome, and pause is how long it asked not to be sent any outcome.
@@ -208,10 +211,8 @@ type attempt struct {
 // It returns an error only if Ebb itself fails.
 func (w *webhook) send(ctx context.Context, r *kgo.Record, o *Outcome) (a attempt, err error) {
 	if o == nil {
-		w.cfg.Logger.WarnContext(ctx, "dropped the outcome of an erased or purged saga",
-			"source", w.source.Aggregate, "partition", r.Partition, "offset", r.Offset)
-		w.deliveries.WithLabelValues("dropped").Inc()
-		return a, nil
+		w.deliveries.WithLabelValues("expired").Inc()
+		return attempt{letter: inbox.DeadLetter(r, expiredReason)}, nil
 	}
 	if o.missingKey != nil { // an outcome is delivered once, so the service would never get the response
 		return attempt{letter: w.delayedLetter(r, o.missingKey.Error()), failure: o.missingKey}, nil

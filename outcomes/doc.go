@@ -5,7 +5,8 @@
 //
 // Each source with an outcomes section has a consumer group on the saga topic. A document takes its
 // state from the saga event, so a backlog replays each transition in order. Responses and the
-// service's event ID come from the saga store, so nothing is sent for an erased or purged saga.
+// service's event ID come from the saga store. If retention has deleted the saga in the meantime,
+// its outcome cannot be sent, and becomes a dead letter.
 //
 // Offsets are stored in the saga store after the calls, which makes delivery at least once. A
 // restored database therefore sends the outcomes of the lost period again.

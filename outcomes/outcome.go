@@ -100,7 +100,7 @@ func loadDetails(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 	for i, e := range events {
 		ids[i] = saga.ID(e.SagaID)
 	}
-	// Responses are read first, so that a concurrent erasure drops the outcome instead of emptying it.
+	// Responses are read first, so that a saga that is deleted concurrently has no outcome instead of an empty one.
 	d.responses, err = inspect.StepResponses(ctx, pool, store, ids)
 	if err != nil {
 		return d, err

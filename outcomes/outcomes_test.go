@@ -275,7 +275,7 @@ func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
 }
 
 // A saga that is missing is either deleted or not yet visible.
-func TestWebhook_DropsDeletedSagaButAwaitsUncommittedOne(t *testing.T) {
+func TestWebhook_ReportsDeletedSagaButAwaitsUncommittedOne(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	to := newReceiver(t, 200)
@@ -304,4 +304,6 @@ func TestWebhook_DropsDeletedSagaButAwaitsUncommittedOne(t *testing.T) {
 		return b.stream.Committed("ebb.outcomes.booking", "outbox.event.saga", 0) == 2, "offsets are not committed"
 	})
 	require.Equal(t, []string{"uncommitted COMPLETED 1"}, to.await(1))
+	b.awaitDeadLetters(1)
+	require.Contains(t, b.delayedCause().Message, "its saga has been deleted")
 }

@@ -45,7 +45,7 @@ type Runner struct {
 // NewRunner returns a Runner. It does not connect.
 func NewRunner(cfg Config) *Runner {
 	return &Runner{cfg: cfg, webhooks: map[string]*webhook{}, deliveries: promauto.With(cfg.Registry).NewCounterVec(prometheus.CounterOpts{
-		Name: "ebb_outcome_deliveries_total", Help: "Attempts to deliver an outcome, by result: delivered, failed, rejected or dropped.",
+		Name: "ebb_outcome_deliveries_total", Help: "Attempts to deliver an outcome, by result: delivered, failed, rejected or expired.",
 	}, []string{"source", "result"})}
 }
 

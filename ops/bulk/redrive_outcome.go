@@ -60,7 +60,7 @@ func (r Redriver) republishOutcome(ctx context.Context, id int64, ref outcomeRef
 		err = r.Store.RedriveOutcome(ctx, id, sagastore.Key{Type: ref.AggregateType, ID: ref.AggregateID}, saga.ID(ref.SagaID), by)
 	}
 	if errors.Is(err, sagastore.ErrNoSaga) {
-		return skipError("the outcome's saga was erased or purged; dismiss the record")
+		return skipError("the outcome's saga has been deleted; check that the service knows the outcome, and then dismiss the record")
 	}
 	return err
 }

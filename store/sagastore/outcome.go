@@ -111,7 +111,7 @@ func (s *Store) resendOutcomesOf(ctx context.Context, needs []loadScope) (n int,
 }
 
 // RedriveOutcome atomically closes the dead letter of an outcome and publishes the saga's current
-// outcome, as ResendOutcomes does. It returns ErrNoSaga if the saga was erased or purged.
+// outcome, as ResendOutcomes does. It returns ErrNoSaga if the saga has been deleted.
 func (s *Store) RedriveOutcome(ctx context.Context, letter int64, k Key, id saga.ID, by Action) error {
 	needs := []loadScope{{key: k, saga: id, from: wholeHistory}}
 	return s.transact(ctx, "redrive-outcome", needs, func(u *unitOfWork) error {
