@@ -81,8 +81,8 @@ func (c *applyCmd) Run(e *env, command *kong.Context) error {
 	if err := rejectServerFlags(command); err != nil {
 		return err
 	}
-	// As in `ebb up`, a first file joins the sample's bundled destinations. A prune is the way to remove those.
-	if !c.Prune && cfg.Destinations.Optional && !cfg.Sources.Exists() {
+	// As in `ebb up`, the sample's bundled destinations count as files for as long as its source is bundled too.
+	if cfg.Destinations.Optional && !cfg.Sources.Exists() {
 		cfg.Destinations.Retained = services.BundledFiles(apply.DestinationDir)
 	}
 	open := e.openInstallation

@@ -210,7 +210,20 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 			{keep, files{handler, charge("psp")}, "payments psp", accepted},
 		},
 		"beside a missing file": {
-			{keep, files{pay, destinationFile("mail", "/mail")}, "mail pay", accepted}, {keep, files{declared}, "mail payments", accepted},
+			{keep, files{pay, destinationFile("mail", "/mail")}, "mail pay", accepted},
+			{keep, files{declared}, "mail pay", refused},
+			{keep, files{declared, destinationFile("mail", "/mail")}, "mail payments", accepted},
+		},
+		"edited to take over the event": {
+			{keep, files{pay, edited(moved, "OrderCreated", "OrderUpdated")}, "pay payments", accepted},
+			{keep, files{moved}, "pay payments", refused},
+			{prune, files{moved}, "payments", accepted},
+		},
+		"edited to take over the call": {
+			{keep, files{pay, destinationFile("payments", "/trial")}, "pay payments", accepted},
+			{keep, files{destinationFile("payments", "/trial")}, "pay payments", accepted},
+			{keep, files{moved}, "pay payments", refused},
+			{prune, files{moved}, "payments", accepted},
 		},
 		"other event":   {{keep, files{edited(moved, "OrderCreated", "OrderUpdated")}, "pay payments", accepted}},
 		"old file kept": {{keep, files{pay, moved}, "pay payments", accepted}},

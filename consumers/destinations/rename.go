@@ -53,14 +53,17 @@ func duplicates(before, after, files []*config.Spec, latest map[string]*sagastor
 	return problems
 }
 
-// unfinishedReplacements reports the new files that share an event with a destination that stays active
-// without a file. If a deployment swaps stripe.yaml for adyen.yaml, both would charge every order.
+// unfinishedReplacements reports the new and changed files that share an event with a destination that stays active
+// without a file. If a deployment swaps stripe.yaml for adyen.yaml, both would charge every order. They would also if it
+// deleted stripe.yaml and removed the condition that had limited adyen.yaml to a few orders.
+//
 // distinct_from does not lift this, because two providers are distinct and still must not both run.
 func unfinishedReplacements(before, after, orphans []*config.Spec) []yamlfile.Problem {
 	ends := func(name string) bool { return specNamed(before, name) != nil && specNamed(after, name) == nil }
 	var problems []yamlfile.Problem
 	for _, s := range after {
-		if specNamed(before, s.Name) != nil || slices.ContainsFunc(s.RenamedFrom, ends) {
+		previous := specNamed(before, s.Name)
+		if previous != nil && previous.Hash == s.Hash && previous.Aggregate == s.Aggregate {
 			continue
 		}
 		for _, orphan := range orphans {
@@ -69,7 +72,8 @@ func unfinishedReplacements(before, after, orphans []*config.Spec) []yamlfile.Pr
 			}
 			problems = append(problems, yamlfile.Problem{
 				File: s.File, Line: 1, Column: 1,
-				Message: fmt.Sprintf("%q would receive the same events as %q, which is still active but has no valid file", s.Name, orphan.Name),
+				Message: fmt.Sprintf("%q may be meant to take over the events of %q, which is still active but has no valid file",
+					s.Name, orphan.Name),
 				Suggestion: fmt.Sprintf("restore the file of %[1]s to run both, apply with --prune to replace it, "+
 					"or add `renamed_from: %[1]s` if only the name has changed", orphan.Name),
 			})

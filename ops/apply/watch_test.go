@@ -118,8 +118,9 @@ func TestWatcher_FirstFileJoinsRetainedFiles(t *testing.T) {
 	p.awaitActive("booking:1 mail:1 room:1")
 	require.Empty(t, p.problems())
 
-	p.cfg.Destinations.Retained = nil
 	p.cfg.Prune = true
+	require.NotContains(t, p.apply(), "destination room removed")
+	p.cfg.Destinations.Retained = nil
 	require.Contains(t, p.apply(), "destination room removed")
 	p.saveDestination("mail", "booking", "/letters")
 	p.awaitActive("booking:1 mail:2")
