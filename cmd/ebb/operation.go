@@ -196,7 +196,7 @@ func (c *operationResumeCmd) Run(e *env) error { return c.apply(e, bulk.Resume) 
 type operationStopCmd struct{ operationArgs }
 
 func (operationStopCmd) Help() string {
-	return `If a cancel has already ended, the command gives up on the aggregates that it skipped because they had changed. They
+	return `If a cancel has already ended, the command gives up on the aggregates that it skipped or never reached. They
 stay in effect, and "ebb status" no longer reports them.
 
 Example:

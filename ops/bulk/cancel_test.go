@@ -71,6 +71,23 @@ func TestCancel_StopsWhenUndoIsRejected(t *testing.T) {
 	require.Equal(t, Stopped, o.State)
 	require.Equal(t, []int{3, 37}, []int{o.Failed, o.Skipped})
 	require.Contains(t, o.Note, "undo rejected: status 422")
+
+	reported := b.problems(inspect.CancelSkipped)
+	require.Len(t, reported, 1)
+	require.Equal(t, "failures stopped operation 2, which has not canceled 37 orders", reported[0].Message)
+	require.NoError(t, Stop(t.Context(), b.pool, id, by))
+	require.Empty(t, b.problems(inspect.CancelSkipped))
+}
+
+func TestCancel_ReportsNothingIfOperatorStopsIt(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.completed(2, succeed)
+	id, err := b.start(Selection{Action: Cancel}, 0)
+	require.NoError(t, err)
+	require.NoError(t, Stop(t.Context(), b.pool, id, by))
+	require.Equal(t, 2, b.operation(id).Skipped)
+	require.Empty(t, b.problems(inspect.CancelSkipped))
 }
 
 // undosOf returns a plan's undo requests by aggregate.

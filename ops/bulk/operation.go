@@ -243,7 +243,7 @@ func Resume(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Acti
 }
 
 // Stop aborts an operation. Released items continue, and the rest are skipped. For a cancel that has
-// ended, it gives up on the aggregates that were skipped because they had changed, so that status omits them.
+// ended, it gives up on the aggregates that were left in effect, so that status omits them.
 func Stop(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
 	var leftCancels bool
 	err := pool.QueryRow(ctx, "SELECT EXISTS (SELECT "+sagastore.SkippedCancelsSQL+" AND o.id = $1 AND o.state = ANY ($2))",

@@ -23,7 +23,7 @@ const (
 	DestinationHeld          Code = "destination.held"          // compensation is on hold after too many failures
 	SagaInDoubt              Code = "saga.in-doubt"             // resends and lookups have not resolved some calls
 	SagaParked               Code = "saga.parked"               // an operator must decide
-	CancelSkipped            Code = "cancel.skipped"            // an operation skipped aggregates that changed after its preview
+	CancelSkipped            Code = "cancel.skipped"            // a bulk cancel has left some of its aggregates in effect
 	CancelUnmatched          Code = "cancel.unmatched"          // aggregates were canceled whose create event is unknown
 	DeadLettersOpen          Code = "dlq.open"                  // records or outcomes were dead-lettered
 )

@@ -8,6 +8,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // headline describes the reason with the given code why a destination's steps are waiting.
@@ -81,8 +82,19 @@ func (w *waitRow) holdHeadline() wording.Headline {
 	return rejectionHeadline(titleHeld, w.Name, w.heldFailure)
 }
 
-func deadLettersHeadline(records int64) wording.Headline {
-	return wording.Headline{Title: "Dead letters", Detail: wording.Quantity(records, "record") + " could not be read"}
+func deadLettersHeadline(code sagastore.DeadLetterCode, records int64) wording.Headline {
+	h := wording.Headline{Title: "Dead letters"}
+	switch code {
+	case sagastore.DeadLetterDoubtfulEvent:
+		h.Detail = wording.Quantity(records, "event") + " may be old or out of order"
+	case sagastore.DeadLetterDoubtfulCancel:
+		h.Detail = wording.Quantity(records, "cancel") + " may not be meant for what is now in effect"
+	case sagastore.DeadLetterReusedID:
+		h.Detail = wording.Quantity(records, "event") + " reused the ID of another"
+	default:
+		h.Detail = wording.Quantity(records, "record") + " could not be processed"
+	}
+	return h
 }
 
 func unmentionedHeadline(source string, events int64) wording.Headline {
@@ -101,6 +113,11 @@ func delayedOutcomesHeadline(source string) wording.Headline {
 func skippedCancelsHeadline(operation int64) wording.Headline {
 	detail := fmt.Sprintf("Operation %d left out what had changed after its preview", operation)
 	return wording.Headline{Title: "Cancel skipped", Detail: detail}
+}
+
+func stoppedCancelHeadline(operation int64) wording.Headline {
+	detail := fmt.Sprintf("Operation %d left out the rest after too many failures", operation)
+	return wording.Headline{Title: "Cancel stopped", Detail: detail}
 }
 
 // describe sets Message from the headline, the number of aggregates and the time.

@@ -12,12 +12,12 @@ import (
 )
 
 // skippedCancelsSQL lists the skipped cancels of each operation.
-const skippedCancelsSQL = `SELECT o.id, o.created_at, o.state IN ('STOPPED', 'FINISHED'),
+const skippedCancelsSQL = `SELECT o.id, o.created_at, o.state IN ('STOPPED', 'FINISHED'), bool_and(i.changed),
 	array_agg(i.aggregate_type ORDER BY i.number), array_agg(i.aggregate_id ORDER BY i.number), array_agg(i.saga_id ORDER BY i.number)
 ` + sagastore.SkippedCancelsSQL + ` GROUP BY o.id ORDER BY o.id`
 
-// skippedCancels reports the aggregates that an operation did not cancel because they had changed.
-// Unlike a step that stays parked, they look healthy.
+// skippedCancels reports the aggregates that an operation did not cancel because they had changed, or because
+// failures stopped it. Unlike a step that stays parked, they look healthy.
 func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	rows, _ := cfg.Pool.Query(ctx, skippedCancelsSQL) // CollectRows returns the error
 	causes, err := pgx.CollectRows(rows, scanSkippedCancels)
@@ -36,10 +36,10 @@ func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Findi
 func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	c := Finding{Code: CancelSkipped, Impact: &Impact{}}
 	var operation int64
-	var ended bool
+	var ended, onlyChanged bool
 	var types, ids []string
 	var sagas []saga.ID
-	if err := row.Scan(&operation, &c.Since, &ended, &types, &ids, &sagas); err != nil {
+	if err := row.Scan(&operation, &c.Since, &ended, &onlyChanged, &types, &ids, &sagas); err != nil {
 		return Finding{}, err
 	}
 	members := make([]member, len(ids))
@@ -49,14 +49,21 @@ func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	c.Impact.setMembers(members)
 	c.Since = c.Since.UTC()
 	c.Impact.Source = c.Impact.OldestSource
-	c.Headline = skippedCancelsHeadline(operation)
-	c.Message = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
-		Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource}))
-	first := sagastore.Key{Type: c.Impact.OldestSource, ID: c.Impact.OldestID}
+	aggregates := Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource})
 	giveUp := suggest.StopOperation(operation).If("none of them should")
 	if !ended { // a stop would also abandon the cancels that are still pending
 		giveUp = suggest.Answer{If: "none of them should", Note: "let the operation end, and then give up on them"}
 	}
+	if !onlyChanged {
+		c.Headline = stoppedCancelHeadline(operation)
+		c.Message = fmt.Sprintf("failures stopped operation %d, which has not canceled %s", operation, aggregates)
+		again := suggest.Answer{If: "they should", Note: "fix the cause of the failures, and then run the same cancel again"}
+		c.Fix = suggest.ShowOperation(operation).WithChoice(suggest.Ask("Should the others still be canceled?", again, giveUp))
+		return c, nil
+	}
+	c.Headline = skippedCancelsHeadline(operation)
+	c.Message = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation, aggregates)
+	first := sagastore.Key{Type: c.Impact.OldestSource, ID: c.Impact.OldestID}
 	c.Fix = suggest.ShowOperation(operation).WithChoice(suggest.Ask("Should "+suggest.Quote(first.String())+" still be canceled?",
 		suggest.Cancel(first.String()).If("it should"), giveUp))
 	return c, nil

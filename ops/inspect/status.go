@@ -64,7 +64,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		return w, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Finding) ([]Finding, error){
-		unreadable, unmentionedEvents, unmatchedCancels, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
+		deadLetters, unmentionedEvents, unmatchedCancels, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -81,18 +81,28 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	return w, err
 }
 
-// unreadable reports dead letters that are neither redriven nor dismissed.
-func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
+// deadLetters reports the dead letters that are neither redriven nor dismissed. Each code has its own finding, because
+// it has its own question.
+func deadLetters(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	groups, err := DeadLetterGroups(ctx, cfg.Pool, DeadLetterFilter{})
 	if err != nil {
 		return nil, err
 	}
-	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { // these have findings of their own
+	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { // these are reported by source
 		return g.Code == sagastore.DeadLetterDelayedOutcome || g.Code == sagastore.DeadLetterUnmentioned || g.UnmatchedCancels() || g.Held()
 	})
-	if len(groups) == 0 {
-		return nil, nil
+	var findings []Finding
+	for _, code := range sagastore.DeadLetterCodes {
+		withCode := slices.DeleteFunc(slices.Clone(groups), func(g DeadLetterGroup) bool { return g.Code != code })
+		if len(withCode) > 0 {
+			findings = append(findings, deadLettersFinding(withCode))
+		}
 	}
+	return findings, nil
+}
+
+// deadLettersFinding returns the finding for groups that have the same code. It gives the reason of the first.
+func deadLettersFinding(groups []DeadLetterGroup) Finding {
 	c := Finding{Code: DeadLettersOpen, Since: groups[0].First, Impact: &Impact{}, Fix: DeadLettersAdvice(groups[0].Code, "")}
 	records := int64(0)
 	for _, g := range groups {
@@ -101,11 +111,11 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, 
 			c.Since = g.First
 		}
 	}
-	c.Headline = deadLettersHeadline(records)
+	c.Headline = deadLettersHeadline(groups[0].Code, records)
 	c.Impact.Reason = groups[0].Reason
 	c.Impact.Diagnosis = c.Impact.Reason
-	c.Message = fmt.Sprintf("%s since %s: %s", c.Headline.Detail, formatTime(&c.Since), c.Impact.Reason)
-	return []Finding{c}, nil
+	c.Message = fmt.Sprintf("%s, the first at %s: %s", c.Headline.Detail, formatTime(&c.Since), c.Impact.Reason)
+	return c
 }
 
 // failingSagas reports rejected or canceled aggregates that are stuck because no compensator is

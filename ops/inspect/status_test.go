@@ -42,7 +42,7 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	exec("INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ('w', 'undo billing', '', 1)")
 	require.Empty(t, problems())
 	exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 7, 'no header id', '[]')")
-	require.Regexp(t, `^1 record could not be read since .*: no header id ebb dlq retry --cause unprocessable --dry-run # Does `,
+	require.Regexp(t, `^1 record could not be processed, the first at .*: no header id ebb dlq retry --cause unprocessable --dry-run # Does `,
 		problems()[0])
 	exec("UPDATE ebb.dead_letters SET code = $1", sagastore.DeadLetterReusedID)
 	require.NotContains(t, problems()[0], "ebb dlq retry", "it could repeat calls")

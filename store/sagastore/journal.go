@@ -164,7 +164,7 @@ var restorers = map[EntryKind]restorer{
 	OperationChanged: {
 		apply: []string{
 			`SELECT setval('ebb.operations_id_seq', greatest(last_value, ($1::jsonb ->> 'id')::bigint)) FROM ebb.operations_id_seq`,
-			`UPDATE ebb.operations o SET state = j.state, note = 'state restored by ebb recover', revision = revision + 1
+			`UPDATE ebb.operations o SET state = j.state, gave_up = j.gave_up, note = 'state restored by ebb recover', revision = revision + 1
 				FROM ` + operationEntry + ` WHERE ` + sameOperation + ` AND o.state NOT IN (j.state, 'STOPPED')`,
 			`UPDATE ebb.operation_items i SET state = 'SKIPPED', reason = 'released or skipped before the database was restored'
 				FROM ebb.operations o, ` + operationEntry + `
@@ -204,7 +204,7 @@ var restorers = map[EntryKind]restorer{
 }
 
 const (
-	operationEntry = `jsonb_to_record($1) AS j (id bigint, created_at timestamptz, state text, pending boolean)`
+	operationEntry = `jsonb_to_record($1) AS j (id bigint, created_at timestamptz, state text, gave_up boolean, pending boolean)`
 	sameOperation  = `(o.id, o.created_at) = (j.id, j.created_at)`
 )
 

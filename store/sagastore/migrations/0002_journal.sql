@@ -84,7 +84,7 @@ BEGIN
 				|| jsonb_build_object('digest', coalesce(NEW.digest, sha256(NEW.headers || coalesce(NEW.key, '') || coalesce(NEW.value, '')))));
 	WHEN 'OperationChanged' THEN -- without the selection and the reason, which may name a customer
 		PERFORM ebb.journal(kind, format('operation %s (%s, by %s)', NEW.id, NEW.action, NEW.who), jsonb_build_object(
-			'id', NEW.id, 'created_at', NEW.created_at, 'state', NEW.state,
+			'id', NEW.id, 'created_at', NEW.created_at, 'state', NEW.state, 'gave_up', NEW.gave_up,
 			'pending', EXISTS (SELECT FROM ebb.operation_items WHERE operation = NEW.id AND state = 'PENDING')));
 	WHEN 'ActionRecorded' THEN
 		PERFORM ebb.journal(kind, left(NEW.action || ' ' || NEW.target, 500), to_jsonb(NEW) - '{id,before,after}'::text[]);
