@@ -89,6 +89,9 @@ type deadLetterView struct {
 	Titles deadLetterTitles `json:"-"`
 }
 
+// Question returns the question that decides between redriving and dismissing the record.
+func (v deadLetterView) Question() inspect.DeadLetterQuestion { return inspect.QuestionAbout(v.Code) }
+
 // maxOrderChoices is the most held events that the page lets an operator put in order. The form has one drop-down
 // list for each.
 const maxOrderChoices = 20
@@ -138,19 +141,50 @@ type redriveView struct {
 	Totals, DismissedTotals []bulk.Total
 }
 
+// codes returns the codes of the records, each once.
+func (v redriveView) codes() []sagastore.DeadLetterCode {
+	var codes []sagastore.DeadLetterCode
+	for _, record := range v.Redrive.Records {
+		if record.Code != "" && !slices.Contains(codes, record.Code) {
+			codes = append(codes, record.Code)
+		}
+	}
+	return codes
+}
+
 // OnlyCancels reports whether all of the records are unmatched cancels, which cannot be redriven.
 func (v redriveView) OnlyCancels() bool {
-	return !slices.ContainsFunc(v.Dismiss.Records, func(record bulk.RecordResult) bool { return !record.UnmatchedCancel })
+	return slices.Equal(v.codes(), []sagastore.DeadLetterCode{sagastore.DeadLetterUnmatchedCancel})
 }
 
 // HasCancels reports whether any of the records is an unmatched cancel.
 func (v redriveView) HasCancels() bool {
-	return slices.ContainsFunc(v.Dismiss.Records, func(record bulk.RecordResult) bool { return record.UnmatchedCancel })
+	return slices.Contains(v.codes(), sagastore.DeadLetterUnmatchedCancel)
 }
 
 // OnlyHeld reports whether all of the records are events that a recovery has held.
 func (v redriveView) OnlyHeld() bool {
-	return !slices.ContainsFunc(v.Redrive.Records, func(record bulk.RecordResult) bool { return !record.Held })
+	return slices.Equal(v.codes(), []sagastore.DeadLetterCode{sagastore.DeadLetterHeld})
+}
+
+// Questions returns the questions that decide between the page's two buttons.
+func (v redriveView) Questions() []inspect.DeadLetterQuestion {
+	var questions []inspect.DeadLetterQuestion
+	for _, code := range v.codes() {
+		if q := inspect.QuestionAbout(code); !slices.Contains(questions, q) {
+			questions = append(questions, q)
+		}
+	}
+	return questions
+}
+
+// AnswersMayDiffer reports whether one button may be wrong for some of the records, although it is right for others.
+func (v redriveView) AnswersMayDiffer() bool {
+	questions := v.Questions()
+	if len(questions) == 1 {
+		return !questions[0].OneCause && len(v.Redrive.Records) > 1
+	}
+	return len(questions) > 1
 }
 
 // Rows returns the records that the page lists.

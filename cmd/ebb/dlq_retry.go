@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // deadLetterArgs holds the arguments of the commands that act on dead letters.
@@ -122,7 +123,7 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 // checkReleased returns an error if an event among the records stays held, because its aggregate then still waits.
 func checkReleased(records []bulk.RecordResult) error {
 	for _, r := range records {
-		if r.Held && r.Action == string(bulk.Skip) {
+		if r.Code == sagastore.DeadLetterHeld && r.Action == string(bulk.Skip) {
 			return cmderr.Rejected(fmt.Errorf("dead letter %d stays held: %s; see %s", r.ID, r.Result, suggest.ShowDeadLetter(r.ID).Code()))
 		}
 	}

@@ -130,7 +130,7 @@ func (r Redriver) applyHeld(ctx context.Context, job redriveJob, a heldSelection
 	}
 	results := make([]RecordResult, len(a.selected))
 	for i, e := range a.selected {
-		result := RecordResult{ID: e.DeadLetter, Topic: e.Topic, Action: string(Skip), Result: reason, Held: true}
+		result := RecordResult{ID: e.DeadLetter, Topic: e.Topic, Action: string(Skip), Result: reason, Code: sagastore.DeadLetterHeld}
 		result.setEvent(set, &sagastore.Event{Aggregate: e.Aggregate, Type: e.Type, Body: e.Body})
 		switch {
 		case skipped:

@@ -46,7 +46,7 @@ type RedriveResult struct {
 }
 
 const deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id, webhook <> '',
-		cancel_source, code FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
+		cancel_source, ` + sagastore.DeadLetterCodeSQL + ` FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 
 // CountSkipped returns the number of dead letters that the action did not apply to.
 func CountSkipped(results []RedriveResult) (n int) {
@@ -74,10 +74,8 @@ type RecordResult struct {
 	Aggregate sagastore.Key
 	// Amount and Currency are those of a create event. Both are empty if the amount is unknown.
 	Amount, Currency string
-	// UnmatchedCancel reports that the record is a cancel whose create event is unknown.
-	UnmatchedCancel bool
-	// Held reports that the record is an event that a recovery has held.
-	Held bool
+	// Code is empty if the dead letter is no longer open.
+	Code sagastore.DeadLetterCode
 
 	// pending holds the events of a source's record until they are redriven.
 	pending *sagastore.Redriven
@@ -299,14 +297,13 @@ func skipReasonOf(err error) (reason string, skipped bool) {
 func (r Redriver) apply(ctx context.Context, job redriveJob, id int64) (RecordResult, error) {
 	action := job.action
 	record, err := r.record(ctx, id)
-	result := RecordResult{ID: id, Topic: record.Topic, Action: string(action)}
+	result := RecordResult{ID: id, Topic: record.Topic, Action: string(action), Code: record.code}
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return result, sagastore.ErrDeadLetterClosed
 	case err != nil:
 		return result, err
 	case record.cancelSource != "":
-		result.UnmatchedCancel = true
 		result.Aggregate = sagastore.Key{Type: record.cancelSource, ID: string(record.Key)}
 		result.Result, err = r.dismissUnmatchedCancel(ctx, action, id, job.dryRun, job.by)
 	case action == Redrive && record.Topic == r.Namespace.Topic(schemas.AggregateSaga):

@@ -1,0 +1,40 @@
+package console_test
+
+import (
+	"html"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/store/sagastore"
+)
+
+// For a row from before Ebb, a redrive charges an old booking.
+func TestDeadLetters_AskBeforeOfferingADecision(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers)
+		SELECT $1, 0, n, 'some reason', '[]' FROM generate_series(1, 2) n`, bookingTopic)
+	require.NoError(t, err)
+	const mayDiffer = "The answer may differ"
+	for _, code := range []sagastore.DeadLetterCode{
+		sagastore.DeadLetterUnprocessable, sagastore.DeadLetterUnmentioned,
+		sagastore.DeadLetterReusedID, sagastore.DeadLetterDoubtfulEvent, sagastore.DeadLetterDoubtfulCancel,
+	} {
+		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.dead_letters SET code = $1", code)
+		require.NoError(t, err)
+		q := inspect.QuestionAbout(code)
+		for _, path := range []string{"/deadletters/1", "/deadletters/redrive?id=1", "/deadletters/redrive"} {
+			page := html.UnescapeString(b.get(path).text)
+			for _, part := range []string{q.Text, q.RetryIf, q.DismissIf} {
+				require.Contains(t, page, part, path)
+			}
+		}
+	}
+	require.Contains(t, b.get("/deadletters/redrive").text, mayDiffer)
+	require.NotContains(t, b.get("/deadletters/redrive?id=1").text, mayDiffer)
+
+	b.hold("changed")
+	require.Contains(t, b.get("/deadletters/redrive?cause=held").text, inspect.QuestionAbout(sagastore.DeadLetterHeld).Text)
+}
