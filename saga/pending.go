@@ -118,7 +118,7 @@ func (a *Aggregate) timeOut(env Env, s *Saga, t *Step, r Result) {
 	case t.ParkRejection || s.State == Completed:
 		t.park(ReasonPendingTimeout, reason)
 	case unconfirmed && s.mayHaveResent(t):
-		t.park(ReasonPendingTimeout, reason+" (a restore may have lost it)")
+		t.park(ReasonPendingTimeout, reason+" (a failover or restore may have lost it)")
 	case unconfirmed && env.isOnHold(t):
 		t.park(ReasonHeld, reason+" (held by compensation_hold)")
 		t.CodeArg = reason

@@ -160,7 +160,7 @@ func (s *Saga) stopPivots(env Env) {
 			t.State = Resolving
 			t.Due = max(t.Due, env.Now)
 		default:
-			t.park(ReasonHistoryLost, "in doubt after a restore, and a cancel depends on the result")
+			t.park(ReasonHistoryLost, "in doubt after a failover or restore, and a cancel depends on the result")
 		}
 	}
 }
@@ -406,7 +406,7 @@ func (t *Step) markInDoubt(from, until Instant) {
 }
 
 // reasonHistoryLost is the reason for parking a step that may have been sent in the lost period.
-const reasonHistoryLost = "in doubt after a restore, and the request is not safe to resend"
+const reasonHistoryLost = "in doubt after a failover or restore, and the request is not safe to resend"
 
 // resume makes an unblocked step READY. An in-doubt step that is unsafe to resend is looked up or
 // parked instead.

@@ -41,9 +41,9 @@ func (t *Step) willPark(env Env) string {
 	case !t.InDoubt() || t.Rules.HasLookup(t.Dir):
 		return ""
 	case !t.Rules.canResend(t.Dir):
-		return "may have been sent before the restore; the destination is not idempotent and has no lookup"
+		return "may have been sent before the failover or restore; the destination is not idempotent and has no lookup"
 	case t.keyExpired(env):
-		return "may have been sent before the restore, and its idempotency key has expired"
+		return "may have been sent before the failover or restore, and its idempotency key has expired"
 	}
 	return ""
 }

@@ -118,7 +118,7 @@ func TestFailover_OpenStepIsInDoubtUnlessLossless(t *testing.T) {
 
 			s.exits(0, "destination", "resume", simulator.Billing, "--reason", "failed over")
 			if c.inDoubt {
-				s.awaitAttention(open, "in doubt after a restore")
+				s.awaitAttention(open, "in doubt after a failover or restore")
 				require.Empty(t, s.calls(open, simulator.Billing, simulator.Do))
 				require.Contains(t, s.exits(0, "recover"), reviewNotice)
 			} else {
