@@ -109,7 +109,7 @@ func (c *monitorCmd) Run(e *env) error {
 	return svc.Supervise(e.ctx, service.Task{
 		Run:         func(g *lifecycle.Group, ops *lifecycle.Ops) error { return runMonitor(e, cfg, g, ops) },
 		Check:       services.RecoverAndCheck(cfg.Failovers, services.IdentityCheck(env)),
-		WaitMetrics: health.RejectionCollector(),
+		WaitMetrics: health.StoppageCollector(env),
 	})
 }
 

@@ -73,7 +73,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listene
 			Run:         func(g *lifecycle.Group, ops *lifecycle.Ops) error { return u.run(&running, g, ops) },
 			Check:       func(ctx context.Context) error { return u.recover(ctx, env) },
 			Ops:         listeners.Ops,
-			WaitMetrics: health.RejectionCollector(),
+			WaitMetrics: health.StoppageCollector(env),
 		})
 	})
 }

@@ -12,22 +12,32 @@ groups:
           summary: "{{ $labels.service }} is down: start it, then check the backlog with `ebb status`"
           runbook: docs/reference/monitoring.md#ebbservicedown
       - alert: EbbNotReady
-        expr: min by (service, check) (ebb_ready{service="monitor"}) == 0
+        expr: >-
+          min by (service, check) (ebb_ready{service="monitor"}) == 0
+          unless on () ebb_findings{code="recovery.running", subject="database"}
         for: 2m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.service }} is not ready: {{ $labels.check }}. Run `ebb admin ready` in its container for details"
           runbook: docs/reference/monitoring.md#ebbnotready
-      # Every finding raises one of the next three alerts. An error pages unless it is listed here.
+      # Every finding raises one of the next four alerts. An error pages within minutes unless it is listed here.
       - alert: EbbPipelineFailing
         expr: >-
           max by (code, subject) (ebb_findings{severity="error",
-          code!~"destination.(paused|misconfigured|failing|behind)|saga.(parked|in-doubt)|(cancel|dlq|file).+|source.unused"})
+          code!~"destination.(paused|misconfigured|failing|behind)|saga.(parked|in-doubt)|(cancel|dlq|file).+|source.unused|recovery.running"})
         for: 2m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.subject }} has the problem {{ $labels.code }}: run `ebb status` for the fix"
           runbook: docs/reference/monitoring.md#ebbpipelinefailing
+      # A running recovery needs nobody, but events wait for it.
+      - alert: EbbRecoverySlow
+        expr: max by (subject) (ebb_findings{code="recovery.running"})
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "The recovery of {{ $labels.subject }} has been running for 15 minutes: check its log for progress"
+          runbook: docs/reference/monitoring.md#ebbrecoveryslow
       - alert: EbbActionNeeded
         expr: >-
           max by (code, subject) (ebb_findings{severity="error",

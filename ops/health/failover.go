@@ -5,11 +5,16 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/store/dbidentity"
 )
 
@@ -80,11 +85,40 @@ func failoverRisks(now cdc.Observation) (risks []string) {
 	return risks
 }
 
-// RejectionCollector exports the one finding of a monitor that waits for a recovery, and that
-// therefore runs no checks.
-func RejectionCollector() prometheus.Collector {
+// StoppageCollector exports the one finding of a monitor that waits for a recovery, and that
+// therefore runs no checks. It is recovery.running while status says to wait for the recovery, and
+// database.rejected otherwise. env needs no pool.
+func StoppageCollector(env process.Env) prometheus.Collector {
 	return prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) {
-		ch <- prometheus.MustNewConstMetric(findingsDesc, prometheus.GaugeValue, 1,
-			string(DatabaseRejected), subjectDatabase, string(inspect.Error))
+		ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
+		defer cancel()
+		code := DatabaseRejected
+		if recovering, _ := readDatabaseRecovering(ctx, env); recovering { // after an error, someone has to look
+			code = RecoveryRunning
+		}
+		ch <- prometheus.MustNewConstMetric(findingsDesc, prometheus.GaugeValue, 1, string(code), subjectDatabase, string(inspect.Error))
 	})
+}
+
+// readDatabaseRecovering opens a connection of its own, because a recovery waits for those of the services to close.
+func readDatabaseRecovering(ctx context.Context, env process.Env) (bool, error) {
+	cfg, err := pgsession.Pool(env.DSN, "ebb-probe", 1)
+	if err != nil {
+		return false, err
+	}
+	pool, err := pgxpool.NewWithConfig(ctx, cfg)
+	if err != nil {
+		return false, err
+	}
+	defer pool.Close()
+	var r round
+	r.recovering, r.recoveringManually, err = recovery.Running(ctx, pool, []string{""})
+	if err != nil {
+		return false, err
+	}
+	r.instances, err = heartbeat.Instances(ctx, pool)
+	if err != nil {
+		return false, err
+	}
+	return r.isDatabaseRecovering(), nil
 }

@@ -110,6 +110,8 @@ func (r *round) captureIndicator(all []inspect.Finding) Indicator {
 		}
 	}
 	switch {
+	case isCaptureRecovering(all):
+		return Indicator{Text: "Change capture recovering", Tone: Warn}
 	case stopped:
 		return Indicator{Text: captureStopped, Tone: Bad}
 	case hasCode(all, PublicationDefect) || slices.ContainsFunc(all, isGap):
@@ -120,6 +122,13 @@ func (r *round) captureIndicator(all []inspect.Finding) Indicator {
 		return Indicator{Text: "Change capture not checked", Tone: Neutral}
 	}
 	return Indicator{Text: "Change capture up to date", Tone: Good}
+}
+
+// isCaptureRecovering reports whether a recovery is running, and accounts for all problems of the streams.
+func isCaptureRecovering(all []inspect.Finding) bool {
+	roots := rootCauses(all)
+	streamProblems := slices.Concat(streamStoppers, notStreaming, []inspect.Code{PublicationDefect, KafkaUnreachable})
+	return hasCode(roots, RecoveryRunning) && !hasCode(roots, streamProblems...) && !slices.ContainsFunc(roots, isGap)
 }
 
 // servicesIndicator counts a required service that has no process as one that is not ready.

@@ -40,8 +40,7 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 	if rejection == nil {
 		return nil, err
 	}
-	// A monitor that has failed keeps trying, and may hold the lock nearly all the time.
-	running := slices.Contains(r.recoveringManually, "") || report == "" && slices.Contains(r.recovering, "")
+	running := r.isDatabaseRecovering()
 	switch {
 	case promoted && (running || r.hasMonitor() && report == ""): // the monitor takes a few seconds to notice a failover
 		*rejection = runningRecovery("Ebb's database has failed over")
@@ -58,6 +57,12 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 		rejection.Message += "; the monitor reports: " + report
 	}
 	return rejection, promotedErr
+}
+
+// isDatabaseRecovering reports whether a recovery of Ebb's database is running, and is worth waiting for. A monitor that
+// has failed keeps trying, and may hold the lock nearly all the time.
+func (r *round) isDatabaseRecovering() bool {
+	return slices.Contains(r.recoveringManually, "") || r.monitorObjection() == "" && slices.Contains(r.recovering, "")
 }
 
 func isRunningMonitor(in heartbeat.Instance) bool {
@@ -108,6 +113,12 @@ func (p *probe) isRecoveryDue(a cdc.Assessment) bool {
 		return false
 	}
 	return !slices.ContainsFunc(a.Gaps, func(g cdc.Gap) bool { return g.Blocked || !g.FoundAt.IsZero() && !p.isRecent(g.FoundAt) })
+}
+
+// isHiddenFromMonitor reports whether the monitor's latest round failed to observe the probe's stream.
+func (p *probe) isHiddenFromMonitor() bool {
+	reported, ok := p.monitorResult(check{name: slotCheck})
+	return ok && reported.Stream == nil
 }
 
 // isRecent reports whether something that began at t may still be starting.

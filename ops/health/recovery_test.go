@@ -2,7 +2,10 @@ package health_test
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"regexp"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,6 +15,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -160,8 +164,38 @@ func TestStatus_DoesNotWaitForRecoveryOfCopy(t *testing.T) {
 	require.NotContains(t, text(f.status().Findings), "ebb recover")
 }
 
-func TestStatus_WaitsForSourceOnlyIfMonitorCanRecoverIt(t *testing.T) {
+func TestStoppageCollector_AgreesWithStatus(t *testing.T) {
 	t.Parallel()
+	f := newHealthFixture(t)
+	f.addIdentity(1, 1)
+	f.Identity = rejectAsMoved
+	env := process.Env{DSN: f.dsn}
+	requireCode := func(code inspect.Code) {
+		t.Helper()
+		f.requireFinding(code)
+		ops := lifecycle.NewOps()
+		ops.Registry.MustRegister(health.StoppageCollector(env))
+		require.Contains(t, scrape(t, ops), `ebb_findings{code="`+string(code)+`",severity="error",subject="database"} 1`)
+	}
+	requireCode(health.DatabaseRejected)
+
+	unlock, err := recovery.TryLock(t.Context(), f.dsn, "")
+	require.NoError(t, err)
+	requireCode(health.RecoveryRunning)
+
+	f.startAndAwait(heartbeat.Monitor, heartbeat.CheckResume+": the failover needs an operator")
+	requireCode(health.DatabaseRejected)
+	unlock()
+
+	unlock, err = recovery.Lock(t.Context(), process.Env{DSN: f.dsn, Logger: f.Logger}, "")
+	require.NoError(t, err)
+	defer unlock()
+	requireCode(health.RecoveryRunning)
+}
+
+// newFailedOverSource returns a fixture with the source booking, whose stream was last seen on the previous timeline.
+func newFailedOverSource(t *testing.T) *healthFixture {
+	t.Helper()
 	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.events}\nfields: {key: ref, type: name, payload: body}")
 	stream := f.Slot + "_booking"
 	f.exec("CREATE TABLE public.events (id int, ref text, name text, body jsonb); CREATE PUBLICATION " + stream + " FOR TABLE public.events")
@@ -170,6 +204,30 @@ func TestStatus_WaitsForSourceOnlyIfMonitorCanRecoverIt(t *testing.T) {
 	f.exec(`INSERT INTO ebb.streams (source, slot, system_id, timeline, database, publication, publication_xmin, publication_owner,
 		membership, confirmed, mark, marked_at) VALUES ('booking', $1, $2, $3, $4, 0, 0, 0, $5, 0, 0, now())`,
 		stream, server.SystemID, server.Timeline-1, server.Database, cdc.PublicationVersion{}.Membership)
+	return f
+}
+
+func TestStatus_DoesNotWaitForMonitorThatCannotReachSource(t *testing.T) {
+	t.Parallel()
+	f := newFailedOverSource(t)
+	now := time.Now().Format(time.RFC3339)
+	report := fmt.Sprintf(`[{"check": "slot", "subject": "source booking", "skipped": true, "checkedAt": %q}]`, now)
+	monitor := &heartbeat.Reporter{
+		Env: process.Env{DSN: f.dsn, Logger: f.Logger}, Service: heartbeat.Monitor,
+		Failures: func() []string { return nil },
+		Report:   func() json.RawMessage { return json.RawMessage(report) },
+	}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { _ = monitor.Run(t.Context()) })
+	testkit.Eventually(t, func() (bool, string) { return f.problems(health.SourceUnreachable) != "", text(f.status().Findings) })
+	require.Contains(t, f.requireFinding(health.SourceUnreachable).Message, "the monitor cannot reach it")
+	require.Empty(t, f.problems(health.RecoveryRunning, "gap.moved"))
+}
+
+func TestStatus_WaitsForSourceOnlyIfMonitorCanRecoverIt(t *testing.T) {
+	t.Parallel()
+	f := newFailedOverSource(t)
 	require.Empty(t, f.problems(health.RecoveryRunning), "no monitor will recover it")
 
 	stop := f.startAndAwait(heartbeat.Monitor)

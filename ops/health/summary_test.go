@@ -110,6 +110,8 @@ func TestCaptureIndicator(t *testing.T) {
 		{&Stream{Reader: "Debezium", LagBytes: new(uint64(1 << 29))}, nil, "Change capture behind"},
 		{current, []inspect.Finding{{Code: KafkaUnreachable}}, "Change capture stopped"},
 		{current, []inspect.Finding{{Code: gapCode(cdc.RowsMissing)}}, "Change capture needs repair"},
+		{current, []inspect.Finding{{Code: gapCode(cdc.RowsMissing)}, {Code: RecoveryRunning}}, "Change capture recovering"},
+		{current, []inspect.Finding{{Code: gapCode(cdc.RowsMissing)}, {Code: RecoveryRunning, Subject: "other"}}, "Change capture needs repair"},
 	} {
 		r := &round{results: []result{{Check: slotCheck, Stream: current}, {Check: slotCheck, Stream: test.stream}}}
 		require.Equal(t, test.want, r.captureIndicator(test.findings).Text)

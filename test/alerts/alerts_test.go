@@ -43,7 +43,7 @@ func TestAlerts_FireAndResolve(t *testing.T) {
 	s := start(t)
 	s.quiet()
 	s.dashboard()
-	tested := []string{"EbbConnectorRestarts", "EbbNotReady"} // connector.yml
+	tested := []string{"EbbConnectorRestarts", "EbbNotReady", "EbbRecoverySlow"} // connector.yml
 	for _, phase := range [][]fault{s.destinationFaults(), s.serviceFaults(), {s.killFault("monitor")}} {
 		for _, f := range phase {
 			tested = append(tested, f.alert)
