@@ -414,13 +414,11 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *s
 	if err != nil {
 		return out
 	}
-	var request render.Request
-	if step.Sent {
-		request, err = h.decodeRequest(step.Claimed)
-		if err != nil {
-			return out
-		}
+	request, err := h.resolvedRequest(ctx, s, step)
+	if err != nil {
+		return out
 	}
+	out.Route = request.Route
 	redactor := h.redactor(s)
 	redactor.Learn(request)
 	var full render.Response
@@ -433,4 +431,21 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *s
 	}
 	out.UndoMode, out.Undo, _ = h.undo(ctx, s, step.Claimed, request, full, redactor)
 	return out
+}
+
+// resolvedRequest returns the request that a do step may have sent, or the zero request if there was none. A step that is
+// in doubt without a stored request has lost it in a restore. That request is rendered again, because it selects the
+// undo's route, and the undo may read it.
+func (h *HTTP) resolvedRequest(ctx context.Context, s *config.Spec, step sagastore.OpenStep) (render.Request, error) {
+	if step.Sent {
+		return h.decodeRequest(step.Claimed)
+	}
+	if !step.InDoubt {
+		return render.Request{}, nil
+	}
+	responses, err := h.cfg.Store.Responses(ctx, step.Claimed)
+	if err != nil {
+		return render.Request{}, err
+	}
+	return render.Do(s, Input(step.Claimed, responses)).Request, nil
 }

@@ -99,6 +99,10 @@ func (versions) FindSucceededCall(context.Context, string, saga.Direction, time.
 	return sagastore.OpenStep{}, false, saga.ErrNoStep
 }
 
+func (versions) Responses(context.Context, sagastore.Claimed) (map[string]sagastore.Response, error) {
+	return nil, nil
+}
+
 func setup(t *testing.T) *fixture {
 	t.Helper()
 	b := &fixture{t: t, env: map[string]string{"EBB_ENCRYPTION_KEY": keyA}}
