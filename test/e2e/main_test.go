@@ -46,10 +46,6 @@ func smoke(t *testing.T) {
 }
 
 func TestMain(m *testing.M) {
-	if url := os.Getenv(guideAPIVariable); url != "" {
-		fmt.Println(serveGuide(url))
-		os.Exit(1)
-	}
 	flag.Parse()
 	setDefault("test.parallel", parallelism)
 	smokePattern := "^(" + strings.Join(smokeTests, "|") + ")$"

@@ -26,6 +26,7 @@
 //	make faults FAULTS_FLAGS='-run Table/source_slot'        # some faults
 //	make faults FAULTS_FLAGS='-run Overlap -seed 7 -schedules 1 -overlap 3'
 //	make faults FAULTS_FLAGS='-run Healthy -healthy 10m'
+//	make faults FAULTS_FLAGS='-run Outage -outage 1m'        # which calls a failover or restore leaves in doubt
 //	make faults FAULTS_FLAGS='-run Table/slot -debezium quay.io/debezium/connect:3.7.0.Final'
 //
 // A seed determines the faults of a schedule and their order. It does not reproduce timing. A failure

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +24,13 @@ var (
 	patience      = flag.Duration("patience", 2*time.Minute, "longest `duration` of a wait, which covers several of Ebb's deadlines in a row")
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	if url := os.Getenv(emailURLVariable); url != "" {
+		fmt.Println(serveEmails(url))
+		os.Exit(1)
+	}
+	harness.Main(m)
+}
 
 func skipUnlessEnabled(t *testing.T) {
 	t.Helper()
