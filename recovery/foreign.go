@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,36 +10,37 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // A copy that has taken over publishes results like any other database, although it may have called a sandbox. Kafka
-// cannot tell those from the results of a successor, so the operator decides.
+// cannot tell those from the results of a successor, so the operator decides. Results that were doubted once stay in
+// doubt, even if a backup from before that decision is restored.
 
-// ForeignChoice says what a recovery does with the lost results if Kafka knows a foreign identity.
+// ForeignChoice says what a recovery does with the lost results if another database may have written them.
 type ForeignChoice string
 
 const (
 	// ImportForeign restores the results and the journal, as after any other loss.
 	ImportForeign ForeignChoice = "import"
-	// DoubtForeign discards both, so the steps are in doubt.
+	// DoubtForeign discards both, so the steps are in doubt and the journal entries are losses.
 	DoubtForeign ForeignChoice = "doubt"
 )
 
 // Foreign describes what was published while another database owned Kafka. If this database had also lost commits of its
 // own, they are included.
 type Foreign struct {
+	// Identities is empty if the other database has used the identity of this one, as a disk snapshot does.
 	Identities []dbidentity.ForeignIdentity `json:"identities"`
 	// From and To are the times of the first and the last lost event. Both are zero if there is none.
 	From time.Time `json:"since,omitzero"`
 	To   time.Time `json:"until,omitzero"`
-	// Calls lists the results of calls, oldest first.
+	// Calls lists the results of calls, oldest first. It omits those that an earlier recovery has doubted.
 	Calls []ForeignCall `json:"calls"`
 	// JournalEntries counts the operator actions and the versions of files.
 	JournalEntries int `json:"journalEntries"`
 	// Choice is empty until the operator has chosen.
 	Choice ForeignChoice `json:"choice,omitempty"`
-
-	takeover bool // see Config.Takeover
 }
 
 // ForeignCall is the published result of a call.
@@ -59,17 +61,26 @@ type ForeignError struct {
 }
 
 func (e *ForeignError) Error() string {
-	command := func(choice ForeignChoice) string {
-		c := suggest.RecoverForeignResults(string(choice))
-		if e.Takeover {
-			c = c.WithTakeover()
-		}
-		return c.Code()
+	with := func(choice ForeignChoice) suggest.Command {
+		return repeatTakeover(suggest.RecoverForeignResults(string(choice)), e.Takeover)
 	}
-	return "another database has used this Kafka cluster, and its results may be those of a copy; nothing was changed. " +
-		"If that database is the one to keep, stop here. Otherwise, did it call your real destinations? " +
-		"If not, or if you are unsure, run " + command(DoubtForeign) + ": each call is then looked up, resent if idempotent, or parked. " +
-		"If it did, run " + command(ImportForeign) + ", which counts its calls as made"
+	// Doubt precedes import even if that is likelier, because a wrong import is never noticed.
+	choice := suggest.Ask("Did all the listed calls go to your real destinations?",
+		suggest.Answer{If: "you are unsure", Note: "look them up there first, because the answer cannot be changed"},
+		with(DoubtForeign).If("some did not, as with a copy that used a sandbox").
+			WithNote("each call is then looked up, resent if idempotent, or parked, and the journal entries are listed as losses"),
+		with(ImportForeign).If("they did, as when you have restored a backup from before a failover").WithNote("they then count as made"),
+		suggest.Answer{If: "the other database is the one to keep", Note: "do not recover this one"})
+	return "Kafka has results that may be those of another database; nothing was changed. " + choice.String()
+}
+
+// repeatTakeover returns the command that follows a run with the given Config.Takeover. A run that has changed nothing
+// has not stored its address, so the next one would be refused without the flag.
+func repeatTakeover(c suggest.Command, takeover bool) suggest.Command {
+	if takeover {
+		return c.WithTakeover()
+	}
+	return c
 }
 
 // awaitsChoice reports whether the recovery must not begin before the operator has made a [ForeignChoice].
@@ -83,37 +94,61 @@ func (r *Report) foreignChoice() ForeignChoice {
 	return r.Foreign.Choice
 }
 
-// assessForeign sets Report.Foreign, and removes the results that the operator doubts from the report's history.
+// assessForeign sets Report.Foreign, and discards the lost events that the operator doubts or has doubted before.
 func (r *Recovery) assessForeign(ctx context.Context, out *Report) error {
-	var identities []dbidentity.ForeignIdentity
-	if !out.From.IsZero() {
-		var err error
-		identities, err = r.identity.ForeignIdentities(ctx)
-		if err != nil {
-			return err
-		}
+	if out.From.IsZero() {
+		return r.rejectForeignChoice()
 	}
-	choice := r.cfg.ForeignResults
-	if len(identities) == 0 {
-		if choice != "" {
-			return fmt.Errorf("%w: --foreign-results does not apply, because no other database has used this Kafka cluster", ErrInvalid)
-		}
-		return nil
+	identities, used, err := r.identity.ForeignIdentities(ctx)
+	if err != nil {
+		return err
 	}
-	if earlier := ForeignChoice(out.state.ForeignResults()); earlier != "" {
-		if choice != "" && choice != earlier {
-			return fmt.Errorf("%w: the unfinished recovery was started with --foreign-results %s, which cannot be changed", ErrInvalid, earlier)
-		}
-		choice = earlier
+	for _, id := range identities {
+		out.discard(id.Doubted)
 	}
+	earlier := ForeignChoice(out.state.ForeignResults())
+	superseded := used && len(identities) > 0 // an unused database has no history to prefer to Kafka's
+	if !superseded && !out.lacksResultsWithoutRestart() && earlier == "" {
+		return r.rejectForeignChoice()
+	}
+	choice := cmp.Or(r.cfg.ForeignResults, earlier)
+	if earlier != "" && choice != earlier {
+		return fmt.Errorf("%w: the unfinished recovery was started with --foreign-results %s, which cannot be changed", ErrInvalid, earlier)
+	}
+	period := out.lost.period()
 	out.Foreign = &Foreign{
-		Identities: identities, Calls: out.lost.calls(), JournalEntries: len(out.lost.journal), Choice: choice, takeover: r.cfg.Takeover,
+		Identities: identities, From: period.From, To: period.To,
+		Calls: out.lost.calls(), JournalEntries: len(out.lost.journal), Choice: choice,
 	}
-	out.Foreign.From, out.Foreign.To = out.lost.period()
 	if choice == DoubtForeign {
-		out.lost.discardResults()
+		out.discard(period)
 	}
 	return nil
+}
+
+// rejectForeignChoice returns an error if the operator has answered a question that the recovery does not ask.
+func (r *Recovery) rejectForeignChoice() error {
+	if r.cfg.ForeignResults == "" {
+		return nil
+	}
+	return fmt.Errorf("%w: --foreign-results does not apply, because no other database has used this Kafka cluster", ErrInvalid)
+}
+
+// lacksResultsWithoutRestart reports whether Kafka has results that the database cannot have lost. A restore or a failover
+// starts a new server instance, even if it only loads a dump. So another database wrote them under the same identity.
+func (r *Report) lacksResultsWithoutRestart() bool {
+	if r.state.Unfinished() { // the earlier run has marked the instance as checked
+		return false
+	}
+	return !r.state.History.Restarted && r.lost.hasOwnEvents()
+}
+
+// doubtedPeriod returns the period of the events that the operator has just chosen to doubt.
+func (r *Report) doubtedPeriod() dbidentity.Period {
+	if r.foreignChoice() != DoubtForeign {
+		return dbidentity.Period{}
+	}
+	return r.lost.period()
 }
 
 // LostSpan returns the time between the first and the last event that Kafka has and the database lacks.
@@ -121,22 +156,22 @@ func (r *Report) LostSpan() time.Duration {
 	if r.lost == nil {
 		return 0
 	}
-	first, last := r.lost.period()
-	return last.Sub(first)
+	period := r.lost.period()
+	return period.To.Sub(period.From)
 }
 
 // period returns the times of the first and the last event, by the clock of the database that wrote them.
-func (h *history) period() (first, last time.Time) {
+func (h *history) period() (p dbidentity.Period) {
 	for _, e := range h.all {
 		at := e.id.Time().UTC()
-		if first.IsZero() || at.Before(first) {
-			first = at
+		if p.IsZero() || at.Before(p.From) {
+			p.From = at
 		}
-		if at.After(last) {
-			last = at
+		if at.After(p.To) {
+			p.To = at
 		}
 	}
-	return first, last
+	return p
 }
 
 // calls returns the results of steps, oldest first.
@@ -154,17 +189,41 @@ func (h *history) calls() []ForeignCall {
 	return calls
 }
 
-// discardResults removes everything that a recovery would believe. It keeps the IDs of the sagas, so that their later
-// undos are in doubt too, and their revisions, because services ignore an outcome unless its revision is higher.
-func (h *history) discardResults() {
-	h.discarded = true
-	h.journal = nil
-	for id := range h.steps {
-		h.steps[id] = nil
+// discard removes everything that a recovery would believe from the lost events of a period, and lists their journal
+// entries as losses. It keeps the IDs of the sagas, so that their later undos are in doubt too, and their revisions,
+// because services ignore an outcome unless its revision is higher.
+func (r *Report) discard(period dbidentity.Period) {
+	h := r.lost
+	for _, e := range h.all {
+		e.doubted = e.doubted || period.Contains(e.id.Time())
+	}
+	for _, entry := range sagastore.Compact(h.journal) {
+		if h.isDoubted(entry.ID) {
+			h.markUnapplied(entry.ID, "it may be another database's, so repeat it if it was yours")
+		}
+	}
+	r.Losses = append(r.Losses, h.takeLosses()...)
+	h.journal = slices.DeleteFunc(h.journal, func(entry sagastore.Entry) bool { return h.isDoubted(entry.ID) })
+	for id, steps := range h.steps {
+		h.steps[id] = slices.DeleteFunc(steps, func(step sagastore.LostStep) bool { return h.isDoubted(step.Event) })
 	}
 	for _, events := range h.sagas {
 		for i, e := range events {
-			events[i].PublishedSaga = saga.PublishedSaga{ID: e.ID, Revision: e.Revision}
+			if h.isDoubted(e.Event) {
+				events[i].PublishedSaga = saga.PublishedSaga{ID: e.ID, Revision: e.Revision}
+			}
 		}
 	}
+}
+
+func (h *history) isDoubted(event saga.ID) bool { return h.byID[event].doubted }
+
+// doubtedIDs returns the IDs of the discarded events.
+func (h *history) doubtedIDs() (ids []saga.ID) {
+	for _, e := range h.all {
+		if e.doubted {
+			ids = append(ids, e.id)
+		}
+	}
+	return ids
 }

@@ -28,8 +28,6 @@ type history struct {
 	journal []sagastore.Entry
 	all     []*lostEvent
 	byID    map[saga.ID]*lostEvent
-
-	discarded bool // see discardResults
 }
 
 func newHistory() *history {

@@ -24,14 +24,17 @@ type LossError struct {
 	From, To time.Time
 	// Unproven is true if there is no evidence either way that the database lost commits.
 	Unproven bool
+	// Takeover is Config.Takeover, which the next command must repeat.
+	Takeover bool
 }
 
 func (e *LossError) Error() string {
 	const layout = time.DateTime + "Z"
 	choice := suggest.Ask("Have you reconciled that period with your external systems?",
-		suggest.Answer{If: "you have not", Note: "do that first"}, suggest.AcceptLoss("").If("you have"))
+		suggest.Answer{If: "you have not", Note: "do that first"}, repeatTakeover(suggest.AcceptLoss(""), e.Takeover).If("you have"))
 	if e.Unproven {
-		choice.Answers = append(choice.Answers, suggest.RecoverNothingLost().If("you are certain that the database has every commit"))
+		nothingLost := repeatTakeover(suggest.RecoverNothingLost(), e.Takeover)
+		choice.Answers = append(choice.Answers, nothingLost.If("you are certain that the database has every commit"))
 	}
 	return fmt.Sprintf("cannot account for all events between %s and %s; services remain stopped. %s",
 		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout), choice)
@@ -41,12 +44,12 @@ func (e *LossError) Error() string {
 // the report lists losses that were not accepted.
 func (r *Report) Err() error {
 	if r.awaitsChoice() {
-		return &ForeignError{Takeover: r.Foreign.takeover}
+		return &ForeignError{Takeover: r.takeover}
 	}
 	if len(r.Losses) == 0 || r.Accepted {
 		return nil
 	}
-	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Changes == nil && !r.provesLoss()}
+	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Changes == nil && !r.provesLoss(), Takeover: r.takeover}
 	for _, l := range r.Losses {
 		if l.From.Before(e.From) {
 			e.From = l.From

@@ -32,8 +32,11 @@ var errRequired = republish.PendingError("recovery is required: rerun the comman
 
 // Err returns an error if a recovery is still required, or if something could not be checked.
 func (r Result) Err() error {
+	if r.awaitsChoice() {
+		return r.Report.Err()
+	}
 	if r.required {
-		return errRequired
+		return fmt.Errorf("%w, unless this database is a copy, because the recovery fences off any other", errRequired)
 	}
 	problems := []error{r.Report.Err(), r.failure}
 	for _, s := range append([]*StreamResult{r.Stream}, r.Sources...) {

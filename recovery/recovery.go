@@ -92,6 +92,9 @@ type Report struct {
 	Accepted bool     `json:"accepted"`
 	Changes  *Changes `json:"done,omitempty"`
 
+	// takeover is Config.Takeover, which the next command must repeat.
+	takeover bool
+
 	state dbidentity.State
 	lost  *history
 	gaps  []string
@@ -189,7 +192,7 @@ func (r *Recovery) compare(ctx context.Context) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Report{state: state, Server: state.Server.String(), Events: map[string]int{}, Losses: []Loss{}}
+	out := &Report{state: state, Server: state.Server.String(), Events: map[string]int{}, Losses: []Loss{}, takeover: r.cfg.Takeover}
 	if state.Latest == 0 {
 		return out, nil // no service has ever run
 	}
@@ -321,7 +324,7 @@ func (r *Recovery) start(ctx context.Context, out *Report, d Decisions) (*Report
 	}
 	plan := dbidentity.Plan{
 		From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Automatic: d.Automatic, Who: d.Who, Reason: d.Reason,
-		ForeignResults: string(out.foreignChoice()), Takeover: r.cfg.Takeover,
+		ForeignResults: string(out.foreignChoice()), Doubted: out.doubtedPeriod(), Takeover: r.cfg.Takeover,
 	}
 	id, err := r.identity.Begin(ctx, out.state, plan)
 	if err == nil {
@@ -343,6 +346,7 @@ func (r *Recovery) start(ctx context.Context, out *Report, d Decisions) (*Report
 	latest.Reason = out.Reason
 	plan.From = latest.From
 	plan.Gaps = latest.gaps
+	plan.Doubted = latest.doubtedPeriod()
 	id, err = r.identity.Begin(ctx, latest.state, plan)
 	return latest, id, err
 }
@@ -358,10 +362,9 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 		out.Accepted = true
 		accepted = map[string]any{"by": d.Who, "reason": d.Reason, "losses": out.Losses}
 	}
-	if out.foreignChoice() == DoubtForeign { // after Finish, a rerun would take the discarded results for its own
-		if _, err := recordEndOffsets(ctx, r.cfg.Namespace, r.cfg.Store, r.client, nil); err != nil {
-			return err
-		}
+	// Before Finish, so that no webhook sends the discarded outcomes, and no later run takes the results for its own.
+	if err := r.cfg.Store.SaveDoubtedEvents(ctx, out.lost.doubtedIDs()); err != nil {
+		return err
 	}
 	if err := r.identity.Finish(ctx, *id, accepted); err != nil {
 		return err

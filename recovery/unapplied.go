@@ -17,6 +17,8 @@ type lostEvent struct {
 	subject string
 	// unapplied is the reason why the event was not applied, or "".
 	unapplied string
+	// doubted is set if the event may be a copy's; see [Report.discard].
+	doubted bool
 }
 
 // markUnapplied records why an event was not applied.
@@ -38,11 +40,9 @@ func (h *history) takeLosses() []Loss {
 
 // markOrphans marks the step and saga events whose saga is not in owners.
 func (h *history) markOrphans(owners map[saga.ID]sagastore.Key) {
-	if h.discarded { // a saga that only the other database had is no loss
-		return
-	}
 	mark := func(id, event saga.ID) {
-		if _, ok := owners[id]; !ok {
+		_, known := owners[id]
+		if !known && !h.isDoubted(event) { // a saga that only a copy had is no loss
 			h.markUnapplied(event, "the event that started the saga is missing")
 		}
 	}

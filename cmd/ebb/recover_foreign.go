@@ -29,14 +29,23 @@ func withTakeoverHint(err error) error {
 	if !ok {
 		return err
 	}
+	return &explainedError{err, rejected.What + ". Nothing was changed. " + takeoverChoice(rejected).String()}
+}
+
+func takeoverChoice(rejected *dbidentity.RejectedError) suggest.Choice {
+	const question = "Is this the database that production must use?"
+	takeover := suggest.Recover("").WithTakeover().DryRun()
+	const effect = "that previews the takeover, which permanently fences off any other database"
 	if rejected.Code != dbidentity.OtherAddress {
-		return fmt.Errorf("%w. Nothing was changed. To permanently fence off the other database, pass --takeover", err)
+		return suggest.Ask(question, suggest.Answer{If: "you are unsure", Note: rejected.Fix()},
+			takeover.If("it must replace the other one").WithNote(effect))
 	}
-	return &explainedError{err, rejected.What + ". Nothing was changed. Is this the database that production must use?\n" +
-		"  No, it is a copy: stop its services. A copy needs its own Kafka cluster, and no access to your destinations.\n" +
-		"  Yes, and the services keep their address: start them, or run this command with their EBB_DSN and EBB_DEPLOYMENT.\n" +
-		"  Yes, and it has moved for good: preview the takeover, which fences off any other database, with " +
-		suggest.Recover("").WithTakeover().DryRun().Code()}
+	return suggest.Ask(question,
+		suggest.Answer{If: "it is a copy", Note: "stop its services, and give it its own Kafka cluster and no access to your destinations"},
+		suggest.Answer{If: "it is, and any service keeps its address", Note: "run this command with that service's EBB_DSN and EBB_DEPLOYMENT"},
+		takeover.If("it has moved for good").WithNote(effect),
+		suggest.RecoverNothingLost().WithTakeover().DryRun().If("it has moved, and you are certain that it has every commit").
+			WithNote("that takeover puts no step in doubt"))
 }
 
 // explainedError replaces the message of an error, and keeps its exit code.
@@ -55,7 +64,11 @@ func printForeign(w io.Writer, f *recovery.Foreign) {
 		return
 	}
 	for _, id := range f.Identities {
-		fmt.Fprintf(w, "foreign     identity %d at %s, since %s\n", id.Number, escape(id.Address), formatTime(id.Since))
+		printForeignIdentity(w, id)
+	}
+	if len(f.Identities) == 0 {
+		fmt.Fprintln(w, "foreign     this database lacks results although its server has kept running: "+
+			"a disk snapshot has run at its address, or its rows were deleted or reloaded")
 	}
 	if !f.From.IsZero() {
 		fmt.Fprintf(w, "foreign     %d calls and %d journal entries from %s to %s\n",
@@ -67,6 +80,24 @@ func printForeign(w io.Writer, f *recovery.Foreign) {
 	}
 	printUnlisted(w, "calls; use --json to list all", len(f.Calls)-maxPrintedRows)
 	if f.Choice == recovery.DoubtForeign {
-		fmt.Fprintln(w, "foreign     these are not imported; your services may have seen their outcomes, which later ones replace")
+		fmt.Fprintln(w, "foreign     these are not imported, and no webhook sends their outcomes from now on; "+
+			"check the orders if your service has seen them already")
+	}
+}
+
+func printForeignIdentity(w io.Writer, id dbidentity.ForeignIdentity) {
+	creator := "an operator's recovery"
+	if id.Automatic {
+		creator = "the monitor after a failover"
+	}
+	relation := "which this database's services have never used"
+	if id.KnownAddress {
+		relation = "which is your services' own address"
+	}
+	fmt.Fprintf(w, "foreign     identity %d, created by %s at %s\n", id.Number, creator, formatTime(id.Since))
+	fmt.Fprintf(w, "            it was at %s, %s\n", escape(id.Address), relation)
+	if !id.Doubted.IsZero() {
+		fmt.Fprintf(w, "            it doubted the results from %s to %s, which are not imported in any case\n",
+			formatTime(id.Doubted.From), formatTime(id.Doubted.To))
 	}
 }

@@ -93,7 +93,10 @@ func suggestions(text string) map[string][]suggest.Command {
 			suggest.Start(heartbeat.RelayBesideDebezium),
 		},
 		"RecoverForeignResults": {suggest.RecoverForeignResults("doubt"), suggest.RecoverForeignResults("import")},
-		"WithTakeover":          {suggest.Recover("").WithTakeover().DryRun(), suggest.RecoverForeignResults("doubt").WithTakeover()},
+		"WithTakeover": {
+			suggest.Recover("").WithTakeover().DryRun(), suggest.RecoverForeignResults("doubt").WithTakeover(),
+			suggest.AcceptLoss("").WithTakeover(), suggest.RecoverNothingLost().WithTakeover().DryRun(),
+		},
 		"DryRun": {
 			suggest.Recover("").DryRun(), suggest.CompensateHeld("billing").DryRun(),
 			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters("").DryRun(),

@@ -171,7 +171,8 @@ func (u *upServices) rebuildLostOrders(ctx context.Context) error {
 // lostCommits reports whether services stopped because a database may have lost commits.
 func lostCommits(err error) bool {
 	if rejected, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
-		return slices.Contains([]dbidentity.Code{dbidentity.RolledBack, dbidentity.ServerChanged, dbidentity.Unverifiable}, rejected.Code)
+		codes := []dbidentity.Code{dbidentity.RolledBack, dbidentity.ServerChanged, dbidentity.Unverifiable, dbidentity.OtherAddress}
+		return slices.Contains(codes, rejected.Code) // OtherAddress takes precedence over the others
 	}
 	return errors.Is(err, recovery.ErrRequired)
 }

@@ -37,8 +37,9 @@ func checkIdentity(_ context.Context, p *probe) error {
 	return err
 }
 
-// readRejection returns why services cannot use the database, or nil if they can.
-func (r *round) readRejection(ctx context.Context) (*inspect.Finding, error) {
+// readRejection returns why services cannot use the database, or nil if they can. promoted is the result of
+// [dbidentity.Promoted].
+func (r *round) readRejection(ctx context.Context, promoted bool) (*inspect.Finding, error) {
 	id, err := dbidentity.ReadIdentity(ctx, r.Pool)
 	switch {
 	case err != nil:
@@ -46,7 +47,7 @@ func (r *round) readRejection(ctx context.Context) (*inspect.Finding, error) {
 	case id != nil && !id.Done:
 		return &inspect.Finding{
 			Code: RecoveryUnfinished, Message: "a recovery has not finished: services cannot work until it completes",
-			Fix: suggest.Run(suggest.Recover("")),
+			Headline: rejectionHeadline(promoted), Fix: suggest.Run(suggest.Recover("")),
 		}, nil
 	case r.Identity == nil || r.pingKafka() != nil:
 		return nil, errNoKafka
@@ -56,10 +57,7 @@ func (r *round) readRejection(ctx context.Context) (*inspect.Finding, error) {
 	if !ok {
 		return nil, err
 	}
-	f := &inspect.Finding{
-		Code: DatabaseRejected, Message: "the database does not match Kafka: " + rejected.What,
-		Fix: recoverUnlessCopy(),
-	}
+	f := rejectedDatabase("the database does not match Kafka: "+rejected.What, promoted)
 	switch rejected.Code {
 	case dbidentity.OtherDatabase, dbidentity.OtherNamespace, dbidentity.InUse: // no recovery helps
 		f.Fix = suggest.Fix{Note: rejected.Fix()}
@@ -71,9 +69,25 @@ func (r *round) readRejection(ctx context.Context) (*inspect.Finding, error) {
 	return f, nil
 }
 
-// recoverUnlessCopy returns the fix for a rejected database, which may be a copy even at a stored address.
-func recoverUnlessCopy() suggest.Fix {
-	return suggest.Recover("").WithNote("unless this database is a copy, because the recovery fences off any other")
+// rejectedDatabase returns the finding for a database that needs a recovery. Whatever a restore leaves behind, a copy
+// has too, even at a stored address. So the first command only shows the evidence.
+func rejectedDatabase(message string, promoted bool) *inspect.Finding {
+	choice := suggest.Ask("Is this the database that production must use?",
+		suggest.Recover("").If("it is").WithNote("that fences off any other"),
+		suggest.Answer{If: "it is a copy", Note: "stop its services"})
+	return &inspect.Finding{
+		Code: DatabaseRejected, Message: message, Headline: rejectionHeadline(promoted), Fix: suggest.Recover("").DryRun().WithChoice(choice),
+	}
+}
+
+// rejectionHeadline returns the zero value, which stands for the headline of the finding's code, unless the database was promoted.
+func rejectionHeadline(promoted bool) wording.Headline {
+	if !promoted {
+		return wording.Headline{}
+	}
+	return wording.Headline{
+		Title: "Database failed over", Detail: "A standby or a backup was promoted, and nothing is delivered until it is recovered",
+	}
 }
 
 // recoverFix returns the fix for the stream of a source, or for Ebb's own if source is "".

@@ -32,10 +32,10 @@ func runningRecovery(reason string) inspect.Finding {
 // they can use it.
 func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 	promoted, promotedErr := dbidentity.Promoted(ctx, r.Pool) // first, because a recovery may end at any moment
-	rejection, err := r.readRejection(ctx)
+	rejection, err := r.readRejection(ctx, promoted)
 	report := r.monitorObjection()
 	if errors.Is(err, errNoKafka) && report != "" { // the monitor has made the comparison that this process cannot
-		rejection = &inspect.Finding{Code: DatabaseRejected, Message: "the database does not match Kafka", Fix: recoverUnlessCopy()}
+		rejection = rejectedDatabase("the database does not match Kafka", promoted)
 	}
 	if rejection == nil {
 		return nil, err
@@ -48,10 +48,6 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 		*rejection = runningRecovery("Ebb's database did not match Kafka")
 	case r.anyInstance(hasFoundCopyInUse):
 		rejection.Fix = suggest.Fix{Note: (&dbidentity.RejectedError{Code: dbidentity.InUse}).Fix()}
-	case promoted && rejection.Headline.Title == "":
-		rejection.Headline = wording.Headline{
-			Title: "Database failed over", Detail: "A standby or a backup was promoted, and nothing is delivered until it is recovered",
-		}
 	}
 	if report != "" && !running && (promoted || errors.Is(err, errNoKafka)) {
 		rejection.Message += "; the monitor reports: " + report

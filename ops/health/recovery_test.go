@@ -131,7 +131,7 @@ func TestStatus_FollowsRecoveryFromFailover(t *testing.T) {
 		require.NotContains(t, text(s.Findings), "ebb recover")
 	}
 	require.Equal(t, "Database failed over", f.status().Summary().Title)
-	require.Equal(t, []string{"recover"}, f.requireFinding(health.DatabaseRejected).Fix.Args, "no monitor will recover it")
+	require.Equal(t, []string{"recover", "--dry-run"}, f.requireFinding(health.DatabaseRejected).Fix.Args, "no monitor will recover it")
 
 	stop := f.startAndAwait(heartbeat.Monitor)
 	requireWait()

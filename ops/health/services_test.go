@@ -291,7 +291,8 @@ func TestStatus_ReportsRejectedDatabaseWithoutItsSymptoms(t *testing.T) {
 	}
 	first := f.status().Findings[0]
 	require.Equal(t, health.DatabaseRejected, first.Code)
-	require.Equal(t, []string{"recover"}, first.Fix.Args)
+	require.Equal(t, []string{"recover", "--dry-run"}, first.Fix.Args, "it may be a copy")
+	require.Equal(t, []string{"recover"}, first.Fix.Choice.Answers[0].Args)
 	require.Empty(t, f.problems(health.TopicReset, health.ServiceUnready, health.ServiceMissing, health.RelayStopped))
 }
 

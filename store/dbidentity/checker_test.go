@@ -74,7 +74,7 @@ func (b *bundle) produce(topic string, value []byte, id uuid.UUID) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Kafka.Brokers...))
 	require.NoError(b.t, err)
 	defer client.Close()
-	key := "database"
+	key := "database/other"
 	if topic == eventTopic {
 		key = "1"
 	}

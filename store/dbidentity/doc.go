@@ -29,7 +29,8 @@
 // Nothing inside a promoted copy or a disk snapshot tells it from a successor, but a successor is
 // reached at the same address: the hosts, ports and database of the DSN, and the name of the
 // deployment. Only a process with a stored address may admit or recover a new server instance.
-// Once it has, services at any other address are admitted too, and store theirs.
+// Once it has, services at any other address are admitted too, and store theirs. A read-only
+// checker, such as the relay's or the monitor's, admits an instance only for itself.
 //
 // # Announcements
 //

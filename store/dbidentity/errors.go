@@ -64,8 +64,8 @@ func (e *RejectedError) Fix() string {
 	case OtherNamespace:
 		return "check --dsn and --namespace (EBB_NAMESPACE); a database and its copies cannot move to another namespace"
 	case OtherAddress:
-		return "if it is a copy, stop its services; otherwise they resume once a service or `ebb recover` has checked it from a known " +
-			"address, and " + suggest.Recover("").DryRun().Code() + " explains how to move to a new one"
+		return "if it is a copy, stop its services; otherwise they resume once a consumer, the compensator, the console or " +
+			"`ebb recover` has checked it from a known address, and " + suggest.Recover("").DryRun().Code() + " explains how to move to a new one"
 	case InUse:
 		return "check --dsn, or stop those services if this database replaces theirs"
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // ForeignIdentity is an identity that another database has had since this one was last recovered. That database was
@@ -12,39 +14,64 @@ import (
 type ForeignIdentity struct {
 	Number int `json:"number"`
 	// Address is that of the process that created the identity.
-	Address string    `json:"address"`
-	Since   time.Time `json:"since"`
+	Address string `json:"address"`
+	// KnownAddress reports whether this database's services have used Address too.
+	KnownAddress bool `json:"knownAddress"`
+	// Automatic reports whether the monitor created the identity after a failover.
+	Automatic bool      `json:"automatic"`
+	Since     time.Time `json:"since"`
+	// Doubted covers the events that the identity's recovery has refused to import, or is zero.
+	Doubted Period `json:"doubted,omitzero"`
 }
 
+// Period is a range of event times that includes both ends. The times are those in the events' IDs, so they compare
+// correctly whatever the clocks of other servers say. The zero value is empty.
+type Period struct {
+	From time.Time `json:"since"`
+	To   time.Time `json:"until"`
+}
+
+// IsZero reports whether p is empty.
+func (p Period) IsZero() bool { return p.From.IsZero() }
+
+// Contains reports whether t is in p.
+func (p Period) Contains(t time.Time) bool { return !p.IsZero() && !t.Before(p.From) && !t.After(p.To) }
+
 // ForeignIdentities returns the foreign identities that Kafka knows, oldest first. The result stays the same until a
-// recovery has finished. A database that was never used has none, because it has no history to prefer to Kafka's.
-func (r *Recovery) ForeignIdentities(ctx context.Context) ([]ForeignIdentity, error) {
+// recovery has finished. used is false if no service has ever run on this database, so that every identity is foreign.
+func (r *Recovery) ForeignIdentities(ctx context.Context) (foreign []ForeignIdentity, used bool, err error) {
 	c := r.checker
-	var own []string
+	var own, addresses []string
 	var lastFinished int
-	err := c.conn.QueryRow(ctx, `SELECT array_agg(token::text), coalesce(max(number) FILTER (WHERE finished_at IS NOT NULL), 0)
-		FROM ebb.database_identities`).Scan(&own, &lastFinished)
+	err = c.conn.QueryRow(ctx, `WITH latest AS (
+		SELECT number, addresses FROM ebb.database_identities WHERE finished_at IS NOT NULL ORDER BY number DESC LIMIT 1
+	) SELECT array(SELECT token::text FROM ebb.database_identities),
+		coalesce((SELECT number FROM latest), 0), (SELECT addresses FROM latest)`).Scan(&own, &lastFinished, &addresses)
 	if err != nil {
-		return nil, fmt.Errorf("read ebb.database_identities: %w", err)
-	}
-	if lastFinished == 0 {
-		return nil, nil
+		return nil, false, fmt.Errorf("read ebb.database_identities: %w", err)
 	}
 	published, err := c.kafka.identities(ctx)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	var foreign []ForeignIdentity
-	listed := map[string]bool{} // a recovery publishes its identity each time it is resumed
+	foreign = []ForeignIdentity{}
+	indexes := map[uuid.UUID]int{}
 	for _, p := range published {
-		token := p.Token.String()
-		if p.Number < lastFinished || slices.Contains(own, token) || listed[token] {
+		if p.Number < lastFinished || slices.Contains(own, p.Token.String()) {
 			continue
 		}
-		listed[token] = true
-		foreign = append(foreign, ForeignIdentity{Number: p.Number, Address: p.Address, Since: p.At})
+		id := ForeignIdentity{
+			Number: p.Number, Address: p.Address, KnownAddress: slices.Contains(addresses, p.Address), Automatic: p.Automatic,
+			Since: p.At, Doubted: p.Doubted,
+		}
+		if i, listed := indexes[p.Token]; listed { // a recovery publishes its identity each time it is resumed
+			foreign[i] = id
+			continue
+		}
+		indexes[p.Token] = len(foreign)
+		foreign = append(foreign, id)
 	}
-	return foreign, nil
+	return foreign, lastFinished > 0, nil
 }
 
 // ForeignResults returns the choice of the unfinished recovery that Begin would continue, or "".

@@ -209,6 +209,8 @@ type Plan struct {
 	Who, Reason string
 
 	ForeignResults string
+	// Doubted is published with the identity; see [ForeignIdentity].
+	Doubted Period
 	// Takeover makes the address of this process the only stored one.
 	Takeover bool
 }
@@ -253,7 +255,11 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 	if err != nil {
 		return nil, err
 	}
-	if err := c.kafka.publish(ctx, c.conn, *id, c.address()); err != nil {
+	doubted := p.Doubted
+	if doubted.IsZero() && s.published != nil && s.published.Token == id.Token { // an earlier run has dealt with those events
+		doubted = s.published.Doubted
+	}
+	if err := c.kafka.publish(ctx, c.conn, *id, c.address(), doubted); err != nil {
 		return nil, err
 	}
 	return id, r.AcceptTopics(ctx) // the identity now records what was lost

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// topicKey starts the key of an identity's record. The token follows, so that compaction keeps every identity.
-const topicKey = "database"
+// identityPrefix starts the key of an identity's record. The token follows, so that compaction keeps every identity.
+const identityPrefix = "database/"
 
 // identityRecord is the value of a record in the topic.
 type identityRecord struct {
@@ -29,6 +28,9 @@ type identityRecord struct {
 	At           time.Time `json:"at"`
 	// Address is that of the process that published the record.
 	Address string `json:"address"`
+	// Automatic and Doubted are those of the [ForeignIdentity] that other databases see.
+	Automatic bool   `json:"automatic,omitempty"`
+	Doubted   Period `json:"doubted,omitzero"`
 	// KeySecret lets a recovery derive the same idempotency keys after the database is lost.
 	KeySecret []byte `json:"keySecret"`
 }
@@ -79,7 +81,7 @@ func (k *kafka) identities(ctx context.Context) ([]identityRecord, error) {
 	var out []identityRecord
 	for _, r := range records {
 		var p identityRecord
-		if !strings.HasPrefix(string(r.Key), topicKey) || json.Unmarshal(r.Value, &p) != nil {
+		if json.Unmarshal(r.Value, &p) != nil {
 			continue // not an identity
 		}
 		out = append(out, p)
@@ -103,19 +105,19 @@ func (k *kafka) latest(ctx context.Context) (*identityRecord, error) {
 }
 
 // publish writes id to the topic, with the key secret of db.
-func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity, address string) error {
+func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity, address string, doubted Period) error {
 	var secret []byte
 	if err := db.QueryRow(ctx, "SELECT secret FROM ebb.key_secret").Scan(&secret); err != nil {
 		return fmt.Errorf("read ebb.key_secret: %w", err)
 	}
 	value, err := json.Marshal(identityRecord{
 		Number: id.Number, Token: id.Token, Installation: id.Installation, SystemID: id.Server.SystemID, Timeline: id.Server.Timeline,
-		At: time.Now().UTC(), Address: address, KeySecret: secret,
+		At: time.Now().UTC(), Address: address, Automatic: id.Automatic, Doubted: doubted, KeySecret: secret,
 	})
 	if err != nil {
 		return err
 	}
-	key := topicKey + "/" + id.Token.String()
+	key := identityPrefix + id.Token.String()
 	if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(key), Value: value}); err != nil {
 		return fmt.Errorf("write to topic %s: %w", k.topic, err)
 	}

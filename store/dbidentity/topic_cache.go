@@ -13,14 +13,14 @@ import (
 // topicCache holds what has been read of the identity topic. Every service checks the identity every few seconds,
 // and announcements pile up until Kafka compacts them, so a check reads only the new records.
 type topicCache struct {
-	// identities lists the records that are not announcements.
+	// identities lists the records whose key is that of an identity.
 	identities []*kgo.Record
 	// start is the topic's start offset, and last is its last record or nil.
 	start int64
 	last  *kgo.Record
 }
 
-// identityRecords returns the records that are not announcements, oldest first. It is not safe for concurrent use.
+// identityRecords returns the records of the identities, oldest first. It is not safe for concurrent use.
 func (k *kafka) identityRecords(ctx context.Context) ([]*kgo.Record, error) {
 	cached := k.cache
 	var start int64
@@ -46,7 +46,7 @@ func (k *kafka) identityRecords(ctx context.Context) ([]*kgo.Record, error) {
 	k.cache.start = start
 	for _, r := range records {
 		k.cache.last = r
-		if !strings.HasPrefix(string(r.Key), announcementPrefix) {
+		if strings.HasPrefix(string(r.Key), identityPrefix) {
 			k.cache.identities = append(k.cache.identities, r)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -83,6 +84,11 @@ func (o *operator) fix(f finding) {
 	o.t.Helper()
 	if f.concernsSagas() {
 		o.answerParkedSteps()
+		return
+	}
+	if f.Fix.Choice.Index(suggest.Recover("")) >= 0 { // it asks whether the database is a copy, and this one is production's
+		o.runAndRecord(f.Fix.Args...)
+		o.follow([]string{"recover"}, f.Fix.Note)
 		return
 	}
 	if f.Code == "cancel.unmatched" {
@@ -233,6 +239,8 @@ func (o *operator) choose(last []string, r harness.Result) []string {
 	}
 	preview := slices.Index(last, "--dry-run")
 	switch {
+	case with("--takeover") != nil: // production never moves, so the services that are in the way will stop
+		return nil
 	case preview >= 0 && with("recover") != nil:
 		return with("recover")
 	case preview >= 0 && last[0] != "recover":
@@ -241,7 +249,10 @@ func (o *operator) choose(last []string, r harness.Result) []string {
 		return nil
 	case with("connector") != nil: // the recovery needs that first
 		return with("connector")
-	case with("import") != nil: // no fault starts a copy, so a backup from before a recovery was restored
+	case with("--foreign-results") != nil && o.destroyed&sandboxCalls != 0:
+		return with("doubt")
+	case with("--foreign-results") != nil:
+		require.NotZero(o.t, o.destroyed&ownCommits, "Ebb asks about another database, but no backup was restored:\n%s", r.Output())
 		return with("import")
 	case with("--nothing-lost") != nil && o.destroyed&ownCommits == 0:
 		return with("--nothing-lost")
@@ -257,7 +268,7 @@ func (o *operator) choose(last []string, r harness.Result) []string {
 func (o *operator) causedLoss(args []string) bool {
 	const unrecoverableRows = sourceRows | sourceRecords
 	inSource := o.destroyed&sourceCommits != 0 || o.destroyed&unrecoverableRows == unrecoverableRows
-	inEbb := o.destroyed&ownCommits != 0
+	inEbb := o.destroyed&(ownCommits|sandboxCalls) != 0
 	return inSource || inEbb
 }
 

@@ -39,6 +39,7 @@ const (
 	sourceRows                // rows of the source's outbox
 	sourceRecords             // events on their way to the source's topic, or in it
 	ownCommits
+	sandboxCalls // calls that a copy of Ebb's database has sent to a sandbox
 )
 
 // table lists the faults.

@@ -11,9 +11,10 @@ COMMENT ON TABLE ebb.restored_entries IS 'Journal entries that a recovery has ap
 
 CREATE TABLE ebb.erased_events (
 	id        uuid        PRIMARY KEY,
-	erased_at timestamptz NOT NULL DEFAULT clock_timestamp()
+	erased_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+	doubted   boolean     NOT NULL DEFAULT false -- a copy of the database may have written it, so no webhook sends it
 );
-COMMENT ON TABLE ebb.erased_events IS 'Rows erased from ebb.outbox; a recovery does not count them as lost.';
+COMMENT ON TABLE ebb.erased_events IS 'Events that are missing from ebb.outbox on purpose; a recovery does not count them as lost.';
 
 CREATE TABLE ebb.erased_payloads (
 	id             uuid        PRIMARY KEY,
