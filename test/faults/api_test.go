@@ -18,6 +18,8 @@ type account struct {
 	declined bool // a voucher was refused
 	outcome  string
 	lastCall time.Time
+
+	completedEarly bool // the outcome COMPLETED arrived before a voucher was issued
 }
 
 func (a account) String() string {
@@ -129,6 +131,7 @@ func (a *api) receiveOutcome(_ http.ResponseWriter, r *http.Request) {
 		if outcome.EventKind != "cancel" && outcome.Revision >= a.revisions[outcome.Reference] {
 			a.revisions[outcome.Reference] = outcome.Revision
 			to.outcome = outcome.State
+			to.completedEarly = to.completedEarly || outcome.State == "COMPLETED" && to.vouchers == 0
 		}
 	})
 }

@@ -10,18 +10,20 @@ import (
 // exitRejected is the exit code of a command that refuses the database.
 const exitRejected = 5
 
-// promoteCopy runs services on a promoted base backup of Ebb's database.
-func promoteCopy(in *installation) func() {
-	backup := in.own.cluster.BaseBackup()
-	copied := in.own.cluster.StartCopy(backup)
+// startClone starts a promoted base backup of the stream's server.
+func (s *stream) startClone() *testkit.Cluster {
+	backup := s.cluster.BaseBackup()
+	copied := s.cluster.StartCopy(backup)
 	copied.RestoreToNewTimeline(backup)
-	return in.deployBesideCopy(copied)
+	return copied
 }
 
-// startSnapshotCopy runs services on a disk snapshot of Ebb's database, which keeps its timeline.
-func startSnapshotCopy(in *installation) func() {
-	return in.deployBesideCopy(in.own.cluster.StartCopy(in.own.cluster.Snapshot()))
-}
+// startSnapshot starts a disk snapshot of the stream's server, which keeps its timeline. It restarts the original.
+func (s *stream) startSnapshot() *testkit.Cluster { return s.cluster.StartCopy(s.cluster.Snapshot()) }
+
+func promoteCopy(in *installation) func() { return in.deployBesideCopy(in.own.startClone()) }
+
+func startSnapshotCopy(in *installation) func() { return in.deployBesideCopy(in.own.startSnapshot()) }
 
 // deployBesideCopy starts services on a copy, with production's Kafka and a sandbox API. The result stops production
 // for a deployment, during which the copy must not take over.

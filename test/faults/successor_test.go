@@ -1,0 +1,210 @@
+package faults
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// These tests show that only a successor of Ebb's database takes over. The table has the remaining cases: copies that were
+// made while production ran ("copy runs"), and a promotion or restart under running processes ("switchover", "server crashes").
+
+// An up-to-date snapshot passes every check but that of its address.
+func TestSuccessor_CopiesOfStoppedProductionWait(t *testing.T) {
+	o := startProduction(t, harmless, 0)
+	release := o.stopServices(ebbServices()...)
+	copies := []*testkit.Cluster{o.own.startClone(), o.own.startSnapshot()}
+	o.hotel.takeBookings()
+	for _, copied := range copies {
+		o.requireCopyWaits(o.ebb.With("EBB_DSN=" + copied.DSN(o.own.database)))
+	}
+	release() // new processes, after the restart that the snapshot has caused
+	o.check(o)
+}
+
+func TestSuccessor_PromotionResumesOnlyInItsDeployment(t *testing.T) {
+	o := startProduction(t, unattended, 0)
+	promote := switchOver(o.installation, o.own)
+	release := o.stopServices(ebbServices()...)
+	promote()
+	o.requireCopyWaits(o.ebb.With("EBB_DEPLOYMENT=staging"))
+	release()
+	o.check(o)
+}
+
+func TestSuccessor_TwoMinutesBehindWaits(t *testing.T) {
+	o := startProduction(t, repairable, ownCommits)
+	promote := promoteLaggingStandby(o.installation, o.own)
+	o.publishOldResult(2 * time.Minute)
+	o.hotel.takeBookings()
+	promote()
+
+	rejection := o.awaitFinding("database.rejected", "may be a backup or a copy")
+	require.Equal(t, "ebb recover --dry-run", rejection.Fix.Command())
+	o.check(o)
+}
+
+func TestSuccessor_ProductionDoubtsAForcedTakeover(t *testing.T) {
+	o := startProduction(t, repairable, sandboxCalls)
+	release := o.stopServices(consumer, compensator, monitor)
+	o.routeTo(o.own.startClone())
+	staging := o.ebb.With("EBB_DEPLOYMENT=staging")
+	staging.Run(0, "recover", "--takeover", "--in-flight", "1ms")
+	o.bookAtSandbox(staging)
+	o.routeTo(o.own.cluster)
+	release()
+
+	question := o.requireForeignQuestion("recover", "--accept-loss")
+	require.Contains(t, question, "in deployment staging, which this database's services have never used")
+	o.ebb.With("EBB_FAILPOINTS=recover.sagas=kill@1").Run(-1, "recover", "--foreign-results", "doubt", "--in-flight", "1s")
+	require.Contains(t, o.run("recover", "--foreign-results", "import").Output(), "cannot be changed")
+	o.check(o)
+	o.requireNoEarlyOutcome()
+}
+
+// The snapshot needs no recovery, so it publishes under production's own identity.
+func TestSuccessor_ProductionDoubtsASnapshotAtItsAddress(t *testing.T) {
+	o := startProduction(t, repairable, sandboxCalls)
+	release := o.stopServices(consumer, compensator, monitor)
+	releaseReader := o.stopServices(reader)
+	snapshot := o.own.startSnapshot()
+	o.ebb.Run(0, "recover", "--connect=") // admits production's server, which the test has restarted for the snapshot
+	o.routeTo(snapshot)
+	releaseReader()
+	o.bookAtSandbox(o.ebb)
+	o.routeTo(o.own.cluster)
+	release()
+
+	require.Contains(t, o.requireForeignQuestion("recover"), "its server has kept running")
+	o.check(o)
+	o.requireNoEarlyOutcome()
+}
+
+// The other database is production itself, and the operator needs the evidence of that.
+func TestSuccessor_BackupFromBeforeAFailoverImports(t *testing.T) {
+	o := startProduction(t, repairable, ownCommits)
+	backup := o.own.cluster.BaseBackup()
+	switchOver(o.installation, o.own)()
+	o.awaitFinding("failover.unreviewed", "")
+	o.hotel.takeBookings()
+	o.waitFor("the successor did not deliver the bookings", o.wrongAccounts)
+	o.own.cluster.RestoreToNewTimeline(backup)
+
+	question := o.requireForeignQuestion(o.awaitFinding("database.rejected", "").Fix.Args...)
+	require.Contains(t, question, "created by the monitor after a failover")
+	require.Contains(t, question, "your services' own address")
+	o.check(o)
+}
+
+// startProduction starts a parallel test, and returns the operator of a healthy installation.
+func startProduction(t *testing.T, worst harm, destroyed destruction) *operator {
+	skipUnlessEnabled(t)
+	t.Parallel()
+	in := startHealthy(t, schedule{})
+	in.harm = worst
+	return &operator{installation: in, destroyed: destroyed, began: time.Now()}
+}
+
+// requireCopyWaits checks that a monitor and a consumer with the settings of a copy call nothing, and that its status
+// suggests no recovery.
+func (in *installation) requireCopyWaits(copied *harness.Installation) {
+	in.t.Helper()
+	sandbox := startAPI(in.t)
+	copied = copied.With("API_URL=" + sandbox.url)
+	// The command returns once Kafka knows that production has stopped.
+	require.Contains(in.t, copied.Run(exitRejected, "recover", "--accept-loss"), "may be a copy")
+	services := []*harness.Process{copied.StartCommand("run", monitor), copied.StartCommand("run", consumer)}
+	for _, service := range services {
+		require.Contains(in.t, service.AwaitRefusalToResume(), "may be a copy")
+	}
+
+	var s status
+	in.waitFor("the copy's status does not suggest a dry run", func() string { // it says to wait until the monitor has reported
+		s = status{}
+		require.NoError(in.t, json.Unmarshal([]byte(copied.Exec("status", "--json").Stdout), &s))
+		if len(s.Findings) > 0 && s.Findings[0].Fix.Command() == "ebb recover --dry-run" {
+			return ""
+		}
+		return "it reports: " + s.objections()
+	})
+	for _, f := range s.Findings {
+		if slices.Contains(f.Fix.Args, "recover") {
+			require.Contains(in.t, f.Fix.Args, "--dry-run", f.String())
+		}
+	}
+
+	for _, service := range services {
+		service.Stop()
+	}
+	require.Empty(in.t, sandbox.ledger())
+}
+
+// routeTo makes the address of Ebb's database lead to a server. Debezium then follows, as it would in a cloned deployment.
+func (in *installation) routeTo(server *testkit.Cluster) {
+	dsn, err := url.Parse(server.DSN(in.own.database))
+	require.NoError(in.t, err)
+	in.own.proxy.SetTarget(dsn.Host)
+	in.own.proxy.Disconnect()
+}
+
+// bookAtSandbox lets a copy complete one booking and compensate another, both at a sandbox API.
+func (in *installation) bookAtSandbox(copied *harness.Installation) {
+	in.t.Helper()
+	sandbox := startAPI(in.t)
+	copied = copied.With("API_URL=" + sandbox.url)
+	services := []*harness.Process{copied.StartCommand("run", consumer), copied.StartCommand("run", compensator)}
+	var placed, blocked *booking
+	in.hotel.commit(func(tx pgx.Tx) {
+		placed = in.hotel.place(tx, false)
+		blocked = in.hotel.place(tx, true)
+	})
+	in.waitFor("the copy did not deliver the bookings", func() string {
+		ledger := sandbox.ledger()
+		if ledger[placed.reference].outcome == "COMPLETED" && ledger[blocked.reference].outcome == "COMPENSATED" {
+			return ""
+		}
+		return fmt.Sprint(ledger)
+	})
+	for _, service := range services {
+		require.Zero(in.t, service.Stop())
+	}
+	require.Zero(in.t, in.api.ledger()[placed.reference].charges)
+}
+
+// requireForeignQuestion runs a command that must list calls and ask whether to import them. It returns the output.
+func (in *installation) requireForeignQuestion(args ...string) string {
+	in.t.Helper()
+	r := in.runAndRecord(args...)
+	require.Equal(in.t, 1, r.Code, r.Output())
+	require.Regexp(in.t, `CALL .* payment +StepSucceeded`, r.Output())
+	require.Regexp(in.t, "(?s)`ebb recover --foreign-results doubt`.*`ebb recover --foreign-results import`", r.Output())
+	return r.Output()
+}
+
+func (in *installation) requireNoEarlyOutcome() {
+	in.t.Helper()
+	for reference, got := range in.api.ledger() {
+		require.False(in.t, got.completedEarly, "the service was told that %s is completed before its voucher was issued", reference)
+	}
+}
+
+// publishOldResult publishes the latest step result again, under an ID of the given age. That saves waiting for a standby to lag.
+func (in *installation) publishOldResult(age time.Duration) {
+	id := uuid.Must(uuid.NewV7())
+	millis := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(-age).UnixMilli()))
+	copy(id[:6], millis[2:])
+	in.own.cluster.Exec(in.own.database, `INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+		SELECT '`+id.String()+`', aggregatetype, aggregateid, type, payload, version, schema_version FROM ebb.outbox
+		WHERE aggregatetype = 'step' ORDER BY id DESC LIMIT 1`)
+}
