@@ -124,6 +124,20 @@ faults: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 faults: build ## Cause each fault of the table, and repair it as Ebb suggests; FAULTS_FLAGS='-run Table/source_slot'
 	$(FAULT_TESTS) $(FAULTS_FLAGS)
 
+# These tests of test/faults promote, restore, restart or copy a database. Slots survive a failover only on PostgreSQL 17 or later.
+FAILOVERS = Table/(standby_promoted|switchover|base_backup_restored|own_server_crashes|copy_runs)|^Test(Successor|Outage)_
+
+.PHONY: failovers
+failovers: ## Run only the failovers of `make faults`; PostgreSQL 17 or later must be in PATH
+	@postgres --version | grep -qE '\) (1[7-9]|[2-9][0-9])' || \
+		{ echo 'put the bin directory of PostgreSQL 17 or later first in PATH' >&2; exit 1; }
+	$(MAKE) faults FAULTS_FLAGS="-run '$(FAILOVERS)' $(FAULTS_FLAGS)"
+
+# Each case starts a JVM.
+.PHONY: failovers-debezium
+failovers-debezium: ## Run them with Debezium instead of the relay, in containers
+	$(MAKE) failovers FAULTS_FLAGS="-parallel 2 -debezium $$(sed -n 's/^CONNECT_IMAGE=//p' .env) $(FAULTS_FLAGS)"
+
 .PHONY: chaos
 chaos: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 chaos: build ## Send 10,000 orders to faulty APIs while killing processes, then overlap faults; CHAOS_FLAGS='-for 5m -seed 42' SCHEDULES=5

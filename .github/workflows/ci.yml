@@ -32,6 +32,7 @@ jobs:
           - race
           - examples kubernetes
           - faults
+          - failovers-debezium
           - chaos CHAOS_FLAGS='-for 2m' SCHEDULES=0
           - vendors
           - api-fuzz
@@ -54,6 +55,13 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache-dependency-path: "**/go.sum"
+      # Replication slots survive a failover only on PostgreSQL 17 or later, and the runner's server is older.
+      - name: Install PostgreSQL 17
+        if: contains(fromJSON('["test-e2e", "faults", "failovers-debezium", "contract"]'), matrix.args)
+        run: |
+          sudo /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y
+          sudo apt-get install -y postgresql-17
+          echo /usr/lib/postgresql/17/bin >>"$GITHUB_PATH"
       - name: Install Prometheus
         if: matrix.args == 'alerts'
         run: sudo apt-get update && sudo apt-get install -y prometheus

@@ -25,6 +25,7 @@
 //	make faults                                              # each fault, and a few pairs
 //	make faults FAULTS_FLAGS='-run Table/source_slot'        # some faults
 //	make faults FAULTS_FLAGS='-run Overlap -seed 7 -schedules 1 -overlap 3'
+//	make failovers failovers-debezium                        # with PostgreSQL 17 first in PATH
 //	make faults FAULTS_FLAGS='-run Healthy -healthy 10m'
 //	make faults FAULTS_FLAGS='-run Outage -outage 1m'        # which calls a failover or restore leaves in doubt
 //	make faults FAULTS_FLAGS='-run Table/slot -debezium quay.io/debezium/connect:3.7.0.Final'
