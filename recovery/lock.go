@@ -17,10 +17,13 @@ var ErrLocked = errors.New("another recovery is running")
 // lockPrefix and the name of a source are hashed to the key of its advisory lock.
 const lockPrefix = "ebb-recovery of "
 
-// The application_name of the session that holds a lock tells whose recovery it is.
+// Holder tells whose recovery has a lock. It is the application_name of the session that holds it.
+type Holder string
+
+// Holder values.
 const (
-	operatorApp = "ebb-recover"
-	monitorApp  = "ebb-recover-failover"
+	Operator Holder = "ebb-recover"
+	Monitor  Holder = "ebb-recover-failover"
 )
 
 // Running returns those of the sources whose recovery is locked, and those of them that an operator has locked. db is
@@ -31,7 +34,7 @@ func Running(ctx context.Context, db pgsession.Database, sources []string) (all,
 		FROM unnest($1::text[]) source
 		JOIN pg_locks ON locktype = 'advisory' AND (classid::int8 << 32 | objid::int8) = hashtextextended($2::text || source, 0)
 		JOIN pg_stat_activity USING (pid) WHERE datname = current_database()`,
-		sources, lockPrefix, operatorApp).Scan(&all, &manual)
+		sources, lockPrefix, string(Operator)).Scan(&all, &manual)
 	if err != nil {
 		return nil, nil, fmt.Errorf("look for running recoveries: %w", err)
 	}
@@ -40,14 +43,9 @@ func Running(ctx context.Context, db pgsession.Database, sources []string) (all,
 
 // TryLock excludes other recoveries of a source, or of Ebb's database if source is "", until unlock
 // is called. It returns [ErrLocked] if one is running. Call it before reading the state of anything,
-// which the other recovery would make obsolete. dsn is that of Ebb's database. It is for the monitor,
-// and [Lock] is for an operator.
-func TryLock(ctx context.Context, dsn, source string) (unlock func(), err error) {
-	return tryLock(ctx, dsn, source, monitorApp)
-}
-
-func tryLock(ctx context.Context, dsn, source, app string) (unlock func(), err error) {
-	conn, err := pgsession.Connect(ctx, dsn, app)
+// which the other recovery would make obsolete. dsn is that of Ebb's database.
+func TryLock(ctx context.Context, dsn, source string, by Holder) (unlock func(), err error) {
+	conn, err := pgsession.Connect(ctx, dsn, string(by))
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +64,9 @@ func tryLock(ctx context.Context, dsn, source, app string) (unlock func(), err e
 }
 
 // Lock is like [TryLock], but waits for the other recovery to end.
-func Lock(ctx context.Context, env process.Env, source string) (unlock func(), err error) {
+func Lock(ctx context.Context, env process.Env, source string, by Holder) (unlock func(), err error) {
 	for first := true; ; first = false {
-		unlock, err = tryLock(ctx, env.DSN, source, operatorApp)
+		unlock, err = TryLock(ctx, env.DSN, source, by)
 		if !errors.Is(err, ErrLocked) {
 			return unlock, err
 		}

@@ -144,11 +144,15 @@ func previewSources(ctx context.Context, cfg Config) ([]*StreamResult, error) {
 func repairSources(ctx context.Context, cfg Config, d Decisions) ([]*StreamResult, error) {
 	// A source's loss is accepted only with --source, because the operator may not have seen it yet.
 	d.AcceptLoss = false
+	holder := Operator
+	if d.Automatic {
+		holder = Monitor
+	}
 	return eachSource(ctx, cfg, func(cfg Config, source string) (*StreamResult, error) {
 		if d.Automatic && !cfg.inEbbDatabase(source) { // it may be waiting for an operator, and its own failover is detected separately
 			return nil, nil
 		}
-		unlock, err := Lock(ctx, cfg.Env, source)
+		unlock, err := Lock(ctx, cfg.Env, source, holder)
 		if err != nil {
 			return nil, err
 		}

@@ -113,7 +113,7 @@ func (c *recoverCmd) Run(e *env) error {
 	}
 	defer s.Close()
 	if !c.DryRun {
-		unlock, err := recovery.Lock(e.ctx, s.Env, c.Source)
+		unlock, err := recovery.Lock(e.ctx, s.Env, c.Source, recovery.Operator)
 		if err != nil {
 			return err
 		}

@@ -140,7 +140,7 @@ func TestStatus_FollowsRecoveryFromFailover(t *testing.T) {
 	f.startAndAwait(heartbeat.Monitor, heartbeat.CheckResume+": the failover needs an operator")
 	require.Contains(t, f.requireFinding(health.DatabaseRejected).Message, "the failover needs an operator")
 
-	unlock, err := recovery.Lock(t.Context(), process.Env{DSN: f.dsn}, "")
+	unlock, err := recovery.Lock(t.Context(), process.Env{DSN: f.dsn}, "", recovery.Operator)
 	require.NoError(t, err)
 	defer unlock()
 	requireWait()
@@ -156,7 +156,7 @@ func TestStatus_DoesNotWaitForRecoveryOfCopy(t *testing.T) {
 	f.Identity = rejectAsMoved
 	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, cdc.Gap{Cause: cdc.Moved, Reason: cdc.MovedReason}))
 	f.startAndAwait(heartbeat.Monitor, heartbeat.CheckResume+": "+heartbeat.ErrInUse.Error())
-	unlock, err := recovery.TryLock(t.Context(), f.dsn, "") // the monitor's next attempt
+	unlock, err := recovery.TryLock(t.Context(), f.dsn, "", recovery.Monitor) // the monitor's next attempt
 	require.NoError(t, err)
 	defer unlock()
 	require.Contains(t, f.requireFinding(health.DatabaseRejected).Fix.Note, "stop those services")
@@ -179,7 +179,7 @@ func TestStoppageCollector_AgreesWithStatus(t *testing.T) {
 	}
 	requireCode(health.DatabaseRejected)
 
-	unlock, err := recovery.TryLock(t.Context(), f.dsn, "")
+	unlock, err := recovery.TryLock(t.Context(), f.dsn, "", recovery.Monitor)
 	require.NoError(t, err)
 	requireCode(health.RecoveryRunning)
 
@@ -187,7 +187,7 @@ func TestStoppageCollector_AgreesWithStatus(t *testing.T) {
 	requireCode(health.DatabaseRejected)
 	unlock()
 
-	unlock, err = recovery.Lock(t.Context(), process.Env{DSN: f.dsn, Logger: f.Logger}, "")
+	unlock, err = recovery.Lock(t.Context(), process.Env{DSN: f.dsn, Logger: f.Logger}, "", recovery.Operator)
 	require.NoError(t, err)
 	defer unlock()
 	requireCode(health.RecoveryRunning)
@@ -276,7 +276,7 @@ func TestStatus_SaysWhatRecoveryOfSourceFound(t *testing.T) {
 	t.Parallel()
 	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.events}")
 	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, cdc.Gap{Source: "booking", Cause: cdc.Moved, Reason: cdc.MovedReason}))
-	unlock, err := recovery.TryLock(t.Context(), f.dsn, "booking")
+	unlock, err := recovery.TryLock(t.Context(), f.dsn, "booking", recovery.Monitor)
 	require.NoError(t, err)
 	require.Equal(t, "source booking", f.requireFinding(health.RecoveryRunning).Subject)
 	require.Empty(t, f.problems("gap.moved"))

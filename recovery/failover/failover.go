@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/recovery/republish"
@@ -79,11 +77,12 @@ func (r *Recoverer) RecoverDatabase(ctx context.Context) error {
 	if reason := r.undecided[key]; reason != nil {
 		return reason
 	}
-	run := func(cfg recovery.Config) error { return r.recoverDatabase(ctx, cfg) }
-	err = r.withRecovery(ctx, "", run)
-	for errors.Is(err, recovery.ErrLocked) && sleep.For(ctx, time.Second) { // status would take the error for a failed attempt
-		err = r.withRecovery(ctx, "", run)
+	unlock, err := recovery.Lock(ctx, r.env, "", recovery.Monitor) // status would take ErrLocked for a failed attempt
+	if err != nil {
+		return fmt.Errorf("recover from the failover: %w", err)
 	}
+	defer unlock()
+	err = r.withRecovery(ctx, func(cfg recovery.Config) error { return r.recoverDatabase(ctx, cfg) })
 	if needsDecision(err) {
 		r.undecided[key] = fmt.Errorf("the failover needs an operator: %w", err)
 		return r.undecided[key]
@@ -172,14 +171,8 @@ func needsDecision(err error) bool {
 	return lost || pending || foreign || stale
 }
 
-// withRecovery calls f with new connections, while it holds the lock on the recovery of a source, or
-// of Ebb's database if source is "".
-func (r *Recoverer) withRecovery(ctx context.Context, source string, f func(recovery.Config) error) error {
-	unlock, err := recovery.TryLock(ctx, r.env.DSN, source)
-	if err != nil {
-		return err
-	}
-	defer unlock()
+// withRecovery calls f with new connections. The caller must hold the lock on the recovery.
+func (r *Recoverer) withRecovery(ctx context.Context, f func(recovery.Config) error) error {
 	s, err := service.Open(ctx, r.cfg.Conn, 4)
 	if err != nil {
 		return err

@@ -80,14 +80,19 @@ func (r *Recoverer) recoverSource(ctx context.Context, pool *pgxpool.Pool, v *so
 	if !server.Succeeds(record.Server) || r.undecided[key] != nil {
 		return nil
 	}
-	var out *recovery.StreamResult
-	err = r.withRecovery(ctx, v.Aggregate, func(cfg recovery.Config) (err error) {
-		out, err = r.runSource(ctx, cfg, v.Spec)
-		return err
-	})
+	unlock, err := recovery.TryLock(ctx, r.env.DSN, v.Aggregate, recovery.Monitor)
 	if errors.Is(err, recovery.ErrLocked) {
 		return nil
 	}
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	var out *recovery.StreamResult
+	err = r.withRecovery(ctx, func(cfg recovery.Config) (err error) {
+		out, err = r.runSource(ctx, cfg, v.Spec)
+		return err
+	})
 	if err != nil {
 		return err
 	}
