@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
@@ -37,16 +38,13 @@ type Progress struct {
 	Oldest  time.Duration // age of the oldest unacknowledged transaction
 }
 
-// ErrStarting is what Healthy wraps until the first attempt to stream has succeeded or failed.
-var ErrStarting = errors.New("the stream is starting")
-
 // New validates cfg and returns a Relay. It does not connect.
 func New(cfg Config) (*Relay, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	return &Relay{cfg: cfg, health: health{last: ErrStarting}}, nil
+	return &Relay{cfg: cfg, health: health{last: heartbeat.ErrStarting}}, nil
 }
 
 // Run streams until ctx is canceled or the stream is rejected (see [IsRejected]). On cancellation, it
@@ -138,6 +136,7 @@ func (r *Relay) retry(ctx context.Context, wait *time.Duration, start time.Time,
 
 // Healthy returns nil if the relay is streaming or ready to stream. It returns an error if the
 // stream is down, the server is unresponsive, or Kafka is not acknowledging records.
+// Until the first attempt to stream has succeeded or failed, the error wraps [heartbeat.ErrStarting].
 func (r *Relay) Healthy() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

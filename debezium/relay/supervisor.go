@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -57,7 +58,7 @@ func (s *Supervisor) Healthy(aggregate string) error {
 	s.mu.Unlock()
 	switch {
 	case stream == nil:
-		return ErrStarting
+		return heartbeat.ErrStarting
 	case stream.err != nil:
 		return stream.err
 	}

@@ -37,13 +37,10 @@ func checkIdentity(_ context.Context, p *probe) error {
 	return err
 }
 
-// readRejection returns why services cannot use the database, or nil if they can. promoted is the result of
-// [dbidentity.Promoted].
-func (r *round) readRejection(ctx context.Context, promoted bool) (*inspect.Finding, error) {
-	id, err := dbidentity.ReadIdentity(ctx, r.Pool)
+// readRejection returns why services cannot use the database, or nil if they can. id is nil if it has no identity, and
+// promoted is the result of [dbidentity.Identity.PromotedTo].
+func (r *round) readRejection(ctx context.Context, id *dbidentity.Identity, promoted bool) (*inspect.Finding, error) {
 	switch {
-	case err != nil:
-		return nil, err
 	case id != nil && !id.Done:
 		return &inspect.Finding{
 			Code: RecoveryUnfinished, Message: "a recovery has not finished: services cannot work until it completes",
@@ -52,7 +49,7 @@ func (r *round) readRejection(ctx context.Context, promoted bool) (*inspect.Find
 	case r.Identity == nil || r.pingKafka() != nil:
 		return nil, errNoKafka
 	}
-	err = r.Identity(ctx)
+	err := r.Identity(ctx)
 	rejected, ok := errors.AsType[*dbidentity.RejectedError](err)
 	if !ok {
 		return nil, err

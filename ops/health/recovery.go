@@ -31,8 +31,13 @@ func runningRecovery(reason string) inspect.Finding {
 // readStoppage returns why the services cannot use the database and what is being done about it, or nil if
 // they can use it.
 func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
-	promoted, promotedErr := dbidentity.Promoted(ctx, r.Pool) // first, because a recovery may end at any moment
-	rejection, err := r.readRejection(ctx, promoted)
+	id, err := dbidentity.ReadIdentity(ctx, r.Pool)
+	if err != nil {
+		return nil, err
+	}
+	server, serverErr := dbidentity.ReadServer(ctx, r.Pool) // a rejection is reported even if this fails
+	promoted := id != nil && id.PromotedTo(server)
+	rejection, err := r.readRejection(ctx, id, promoted)
 	report := r.monitorObjection()
 	if errors.Is(err, errNoKafka) && report != "" { // the monitor has made the comparison that this process cannot
 		rejection = rejectedDatabase("the database does not match Kafka", promoted)
@@ -52,7 +57,7 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 	if report != "" && !running && (promoted || errors.Is(err, errNoKafka)) {
 		rejection.Message += "; the monitor reports: " + report
 	}
-	return rejection, promotedErr
+	return rejection, serverErr
 }
 
 // isDatabaseRecovering reports whether a recovery of Ebb's database is running, and is worth waiting for. A monitor that

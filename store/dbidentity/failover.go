@@ -10,9 +10,8 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
-// FailedOver reports whether the database may be recovered without an operator. It must be the
-// latest one that Kafka knows, and either be on a later timeline of the same server or have an
-// unfinished recovery that no operator has touched. This process must reach it at a stored address.
+// FailedOver reports whether the database may be recovered without an operator. It must be the latest one that
+// Kafka knows, and have been promoted (see [Identity.PromotedTo]). This process must reach it at a stored address.
 func (s State) FailedOver() bool {
 	id := s.Identity
 	if id == nil || s.Rejected == nil || s.superseded() || id.Kafka != s.topic {
@@ -21,13 +20,19 @@ func (s State) FailedOver() bool {
 	if s.Rejected.Code == OtherAddress {
 		return false
 	}
-	if id.Server.SystemID != s.Server.SystemID || id.Server.Database != s.Server.Database {
+	return id.PromotedTo(s.Server)
+}
+
+// PromotedTo reports whether server has the identity's database on a later timeline, or is in the middle of the
+// automatic recovery that follows. It only describes the database, which may still need an operator.
+func (id Identity) PromotedTo(server Server) bool {
+	if id.Server.SystemID != server.SystemID || id.Server.Database != server.Database {
 		return false
 	}
 	if !id.Done {
-		return id.Automatic && s.Server.Timeline >= id.Server.Timeline
+		return id.Automatic && server.Timeline >= id.Server.Timeline
 	}
-	return s.Server.Timeline > id.Server.Timeline
+	return server.Timeline > id.Server.Timeline
 }
 
 // Failover is a recovery that ran without an operator, although commits may have been lost.

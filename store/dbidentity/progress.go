@@ -11,27 +11,6 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
-// Promoted reports whether the database is on a later timeline than its identity, or is in the middle of the
-// automatic recovery that follows. It only describes the database. [State.FailedOver] decides whether the
-// database may be recovered without an operator.
-func Promoted(ctx context.Context, db pgsession.Database) (bool, error) {
-	id, err := ReadIdentity(ctx, db)
-	if err != nil {
-		return false, err
-	}
-	if id == nil {
-		return false, nil
-	}
-	if !id.Done {
-		return id.Automatic, nil
-	}
-	server, err := ReadServer(ctx, db)
-	if err != nil {
-		return false, err
-	}
-	return server.SystemID == id.Server.SystemID && server.Database == id.Server.Database && server.Timeline > id.Server.Timeline, nil
-}
-
 // FinishedRecovery describes the end of a recovery.
 type FinishedRecovery struct {
 	// At is by the database's clock.

@@ -131,12 +131,15 @@ const identityCheck = "database identity"
 
 // AddIdentityCheck runs guard in the group and registers its readiness check.
 func AddIdentityCheck(g *lifecycle.Group, ops *lifecycle.Ops, guard *dbidentity.Checker) {
-	ops.Check(identityCheck, func(context.Context) error {
-		err := guard.Verified()
-		if errors.Is(err, dbidentity.ErrNotVerified) { // the first check is still running
-			return heartbeat.ErrStarting
-		}
-		return err
-	})
+	ops.Check(identityCheck, func(context.Context) error { return MarkStarting(guard.Verified()) })
 	g.Add(identityCheck, guard.Run)
+}
+
+// MarkStarting returns [heartbeat.ErrStarting] itself if err wraps it, or means that the first check of the database's
+// identity is still running. It returns any other err unchanged.
+func MarkStarting(err error) error {
+	if errors.Is(err, heartbeat.ErrStarting) || errors.Is(err, dbidentity.ErrNotVerified) {
+		return heartbeat.ErrStarting
+	}
+	return err
 }

@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/service"
 )
 
 // RelayConfig configures AddRelay.
@@ -40,7 +40,7 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 	}
 	ops.Registry.MustRegister(latency)
 	if !c.BesideDebezium {
-		ops.Check(heartbeat.CheckRelay, func(context.Context) error { return markStarting(r.Healthy()) })
+		ops.Check(heartbeat.CheckRelay, func(context.Context) error { return service.MarkStarting(r.Healthy()) })
 		g.Add("relay", r.Serve)
 	}
 	// A broken source is retried often, so it uses the guard's last result instead of querying Kafka.
@@ -79,13 +79,5 @@ func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Su
 
 // streamCheck returns a check that passes while a source is streaming.
 func streamCheck(supervisor *relay.Supervisor, aggregate string) func(context.Context) error {
-	return func(context.Context) error { return markStarting(supervisor.Healthy(aggregate)) }
-}
-
-// markStarting replaces the error of a stream that has yet to start with [heartbeat.ErrStarting].
-func markStarting(err error) error {
-	if errors.Is(err, relay.ErrStarting) || errors.Is(err, dbidentity.ErrNotVerified) {
-		return heartbeat.ErrStarting
-	}
-	return err
+	return func(context.Context) error { return service.MarkStarting(supervisor.Healthy(aggregate)) }
 }
