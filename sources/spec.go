@@ -192,6 +192,12 @@ func (s *Spec) IsExternal() bool { return s.HasFile() && s.Outbox == nil }
 // publication.
 func (s *Spec) HasStream() bool { return s.Outbox != nil }
 
+// CancelNeedsPayload reports whether a cancel of the given type cannot be applied without its payload. That is so
+// if it comes from an outbox table, and unique_by or a subscribed destination reads the payload.
+func (s *Spec) CancelNeedsPayload(eventType string, hasSubscriber bool) bool {
+	return s.HasStream() && (hasSubscriber || !s.UniqueBy[eventType].Path.IsZero())
+}
+
 // Stream returns the names of the source's stream, given the slot of Ebb's own database.
 func (s *Spec) Stream(slot string) names.Stream { return names.SourceStream(slot, s.Aggregate) }
 

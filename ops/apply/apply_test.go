@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -66,6 +67,26 @@ func TestRun_FailsOnlyDryRunIfMappingMatchesNoRow(t *testing.T) {
 	require.Equal(t, "booking:1", p.active())
 	require.Contains(t, results[0].Warnings[0], "fields.key ($.new)")
 	require.Empty(t, p.problems())
+}
+
+func TestRun_WarnsOfCancelWithoutPayloadThatADestinationReads(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	_, err := p.cfg.Pool.Exec(t.Context(), `INSERT INTO public.booking VALUES (1, '7', 'placed', '{}'), (2, '7', 'canceled', NULL)`)
+	require.NoError(t, err)
+	p.saveSource("booking", tableSource("booking")+"created_by: placed\ncanceled_by: canceled\nunique_by: {placed: id, canceled: id}\n")
+	p.saveDestination("room", "booking", "/rooms")
+	p.cfg.DryRun = true
+	previewWarnings := func() string {
+		results, err := apply.Run(t.Context(), p.cfg)
+		require.NoError(t, err)
+		require.NoError(t, apply.Failures(results))
+		return strings.Join(results[0].Preview.Warnings, "\n")
+	}
+	require.Empty(t, previewWarnings())
+
+	save(t, p.cfg.Destinations, "mail", strings.Replace(destination("mail", "booking", "/mail"), "on: placed", "on: canceled", 1))
+	require.Contains(t, previewWarnings(), "matches 1 of 2 recent rows")
 }
 
 func TestRun_StoresFailuresUntilFixedOrDeleted(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 )
 
 // checkSourcesAgainstDestinations turns the changed source files that lack what an active destination needs
-// into invalid files, and collects the warnings of the others.
+// into invalid files, and collects the warnings of the others. It also sets p.Subscribers.
 //
 // Sources are applied first, so it judges them by the destinations that the pass would leave if all source
 // files were applied. A source and its destinations can therefore change together.
@@ -26,6 +26,7 @@ func (p *pass) checkSourcesAgainstDestinations(ctx context.Context, registered s
 	cfg.InactiveSources = nil
 	cfg.Skip = nil
 	active := destinations.NewPlan(cfg).Active
+	p.Subscribers = active
 
 	p.sourceWarnings = map[string][]string{}
 	var accepted []*sources.Spec

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/process"
@@ -31,6 +32,8 @@ type Config struct {
 	process.Env
 	// Decoder may be nil, in which case Avro rows are not checked.
 	Decoder inbox.Decoder
+	// Subscribers holds the active destinations. A cancel needs a payload if one of them subscribes to it.
+	Subscribers []*config.Spec
 }
 
 // Preview applies a mapping to recent rows. If the table or topic cannot be read, the report has a
@@ -61,13 +64,21 @@ type reader struct {
 	spec    *sources.Spec
 	mapping inbox.Mapping
 	since   time.Time // of the oldest record to read from a topic
+	// subscribed lists the event types that a destination subscribes to.
+	subscribed []string
 }
 
 func newReader(cfg Config, spec *sources.Spec) *reader {
 	if cfg.Decoder == nil {
 		cfg.Decoder = schemas.NewCodec(nil)
 	}
-	return &reader{Env: cfg.Env, spec: spec, mapping: inbox.NewMapping(cfg.Namespace, spec, cfg.Decoder)}
+	r := &reader{Env: cfg.Env, spec: spec, mapping: inbox.NewMapping(cfg.Namespace, spec, cfg.Decoder)}
+	for _, destination := range cfg.Subscribers {
+		if destination.Aggregate == spec.Aggregate {
+			r.subscribed = append(r.subscribed, destination.EventTypes...)
+		}
+	}
+	return r
 }
 
 func (r *reader) report(ctx context.Context, read func(context.Context) ([]row, error)) *Report {

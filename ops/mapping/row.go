@@ -95,7 +95,7 @@ func (r *reader) derive(ctx context.Context, record *kgo.Record, out *row) error
 
 // derivePayload marks out as a mismatch if the event's payload is unusable, and otherwise sets its facts.
 func (r *reader) derivePayload(ctx context.Context, record *kgo.Record, event *sagastore.Event, out *row) error {
-	needed := out.Result != Cancel || r.spec.HasStream() && !r.spec.UniqueBy[event.Type].Path.IsZero()
+	needed := out.Result != Cancel || r.spec.CancelNeedsPayload(event.Type, slices.Contains(r.subscribed, event.Type))
 	if !needed && errors.Is(event.NoPayload, inbox.ErrMissing) {
 		return nil
 	}

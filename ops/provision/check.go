@@ -53,7 +53,7 @@ func (j *job) check(ctx context.Context) (err error) {
 // previewMapping applies the mapping to recent rows and adds the warnings. It returns a
 // *mapping.MismatchError if the mapping matches none of them.
 func (j *job) previewMapping(ctx context.Context) error {
-	j.preview = mapping.Preview(ctx, mapping.Config{Env: j.Env, Decoder: j.Decoder}, j.spec)
+	j.preview = mapping.Preview(ctx, mapping.Config{Env: j.Env, Decoder: j.Decoder, Subscribers: j.Subscribers}, j.spec)
 	j.warnings = slices.Concat(j.preview.Warnings, j.warnings)
 	return j.preview.Err
 }

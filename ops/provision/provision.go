@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -27,6 +28,8 @@ type Config struct {
 	Store *sagastore.Store
 	// Decoder decodes recent rows. If it is nil, the mapping is not checked against Avro rows.
 	Decoder inbox.Decoder
+	// Subscribers is [mapping.Config.Subscribers].
+	Subscribers []*config.Spec
 	// Connect is nil if the relay streams the outboxes. Connector configures the main connector.
 	Connect   *connector.Client
 	Connector connector.Config

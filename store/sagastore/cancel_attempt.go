@@ -21,14 +21,10 @@ func (c *catalog) hidesItsAttempt(e *Event) bool {
 	return e.Body == nil && e.NoPayload == nil && len(c.sourceSet().Get(e.Aggregate.Type).CreatesNamedBy(e.Type)) > 0
 }
 
-// cancelNeedsPayload reports whether a cancel from an outbox table lacks a payload that unique_by or a destination
-// reads. Its publication may have omitted the column, so it waits until a recovery sends the row in its place.
+// cancelNeedsPayload reports whether a cancel lacks a payload that it needs. Its publication may have omitted the
+// column, so it waits until a recovery sends the row in its place.
 func (c *catalog) cancelNeedsPayload(e *Event) bool {
-	source := c.sourceSet().Get(e.Aggregate.Type)
-	if e.NoPayload == nil || !source.HasStream() {
-		return false
-	}
-	return !source.UniqueBy[e.Type].Path.IsZero() || len(c.plan(e)) > 0
+	return e.NoPayload != nil && c.sourceSet().Get(e.Aggregate.Type).CancelNeedsPayload(e.Type, len(c.plan(e)) > 0)
 }
 
 // hashAttempts returns the hash of a cancel's value under each type of create that it can name.

@@ -73,6 +73,7 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	if err != nil {
 		return nil, err
 	}
+	installation.Subscribers = validDestinations(opts.Destinations)
 	checked := provision.Check(ctx, installation, spec)
 	if spec.IsExternal() && errors.Is(checked.Err, provision.ErrNoEbb) { // the topic is checked when the file is applied
 		checked.Err = nil
