@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 )
@@ -92,6 +92,17 @@ func FindPriorRows(ctx context.Context, ebb pgsession.Database, source string, k
 	return indexes, nil
 }
 
+// SourcesWithPriorRows returns the sources that have rows from before them. A source joins the list only in
+// [StartSource], which a new version of it follows, so the result may be cached with the versions.
+func SourcesWithPriorRows(ctx context.Context, ebb pgsession.Database) (names []string, err error) {
+	err = ebb.QueryRow(ctx, `SELECT array_agg(source) FROM ebb.streams,
+		LATERAL (SELECT FROM ebb.excluded_rows WHERE aggregate = source AND prior LIMIT 1) any_row`).Scan(&names)
+	if err != nil {
+		return nil, fmt.Errorf("read excluded rows: %w", err)
+	}
+	return names, nil
+}
+
 // Candidate is a row that appears to be new, in a source's table or in its topic.
 type Candidate struct {
 	Source string
@@ -128,12 +139,12 @@ func QueuePriorCheck(b *pgx.Batch, candidates []Candidate, found func(index int)
 	}
 	var sourceNames []string
 	var keys [][]byte
-	var written, published []pgtype.Timestamptz
+	var written, published []zeronull.Timestamptz
 	for _, c := range candidates {
 		sourceNames = append(sourceNames, c.Source)
 		keys = append(keys, c.Key)
-		written = append(written, pgtype.Timestamptz{Time: c.WrittenAt, Valid: !c.WrittenAt.IsZero()})
-		published = append(published, pgtype.Timestamptz{Time: c.PublishedAt, Valid: !c.PublishedAt.IsZero()})
+		written = append(written, zeronull.Timestamptz(c.WrittenAt))
+		published = append(published, zeronull.Timestamptz(c.PublishedAt))
 	}
 	b.Queue(priorCheckSQL, sourceNames, keys, written, published).Query(func(rows pgx.Rows) error {
 		var index int

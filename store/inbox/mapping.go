@@ -77,7 +77,7 @@ func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, er
 	e := &sagastore.Event{
 		ID: meta.ID, PublishedID: meta.PublishedID, Type: meta.Type, Aggregate: sagastore.Key{Type: m.source.Aggregate, ID: meta.Key},
 		Version: meta.Version, Unversioned: meta.Unversioned, TraceParent: meta.TraceParent, CreatedAt: meta.Time, OccurredAt: meta.OccurredAt,
-		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp}, Rows: p.rows(meta),
+		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp}, Row: p.row(meta),
 	}
 	e.Origin.RowTime = p.rowTime()
 	e.Origin.InDoubt = p.headers[schemas.HeaderInDoubt] != ""

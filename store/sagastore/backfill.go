@@ -13,9 +13,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// MissingEvents returns the events that were never stored because they had no destination when they
-// were created. It omits events that have destinations, which are left to their consumers, as well
-// as events that predate the retention horizon, an erasure of their aggregate or their source.
+// MissingEvents returns those of the events that are not stored and had no destination when they were created. The
+// others are left to their consumers. It omits events from before the retention horizon or an erasure of their
+// aggregate, and those for which [Store.MayPredateSource] is true.
 func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, error) {
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
@@ -35,11 +35,9 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 	if _, err := pgx.ForEachRow(rows, []any{&since, &id}, func() error { known[id.Bytes] = true; return nil }); err != nil {
 		return nil, fmt.Errorf("find events: %w", err)
 	}
-	prior := priorRows{}
-	b := &pgx.Batch{}
-	prior.queue(b, events)
-	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
-		return nil, fmt.Errorf("find rows that predate the source: %w", err)
+	prior, err := s.findPriorRows(ctx, events...)
+	if err != nil {
+		return nil, err
 	}
 	erased, err := s.erasedUntil(ctx, events)
 	return slices.DeleteFunc(events, func(e *Event) bool {

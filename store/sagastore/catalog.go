@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga"
@@ -61,6 +62,7 @@ type catalog struct {
 	spanning       map[string]bool       // see Store.SpansEvents
 	sources        sources.Set
 	sourceVersions map[sourceTopic][]sourceVersion
+	withPriorRows  []string // the sources that have rows from before them
 }
 
 // revisionSQL includes the latest registration time, so that a restored database does not reach a
@@ -89,6 +91,10 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 	if err != nil {
 		return err
 	}
+	withPriorRows, err := cdc.SourcesWithPriorRows(ctx, from) // after the sources, so that it covers all of them
+	if err != nil {
+		return err
+	}
 	byName := map[string][]*Version{}
 	revision := int64(len(set))
 	var latest, latestSource int64
@@ -111,6 +117,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 		c.sources = set
 		c.revision = revision
 		c.sourceVersions = versionsByTopic(c.ns, set)
+		c.withPriorRows = withPriorRows
 	}
 	return nil
 }

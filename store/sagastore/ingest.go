@@ -10,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
@@ -64,9 +63,8 @@ type Event struct {
 	BodyOmitted bool
 	// Origin is zero for an event that was not read from Kafka.
 	Origin Origin
-	// Rows describes the outbox row from which the record was made, once for each key that it may have.
-	// It is empty if the source has no table.
-	Rows []cdc.Candidate `json:"-"`
+	// Row is nil if the source has no table.
+	Row *OutboxRow `json:"-"`
 
 	// reusedID is the ID that the event was published with, if a redrive gave it a new one.
 	reusedID saga.ID
@@ -168,7 +166,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	revision := s.catalog.at()
 	plans := make([][][]saga.Planned, len(polls))
 	var needs []loadScope
-	var events, applied []*Event
+	var events, mayBePrior []*Event
 	var canceled []Key
 	roles := make([][]role, len(polls))
 	for i, p := range polls {
@@ -189,8 +187,8 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 				needs = append(needs, s.scopeForEvent(rec.Event, p.Reader))
 				events = append(events, rec.Event)
 			}
-			if roles[i][j].starts || roles[i][j].cancels {
-				applied = append(applied, rec.Event)
+			if (roles[i][j].starts || roles[i][j].cancels) && s.catalog.hasPriorRows(rec.Event.Aggregate.Type) {
+				mayBePrior = append(mayBePrior, rec.Event)
 			}
 		}
 	}
@@ -202,7 +200,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 		if len(needs) > 0 {
 			prior.holds.queue(b, needs)
 			prior.lost.queue(b)
-			prior.rows.queue(b, applied)
+			prior.rows.queue(b, mayBePrior)
 		}
 	})
 	if err != nil {

@@ -3,6 +3,8 @@ package sagastore
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -28,6 +30,34 @@ const (
 	priorRowRemedy = "; if the ID sequence was restarted, advance it past the old IDs"
 )
 
+// OutboxRow is what a record shows of the row from which it was made.
+type OutboxRow struct {
+	// ID and Key are the values of the columns that hold those fields.
+	ID, Key []byte
+	// MayBeBinary is set if the column of the ID may have the type bytea.
+	MayBeBinary bool
+	// WrittenAt and PublishedAt are those of [cdc.Candidate].
+	WrittenAt, PublishedAt time.Time
+}
+
+// candidates returns the row once for each key that it may have.
+func (r OutboxRow) candidates(source string) []cdc.Candidate {
+	text := cdc.Candidate{Source: source, Key: cdc.RowKey(r.ID, r.Key), WrittenAt: r.WrittenAt, PublishedAt: r.PublishedAt}
+	if !r.MayBeBinary {
+		return []cdc.Candidate{text}
+	}
+	binary := text
+	binary.Key = cdc.RowKey(fmt.Appendf(nil, `\x%x`, r.ID), r.Key) // the text of a bytea is hexadecimal
+	return []cdc.Candidate{text, binary}
+}
+
+// hasPriorRows reports whether a source has rows from before it. Ingestion spares the others the lookup.
+func (c *catalog) hasPriorRows(source string) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return slices.Contains(c.withPriorRows, source)
+}
+
 // priorRows holds the positions of the records whose rows may predate their source.
 type priorRows map[Position]bool
 
@@ -37,10 +67,10 @@ func (p priorRows) queue(b *pgx.Batch, events []*Event) {
 	var candidates []cdc.Candidate
 	var positions []Position
 	for _, e := range events {
-		if !e.Origin.RowTime.IsZero() || e.Origin.HoldReason != "" {
+		if e.Row == nil || !e.Origin.RowTime.IsZero() || e.Origin.HoldReason != "" {
 			continue
 		}
-		for _, row := range e.Rows {
+		for _, row := range e.Row.candidates(e.Aggregate.Type) {
 			candidates = append(candidates, row)
 			positions = append(positions, e.Origin.Position)
 		}
@@ -51,16 +81,22 @@ func (p priorRows) queue(b *pgx.Batch, events []*Event) {
 // has reports whether the row of an event may predate its source.
 func (p priorRows) has(e *Event) bool { return p[e.Origin.Position] }
 
-// MayPredateSource reports whether the outbox row of an event may predate its source.
-func (s *Store) MayPredateSource(ctx context.Context, e *Event) (bool, error) {
+// findPriorRows looks up the rows of events outside a transaction.
+func (s *Store) findPriorRows(ctx context.Context, events ...*Event) (priorRows, error) {
 	var b pgx.Batch
 	rows := priorRows{}
-	rows.queue(&b, []*Event{e})
+	rows.queue(&b, events)
 	if b.Len() == 0 {
-		return false, nil
+		return rows, nil
 	}
 	if err := s.pool.SendBatch(ctx, &b).Close(); err != nil {
-		return false, fmt.Errorf("read excluded rows: %w", err)
+		return nil, fmt.Errorf("find rows that predate the source: %w", err)
 	}
-	return rows.has(e), nil
+	return rows, nil
+}
+
+// MayPredateSource reports whether the outbox row of an event may predate its source.
+func (s *Store) MayPredateSource(ctx context.Context, e *Event) (bool, error) {
+	rows, err := s.findPriorRows(ctx, e)
+	return rows.has(e), err
 }
