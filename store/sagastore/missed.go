@@ -102,19 +102,20 @@ func interruptions(latest *Version, versions []*Version, after time.Time) (found
 }
 
 // missedSQL describes the uncompensated sagas of some periods that lack a destination's step. A replay
-// refuses an event that was erased, or whose successor has been sent. The scalar bounds let the planner
-// read only that range of events.
+// refuses an event that was erased, or whose successor has been sent. OFFSET 0 makes the planner read each period
+// on its own, and not the events between them. Periods may overlap.
 const missedSQL = `WITH missed AS (
-	SELECT e.aggregate_id, e.created_at, (e.body IS NOT NULL OR e.payload IS NOT NULL) AND NOT EXISTS (
-		SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
-		WHERE (later.aggregate_type, later.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND later.aggregate_version > s.aggregate_version
-			AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED')
-	) AS replayable
-	FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
-	WHERE e.aggregate_type = @source AND e.created_at BETWEEN @earliest AND @latest AND s.state IN ('RUNNING', 'COMPLETED')
-		AND EXISTS (SELECT FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[]) AS i (type, from_at, to_at)
-			WHERE i.type = e.type AND e.created_at BETWEEN from_at AND to_at)
-		AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))
+	SELECT DISTINCT m.* FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[]) AS i (type, from_at, to_at), LATERAL (
+		SELECT e.id, e.aggregate_id, e.created_at, (e.body IS NOT NULL OR e.payload IS NOT NULL) AND NOT EXISTS (
+			SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
+			WHERE (later.aggregate_type, later.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND later.aggregate_version > s.aggregate_version
+				AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED')
+		) AS replayable
+		FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
+		WHERE e.aggregate_type = @source AND e.type = i.type AND e.created_at BETWEEN from_at AND to_at AND s.state IN ('RUNNING', 'COMPLETED')
+			AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))
+		OFFSET 0
+	) m
 )
 SELECT replayable, count(*), min(created_at), max(created_at), (array_agg(aggregate_id ORDER BY created_at))[1 : @limit::int]
 FROM missed GROUP BY 1 ORDER BY 1 DESC`
@@ -134,7 +135,6 @@ func readMissed(ctx context.Context, db pgsession.Database, destination *Version
 	rows, _ := db.Query(ctx, missedSQL, pgx.NamedArgs{
 		"source": destination.Aggregate, "names": append([]string{destination.Name}, destination.FormerNames...),
 		"types": types, "froms": froms, "tos": tos, "limit": limit,
-		"earliest": slices.MinFunc(froms, time.Time.Compare), "latest": slices.MaxFunc(tos, time.Time.Compare),
 	})
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Missed])
 	if err != nil {

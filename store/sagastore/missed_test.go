@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestInterruptions(t *testing.T) {
@@ -41,4 +43,27 @@ func TestInterruptions(t *testing.T) {
 		versions = append(versions, &Version{Destination: latest.Destination, Removed: true, AppliedAt: hour(9)}, renamed)
 		require.Equal(t, test.want, interruptions(renamed, versions, hour(2)), name+", then renamed")
 	}
+}
+
+func TestReadMissed_CountsEachEventOfThePeriodsOnce(t *testing.T) {
+	t.Parallel()
+	pool := testkit.Pool(t, testkit.DB(t, Migrate))
+	// Booking n was placed at second n, and no saga has a step.
+	_, err := pool.Exec(t.Context(), `
+		INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, encrypted, created_at)
+		SELECT gen_random_uuid(), 'placed', 'booking', n, 1, 0, '{}', false, to_timestamp(n) FROM generate_series(1, 9) n;
+		INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, lock_key,
+			topic, partition, record_offset)
+		SELECT id, type, 'create', aggregate_type, aggregate_id, 1, 'COMPLETED', 1, 0, '', 0, 0 FROM ebb.events`)
+	require.NoError(t, err)
+	period := func(eventType string, from, to int64) interruption {
+		return interruption{eventType: eventType, from: time.Unix(from, 0), to: time.Unix(to, 0)}
+	}
+	periods := []interruption{period("placed", 2, 3), period("placed", 3, 4), period("moved", 5, 7), period("placed", 8, 8)}
+
+	missed, err := readMissed(t.Context(), pool, &Version{Destination: Destination{Name: "crm", Aggregate: "booking"}}, periods, 10)
+	require.NoError(t, err)
+	require.Len(t, missed, 1)
+	require.True(t, missed[0].Replayable)
+	require.Equal(t, []string{"2", "3", "4", "8"}, missed[0].Aggregates)
 }
