@@ -246,8 +246,8 @@ func Resume(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Acti
 // ended, it gives up on the aggregates that were left in effect, so that status omits them.
 func Stop(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
 	var leftCancels bool
-	err := pool.QueryRow(ctx, "SELECT EXISTS (SELECT "+sagastore.SkippedCancelsSQL+" AND o.id = $1 AND o.state = ANY ($2))",
-		id, []State{Stopped, Finished}).Scan(&leftCancels)
+	const sql = "SELECT EXISTS (SELECT " + sagastore.SkippedCancelsSQL + " AND o.id = $1 AND " + sagastore.OperationEndedSQL + ")"
+	err := pool.QueryRow(ctx, sql, id).Scan(&leftCancels)
 	if err != nil {
 		return fmt.Errorf("operation %d: %w", id, err)
 	}

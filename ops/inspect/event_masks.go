@@ -50,7 +50,7 @@ func (m eventMasks) pathsOf(source string) []config.Path {
 			paths = append(paths, config.WholeDocument)
 			break
 		}
-		paths = append(paths, file.RedactedOrigins().Event...)
+		paths = append(paths, file.origins.Event...)
 	}
 	m.paths[source] = paths
 	return paths

@@ -53,7 +53,7 @@ func originsOf(versions []*sagastore.Version) map[string][]config.Path {
 			}
 			continue
 		}
-		for name, paths := range file.RedactedOrigins().Bodies {
+		for name, paths := range file.origins.Bodies {
 			origins[name] = append(origins[name], paths...)
 		}
 	}
@@ -71,19 +71,26 @@ func originsOf(versions []*sagastore.Version) map[string][]config.Path {
 // fileKey identifies a destination file by its content.
 type fileKey struct{ name, source string }
 
-// parsedFiles maps a fileKey to its *config.Spec, because live pages cannot parse every version each second.
+// destinationFile is a parsed file with the origins of its redacted fields.
+type destinationFile struct {
+	*config.Spec
+	origins config.Origins
+}
+
+// parsedFiles maps a fileKey to its destinationFile, because live pages cannot parse every version each second.
 var parsedFiles sync.Map
 
 // parsedFile returns a version's file, which callers share and must not change.
-func parsedFile(v *sagastore.Version) (*config.Spec, error) {
+func parsedFile(v *sagastore.Version) (destinationFile, error) {
 	key := fileKey{v.Name, string(v.Source)}
 	if file, ok := parsedFiles.Load(key); ok {
-		return file.(*config.Spec), nil
+		return file.(destinationFile), nil
 	}
-	file, err := config.Parse(v.Name, v.Source)
+	spec, err := config.Parse(v.Name, v.Source)
 	if err != nil {
-		return nil, fmt.Errorf("this release cannot parse %s version %d", v.Name, v.Version)
+		return destinationFile{}, fmt.Errorf("this release cannot parse %s version %d", v.Name, v.Version)
 	}
+	file := destinationFile{Spec: spec, origins: spec.RedactedOrigins()}
 	parsedFiles.Store(key, file)
 	return file, nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // skippedCancelsSQL lists the skipped cancels of each operation.
-const skippedCancelsSQL = `SELECT o.id, o.created_at, o.state IN ('STOPPED', 'FINISHED'), bool_and(i.changed),
+const skippedCancelsSQL = `SELECT o.id, o.created_at, ` + sagastore.OperationEndedSQL + `, bool_and(i.changed),
 	array_agg(i.aggregate_type ORDER BY i.number), array_agg(i.aggregate_id ORDER BY i.number), array_agg(i.saga_id ORDER BY i.number)
 ` + sagastore.SkippedCancelsSQL + ` GROUP BY o.id ORDER BY o.id`
 

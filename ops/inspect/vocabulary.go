@@ -42,7 +42,7 @@ func loadVocabulary(ctx context.Context, versions Versions) (vocabulary, error) 
 		file, err := parsedFile(v)
 		unreadable := err != nil // the file is from a different release
 		if unreadable {
-			file = &config.Spec{}
+			file.Spec = &config.Spec{}
 		}
 		fields := slices.Clone(file.Redact.Headers)
 		for _, path := range file.Redact.Body {

@@ -323,18 +323,19 @@ type deliveryHistory struct {
 	Stale, Succeeded bool
 	// Redelivered indicates that the same payload has been applied before. An operator may have
 	// retried the step or accepted the opposite result since.
-	Redelivered bool
+	Redelivered bool `db:"-"`
 	// conflictStored indicates that the same payload has opened a conflict before.
 	conflictStored bool
 }
 
 const deliveryHistorySQL = `WITH c AS MATERIALIZED (SELECT * FROM ebb.calls WHERE ` + ofStep + `),
 	r AS MATERIALIZED (SELECT * FROM ebb.requests WHERE ` + ofStep + `),
-	seen AS (SELECT epoch FROM c WHERE vendor_id = $4 AND NOT delivered)
+	seen AS (SELECT epoch FROM c WHERE vendor_id = $4 AND NOT delivered),
+	same AS (SELECT array_agg(response_body) AS payloads, array_agg(fenced) AS fenced, array_agg(epoch) AS epochs
+		FROM c WHERE delivered AND outcome = $5 AND vendor_id = $4 AND response_body IS NOT NULL)
 SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch), true) AS stale,
 	EXISTS (SELECT FROM c WHERE settled AND (vendor_id = $4 OR epoch IN (SELECT epoch FROM seen))) AS succeeded,
-	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND vendor_id = $4 AND response_body = ANY ($6)) AS redelivered,
-	(SELECT max(epoch) FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4 AND response_body = ANY ($6)) AS conflict_epoch,
+	same.payloads, same.fenced, same.epochs,
 	coalesce((SELECT outcome = 'REJECTED' FROM c WHERE delivered AND NOT fenced AND vendor_id = $4 ORDER BY recorded_at DESC LIMIT 1), false)
 		AS failed,
 	(SELECT max(vendor_id) FROM c WHERE settled AND delivered AND epoch >= since_epoch
@@ -344,24 +345,23 @@ SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch
 	ARRAY(SELECT epoch FROM c WHERE settled) AS settled,
 	(SELECT max(spec_version) FROM r) AS version,
 	EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1) AS erased
-FROM ebb.steps WHERE ` + ofStep
+FROM ebb.steps, same WHERE ` + ofStep
 
 // deliveryHistoryRow is a row of deliveryHistorySQL.
 type deliveryHistoryRow struct {
 	deliveryHistory
 	requestHistory
-	ConflictEpoch  *int64
 	Accepted       *string // the reference of the late success that an operator has accepted
 	Failed, Erased bool
+	// These describe the earlier deliveries with the same reference and outcome.
+	Payloads [][]byte // in their stored forms
+	Fenced   []bool
+	Epochs   []int64
 }
 
 func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *saga.Step) (deliveryHistory, error) {
-	copies, err := u.storedCopies(ctx, d)
-	if err != nil {
-		return deliveryHistory{}, err
-	}
 	rows, _ := u.tx.Query(ctx, deliveryHistorySQL, [16]byte(d.saga), d.dest, d.Dir.String(), d.reference(),
-		d.result.Result.Outcome.String(), copies) // CollectOneRow returns the error
+		d.result.Result.Outcome.String()) // CollectOneRow returns the error
 	row, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[deliveryHistoryRow])
 	h := row.deliveryHistory
 	switch {
@@ -379,33 +379,21 @@ func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *sa
 		h.Stale = *row.Accepted != d.reference()
 	}
 	h.Succeeded = h.Succeeded && !row.Failed
-	if row.ConflictEpoch != nil {
-		// A request that was sent again under the same reference can fail again with the same payload.
-		h.conflictStored = h.Stale || d.result.Result.Outcome == saga.OutcomeSucceeded || *row.ConflictEpoch >= t.Since
-	}
-	return h, nil
-}
-
-// storedCopies returns the stored forms of the step's earlier deliveries that have the payload of d. The database cannot
-// compare payloads, because their ciphertexts differ.
-func (u *unitOfWork) storedCopies(ctx context.Context, d *delivery) ([][]byte, error) {
-	rows, _ := u.tx.Query(ctx, "SELECT response_body FROM ebb.calls WHERE "+ofStep+" AND delivered AND vendor_id = $4",
-		[16]byte(d.saga), d.dest, d.Dir.String(), d.reference()) // CollectRows returns the error
-	payloads, err := pgx.CollectRows(rows, pgx.RowTo[[]byte])
-	if err != nil {
-		return nil, fmt.Errorf("load delivered payloads: %w", err)
-	}
-	var copies [][]byte
-	for _, stored := range payloads {
+	for i, stored := range row.Payloads { // the database cannot compare them, because their ciphertexts differ
 		payload, err := u.store.DecryptBody(stored, d.saga)
 		if err != nil {
-			return nil, err
+			return h, err
 		}
-		if bytes.Equal(payload, d.result.Exchange.Body) {
-			copies = append(copies, stored)
+		switch {
+		case !bytes.Equal(payload, d.result.Exchange.Body):
+		case !row.Fenced[i]:
+			h.Redelivered = true
+		// A request that was sent again under the same reference can fail again with the same payload.
+		case h.Stale || d.result.Result.Outcome == saga.OutcomeSucceeded || row.Epochs[i] >= t.Since:
+			h.conflictStored = true
 		}
 	}
-	return copies, nil
+	return h, nil
 }
 
 // requestHistory holds the since_epoch and renewed_epoch of each request of a step, the version of

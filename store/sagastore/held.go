@@ -90,6 +90,8 @@ type heldRow struct {
 	resolution string
 	content    []byte
 	encrypted  bool
+	// followsRead is the value of followsReadSQL.
+	followsRead bool
 	// lost covers the restores since the event was held, which may have lost its release.
 	lost saga.LostPeriod
 }
@@ -104,9 +106,9 @@ type heldContent struct {
 // heldOrder sorts the rows h of ebb.held_events in the order of their records.
 const heldOrder = `min(h.id) OVER (PARTITION BY h.aggregate_type, h.aggregate_id, h.topic_id, h.partition), h.record_offset, h.id`
 
-// mayBeOvertakenSQL is [HeldEvent.MayBeOvertaken] for a row h of ebb.held_events, as far as the records that have been
-// read can tell. An earlier record that is a dead letter may belong to any aggregate, and may be a cancel.
-const mayBeOvertakenSQL = `h.version = 0 AND (
+// followsReadSQL is true for a row h of ebb.held_events if a record that has been read may be a later event of its
+// aggregate. An earlier record that is a dead letter may belong to any aggregate, and may be a cancel.
+const followsReadSQL = `(
 	EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (h.aggregate_type, h.aggregate_id))
 	OR EXISTS (SELECT FROM ebb.cancels c WHERE (c.aggregate_type, c.aggregate_id) = (h.aggregate_type, h.aggregate_id))
 	OR EXISTS (SELECT FROM ebb.dead_letters d WHERE d.resolution = '' AND d.cancel_source = ''
@@ -126,7 +128,7 @@ func (h heldRow) followsUnread(subs []Subscription, offsets map[string]map[topic
 func readHeld(ctx context.Context, db pgsession.Database, condition string, args ...any) ([]heldRow, error) {
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT id, aggregate_type, aggregate_id, event_id, digest, topic, published_id, type, version, occurred_at,
-			topic_id, partition, record_offset, reason, resolution, content, encrypted, `+mayBeOvertakenSQL+`, restores.*
+			topic_id, partition, record_offset, reason, resolution, content, encrypted, `+followsReadSQL+`, restores.*
 		FROM ebb.held_events h, LATERAL (SELECT min(lost_from), max(lost_until) FROM ebb.database_identities
 			WHERE lost_from IS NOT NULL AND finished_at >= h.held_at) AS restores
 		WHERE `+condition+` ORDER BY aggregate_type, aggregate_id, `+heldOrder, args...)
@@ -136,7 +138,7 @@ func readHeld(ctx context.Context, db pgsession.Database, condition string, args
 		var occurredAt, from, until pgtype.Timestamptz
 		err := row.Scan(&h.DeadLetter, &h.Aggregate.Type, &h.Aggregate.ID, (*[16]byte)(&h.Event), &digest, &h.Topic, &h.PublishedID, &h.Type,
 			&h.Version, &occurredAt, &h.topicID, &h.partition, &h.offset, &h.Reason, &h.resolution, &h.content, &h.encrypted,
-			&h.MayBeOvertaken, &from, &until)
+			&h.followsRead, &from, &until)
 		copy(h.Digest[:], digest)
 		h.OccurredAt = occurredAt.Time.UTC()
 		h.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
@@ -197,9 +199,7 @@ func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([
 	out := make([]HeldEvent, len(rows))
 	for i, h := range rows {
 		out[i] = h.HeldEvent
-		if h.Version == 0 && h.followsUnread(subs, offsets) {
-			out[i].MayBeOvertaken = true
-		}
+		out[i].MayBeOvertaken = h.Version == 0 && (h.followsRead || h.followsUnread(subs, offsets))
 		if h.encrypted {
 			continue
 		}

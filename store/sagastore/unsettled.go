@@ -55,6 +55,10 @@ WHERE o.action = 'cancel' AND EXISTS (
 	SELECT FROM ebb.operator_actions a WHERE a.action = '` + acceptLoss + `' AND a.target = 'operation ' || o.id AND a.at > o.created_at
 )`
 
+// OperationEndedSQL is true if an operation o releases no more items. Only then can an operator give up on its
+// skipped cancels without abandoning others.
+const OperationEndedSQL = "o.state IN ('STOPPED', 'FINISHED')"
+
 // unsettledSQL selects the aggregates that have a skipped cancel or a delayed outcome.
 const unsettledSQL = `SELECT convert_to(i.aggregate_id, 'UTF8'), i.aggregate_type ` + SkippedCancelsSQL + `
 UNION SELECT key, webhook FROM ebb.dead_letters WHERE ` + isDelayed
