@@ -342,6 +342,9 @@ paths:
     post:
       tags: [operations]
       summary: Pause, resume or stop an operation
+      description: >-
+        For a cancel that has already ended, `stop` gives up on the aggregates that it skipped or never reached. They stay in
+        effect, and the status no longer reports them.
       x-role: admin
       parameters: [{ $ref: "#/components/parameters/Number" }, { name: action, in: path, required: true, schema: { enum: [pause, resume, stop] } }]
       requestBody: { $ref: "#/components/requestBodies/Reason" }

@@ -43,7 +43,7 @@ type applyCmd struct {
 	dirFlags
 	DryRun bool `help:"Print the plan and check every source's table and topic, without changing anything." xor:"mode"`
 	Prune  bool `help:"Remove the sources and destinations that have no file." xor:"prune"`
-	Watch  bool `help:"Keep running, apply each change to the files, and retry those that fail. Nothing is removed." xor:"mode,prune"`
+	Watch  bool `help:"Keep running, apply each change to the files, and retry those that fail. A missing file removes nothing." xor:"mode,prune"`
 	topicFlags
 	connectorFlags
 	connFlags
@@ -60,7 +60,8 @@ A file that fails does not stop the others. The command then exits nonzero, and 
 the next apply.
 
 A source or destination whose file is missing keeps running. With --watch, "ebb status" reports it. Only --prune removes
-it, and not while its directory has an invalid file.
+it, and not while its directory has an invalid file. The exception is a rename: a destination file with renamed_from
+removes the former name without --prune, also with --watch.
 
 A dry run also fails if a source's mapping matches none of its recent rows. Without --dry-run, that is only a warning.
 
@@ -127,7 +128,11 @@ func (c *applyCmd) watch(e *env, cfg apply.Config) error {
 		cfg.Env = s.Env
 		cfg.Store = s.Store
 		cfg.Decoder = s.Codec
-		services.AddWatcher(g, ops, s, apply.NewWatcher(cfg))
+		watcher, err := apply.NewWatcher(cfg)
+		if err != nil {
+			return err
+		}
+		services.AddWatcher(g, ops, s, watcher)
 		return nil
 	}
 	limitMemory(0)

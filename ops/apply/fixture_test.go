@@ -99,7 +99,8 @@ func (p *project) watch() *apply.Watcher { return p.watchUntil(p.t.Context()) }
 
 // watchUntil runs a watcher until ctx is canceled.
 func (p *project) watchUntil(ctx context.Context) *apply.Watcher {
-	watcher := apply.NewWatcher(p.cfg)
+	watcher, err := apply.NewWatcher(p.cfg)
+	require.NoError(p.t, err)
 	var done sync.WaitGroup
 	done.Go(func() { require.NoError(p.t, watcher.Run(ctx)) })
 	p.t.Cleanup(func() { testkit.Wait(p.t, &done, "the watcher to stop") })

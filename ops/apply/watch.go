@@ -24,8 +24,8 @@ const (
 )
 
 // Watcher applies the files when it starts, whenever they change, and whenever another process
-// changes the registered state. It also retries what has failed. It never removes a source or
-// destination whose file is missing.
+// changes the registered state. It also retries what has failed. It removes nothing for lack of a
+// file, but it does remove the former name of a destination that declares renamed_from.
 //
 // While several Watchers run, none undoes the changes of other processes, or they would register
 // their versions in turn without end. [Watchers] reveals that state.
@@ -53,10 +53,12 @@ type progress struct {
 	reverts reverts
 }
 
-// NewWatcher returns a Watcher. cfg.DryRun must be false.
-func NewWatcher(cfg Config) *Watcher {
-	cfg.Prune = false
-	return &Watcher{cfg: cfg, presence: presence{dsn: cfg.DSN}, logged: map[key]Result{}}
+// NewWatcher returns a Watcher. It fails if cfg.Prune or cfg.DryRun is set.
+func NewWatcher(cfg Config) (*Watcher, error) {
+	if cfg.Prune || cfg.DryRun {
+		return nil, errors.New("a watcher cannot prune or make a dry run")
+	}
+	return &Watcher{cfg: cfg, presence: presence{dsn: cfg.DSN}, logged: map[key]Result{}}, nil
 }
 
 // ApplyFirst makes the first pass, for a process that must not start its services before. It is

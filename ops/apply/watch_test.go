@@ -35,15 +35,23 @@ func TestWatcher_FollowsChanges(t *testing.T) {
 	p.awaitProblems(`^$`)
 }
 
+func TestNewWatcher_RejectsPruneAndDryRun(t *testing.T) {
+	t.Parallel()
+	for _, cfg := range []apply.Config{{Prune: true}, {DryRun: true}} {
+		_, err := apply.NewWatcher(cfg)
+		require.Error(t, err)
+	}
+}
+
 func TestWatcher_KeepsWhatHasNoFileUntilItIsPruned(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	p.cfg.Prune = true // for apply; a watcher must not follow it
 	p.saveSource("booking", tableSource("booking"))
 	p.saveSource("trip", tableSource("trip"))
 	p.saveDestination("room", "booking", "/rooms")
 	p.saveDestination("mail", "booking", "/mail")
 	p.watch()
+	p.cfg.Prune = true // for apply
 	const all = "booking:1 trip:1 mail:1 room:1"
 	p.awaitActive(all)
 	deleteFiles := func() {

@@ -96,10 +96,13 @@ func (a *AllInOne) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.O
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
-	watcher := apply.NewWatcher(apply.Config{
+	watcher, err := apply.NewWatcher(apply.Config{
 		Config:  provision.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Partitions: a.Partitions},
 		Sources: a.Sources, Destinations: a.Destinations,
 	})
+	if err != nil {
+		return err
+	}
 	if err := watcher.ApplyFirst(ctx); err != nil { // events written before it would not be delivered
 		return err
 	}
