@@ -12,6 +12,7 @@
 //	owner     reject another installation's database, a copy of a running one, or an unknown address (read-only)
 //	look      find lost events, which follow the stored offsets and have unknown IDs (read-only)
 //	foreign   if another database may have written them, require a [ForeignChoice] (read-only)
+//	keys      require the encryption keys of the lost results, unless their loss is accepted (read-only)
 //	begin     insert a row into ebb.database_identities, which prevents services from starting
 //	stream    recreate a lost slot or topics, and republish missing events (package republish)
 //	ids       advance the completion sequence past the numbers in Kafka

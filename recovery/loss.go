@@ -41,13 +41,16 @@ func (e *LossError) Error() string {
 }
 
 // Err returns a [*ForeignError] if the operator must choose what to do with foreign results, or else a [*LossError] if
-// the report lists losses that were not accepted.
+// the report lists losses that were not accepted. A [*MissingKeyError] takes its place if a key can still prevent one.
 func (r *Report) Err() error {
 	if r.awaitsChoice() {
 		return &ForeignError{Takeover: r.takeover}
 	}
 	if len(r.Losses) == 0 || r.Accepted {
 		return nil
+	}
+	if r.missingKey != nil && r.Changes == nil {
+		return r.missingKey
 	}
 	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Changes == nil && !r.provesLoss(), Takeover: r.takeover}
 	for _, l := range r.Losses {

@@ -100,6 +100,8 @@ type Report struct {
 	gaps  []string
 	// damagedTopics lists the topics that have gaps.
 	damagedTopics []string
+	// missingKey is nil unless this process cannot decrypt some of the lost results.
+	missingKey *MissingKeyError
 	// stream is what the phase "stream" has done.
 	stream republish.Report
 }
@@ -184,6 +186,7 @@ func (r *Recovery) inspect(ctx context.Context) (*Report, error) {
 	if err := r.assessForeign(ctx, out); err != nil {
 		return nil, err
 	}
+	r.assessKeys(out) // doubted results need no key
 	return out, nil
 }
 
@@ -273,6 +276,9 @@ func (r *Recovery) restoreDatabase(ctx context.Context, planned *Report, d Decis
 		return out, err
 	}
 	if out.Reason == "" || out.awaitsChoice() {
+		return out, nil
+	}
+	if out.missingKey != nil && !d.AcceptLoss {
 		return out, nil
 	}
 	if len(out.Losses) > 0 && !out.provesLoss() && !d.AcceptLoss {

@@ -108,8 +108,8 @@ func (s *Store) decryptExchange(x Exchange, id saga.ID) (Exchange, error) {
 	return x, err
 }
 
-// DecryptStep returns p with the bodies of its step event decrypted. A missing key must not cost a result, so a body that
-// cannot be decrypted stays as it is, and Restore stores it unchanged.
+// DecryptStep returns p with the bodies of its step event decrypted. A key that is lost for good must not cost a result,
+// so a body that cannot be decrypted stays as it is, and Restore stores it unchanged.
 func (s *Store) DecryptStep(p LostStep) LostStep {
 	decrypt := func(stored []byte) []byte {
 		body, err := s.DecryptBody(stored, p.Saga)

@@ -1,0 +1,47 @@
+package recovery
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func TestRecovery_RequiresKeyOfLostResults(t *testing.T) {
+	t.Parallel()
+	const used = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
+	other := strings.Replace(used, "A", "B", 1)
+	b := setup(t)
+	useKeys := func(text string) {
+		var err error
+		b.keys, err = keyring.Parse(text)
+		require.NoError(t, err)
+		b.open()
+	}
+	useKeys(used)
+	b.run("billing create")
+	backup := b.snapshot()
+	b.run("call")
+	records := b.restore(backup, b.snapshot())
+
+	assess := func(keys string) *Report {
+		useKeys(keys)
+		r := &Recovery{cfg: Config{Env: testkit.Env(b.pool), Store: b.store, Codec: b.codec}}
+		out := &Report{lost: newHistory(), From: time.Now()}
+		for _, rec := range records {
+			require.NoError(t, r.addRecord(t.Context(), out.lost, rec))
+		}
+		r.assessKeys(out)
+		return out
+	}
+	require.NoError(t, assess(other+","+used).Err())
+	for _, keys := range []string{"", other} {
+		out := assess(keys)
+		require.ErrorAs(t, out.Err(), new(*MissingKeyError))
+		requireLosses(t, out, "identifiers and error names of 1 result")
+	}
+}
