@@ -21,10 +21,7 @@ type MissingKeyError struct {
 
 func (e *MissingKeyError) Error() string {
 	provide := suggest.Answer{If: "you do", Note: "add it to " + keyring.Env + " for this command and for the monitor, and recover again"}
-	accept := suggest.AcceptLoss("")
-	if e.Takeover {
-		accept = accept.WithTakeover()
-	}
+	accept := repeatTakeover(suggest.AcceptLoss(""), e.Takeover)
 	giveUp := accept.If("it is lost for good").WithNote("Ebb can then neither look up nor undo those calls")
 	return fmt.Sprintf("Kafka has results that are encrypted with key %s, which this process lacks; nothing was restored. %s",
 		e.KeyID, suggest.Ask("Do you still have that key?", provide, giveUp))

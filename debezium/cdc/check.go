@@ -91,7 +91,7 @@ func (a Assessment) Err() error {
 	stopping := a.Gaps.Stopping()
 	switch source := a.Stream.Source(); {
 	case source != "" && !a.Publication.TableExists:
-		return &GapError{Source: source, Reason: "table " + a.Stream.Table + " does not exist", Gaps: stopping, NoTable: true}
+		return &GapError{Source: source, Reason: "table " + a.Stream.Table + " does not exist", Gaps: stopping, MissingTable: a.Stream.Table}
 	case len(stopping) > 0:
 		return newGapError(a.Stream, stopping)
 	case a.Record.starting:
@@ -184,8 +184,8 @@ type GapError struct {
 	// Gaps holds the gaps that stop the stream. It may be empty if the table is missing or the source's
 	// setup was interrupted.
 	Gaps Gaps
-	// NoTable reports whether the table is missing, so that a recovery cannot run yet.
-	NoTable bool
+	// MissingTable names the table if it is missing, so that a recovery cannot run yet.
+	MissingTable string
 }
 
 func newGapError(s Stream, gaps Gaps) *GapError {
@@ -201,12 +201,21 @@ func (e *GapError) Error() string {
 
 // Fix returns the operator's next step.
 func (e *GapError) Fix() string {
-	fix := "run " + suggest.Recover(e.Source).Code() + " to send the missed events"
-	if e.NoTable {
-		return fmt.Sprintf("if it was renamed, rename it back; otherwise recreate it and %s, or run %s if it is retired",
-			fix, suggest.ForceRemoveSource(e.Source).Code())
+	if e.MissingTable != "" {
+		return MissingTableFix(e.Source, e.MissingTable).String()
 	}
-	return fix
+	return "run " + suggest.Recover(e.Source).Code() + " to send the missed events"
+}
+
+// MissingTableFix returns the advice for a source whose table does not exist.
+func MissingTableFix(source, table string) suggest.Fix {
+	// A registered source cannot be applied with another table name.
+	return suggest.Fix{
+		Note: "if the table was renamed, rename it back to " + table,
+		Choice: suggest.Ask("If it was dropped, is the source still in use?",
+			suggest.Recover(source).If("it is, and you have recreated the table"),
+			suggest.ForceRemoveSource(source).If("it is retired")),
+	}
 }
 
 // IsRejected reports that retrying does not help until an operator acts.

@@ -295,11 +295,5 @@ func MappingFix(spec *sources.Spec, err *TableError) suggest.Fix {
 	if !err.Missing {
 		return suggest.Fix{Note: fmt.Sprintf("change the table back, or correct %s and run `ebb apply`; no rows are lost", spec.File)}
 	}
-	// A registered source cannot be applied with another table name.
-	return suggest.Fix{
-		Note: "if the table was renamed, rename it back to " + err.Table,
-		Choice: suggest.Ask("If it was dropped, is the source still in use?",
-			suggest.Recover(spec.Aggregate).If("it is, and you have recreated the table"),
-			suggest.ForceRemoveSource(spec.Aggregate).If("it is retired")),
-	}
+	return cdc.MissingTableFix(spec.Aggregate, err.Table)
 }

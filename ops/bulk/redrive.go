@@ -456,7 +456,16 @@ func republishHint(source *sources.Version, r *kgo.Record, err error) string {
 func cancelWithoutPayloadError(source *sources.Version, record *kgo.Record, e *sagastore.Event) error {
 	return skipError("this is a cancel, and dismissing it undoes nothing, so dismiss it only once the order shows the cancel: " +
 		e.NoPayload.Error() + republishHint(source, record, e.NoPayload) +
-		"; if its row has no payload, or is gone, run " + suggest.Cancel(e.Aggregate.String()).Code() + ", which undoes every attempt")
+		". If its row has no payload, or is gone, decide yourself. " + manualCancelChoice(e).String())
+}
+
+// manualCancelChoice returns the question that settles the dead letter of a cancel which Ebb cannot apply.
+func manualCancelChoice(e *sagastore.Event) suggest.Choice {
+	aggregate := e.Aggregate.String()
+	return suggest.Ask("Is the cancel meant for the "+e.Aggregate.Type+" that is now in effect?",
+		suggest.Why(aggregate).If("you are not sure"),
+		suggest.Cancel(aggregate).If("it is").WithNote("that undoes every attempt, and you can then dismiss the dead letter"),
+		suggest.Answer{If: "it is not", Note: "only dismiss the dead letter"})
 }
 
 // preview returns the recipients of a redriven event, or "" if there are none.
@@ -473,8 +482,7 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Reco
 	case r.Store.RedriveCancels(e):
 		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
 	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:
-		return "", skipError("the cancel predates canceled_by; if it still applies, run " + suggest.Cancel(e.Aggregate.String()).Code() +
-			", then dismiss it")
+		return "", skipError("the cancel predates canceled_by. " + manualCancelChoice(e).String())
 	case len(destinations) == 0:
 		return "", nil
 	case e.NoPayload != nil:

@@ -112,7 +112,9 @@ func (j *job) checkRemoval(ctx context.Context, unreachable error) error {
 		return nil
 	}
 	if err := j.checkStreamed(ctx, unreachable); err != nil {
-		return fmt.Errorf("%w; to discard unstreamed rows, run %s", err, suggest.ForceRemoveSource(j.spec.Aggregate).Code())
+		return fmt.Errorf("%w. %s", err, suggest.Ask("Do the rows that were not streamed still need delivery?",
+			suggest.Answer{If: "they may", Note: "solve that problem first, and then repeat the command"},
+			suggest.ForceRemoveSource(j.spec.Aggregate).If("they do not").WithNote("they are then never delivered")))
 	}
 	return nil
 }

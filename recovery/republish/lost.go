@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // LostEvent is an event that reached Ebb and that the service's table no longer has.
@@ -229,7 +230,8 @@ func (s *sourceStream) findLost(ctx context.Context, c *comparison, sequence str
 
 func (r *Report) noteChangedRows(l losses) {
 	if l.reused.total > 0 {
-		r.note("rows %s reuse the IDs of lost events and become dead letters; `ebb dlq retry` sends them as new events", l.reused)
+		list := suggest.ListDeadLetters().WithCause(string(sagastore.DeadLetterReusedID))
+		r.note("rows %s reuse the IDs of lost events and become dead letters; %s shows how to decide on them", l.reused, list.Code())
 	}
 	switch {
 	case l.updated.total == 0:
@@ -237,7 +239,7 @@ func (r *Report) noteChangedRows(l losses) {
 		r.note("rows %s were updated after they were streamed, and are not sent again", l.updated)
 	default:
 		r.note("rows %s have the ID, aggregate and type of a known event, so each may be the same event with an updated payload; "+
-			"sending it with `ebb dlq retry` would repeat its calls, so dismiss its dead letter unless the service confirms that it is new",
+			"a retry would repeat its calls, so dismiss its dead letter unless the service confirms that it is new",
 			l.updated)
 	}
 }

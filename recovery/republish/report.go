@@ -136,8 +136,8 @@ func (r *Report) choice() suggest.Choice {
 		return suggest.Ask("Have you made up for the loss?", suggest.Answer{If: "you have not", Note: "do that first"}, accept.If(done))
 	}
 	copied := suggest.ForceRemoveSource(r.Source).If("it is a copy from elsewhere, such as production's in staging").
-		WithNote("then apply the source's file again, and Ebb sends none of the copied rows")
-	own := accept.If("it is, and " + done).WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
+		WithNote("then add it again with " + suggest.Apply().Code() + ", and Ebb sends none of the copied rows")
+	own := accept.If("it is the service's own, and " + done).WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
 	if r.unrelated {
 		return suggest.Ask("The table has none of the events that Ebb knows. Is this the service's own database?", copied, own)
 	}
