@@ -102,7 +102,7 @@ func (p *streamPlan) apply(ctx context.Context, d Decisions) error {
 	if !s.Report.Finished {
 		return unfinished
 	}
-	return errors.Join(unfinished, p.recordRepair(ctx, d), p.connector.resume(ctx, p.cfg, s.Report.Source))
+	return errors.Join(unfinished, s.CheckNewRows(), p.recordRepair(ctx, d), p.connector.resume(ctx, p.cfg, s.Report.Source))
 }
 
 // close closes the stream's connections, and returns the result. err is that of preview or apply.

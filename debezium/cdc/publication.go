@@ -50,11 +50,11 @@ func (p Publication) Exact() bool {
 	return p.InsertsOnly && !p.Restricted && len(p.Members) == 1 && p.Members[0] == p.Membership
 }
 
-// Defect describes how a publication withholds the events of a table that it includes. The zero value
-// means that it does not.
+// Defect describes how the events of a table are withheld from its stream, although its publication includes
+// it. The zero value means that they are not.
 type Defect struct {
 	Reason string
-	// SQL repairs the publication. It requires owning the publication and the table.
+	// SQL removes the defect. It requires owning the publication and the table.
 	SQL string
 	// OmitsColumns reports whether the slot may hold rows that lack a mapped column.
 	OmitsColumns bool

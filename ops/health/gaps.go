@@ -91,6 +91,11 @@ func lastRepaired(gaps cdc.Gaps) (last time.Time) {
 	return last
 }
 
+// hasReturned reports whether a source has an open gap with a cause that was recently repaired.
+func (r *round) hasReturned(source string, cause cdc.Cause) bool {
+	return r.gaps.Of(source).Has(cause) && !lastRepaired(r.closed.Of(source).With(cause)).IsZero()
+}
+
 // resendMargin keeps a record that a repair has resent from counting as new, although its timestamp comes from
 // another clock than the time of the repair.
 const resendMargin = time.Second

@@ -23,6 +23,7 @@ import (
 const (
 	SourceUnreachable inspect.Code = "source.unreachable"
 	SourceMapping     inspect.Code = "source.mapping"
+	SourceDiverted    inspect.Code = "source.diverted"
 	SourceUnfinished  inspect.Code = "source.unfinished"
 	SourceUnused      inspect.Code = "source.unused"
 	RolePrivileges    inspect.Code = "role.privileges"
@@ -57,6 +58,37 @@ func checkTable(ctx context.Context, p *probe) error {
 		return nil
 	}
 	return err
+}
+
+// checkRouting checks that new rows are stored in the source's table, and not in a child table. It precedes the
+// source's gaps, because recovering those would not keep the next row from being lost.
+func checkRouting(ctx context.Context, p *probe) error {
+	if !p.source.HasStream() {
+		return errNoTable
+	}
+	db, err := p.database(ctx)
+	if err != nil {
+		return err
+	}
+	table := p.source.Outbox.Table
+	routing, err := cdc.ReadRouting(ctx, db, table)
+	if err != nil {
+		return err
+	}
+	const alternative = "declarative partitions are streamed, if the service needs partitions"
+	if diversion := routing.Diversion(table); diversion.Reason != "" {
+		fix := p.recoverFix(p.sourceName()).AddNote("new rows then stay in " + table).AddNote(alternative)
+		fix.SQL = diversion.SQL
+		p.fail(SourceDiverted, fix, "%s", diversion.Reason)
+		return nil
+	}
+	// The service may write to a child table itself. Only the loss shows that, because the table may also be an archive.
+	if len(routing.Children) > 0 && p.hasReturned(p.sourceName(), cdc.RowsMissing) {
+		fix := suggest.Fix{Note: "make sure that the service writes new rows to " + table + " itself, and only then recover the source"}
+		p.fail(SourceDiverted, fix.AddNote(alternative),
+			"rows are missing again, and %s has child tables such as %s, whose rows are never streamed", table, routing.Children[0])
+	}
+	return nil
 }
 
 // checkSourceServer checks the settings of a source's own server.

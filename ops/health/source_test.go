@@ -183,3 +183,39 @@ func TestStatus_ReportsGapWithoutActiveSource(t *testing.T) {
 	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
 	require.Contains(t, f.source("trip"), "Kafka deleted records; events may not have been delivered -> ebb recover --source trip")
 }
+
+func TestStatus_NamesWhatDivertsRowsToChildTable(t *testing.T) {
+	t.Parallel()
+	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.Events}\nfields: {key: ref, type: name, payload: body}")
+	f.exec(`CREATE TABLE public."Events" (id int, ref text, name text, body jsonb); CREATE TABLE public.recent () INHERITS (public."Events");
+		CREATE FUNCTION drop_empty() RETURNS trigger LANGUAGE plpgsql AS
+			$$ BEGIN IF NEW.body IS NULL THEN RETURN NULL; END IF; RETURN NEW; END $$;
+		CREATE TRIGGER drop_empty BEFORE INSERT ON public."Events" FOR EACH ROW EXECUTE FUNCTION drop_empty()`)
+	require.Empty(t, f.problems(health.SourceDiverted), "the child table may be an archive")
+
+	const function = "CREATE OR REPLACE FUNCTION route() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN %s; RETURN NULL; END $$;"
+	const trigger = `CREATE OR REPLACE TRIGGER route BEFORE INSERT ON public."Events" FOR EACH ROW EXECUTE FUNCTION route()`
+	for _, route := range []string{
+		fmt.Sprintf(function, "INSERT INTO public.recent VALUES (NEW.*)") + trigger,
+		fmt.Sprintf(function, "EXECUTE 'INSERT INTO public.rec' || 'ent SELECT $1.*' USING NEW") + trigger,
+		`CREATE RULE route AS ON INSERT TO public."Events" DO INSTEAD INSERT INTO public.recent VALUES (NEW.*)`,
+	} {
+		f.exec(route)
+		fix := f.requireFinding(health.SourceDiverted).Fix
+		require.NotContains(t, fix.SQL, "drop_empty")
+		require.Equal(t, []string{"recover", "--source", "booking"}, fix.Args)
+		f.exec(fix.SQL)
+		f.exec(`INSERT INTO public."Events" (body) VALUES ('{}')`)
+		var diverted int
+		require.NoError(t, f.Pool.QueryRow(t.Context(), "SELECT count(*) FROM public.recent").Scan(&diverted))
+		require.Zero(t, diverted)
+		require.Empty(t, f.problems(health.SourceDiverted))
+	}
+
+	gap := cdc.Gap{Source: "booking", Cause: cdc.RowsMissing, Reason: "rows are missing"}
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), f.Pool, "booking", cdc.Repaired))
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
+	require.Empty(t, f.requireFinding(health.SourceDiverted).Fix.Args, "the service itself may write to the child table")
+	require.Regexp(t, "(?s)child tables such as public.recent.*-> ebb recover", f.source("booking"))
+}

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/wording"
@@ -57,37 +55,23 @@ func positionsOf(rows []*row, missing []Missing) (positions []string) {
 	return positions
 }
 
-// routing names the objects that decide where the inserts into an outbox table end up.
+// routing is what the database shows about where the missing rows went.
 type routing struct {
+	cdc.Routing
 	// Holders holds the tables, other than the outbox table itself, in which the missing rows are stored.
 	Holders []string
-	// Children holds the tables that inherit from it. Unlike those of a partition, their rows are not published as its own.
-	Children []string
-	// Triggers and Rules hold those that are enabled and apply to inserts.
-	Triggers, Rules []string
 	// Published holds the tables of the stream's publication.
-	Published []string `db:"-"`
+	Published []string
 }
 
-// insertTriggerBit is TRIGGER_TYPE_INSERT in pg_trigger.tgtype, and insertRuleType is that event in pg_rewrite.ev_type.
-const (
-	insertTriggerBit = "4"
-	insertRuleType   = "'3'"
-)
-
-func (s *stream) readRouting(ctx context.Context, db pgsession.Database, positions []string) (routing, error) {
+func (s *stream) readRouting(ctx context.Context, db pgsession.Database, positions []string) (found routing, err error) {
+	found.Routing, err = cdc.ReadRouting(ctx, db, s.names.Table)
+	if err != nil {
+		return routing{}, err
+	}
 	located := fmt.Sprintf("SELECT tableoid FROM %s WHERE %s = ANY ($2::text[]::%s[])", s.identifier, s.order.identifier(), s.order.sqlType)
-	// CollectExactlyOneRow returns the error
-	rows, _ := db.Query(ctx, `SELECT
-		ARRAY(SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_class
-			WHERE oid <> t.id AND oid IN (`+located+`) ORDER BY 1),
-		ARRAY(SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
-			WHERE inhparent = t.id AND NOT relispartition ORDER BY 1),
-		ARRAY(SELECT tgname::text FROM pg_trigger
-			WHERE tgrelid = t.id AND NOT tgisinternal AND tgenabled <> 'D' AND tgtype & `+insertTriggerBit+` <> 0 ORDER BY 1),
-		ARRAY(SELECT rulename::text FROM pg_rewrite WHERE ev_class = t.id AND ev_enabled <> 'D' AND ev_type = `+insertRuleType+` ORDER BY 1)
-		FROM (SELECT $1::text::regclass::oid AS id) t`, s.identifier, positions)
-	found, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[routing])
+	err = db.QueryRow(ctx, `SELECT ARRAY(SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_class
+		WHERE oid <> $1::text::regclass::oid AND oid IN (`+located+`) ORDER BY 1)`, s.identifier, positions).Scan(&found.Holders)
 	if err != nil {
 		return routing{}, err
 	}

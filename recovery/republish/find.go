@@ -57,7 +57,7 @@ func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	if err := s.compareWithReader(ctx, connectorLSN); err != nil {
 		return err
 	}
-	if err := s.findIncompleteRows(ctx); err != nil {
+	if err := s.inspectBacklog(ctx); err != nil {
 		return err
 	}
 	if _, lost := s.cfg.LostPeriods[s.Report.Source]; lost {
@@ -121,21 +121,45 @@ func (s *Stream) findUnusableSlot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A slot cannot decode rows from a time at which its publication did not exist.
-	s.dropSlot = unusable != "" || o.PublicationReplaced()
+	// A slot cannot decode rows from a time at which its publication did not exist. A table that keeps its rows can
+	// supply them instead. For any other, inspectBacklog finds out whether the slot has such rows.
+	s.dropSlot = unusable != "" || o.PublicationReplaced() && s.keepsRows()
 	if unusable != "" {
 		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + o.Stream.Slot + " is unusable: " + unusable, From: o.Record.StreamedUntil})
 	}
 	return nil
 }
 
-// findIncompleteRows sets incomplete if the slot holds rows that lack a mapped column. They stay that way once the
-// publication is repaired, so only the table can supply them. It may find none while the slot is being read.
+// keepsRows reports whether the table keeps its rows after they are committed.
+func (s *Stream) keepsRows() bool {
+	return s.relay.Source == nil || !s.relay.Source.Outbox.RowsDeleted()
+}
+
+// inspectBacklog decides whether the rows that the slot has yet to deliver require its replacement. It may find no reason
+// while the slot is being read.
 //
-// The slot of a table that keeps no rows is never replaced for that, because it has the only copy of the others.
+// The slot of a table that keeps no rows has the only copy of them, so it is replaced only if it cannot be read to its end.
+func (s *Stream) inspectBacklog(ctx context.Context) error {
+	switch {
+	case s.dropSlot:
+		return nil
+	case s.keepsRows():
+		return s.findIncompleteRows(ctx)
+	case !s.outbox.PublicationReplaced():
+		return nil
+	}
+	decodable, err := s.outbox.Stream.IsDecodable(ctx, s.conn)
+	if err != nil {
+		return err
+	}
+	s.dropSlot = !decodable
+	return nil
+}
+
+// findIncompleteRows sets incomplete if the slot holds rows that lack a mapped column. They stay that way once the
+// publication is repaired, so only the table can supply them.
 func (s *Stream) findIncompleteRows(ctx context.Context) (err error) {
-	keepsRows := s.relay.Source == nil || !s.relay.Source.Outbox.RowsDeleted()
-	if s.dropSlot || !keepsRows || !s.outbox.Gaps.Has(cdc.Unpublished) {
+	if !s.outbox.Gaps.Has(cdc.Unpublished) {
 		return nil
 	}
 	if s.outbox.Publication.Defect.OmitsColumns {

@@ -67,6 +67,10 @@ type Stream struct {
 	// dropSlot is set if the slot cannot be read, and incomplete if it can but must be replaced.
 	dropSlot   bool
 	incomplete bool
+	// droppedBacklog is set if the run drops an unreadable slot without the operator's consent.
+	droppedBacklog bool
+	// diversion is what moves new rows out of the stream's table. No repair changes it, because it is the service's code.
+	diversion cdc.Defect
 
 	expired  []inbox.Loss // not yet stored as gaps
 	compared *comparison
@@ -105,6 +109,16 @@ func (s *Stream) registered() bool { return slices.Contains(s.cfg.Sources.Names(
 
 // HasTable reports whether the stream has a table, and therefore a slot and a reader.
 func (s *Stream) HasTable() bool { return s.hasTable }
+
+// CheckNewRows returns a [PendingError] if Find has seen that new rows still bypass the stream. Resent rows reach Kafka
+// regardless, so a finished repair does not show that.
+func (s *Stream) CheckNewRows() error {
+	if s.diversion.Reason == "" {
+		return nil
+	}
+	return PendingError(fmt.Sprintf("new events are still being lost, because %s. Have the table's owner run this, and then run %s: %s",
+		s.diversion.Reason, suggest.Recover(s.Report.Source).Code(), s.diversion.SQL))
+}
 
 // connect connects to the database of the table, if there is one.
 func (s *Stream) connect(ctx context.Context) (err error) {
@@ -203,20 +217,27 @@ func (s *Stream) previewOrBlock(ctx context.Context, acceptLoss bool) error {
 	return s.Report.pending(acceptLoss)
 }
 
-// protectSlot blocks the repair before it replaces a readable slot, unless the table has all the rows or the operator
-// accepts the loss. The slot may have the only copy of rows that the service has pruned.
+// protectSlot blocks the repair before it drops a slot that still has its WAL, unless the table has all the rows or the
+// operator accepts the loss. The slot may have the only copy of rows that the service has pruned.
+//
+// That takes a comparison of its own. The one that selects the rows to resend must follow the creation of the new slot,
+// or the rows that are written in between would be in neither.
 func (s *Stream) protectSlot(ctx context.Context, acceptLoss bool) error {
-	if err := s.findIncompleteRows(ctx); err != nil { // the reader has stopped only now
+	if err := s.inspectBacklog(ctx); err != nil { // the reader has stopped only now
 		return err
 	}
-	if !s.incomplete || acceptLoss {
+	if acceptLoss || !s.replacesSlot() || !s.outbox.Slot.Usable() {
+		return nil
+	}
+	if !s.keepsRows() { // until it has a new slot, it would lose every new row too
+		s.droppedBacklog = true
 		return nil
 	}
 	defer s.closeComparison() // its snapshot holds a lock on the table
 	err := s.previewOrBlock(ctx, acceptLoss)
 	if _, blocked := errors.AsType[PendingError](err); blocked {
-		s.Report.note("the replication slot still has the complete rows that the service has pruned; " +
-			"have an administrator decode them before you accept the loss, which drops the slot")
+		s.Report.note("slot %s was kept, because it may have the only copy of pruned rows. Accepting the loss drops it, so have an "+
+			"administrator decode any rows that you need first, and prune no more rows until then", s.relay.Slot)
 	}
 	return err
 }

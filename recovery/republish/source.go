@@ -11,7 +11,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/sources"
 )
@@ -63,9 +62,14 @@ func (s *sourceStream) find(ctx context.Context) error {
 		return nil
 	}
 	if !s.outbox.Exists() {
-		return fmt.Errorf("table %s does not exist; recreate it, or run %s if it is retired",
-			s.spec.Outbox.Table, suggest.ForceRemoveSource(s.spec.Aggregate).Code())
+		table := s.spec.Outbox.Table
+		return PendingError(fmt.Sprintf("table %s does not exist; %s", table, cdc.MissingTableFix(s.spec.Aggregate, table)))
 	}
+	routing, err := cdc.ReadRouting(ctx, s.conn, s.spec.Outbox.Table)
+	if err != nil {
+		return err
+	}
+	s.diversion = routing.Diversion(s.spec.Outbox.Table)
 	return relay.CheckTable(ctx, s.conn, s.spec)
 }
 
@@ -175,6 +179,9 @@ func (s *sourceStream) resend(ctx context.Context) (err error) {
 	r := &s.Report
 	if err := s.compared.send(ctx, s.cfg, s.relay, &r.Plan); err != nil {
 		return err
+	}
+	if s.outbox.Gaps.Has(cdc.RowsMissing) {
+		r.note("resent rows do not pass through the stream, so the repair is not confirmed until a new event arrives; see `ebb status`")
 	}
 	if r.LostCount == 0 && (s.cfg.NothingLost || !s.outbox.Gaps.Restored()) {
 		return nil

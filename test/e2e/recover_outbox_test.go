@@ -289,6 +289,16 @@ func TestRecoverSource_NamesPeriodOfDeletedRows(t *testing.T) {
 	s.sql("DELETE FROM public.outbox")
 	s.recover(0, "--accept-loss")
 	s.requireCalls("live", "republished", "last")
+
+	// The slot has the only copy of the backlog, and can still be read.
+	publication := s.text("SELECT pubname::text FROM pg_publication WHERE pubname LIKE '%shop'")
+	s.sql("DROP PUBLICATION " + publication + "; CREATE PUBLICATION " + publication + " FOR TABLE public.outbox")
+	s.awaitRows(1, "ebb.gaps WHERE source = 'shop' AND resolution IS NULL")
+	s.write("kept")
+	s.sql("DELETE FROM public.outbox")
+	s.recover(exitFailed)
+	s.recover(0, "--accept-loss")
+	s.requireCalls("live", "republished", "last", "kept", "end")
 }
 
 func TestRecoverSource_RepairsPublicationAndReportsPrunedRows(t *testing.T) {

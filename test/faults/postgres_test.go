@@ -288,7 +288,7 @@ func (in *installation) awaitFinding(code, text string) (found finding) {
 }
 
 // routeRowsToChildTable partitions the outbox with a trigger, as was usual before PostgreSQL 10. A recovery
-// cannot end this fault. The service's developer does, once status has said that the loss has returned and why.
+// cannot end this fault, and must say so. The first suggestion does end it.
 func routeRowsToChildTable(in *installation) func() {
 	in.source.cluster.Exec(in.source.database, `CREATE TABLE hotel.message_log_new (PRIMARY KEY (message_id)) INHERITS (hotel.message_log);
 		CREATE FUNCTION hotel.route() RETURNS trigger LANGUAGE plpgsql AS
@@ -296,13 +296,13 @@ func routeRowsToChildTable(in *installation) func() {
 		CREATE TRIGGER route_messages BEFORE INSERT ON hotel.message_log FOR EACH ROW EXECUTE FUNCTION hotel.route()`)
 	return func() {
 		in.awaitFinding("gap.rows-missing", "stored in table hotel.message_log_new")
-		in.waitFor("the operator could not repair the first loss", (&operator{installation: in}).work)
-		require.Contains(in.t, in.run("status").Stdout, "not confirmed")
+		require.Contains(in.t, in.ebb.Run(exitFailed, "recover", "--source", "booking"), "new events are still being lost")
 
 		in.hotel.takeBookings()
 		returned := in.awaitFinding("gap.rows-missing", "returned after the repair")
 		require.Contains(in.t, returned.Message, "trigger route_messages")
-		in.source.cluster.Exec(in.source.database, "DROP TRIGGER route_messages ON hotel.message_log")
+		_, next, _ := strings.Cut(in.run("status").Stdout, "next: ")
+		require.Regexp(in.t, "^ALTER TABLE .* DISABLE TRIGGER", next)
 	}
 }
 
