@@ -64,6 +64,9 @@ func TestRecover_ComparesSlotWithConnectorOffsets(t *testing.T) {
 	var confirmed uint64
 	require.NoError(t, db.QueryRow(t.Context(),
 		"SELECT (end_lsn - '0/0')::bigint FROM pg_replication_slot_advance($1, pg_current_wal_lsn())", slot).Scan(&confirmed))
+	// The slot must be behind, or the dry run would look up rows that the fake connector never publishes.
+	_, err = db.Exec(t.Context(), "SELECT pg_logical_emit_message(true, 'test', '')")
+	require.NoError(t, err)
 
 	for lsn, want := range map[uint64]int{confirmed: exitOK, confirmed - 1: exitFailed} {
 		r.connect.Lock()

@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,8 +17,8 @@ import (
 	"github.com/ebbline/ebb/internal/suggest/suggesttest"
 )
 
-// The two tests in this file together cover every finding code, including future ones. The first shows that no
-// constructor yields an unsafe fix, and the second that the findings have no other way to name a command.
+// The two tests in this file together cover every finding code and message, including future ones. The first shows
+// that no constructor yields an unsafe fix, and the second that there is no other way to name a command.
 
 func TestSuggestedCommands_AreSafeAsAFix(t *testing.T) {
 	t.Parallel()
@@ -34,29 +35,37 @@ func TestSuggestedCommands_AreSafeAsAFix(t *testing.T) {
 	}
 }
 
-func TestFindings_NameDecisionsOnlyInChoices(t *testing.T) {
+func TestMessages_NameDecisionsOnlyInChoices(t *testing.T) {
 	t.Parallel()
 	movesMoney := map[string]bool{}
 	for name, commands := range suggestions("booking/77") {
 		movesMoney["suggest."+name] = slices.ContainsFunc(commands, func(c suggest.Command) bool { return suggesttest.MovesMoney(c.String()) })
 	}
 	files := token.NewFileSet()
-	for _, dir := range []string{"health", "inspect"} {
-		paths, err := filepath.Glob("../../ops/" + dir + "/*.go")
-		require.NoError(t, err)
-		require.NotEmpty(t, paths)
-		for _, path := range slices.DeleteFunc(paths, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
-			file, err := parser.ParseFile(files, path, nil, 0)
-			require.NoError(t, err)
-			for n := range ast.Preorder(file) {
-				require.False(t, bypassesChoice(n, movesMoney), "%s: use Command.WithChoice", files.Position(n.Pos()))
+	err := filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return nil
+		}
+		file, err := parser.ParseFile(files, path, nil, 0)
+		if err != nil {
+			return err
+		}
+		hasFindings := file.Name.Name == "health" || file.Name.Name == "inspect"
+		for n := range ast.Preorder(file) {
+			if hasFindings && setsArgs(n) || printsDecision(n, movesMoney) {
+				t.Errorf("%s: offer the command in a suggest.Choice", files.Position(n.Pos()))
 			}
 		}
-	}
+		return nil
+	})
+	require.NoError(t, err)
 }
 
-// bypassesChoice reports whether a node sets the arguments of a fix itself, or turns a command that moves money into text.
-func bypassesChoice(n ast.Node, movesMoney map[string]bool) bool {
+// setsArgs reports whether a node sets the arguments of a fix itself.
+func setsArgs(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.CompositeLit:
 		return n.Type != nil && types.ExprString(n.Type) == "suggest.Fix" && slices.ContainsFunc(n.Elts, func(field ast.Expr) bool {
@@ -65,11 +74,18 @@ func bypassesChoice(n ast.Node, movesMoney map[string]bool) bool {
 		})
 	case *ast.AssignStmt:
 		return strings.HasSuffix(types.ExprString(n.Lhs[0]), ".Args")
-	case *ast.SelectorExpr:
-		command := types.ExprString(n.X)
-		constructor, _, _ := strings.Cut(command, "(")
-		isText := n.Sel.Name == "Code" || n.Sel.Name == "String"
-		return isText && movesMoney[constructor] && !strings.Contains(command, ".DryRun()")
 	}
 	return false
+}
+
+// printsDecision reports whether a node turns a command that moves money into text.
+func printsDecision(n ast.Node, movesMoney map[string]bool) bool {
+	selector, ok := n.(*ast.SelectorExpr)
+	if !ok {
+		return false
+	}
+	command := types.ExprString(selector.X)
+	constructor, _, _ := strings.Cut(command, "(")
+	isText := selector.Sel.Name == "Code" || selector.Sel.Name == "String"
+	return isText && movesMoney[constructor] && !strings.Contains(command, ".DryRun()")
 }
