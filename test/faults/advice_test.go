@@ -16,10 +16,14 @@ func writeHistory(in *installation) {
 	for i := range 3 {
 		reference := fmt.Sprint(historyPrefix, i)
 		in.hotel.bookings = append(in.hotel.bookings, &booking{reference: reference, final: true, events: []*event{{}}})
-		in.source.cluster.Exec(in.source.database, fmt.Sprintf(`INSERT INTO hotel.message_log VALUES (gen_random_uuid(), '%s', '%s',
-			'{"reference": "%[1]s", "guest": "guest-%[1]s", "total": "120.50", "blocked": false}', now() - interval '1 year')`,
-			reference, placedType))
+		in.source.cluster.Exec(in.source.database, insertRowSQL(reference, placedType, "now() - interval '1 year'"))
 	}
+}
+
+// insertRowSQL returns the statement that adds an outbox row. writtenAt is an SQL expression.
+func insertRowSQL(reference, eventType, writtenAt string) string {
+	return fmt.Sprintf(`INSERT INTO hotel.message_log VALUES (gen_random_uuid(), '%s', '%s',
+		'{"reference": "%[1]s", "guest": "guest-%[1]s", "total": "120.50", "blocked": false}', %[3]s)`, reference, eventType, writtenAt)
 }
 
 // reinsertHistory does to the rows from before Ebb what moving them between partitions does.

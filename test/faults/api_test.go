@@ -20,6 +20,7 @@ type account struct {
 	lastCall time.Time
 
 	completedEarly bool // the outcome COMPLETED arrived before a voucher was issued
+	cardDeclined   bool // every charge is refused
 }
 
 func (a account) String() string {
@@ -82,6 +83,10 @@ func (a *api) idempotent(effect func(*account)) http.HandlerFunc {
 		request, err := readRequest(r)
 		if err != nil {
 			panic(http.ErrAbortHandler) // the caller died while sending
+		}
+		if a.ledger()[request.Reference].cardDeclined {
+			respond(w, http.StatusPaymentRequired, request.Reference)
+			return
 		}
 		key := r.Header.Get("Idempotency-Key")
 		a.update(request.Reference, func(to *account) {

@@ -95,6 +95,10 @@ func (o *operator) fix(f finding) {
 		o.follow(f.answerWith("dismiss"), "")
 		return
 	}
+	if f.Code == "events.missed" && o.destroyed&sourceDatabase != 0 { // the copied rows need no delivery
+		o.follow(f.answerWith("--accept-loss"), "")
+		return
+	}
 	if f.Code == "events.held" {
 		if !o.dismissHistory(f) {
 			o.releaseHeldEvents(f)
@@ -245,8 +249,12 @@ func (o *operator) choose(last []string, r harness.Result) []string {
 		return with("recover")
 	case preview >= 0 && last[0] != "recover":
 		return append(slices.Delete(slices.Clone(last), preview, preview+1), "--reason", "TEXT")
+	case last[0] == "source": // it was removed in order to be added again
+		return with("apply")
 	case r.Code == 0:
 		return nil
+	case with("--force") != nil && o.destroyed&sourceDatabase != 0:
+		return with("--force")
 	case with("connector") != nil: // the recovery needs that first
 		return with("connector")
 	case with("--foreign-results") != nil && o.destroyed&sandboxCalls != 0:
@@ -374,6 +382,10 @@ func (o *operator) answer(v sagaView, step stepView) []string {
 	require.NotEmpty(o.t, args, "Ebb suggests nothing for the parked step")
 	resolve := []string{"saga", "resolve", v.ID, step.Destination, step.Direction, "--reason", "see the ledger"}
 	switch {
+	case got.cardDeclined:
+		giveUp := slices.IndexFunc(commandsIn(comment), func(args []string) bool { return slices.Contains(args, "--compensate") })
+		require.GreaterOrEqual(o.t, giveUp, 0, "Ebb does not offer to give up on a declined charge: %s", step.Next)
+		return commandsIn(comment)[giveUp]
 	case slices.Contains(args, "--manual") && step.Direction == "undo" && !happened:
 		o.record("the operator refunds %s manually", v.Reference)
 		o.api.update(v.Reference, func(to *account) { to.refunds++ })

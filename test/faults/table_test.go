@@ -35,9 +35,10 @@ const (
 type destruction uint
 
 const (
-	sourceCommits destruction = 1 << iota
-	sourceRows                // rows of the source's outbox
-	sourceRecords             // events on their way to the source's topic, or in it
+	sourceCommits  destruction = 1 << iota
+	sourceRows                 // rows of the source's outbox
+	sourceRecords              // events on their way to the source's topic, or in it
+	sourceDatabase             // it was replaced by that of another environment
 	ownCommits
 	sandboxCalls // calls that a copy of Ebb's database has sent to a sandbox
 )
@@ -109,6 +110,12 @@ var otherFaults = []fault{
 	{name: "own database read-only", begin: makeReadOnly, alone: true},
 	{name: "rows from before Ebb reinserted", prepare: writeHistory, begin: reinsertHistory, alone: true},
 	{name: "outbox without a time reloaded", prepare: writeUntimedHistory, begin: reloadOutbox, alone: true},
+	{name: "rows from before Ebb overtaken by a create", prepare: writeCanceledHistory, begin: rebookAndReinsertHistory, alone: true},
+	{name: "production's dump restored into staging", begin: restoreProductionDump, destroys: sourceDatabase, alone: true},
+	{name: "replayed charge declined", prepare: acceptDeclines, begin: declineReplayedCharge, alone: true},
+	{name: "first recovery lacks the key", prepare: useEncryptionKey, begin: recoverWithoutKey, destroys: ownCommits, alone: true},
+	{name: "publication recreated and rows pruned", begin: pruneBehindRecreatedPublication, destroys: sourceRecords | sourceRows, alone: true},
+	{name: "payload omitted and rows pruned", begin: pruneBehindIncompleteRow, destroys: sourceRecords | sourceRows, alone: true},
 	{name: "erased booking canceled", begin: cancelErasedBooking, harm: unattended, alone: true},
 	{name: "slot lost during overlapping transactions", prepare: useTransactionTime, begin: dropSlotDuringOverlap, destroys: sourceRecords},
 	{name: "slot lost and rows pruned", begin: dropSlotAndPrune, destroys: sourceRecords | sourceRows},
