@@ -3,6 +3,7 @@ package endpoint
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -433,19 +434,19 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *s
 	return out
 }
 
-// resolvedRequest returns the request that a do step may have sent, or the zero request if there was none. A step that is
-// in doubt without a stored request has lost it in a restore. That request is rendered again, because it selects the
-// undo's route, and the undo may read it.
+// resolvedRequest returns the request of a do step. A step has no stored request if it never sent one, or has lost it in a
+// restore. The request is then rendered, because it selects the undo's route, and the undo may read it.
 func (h *HTTP) resolvedRequest(ctx context.Context, s *config.Spec, step sagastore.OpenStep) (render.Request, error) {
 	if step.Sent {
 		return h.decodeRequest(step.Claimed)
-	}
-	if !step.InDoubt {
-		return render.Request{}, nil
 	}
 	responses, err := h.cfg.Store.Responses(ctx, step.Claimed)
 	if err != nil {
 		return render.Request{}, err
 	}
-	return render.Do(s, Input(step.Claimed, responses)).Request, nil
+	rendered := render.Do(s, Input(step.Claimed, responses))
+	if rendered.Outcome != 0 && len(s.Routes) > 1 {
+		return render.Request{}, fmt.Errorf("the route is unknown: %s", rendered.Reason)
+	}
+	return rendered.Request, nil
 }

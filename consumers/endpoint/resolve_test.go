@@ -49,3 +49,14 @@ func TestResolve_RendersUndoOfLostRequest(t *testing.T) {
 	require.Equal(t, saga.OutcomeSucceeded, h.Attempt(t.Context(), undo).Result.Outcome)
 	require.Equal(t, []string{`POST /transfers/t1/reverse  {"amount":120.50}`}, b.seen)
 }
+
+func TestResolve_DoesNotGuessTheRoute(t *testing.T) {
+	t.Parallel()
+	h := setup(t).endpoint(versions{text: routedVault, latest: routedVault})
+	step := sagastore.OpenStep{Claimed: attempt(saga.Do, nil)}
+	step.EventBody = []byte(`{"method":"other","amount":120.50}`)
+
+	resolution := h.Resolve(t.Context(), step, &sagastore.Response{Status: http.StatusOK, Body: []byte(`{"id":"t1"}`)})
+
+	require.Equal(t, saga.UndoBroken, resolution.UndoMode)
+}
