@@ -192,7 +192,7 @@ func (p *planner) proposeChanges() changeSet {
 	for _, orphan := range p.orphans() {
 		switch {
 		case p.skips(orphan):
-		case len(p.invalid) > 0 || p.refusesNewFile():
+		case len(p.invalid) > 0 || p.refusesFile():
 			p.refused[orphan.Name] = errInvalidFile
 		default:
 			changes[orphan.Name] = nil
@@ -215,11 +215,11 @@ func (p *planner) checkSource(file *config.Spec) error {
 	return CheckSource(file, p.Sources)
 }
 
-// refusesNewFile reports whether the file of a new destination is refused. It may be meant to
+// refusesFile reports whether a new or changed file is refused. It may be meant to
 // replace a destination that has no file.
-func (p *planner) refusesNewFile() bool {
+func (p *planner) refusesFile() bool {
 	for name := range p.refused {
-		if p.files[name] != nil && !p.active(name) {
+		if p.files[name] != nil {
 			return true
 		}
 	}
@@ -241,7 +241,7 @@ func (p *planner) withoutConflicts(changes changeSet) changeSet {
 			switch {
 			case culprits[name] != nil:
 				delete(changes, name)
-			case file == nil && p.refusesNewFile():
+			case file == nil && p.refusesFile():
 				p.refused[name] = errInvalidFile
 				delete(changes, name)
 			}

@@ -127,6 +127,9 @@ func TestNewPlan_RefusesOnlyWhatIsAtFault(t *testing.T) {
 			files{billing, shipping, destinationFile("mail", "/mail", "redact: { body: [$.address] }"), crm},
 			"crm added 1, mail refused", "EBB_ENCRYPTION_KEY",
 		},
+		"refused change that may replace a deleted file": {
+			files{billing, destinationFile("shipping", "/shipments", "after: nobody")}, "mail refused, shipping refused", "unknown destination",
+		},
 		"create event without a destination": {
 			files{otherEvent(billing), otherEvent(shipping), otherEvent(mail), edited(crm, "aggregate: order", "aggregate: trip")},
 			"billing refused, crm added 1, mail refused, shipping refused", "no destination subscribes",
