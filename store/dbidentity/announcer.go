@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
@@ -31,7 +30,7 @@ type Announcer struct {
 
 	mu    sync.Mutex
 	state announcementState
-	// offset is that of the current announcement, unless state is unannounced or invalidated.
+	// offset is that of the current announcement, unless state is unannounced.
 	offset int64
 	reach  Reach
 }
@@ -42,7 +41,6 @@ const (
 	unannounced announcementState = iota
 	written                       // but a recovery may have begun before that
 	valid
-	invalidated
 	closed
 )
 
@@ -90,13 +88,10 @@ func (a *Announcer) Announce(ctx context.Context) (int64, error) {
 		return offset, nil
 	case closed:
 		return 0, errAnnouncerClosed
-	case invalidated:
-		a.keys = nil // the process that invalidated them deletes them
-		a.setCurrent(unannounced, 0)
 	}
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
-	if state != written {
+	if state == unannounced {
 		var err error
 		offset, err = a.write(ctx)
 		if err != nil {
@@ -111,7 +106,8 @@ func (a *Announcer) Announce(ctx context.Context) (int64, error) {
 	return offset, nil
 }
 
-// write writes a new announcement, and returns its offset.
+// write writes a new announcement, and returns its offset. It deletes the earlier announcements of this process, because
+// the report of the new one will cover them.
 func (a *Announcer) write(ctx context.Context) (offset int64, err error) {
 	number, _ := a.checker.admitted()
 	if number == 0 || a.checker.Verified() != nil {
@@ -125,7 +121,17 @@ func (a *Announcer) write(ctx context.Context) (offset int64, err error) {
 	}
 	key := newAnnouncementKey()
 	a.keys = append(a.keys, key)
-	return a.kafka.writeAnnouncement(ctx, key, announcement{Identity: number, Process: process.Name()})
+	offset, err = a.kafka.writeAnnouncement(ctx, key, announcement{Identity: number, Process: process.Name()})
+	if err != nil {
+		return 0, err
+	}
+	for len(a.keys) > 1 {
+		if err := a.kafka.deleteAnnouncement(ctx, a.keys[0]); err != nil {
+			return 0, err
+		}
+		a.keys = a.keys[1:]
+	}
+	return offset, nil
 }
 
 // newKafka returns another client, because one cannot read for two callers at once.
@@ -152,7 +158,7 @@ func (a *Announcer) Invalidate(offset int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.state == valid && a.offset == offset {
-		a.state = invalidated
+		a.state = unannounced
 	}
 }
 
@@ -227,8 +233,8 @@ func (a *Announcer) ReplaceEarlier(ctx context.Context) error {
 		return err
 	}
 	for _, earlier := range replaced {
-		if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(earlier.key)}); err != nil {
-			return fmt.Errorf("delete announcement from topic %s: %w", k.topic, err)
+		if err := k.deleteAnnouncement(ctx, earlier.key); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -193,6 +193,21 @@ func TestReplaceEarlier_MakesARunningProcessAnnounceItselfAgain(t *testing.T) {
 }
 
 // A repair deletes the offsets of a topic so that it is read again, but its events have still been sent.
+// The other process was stopped after its fence, before it could delete anything.
+func TestAnnounce_DeletesItsOwnInvalidAnnouncement(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	c := b.consumer()
+	require.NoError(t, c.ingest(4))
+	offset, err := c.Announce(t.Context())
+	require.NoError(t, err)
+	_, err = c.store.FenceAnnouncements(t.Context(), offset+1)
+	require.NoError(t, err)
+	require.NoError(t, c.ingest(5))
+	c.Close()
+	b.requireReach(5)
+}
+
 func TestReplaceEarlier_KeepsTheReachOfReports(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -97,6 +97,13 @@ func (k *kafka) writeReport(ctx context.Context, key string, reach Reach) error 
 	return err
 }
 
+func (k *kafka) deleteAnnouncement(ctx context.Context, key string) error {
+	if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(key)}); err != nil {
+		return fmt.Errorf("delete announcement from topic %s: %w", k.topic, err)
+	}
+	return nil
+}
+
 // readAnnouncements returns the announcements and reports that have not been replaced or deleted, in no order.
 func (k *kafka) readAnnouncements(ctx context.Context) ([]storedAnnouncement, error) {
 	records, err := topicread.All(ctx, k.client, k.topic)
