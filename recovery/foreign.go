@@ -65,11 +65,12 @@ func (e *ForeignError) Error() string {
 		return repeatTakeover(suggest.RecoverForeignResults(string(choice)), e.Takeover)
 	}
 	// Doubt precedes import even if that is likelier, because a wrong import is never noticed.
-	choice := suggest.Ask("Did all the listed calls go to your real destinations?",
+	choice := suggest.Ask("Was the other database your production, and did all the listed calls go to your real destinations?",
 		suggest.Answer{If: "you are unsure", Note: "look them up there first, because the answer cannot be changed"},
-		with(DoubtForeign).If("some did not, as with a copy that used a sandbox").
+		with(DoubtForeign).If("it was a copy, or some calls went to a sandbox").
 			WithNote("each call is then looked up, resent if idempotent, or parked, and the journal entries are listed as losses"),
-		with(ImportForeign).If("they did, as when you have restored a backup from before a failover").WithNote("they then count as made"),
+		with(ImportForeign).If("both are true, as when you have restored a backup from before a failover").
+			WithNote("its calls then count as made, and its files and operator actions are restored"),
 		suggest.Answer{If: "the other database is the one to keep", Note: "do not recover this one"})
 	return "Kafka has results that may be those of another database; nothing was changed. " + choice.String()
 }

@@ -76,9 +76,11 @@ func TestInit_SetsEveryComposeVariable(t *testing.T) {
 	dir := t.TempDir()
 	initProject(t, dir)
 	for _, m := range regexp.MustCompile(`\$\{(\w+)(?::-([^}]+))?\}`).FindAllStringSubmatch(readText(t, dir, deploy.ComposeFile), -1) {
-		if m[2] == "" {
+		switch {
+		case m[1] == "COMPOSE_PROJECT_NAME": // Compose sets it
+		case m[2] == "":
 			require.Contains(t, readText(t, dir, ".env"), "\n"+m[1]+"=")
-		} else {
+		default:
 			require.Contains(t, readText(t, "../../../.env"), "\n"+m[1]+"="+m[2]+"\n")
 		}
 	}

@@ -111,6 +111,9 @@ func requireValid(t *testing.T, ebb string, manifests []byte) {
 				require.True(t, defined, "ebb %s lacks the volume %s", strings.Join(c.Args, " "), mount.Name)
 			}
 			requireOwnDatabase(t, c)
+			if c.Args[0] == "run" {
+				require.True(t, slices.ContainsFunc(c.Env, isNamespaceAsDeployment), "a copy in another namespace could take over")
+			}
 			require.Contains(t, c.Image, ":", "the overlay must set the image")
 			require.NotEmpty(t, c.EnvFrom, "ebb %s lacks the shared settings", strings.Join(c.Args, " "))
 			// An unknown flag causes an error before --help is handled.
@@ -118,6 +121,13 @@ func requireValid(t *testing.T, ebb string, manifests []byte) {
 			require.NoError(t, err, "ebb %s: %s", strings.Join(c.Args, " "), out)
 		}
 	}
+}
+
+func isNamespaceAsDeployment(v corev1.EnvVar) bool {
+	if v.Name != "EBB_DEPLOYMENT" || v.ValueFrom == nil || v.ValueFrom.FieldRef == nil {
+		return false
+	}
+	return v.ValueFrom.FieldRef.FieldPath == "metadata.namespace"
 }
 
 // requireSecretAccess checks that each command can read exactly the Secrets that it needs.
