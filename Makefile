@@ -131,7 +131,7 @@ FAILOVERS = Table/(standby_promoted|switchover|base_backup_restored|own_server_c
 failovers: ## Run only the failovers of `make faults`; PostgreSQL 17 or later must be in PATH
 	@postgres --version | grep -qE '\) (1[7-9]|[2-9][0-9])' || \
 		{ echo 'put the bin directory of PostgreSQL 17 or later first in PATH' >&2; exit 1; }
-	$(MAKE) faults FAULTS_FLAGS="-run '$(FAILOVERS)' $(FAULTS_FLAGS)"
+	$(MAKE) faults FAULTS_FLAGS="-run '$(FAILOVERS)' -outage 60s $(FAULTS_FLAGS)"
 
 # Each case starts a JVM.
 .PHONY: failovers-debezium

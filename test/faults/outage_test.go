@@ -62,6 +62,7 @@ func TestOutage_RestoreByTheGuideLeavesNothingInDoubt(t *testing.T) {
 	o.waitFor("the booking after the dump was not delivered", o.wrongAccounts)
 
 	releaseServices := o.shutDown(consumer, compensator, monitor)
+	o.awaitPublishedResults()
 	o.takePublishedBookings()
 	releaseReader := o.stopServices(reader)
 	o.hotel.takeBookings()
@@ -290,6 +291,19 @@ func (o *outage) book(planned treatment, steps ...string) (reference string) {
 func (o *outage) takePublishedBookings() {
 	o.hotel.takeBookings()
 	o.waitFor("the bookings were not published", o.unpublished)
+}
+
+// awaitPublishedResults waits until Kafka has the results of all steps that the database has.
+func (o *outage) awaitPublishedResults() {
+	var results int
+	row := o.own.cluster.Connect(o.own.database).QueryRow(o.t.Context(), "SELECT count(*) FROM ebb.outbox WHERE aggregatetype = 'step'")
+	require.NoError(o.t, row.Scan(&results))
+	o.waitFor("the results were not published", func() string {
+		if n := o.countRecords(testkit.TopicStep); n < results {
+			return fmt.Sprintf("%d of %d results are in Kafka", n, results)
+		}
+		return ""
+	})
 }
 
 // crashDuringCalls crashes the primary once the withheld calls have taken effect, and then lets their responses through.
