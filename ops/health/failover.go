@@ -86,8 +86,8 @@ func failoverRisks(now cdc.Observation) (risks []string) {
 }
 
 // StoppageCollector exports the one finding of a monitor that waits for a recovery, and that
-// therefore runs no checks. It is recovery.running while status says to wait for the recovery, and
-// database.rejected otherwise. env needs no pool.
+// therefore runs no checks. It is recovery.running while a recovery that is worth waiting for holds
+// the lock, and database.rejected otherwise. env needs no pool.
 func StoppageCollector(env process.Env) prometheus.Collector {
 	return prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) {
 		ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)

@@ -98,8 +98,8 @@ func (p *probe) reportAssessment(a cdc.Assessment) {
 			"publication %s must publish only inserts, or another change will block the stream", a.Stream.Publication)
 	}
 	if p.isRecoveryDue(a) && p.isHiddenFromMonitor() {
-		p.fail(SourceUnreachable, suggest.Fix{Note: "give the monitor access to that database; it then recovers the source"},
-			"its database has failed over, and the monitor cannot reach it")
+		const note = "wait for the monitor's next check; if this remains, give the monitor access to that database"
+		p.fail(SourceUnreachable, suggest.Fix{Note: note}, "its database has failed over, and the monitor cannot reach it")
 		return // the gaps need no action of their own
 	}
 	if p.isRecoveryDue(a) {
