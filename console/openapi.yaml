@@ -11,7 +11,7 @@ tags:
   - { name: status, description: "Current problems, diagnostics and operator actions" }
   - { name: operations, description: Bulk operations }
   - { name: destinations }
-  - { name: deadletters, description: "Records that could not be read, and events that a recovery has held" }
+  - { name: deadletters, description: "Records that could not be processed, and events that a recovery has held" }
 
 paths:
   /api/status:
@@ -813,7 +813,8 @@ components:
         topic: { type: string }
         partition: { type: integer }
         offset: { type: integer }
-        code: { enum: [unprocessable, unmentioned, held, reused_id, doubtful_event, doubtful_cancel, unmatched_cancel, delayed_outcome] }
+        code:
+          enum: [unprocessable, unmentioned, held, reused_id, doubtful_event, doubtful_cancel, unmatched_cancel, delayed_outcome, expired_outcome]
         reason: { type: string }
         resolution: { type: string }
         key: { $ref: "#/components/schemas/Bytes" }

@@ -71,7 +71,7 @@ func problemRowOf(f inspect.Finding, now time.Time, operator bool) problemRow {
 		row.Remedies = []remedy{{"Review…", "/deadletters"}}
 	}
 	hash := fnv.New32a()
-	fmt.Fprint(hash, f.Code, f.Subject, row.Affected.Path)
+	fmt.Fprint(hash, f.Code, f.Subject, row.Affected.Path, f.Fix.Args)
 	row.ID = fmt.Sprintf("problem-%x", hash.Sum32())
 	return row
 }

@@ -207,7 +207,7 @@ var retriedStatuses = []int{
 }
 
 // expiredReason is the reason for the dead letter of an outcome whose saga no longer exists.
-const expiredReason = "the outcome cannot be sent, because its saga has been deleted; check that the service knows it, and then dismiss it"
+const expiredReason = "the outcome cannot be sent, because its saga has been deleted"
 
 // attempt is the result of one attempt to deliver an outcome.
 type attempt struct {
@@ -225,7 +225,9 @@ type attempt struct {
 func (w *webhook) send(ctx context.Context, r *kgo.Record, o *Outcome) (a attempt, err error) {
 	if o == nil {
 		w.deliveries.WithLabelValues("expired").Inc()
-		return attempt{letter: inbox.DeadLetter(r, expiredReason)}, nil
+		letter := inbox.DeadLetter(r, expiredReason)
+		letter.Code = sagastore.DeadLetterExpiredOutcome
+		return attempt{letter: letter}, nil
 	}
 	if o.missingKey != nil { // an outcome is delivered once, so the service would never get the response
 		return attempt{letter: w.delayedLetter(r, o.missingKey.Error()), failure: o.missingKey}, nil

@@ -325,4 +325,5 @@ func TestWebhook_ReportsDeletedSagaButAwaitsUncommittedOne(t *testing.T) {
 	require.Equal(t, []string{"uncommitted COMPLETED 1"}, to.await(1))
 	b.awaitDeadLetters(1)
 	require.Contains(t, b.delayedCause().Message, "its saga has been deleted")
+	require.Contains(t, b.delayedCause().Fix.Args, string(sagastore.DeadLetterExpiredOutcome))
 }

@@ -42,7 +42,8 @@ So is an event that "ebb recover" has held. Its aggregate waits until you retry 
 not the order of the commits. "ebb dlq show" lists the held events of one aggregate, and says how to release them.
 
 Each dead letter has a code, which --cause selects: unprocessable, unmentioned, held, reused_id, doubtful_event,
-doubtful_cancel, unmatched_cancel or delayed_outcome. Any other value of --cause is searched for in the reasons.
+doubtful_cancel, unmatched_cancel, delayed_outcome or expired_outcome. Any other value of --cause is searched for in
+the reasons.
 
 Examples:
 

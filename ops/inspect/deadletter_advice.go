@@ -10,6 +10,8 @@ type DeadLetterQuestion struct {
 	Text string
 	// RetryIf and DismissIf are the conditions of the two answers. RetryIf is empty if a retry is impossible.
 	RetryIf, DismissIf string
+	// Instead is what to do in place of an impossible retry, and InsteadIf is its condition.
+	Instead, InsteadIf string
 	// Before is what to do before answering, or "".
 	Before string
 	// OneCause is set if the dead letters with the code usually need the same answer, so that they may be retried together.
@@ -45,7 +47,13 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]DeadLetterQuestion{
 	},
 	sagastore.DeadLetterUnmatchedCancel: {
 		Text:      "Is anything of the canceled order still in effect at its destinations?",
+		InsteadIf: "something is", Instead: "undo it there first",
 		DismissIf: "nothing is",
+	},
+	sagastore.DeadLetterExpiredOutcome: {
+		Text:      "Does the service know how the event ended?",
+		InsteadIf: "it does not", Instead: "tell it the outcome in the record first",
+		DismissIf: "it does",
 	},
 }
 
@@ -63,7 +71,7 @@ func QuestionAbout(code sagastore.DeadLetterCode) DeadLetterQuestion {
 // ask returns the choice between two commands on the same dead letters.
 func (q DeadLetterQuestion) ask(retry, dismiss suggest.Command) suggest.Choice {
 	if q.RetryIf == "" {
-		return suggest.Ask(q.Text, suggest.Answer{If: "something is", Note: "undo it there first"}, dismiss.If(q.DismissIf))
+		return suggest.Ask(q.Text, suggest.Answer{If: q.InsteadIf, Note: q.Instead}, dismiss.If(q.DismissIf))
 	}
 	return suggest.Ask(q.Text, retry.If(q.RetryIf), dismiss.If(q.DismissIf))
 }

@@ -91,6 +91,8 @@ func deadLettersHeadline(code sagastore.DeadLetterCode, records int64) wording.H
 		h.Detail = wording.Quantity(records, "cancel") + " may not be meant for what is now in effect"
 	case sagastore.DeadLetterReusedID:
 		h.Detail = wording.Quantity(records, "event") + " reused the ID of another"
+	case sagastore.DeadLetterExpiredOutcome:
+		h.Detail = wording.Quantity(records, "outcome") + " expired before the webhook got " + wording.Agree(records, "it", "them")
 	default:
 		h.Detail = wording.Quantity(records, "record") + " could not be processed"
 	}

@@ -53,6 +53,8 @@ const (
 	DeadLetterDoubtfulCancel DeadLetterCode = "doubtful_cancel"
 	// DeadLetterUnmentioned marks an event whose name no file mentioned. A retry applies it under the latest files.
 	DeadLetterUnmentioned DeadLetterCode = "unmentioned"
+	// DeadLetterExpiredOutcome marks an outcome that cannot be sent, because its saga has been deleted.
+	DeadLetterExpiredOutcome DeadLetterCode = "expired_outcome"
 	// DeadLetterHeld marks a [HeldEvent], which also blocks its aggregate.
 	DeadLetterHeld DeadLetterCode = "held"
 )
@@ -60,7 +62,7 @@ const (
 // DeadLetterCodes lists all codes.
 var DeadLetterCodes = []DeadLetterCode{
 	DeadLetterUnprocessable, DeadLetterUnmatchedCancel, DeadLetterDelayedOutcome, DeadLetterReusedID, DeadLetterDoubtfulEvent,
-	DeadLetterDoubtfulCancel, DeadLetterUnmentioned, DeadLetterHeld,
+	DeadLetterDoubtfulCancel, DeadLetterUnmentioned, DeadLetterExpiredOutcome, DeadLetterHeld,
 }
 
 // DeadLetterCodeSQL is the [DeadLetterCode] of a row of ebb.dead_letters.

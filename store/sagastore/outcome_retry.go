@@ -70,9 +70,9 @@ func (s *Store) RecordDelayedOutcome(ctx context.Context, id int64, letter *Dead
 	if letter == nil {
 		_, err = s.pool.Exec(ctx, "DELETE FROM ebb.dead_letters WHERE id = $1 AND resolution = ''", id)
 	} else {
-		_, err = s.pool.Exec(ctx, `UPDATE ebb.dead_letters SET reason = $2, webhook = $3,
+		_, err = s.pool.Exec(ctx, `UPDATE ebb.dead_letters SET reason = $2, webhook = $3, code = $6,
 	retry_at = statement_timestamp() + greatest($4::interval, least((statement_timestamp() - created_at) / 2, $5::interval))
-WHERE id = $1 AND resolution = ''`, id, sanitize(letter.Reason), letter.Webhook, letter.RetryAfter, maxOutcomeBackoff)
+WHERE id = $1 AND resolution = ''`, id, sanitize(letter.Reason), letter.Webhook, letter.RetryAfter, maxOutcomeBackoff, letter.Code)
 	}
 	if err != nil {
 		return fmt.Errorf("store the result of dead letter %d: %w", id, err)
