@@ -406,13 +406,18 @@ func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, res
 // Resolve renders a step's undo request from an operator-supplied response. If response is nil,
 // rendering succeeds only if the undo does not read the response.
 func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *sagastore.Response) sagastore.Resolution {
-	out := sagastore.Resolution{Response: response, UndoMode: saga.UndoBroken, Route: step.Route}
+	out := sagastore.Resolution{UndoMode: saga.UndoBroken, Route: step.Route}
 	if step.Dir == saga.Undo {
 		out.UndoMode = 0
-		return out
 	}
 	s, err := h.version(ctx, step.SpecVersion)
 	if err != nil {
+		out.Response = maskResponse(h.redactor(h.cfg.Live), response)
+		return out
+	}
+	redactor := h.redactor(s)
+	out.Response = maskResponse(redactor, response)
+	if step.Dir == saga.Undo {
 		return out
 	}
 	request, err := h.resolvedRequest(ctx, s, step)
@@ -420,18 +425,23 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *s
 		return out
 	}
 	out.Route = request.Route
-	redactor := h.redactor(s)
 	redactor.Learn(request)
+	out.Response = maskResponse(redactor, response) // it may repeat the request's redacted values
 	var full render.Response
-	if response != nil {
-		if !s.Handler || usableOutput(response.Body) {
-			full = render.NewResponse(response.Status, nil, response.Body)
-		}
-		_, masked := redactor.Response(nil, response.Body)
-		out.Response = &sagastore.Response{Status: response.Status, Body: masked}
+	if response != nil && (!s.Handler || usableOutput(response.Body)) {
+		full = render.NewResponse(response.Status, nil, response.Body)
 	}
 	out.UndoMode, out.Undo, _ = h.undo(ctx, s, step.Claimed, request, full, redactor)
 	return out
+}
+
+// maskResponse returns an operator's response as it is stored, or nil if there is none.
+func maskResponse(redactor *httpcall.Redactor, response *sagastore.Response) *sagastore.Response {
+	if response == nil {
+		return nil
+	}
+	_, masked := redactor.Response(nil, response.Body)
+	return &sagastore.Response{Status: response.Status, Body: masked}
 }
 
 // resolvedRequest returns the request of a do step. A step has no stored request if it never sent one, or has lost it in a

@@ -52,11 +52,18 @@ func TestResolve_RendersUndoOfLostRequest(t *testing.T) {
 
 func TestResolve_DoesNotGuessTheRoute(t *testing.T) {
 	t.Parallel()
-	h := setup(t).endpoint(versions{text: routedVault, latest: routedVault})
+	const text = routedVault + "redact: { body: [ $.card ] }\n"
+	h := setup(t).endpoint(versions{text: text, latest: text})
 	step := sagastore.OpenStep{Claimed: attempt(saga.Do, nil)}
 	step.EventBody = []byte(`{"method":"other","amount":120.50}`)
+	response := &sagastore.Response{Status: http.StatusOK, Body: []byte(`{"id":"t1","card":"` + card + `"}`)}
 
-	resolution := h.Resolve(t.Context(), step, &sagastore.Response{Status: http.StatusOK, Body: []byte(`{"id":"t1"}`)})
+	resolution := h.Resolve(t.Context(), step, response)
 
 	require.Equal(t, saga.UndoBroken, resolution.UndoMode)
+	require.Contains(t, string(resolution.Response.Body), "t1")
+	require.NotContains(t, string(resolution.Response.Body), card)
+
+	step.Dir = saga.Undo
+	require.NotContains(t, string(h.Resolve(t.Context(), step, response).Response.Body), card)
 }
