@@ -152,9 +152,11 @@ func (v redriveView) codes() []sagastore.DeadLetterCode {
 	return codes
 }
 
-// OnlyCancels reports whether all of the records are unmatched cancels, which cannot be redriven.
-func (v redriveView) OnlyCancels() bool {
-	return slices.Equal(v.codes(), []sagastore.DeadLetterCode{sagastore.DeadLetterUnmatchedCancel})
+// DismissOnly reports whether all of the records are of kinds that can never be redriven.
+func (v redriveView) DismissOnly() bool {
+	questions := v.Questions()
+	canRetry := func(q inspect.DeadLetterQuestion) bool { return q.RetryIf != "" }
+	return len(questions) > 0 && !slices.ContainsFunc(questions, canRetry)
 }
 
 // HasCancels reports whether any of the records is an unmatched cancel.

@@ -38,3 +38,19 @@ func TestDeadLetters_AskBeforeOfferingADecision(t *testing.T) {
 	b.hold("changed")
 	require.Contains(t, b.get("/deadletters/redrive?cause=held").text, inspect.QuestionAbout(sagastore.DeadLetterHeld).Text)
 }
+
+func TestDeadLetters_OfferNoRedriveOfExpiredOutcome(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, code)
+		VALUES ($1, 0, 1, 'some reason', '[]', $2)`, bookingTopic, sagastore.DeadLetterExpiredOutcome)
+	require.NoError(t, err)
+	for _, path := range []string{"/deadletters", "/deadletters/1"} {
+		page := b.get(path).text
+		require.Contains(t, page, "Dismiss…", path)
+		require.NotContains(t, page, "Redrive or dismiss…", path)
+	}
+	preview := b.get("/deadletters/redrive?id=1").text
+	require.Contains(t, preview, "Dismiss 1 dead letter?")
+	require.NotContains(t, preview, "Fix the cause")
+}

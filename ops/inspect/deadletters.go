@@ -186,6 +186,9 @@ func (g DeadLetterGroup) UnmatchedCancels() bool {
 	return g.Code == sagastore.DeadLetterUnmatchedCancel
 }
 
+// CanRetry reports whether the records can be retried. Otherwise they can only be dismissed.
+func (g DeadLetterGroup) CanRetry() bool { return QuestionAbout(g.Code).RetryIf != "" }
+
 // Held reports whether the records are events that a recovery has held.
 func (g DeadLetterGroup) Held() bool { return g.Code == sagastore.DeadLetterHeld }
 
