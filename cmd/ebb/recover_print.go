@@ -24,7 +24,7 @@ func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
 	switch {
 	case r.Reason != "":
 		printRecovery(w, r.Report)
-	case r.Err() == nil && !c.AcceptLoss:
+	case r.Err() == nil && !c.AcceptLoss && len(r.Failovers) == 0:
 		fmt.Fprintf(w, "the database matches Kafka (%s); no data was lost\n", r.Server)
 	default:
 		fmt.Fprintf(w, "the database matches Kafka (%s)\n", r.Server)
