@@ -65,7 +65,7 @@ type Entry struct {
 var ErrInactiveSource = errors.New("its source was not applied")
 
 // errInvalidFile is the reason why a destination without a file is not pruned.
-var errInvalidFile = errors.New("an invalid file may belong to it")
+var errInvalidFile = errors.New("an invalid or refused file may be meant to replace it")
 
 // NewPlan compares files with the registered versions. A file that is invalid, or that conflicts
 // with other destinations, is refused and does not affect unrelated files. Nothing is pruned while a

@@ -108,7 +108,7 @@ func TestNewPlan_RefusesOnlyWhatIsAtFault(t *testing.T) {
 		"invalid file":    {files{billing, shipping, halfWritten, crm}, "crm added 1, mail refused", "mail.yaml:1:"},
 		"unreadable file": {files{billing, shipping, {Path: "mail.yaml", Err: errors.New("denied")}}, "mail refused", "denied"},
 		"invalid file of an unknown destination": {
-			files{billing, shipping, {Path: "other.yaml"}}, "mail refused, other refused", "an invalid file may belong to it",
+			files{billing, shipping, {Path: "other.yaml"}}, "mail refused, other refused", "an invalid or refused file may be meant to replace it",
 		},
 		"unknown dependency": {
 			files{billing, shipping, mail, crm, destinationFile("sms", "/sms", "after: nobody")},
