@@ -192,7 +192,6 @@ func TestReplaceEarlier_MakesARunningProcessAnnounceItselfAgain(t *testing.T) {
 	b.requireReach(5)
 }
 
-// A repair deletes the offsets of a topic so that it is read again, but its events have still been sent.
 // The other process was stopped after its fence, before it could delete anything.
 func TestAnnounce_DeletesItsOwnInvalidAnnouncement(t *testing.T) {
 	t.Parallel()
@@ -208,6 +207,7 @@ func TestAnnounce_DeletesItsOwnInvalidAnnouncement(t *testing.T) {
 	b.requireReach(5)
 }
 
+// A repair deletes the offsets of a topic so that it is read again, but its events have still been sent.
 func TestReplaceEarlier_KeepsTheReachOfReports(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
