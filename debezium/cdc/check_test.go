@@ -168,3 +168,24 @@ func TestTrack_DatesAGapFromTheLastStreamedCommit(t *testing.T) {
 	require.NotZero(t, broken.Record.StreamedUntil)
 	require.Equal(t, broken.Record.StreamedUntil, openGaps(t, s.db).From())
 }
+
+func TestUnusableReason_DecodesUpToTheLimit(t *testing.T) {
+	t.Parallel()
+	g := newGuest(t)
+	cfg := cdc.Config{Slot: testkit.Name(t, "slot"), Publication: "events"}
+	reason := func(limit int) string {
+		reason, err := cdc.UnusableReason(t.Context(), g.owner.Config().ConnString(), cfg, limit)
+		require.NoError(t, err)
+		return reason
+	}
+	g.exec("CREATE PUBLICATION events FOR TABLE log")
+	g.exec("SELECT pg_create_logical_replication_slot('" + cfg.Slot + "', 'pgoutput')")
+	g.exec("INSERT INTO log (id) VALUES (2)")
+	g.exec("DROP PUBLICATION events")
+	require.Empty(t, reason(0), "the only row predates the drop")
+
+	g.exec("INSERT INTO log (id) VALUES (3)")
+	g.exec("CREATE PUBLICATION events FOR TABLE log")
+	require.Empty(t, reason(1))
+	require.Equal(t, "it predates its publication", reason(0))
+}

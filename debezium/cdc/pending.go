@@ -50,16 +50,6 @@ func (s Stream) PendingLayouts(
 	return relations, types, err
 }
 
-// IsDecodable reports whether the slot can be read to its end. That is not so if it holds a change from a time at which its
-// publication did not exist. It consumes nothing, and returns true if the slot is missing or in use.
-func (s Stream) IsDecodable(ctx context.Context, conn pgsession.Database) (bool, error) {
-	err := s.peek(ctx, conn, "", func(pglogrepl.Message) error { return nil })
-	if pgsession.ErrorCode(err) == "42704" { // undefined_object
-		return false, nil
-	}
-	return err == nil, err
-}
-
 // peek calls each for the slot's pending messages of some types. types holds their first bytes, such as R for a
 // Relation message and I for an Insert message (PostgreSQL, "Logical Replication Message Formats").
 func (s Stream) peek(ctx context.Context, conn pgsession.Database, types string, each func(pglogrepl.Message) error) error {

@@ -13,9 +13,11 @@ import (
 
 // UnusableReason returns the reason the slot can no longer deliver all rows: either the server has
 // removed WAL that it needs, or its publication did not exist when the rows were written. The
-// caller must drop such a slot so that Setup recreates it, and then republish the rows. Unusable
+// caller must drop such a slot so that Setup recreates it, and then republish the rows. It
 // returns "" if the slot is usable or does not exist. An active slot is considered usable.
-func UnusableReason(ctx context.Context, dsn string, cfg Config) (reason string, err error) {
+//
+// limit is the number of pending changes to decode, or 0 for all. None are consumed.
+func UnusableReason(ctx context.Context, dsn string, cfg Config, limit int) (reason string, err error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return "", err
@@ -43,23 +45,24 @@ func UnusableReason(ctx context.Context, dsn string, cfg Config) (reason string,
 	case !exists:
 		return "", nil
 	}
-	return checkSlotAge(ctx, conn, cfg, &skipped)
+	return checkSlotAge(ctx, conn, cfg, limit, &skipped)
 }
 
 // checkSlotAge returns a non-empty reason if the publication did not exist when the slot's pending
-// rows were written. It peeks at the next row without consuming it.
-func checkSlotAge(ctx context.Context, conn *pgx.Conn, cfg Config, skipped *bool) (string, error) {
+// rows were written.
+func checkSlotAge(ctx context.Context, conn *pgx.Conn, cfg Config, limit int, skipped *bool) (string, error) {
 	var published bool
 	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)",
 		cfg.Publication).Scan(&published); err != nil {
 		return "", fmt.Errorf("look up publication %q: %w", cfg.Publication, err)
 	}
-	_, err := conn.Exec(ctx, "SELECT FROM pg_logical_slot_peek_binary_changes($1, NULL, 1, 'proto_version', '1', 'publication_names', $2)",
-		cfg.Slot, pgx.Identifier{cfg.Publication}.Sanitize())
+	_, err := conn.Exec(ctx,
+		"SELECT FROM pg_logical_slot_peek_binary_changes($1, NULL, nullif($3::int, 0), 'proto_version', '1', 'publication_names', $2)",
+		cfg.Slot, pgx.Identifier{cfg.Publication}.Sanitize(), limit)
 	switch {
 	case IsSlotInUse(err):
 		return "", nil
-	case !published:
+	case !published && limit > 0: // the changes beyond the limit may have been made without it
 		return "its publication does not exist", nil
 	case pgsession.ErrorCode(err) == "42704" || err == nil && *skipped: // undefined_object
 		return "it predates its publication", nil

@@ -117,7 +117,7 @@ func (s *Stream) findExpiredRecords(ctx context.Context) error {
 
 func (s *Stream) findUnusableSlot(ctx context.Context) error {
 	o := s.outbox
-	unusable, err := cdc.UnusableReason(ctx, s.relay.DSN, cdc.Config{Slot: o.Stream.Slot, Publication: o.Stream.Publication})
+	unusable, err := s.unusableReason(ctx, 1)
 	if err != nil {
 		return err
 	}
@@ -128,6 +128,12 @@ func (s *Stream) findUnusableSlot(ctx context.Context) error {
 		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + o.Stream.Slot + " is unusable: " + unusable, From: o.Record.StreamedUntil})
 	}
 	return nil
+}
+
+// unusableReason calls [cdc.UnusableReason] for the stream's slot.
+func (s *Stream) unusableReason(ctx context.Context, limit int) (string, error) {
+	stream := s.outbox.Stream
+	return cdc.UnusableReason(ctx, s.relay.DSN, cdc.Config{Slot: stream.Slot, Publication: stream.Publication}, limit)
 }
 
 // keepsRows reports whether the table keeps its rows after they are committed.
@@ -148,11 +154,11 @@ func (s *Stream) inspectBacklog(ctx context.Context) error {
 	case !s.outbox.PublicationReplaced():
 		return nil
 	}
-	decodable, err := s.outbox.Stream.IsDecodable(ctx, s.conn)
+	unusable, err := s.unusableReason(ctx, 0)
 	if err != nil {
 		return err
 	}
-	s.dropSlot = !decodable
+	s.dropSlot = unusable != ""
 	return nil
 }
 
