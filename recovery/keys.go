@@ -1,30 +1,70 @@
 package recovery
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/recovery/republish"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// MissingKeyError reports that Kafka has results which this process cannot decrypt. Nothing was restored, because a later
-// run with the key would not revisit those results.
+// MissingKeyError reports that this process lacks a key that the installation has used. Nothing was restored, because a later
+// run with the key would not revisit what this one stores.
 type MissingKeyError struct {
 	// KeyID identifies one of the missing keys.
 	KeyID string
+	// Source is the source to repair, or "" for Ebb's database.
+	Source string
 	// Takeover is Config.Takeover, which the next command must repeat.
 	Takeover bool
 }
 
 func (e *MissingKeyError) Error() string {
 	provide := suggest.Answer{If: "you do", Note: "add it to " + keyring.Env + " for this command and for the monitor, and recover again"}
-	accept := repeatTakeover(suggest.AcceptLoss(""), e.Takeover)
-	giveUp := accept.If("it is lost for good").WithNote("Ebb can then neither look up nor undo those calls")
-	return fmt.Sprintf("Kafka has results that are encrypted with key %s, which this process lacks; nothing was restored. %s",
+	accept := repeatTakeover(suggest.AcceptLoss(e.Source), e.Takeover)
+	giveUp := accept.If("it is lost for good, or you have turned encryption off").
+		WithNote("Ebb can then neither look up nor undo the calls that used it, and any loss that --dry-run lists is accepted too")
+	return fmt.Sprintf("Ebb's data is encrypted with key %s, which this process lacks; nothing was restored. %s",
 		e.KeyID, suggest.Ask("Do you still have that key?", provide, giveUp))
+}
+
+// assessEventKey lists it as a loss if the recovery would store events without the key that the services use.
+func (r *Recovery) assessEventKey(ctx context.Context, out *Report) error {
+	if out.Reason == "" || out.missingKey != nil { // it changes nothing, or asks for a key already
+		return nil
+	}
+	err := r.cfg.Store.CheckKey(ctx)
+	missing, ok := errors.AsType[*keyring.KeyError](err)
+	if !ok {
+		return err
+	}
+	out.missingKey = &MissingKeyError{KeyID: missing.ID, Takeover: out.takeover}
+	what := "the restored events cannot be encrypted with key " + missing.ID + ", as the newest stored event is"
+	now := time.Now() // there is no lost period if the database has kept every commit
+	out.Losses = append(out.Losses, Loss{Description: what, From: cmp.Or(out.From, now), To: cmp.Or(out.To, now)})
+	return nil
+}
+
+// checkEventKey returns a [republish.PendingError] if the repair could hold events without the key that the services use.
+// It precedes the list of losses, because the command that accepts those also skips this check.
+func (p *streamPlan) checkEventKey(ctx context.Context, d Decisions) error {
+	source := p.stream.Report.Source
+	if d.AcceptLoss || source == "" || !p.stream.HasTable() {
+		return nil
+	}
+	err := p.cfg.Store.CheckKey(ctx)
+	missing, ok := errors.AsType[*keyring.KeyError](err)
+	if !ok {
+		return err
+	}
+	refusal := &MissingKeyError{KeyID: missing.ID, Source: source}
+	return republish.PendingError(refusal.Error())
 }
 
 // assessKeys lists the lost results that this process cannot decrypt as a loss. Ebb could store them as they are, but not

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/recovery/republish"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -44,4 +46,33 @@ func TestRecovery_RequiresKeyOfLostResults(t *testing.T) {
 		require.ErrorAs(t, out.Err(), new(*MissingKeyError))
 		requireLosses(t, out, "identifiers and error names of 1 result")
 	}
+}
+
+func TestRecovery_RequiresKeyOfNewestEvent(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	b := setup(t)
+	var err error
+	b.keys, err = keyring.Parse(strings.Repeat("A", 43) + "=")
+	require.NoError(t, err)
+	b.open()
+	b.run("billing create")
+	b.keys = keyring.Keyring{}
+	b.open()
+	r := &Recovery{cfg: Config{Store: b.store}}
+
+	healthy := &Report{}
+	require.NoError(t, r.assessEventKey(ctx, healthy))
+	require.NoError(t, healthy.Err())
+	restored := &Report{Reason: "the database was restored"}
+	require.NoError(t, r.assessEventKey(ctx, restored))
+	require.ErrorAs(t, restored.Err(), new(*MissingKeyError))
+
+	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.log}"))
+	require.NoError(t, err)
+	stream := republish.ForSource(republish.Config{Sources: sources.Set{{Spec: spec}}}, "trip")
+	plan := &streamPlan{cfg: r.cfg, stream: stream}
+	stream.Report.Reasons = []string{"its slot is lost"}
+	require.ErrorContains(t, plan.apply(ctx, Decisions{}), keyring.Env)
+	require.NoError(t, plan.checkEventKey(ctx, Decisions{AcceptLoss: true}))
 }

@@ -100,7 +100,7 @@ type Report struct {
 	gaps  []string
 	// damagedTopics lists the topics that have gaps.
 	damagedTopics []string
-	// missingKey is nil unless this process cannot decrypt some of the lost results.
+	// missingKey is nil unless this process cannot decrypt some of the lost results, or the newest stored event.
 	missingKey *MissingKeyError
 	// stream is what the phase "stream" has done.
 	stream republish.Report
@@ -187,6 +187,9 @@ func (r *Recovery) inspect(ctx context.Context) (*Report, error) {
 		return nil, err
 	}
 	r.assessKeys(out) // doubted results need no key
+	if err := r.assessEventKey(ctx, out); err != nil {
+		return nil, err
+	}
 	return out, nil
 }
 

@@ -61,9 +61,6 @@ func (p *SourcePlan) Apply(ctx context.Context, d Decisions) (*StreamResult, err
 
 // close returns the result. err is that of the preview or the repair.
 func (p *SourcePlan) close(ctx context.Context, err error) *StreamResult {
-	if err == nil { // it may have had nothing to repair yet
-		err = p.stream.stream.CheckNewRows()
-	}
 	out := p.stream.close(err)
 	out.listHeld(ctx, p.r.cfg)
 	if v := p.r.cfg.Stream.Sources.Get(p.source); v.ExternalTopic != "" {

@@ -76,7 +76,7 @@ func (p *streamPlan) preview(ctx context.Context) error {
 		return err
 	}
 	if !required {
-		return nil
+		return p.stream.CheckNewRows()
 	}
 	if err := p.stream.Preview(ctx); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (p *streamPlan) preview(ctx context.Context) error {
 	if r := p.stream.Report; r.Detected || r.LostCount+r.HeldCount > 0 {
 		return errRequired
 	}
-	return nil
+	return p.stream.CheckNewRows()
 }
 
 // apply repairs the stream if it has a gap, and resumes its connector.
@@ -95,7 +95,10 @@ func (p *streamPlan) apply(ctx context.Context, d Decisions) error {
 	}
 	s := p.stream
 	if !required {
-		return p.connector.resetIfBehind(ctx, s.Slot())
+		return errors.Join(s.CheckNewRows(), p.connector.resetIfBehind(ctx, s.Slot()))
+	}
+	if err := p.checkEventKey(ctx, d); err != nil {
+		return err
 	}
 	p.cfg.progress(1, 2, "restoring "+audit.StreamName(s.Report.Source))
 	unfinished := s.Apply(ctx, d.AcceptLoss, func() error { return p.connector.reset(ctx) })

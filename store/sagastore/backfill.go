@@ -51,6 +51,9 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 	if len(events) == 0 {
 		return nil
 	}
+	if err := s.CheckKey(ctx); err != nil {
+		return err
+	}
 	var needs []loadScope
 	for _, e := range events {
 		if e.Unversioned {

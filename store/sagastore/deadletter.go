@@ -223,8 +223,11 @@ type Redriven struct {
 //
 // Offsets are unchanged; a consumer that reaches a record later treats it as a duplicate. An event that reuses an ID gets a
 // new one, and an unversioned event that fits nowhere else becomes its aggregate's latest. Redrive may return
-// ErrNotComparable, ErrPastRetention or ErrDeadLetterClosed.
+// ErrNotComparable, ErrPastRetention, ErrDeadLetterClosed or the error of CheckKey.
 func (s *Store) Redrive(ctx context.Context, by Action, letters ...Redriven) error {
+	if err := s.CheckKey(ctx); err != nil {
+		return err
+	}
 	var events []*Event
 	var keys []Key
 	var needs []loadScope

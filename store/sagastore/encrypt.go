@@ -2,8 +2,12 @@ package sagastore
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
@@ -42,6 +46,30 @@ func (s *Store) DecryptEvent(body []byte, event saga.ID) ([]byte, error) {
 
 // EncryptsData reports whether new events, requests and responses are stored encrypted.
 func (s *Store) EncryptsData() bool { return !s.cfg.Keyring.IsZero() }
+
+// CheckKey returns an error that wraps a *keyring.KeyError if this process lacks the key of the newest stored event.
+//
+// A command calls it before it stores events. It may run in a shell without the services' keys, and would then store
+// them unencrypted, or with a key that the services lack.
+func (s *Store) CheckKey(ctx context.Context) error {
+	var id [16]byte
+	var body []byte
+	var isEncrypted bool
+	err := s.pool.QueryRow(ctx, "SELECT id, body, encrypted FROM ebb.events WHERE body IS NOT NULL ORDER BY created_at DESC, id DESC LIMIT 1").
+		Scan(&id, &body, &isEncrypted)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read the newest event: %w", err)
+	}
+	_, err = s.decryptEvent(body, isEncrypted, saga.ID(id))
+	if missing, ok := errors.AsType[*keyring.KeyError](err); ok {
+		return fmt.Errorf("cannot store events, because the newest one is %w. "+
+			"If the services no longer use it, try again once they have stored a new event", missing)
+	}
+	return nil // a corrupt event says nothing about the keys
+}
 
 // A body is a request, or the header or body of a response. Its stored form tells whether it is encrypted, so it can be
 // copied as it is between ebb.requests, ebb.calls, step events and checkpoints.

@@ -115,3 +115,25 @@ func TestCheckpoint_KeepsEncryptedResponseAtLimit(t *testing.T) {
 	require.Equal(t, []string{"SagaCheckpoint"}, b.texts(`SELECT o.type FROM ebb.outbox o, ebb.calls c
 		WHERE c.settled AND position(convert_to(encode(c.response_body, 'hex'), 'UTF8') in o.payload) > 0`))
 }
+
+func TestStore_CommandsRequireKeyOfNewestEvent(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("a"))
+	ctx := t.Context()
+	require.NoError(t, b.CheckKey(ctx), "no event is stored")
+	b.cfg.Keyring = testKeys(t, "a")
+	b.read("a", event(1, "OrderCreated", "first", 1))
+
+	for _, keys := range []keyring.Keyring{{}, testKeys(t, "b")} {
+		b.cfg.Keyring = keys
+		require.ErrorAs(t, b.StoreEvents(ctx, []*Event{{}}), new(*keyring.KeyError))
+		require.ErrorAs(t, b.Redrive(ctx, operatorKim, Redriven{}), new(*keyring.KeyError))
+		require.ErrorAs(t, b.DecideHeld(ctx, HeldDecision{Release: []HeldID{{}}}, operatorKim), new(*keyring.KeyError))
+	}
+	b.cfg.Keyring = testKeys(t, "b", "a")
+	require.NoError(t, b.CheckKey(ctx), "the key was rotated")
+
+	b.cfg.Keyring = keyring.Keyring{}
+	b.read("a", event(2, "OrderCreated", "second", 1))
+	require.NoError(t, b.CheckKey(ctx), "the services have turned encryption off")
+}

@@ -27,10 +27,15 @@ type HeldDecision struct {
 // a decision.
 var ErrHeldChanged = errors.New("the decision does not match the aggregate's held events")
 
-// DecideHeld applies a decision atomically. It may return ErrNoReason, ErrHeldChanged or ErrNotComparable.
+// DecideHeld applies a decision atomically. It may return ErrNoReason, ErrHeldChanged, ErrNotComparable or the error of CheckKey.
 func (s *Store) DecideHeld(ctx context.Context, d HeldDecision, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
+	}
+	if len(d.Release) > 0 {
+		if err := s.CheckKey(ctx); err != nil {
+			return err
+		}
 	}
 	data, _ := json.Marshal(d) // all of its fields encode
 	return s.transactAndNotify(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
