@@ -22,7 +22,7 @@ type Assessment struct {
 	Observation
 	Record Record
 	Reader Position
-	// Found holds the gaps that [Assess] has found in the observation.
+	// Found holds the gaps that the check has found, whether or not they are stored.
 	Found Gaps
 	// Gaps holds the stream's open gaps, followed by those in Found whose cause is new.
 	Gaps Gaps
@@ -67,7 +67,8 @@ func Check(ctx context.Context, ebb, db pgsession.Database, s Stream, reader Rea
 		}
 	}
 	a.Add(found...)
-	return a, nil
+	err = a.findDiversion(ctx, db)
+	return a, err
 }
 
 // Add adds evidence that the caller has found elsewhere, such as in Kafka.
@@ -213,7 +214,7 @@ func MissingTableFix(source, table string) suggest.Fix {
 	return suggest.Fix{
 		Note: "if the table was renamed, rename it back to " + table,
 		Choice: suggest.Ask("If it was dropped, is the source still in use?",
-			suggest.Recover(source).If("it is, and you have recreated the table"),
+			suggest.Recover(source).If("it is still in use, and you have recreated the table"),
 			suggest.ForceRemoveSource(source).If("it is retired")),
 	}
 }

@@ -27,7 +27,7 @@ const (
 	Moved Cause = "moved"
 	// TopicLost means that the topic was deleted or has lost acknowledged records.
 	TopicLost Cause = "topic-lost"
-	// RowsMissing means that the table has rows for which the topic has no record.
+	// RowsMissing means that the table has, or had, rows for which the topic has no record.
 	RowsMissing Cause = "rows-missing"
 	// RowsVanished means that the topic has records for which the table has no row.
 	RowsVanished Cause = "rows-vanished"

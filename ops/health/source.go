@@ -79,6 +79,9 @@ func checkRouting(ctx context.Context, p *probe) error {
 	if diversion := routing.Diversion(table); diversion.Reason != "" {
 		fix := p.recoverFix(p.sourceName()).AddNote("new rows then stay in " + table).AddNote(alternative)
 		fix.SQL = diversion.SQL
+		if diversion.ManualStep != "" {
+			fix = suggest.Fix{Note: diversion.ManualStep}.AddNote(alternative)
+		}
 		p.fail(SourceDiverted, fix, "%s", diversion.Reason)
 		return nil
 	}

@@ -192,6 +192,13 @@ func TestStatus_NamesWhatDivertsRowsToChildTable(t *testing.T) {
 			$$ BEGIN IF NEW.body IS NULL THEN RETURN NULL; END IF; RETURN NEW; END $$;
 		CREATE TRIGGER drop_empty BEFORE INSERT ON public."Events" FOR EACH ROW EXECUTE FUNCTION drop_empty()`)
 	require.Empty(t, f.problems(health.SourceDiverted), "the child table may be an archive")
+	f.exec(`CREATE TABLE public.seen (id int);
+		CREATE FUNCTION deduplicate() RETURNS trigger LANGUAGE plpgsql AS $$ DECLARE known bool; BEGIN
+			EXECUTE 'SELECT true FROM public.recent WHERE id = $1' INTO known USING NEW.id;
+			IF known THEN RETURN NULL; END IF;
+			INSERT INTO public.seen VALUES (NEW.id); RETURN NEW; END $$;
+		CREATE TRIGGER deduplicate BEFORE INSERT ON public."Events" FOR EACH ROW EXECUTE FUNCTION deduplicate()`)
+	require.Empty(t, f.problems(health.SourceDiverted), "the trigger only reads the child table")
 
 	const function = "CREATE OR REPLACE FUNCTION route() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN %s; RETURN NULL; END $$;"
 	const trigger = `CREATE OR REPLACE TRIGGER route BEFORE INSERT ON public."Events" FOR EACH ROW EXECUTE FUNCTION route()`
@@ -211,6 +218,13 @@ func TestStatus_NamesWhatDivertsRowsToChildTable(t *testing.T) {
 		require.Zero(t, diverted)
 		require.Empty(t, f.problems(health.SourceDiverted))
 	}
+
+	f.exec(`ALTER TABLE public."Events" ENABLE RULE route, ADD CONSTRAINT stays_empty CHECK (false) NO INHERIT NOT VALID`)
+	manual := f.requireFinding(health.SourceDiverted).Fix
+	require.Empty(t, manual.SQL, "every insert would fail")
+	require.Empty(t, manual.Args)
+	require.Contains(t, manual.Note, "stays_empty")
+	f.exec(`ALTER TABLE public."Events" DISABLE RULE route`)
 
 	gap := cdc.Gap{Source: "booking", Cause: cdc.RowsMissing, Reason: "rows are missing"}
 	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))

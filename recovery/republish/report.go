@@ -137,7 +137,8 @@ func (r *Report) choice() suggest.Choice {
 	}
 	copied := suggest.ForceRemoveSource(r.Source).If("it is a copy from elsewhere, such as production's in staging").
 		WithNote("then add it again with " + suggest.Apply().Code() + ", and Ebb sends none of the copied rows")
-	own := accept.If("it is the service's own, and " + done).WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
+	own := accept.If("it is the service's own, and " + done).
+		WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
 	if r.unrelated {
 		return suggest.Ask("The table has none of the events that Ebb knows. Is this the service's own database?", copied, own)
 	}

@@ -70,7 +70,7 @@ type Stream struct {
 	// droppedBacklog is set if the run drops an unreadable slot without the operator's consent.
 	droppedBacklog bool
 	// diversion is what moves new rows out of the stream's table. No repair changes it, because it is the service's code.
-	diversion cdc.Defect
+	diversion cdc.Diversion
 
 	expired  []inbox.Loss // not yet stored as gaps
 	compared *comparison
@@ -116,8 +116,12 @@ func (s *Stream) CheckNewRows() error {
 	if s.diversion.Reason == "" {
 		return nil
 	}
-	return PendingError(fmt.Sprintf("new events are still being lost, because %s. Have the table's owner run this, and then run %s: %s",
-		s.diversion.Reason, suggest.Recover(s.Report.Source).Code(), s.diversion.SQL))
+	problem := "new events are still being lost, because " + s.diversion.Reason
+	again := suggest.Recover(s.Report.Source).Code()
+	if s.diversion.ManualStep != "" {
+		return PendingError(fmt.Sprintf("%s. Before you run %s, %s", problem, again, s.diversion.ManualStep))
+	}
+	return PendingError(fmt.Sprintf("%s. Have the table's owner run this, and then run %s: %s", problem, again, s.diversion.SQL))
 }
 
 // connect connects to the database of the table, if there is one.

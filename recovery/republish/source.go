@@ -180,7 +180,7 @@ func (s *sourceStream) resend(ctx context.Context) (err error) {
 	if err := s.compared.send(ctx, s.cfg, s.relay, &r.Plan); err != nil {
 		return err
 	}
-	if s.outbox.Gaps.Has(cdc.RowsMissing) {
+	if s.outbox.Gaps.Has(cdc.RowsMissing) && s.keepsRows() {
 		r.note("resent rows do not pass through the stream, so the repair is not confirmed until a new event arrives; see `ebb status`")
 	}
 	if r.LostCount == 0 && (s.cfg.NothingLost || !s.outbox.Gaps.Restored()) {
