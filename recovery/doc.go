@@ -18,7 +18,8 @@
 //	ids       advance the completion sequence past the numbers in Kafka
 //	doubt     store the lost period of each source whose topic has lost records too
 //	sagas     store the events that the lost database may have had, without claiming steps; that is all of
-//	          them unless every process has reported (dbidentity.Reach)
+//	          them unless every process has reported (dbidentity.Reach); first hold those that only a doubted
+//	          copy's service may have written
 //	decisions apply journal entries: saga checkpoints, pauses, holds and erasures
 //	          (destination versions are applied before the sagas)
 //	results   resolve steps from their published results; other open steps may have taken effect

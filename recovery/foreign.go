@@ -23,7 +23,8 @@ type ForeignChoice string
 const (
 	// ImportForeign restores the results and the journal, as after any other loss.
 	ImportForeign ForeignChoice = "import"
-	// DoubtForeign discards both, so the steps are in doubt and the journal entries are losses.
+	// DoubtForeign discards both, so the steps are in doubt and the operator actions are losses. It also holds the
+	// new events that their source's outbox does not confirm.
 	DoubtForeign ForeignChoice = "doubt"
 )
 
@@ -68,7 +69,8 @@ func (e *ForeignError) Error() string {
 	choice := suggest.Ask("Was the other database your production, and did all the listed calls go to your real destinations?",
 		suggest.Answer{If: "you are unsure", Note: "look them up there first, because the answer cannot be changed"},
 		with(DoubtForeign).If("it was a copy, or some calls went to a sandbox").
-			WithNote("each call is then looked up, resent if idempotent, or parked, and the journal entries are listed as losses"),
+			WithNote("each call is then looked up, resent if idempotent, or parked; events that your service's outbox lacks are held, "+
+				"and operator actions are listed as losses"),
 		with(ImportForeign).If("both are true, as when you have restored a backup from before a failover").
 			WithNote("its calls then count as made, and its files and operator actions are restored"),
 		suggest.Answer{If: "the other database is the one to keep", Note: "do not recover this one"})
@@ -106,6 +108,9 @@ func (r *Recovery) assessForeign(ctx context.Context, out *Report) error {
 	}
 	for _, id := range identities {
 		out.discard(id.Doubted)
+		if !id.Doubted.IsZero() {
+			out.doubtedAt = id.Since
+		}
 	}
 	earlier := ForeignChoice(out.state.ForeignResults())
 	superseded := used && len(identities) > 0 // an unused database has no history to prefer to Kafka's
@@ -190,8 +195,14 @@ func (h *history) calls() []ForeignCall {
 	return calls
 }
 
-// discard removes everything that a recovery would believe from the lost events of a period, and lists their journal
-// entries as losses. It keeps the IDs of the sagas, so that their later undos are in doubt too, and their revisions,
+// unrepeatable lists the entry kinds that no operator can repeat. Ebb writes them by itself, or together with the
+// ActionRecorded entry that says what the operator did.
+var unrepeatable = []sagastore.EntryKind{
+	sagastore.GapChanged, sagastore.SagaCheckpoint, sagastore.HoldChanged, sagastore.DeadLetterClosed, sagastore.HeldEventsDecided,
+}
+
+// discard removes everything that a recovery would believe from the lost events of a period, and lists their operator
+// actions as losses. It keeps the IDs of the sagas, so that their later undos are in doubt too, and their revisions,
 // because services ignore an outcome unless its revision is higher.
 func (r *Report) discard(period dbidentity.Period) {
 	h := r.lost
@@ -199,7 +210,7 @@ func (r *Report) discard(period dbidentity.Period) {
 		e.doubted = e.doubted || period.Contains(e.id.Time())
 	}
 	for _, entry := range sagastore.Compact(h.journal) {
-		if h.isDoubted(entry.ID) {
+		if h.isDoubted(entry.ID) && !slices.Contains(unrepeatable, entry.Kind) {
 			h.markUnapplied(entry.ID, "it may be another database's, so repeat it if it was yours")
 		}
 	}

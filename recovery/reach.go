@@ -13,6 +13,9 @@ import (
 // restoreSagas stores the events that the database may have had before its loss, without claiming steps. It leaves
 // the later ones to the consumers, so the events that were written during an outage are not in doubt.
 func (r *Recovery) restoreSagas(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+	if err := r.holdForeignEvents(ctx, out); err != nil {
+		return err
+	}
 	whyUnknown, err := r.ingestReported(ctx, out, id)
 	if err != nil {
 		return err

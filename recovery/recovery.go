@@ -98,6 +98,8 @@ type Report struct {
 	state dbidentity.State
 	lost  *history
 	gaps  []string
+	// doubtedAt is when the last of the lost recoveries that doubted a copy began, or zero.
+	doubtedAt time.Time
 	// damagedTopics lists the topics that have gaps.
 	damagedTopics []string
 	// missingKey is nil unless this process cannot decrypt some of the lost results, or the newest stored event.

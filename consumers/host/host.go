@@ -121,6 +121,7 @@ func NewProcess(g *lifecycle.Group, s *service.Session, cfg worker.ProcessConfig
 	cfg.Store = s.Store
 	p := worker.NewProcess(cfg)
 	announcer := s.Guard.NewAnnouncer(s.Store)
+	announcer.Service = s.Service
 	s.OnClose(announcer.Close) // after the process has stopped, and before the guard lets a recovery begin
 	g.Add("announcements", s.Guard.WhenVerified(announcer.Run))
 	g.Add("results", func(ctx context.Context) error {

@@ -21,7 +21,7 @@ func checkHeld(ctx context.Context, p *probe) error {
 	for _, c := range counts {
 		p.report(inspect.Finding{
 			Code: EventsHeld, Subject: "source " + c.Source, Since: c.Since,
-			Message: fmt.Sprintf("source %s: %d events are held because a recovery could not tell their order or age; "+
+			Message: fmt.Sprintf("source %s: %d events are held because a recovery could not tell their order, age or origin; "+
 				"only their %s wait, including %s", c.Source, c.Events, inspect.Nouns([]string{c.Source}), strings.Join(c.Aggregates, ", ")),
 			Fix: inspect.DeadLettersAdvice(sagastore.DeadLetterHeld, p.sources.Get(c.Source).Topic(p.Namespace)),
 		})

@@ -40,7 +40,10 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]DeadLetterQuestion{
 		RetryIf: "the service confirms that it is", DismissIf: "it is a copy of the known event",
 	},
 	sagastore.DeadLetterDoubtfulEvent: {Text: isEventNew, RetryIf: eventIsNew, DismissIf: eventIsOld},
-	sagastore.DeadLetterHeld:          {Text: isEventNew, RetryIf: eventIsNew, DismissIf: eventIsOld},
+	sagastore.DeadLetterHeld: {
+		Text:    "Is it a new event of your real service?",
+		RetryIf: "it is, and the destinations have no trace of it", DismissIf: eventIsOld + ", or only a copy of the service wrote it",
+	},
 	sagastore.DeadLetterDoubtfulCancel: {
 		Text:    "Is the cancel meant for the order that is now in effect?",
 		RetryIf: "it is, and the order must be undone", DismissIf: "it is not",

@@ -214,8 +214,30 @@ func (s *stream) hasAnchor(ctx context.Context, a *anchor) (exists bool, err err
 	return exists, nil
 }
 
-// findAbsentRows returns the events from the given record time onward that have no row, and counts the others.
+// doubtedEvents returns the events that a copy of the service may have written, and that no operator has released.
+func (s *stream) doubtedEvents(ctx context.Context) (map[Identity]bool, error) {
+	// ForEachRow returns the error
+	rows, _ := s.Pool.Query(ctx, `SELECT event_id, aggregate_id FROM ebb.held_events
+		WHERE aggregate_type = $1 AND doubted AND resolution <> 'redriven'`, s.source)
+	doubted := map[Identity]bool{}
+	var e Identity
+	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&e.Event), &e.AggregateID}, func() error {
+		doubted[e] = true
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read held events: %w", err)
+	}
+	return doubted, nil
+}
+
+// findAbsentRows returns the events from the given record time onward that have no row, and counts the others. It leaves
+// out the doubted events.
 func (s *stream) findAbsentRows(ctx context.Context, since time.Time) (absent []Vanished, present int, err error) {
+	doubted, err := s.doubtedEvents(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
 	events := map[Identity]Vanished{}
 	lookUp := func() error {
 		n := len(events)
@@ -231,7 +253,7 @@ func (s *stream) findAbsentRows(ctx context.Context, since time.Time) (absent []
 		return nil
 	}
 	err = s.readEvents(ctx, s.topics, since, func(e Event, record *kgo.Record) error {
-		if position := s.order.positionOf(e); position != "" {
+		if position := s.order.positionOf(e); position != "" && !doubted[e.Identity] {
 			events[e.Identity] = Vanished{ID: e.ID, AggregateID: e.AggregateID, Type: e.Type, RecordTime: record.Timestamp, position: position}
 		}
 		if len(events) < s.BatchSize {

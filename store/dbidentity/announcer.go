@@ -19,6 +19,9 @@ import (
 // Announcer announces that a process stores events, and reports its [Reach] when it stops. It implements
 // [sagastore.Announcer], and is safe for concurrent use.
 type Announcer struct {
+	// Service optionally names the service of the process, for a recovery that misses its report. Set it before any other use.
+	Service string
+
 	checker *Checker
 	store   *sagastore.Store
 
@@ -106,6 +109,13 @@ func (a *Announcer) Announce(ctx context.Context) (int64, error) {
 	return offset, nil
 }
 
+func (a *Announcer) processName() string {
+	if a.Service == "" {
+		return process.Name()
+	}
+	return process.Name() + " (" + a.Service + ")"
+}
+
 // write writes a new announcement, and returns its offset. It deletes the earlier announcements of this process, because
 // the report of the new one will cover them.
 func (a *Announcer) write(ctx context.Context) (offset int64, err error) {
@@ -121,7 +131,7 @@ func (a *Announcer) write(ctx context.Context) (offset int64, err error) {
 	}
 	key := newAnnouncementKey()
 	a.keys = append(a.keys, key)
-	offset, err = a.kafka.writeAnnouncement(ctx, key, announcement{Identity: number, Process: process.Name()})
+	offset, err = a.kafka.writeAnnouncement(ctx, key, announcement{Identity: number, Process: a.processName()})
 	if err != nil {
 		return 0, err
 	}

@@ -51,7 +51,7 @@ func newAnnouncementKey() string { return announcementPrefix + uuid.NewString() 
 
 // announcement is the value of an announcement, and of the report that replaces it.
 type announcement struct {
-	// Process is "HOST/PID".
+	// Process is "HOST/PID", which may be followed by the service in parentheses.
 	Process string `json:"process"`
 	// Identity is the number of the database's identity. A report has none, because it holds for every database.
 	Identity int   `json:"identity,omitempty"`

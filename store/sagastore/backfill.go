@@ -15,7 +15,7 @@ import (
 
 // MissingEvents returns those of the events that are not stored and had no destination when they were created. The
 // others are left to their consumers. It omits events from before the retention horizon or an erasure of their
-// aggregate, and those for which [Store.MayPredateSource] is true.
+// aggregate, those that are held or were dismissed, and those for which [Store.MayPredateSource] is true.
 func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, error) {
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
@@ -39,6 +39,11 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 	if err != nil {
 		return nil, err
 	}
+	holds, err := s.findHolds(ctx, events)
+	if err != nil {
+		return nil, err
+	}
+	events = slices.DeleteFunc(events, holds.withholds)
 	erased, err := s.erasedUntil(ctx, events)
 	return slices.DeleteFunc(events, func(e *Event) bool {
 		return known[e.ID] || prior.has(e) || e.CreatedAt.Before(erased[e.Aggregate]) || e.CreatedAt.Before(since)

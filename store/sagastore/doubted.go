@@ -34,3 +34,61 @@ func (s *Store) DoubtedEvents(ctx context.Context, ids []saga.ID) (map[saga.ID]b
 	}
 	return doubted, nil
 }
+
+// HoldDoubted holds the events among records because a copy of their service may have written them. It skips those that are
+// stored or erased, and those from before the source or the retention horizon. Call it before the records are ingested.
+// It is idempotent.
+func (s *Store) HoldDoubted(ctx context.Context, topicID [16]byte, records []Record, reason string) error {
+	var events []Event
+	var needs []loadScope
+	for _, rec := range records {
+		if rec.Event == nil {
+			continue
+		}
+		e := *rec.Event
+		e.Origin.TopicID = topicID
+		e.Origin.HoldReason = reason
+		e.doubted = true
+		events = append(events, e)
+		needs = append(needs, scopeForSaga(e.Aggregate, e.ID))
+	}
+	if len(events) == 0 {
+		return nil
+	}
+	if err := s.refresh(ctx); err != nil {
+		return err
+	}
+	return s.transact(ctx, "hold", needs, func(u *unitOfWork) error {
+		for _, e := range events {
+			if err := u.holdIfNew(ctx, &e); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (u *unitOfWork) holdIfNew(ctx context.Context, e *Event) error {
+	if u.store.catalog.predatesSource(e.Aggregate.Type, e.Origin) {
+		return nil
+	}
+	if u.store.catalog.lacksPayload(e) { // it becomes a dead letter
+		return nil
+	}
+	purged, err := u.predatesHorizon(ctx, u.createdAt(e))
+	if err != nil {
+		return err
+	}
+	var known bool
+	err = u.tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.events WHERE id = $1 AND aggregate_id = $3)
+		OR EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1 AND aggregate_id = $3)
+		OR EXISTS (SELECT FROM ebb.cancels WHERE (aggregate_type, aggregate_id, event_id, digest) = ($2, $3, $1, $4))`,
+		[16]byte(e.ID), e.Aggregate.Type, e.Aggregate.ID, e.digest()).Scan(&known)
+	if err != nil {
+		return fmt.Errorf("find event %s: %w", e.PublishedID, err)
+	}
+	if purged || known {
+		return nil
+	}
+	return u.saveHeld(ctx, e)
+}

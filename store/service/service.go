@@ -67,6 +67,7 @@ func (v Service) runSession(ctx context.Context, conns int32, setup Setup, g *li
 		return err
 	}
 	defer s.Close()
+	s.Service = v.Name
 	if err := s.preflight(ctx); err != nil {
 		return err
 	}

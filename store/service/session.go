@@ -24,6 +24,8 @@ import (
 // Session holds the connections of a process.
 type Session struct {
 	process.Env
+	// Service is the name of the long-running service that has opened the session, or "".
+	Service  string
 	Registry *schemas.Client
 	Codec    *schemas.Codec
 	Store    *sagastore.Store

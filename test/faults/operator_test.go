@@ -306,7 +306,8 @@ func (o *operator) reconcile(report string) {
 	}
 }
 
-// releaseHeldEvents retries the held events of each aggregate in the order in which the service wrote them.
+// releaseHeldEvents retries the held events of each aggregate in the order in which the service wrote them. If a copy has
+// run, it dismisses those that the service did not write.
 func (o *operator) releaseHeldEvents(f finding) {
 	o.t.Helper()
 	type heldEvent struct {
@@ -320,13 +321,22 @@ func (o *operator) releaseHeldEvents(f finding) {
 		}
 		require.NoError(o.t, json.Unmarshal([]byte(line), &letter))
 		require.NoError(o.t, json.Unmarshal([]byte(o.run("dlq", "show", letter.ID.String(), "--json").Stdout), &letter))
+		var genuine []heldEvent
+		for _, h := range letter.Held.Events {
+			written := slices.ContainsFunc(o.hotel.events, func(e *event) bool { return e.id == h.EventID })
+			if written {
+				genuine = append(genuine, h)
+				continue
+			}
+			require.NotZero(o.t, o.destroyed&sandboxCalls, "Ebb holds events that the service did not write")
+			o.runAndRecord(o.complete([]string{"dlq", "dismiss", h.ID.String(), "--reason", "TEXT"})...)
+		}
 		var ids []string
 		for _, e := range o.hotel.events {
-			if i := slices.IndexFunc(letter.Held.Events, func(h heldEvent) bool { return h.EventID == e.id }); i >= 0 {
-				ids = append(ids, letter.Held.Events[i].ID.String())
+			if i := slices.IndexFunc(genuine, func(h heldEvent) bool { return h.EventID == e.id }); i >= 0 {
+				ids = append(ids, genuine[i].ID.String())
 			}
 		}
-		require.Len(o.t, ids, len(letter.Held.Events), "Ebb holds events that the service did not write")
 		if len(ids) > 0 { // otherwise it was released together with an earlier one
 			o.runAndRecord(o.complete(slices.Concat([]string{"dlq", "retry"}, ids, []string{"--reason", "TEXT"}))...)
 		}

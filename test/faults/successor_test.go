@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/harness"
@@ -71,6 +73,35 @@ func TestSuccessor_ProductionDoubtsAForcedTakeover(t *testing.T) {
 	require.Contains(t, o.run("recover", "--foreign-results", "import").Output(), "cannot be changed")
 	o.check(o)
 	o.requireNoEarlyOutcome()
+}
+
+// The service's database is cloned too, so the copy publishes events that the real service never wrote.
+func TestSuccessor_ProductionHoldsTheEventsOfACopiedService(t *testing.T) {
+	if *debeziumImage != "" {
+		t.Skip("the copy would need a Kafka Connect of its own")
+	}
+	o := startProduction(t, repairable, sandboxCalls)
+	completed := o.hotel.bookings[0]
+	completed.final = true
+	release := o.stopServices(ebbServices()...)
+	copiedDSN := o.source.startClone().DSN(o.source.database)
+	staging := o.ebb.With("EBB_DSN="+o.own.startClone().DSN(o.own.database), "HOTEL_DSN="+copiedDSN)
+	o.record("%s", staging.Exec("recover", "--takeover", "--accept-loss", "--in-flight", "1ms").Output())
+	staging.Run(0, "recover", "--source", "booking", "--accept-loss")
+	o.testAtSandbox(staging, copiedDSN, completed)
+	o.hotel.takeBookings()
+	release()
+
+	o.requireForeignQuestion("recover")
+	o.ebb.With("EBB_FAILPOINTS=recover.sagas=kill@1").Run(-1, "recover", "--foreign-results", "doubt", "--in-flight", "1s")
+	held := o.runAndRecord("dlq", "list", "--cause", "held", "--json").Stdout
+	o.check(o)
+	require.Equal(t, 3, strings.Count(held, "a copy of the service wrote it"), held)
+	o.runAndRecord("recover", "--source", "booking")
+	for _, reference := range testBookings {
+		require.Zero(t, o.api.ledger()[reference].charges, reference)
+	}
+	require.NotRegexp(t, `LOST .* booking/|service has lost|GapChanged not applied`, strings.Join(o.transcript, "\n"))
 }
 
 // The snapshot needs no recovery, so it publishes under production's own identity.
@@ -180,6 +211,43 @@ func (in *installation) bookAtSandbox(copied *harness.Installation) {
 		require.Zero(in.t, service.Stop())
 	}
 	require.Zero(in.t, in.api.ledger()[placed.reference].charges)
+}
+
+// testBookings are the references that only a copy of the service has.
+var testBookings = []string{"STAGING1", "STAGING2"}
+
+// testAtSandbox writes testBookings and the cancel of a real booking to a copy of the service's database. It lets a copy of
+// Ebb deliver them to a sandbox API.
+func (in *installation) testAtSandbox(copied *harness.Installation, serviceDSN string, canceled *booking) {
+	in.t.Helper()
+	db, err := pgxpool.New(in.t.Context(), serviceDSN)
+	require.NoError(in.t, err)
+	in.t.Cleanup(db.Close)
+	service := &hotel{t: in.t, db: db}
+	service.commit(func(tx pgx.Tx) {
+		for _, reference := range testBookings {
+			service.publish(tx, service.newEvent(&booking{reference: reference}, placedType))
+		}
+		service.publish(tx, service.newEvent(&booking{reference: canceled.reference}, canceledType))
+	})
+
+	sandbox := startAPI(in.t)
+	copied = copied.With("API_URL=" + sandbox.url)
+	var processes []*harness.Process
+	for _, name := range []string{reader, consumer, compensator} {
+		processes = append(processes, copied.StartCommand("run", name))
+	}
+	in.waitFor("the copy did not deliver its events", func() string {
+		ledger := sandbox.ledger()
+		isOpen := func(reference string) bool { return ledger[reference].outcome != "COMPLETED" }
+		if slices.ContainsFunc(testBookings, isOpen) || ledger[canceled.reference].outcome != "COMPENSATED" {
+			return fmt.Sprint(ledger)
+		}
+		return ""
+	})
+	for _, p := range processes {
+		require.Zero(in.t, p.Stop())
+	}
 }
 
 // requireForeignQuestion runs a command that must list calls and ask whether to import them. It returns the output.
