@@ -49,6 +49,9 @@ func Assess(was Record, now Observation, reader Position) Gaps {
 }
 
 func serverProblem(was Record, now Observation, reader Position) string {
+	if mayBeCopy(was, now) {
+		return copyReason(was, now)
+	}
 	for _, earlier := range []Server{was.Server, reader.Server} {
 		if earlier != (Server{}) && earlier != now.Server {
 			return fmt.Sprintf("%s (it was %s, and is now %s)", MovedReason, earlier, now.Server)

@@ -55,6 +55,12 @@ func Check(ctx context.Context, ebb, db pgsession.Database, s Stream, reader Rea
 	if err != nil {
 		return a, err
 	}
+	if ebb != nil && s.Spec != nil && s.Spec.Outbox.Database != "" {
+		a.Location, err = readLocation(ctx, ebb, db)
+		if err != nil {
+			return a, err
+		}
+	}
 	found := Assess(a.Record, a.Observation, a.Reader)
 	// A reader that advanced the slot after its position was read would look like a slot that skipped.
 	if len(found) > len(Assess(a.Record, a.Observation, Position{})) {
@@ -93,6 +99,8 @@ func (a Assessment) Err() error {
 	switch source := a.Stream.Source(); {
 	case source != "" && !a.Publication.TableExists:
 		return &GapError{Source: source, Reason: "table " + a.Stream.Table + " does not exist", Gaps: stopping, MissingTable: a.Stream.Table}
+	case a.MayBeCopy():
+		return &GapError{Source: source, Reason: a.CopyReason(), Gaps: stopping, MayBeCopy: true}
 	case len(stopping) > 0:
 		return newGapError(a.Stream, stopping)
 	case a.Record.starting:
@@ -103,8 +111,11 @@ func (a Assessment) Err() error {
 
 // RecordGaps stores the gaps in Found in Ebb's database. It stores nothing if a recovery, `ebb apply`
 // or a removal has made the assessment obsolete, or if the stream was never set up with this slot.
+//
+// What a possible copy lacks is no evidence either. Its gaps stop only the processes that reach it, and the stream
+// resumes as soon as they reach the original again.
 func (a Assessment) RecordGaps(ctx context.Context, ebb Writer) error {
-	if len(a.Found) == 0 {
+	if len(a.Found) == 0 || a.MayBeCopy() {
 		return nil
 	}
 	// The schema exists before the slot does, so services may see Ebb's own stream before its setup.
@@ -187,6 +198,8 @@ type GapError struct {
 	Gaps Gaps
 	// MissingTable names the table if it is missing, so that a recovery cannot run yet.
 	MissingTable string
+	// MayBeCopy is the result of [Assessment.MayBeCopy].
+	MayBeCopy bool
 }
 
 func newGapError(s Stream, gaps Gaps) *GapError {
@@ -204,6 +217,9 @@ func (e *GapError) Error() string {
 func (e *GapError) Fix() string {
 	if e.MissingTable != "" {
 		return MissingTableFix(e.Source, e.MissingTable).String()
+	}
+	if e.MayBeCopy {
+		return "run " + suggest.Recover(e.Source).DryRun().Code() + " to see what it would send"
 	}
 	return "run " + suggest.Recover(e.Source).Code() + " to send the missed events"
 }

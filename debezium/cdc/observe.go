@@ -65,6 +65,8 @@ type Observation struct {
 	Settings    Settings
 	Slot        Slot
 	Publication Publication
+	// Location is set only by [Check], because it depends on Ebb's database.
+	Location Location
 }
 
 // Observe reads the state of a stream from db, the database of its table. It requires no privileges

@@ -25,6 +25,7 @@ type Writer interface {
 type Record struct {
 	Slot        string
 	Server      Server
+	Location    Location
 	Publication PublicationVersion
 	// Confirmed is a WAL position that the slot has confirmed.
 	Confirmed uint64
@@ -51,6 +52,7 @@ func (r Record) Exists() bool { return r.Server != Server{} }
 func (r Record) advance(now Observation) Record {
 	r.Publication.Xmin = now.Publication.Xmin
 	r.Publication.Owner = now.Publication.Owner
+	r.Location = now.Location
 	// An idle slot may have been recreated. A reader has compared it with its own position.
 	if !now.Slot.Active() {
 		return r
@@ -74,6 +76,8 @@ type recordRow struct {
 	MarkedAt                 time.Time
 	StreamedUntil, StartedAt pgtype.Timestamptz
 	Starting                 bool
+	Address                  string
+	ServerStartedAt          pgtype.Timestamptz
 }
 
 // ReadRecord reads the record of a source's stream, or of Ebb's own if source is "", from Ebb's
@@ -81,7 +85,8 @@ type recordRow struct {
 func ReadRecord(ctx context.Context, ebb pgsession.Database, source string) (Record, error) {
 	// CollectOneRow returns the error
 	rows, _ := ebb.Query(ctx, `SELECT revision, slot, system_id, timeline, database, publication AS oid, publication_xmin AS xmin,
-			publication_owner AS owner, membership, confirmed, mark, marked_at, streamed_until, table_name, row_key, started_at, starting
+			publication_owner AS owner, membership, confirmed, mark, marked_at, streamed_until, table_name, row_key, started_at, starting,
+			address, server_started_at
 		FROM ebb.streams WHERE source = $1`, source)
 	r, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[recordRow])
 	if errors.Is(err, pgx.ErrNoRows) {
@@ -92,7 +97,8 @@ func ReadRecord(ctx context.Context, ebb pgsession.Database, source string) (Rec
 	}
 	return Record{
 		Slot: r.Slot, Server: r.Server, Publication: r.PublicationVersion, Confirmed: r.Confirmed, StreamedUntil: r.StreamedUntil.Time,
-		mark: r.Mark, markedAt: r.MarkedAt, revision: r.Revision,
+		Location: Location{Address: r.Address, Started: r.ServerStartedAt.Time.UTC()},
+		mark:     r.Mark, markedAt: r.MarkedAt, revision: r.Revision,
 		table: r.TableName, rowKey: r.RowKey, startedAt: r.StartedAt.Time, starting: r.Starting,
 	}, nil
 }
@@ -113,12 +119,13 @@ func replaceRecord(ctx context.Context, tx pgx.Tx, now Observation) error {
 	}
 	p := now.Publication
 	_, err := tx.Exec(ctx, `INSERT INTO ebb.streams AS s (source, slot, system_id, timeline, database, publication, publication_xmin,
-			publication_owner, membership, confirmed, mark, marked_at)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
+			publication_owner, membership, confirmed, mark, marked_at, address, server_started_at)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)
 		ON CONFLICT (source) DO UPDATE SET revision = s.revision + 1, slot = $2, system_id = $3, timeline = $4, database = $5, publication = $6,
-			publication_xmin = $7, publication_owner = $8, membership = $9, confirmed = $10, mark = $11, marked_at = $12`,
+			publication_xmin = $7, publication_owner = $8, membership = $9, confirmed = $10, mark = $11, marked_at = $12,
+			address = $13, server_started_at = $14`,
 		now.Stream.Source(), now.Stream.Slot, now.Server.SystemID, now.Server.Timeline, now.Server.Database, p.OID, int64(p.Xmin),
-		p.Owner, p.Membership, now.Slot.Confirmed, now.WALInserted, now.At)
+		p.Owner, p.Membership, now.Slot.Confirmed, now.WALInserted, now.At, now.Location.Address, zeronull.Timestamptz(now.Location.Started))
 	if err != nil {
 		return fmt.Errorf("write ebb.streams: %w", err)
 	}
@@ -128,8 +135,10 @@ func replaceRecord(ctx context.Context, tx pgx.Tx, now Observation) error {
 // storeProgress stores the fields that [Record.advance] changes.
 func storeProgress(ctx context.Context, tx pgx.Tx, source string, r Record) error {
 	_, err := tx.Exec(ctx, `UPDATE ebb.streams
-		SET publication_xmin = $2, publication_owner = $3, confirmed = $4, mark = $5, marked_at = $6, streamed_until = $7 WHERE source = $1`,
-		source, int64(r.Publication.Xmin), r.Publication.Owner, r.Confirmed, r.mark, r.markedAt, zeronull.Timestamptz(r.StreamedUntil))
+		SET publication_xmin = $2, publication_owner = $3, confirmed = $4, mark = $5, marked_at = $6, streamed_until = $7,
+			address = $8, server_started_at = $9 WHERE source = $1`,
+		source, int64(r.Publication.Xmin), r.Publication.Owner, r.Confirmed, r.mark, r.markedAt, zeronull.Timestamptz(r.StreamedUntil),
+		r.Location.Address, zeronull.Timestamptz(r.Location.Started))
 	if err != nil {
 		return fmt.Errorf("write ebb.streams: %w", err)
 	}

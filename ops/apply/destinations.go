@@ -142,7 +142,7 @@ func (p *pass) destinationResult(e destinations.Entry) Result {
 	case errors.Is(e.Err, destinations.ErrInactiveSource):
 		return r.failed(e.Err, p.fix("solve the source's problem"))
 	case e.Err != nil && e.File != "":
-		return r.failed(e.Err, p.fix("correct or delete the file"))
+		return r.failed(e.Err, p.fix("correct or restore the file"))
 	case e.Err != nil:
 		return r.failed(fmt.Errorf("it has no file, but was not removed: %w", e.Err), p.fix("restore its file, or correct the cause"))
 	case e.File != "" || r.Action == Removed:

@@ -51,7 +51,7 @@ func (p *pass) addSourcesWithoutTask(registered sources.Set) {
 			r.Name = v.Aggregate
 			r.Version = v.Number
 		}
-		p.add(r.failed(file.reason, p.fix("correct or delete the file")))
+		p.add(r.failed(file.reason, p.fix("correct or restore the file")))
 	}
 	for _, v := range p.orphanedSources(registered) {
 		r := Result{Kind: Source, Name: v.Aggregate, Version: v.Number}

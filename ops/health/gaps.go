@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/recovery/audit"
@@ -49,13 +50,31 @@ func (r *round) gapFinding(g cdc.Gap) inspect.Finding {
 	case g.Blocked && g.Cause.StopsStream():
 		f.Headline = blockedHeadline(g)
 		f.Fix = f.Fix.AddNote("lists the loss, and says how to resume")
-	case !repairedAt.IsZero() && g.Cause != cdc.Moved: // another failover does not show that a repair has failed
+	case g.Cause == cdc.Moved || r.isDatabaseStopped(): // another failover, or a copy, does not show that a repair has failed
+	case !repairedAt.IsZero():
 		f.Headline.Title += " again"
 		f.Message += "; this has returned after the repair at " + formatTime(repairedAt)
 		f.Fix = f.Fix.AddNote("repairs the loss but not its cause, so remove that first")
 	}
 	if waiting := r.waitingEvents(g.Source); waiting > 0 && g.Cause.StopsStream() {
 		f.Headline.Detail += ", and at least " + wording.Quantity(waiting, "new event") + wording.Agree(waiting, " is", " are") + " waiting"
+	}
+	return f
+}
+
+// copyFinding returns the finding for a source whose database may be a copy.
+func (p *probe) copyFinding(a cdc.Assessment) inspect.Finding {
+	note := "changes nothing, and shows what it would send; if this is a copy, correct " + p.source.Outbox.Database +
+		" and restart Ebb's services"
+	f := inspect.Finding{
+		Code: gapCode(cdc.Moved), Message: a.CopyReason(), Fix: suggest.Recover(p.sourceName()).DryRun().WithNote(note),
+		Headline: wording.Headline{
+			Title:  "Source may be a copy",
+			Detail: "The database of " + describeSubject(p.subject) + " is at a new address, so Ebb reads no events from it",
+		},
+	}
+	if p.isDatabaseStopped() {
+		f.Fix = p.recoverFix(p.sourceName())
 	}
 	return f
 }

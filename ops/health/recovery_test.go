@@ -225,6 +225,22 @@ func TestStatus_DoesNotWaitForMonitorThatCannotReachSource(t *testing.T) {
 	require.Empty(t, f.problems(health.RecoveryRunning, "gap.moved"))
 }
 
+func TestStatus_RejectionOutranksReturnedGap(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	gap := cdc.Gap{Cause: cdc.SlotLost, Reason: "the slot does not exist"}
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), f.Pool, "", cdc.Repaired))
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
+	f.addIdentity(1, 0)
+	f.Identity = func(context.Context) error { return &dbidentity.RejectedError{Code: dbidentity.OtherAddress} }
+
+	summary := f.status().Summary()
+	require.Equal(t, "Database may be a copy", summary.Title)
+	require.NotContains(t, summary.Detail, "missing")
+	require.Equal(t, "Events may be missing", f.requireFinding("gap.slot-lost").Headline.Title)
+}
+
 func TestStatus_WaitsForSourceOnlyIfMonitorCanRecoverIt(t *testing.T) {
 	t.Parallel()
 	f := newFailedOverSource(t)

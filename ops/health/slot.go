@@ -89,6 +89,10 @@ func (p *probe) assess(ctx context.Context, db pgsession.Database) (cdc.Assessme
 }
 
 func (p *probe) reportAssessment(a cdc.Assessment) {
+	if a.MayBeCopy() { // whatever else it lacks may be true only of the copy
+		p.report(p.copyFinding(a))
+		return
+	}
 	if defect := a.Publication.Defect; defect.SQL != "" && !a.Publication.Owned {
 		p.fail(PublicationDefect, suggest.Fix{SQL: defect.SQL, Note: "as the owner of the publication and the table"},
 			"only the owner of publication %s can repair it", a.Stream.Publication)

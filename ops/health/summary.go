@@ -57,7 +57,8 @@ func (s Status) Summary() Summary {
 		clauses = slices.Insert(clauses, 0, title, s.resumingClause())
 		summary.Totals = summarizeTotals(s.Backlog.Totals)
 	}
-	if first := s.Findings[0]; stopsEverything(first) { // no order can move until it ends, so it leads
+	if i := slices.IndexFunc(s.Findings, stopsEverything); i >= 0 { // no order can move until it ends, so it leads
+		first := s.Findings[i]
 		clauses = slices.DeleteFunc(clauses, func(clause string) bool { return clause == first.Headline.Title })
 		clauses = slices.Insert(clauses, 0, first.Headline.Title)
 		summary.Totals = ""
@@ -108,10 +109,14 @@ const (
 )
 
 // urgentClauses returns the titles of the problems that need action, except for those whose orders the
-// summary counts.
+// summary counts. It also omits the gaps of a rejected database, which may be a copy that has lost nothing of production's.
 func (s Status) urgentClauses() []string {
 	var titles []string
+	rejected := hasCode(s.Findings, DatabaseRejected)
 	for _, f := range s.Findings {
+		if rejected && isGap(f) {
+			continue
+		}
 		counted := f.Impact != nil && f.Impact.Aggregates > 0
 		title := f.Headline.Title
 		if f.Code == inspect.DeadLettersOpen { // its title is only a name

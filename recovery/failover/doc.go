@@ -3,7 +3,7 @@
 // A database has failed over if its timeline has advanced and its system identifier is the same. A
 // point-in-time restore looks the same and is recovered in the same way. Any other change of server
 // waits for an operator. So does a database that may be a copy: one at an address that no service has
-// used, or one that lacks more than a minute of results.
+// used, or one that lacks more than a minute of results. For a source, see [cdc.Assessment.MayBeCopy].
 //
 //	Ebb's database   [Recoverer.RecoverDatabase], while the services wait
 //	a source         [Recoverer.WatchSources], while the services run

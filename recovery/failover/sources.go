@@ -68,16 +68,12 @@ func (r *Recoverer) recoverSources(ctx context.Context, pool *pgxpool.Pool) erro
 // recoverSource applies its plan unseen, because a recovery that finds a loss stops before it sends
 // anything.
 func (r *Recoverer) recoverSource(ctx context.Context, pool *pgxpool.Pool, v *sources.Version) error {
-	server, err := r.readServer(ctx, v.Outbox)
+	a, err := r.checkStream(ctx, pool, v.Spec)
 	if err != nil {
 		return err
 	}
-	record, err := cdc.ReadRecord(ctx, pool, v.Aggregate)
-	if err != nil {
-		return err
-	}
-	key := attempt{source: v.Aggregate, version: v.Number, server: server}
-	if !server.Succeeds(record.Server) || r.undecided[key] != nil {
+	key := attempt{source: v.Aggregate, version: v.Number, server: a.Server}
+	if !a.Server.Succeeds(a.Record.Server) || a.MayBeCopy() || r.undecided[key] != nil {
 		return nil
 	}
 	unlock, err := recovery.TryLock(ctx, r.env.DSN, v.Aggregate, recovery.Monitor)
@@ -131,11 +127,11 @@ func (r *Recoverer) runSource(ctx context.Context, cfg recovery.Config, spec *so
 	return plan.Apply(ctx, monitorDecisions("failover"))
 }
 
-func (r *Recoverer) readServer(ctx context.Context, outbox *sources.Outbox) (cdc.Server, error) {
-	conn, err := outbox.Connect(ctx, r.env.DSN, "ebb-recover")
+func (r *Recoverer) checkStream(ctx context.Context, pool *pgxpool.Pool, spec *sources.Spec) (cdc.Assessment, error) {
+	conn, err := spec.Outbox.Connect(ctx, r.env.DSN, "ebb-recover")
 	if err != nil {
-		return cdc.Server{}, err
+		return cdc.Assessment{}, err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	return cdc.ReadServer(ctx, conn)
+	return cdc.Check(ctx, pool, conn, cdc.SourceStream(spec, r.env.Slot), nil)
 }

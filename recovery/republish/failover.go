@@ -39,7 +39,7 @@ func (s *sourceStream) survivedUntil(ctx context.Context) time.Time {
 func (s *sourceStream) survivedFailover(ctx context.Context) (bool, error) {
 	o := s.outbox
 	otherCause := slices.ContainsFunc(o.Gaps, func(g cdc.Gap) bool { return g.Cause != cdc.Moved })
-	if otherCause || !o.Slot.Synced || !o.Server.Succeeds(o.Record.Server) {
+	if otherCause || o.MayBeCopy() || !o.Slot.Synced || !o.Server.Succeeds(o.Record.Server) {
 		return false, nil
 	}
 	if s.spec.Outbox.RowsDeleted() {

@@ -41,6 +41,8 @@ type Report struct {
 	Outcomes int `json:"outcomes"`
 	// Finished reports whether the stream may be read again.
 	Finished bool `json:"finished"`
+	// MayBeCopy is the result of [cdc.Assessment.MayBeCopy].
+	MayBeCopy bool `json:"-"`
 
 	// unrelated is set if the table is in another database than before, and shares no event with Ebb.
 	unrelated bool
@@ -100,7 +102,7 @@ func (e PendingError) Error() string { return string(e) }
 
 // pending returns a [PendingError] that names the decision that the recovery still requires, or nil.
 func (r *Report) pending(acceptLoss bool) error {
-	if acceptLoss || len(r.Lost) == 0 && len(r.Periods) == 0 {
+	if acceptLoss || len(r.Lost) == 0 && len(r.Periods) == 0 && !r.MayBeCopy {
 		return nil
 	}
 	var problems []string
@@ -132,13 +134,24 @@ func (r *Report) choice() suggest.Choice {
 	}
 	done := "you have " + strings.Join(work, ", and ")
 	accept := suggest.AcceptLoss(r.Source)
-	if len(r.Lost) == 0 && !r.unrelated {
+	if len(r.Lost) == 0 && !r.unrelated && !r.MayBeCopy {
 		return suggest.Ask("Have you made up for the loss?", suggest.Answer{If: "you have not", Note: "do that first"}, accept.If(done))
 	}
 	copied := suggest.ForceRemoveSource(r.Source).If("it is a copy from elsewhere, such as production's in staging").
 		WithNote("then add it again with " + suggest.Apply().Code() + ", and Ebb sends none of the copied rows")
-	own := accept.If("it is the service's own, and " + done).
-		WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
+	isOwn := "it is the service's own"
+	if len(work) > 0 {
+		isOwn += ", and " + done
+	}
+	own := accept.If(isOwn).WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
+	if r.MayBeCopy {
+		misdirected := suggest.Answer{
+			If:   "the service still uses the previous address",
+			Note: "correct the secret that outbox.database refers to, and restart Ebb's services",
+		}
+		own.Note = "that sends all events of this database that Ebb does not know to the destinations" // r.New omits the slot's backlog
+		return suggest.Ask("The database is at a new address. Is this the service's own database?", misdirected, own, copied)
+	}
 	if r.unrelated {
 		return suggest.Ask("The table has none of the events that Ebb knows. Is this the service's own database?", copied, own)
 	}

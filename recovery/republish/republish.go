@@ -170,6 +170,9 @@ func (s *Stream) resetReport() {
 // once nothing reads the slot. The caller must still exclude other repairs of the stream from before Find,
 // because they could republish after it has resumed.
 func (s *Stream) Apply(ctx context.Context, acceptLoss bool, stopConnector func() error) error {
+	if s.outbox.MayBeCopy() && !acceptLoss {
+		return s.askAboutCopy(ctx)
+	}
 	unlock, err := s.lockSource(ctx)
 	if err != nil {
 		return err
@@ -204,6 +207,15 @@ func (s *Stream) Apply(ctx context.Context, acceptLoss bool, stopConnector func(
 		return err
 	}
 	return s.checkClosed(ctx)
+}
+
+// askAboutCopy calls Preview, and returns a [PendingError] that asks whether the table's database is a copy. It changes
+// nothing, so that the stream can resume from the original without a recovery.
+func (s *Stream) askAboutCopy(ctx context.Context) error {
+	if err := s.Preview(ctx); err != nil {
+		return err
+	}
+	return s.Report.pending(false)
 }
 
 // previewOrBlock calls Preview. If that lists a loss on which the stream must wait, it stores the fact and returns

@@ -88,6 +88,10 @@ func (s *sourceStream) compare(ctx context.Context) error {
 		return nil
 	}
 	s.Report.Planned = true
+	s.Report.MayBeCopy = s.outbox.MayBeCopy()
+	if s.Report.MayBeCopy && s.outbox.Slot.Usable() {
+		s.Report.note("the rows that its slot has yet to deliver are not counted, and would be sent too")
+	}
 	s.findEarlierGaps()
 	db, err := openScratch(ctx, s.cfg.DSN, comparisonTables)
 	if err != nil {

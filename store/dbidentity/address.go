@@ -1,32 +1,21 @@
 package dbidentity
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/ebbline/ebb/internal/pgsession"
 )
 
 // formatAddress returns the address of a connection, such as "db-a:5432,db-b:5432/ebb in deployment shop".
-// The role, the other parameters and the order of the hosts do not change it.
 func formatAddress(conn *pgconn.Config, deployment string) string {
-	hostPort := func(host string, port uint16) string {
-		return net.JoinHostPort(strings.ToLower(host), strconv.Itoa(int(port)))
-	}
-	hosts := []string{hostPort(conn.Host, conn.Port)}
-	for _, fallback := range conn.Fallbacks {
-		hosts = append(hosts, hostPort(fallback.Host, fallback.Port))
-	}
-	slices.Sort(hosts)
-	hosts = slices.Compact(hosts) // sslmode=prefer lists each host twice
-	address := strings.Join(hosts, ",") + "/" + cmp.Or(conn.Database, conn.User)
+	address := pgsession.FormatAddress(conn)
 	if deployment == "" {
 		return address
 	}

@@ -644,6 +644,8 @@ CREATE TABLE ebb.streams (
 	mark              bigint      NOT NULL, -- the end of the WAL at marked_at
 	marked_at         timestamptz NOT NULL,
 	streamed_until    timestamptz, -- everything committed before this time is in Kafka
+	address           text        NOT NULL DEFAULT '', -- at which the stream was seen; '' for a table in Ebb's database
+	server_started_at timestamptz, -- of the server at that address
 	-- The remaining columns describe the rows that predate a source.
 	table_name        text        NOT NULL DEFAULT '', -- schema.table
 	row_key           text        NOT NULL DEFAULT '', -- the expression that produced the keys in excluded_rows
