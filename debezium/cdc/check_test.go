@@ -187,5 +187,11 @@ func TestUnusableReason_DecodesUpToTheLimit(t *testing.T) {
 	g.exec("INSERT INTO log (id) VALUES (3)")
 	g.exec("CREATE PUBLICATION events FOR TABLE log")
 	require.Empty(t, reason(1))
+	var skipsRows bool
+	require.NoError(t, g.owner.QueryRow(t.Context(), "SELECT current_setting('server_version_num')::int >= 180000").Scan(&skipsRows))
+	if skipsRows {
+		require.Empty(t, reason(0), "the slot can still deliver its first row")
+		return
+	}
 	require.Equal(t, "it predates its publication", reason(0))
 }

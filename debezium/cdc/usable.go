@@ -16,7 +16,8 @@ import (
 // caller must drop such a slot so that Setup recreates it, and then republish the rows. It
 // returns "" if the slot is usable or does not exist. An active slot is considered usable.
 //
-// limit is the number of pending changes to decode, or 0 for all. None are consumed.
+// limit is the number of pending changes to decode, or 0 for all. None are consumed. With 0, a slot is usable if the
+// server can read it to its end, even if it skips rows on the way.
 func UnusableReason(ctx context.Context, dsn string, cfg Config, limit int) (reason string, err error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -64,7 +65,9 @@ func checkSlotAge(ctx context.Context, conn *pgx.Conn, cfg Config, limit int, sk
 		return "", nil
 	case !published && limit > 0: // the changes beyond the limit may have been made without it
 		return "its publication does not exist", nil
-	case pgsession.ErrorCode(err) == "42704" || err == nil && *skipped: // undefined_object
+	case pgsession.ErrorCode(err) == "42704": // undefined_object
+		return "it predates its publication", nil
+	case err == nil && *skipped && limit > 0: // a slot that can be read to its end may have the only copy of its other rows
 		return "it predates its publication", nil
 	case err != nil:
 		return "", fmt.Errorf("read from slot %q: %w", cfg.Slot, err)
