@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/recovery/republish"
 )
 
 // Connector is the Debezium connector, whose offsets refer to a slot that may have been lost. A nil
@@ -99,8 +100,9 @@ func (c *Connector) resetIfBehind(ctx context.Context, slot cdc.Slot) error {
 }
 
 // resume starts a connector that reset has stopped, unless an operator had paused it or the relay streams
-// its source instead.
-func (c *Connector) resume(ctx context.Context, cfg Config, source string) error {
+// its source instead. If the source has moved to a new address, it returns a [republish.PendingError], because the
+// connector would read from the previous one.
+func (c *Connector) resume(ctx context.Context, cfg Config, source string, moved bool) error {
 	if c == nil || !c.OffsetsDeleted || c.paused || c.State != connector.Stopped {
 		return nil
 	}
@@ -113,6 +115,10 @@ func (c *Connector) resume(ctx context.Context, cfg Config, source string) error
 	}
 	if slices.ContainsFunc(instances, func(in heartbeat.Instance) bool { return !in.Silent && heartbeat.Streams(in.Service, false) }) {
 		return nil
+	}
+	if moved {
+		return republish.PendingError(fmt.Sprintf("connector %s stays stopped, because it may still have the previous address; run %s, and then %s",
+			c.Name, suggest.Apply().Code(), suggest.RestartConnector(source).Code()))
 	}
 	ctx, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
 	defer cancel()

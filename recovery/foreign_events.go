@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -24,7 +25,8 @@ import (
 
 // Reasons why such an event is held.
 const (
-	reasonNoRow       = "the service's outbox does not have it, so a copy of the service wrote it, unless the row was pruned"
+	reasonNoRow = "the service's outbox does not have it, so a copy of the service wrote it, " +
+		"unless the row was pruned, updated or lost in a restore"
 	reasonNoTable     = "a copy of the service may have written it, and the source keeps no rows that could rule that out"
 	reasonUnreachable = "a copy of the service may have written it, and the service's outbox could not be read to rule that out"
 )
@@ -144,7 +146,8 @@ func (r *Report) mayBeForeign(rec *kgo.Record, e audit.Identity) bool {
 	return rec.Timestamp.Before(r.doubtedAt.Add(sagastore.MaxSkew)) && !slices.ContainsFunc(r.lost.steps[e.Event], isOfEvent)
 }
 
-// withoutRows returns the suspects whose rows are not in the source's table.
+// withoutRows returns the suspects whose rows are not in the source's table. It returns an error if that table may be a
+// copy's, which would confirm the copy's own events.
 func (r *Recovery) withoutRows(ctx context.Context, t sourceTopic, suspects []suspect) ([]suspect, error) {
 	dsn, err := t.source.Outbox.DSN(r.cfg.DSN)
 	if err != nil {
@@ -155,6 +158,13 @@ func (r *Recovery) withoutRows(ctx context.Context, t sourceTopic, suspects []su
 		return nil, err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	stream, err := cdc.Check(ctx, r.cfg.Pool, conn, cdc.SourceStream(t.source.Spec, r.cfg.Slot), nil)
+	if err != nil {
+		return nil, err
+	}
+	if stream.MayBeCopy() {
+		return nil, errors.New(stream.CopyReason())
+	}
 	if _, err := conn.Exec(ctx, "SET statement_timeout = 0"); err != nil {
 		return nil, err
 	}

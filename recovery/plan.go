@@ -173,5 +173,5 @@ func (r *Recovery) repairOwnStream(ctx context.Context, earlier republish.Report
 	if earlier.Finished && len(out.Reasons) == 0 {
 		out.Report = earlier
 	}
-	return out, cfg.Connector.resume(ctx, cfg, "")
+	return out, cfg.Connector.resume(ctx, cfg, "", false)
 }

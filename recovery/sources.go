@@ -46,7 +46,7 @@ func (p *SourcePlan) Preview(ctx context.Context) *StreamResult {
 	if slices.Contains(p.r.cfg.Stream.Sources.Names(), p.source) {
 		out.Comparison = compareRows(ctx, p.r.cfg, p.source)
 	}
-	if out.MayBeCopy { // the rows that Kafka lacks are evidence, but nobody should be told to republish them
+	if out.MayBeCopy && out.Rows != nil { // the rows that Kafka lacks are evidence, but nobody should be told to republish them
 		out.failure = nil
 	}
 	return out

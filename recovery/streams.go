@@ -95,7 +95,7 @@ func (p *streamPlan) apply(ctx context.Context, d Decisions) error {
 	}
 	s := p.stream
 	if !required {
-		return errors.Join(s.CheckNewRows(), p.connector.resetIfBehind(ctx, s.Slot()))
+		return errors.Join(s.CheckNewRows(), s.StoreLocation(ctx), p.connector.resetIfBehind(ctx, s.Slot()))
 	}
 	if err := p.checkEventKey(ctx, d); err != nil {
 		return err
@@ -105,7 +105,8 @@ func (p *streamPlan) apply(ctx context.Context, d Decisions) error {
 	if !s.Report.Finished {
 		return unfinished
 	}
-	return errors.Join(unfinished, s.CheckNewRows(), p.recordRepair(ctx, d), p.connector.resume(ctx, p.cfg, s.Report.Source))
+	return errors.Join(unfinished, s.CheckNewRows(), p.recordRepair(ctx, d),
+		p.connector.resume(ctx, p.cfg, s.Report.Source, s.Report.MayBeCopy))
 }
 
 // close closes the stream's connections, and returns the result. err is that of preview or apply.

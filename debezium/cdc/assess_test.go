@@ -2,6 +2,7 @@ package cdc_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,6 +29,14 @@ func healthyState(stream cdc.Stream) state {
 			Publication: cdc.Publication{PublicationVersion: version, Members: []uint32{21}, TableExists: true},
 		},
 		reader: cdc.Position{Server: server, LSN: 300},
+	}
+}
+
+// relocate returns a change after which the server that was started at db:5432 in hour 0 is seen as given.
+func relocate(address string, started time.Time) func(*state) {
+	return func(s *state) {
+		s.was.Location = cdc.Location{Address: "db:5432/shop", Started: hour(0)}
+		s.now.Location = cdc.Location{Address: address, Started: started}
 	}
 }
 
@@ -73,6 +82,10 @@ func TestAssess(t *testing.T) {
 			s.now.Server.Database++
 			s.now.Publication.OID++
 		}, []cdc.Cause{cdc.Moved, cdc.SlotLost}},
+
+		"a restart at the same address":   {relocate("db:5432/shop", hour(2)), nil},
+		"a new address without a restart": {relocate("pooler:6432/shop", hour(0)), nil},
+		"a restart at a new address":      {relocate("clone:5432/shop", hour(2)), moved},
 
 		"the slot was dropped":        {func(s *state) { s.now.Slot.Exists = false }, slotLost},
 		"the slot lost its WAL":       {func(s *state) { s.now.Slot.Status = "lost" }, slotLost},

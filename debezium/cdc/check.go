@@ -219,7 +219,8 @@ func (e *GapError) Fix() string {
 		return MissingTableFix(e.Source, e.MissingTable).String()
 	}
 	if e.MayBeCopy {
-		return "run " + suggest.Recover(e.Source).DryRun().Code() + " to see what it would send"
+		return "run " + suggest.Recover(e.Source).DryRun().Code() + " to see what it would send; if that finds nothing wrong, run " +
+			suggest.Recover(e.Source).Code() + " to confirm that the server has only restarted"
 	}
 	return "run " + suggest.Recover(e.Source).Code() + " to send the missed events"
 }

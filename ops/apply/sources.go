@@ -59,7 +59,7 @@ func (p *pass) addSourcesWithoutTask(registered sources.Set) {
 		case !p.Prune:
 			p.add(p.keptResult(r))
 		case len(p.invalid) > 0:
-			p.add(r.failed(errors.New("it was not removed: an invalid file may belong to it"), "correct or delete that file"))
+			p.add(r.failed(errors.New("it was not removed: an invalid file may belong to it"), "correct or restore that file"))
 		case len(p.specs) == 0:
 			err := errors.New("it was not removed: the directory has no source files, which may be a mistake; " +
 				"to remove the last source, run " + suggest.RemoveSource(v.Aggregate).Code())

@@ -43,6 +43,12 @@ func checkSlot(ctx context.Context, p *probe) error {
 	if err != nil {
 		return err
 	}
+	if a.MayBeCopy() { // this process may merely use another address than the monitor, which is the one to judge
+		if reported, ok := p.monitorResult(check{name: slotCheck}); ok && reported.Stream != nil {
+			p.result = reported
+			return nil
+		}
+	}
 	slot := a.Slot
 	p.summarize("slot %s", describeSlot(slot))
 	p.result.Stream = p.streamOf(slot)

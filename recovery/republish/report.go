@@ -137,9 +137,14 @@ func (r *Report) choice() suggest.Choice {
 	if len(r.Lost) == 0 && !r.unrelated && !r.MayBeCopy {
 		return suggest.Ask("Have you made up for the loss?", suggest.Answer{If: "you have not", Note: "do that first"}, accept.If(done))
 	}
-	copied := suggest.ForceRemoveSource(r.Source).If("it is a copy from elsewhere, such as production's in staging").
-		WithNote("then add it again with " + suggest.Apply().Code() + ", and Ebb sends none of the copied rows")
+	isCopied := "it is a copy from elsewhere, such as production's in staging"
 	isOwn := "it is the service's own"
+	if r.MayBeCopy { // a clone that the secret names by mistake is a copy too, but must not be added again
+		isCopied = "the service itself now uses this address, and its data was copied from elsewhere, such as production's in staging"
+		isOwn = "the service itself now uses this address, and the data is its own"
+	}
+	copied := suggest.ForceRemoveSource(r.Source).If(isCopied).
+		WithNote("then add it again with " + suggest.Apply().Code() + ", and Ebb sends none of the copied rows")
 	if len(work) > 0 {
 		isOwn += ", and " + done
 	}

@@ -48,7 +48,7 @@ type Config struct {
 const commitMargin = 24 * time.Hour
 
 // Stream is the repair of one stream. Create it with [ForSource], [ForOwnOutbox] or [ForRestoredOutbox].
-// Call Find, and then Preview or Apply if Report has reasons. Only Apply changes anything.
+// Call Find, and then Preview or Apply if Report has reasons. Only Apply and StoreLocation change anything.
 type Stream struct {
 	Report Report
 
@@ -122,6 +122,15 @@ func (s *Stream) CheckNewRows() error {
 		return PendingError(fmt.Sprintf("%s. Before you run %s, %s", problem, again, s.diversion.ManualStep))
 	}
 	return PendingError(fmt.Sprintf("%s. Have the table's owner run this, and then run %s: %s", problem, again, s.diversion.SQL))
+}
+
+// StoreLocation stores where Find has seen a healthy source, and when its server was started. It releases the processes
+// that reach the server at another address than the stored one, and have taken it for a copy since its restart.
+func (s *Stream) StoreLocation(ctx context.Context) error {
+	if !s.foreign || s.outbox.Location == s.outbox.Record.Location {
+		return nil
+	}
+	return s.outbox.Store(ctx, s.cfg.Pool)
 }
 
 // connect connects to the database of the table, if there is one.

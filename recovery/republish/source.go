@@ -89,7 +89,12 @@ func (s *sourceStream) compare(ctx context.Context) error {
 	}
 	s.Report.Planned = true
 	s.Report.MayBeCopy = s.outbox.MayBeCopy()
-	if s.Report.MayBeCopy && s.outbox.Slot.Usable() {
+	switch {
+	case !s.Report.MayBeCopy || !s.outbox.Slot.Usable():
+	case s.replacesSlot():
+		s.Report.note("--accept-loss drops slot %s, which may have the only copy of pruned or deleted rows, so have an "+
+			"administrator decode any rows that you need first", s.relay.Slot)
+	default:
 		s.Report.note("the rows that its slot has yet to deliver are not counted, and would be sent too")
 	}
 	s.findEarlierGaps()
