@@ -117,8 +117,8 @@ func (c *Connector) resume(ctx context.Context, cfg Config, source string, moved
 		return nil
 	}
 	if moved {
-		return republish.PendingError(fmt.Sprintf("connector %s stays stopped, because it may still have the previous address; run %s, and then %s",
-			c.Name, suggest.Apply().Code(), suggest.RestartConnector(source).Code()))
+		return republish.PendingError(fmt.Sprintf("connector %s stays stopped, because it may still have the previous address; "+
+			"run %s, and then %s", c.Name, suggest.Apply().Code(), suggest.RestartConnector(source).Code()))
 	}
 	ctx, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
 	defer cancel()
