@@ -95,7 +95,9 @@ func (p *streamPlan) apply(ctx context.Context, d Decisions) error {
 	}
 	s := p.stream
 	if !required {
-		return errors.Join(s.CheckNewRows(), s.StoreLocation(ctx), p.connector.resetIfBehind(ctx, s.Slot()))
+		storeErr := s.StoreLocation(ctx)
+		resetErr := p.connector.resetIfBehind(ctx, s.Slot())
+		return errors.Join(s.CheckNewRows(), storeErr, resetErr)
 	}
 	if err := p.checkEventKey(ctx, d); err != nil {
 		return err
@@ -105,8 +107,9 @@ func (p *streamPlan) apply(ctx context.Context, d Decisions) error {
 	if !s.Report.Finished {
 		return unfinished
 	}
-	return errors.Join(unfinished, s.CheckNewRows(), p.recordRepair(ctx, d),
-		p.connector.resume(ctx, p.cfg, s.Report.Source, s.Report.MayBeCopy))
+	recordErr := p.recordRepair(ctx, d)
+	resumeErr := p.connector.resume(ctx, p.cfg, s.Report.Source, s.Report.MayBeCopy)
+	return errors.Join(unfinished, s.CheckNewRows(), recordErr, resumeErr)
 }
 
 // close closes the stream's connections, and returns the result. err is that of preview or apply.
