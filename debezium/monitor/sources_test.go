@@ -121,13 +121,28 @@ func TestWatchSources_StopsOnlyTheReplacedSource(t *testing.T) {
 	t.Parallel()
 	f := newSourcesFixture(t)
 	f.stop()
-	require.NoError(t, os.WriteFile(f.dsnFile, []byte(testkit.DB(t)), 0o600))
+	exec(t, f.cfg.Pool, "UPDATE ebb.streams SET system_id = '1' WHERE source = 'booking'") // as if another server had taken its address
 	f.start(t)
 	f.awaitLog(t, recoverBooking)
 	f.awaitState(t, "booking", connector.Stopped)
 
 	f.fake.Fail(f.connector("invoice"), "a transient error")
 	f.awaitState(t, "invoice", connector.Running)
+}
+
+// The connector still reads from the previous address, where the real service may be.
+func TestWatchSources_KeepsConnectorRunningIfSecretNamesACopy(t *testing.T) {
+	t.Parallel()
+	f := newSourcesFixture(t)
+	f.stop()
+	require.NoError(t, os.WriteFile(f.dsnFile, []byte(testkit.DB(t)), 0o600))
+	f.start(t)
+	f.awaitLog(t, "automatic connector restarts suspended")
+
+	gaps, err := cdc.OpenGaps(t.Context(), f.cfg.Pool)
+	require.NoError(t, err)
+	require.Empty(t, gaps)
+	f.awaitState(t, "booking", connector.Running)
 }
 
 func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
