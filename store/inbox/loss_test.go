@@ -1,7 +1,9 @@
 package inbox_test
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -9,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/inbox"
 )
 
@@ -48,6 +51,34 @@ func TestLosses_StoresUnreadRecordsOnce(t *testing.T) {
 	later := h.gaps()
 	require.Len(t, later, 1, "a later loss is a new gap")
 	require.True(t, later[0].From.After(gaps[0].From), "it starts at the preceding event")
+}
+
+// The records of one batch often have the same timestamp. A gap that started at an earlier one of them would look like a
+// loss once the service had pruned that row.
+func TestLosses_StartAtTheLastRecordOfABatch(t *testing.T) {
+	t.Parallel()
+	h := newHotel(t)
+	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: hotel\nfields: {id: $.id, type: $.type, time: $.at}\n"))
+	require.NoError(t, err)
+	_, err = h.store.RegisterSource(t.Context(), spec)
+	require.NoError(t, err)
+	h.applyDestinations("Placed", "room")
+
+	published := time.Now().Truncate(time.Millisecond)
+	var written time.Time
+	for i := range 5 {
+		written = published.Add(time.Duration(i-5) * time.Millisecond)
+		value := fmt.Appendf(nil, `{"id":"batch-%d","type":"Placed","at":%q}`, i, written.Format(time.RFC3339Nano))
+		h.kafka.Write(&kgo.Record{Topic: hotelTopic, Key: fmt.Append(nil, i), Value: value, Timestamp: published})
+	}
+	h.read("room")
+	h.read(sourceReader)
+	h.publish("booking", "Placed", "8")
+	h.expire(hotelTopic)
+
+	gaps := h.gaps()
+	require.Len(t, gaps, 1)
+	require.WithinDuration(t, written, gaps[0].From, 0)
 }
 
 func TestLosses_IgnoresRecordsThatNoGroupNeeded(t *testing.T) {

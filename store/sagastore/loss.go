@@ -146,7 +146,7 @@ const lossSQL = `WITH preceding AS (
 		SELECT updated_at FROM ebb.offsets WHERE (consumer_group, topic, partition) = (@group, @topic, @partition)
 	) ORDER BY created_at DESC LIMIT 10000) AS e JOIN ebb.sagas o ON o.id = e.id
 	WHERE (e.aggregate_type, e.topic_id, o.topic, o.partition) = (@source, @topic_id, @topic, @partition) AND o.record_offset < @from
-	ORDER BY e.created_at DESC LIMIT 1
+	ORDER BY e.created_at DESC, o.record_offset DESC LIMIT 1
 ), half_read AS (
 	SELECT o.aggregate_id, least(e.created_at, e.occurred_at) AS at
 	FROM ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.events e ON e.id = o.id
