@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Vanished is an event that reached its topic, and whose row the table has lost.
@@ -214,15 +216,25 @@ func (s *stream) hasAnchor(ctx context.Context, a *anchor) (exists bool, err err
 	return exists, nil
 }
 
-// doubtedEvents returns the events that a copy of the service may have written, and that no operator has released.
-func (s *stream) doubtedEvents(ctx context.Context) (map[Identity]bool, error) {
-	// ForEachRow returns the error
-	rows, _ := s.Pool.Query(ctx, `SELECT event_id, aggregate_id FROM ebb.held_events
-		WHERE aggregate_type = $1 AND doubted AND resolution <> 'redriven'`, s.source)
-	doubted := map[Identity]bool{}
+// doubts holds the digests of the events that a copy of the service may have written, and that no operator has released.
+type doubts map[Identity][][]byte
+
+// includes reports whether e is doubted. If its record does not show the payload, its identity alone decides.
+func (d doubts) includes(e Event) bool {
+	digests := d[e.Identity]
+	if e.Digest == nil || e.NoPayload {
+		return len(digests) > 0
+	}
+	return slices.ContainsFunc(digests, func(digest []byte) bool { return bytes.Equal(digest, e.Digest) })
+}
+
+func (s *stream) readDoubts(ctx context.Context) (doubts, error) {
+	rows, _ := s.Pool.Query(ctx, sagastore.UnreleasedDoubtsSQL, s.source) // ForEachRow returns the error
+	doubted := doubts{}
 	var e Identity
-	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&e.Event), &e.AggregateID}, func() error {
-		doubted[e] = true
+	var digest []byte
+	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&e.Event), &e.AggregateID, &digest}, func() error {
+		doubted[e] = append(doubted[e], digest)
 		return nil
 	})
 	if err != nil {
@@ -234,7 +246,7 @@ func (s *stream) doubtedEvents(ctx context.Context) (map[Identity]bool, error) {
 // findAbsentRows returns the events from the given record time onward that have no row, and counts the others. It leaves
 // out the doubted events.
 func (s *stream) findAbsentRows(ctx context.Context, since time.Time) (absent []Vanished, present int, err error) {
-	doubted, err := s.doubtedEvents(ctx)
+	doubted, err := s.readDoubts(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -253,7 +265,7 @@ func (s *stream) findAbsentRows(ctx context.Context, since time.Time) (absent []
 		return nil
 	}
 	err = s.readEvents(ctx, s.topics, since, func(e Event, record *kgo.Record) error {
-		if position := s.order.positionOf(e); position != "" && !doubted[e.Identity] {
+		if position := s.order.positionOf(e); position != "" && !doubted.includes(e) {
 			events[e.Identity] = Vanished{ID: e.ID, AggregateID: e.AggregateID, Type: e.Type, RecordTime: record.Timestamp, position: position}
 		}
 		if len(events) < s.BatchSize {

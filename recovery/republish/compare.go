@@ -285,9 +285,8 @@ FROM (
 
 // excuseDoubtedSQL expects no row for an event of source $1 that a copy of the service may have written, unless an operator
 // has released it.
-const excuseDoubtedSQL = `UPDATE pg_temp.events e SET expected = false FROM ebb.held_events h
-WHERE h.aggregate_type = $1 AND h.doubted AND h.resolution <> 'redriven'
-	AND h.event_id = e.event AND h.aggregate_id = e.aggregate_id AND coalesce(h.digest = e.digest, true)`
+const excuseDoubtedSQL = `UPDATE pg_temp.events e SET expected = false FROM (` + sagastore.UnreleasedDoubtsSQL + `) h
+WHERE h.event_id = e.event AND h.aggregate_id = e.aggregate_id AND coalesce(h.digest = e.digest, true)`
 
 // matchRowsSQL pairs rows with events of the same identity. If IDs are serial ($1) and the payloads
 // differ, the match is inexact. A record without a value does not show the payload, so its type must match instead.

@@ -35,6 +35,14 @@ func (s *Store) DoubtedEvents(ctx context.Context, ids []saga.ID) (map[saga.ID]b
 	return doubted, nil
 }
 
+// UnreleasedDoubtsSQL selects the event_id, aggregate_id and digest of the events of source $1 that [Store.HoldDoubted] has
+// held, and that no operator has released. The service's table need not have their rows.
+//
+// Compare the digest too, if it is known. The service and its copy issue the same serial IDs, so a real event can have the ID
+// and the aggregate of a doubted one.
+const UnreleasedDoubtsSQL = `SELECT event_id, aggregate_id, digest FROM ebb.held_events
+WHERE aggregate_type = $1 AND doubted AND resolution <> '` + heldReleased + `'`
+
 // HoldDoubted holds the events among records because a copy of their service may have written them. It skips those that are
 // stored or erased, and those from before the source or the retention horizon. Call it before the records are ingested.
 // It is idempotent.
