@@ -168,7 +168,7 @@ func discover(cfg *service.Config, dir string) error {
 	}
 	if cfg.DSN == "" {
 		cfg.DSN = local.DSN
-		cfg.EmbeddedPostgres = local.Postgres != ""
+		cfg.EmbeddedPostgres = local.RunsPostgres()
 		cfg.Namespace = cmp.Or(cfg.Namespace, local.Namespace)
 	}
 	if len(cfg.Brokers) == 0 {

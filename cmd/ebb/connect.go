@@ -85,7 +85,7 @@ func (w *connFlags) fillFromRunFile() error {
 		w.DSN = r.DSN
 		w.Namespace = cmp.Or(w.Namespace, r.Namespace)
 		w.embedded.postgres = true
-		w.upRunsPostgres = r.Postgres != ""
+		w.upRunsPostgres = r.RunsPostgres()
 		if err := r.ExportVariables(); err != nil {
 			return err
 		}

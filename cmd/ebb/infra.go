@@ -55,7 +55,7 @@ func (e *env) reopenInfra(w *connFlags, slot string) (stop func(), err error) {
 		return func() {}, nil
 	}
 	flags := infraFlags{Data: filepath.Dir(was.Path), Slot: slot, Sync: true, namespaceFlag: w.namespaceFlag}
-	if was.Postgres == "" {
+	if !was.RunsPostgres() {
 		flags.Postgres = was.DSN
 	}
 	now, stop, err := infra.Reopen(e.ctx, flags.infraConfig(e))
@@ -64,7 +64,7 @@ func (e *env) reopenInfra(w *connFlags, slot string) (stop func(), err error) {
 	}
 	w.Brokers = now.Brokers
 	w.Registry = now.Registry
-	if was.Postgres == "" {
+	if !was.RunsPostgres() {
 		return stop, nil
 	}
 	moved := strings.NewReplacer(serverOf(was.DSN), serverOf(now.DSN))
@@ -123,7 +123,7 @@ func (c *upCmd) applySources(e *env, servers *infra.Servers) error {
 func embeddedConn(servers *infra.Servers) connFlags {
 	conn := connFlags{dbFlags: dbFlags{DSN: servers.RunFile.DSN}, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
 	conn.Namespace = servers.RunFile.Namespace
-	conn.upRunsPostgres = servers.RunFile.Postgres != ""
+	conn.upRunsPostgres = servers.RunFile.RunsPostgres()
 	conn.embedded.kafka = true
 	conn.embedded.registry = true
 	return conn

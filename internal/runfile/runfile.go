@@ -32,6 +32,9 @@ type File struct {
 	Path string `json:"-"`
 }
 
+// RunsPostgres reports whether `ebb up` runs the PostgreSQL server itself. It does not with --postgres.
+func (r File) RunsPostgres() bool { return r.Postgres != "" }
+
 // Path returns the path of the run file in a data directory.
 func Path(data string) string { return filepath.Join(data, "run.json") }
 
