@@ -123,6 +123,43 @@ func (r *Report) pending(acceptLoss bool) error {
 // Ebb cannot tell a restore of the service's database from a copy of another environment's. Both lack events that
 // it knows, and may have rows that it does not.
 func (r *Report) choice() suggest.Choice {
+	if r.MayBeCopy {
+		return r.newAddressChoice()
+	}
+	accept := suggest.AcceptLoss(r.Source)
+	if len(r.Lost) == 0 && !r.unrelated {
+		return suggest.Ask("Have you made up for the loss?", suggest.Answer{If: "you have not", Note: "do that first"}, accept.If(r.amends()))
+	}
+	copied := r.removeIf("it is a copy from elsewhere, such as production's in staging")
+	own := accept.If(r.withAmends("it is the service's own")).
+		WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
+	if r.unrelated {
+		return suggest.Ask("The table has none of the events that Ebb knows. Is this the service's own database?", copied, own)
+	}
+	return suggest.Ask("Is this the service's own database?", own, copied)
+}
+
+// newAddressChoice is the choice for a database that may be a copy. Its answers first ask which address the service uses,
+// because a clone that the secret names by mistake is a copy too, but must not be added again.
+func (r *Report) newAddressChoice() suggest.Choice {
+	misdirected := suggest.Answer{
+		If:   "the service still uses the previous address",
+		Note: "correct the secret that outbox.database refers to, and restart Ebb's services",
+	}
+	own := suggest.AcceptLoss(r.Source).If(r.withAmends("the service itself now uses this address, and the data is its own")).
+		WithNote("that sends all events of this database that Ebb does not know to the destinations") // r.New omits the slot's backlog
+	copied := r.removeIf("the service itself now uses this address, and its data was copied from elsewhere, such as production's in staging")
+	return suggest.Ask("The database is at a new address. Is this the service's own database?", misdirected, own, copied)
+}
+
+// removeIf returns the answer that leaves the rows of a copy unsent.
+func (r *Report) removeIf(condition string) suggest.Answer {
+	return suggest.ForceRemoveSource(r.Source).If(condition).
+		WithNote("then add it again with " + suggest.Apply().Code() + ", and Ebb sends none of the copied rows")
+}
+
+// amends returns the condition that the operator has made up for the listed losses, or "" if there are none.
+func (r *Report) amends() string {
 	var work []string
 	if len(r.Lost) > 0 {
 		work = append(work, "reconciled the lost events and advanced the service's sequences")
@@ -132,33 +169,17 @@ func (r *Report) choice() suggest.Choice {
 	} else if len(r.Periods) > 0 {
 		work = append(work, "had the service publish the events of the listed period again with their original IDs, or reconciled them")
 	}
-	done := "you have " + strings.Join(work, ", and ")
-	accept := suggest.AcceptLoss(r.Source)
-	if len(r.Lost) == 0 && !r.unrelated && !r.MayBeCopy {
-		return suggest.Ask("Have you made up for the loss?", suggest.Answer{If: "you have not", Note: "do that first"}, accept.If(done))
+	if len(work) == 0 {
+		return ""
 	}
-	isCopied := "it is a copy from elsewhere, such as production's in staging"
-	isOwn := "it is the service's own"
-	if r.MayBeCopy { // a clone that the secret names by mistake is a copy too, but must not be added again
-		isCopied = "the service itself now uses this address, and its data was copied from elsewhere, such as production's in staging"
-		isOwn = "the service itself now uses this address, and the data is its own"
+	return "you have " + strings.Join(work, ", and ")
+}
+
+// withAmends adds the result of amends to a condition.
+func (r *Report) withAmends(condition string) string {
+	amends := r.amends()
+	if amends == "" {
+		return condition
 	}
-	copied := suggest.ForceRemoveSource(r.Source).If(isCopied).
-		WithNote("then add it again with " + suggest.Apply().Code() + ", and Ebb sends none of the copied rows")
-	if len(work) > 0 {
-		isOwn += ", and " + done
-	}
-	own := accept.If(isOwn).WithNote("that sends " + wording.Quantity(r.New, "new event") + " to the destinations")
-	if r.MayBeCopy {
-		misdirected := suggest.Answer{
-			If:   "the service still uses the previous address",
-			Note: "correct the secret that outbox.database refers to, and restart Ebb's services",
-		}
-		own.Note = "that sends all events of this database that Ebb does not know to the destinations" // r.New omits the slot's backlog
-		return suggest.Ask("The database is at a new address. Is this the service's own database?", misdirected, own, copied)
-	}
-	if r.unrelated {
-		return suggest.Ask("The table has none of the events that Ebb knows. Is this the service's own database?", copied, own)
-	}
-	return suggest.Ask("Is this the service's own database?", own, copied)
+	return condition + ", and " + amends
 }
