@@ -88,14 +88,14 @@ func (r *Recovery) hasLostRecords(ctx context.Context, out *Report, source *sour
 func (r *Recovery) lostPeriods(out *Report) map[string]sagastore.LostPeriod {
 	periods := map[string]sagastore.LostPeriod{}
 	for _, name := range out.SourcesInDoubt {
-		periods[name] = sagastore.LostPeriod{Source: name, Loss: sagastore.Loss{From: out.From, To: out.To, Until: out.To.Add(r.cfg.InFlight)}}
+		periods[name] = sagastore.LostPeriod{Source: name, Loss: sagastore.Loss{From: out.From, Until: out.To.Add(r.cfg.InFlight)}, To: out.To}
 	}
 	return periods
 }
 
 func (r *Recovery) saveLostPeriods(ctx context.Context, out *Report) error {
-	for name, period := range r.lostPeriods(out) {
-		if err := r.cfg.Store.SaveLostPeriod(ctx, name, period.Loss); err != nil {
+	for _, period := range r.lostPeriods(out) {
+		if err := r.cfg.Store.SaveLostPeriod(ctx, period); err != nil {
 			return err
 		}
 	}

@@ -249,7 +249,8 @@ func TestLostPeriod_StartsItsEventsInDoubt(t *testing.T) {
 	h := startHotel(t)
 	h.placeAndCharge(1, "canceled")
 	end := time.Now().Add(-time.Minute).Truncate(time.Second)
-	require.NoError(t, h.SaveLostPeriod(t.Context(), "booking", Loss{From: end.Add(-time.Hour), To: end, Until: end}))
+	lost := LostPeriod{Source: "booking", Loss: Loss{From: end.Add(-time.Hour), Until: end}, To: end}
+	require.NoError(t, h.SaveLostPeriod(t.Context(), lost))
 	place := func(id int, booking string) *Event {
 		e := h.publish(hotelEvent{id: id, eventType: "Placed", booking: booking})
 		e.ID[6] = 0x40 // version 4 has no time

@@ -16,6 +16,8 @@ import (
 type LostPeriod struct {
 	Source string
 	Loss
+	// To is the end of the period.
+	To time.Time
 	// Republished is set once a recovery has sent the source's rows. Any row that is unknown after that
 	// was written later, even if it has no time.
 	Republished bool
@@ -46,14 +48,14 @@ func (p LostPeriod) coversEvent(e *Event) bool {
 	return slices.ContainsFunc(times, func(at time.Time) bool { return !at.IsZero() && p.Covers(at) })
 }
 
-// SaveLostPeriod stores a source's lost period. It extends an earlier period whose rows have not been
-// republished, and replaces any other.
-func (s *Store) SaveLostPeriod(ctx context.Context, source string, loss Loss) error {
+// SaveLostPeriod stores a source's lost period as not yet republished. It extends an earlier period whose rows have
+// not been republished, and replaces any other.
+func (s *Store) SaveLostPeriod(ctx context.Context, period LostPeriod) error {
 	_, err := s.pool.Exec(ctx, `INSERT INTO ebb.lost_periods AS p (source, lost_from, lost_to, lost_until) VALUES ($1, $2, $3, $4)
 		ON CONFLICT (source) DO UPDATE SET lost_from = CASE WHEN p.republished THEN $2 ELSE least(p.lost_from, $2) END,
-			lost_to = $3, lost_until = $4, republished = false`, source, loss.From, loss.To, loss.Until)
+			lost_to = $3, lost_until = $4, republished = false`, period.Source, period.From, period.To, period.Until)
 	if err != nil {
-		return fmt.Errorf("save lost period of source %s: %w", source, err)
+		return fmt.Errorf("save lost period of source %s: %w", period.Source, err)
 	}
 	return nil
 }

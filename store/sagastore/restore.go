@@ -46,8 +46,8 @@ type LostStep struct {
 
 // Loss is the period for which data was lost.
 type Loss struct {
-	// From and To bound the period. Only a [LostPeriod] needs To.
-	From, To time.Time
+	// From is the start of the period.
+	From time.Time
 	// Until is the latest time at which a request sent in the period may take effect.
 	Until time.Time
 }
