@@ -39,7 +39,10 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]DeadLetterQuestion{
 		Text:    "Is it a new event, despite its ID?",
 		RetryIf: "the service confirms that it is", DismissIf: "it is a copy of the known event",
 	},
-	sagastore.DeadLetterDoubtfulEvent: {Text: isEventNew, RetryIf: eventIsNew, DismissIf: eventIsOld},
+	sagastore.DeadLetterDoubtfulEvent: {
+		Text:    "Is the event new?",
+		RetryIf: "it is new, and the destinations have no trace of it", DismissIf: eventIsOld,
+	},
 	sagastore.DeadLetterHeld: {
 		Text:    "Is it a new event of your real service?",
 		RetryIf: "it is, and the destinations have no trace of it", DismissIf: eventIsOld + ", or only a copy of the service wrote it",
@@ -60,11 +63,7 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]DeadLetterQuestion{
 	},
 }
 
-const (
-	isEventNew = "Is the event new?"
-	eventIsNew = "it is new, and the destinations have no trace of it"
-	eventIsOld = "it was already handled, for example before Ebb was installed"
-)
+const eventIsOld = "it was already handled, for example before Ebb was installed"
 
 // QuestionAbout returns the question that decides what to do about the dead letters with a code.
 func QuestionAbout(code sagastore.DeadLetterCode) DeadLetterQuestion {
