@@ -111,14 +111,13 @@ func readDatabaseRecovering(ctx context.Context, env process.Env) (bool, error) 
 		return false, err
 	}
 	defer pool.Close()
-	var r round
-	r.recovering, r.recoveringManually, err = recovery.Running(ctx, pool, []string{""})
+	running, manual, err := recovery.Running(ctx, pool, []string{""})
 	if err != nil {
 		return false, err
 	}
-	r.instances, err = heartbeat.Instances(ctx, pool)
+	instances, err := heartbeat.Instances(ctx, pool)
 	if err != nil {
 		return false, err
 	}
-	return r.isDatabaseRecovering(), nil
+	return isDatabaseRecovering(running, manual, instances), nil
 }

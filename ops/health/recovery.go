@@ -38,14 +38,14 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 	server, serverErr := dbidentity.ReadServer(ctx, r.Pool) // a rejection is reported even if this fails
 	promoted := id != nil && id.PromotedTo(server)
 	rejection, err := r.readRejection(ctx, id, promoted)
-	report := r.monitorObjection()
+	report := monitorObjection(r.instances)
 	if errors.Is(err, errNoKafka) && report != "" { // the monitor has made the comparison that this process cannot
 		rejection = rejectedDatabase("the database does not match Kafka", promoted)
 	}
 	if rejection == nil {
 		return nil, err
 	}
-	running := r.isDatabaseRecovering()
+	running := isDatabaseRecovering(r.recovering, r.recoveringManually, r.instances)
 	switch {
 	case promoted && (running || r.hasMonitor() && report == ""): // the monitor takes a few seconds to notice a failover
 		*rejection = runningRecovery("Ebb's database has failed over")
@@ -61,9 +61,9 @@ func (r *round) readStoppage(ctx context.Context) (*inspect.Finding, error) {
 }
 
 // isDatabaseRecovering reports whether a recovery of Ebb's database is running, and is worth waiting for. A monitor that
-// has failed keeps trying, and may hold the lock nearly all the time.
-func (r *round) isDatabaseRecovering() bool {
-	return slices.Contains(r.recoveringManually, "") || r.monitorObjection() == "" && slices.Contains(r.recovering, "")
+// has failed keeps trying, and may hold the lock nearly all the time. running and manual are the results of recovery.Running.
+func isDatabaseRecovering(running, manual []string, instances []heartbeat.Instance) bool {
+	return slices.Contains(manual, "") || monitorObjection(instances) == "" && slices.Contains(running, "")
 }
 
 func isRunningMonitor(in heartbeat.Instance) bool {
@@ -77,8 +77,8 @@ func hasFoundCopyInUse(in heartbeat.Instance) bool {
 func (r *round) hasMonitor() bool { return r.anyInstance(isRunningMonitor) }
 
 // monitorObjection returns why a waiting monitor has failed to resume, or "" if none has.
-func (r *round) monitorObjection() string {
-	for _, in := range r.instances {
+func monitorObjection(instances []heartbeat.Instance) string {
+	for _, in := range instances {
 		reason, failed := in.FailureMessage(heartbeat.CheckResume)
 		if failed && isRunningMonitor(in) {
 			return reason
