@@ -62,8 +62,9 @@ database. It lists the events that the service has lost, undoes none of them, an
 --accept-loss. Without --source, it also recovers each source that requires it, but accepts no source's loss.
 
 If a trigger or a rule moves new rows to a child table, the command resends the missing rows, prints the SQL that
-disables it, and exits 1. If the command lacks the encryption key of a lost result or of the newest stored event, it
-restores nothing and exits 1.
+disables the trigger or rule, and exits 1.
+
+If the command lacks the encryption key of a lost result or of the newest stored event, it restores nothing and exits 1.
 
 Rows written before their source was added, or older than the retention period, are not republished. If a row's age or
 its order within its aggregate is unknown, its event is held. The aggregate then waits, with any new events, until you
