@@ -23,7 +23,7 @@
 //	decisions apply journal entries: saga checkpoints, pauses, holds and erasures
 //	          (destination versions are applied before the sagas)
 //	results   resolve steps from their published results; other open steps may have taken effect
-//	          (saga.Aggregate.Restore)
+//	          (saga.Aggregate.Restore), and so may the announced undos (sagastore.UndoNotice)
 //	groups    reset the consumer groups to the stored offsets
 //	finish    mark the row as done, unless there is a Loss that the operator has not accepted
 //

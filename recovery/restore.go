@@ -145,7 +145,7 @@ func (r *Recovery) ingest(ctx context.Context, t sourceTopic, records []*kgo.Rec
 	return err
 }
 
-// restoreResults applies the published results to every aggregate that is open or has lost events.
+// restoreResults applies the published results to every aggregate that is open, or has lost events or undos.
 func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	if id.From.IsZero() {
 		return nil
@@ -156,6 +156,9 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 	}
 	out.lost.markOrphans(owners)
 	known := r.groupResults(ctx, out.lost, owners)
+	if err := r.addLostUndos(ctx, out, known); err != nil {
+		return err
+	}
 	for after := (sagastore.Key{}); ; {
 		open, err := r.cfg.Store.OpenAggregates(ctx, after, 1000)
 		if err != nil {

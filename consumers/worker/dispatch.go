@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/ebbline/ebb/internal/failpoint"
@@ -160,16 +161,37 @@ func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started ti
 	}
 	c.size.observeClaims(claimed)
 	deadline := started.Add(c.dest.LeaseMargin)
+	announceRedos := sync.OnceValue(func() bool { return c.announceRedos(c.calls, claimed, deadline) })
 	for _, m := range claimed {
 		m.Deadline = deadline
-		c.attempts.Go(c.stopping, func() { c.attempt(c.calls, m, from) })
+		c.attempts.Go(c.stopping, func() { c.attempt(c.calls, m, from, announceRedos) })
 	}
 }
 
-// attempt makes one call and submits its result, or releases the claim.
-func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from claimSource) {
+// announceRedos announces the redos among the claims, and reports whether they may be sent.
+func (c *caller) announceRedos(ctx context.Context, claimed []sagastore.Claimed, deadline time.Time) bool {
+	// A slow announcement is left to finish, because the first one has to connect and read more than the next.
+	done := make(chan error, 1)
+	go func() { done <- c.cfg.Store.AnnounceRedos(ctx, claimed) }()
+	var err error
+	select {
+	case err = <-done:
+	case <-time.After(time.Until(deadline) / 2): // leave time for the calls
+		err = context.DeadlineExceeded
+	}
+	if err != nil {
+		c.log.WarnContext(ctx, "failed to announce a redo in Kafka; retrying", "error", err)
+		sleep.For(ctx, claimRetryDelay) // a released step is due at once
+		return false
+	}
+	return true
+}
+
+// attempt makes one call and submits its result, or releases the claim. The attempts of a batch share announceRedos.
+func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from claimSource, announceRedos func() bool) {
 	result := sagastore.AttemptResult{Released: true}
-	acquired := c.acquireSlot(m.Deadline)
+	maySend := m.Redo == nil || announceRedos()
+	acquired := maySend && c.acquireSlot(m.Deadline)
 	if acquired {
 		result = c.call(ctx, m)
 		c.slots.release()

@@ -31,6 +31,11 @@ type Announcer struct {
 	// keys lists the announcements that need a report. A write that failed may still have left one.
 	keys []string
 
+	// undosLock guards undosKafka, which is nil until its first use. Undos have their own client, so that ingestion does
+	// not wait for them. The lock is a channel, so that a timeout also ends the wait for it.
+	undosLock  chan struct{}
+	undosKafka *kafka
+
 	mu    sync.Mutex
 	state announcementState
 	// offset is that of the current announcement, unless state is unannounced.
@@ -52,7 +57,7 @@ var errAnnouncerClosed = errors.New("the process has already reported which reco
 // NewAnnouncer returns the announcer of a store, and installs it there. c must guard the store's pool. It does not
 // connect. Call Run once the database is admitted, and Close once nothing is ingested any more.
 func (c *Checker) NewAnnouncer(store *sagastore.Store) *Announcer {
-	a := &Announcer{checker: c, store: store, reach: Reach{}}
+	a := &Announcer{checker: c, store: store, reach: Reach{}, undosLock: make(chan struct{}, 1)}
 	store.SetAnnouncer(a)
 	return a
 }
@@ -102,7 +107,7 @@ func (a *Announcer) Announce(ctx context.Context) (int64, error) {
 		}
 		a.setCurrent(written, offset)
 	}
-	if err := a.checkIdentity(ctx); err != nil {
+	if err := a.checkIdentity(ctx, a.kafka); err != nil {
 		return 0, fmt.Errorf("announce the process: %w", err)
 	}
 	a.setCurrent(valid, offset)
@@ -151,8 +156,8 @@ func (a *Announcer) newKafka() (*kafka, error) {
 
 // checkIdentity returns ErrNotVerified if a recovery has begun. A recovery publishes its identity before it reads
 // the announcements, so either it sees the current announcement, or this check sees its identity.
-func (a *Announcer) checkIdentity(ctx context.Context) error {
-	known, err := a.kafka.latest(ctx)
+func (a *Announcer) checkIdentity(ctx context.Context, k *kafka) error {
+	known, err := k.latest(ctx)
 	if err != nil {
 		return err
 	}
@@ -213,7 +218,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 
 // ReplaceEarlier announces the process, invalidates the earlier announcements in its database, and replaces them and all
 // earlier reports with one report. Otherwise one killed process would leave the reach unknown forever. A process that is
-// still running announces itself again before it stores another record.
+// still running announces itself again before it stores another record. It also deletes the expired notices of undos.
 func (a *Announcer) ReplaceEarlier(ctx context.Context) error {
 	offset, err := a.Announce(ctx)
 	if err != nil {
@@ -247,7 +252,7 @@ func (a *Announcer) ReplaceEarlier(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return k.deleteExpiredUndos(ctx)
 }
 
 // isCoveredByFence reports whether a record can be replaced once the database with an identity has fenced off the
@@ -266,6 +271,7 @@ func (a *Announcer) Close() {
 	defer a.announcing.Unlock()
 	state, _ := a.current()
 	a.setCurrent(closed, 0) // from now on, the reach does not change
+	a.closeUndosKafka()
 	if a.kafka == nil || state == closed {
 		return
 	}

@@ -41,6 +41,9 @@
 //
 // Every record that was ever stored is thus covered by a report, or by an announcement that awaits one.
 //
+// An undo that starts without a record in Kafka is announced in the same topic before it is sent. See
+// [Announcer.AnnounceUndos].
+//
 // # Invariants
 //
 //   - After [Checker.Start], a pool guarded by [Checker.GuardPool] connects only to the admitted

@@ -20,9 +20,13 @@ type Announcer interface {
 	// NoteCommit is called before polls are committed, because a commit can succeed without an
 	// acknowledgment. They are not committed if it returns an error.
 	NoteCommit(polls []Poll) error
+	// AnnounceUndos returns once any recovery is certain to find the notices. Their undos are not sent if it
+	// returns an error.
+	AnnounceUndos(ctx context.Context, notices []UndoNotice) error
 }
 
-// SetAnnouncer makes Ingest store records only under a valid announcement. Call it before the store is used.
+// SetAnnouncer makes Ingest store records only under a valid announcement, and makes the store announce the undos
+// that need an [UndoNotice]. Call it before the store is used.
 func (s *Store) SetAnnouncer(a Announcer) { s.announcer = a }
 
 // fenceTimeout limits the wait for a stalled ingestion, because all others queue behind that wait.

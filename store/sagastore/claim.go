@@ -91,6 +91,8 @@ type Claimed struct {
 	LookingUp bool
 	// Aborting indicates that the step's pending request must be aborted. It implies LookingUp.
 	Aborting bool
+	// Redo is set for the undo of a redo, which must not be sent before Store.AnnounceRedos has succeeded.
+	Redo *UndoNotice
 	// Credential is the ClaimRequest's. The request must not be sent with another credential.
 	Credential string
 	// Stored refers to the step's pending or provisional response. See Store.StoredResponse.
@@ -312,7 +314,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		LookingUp: t.LookingUp, SinceSent: time.Duration(u.env.Now-t.SentUntil) * time.Microsecond, SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
 		Credential: req.Credential, LatestVersion: u.store.catalog.latestFile(t.Dest), Successor: u.store.catalog.successor(t.Dest),
-		Aborting: s.NextIsAbort(t),
+		Aborting: s.NextIsAbort(t), Redo: redoNotice(s, t),
 	}
 	if stored == nil {
 		m.requests++

@@ -154,7 +154,10 @@ type SweepResult struct {
 }
 
 const (
+	// $3 selects the sagas whose aggregate is being compensated because of one of its steps, or else the others.
 	lateFailingSQL = `SELECT id FROM ebb.sagas s WHERE state = 'FAILING'
+	AND $3 = (SELECT bool_or(o.cause <> '' AND o.state IN ('FAILING', 'COMPENSATING')) FROM ebb.sagas o
+		WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id))
 	AND failing_since NOT BETWEEN statement_timestamp() - $1::interval AND statement_timestamp() + $1::interval
 ORDER BY failing_since LIMIT $2`
 
@@ -179,6 +182,10 @@ WHERE t.state IN ('READY', 'RESOLVING') AND t.doubt <> '' AND t.next_attempt_at 
 //
 // As a result, no saga depends on a message that Kafka may delay or lose, and steps time out even
 // if their consumer is stopped or not allowed to claim (G9).
+//
+// A compensation that no step has caused, such as that of an operator's cancel, starts only after it has been
+// announced; see [UndoNotice]. If that fails, Sweep does its other work and returns the error. A rejection or a timeout
+// needs no notice, because its saga was open, and a recovery puts the undos of such an aggregate in doubt.
 func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) (SweepResult, error) {
 	var got SweepResult
 	if err := s.resumeDue(ctx); err != nil {
@@ -190,7 +197,11 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	if err := s.releaseStranded(ctx, failingFor, limit); err != nil {
 		return got, fmt.Errorf("release steps whose records were lost: %w", err)
 	}
-	late, err := s.sagaIDs(ctx, lateFailingSQL, failingFor, limit)
+	failed, err := s.sagaIDs(ctx, lateFailingSQL, failingFor, limit, true)
+	if err != nil {
+		return got, fmt.Errorf("sweep: %w", err)
+	}
+	canceled, err := s.sagaIDs(ctx, lateFailingSQL, failingFor, limit, false)
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
@@ -198,6 +209,16 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
+	if err := s.announceCompensations(ctx, canceled); err != nil {
+		rest, advanceErr := s.advanceStalled(ctx, failed, aged)
+		return rest, errors.Join(fmt.Errorf("announce compensations: %w", err), advanceErr)
+	}
+	return s.advanceStalled(ctx, slices.Concat(failed, canceled), aged)
+}
+
+// advanceStalled starts the compensation of the late sagas, and applies the expired deadlines of the aged ones.
+func (s *Store) advanceStalled(ctx context.Context, late, aged []saga.ID) (SweepResult, error) {
+	var got SweepResult
 	if len(late)+len(aged) == 0 {
 		return got, nil
 	}

@@ -108,6 +108,39 @@ func TestOutage_LostCallsAreInDoubt(t *testing.T) {
 	o.check(o.operator)
 }
 
+// An operator cancels two finished bookings, and their refunds are sent. Neither the standby nor Kafka gets the cancels. The service
+// cancels one of the bookings during the outage, and the other one after the recovery.
+func TestOutage_LostOperatorCancelIsNotRefundedTwice(t *testing.T) {
+	skipUnlessEnabled(t)
+	t.Parallel()
+	o := prepareOutage(t)
+	o.book(forward)
+	o.book(forward)
+	canceled := o.hotel.bookings[len(o.hotel.bookings)-2:]
+	o.waitFor("the bookings were not delivered", o.wrongAccounts)
+	o.awaitPublishedResults()
+	standby := o.detachStandby()
+	releaseReader := o.stopServices(reader)
+
+	var refunds []call
+	for _, b := range canceled {
+		refund := call{refundStep, b.reference}
+		refunds = append(refunds, refund)
+		o.gateway.plan(refund, withhold)
+		o.ebb.Run(0, "saga", "cancel", b.reference, "--yes", "--reason", "the guest has called")
+	}
+	o.crashDuringCalls()
+	o.hotel.commit(func(tx pgx.Tx) { o.hotel.cancel(tx, canceled[0]) })
+	o.hotel.takeBookings()
+	standby.Promote()
+	releaseReader()
+
+	o.awaitFinding("failover.unreviewed", "")
+	o.hotel.commit(func(tx pgx.Tx) { o.hotel.cancel(tx, canceled[1]) })
+	require.ElementsMatch(t, refunds, o.awaitParkedCalls())
+	o.check(o.operator)
+}
+
 // A consumer that does not report may have sent anything, so every event since the standby's last commit is in doubt.
 func TestOutage_SilentConsumerLeavesAllInDoubt(t *testing.T) {
 	skipUnlessEnabled(t)

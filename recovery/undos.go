@@ -1,0 +1,36 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
+)
+
+// addLostUndos adds the aggregates to known that have an announced undo which the database lacks, so that their undos
+// are in doubt. The notice of a compensation stands in for its lost request. A redo cannot be restored from its notice,
+// and is a loss.
+func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[sagastore.Key]*sagastore.Lost) error {
+	undos, err := r.cfg.Store.LostUndos(ctx, out.undoNotices)
+	if err != nil {
+		return err
+	}
+	// An order must not be refunded because it was canceled in a copy.
+	mayBeOfCopy := out.foreignChoice() == DoubtForeign || !out.doubtedAt.IsZero()
+	for _, u := range undos {
+		if known[u.Aggregate] == nil {
+			known[u.Aggregate] = &sagastore.Lost{Aggregate: u.Aggregate}
+		}
+		lost := known[u.Aggregate]
+		switch {
+		case u.Redo != "":
+			out.addLoss(fmt.Sprintf("the redo of %s in saga %s of %s %s is lost: its undo and its new call may have been sent",
+				u.Redo, u.Saga, u.Aggregate.Type, u.Aggregate.ID))
+		case !mayBeOfCopy:
+			request := saga.PublishedSaga{ID: saga.ID(u.Saga), Kind: saga.CompensationRequested, Reason: "compensated before the data loss"}
+			lost.Sagas = append(lost.Sagas, sagastore.LostSaga{PublishedSaga: request})
+		}
+	}
+	return nil
+}

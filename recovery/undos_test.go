@@ -1,0 +1,168 @@
+package recovery
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+// setupFinishedOrders returns an outage in which orders 1 and 2 have completed. o.order is the first.
+func setupFinishedOrders(t *testing.T) *outage {
+	t.Helper()
+	o := setupOutage(t)
+	o.kafka.Created(1)
+	o.kafka.Created(2)
+	_, records := o.unread()
+	o.order = records[0].Event
+	o.consume()
+	o.drain()
+	return o
+}
+
+// runCompensator starts a process, which does some work, reports and stops.
+func (o *outage) runCompensator(work func(*sagastore.Store)) {
+	o.t.Helper()
+	checker, err := dbidentity.New(dbidentity.Config{Env: o.r.cfg.Env})
+	require.NoError(o.t, err)
+	defer checker.Close()
+	require.NoError(o.t, checker.Verify(o.t.Context()))
+	store, err := sagastore.Open(sagastore.Config{Env: o.r.cfg.Env, Encoder: o.codec})
+	require.NoError(o.t, err)
+	announcer := checker.NewAnnouncer(store)
+	defer announcer.Close()
+	work(store)
+}
+
+// cancelWithoutStream cancels order 1 as an operator. The sweeper starts the compensation, because Kafka has no request.
+func (o *outage) cancelWithoutStream() {
+	o.t.Helper()
+	o.run("compensate")
+	o.runCompensator(func(store *sagastore.Store) {
+		swept, err := store.Sweep(o.t.Context(), 0, 10)
+		require.NoError(o.t, err)
+		require.Equal(o.t, 1, swept.Started)
+	})
+	o.drain()
+}
+
+func releaseError(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
+	return results[0].Err
+}
+
+// beginRedo sends the undo of a redo of order 1.
+func (o *outage) beginRedo() {
+	o.t.Helper()
+	o.run("billing")
+	var epoch int64
+	row := o.pool.QueryRow(o.t.Context(), "SELECT epoch FROM ebb.steps WHERE saga_id = $1 AND direction = 'do'", [16]byte(o.order.ID))
+	require.NoError(o.t, row.Scan(&epoch))
+	selected := []sagastore.SelectedStep{{Saga: o.order.ID, Dest: "billing", Dir: saga.Do, Epoch: epoch}}
+	require.NoError(o.t, o.store.RedoAll(o.t.Context(), selected, 1, by, releaseError))
+	o.runCompensator(func(store *sagastore.Store) {
+		request := sagastore.ClaimRequest{Destination: "billing", Direction: saga.Undo, Worker: "w", Limit: 1, Lease: time.Minute}
+		batch, err := store.Claim(o.t.Context(), request)
+		require.NoError(o.t, err)
+		require.Len(o.t, batch.Claimed, 1)
+		require.NoError(o.t, store.AnnounceRedos(o.t.Context(), batch.Claimed))
+		o.respond(batch.Claimed[0])
+	})
+}
+
+// cancelBothOrders cancels orders 1 and 2 as their service does, and creates their undo steps.
+func (o *outage) cancelBothOrders() {
+	o.t.Helper()
+	o.kafka.Canceled(stream.EventID(101), 1, 2)
+	o.kafka.Canceled(stream.EventID(102), 2, 2)
+	o.consume()
+	o.beginCompensations()
+}
+
+func (o *outage) sagaStates() []string {
+	return o.query("SELECT state FROM ebb.sagas ORDER BY aggregate_id")
+}
+
+func TestUndos_LostCancelIsRestoredInDoubt(t *testing.T) {
+	t.Parallel()
+	o := setupFinishedOrders(t)
+	backup := o.snapshot()
+	o.cancelWithoutStream()
+	o.runConsumer(nil) // a new process keeps the notice
+	o.failOver(backup)
+
+	o.restoreUnfinished()
+	out := o.recoverFully()
+	require.Empty(t, out.Changes.AllInDoubt)
+	require.Empty(t, out.Losses)
+	require.Equal(t, []string{"FAILING", "COMPLETED"}, o.sagaStates())
+	o.cancelBothOrders()
+	require.Equal(t, []string{"undo 1"}, o.inDoubt())
+}
+
+func TestUndos_CancelOfADoubtedCopyIsNotRestored(t *testing.T) {
+	t.Parallel()
+	o := setupFinishedOrders(t)
+	backup := o.snapshot()
+	o.cancelWithoutStream()
+	o.failOver(backup)
+	out, err := o.r.inspect(t.Context())
+	require.NoError(t, err)
+	out, id, err := o.r.start(t.Context(), out, Decisions{})
+	require.NoError(t, err)
+	out.Changes = &Changes{}
+	out.Foreign = &Foreign{Choice: DoubtForeign}
+	out.undoNotices, err = o.r.identity.AnnouncedUndos(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, o.r.restoreResults(t.Context(), out, id))
+	require.NoError(t, o.r.finish(t.Context(), out, id, Decisions{}))
+
+	o.failOver(o.snapshot())
+	o.recoverFully() // the next recovery does not restore it either
+	require.Equal(t, []string{"COMPLETED", "COMPLETED"}, o.sagaStates())
+	o.cancelBothOrders()
+	require.Equal(t, []string{"undo 1"}, o.inDoubt())
+}
+
+func TestUndos_LostRedoIsALoss(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(o *outage){
+		"first": func(*outage) {},
+		"second": func(o *outage) {
+			o.beginRedo()
+			o.drain()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := setupFinishedOrders(t)
+			prepare(o)
+			backup := o.snapshot()
+			o.beginRedo()
+			o.failOver(backup)
+
+			o.restoreUnfinished()
+			requireLosses(t, o.recoverFully(), "the redo of billing in saga "+o.order.ID.String())
+			o.cancelBothOrders()
+			require.Equal(t, []string{"undo 1"}, o.inDoubt())
+		})
+	}
+}
+
+func TestUndos_KnownRedoCausesNoDoubt(t *testing.T) {
+	t.Parallel()
+	o := setupFinishedOrders(t)
+	o.beginRedo()
+	o.drain()
+	o.failOver(o.snapshot())
+
+	require.Empty(t, o.recoverFully().Losses)
+	o.cancelBothOrders()
+	require.Empty(t, o.inDoubt())
+}

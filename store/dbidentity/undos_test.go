@@ -1,0 +1,45 @@
+package dbidentity_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
+)
+
+// The old primary is still writable, and its compensator has just reached Kafka again.
+func TestAnnounceUndos_FailsOnceARecoveryHasBegun(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	late := b.consumer()
+	notices := []sagastore.UndoNotice{{Saga: uuid.New()}}
+	require.NoError(t, late.AnnounceUndos(t.Context(), notices))
+	b.begin()
+	b.exec("DELETE FROM ebb.database_identities WHERE number = 2")
+	require.ErrorIs(t, late.AnnounceUndos(t.Context(), notices), dbidentity.ErrNotVerified)
+}
+
+func TestReplaceEarlier_DeletesOnlyExpiredUndos(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	c := b.consumer()
+	recent := []sagastore.UndoNotice{{Saga: uuid.New(), Redo: "taxi", Since: 2}}
+	require.NoError(t, c.AnnounceUndos(t.Context(), recent))
+	expired := &kgo.Record{
+		Topic: names.Default.IdentityTopic(), Key: []byte("undos/expired"), Timestamp: time.Now().AddDate(0, 0, -31),
+		Value: []byte(`{"identity": 1, "undos": [{"saga": "` + uuid.NewString() + `"}]}`),
+	}
+	require.NoError(t, b.client().ProduceSync(t.Context(), expired).FirstErr())
+	b.startAndStop()
+
+	r, _ := b.begin()
+	notices, err := r.AnnouncedUndos(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, recent, notices)
+}
