@@ -10,7 +10,7 @@ import (
 
 // addLostUndos adds the aggregates to known that have an announced undo which the database lacks, so that their undos
 // are in doubt. The notice of a compensation stands in for its lost request. A redo cannot be restored from its notice,
-// and is a loss.
+// and is a loss. So is a compensation that may be a copy's.
 func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[sagastore.Key]*sagastore.Lost) error {
 	undos, err := r.cfg.Store.LostUndos(ctx, out.undoNotices)
 	if err != nil {
@@ -28,8 +28,15 @@ func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[saga
 			out.addLoss(fmt.Sprintf("the redo of %s in saga %s of %s %s is lost: its undo and its new call may have been sent",
 				u.Redo, u.Saga, u.Aggregate.Type, u.Aggregate.ID))
 		case !mayBeOfCopy:
-			request := saga.PublishedSaga{ID: saga.ID(u.Saga), Kind: saga.CompensationRequested, Reason: "compensated before the data loss"}
+			request := saga.PublishedSaga{
+				ID: saga.ID(u.Saga), Kind: saga.CompensationRequested, Reason: "compensated before the data loss",
+				Cause: u.Cause, TimedOut: u.TimedOut, CanceledByOperator: u.CancelVersion == saga.OperatorCancel,
+			}
 			lost.Sagas = append(lost.Sagas, sagastore.LostSaga{PublishedSaga: request})
+		case u.CancelVersion > 0: // a service's cancel is read from its topic again
+		default:
+			out.addLoss(fmt.Sprintf("the compensation of saga %s of %s %s is not restored, although its undos may have been sent: "+
+				"it may be another database's, so repeat it if it was yours", u.Saga, u.Aggregate.Type, u.Aggregate.ID))
 		}
 	}
 	return nil

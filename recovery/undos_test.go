@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -38,19 +39,33 @@ func (o *outage) runCompensator(work func(*sagastore.Store)) {
 	require.NoError(o.t, err)
 	announcer := checker.NewAnnouncer(store)
 	defer announcer.Close()
+	store.SetAnnouncer(patientAnnouncer{announcer})
 	work(store)
 }
 
-// cancelWithoutStream cancels order 1 as an operator. The sweeper starts the compensation, because Kafka has no request.
+// patientAnnouncer ignores the sweeper's timeout, which a busy machine may exceed.
+type patientAnnouncer struct{ sagastore.Announcer }
+
+func (a patientAnnouncer) AnnounceUndos(ctx context.Context, notices []sagastore.UndoNotice) error {
+	return a.Announcer.AnnounceUndos(context.WithoutCancel(ctx), notices)
+}
+
+// cancelWithoutStream cancels order 1 as an operator, and sends its undos.
 func (o *outage) cancelWithoutStream() {
 	o.t.Helper()
-	o.run("compensate")
+	require.NoError(o.t, o.store.CancelSaga(o.t.Context(), o.order.ID, by))
+	o.sweep()
+	o.drain()
+}
+
+// sweep starts the compensations, as the sweeper does if Kafka has no request.
+func (o *outage) sweep() {
+	o.t.Helper()
 	o.runCompensator(func(store *sagastore.Store) {
 		swept, err := store.Sweep(o.t.Context(), 0, 10)
 		require.NoError(o.t, err)
 		require.Equal(o.t, 1, swept.Started)
 	})
-	o.drain()
 }
 
 func releaseError(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
@@ -89,21 +104,71 @@ func (o *outage) sagaStates() []string {
 	return o.query("SELECT state FROM ebb.sagas ORDER BY aggregate_id")
 }
 
+// changeOrder writes and consumes a change of order 1.
+func (o *outage) changeOrder(version int64) {
+	o.t.Helper()
+	o.kafka.Event(stream.EventID(200+version), version, stream.OrderStatusUpdated{OrderID: 1, At: time.Now()}, 1)
+	o.consume()
+}
+
 func TestUndos_LostCancelIsRestoredInDoubt(t *testing.T) {
 	t.Parallel()
 	o := setupFinishedOrders(t)
+	_, err := storetest.Add(t.Context(), o.store, []sagastore.Destination{{
+		Name: "billing", Hash: "with changes", Source: []byte("billing"), Aggregate: orderKey.Type,
+		EventTypes: []string{"OrderCreated", "OrderStatusUpdated"}, Rules: saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 3},
+	}})
+	require.NoError(t, err)
 	backup := o.snapshot()
 	o.cancelWithoutStream()
-	o.runConsumer(nil) // a new process keeps the notice
+	o.changeOrder(2) // the new consumer keeps the notice
 	o.failOver(backup)
 
 	o.restoreUnfinished()
 	out := o.recoverFully()
 	require.Empty(t, out.Changes.AllInDoubt)
 	require.Empty(t, out.Losses)
-	require.Equal(t, []string{"FAILING", "COMPLETED"}, o.sagaStates())
+	o.changeOrder(3)
+	const canceledSQL = "SELECT state FROM ebb.sagas WHERE cancel_version = $1 ORDER BY aggregate_version"
+	require.Equal(t, []string{"FAILING", "FAILING", "COMPENSATED"}, o.query(canceledSQL, saga.OperatorCancel))
+	o.kafka.Canceled(stream.EventID(101), 1, 4)
+	o.kafka.Canceled(stream.EventID(102), 2, 2)
+	o.consume()
+	o.beginCompensations()
+	require.Equal(t, []string{"do 1", "undo 1"}, o.inDoubt(), "nothing shows that the first change followed the cancel")
+}
+
+func TestUndos_LostDecisionOnARejectionKeepsItsCause(t *testing.T) {
+	t.Parallel()
+	o := setupOutage(t)
+	o.register("billing", saga.Rules{Idempotency: saga.SameResponse, ParkRejections: true})
+	o.results["billing do v2"] = saga.Result{Outcome: saga.OutcomeRejected}
+	o.kafka.Created(1)
+	_, records := o.unread()
+	o.order = records[0].Event
+	o.consume()
+	o.drain()
+	backup := o.snapshot()
+	o.run("compensate")
+	o.sweep()
+	o.failOver(backup)
+
+	require.Empty(t, o.recoverFully().Losses)
+	require.Equal(t, []string{"FAILING billing"}, o.query("SELECT state || ' ' || cause FROM ebb.sagas"))
+}
+
+// An operator may have accepted the conflict of order 1 in the lost period.
+func TestUndos_OfACompensatedSagaWithAConflictAreInDoubt(t *testing.T) {
+	t.Parallel()
+	o := setupFinishedOrders(t)
 	o.cancelBothOrders()
-	require.Equal(t, []string{"undo 1"}, o.inDoubt())
+	o.drain()
+	require.Equal(t, []string{"COMPENSATED", "COMPENSATED"}, o.sagaStates())
+	o.query("UPDATE ebb.sagas SET attention = 'billing undo has a conflict' WHERE aggregate_id = '1' RETURNING state")
+	o.failOver(o.snapshot())
+
+	o.recoverFully()
+	require.Equal(t, []string{"1"}, o.query("SELECT aggregate_id FROM ebb.sagas WHERE lost_until IS NOT NULL"))
 }
 
 func TestUndos_CancelOfADoubtedCopyIsNotRestored(t *testing.T) {
@@ -121,7 +186,8 @@ func TestUndos_CancelOfADoubtedCopyIsNotRestored(t *testing.T) {
 	out.undoNotices, err = o.r.identity.AnnouncedUndos(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, o.r.restoreResults(t.Context(), out, id))
-	require.NoError(t, o.r.finish(t.Context(), out, id, Decisions{}))
+	requireLosses(t, out, "the compensation of saga "+o.order.ID.String())
+	require.NoError(t, o.r.finish(t.Context(), out, id, Decisions{AcceptLoss: true}))
 
 	o.failOver(o.snapshot())
 	o.recoverFully() // the next recovery does not restore it either

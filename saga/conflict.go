@@ -69,7 +69,8 @@ func (a *Aggregate) AcceptFailure(env Env, id ID, dest string, dir Direction, re
 	return nil
 }
 
-// restartUndo makes a successful undo step wait for its turn again, with a new key.
+// restartUndo makes a successful undo step wait for its turn again, with a new key. It is in doubt if an operator may
+// have done the same in a lost period.
 func (s *Saga) restartUndo(env Env, u *Step) error {
 	do := s.Step(u.Dest, Do)
 	switch {
@@ -78,8 +79,12 @@ func (s *Saga) restartUndo(env Env, u *Step) error {
 	case do.UndoMode != UndoPinned:
 		return ErrNoUndo
 	}
+	mayBeRepeat := s.mayHaveResent(u)
 	u.retireKey()
 	u.restart(env)
+	if mayBeRepeat {
+		u.markInDoubt(s.LostFrom, s.LostUntil)
+	}
 	u.Resolution = ""
 	s.reopenCompensation()
 	return nil

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Release releases the claim with the given epoch at shutdown, without counting the attempt (G10).
-// If the request was sent, the step is in doubt.
+// Release releases the claim with the given epoch, without counting the attempt (G10). If the request
+// was sent, a shutdown has interrupted it, and the step is in doubt.
 func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch int64, sent bool) error {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
@@ -18,7 +18,11 @@ func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch in
 	if !t.LookingUp {
 		t.Attempt--
 	}
-	a.releaseClaim(env, s, t, sent, "interrupted by shutdown")
+	reason := "postponed by its worker"
+	if sent {
+		reason = "interrupted by shutdown"
+	}
+	a.releaseClaim(env, s, t, sent, reason)
 	a.advance(env)
 	return nil
 }

@@ -64,6 +64,8 @@ type PublishedSaga struct {
 	Reason   string
 	Cause    string
 	TimedOut bool
+	// CanceledByOperator is set if the compensation is known to be that of an operator's cancel.
+	CanceledByOperator bool
 	// FailedAt is the time of a CompensationRequested; zero if unknown.
 	FailedAt Instant
 	// Succeeded names the destinations whose do steps had succeeded.
@@ -110,9 +112,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 			a.restoreRejection(env, p)
 		}
 	}
-	for _, p := range history.Sagas {
-		a.restoreSaga(env, p)
-	}
+	a.restoreSagas(env, history.Sagas)
 	restored = append(restored, a.applyResults(env, history.Steps, current, a.restoreUndo)...)
 	a.advanceAfterLoss(env)
 	return restored
@@ -269,6 +269,19 @@ func (a *Aggregate) restoreRejection(env Env, p PublishedStep) {
 	}
 }
 
+// restoreSagas restores the published states of the sagas. If that compensates a create, its later events follow,
+// because the recovery has ingested them while the create seemed to stand.
+func (a *Aggregate) restoreSagas(env Env, published []PublishedSaga) {
+	beginsForward := func(scope []*Saga) bool { return len(scope) > 0 && scope[0].isForward() }
+	standing := slices.DeleteFunc(a.cancelScopes(), func(scope []*Saga) bool { return !beginsForward(scope) })
+	for _, p := range published {
+		a.restoreSaga(env, p)
+	}
+	for _, scope := range slices.DeleteFunc(standing, beginsForward) {
+		a.applyFailedCreates(env, scope)
+	}
+}
+
 // restoreSaga restores the published state of a saga. It also restores the revision, because
 // consumers ignore lower ones.
 func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
@@ -283,6 +296,8 @@ func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
 	switch {
 	case p.Kind == SagaCompleted && s.State == Running && a.done(s):
 		s.State = Completed
+	case p.CanceledByOperator && s.isForward():
+		a.cancelAll(env, []*Saga{s}, OperatorCancel, p.Reason)
 	case p.Kind == SagaCompensated || p.Kind == CompensationRequested:
 		a.resumeCompensation(env, s, p.Cause, p.Reason)
 		if p.FailedAt != 0 { // otherwise old failures would count toward a new compensation hold

@@ -89,7 +89,7 @@ func TestUndo_OfAnOperatorWaitsForItsAnnouncement(t *testing.T) {
 
 	_, err := b.store.Sweep(t.Context(), 0, 10)
 	require.ErrorIs(t, err, errKafkaDown)
-	require.Equal(t, 1, b.sagas(saga.Compensated), "a rejection needs no announcement")
+	require.Equal(t, 1, b.sagas(saga.Compensated), "a rejection does not wait for Kafka")
 	b.startUndos()
 	b.until(func() (bool, string) { return announcer.failures.Load() > 2, "the redo was not claimed twice" })
 	require.Equal(t, 3, b.fakeEndpoint.count(), "no undo was sent")

@@ -170,16 +170,9 @@ func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started ti
 
 // announceRedos announces the redos among the claims, and reports whether they may be sent.
 func (c *caller) announceRedos(ctx context.Context, claimed []sagastore.Claimed, deadline time.Time) bool {
-	// A slow announcement is left to finish, because the first one has to connect and read more than the next.
-	done := make(chan error, 1)
-	go func() { done <- c.cfg.Store.AnnounceRedos(ctx, claimed) }()
-	var err error
-	select {
-	case err = <-done:
-	case <-time.After(time.Until(deadline) / 2): // leave time for the calls
-		err = context.DeadlineExceeded
-	}
-	if err != nil {
+	announcing, cancel := context.WithTimeout(ctx, time.Until(deadline)/2) // leave time for the calls
+	defer cancel()
+	if err := c.cfg.Store.AnnounceRedos(announcing, claimed); err != nil {
 		c.log.WarnContext(ctx, "failed to announce a redo in Kafka; retrying", "error", err)
 		sleep.For(ctx, claimRetryDelay) // a released step is due at once
 		return false

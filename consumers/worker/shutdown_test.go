@@ -56,7 +56,7 @@ func TestG10_ShutsDownGracefully(t *testing.T) {
 
 	require.Equal(t, step{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, b.step(1))
 	require.Equal(t, step{State: "READY", Reason: "interrupted by shutdown", Epoch: 1, Maybe: true}, b.step(2))
-	require.Equal(t, step{State: "READY", Reason: "interrupted by shutdown", Epoch: 1}, b.step(3))
+	require.Equal(t, step{State: "READY", Reason: "postponed by its worker", Epoch: 1}, b.step(3))
 	require.Equal(t, 3, b.count("SELECT count(*) FROM ebb.sagas"))
 	require.Equal(t, 3, b.fakeEndpoint.count())
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.outbox WHERE type <> ALL ('{DestinationRegistered,StepSucceeded,SagaCompleted}')"))

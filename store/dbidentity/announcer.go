@@ -35,12 +35,17 @@ type Announcer struct {
 	// not wait for them. The lock is a channel, so that a timeout also ends the wait for it.
 	undosLock  chan struct{}
 	undosKafka *kafka
+	// undosCtx is the context of the announcements of undos, which outlast their callers. Close calls cancelUndos.
+	undosCtx    context.Context
+	cancelUndos context.CancelFunc
 
 	mu    sync.Mutex
 	state announcementState
 	// offset is that of the current announcement, unless state is unannounced.
 	offset int64
 	reach  Reach
+	// announcedUndos holds recent notices that any recovery is certain to find.
+	announcedUndos map[announcedUndo]bool
 }
 
 type announcementState int
@@ -57,7 +62,8 @@ var errAnnouncerClosed = errors.New("the process has already reported which reco
 // NewAnnouncer returns the announcer of a store, and installs it there. c must guard the store's pool. It does not
 // connect. Call Run once the database is admitted, and Close once nothing is ingested any more.
 func (c *Checker) NewAnnouncer(store *sagastore.Store) *Announcer {
-	a := &Announcer{checker: c, store: store, reach: Reach{}, undosLock: make(chan struct{}, 1)}
+	a := &Announcer{checker: c, store: store, reach: Reach{}, undosLock: make(chan struct{}, 1), announcedUndos: map[announcedUndo]bool{}}
+	a.undosCtx, a.cancelUndos = context.WithCancel(context.Background())
 	store.SetAnnouncer(a)
 	return a
 }

@@ -41,7 +41,7 @@
 //
 // Every record that was ever stored is thus covered by a report, or by an announcement that awaits one.
 //
-// An undo that starts without a record in Kafka is announced in the same topic before it is sent. See
+// A redo, or a compensation whose request has not reached Kafka, is announced in the same topic. See
 // [Announcer.AnnounceUndos].
 //
 // # Invariants

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,22 +30,71 @@ type undosRecord struct {
 	Undos    []sagastore.UndoNotice `json:"undos"`
 }
 
+// announcedUndo is a notice under the identity with a number. A recovery may ignore those of earlier identities.
+type announcedUndo struct {
+	identity int
+	notice   sagastore.UndoNotice
+}
+
+// maxAnnouncedUndos limits how many notices an Announcer remembers.
+const maxAnnouncedUndos = 50_000
+
 // AnnounceUndos implements [sagastore.Announcer]. It returns [ErrNotVerified] unless the database is admitted, or
 // if a recovery has begun, which may have missed the notices.
+//
+// An announcement that has started continues after ctx ends, and its success is remembered. A caller that has little
+// time therefore succeeds when it tries again, even if Kafka is slow.
 func (a *Announcer) AnnounceUndos(ctx context.Context, notices []sagastore.UndoNotice) error {
-	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
-	defer cancel()
+	number, _ := a.checker.admitted()
+	if number == 0 || a.checker.Verified() != nil {
+		return ErrNotVerified
+	}
+	undos := undosRecord{Identity: number, Undos: slices.Clone(notices)}
+	if a.hasAnnounced(undos) {
+		return nil
+	}
 	select {
 	case a.undosLock <- struct{}{}:
-		defer func() { <-a.undosLock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	state, _ := a.current()
-	number, _ := a.checker.admitted()
-	if state == closed || number == 0 || a.checker.Verified() != nil {
-		return ErrNotVerified
+	done := make(chan error, 1)
+	go func() {
+		defer func() { <-a.undosLock }()
+		done <- a.writeAndRemember(undos)
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
 	}
+}
+
+func (a *Announcer) hasAnnounced(undos undosRecord) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return !slices.ContainsFunc(undos.Undos, func(n sagastore.UndoNotice) bool { return !a.announcedUndos[announcedUndo{undos.Identity, n}] })
+}
+
+func (a *Announcer) remember(undos undosRecord) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.announcedUndos) > maxAnnouncedUndos {
+		clear(a.announcedUndos)
+	}
+	for _, n := range undos.Undos {
+		a.announcedUndos[announcedUndo{undos.Identity, n}] = true
+	}
+}
+
+// writeAndRemember announces undos. The caller must hold undosLock.
+func (a *Announcer) writeAndRemember(undos undosRecord) error {
+	if a.undosCtx.Err() != nil {
+		return errAnnouncerClosed
+	}
+	ctx, cancel := context.WithTimeout(a.undosCtx, announceTimeout)
+	defer cancel()
 	if a.undosKafka == nil {
 		k, err := a.newKafka()
 		if err != nil {
@@ -52,13 +102,18 @@ func (a *Announcer) AnnounceUndos(ctx context.Context, notices []sagastore.UndoN
 		}
 		a.undosKafka = k
 	}
-	if err := a.undosKafka.writeUndos(ctx, undosRecord{Identity: number, Undos: notices}); err != nil {
+	if err := a.undosKafka.writeUndos(ctx, undos); err != nil {
 		return err
 	}
-	return a.checkIdentity(ctx, a.undosKafka)
+	if err := a.checkIdentity(ctx, a.undosKafka); err != nil {
+		return err
+	}
+	a.remember(undos)
+	return nil
 }
 
 func (a *Announcer) closeUndosKafka() {
+	a.cancelUndos()
 	a.undosLock <- struct{}{}
 	defer func() { <-a.undosLock }()
 	if a.undosKafka != nil {

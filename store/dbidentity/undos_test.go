@@ -1,6 +1,7 @@
 package dbidentity_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // The old primary is still writable, and its compensator has just reached Kafka again.
@@ -22,7 +24,26 @@ func TestAnnounceUndos_FailsOnceARecoveryHasBegun(t *testing.T) {
 	require.NoError(t, late.AnnounceUndos(t.Context(), notices))
 	b.begin()
 	b.exec("DELETE FROM ebb.database_identities WHERE number = 2")
-	require.ErrorIs(t, late.AnnounceUndos(t.Context(), notices), dbidentity.ErrNotVerified)
+	another := []sagastore.UndoNotice{{Saga: uuid.New()}}
+	require.ErrorIs(t, late.AnnounceUndos(t.Context(), another), dbidentity.ErrNotVerified)
+	require.ErrorIs(t, late.AnnounceUndos(t.Context(), another), dbidentity.ErrNotVerified, "a failure is not remembered")
+}
+
+func TestAnnounceUndos_SucceedsForACallerThatCannotWait(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	c := b.consumer()
+	notices := []sagastore.UndoNotice{{Saga: uuid.New()}}
+	testkit.Eventually(t, func() (bool, string) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Microsecond)
+		defer cancel()
+		return c.AnnounceUndos(ctx, notices) == nil, "no announcement has succeeded"
+	})
+
+	r, _ := b.begin()
+	found, err := r.AnnouncedUndos(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, notices, found)
 }
 
 func TestReplaceEarlier_DeletesOnlyExpiredUndos(t *testing.T) {

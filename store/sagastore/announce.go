@@ -20,8 +20,8 @@ type Announcer interface {
 	// NoteCommit is called before polls are committed, because a commit can succeed without an
 	// acknowledgment. They are not committed if it returns an error.
 	NoteCommit(polls []Poll) error
-	// AnnounceUndos returns once any recovery is certain to find the notices. Their undos are not sent if it
-	// returns an error.
+	// AnnounceUndos returns once any recovery is certain to find the notices. If ctx ends first, the
+	// announcement may continue, so that a later call succeeds at once.
 	AnnounceUndos(ctx context.Context, notices []UndoNotice) error
 }
 

@@ -3,6 +3,8 @@ package sagastore
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -10,17 +12,22 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// UndoNotice announces an undo of a finished saga, for which Kafka may have no other record. Without one, a restored
-// database would show the saga as completed, and a later cancel would send the undo again.
+// UndoNotice announces an undo for which Kafka may have no other record. Without one, a restored database would not
+// show the undo, and a later cancel would send it again.
 //
 // Most undos need no notice, because they start when the compensator has read their request from Kafka. The
-// exceptions are the compensations that [Store.Sweep] starts, and redos.
+// compensations that [Store.Sweep] starts have one, and so do redos. The undos of a compensated saga that is reopened
+// have neither a request nor a notice; see [Store.OpenAggregates].
 type UndoNotice struct {
 	Saga uuid.UUID `json:"saga"`
 	// Redo is the destination of the step that is redone. It is empty if the saga is being compensated.
 	Redo string `json:"redo,omitempty"`
 	// Since is the saga.Step.Since of a redo's undo step, which tells it from earlier redos.
 	Since int64 `json:"since,omitempty"`
+	// Cause, TimedOut and CancelVersion are those of the saga.Saga that is being compensated.
+	Cause         string `json:"cause,omitempty"`
+	TimedOut      bool   `json:"timedOut,omitempty"`
+	CancelVersion int64  `json:"cancelVersion,omitempty"`
 }
 
 func (s *Store) announceUndos(ctx context.Context, notices []UndoNotice) error {
@@ -30,12 +37,36 @@ func (s *Store) announceUndos(ctx context.Context, notices []UndoNotice) error {
 	return s.announcer.AnnounceUndos(ctx, notices)
 }
 
-func (s *Store) announceCompensations(ctx context.Context, sagas []saga.ID) error {
-	notices := make([]UndoNotice, len(sagas))
-	for i, id := range sagas {
-		notices[i] = UndoNotice{Saga: uuid.UUID(id)}
+// lateCompensationsSQL selects the notices of sagas that have been FAILING for $1. If $3 is true, it selects those that
+// a rejection or a timeout has caused, and otherwise the others. Sagas that fail with a timed-out create have no cause.
+const lateCompensationsSQL = `SELECT id, cause, timed_out, cancel_version FROM ebb.sagas s WHERE state = 'FAILING'
+	AND $3 = (cause <> '' OR timed_out OR failed_with_create AND EXISTS (SELECT FROM ebb.sagas o
+		WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id)
+			AND o.timed_out AND o.state IN ('FAILING', 'COMPENSATING')))
+	AND failing_since NOT BETWEEN statement_timestamp() - $1::interval AND statement_timestamp() + $1::interval
+ORDER BY failing_since LIMIT $2`
+
+func (s *Store) lateCompensations(ctx context.Context, failingFor time.Duration, limit int, causedByStep bool) ([]UndoNotice, error) {
+	rows, _ := s.pool.Query(ctx, lateCompensationsSQL, failingFor, limit, causedByStep) // CollectRows returns the error
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (UndoNotice, error) {
+		var n UndoNotice
+		err := row.Scan((*[16]byte)(&n.Saga), &n.Cause, &n.TimedOut, &n.CancelVersion)
+		return n, err
+	})
+}
+
+// sweepAnnounceTimeout is how long an unreachable Kafka can delay a sweep.
+const sweepAnnounceTimeout = 2 * time.Second
+
+// announceCompensations announces late compensations, and returns those that may start, even with an error. The failed
+// ones always may. They are announced separately, so that a steady flow of them cannot keep the canceled ones waiting.
+func (s *Store) announceCompensations(ctx context.Context, canceled, failed []UndoNotice) ([]UndoNotice, error) {
+	ctx, cancel := context.WithTimeout(ctx, sweepAnnounceTimeout)
+	defer cancel()
+	if err := s.announceUndos(ctx, canceled); err != nil {
+		return failed, err
 	}
-	return s.announceUndos(ctx, notices)
+	return slices.Concat(canceled, failed), s.announceUndos(ctx, failed)
 }
 
 // AnnounceRedos announces the claims that have Claimed.Redo set. If it returns an error, they must not be sent.
@@ -63,12 +94,13 @@ type LostUndo struct {
 	Aggregate Key
 }
 
-const lostUndosSQL = `SELECT DISTINCT n.saga, coalesce(n.redo, ''), coalesce(n.since, 0), s.aggregate_type, s.aggregate_id
-FROM jsonb_to_recordset($1) AS n (saga uuid, redo text, since bigint) JOIN ebb.sagas s ON s.id = n.saga
+const lostUndosSQL = `SELECT DISTINCT e.notice, s.aggregate_type, s.aggregate_id
+FROM jsonb_array_elements($1) AS e (notice), jsonb_to_record(e.notice) AS n (saga uuid, redo text, since bigint)
+	JOIN ebb.sagas s ON s.id = n.saga
 WHERE CASE WHEN n.redo IS NULL THEN s.state IN ('RUNNING', 'COMPLETED')
 	ELSE NOT EXISTS (SELECT FROM ebb.steps t
 		WHERE (t.saga_id, t.destination, t.direction) = (n.saga, n.redo, 'undo') AND t.since_epoch >= coalesce(n.since, 0)) END
-ORDER BY 1, 2, 3`
+ORDER BY 2, 3, 1`
 
 // LostUndos returns the notices whose compensation or redo the database lacks. It omits unknown sagas.
 func (s *Store) LostUndos(ctx context.Context, notices []UndoNotice) ([]LostUndo, error) {
@@ -78,7 +110,7 @@ func (s *Store) LostUndos(ctx context.Context, notices []UndoNotice) ([]LostUndo
 	rows, _ := s.pool.Query(ctx, lostUndosSQL, notices) // CollectRows returns the error
 	lost, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (LostUndo, error) {
 		var u LostUndo
-		err := row.Scan((*[16]byte)(&u.Saga), &u.Redo, &u.Since, &u.Aggregate.Type, &u.Aggregate.ID)
+		err := row.Scan(&u.UndoNotice, &u.Aggregate.Type, &u.Aggregate.ID)
 		return u, err
 	})
 	if err != nil {

@@ -153,17 +153,9 @@ type SweepResult struct {
 	Overdue int // sagas with an expired deadline
 }
 
-const (
-	// $3 selects the sagas whose aggregate is being compensated because of one of its steps, or else the others.
-	lateFailingSQL = `SELECT id FROM ebb.sagas s WHERE state = 'FAILING'
-	AND $3 = (SELECT bool_or(o.cause <> '' AND o.state IN ('FAILING', 'COMPENSATING')) FROM ebb.sagas o
-		WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id))
-	AND failing_since NOT BETWEEN statement_timestamp() - $1::interval AND statement_timestamp() + $1::interval
-ORDER BY failing_since LIMIT $2`
-
-	// overdueSQL selects events that a consumer group has not read in time, and in-doubt steps at a
-	// paused destination that have exceeded their timeout (stored in nanoseconds).
-	overdueSQL = `(SELECT s.id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+// overdueSQL selects events that a consumer group has not read in time, and in-doubt steps at a
+// paused destination that have exceeded their timeout (stored in nanoseconds).
+const overdueSQL = `(SELECT s.id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 WHERE t.state = 'EXPECTED' AND t.expect_by < statement_timestamp() AND s.attention = ''
 	AND NOT EXISTS (SELECT FROM ebb.backpressure b WHERE b.destination = t.destination AND b.until > statement_timestamp()) LIMIT $1)
 UNION (SELECT t.saga_id FROM ebb.destinations d JOIN ebb.steps t ON t.destination = d.name AND t.spec_version = d.version
@@ -173,7 +165,6 @@ WHERE t.state IN ('READY', 'RESOLVING') AND t.doubt <> '' AND t.next_attempt_at 
 		WHEN t.response_kind NOT IN ('polled', 'awaited') THEN (d.rules->>'MaxElapsed')::bigint
 		WHEN t.direction = 'do' AND d.rules ? 'CompensateOnTimeout' THEN (d.rules->>'PendingTimeout')::bigint + (d.rules->>'MaxElapsed')::bigint
 		ELSE coalesce(d.rules->>'PendingTimeout', d.rules->>'MaxElapsed')::bigint END / 1e9) < statement_timestamp() LIMIT $1)`
-)
 
 // Sweep runs the transitions that no message or call triggers. It handles sagas that have been
 // FAILING for failingFor and expired deadlines, resumes destinations whose pause has expired, and
@@ -183,9 +174,9 @@ WHERE t.state IN ('READY', 'RESOLVING') AND t.doubt <> '' AND t.next_attempt_at 
 // As a result, no saga depends on a message that Kafka may delay or lose, and steps time out even
 // if their consumer is stopped or not allowed to claim (G9).
 //
-// A compensation that no step has caused, such as that of an operator's cancel, starts only after it has been
-// announced; see [UndoNotice]. If that fails, Sweep does its other work and returns the error. A rejection or a timeout
-// needs no notice, because its saga was open, and a recovery puts the undos of such an aggregate in doubt.
+// Sweep announces the compensations before it starts them; see [UndoNotice]. If that fails, it does its other work and
+// returns the error. It then starts only the compensations that a rejection or a timeout has caused, because their
+// aggregates were open, and a recovery puts the undos of such an aggregate in doubt.
 func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) (SweepResult, error) {
 	var got SweepResult
 	if err := s.resumeDue(ctx); err != nil {
@@ -197,11 +188,11 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	if err := s.releaseStranded(ctx, failingFor, limit); err != nil {
 		return got, fmt.Errorf("release steps whose records were lost: %w", err)
 	}
-	failed, err := s.sagaIDs(ctx, lateFailingSQL, failingFor, limit, true)
+	failed, err := s.lateCompensations(ctx, failingFor, limit, true)
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
-	canceled, err := s.sagaIDs(ctx, lateFailingSQL, failingFor, limit, false)
+	canceled, err := s.lateCompensations(ctx, failingFor, limit, false)
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
@@ -209,11 +200,16 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
-	if err := s.announceCompensations(ctx, canceled); err != nil {
-		rest, advanceErr := s.advanceStalled(ctx, failed, aged)
-		return rest, errors.Join(fmt.Errorf("announce compensations: %w", err), advanceErr)
+	notices, announceErr := s.announceCompensations(ctx, canceled, failed)
+	if announceErr != nil {
+		announceErr = fmt.Errorf("announce compensations: %w", announceErr)
 	}
-	return s.advanceStalled(ctx, slices.Concat(failed, canceled), aged)
+	late := make([]saga.ID, len(notices))
+	for i, n := range notices {
+		late[i] = saga.ID(n.Saga)
+	}
+	got, err = s.advanceStalled(ctx, late, aged)
+	return got, errors.Join(announceErr, err)
 }
 
 // advanceStalled starts the compensation of the late sagas, and applies the expired deadlines of the aged ones.

@@ -27,7 +27,7 @@ func TestFrequentStatements_UseIndexes(t *testing.T) {
 		"candidates": candidatesSQL, "next_due": nextDueSQL, "due": dueSQL, "expired": expiredSQL,
 		"full_load": fullLoadSQL, "partial_load": partialLoadSQL, "cancel_markers": cancelMarkersSQL, "known_events": knownEventsSQL,
 		"events": inputEventsSQL, "requests": inputRequestsSQL, "responses": inputResponsesSQL,
-		"late_failing": lateFailingSQL, "overdue": overdueSQL, "held_version": heldVersionSQL, "rejection_run": runSQL,
+		"late_failing": lateCompensationsSQL, "overdue": overdueSQL, "held_version": heldVersionSQL, "rejection_run": runSQL,
 	} {
 		plan := genericPlan(t, conn.Conn(), name, sql)
 		assert.NotRegexp(t, unbounded, plan, name)

@@ -200,10 +200,12 @@ func (r *RestoreResult) countInDoubt(a *saga.Aggregate) {
 }
 
 // OpenAggregates returns a page of aggregates that have an unfinished or reopened saga or a
-// deferred cancel, in key order, starting after the given key.
+// deferred cancel, in key order, starting after the given key. A compensated saga with an open
+// conflict counts as unfinished, because accepting the conflict sends an undo.
 func (s *Store) OpenAggregates(ctx context.Context, after Key, limit int) ([]Key, error) {
 	rows, err := s.pool.Query(ctx, `SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas
-WHERE (state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR reopened) AND (aggregate_type, aggregate_id) > ($1, $2)
+WHERE (state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR reopened OR state = 'COMPENSATED' AND attention <> '')
+	AND (aggregate_type, aggregate_id) > ($1, $2)
 UNION SELECT aggregate_type, aggregate_id FROM ebb.cancels c WHERE (aggregate_type, aggregate_id) > ($1, $2) AND `+deferredCancelSQL+`
 ORDER BY aggregate_type, aggregate_id LIMIT $3`, after.Type, after.ID, limit)
 	if err != nil {
