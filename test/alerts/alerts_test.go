@@ -69,9 +69,12 @@ func (s *stack) destinationFaults() []fault {
 		{"EbbWarning", "destination.paused", func() { s.ebb("ebb destination pause paused --reason TEXT") }, s.runFixes},
 		{"EbbPipelineFailing", "destination.held", func() {
 			s.respond("strict", http.StatusUnprocessableEntity)
-			for _, customer := range []string{"rejected-1", "rejected-2", "rejected-3"} {
-				s.order(customer)
-			}
+			// The success of an earlier order can interrupt a run of rejections, so no fixed number is enough.
+			testkit.Eventually(s.t, func() (bool, string) {
+				s.order(fmt.Sprint("rejected-", s.created))
+				status := s.ebb("ebb status --json")
+				return strings.Contains(status, `"destination.held"`), status
+			})
 		}, func(a alert) {
 			s.respond("strict", http.StatusOK)
 			s.runFixes(a)
