@@ -111,7 +111,7 @@ func requireValid(t *testing.T, ebb string, manifests []byte) {
 				require.True(t, defined, "ebb %s lacks the volume %s", strings.Join(c.Args, " "), mount.Name)
 			}
 			requireOwnDatabase(t, c)
-			if c.Args[0] == "run" {
+			if c.Args[0] == "run" && c.Name != "producer-migrate" { // the sample's migration does not use Ebb's database
 				require.True(t, slices.ContainsFunc(c.Env, isNamespaceAsDeployment), "a copy in another namespace could take over")
 			}
 			require.Contains(t, c.Image, ":", "the overlay must set the image")
