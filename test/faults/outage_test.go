@@ -301,6 +301,10 @@ func prepareOutage(t *testing.T) *outage {
 		in.editFiles("consumers/payment.yaml", "\nresult:\n", "\nresult:\n  - retry: status == 429\n")
 	}
 	o.installation = startHealthy(t, schedule{faults: []fault{{prepare: useGateway}}})
+	// ANALYZE makes the server describe the table again, and the relay then waits for Ebb's database. That is safe,
+	// but these tests need the events of an outage in Kafka.
+	o.source.cluster.Exec(o.source.database, "ALTER SYSTEM SET autovacuum = off")
+	o.source.cluster.Exec(o.source.database, "SELECT pg_reload_conf()")
 	o.harm = unattended
 	o.operator = &operator{installation: o.installation, began: time.Now()}
 	return o
