@@ -31,7 +31,7 @@ func (r *Recovery) restoreSagas(ctx context.Context, out *Report, id *dbidentity
 			return err
 		}
 	}
-	out.undoNotices, err = r.identity.AnnouncedUndos(ctx)
+	out.announcedUndos, err = r.identity.AnnouncedUndos(ctx)
 	if err != nil {
 		return err
 	}

@@ -98,8 +98,8 @@ type Report struct {
 	state dbidentity.State
 	lost  *history
 	gaps  []string
-	// undoNotices holds the undos that processes have announced. The phase "sagas" reads them.
-	undoNotices []sagastore.UndoNotice
+	// announcedUndos holds the undos that processes have announced. The phase "sagas" reads them.
+	announcedUndos dbidentity.AnnouncedUndos
 	// doubtedAt is when the last of the lost recoveries that doubted a copy began, or zero.
 	doubtedAt time.Time
 	// damagedTopics lists the topics that have gaps.

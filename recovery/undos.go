@@ -12,7 +12,10 @@ import (
 // are in doubt. The notice of a compensation stands in for its lost request. A redo cannot be restored from its notice,
 // and is a loss. So is a compensation that may be a copy's.
 func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[sagastore.Key]*sagastore.Lost) error {
-	undos, err := r.cfg.Store.LostUndos(ctx, out.undoNotices)
+	if n := out.announcedUndos.Unreadable; n > 0 {
+		out.addLoss(fmt.Sprintf("Kafka has unreadable notices of undos (%d): a recent cancel or redo may be lost, although its undos were sent", n))
+	}
+	undos, err := r.cfg.Store.LostUndos(ctx, out.announcedUndos.Notices)
 	if err != nil {
 		return err
 	}

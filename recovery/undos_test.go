@@ -183,7 +183,7 @@ func TestUndos_CancelOfADoubtedCopyIsNotRestored(t *testing.T) {
 	require.NoError(t, err)
 	out.Changes = &Changes{}
 	out.Foreign = &Foreign{Choice: DoubtForeign}
-	out.undoNotices, err = o.r.identity.AnnouncedUndos(t.Context())
+	out.announcedUndos, err = o.r.identity.AnnouncedUndos(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, o.r.restoreResults(t.Context(), out, id))
 	requireLosses(t, out, "the compensation of saga "+o.order.ID.String())
@@ -194,6 +194,17 @@ func TestUndos_CancelOfADoubtedCopyIsNotRestored(t *testing.T) {
 	require.Equal(t, []string{"COMPLETED", "COMPLETED"}, o.sagaStates())
 	o.cancelBothOrders()
 	require.Equal(t, []string{"undo 1"}, o.inDoubt())
+}
+
+func TestUndos_UnreadableNoticeIsALoss(t *testing.T) {
+	t.Parallel()
+	o := setupFinishedOrders(t)
+	o.failOver(o.snapshot())
+	out, err := o.r.inspect(t.Context())
+	require.NoError(t, err)
+	out.announcedUndos.Unreadable = 1
+	require.NoError(t, o.r.addLostUndos(t.Context(), out, nil))
+	requireLosses(t, out, "Kafka has unreadable notices of undos")
 }
 
 func TestUndos_LostRedoIsALoss(t *testing.T) {

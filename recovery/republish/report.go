@@ -175,7 +175,7 @@ func (r *Report) amends() string {
 	return "you have " + strings.Join(work, ", and ")
 }
 
-// withAmends adds the result of amends to a condition.
+// withAmends extends the condition for accepting a loss with what the operator must have put right first, if anything.
 func (r *Report) withAmends(condition string) string {
 	amends := r.amends()
 	if amends == "" {

@@ -147,7 +147,7 @@ func (a *Announcer) write(ctx context.Context) (offset int64, err error) {
 		return 0, err
 	}
 	for len(a.keys) > 1 {
-		if err := a.kafka.deleteAnnouncement(ctx, a.keys[0]); err != nil {
+		if err := a.kafka.deleteRecord(ctx, a.keys[0]); err != nil {
 			return 0, err
 		}
 		a.keys = a.keys[1:]
@@ -254,7 +254,7 @@ func (a *Announcer) ReplaceEarlier(ctx context.Context) error {
 		return err
 	}
 	for _, earlier := range replaced {
-		if err := k.deleteAnnouncement(ctx, earlier.key); err != nil {
+		if err := k.deleteRecord(ctx, earlier.key); err != nil {
 			return err
 		}
 	}

@@ -97,32 +97,46 @@ func (k *kafka) writeReport(ctx context.Context, key string, reach Reach) error 
 	return err
 }
 
-func (k *kafka) deleteAnnouncement(ctx context.Context, key string) error {
+func (k *kafka) deleteRecord(ctx context.Context, key string) error {
 	if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(key)}); err != nil {
-		return fmt.Errorf("delete announcement from topic %s: %w", k.topic, err)
+		return fmt.Errorf("delete record %s from topic %s: %w", key, k.topic, err)
 	}
 	return nil
 }
 
-// readAnnouncements returns the announcements and reports that have not been replaced or deleted, in no order.
-func (k *kafka) readAnnouncements(ctx context.Context) ([]storedAnnouncement, error) {
+// readLatest returns the latest record of each key that has a prefix, unless the key has been deleted.
+func (k *kafka) readLatest(ctx context.Context, prefix string) (map[string]*kgo.Record, error) {
 	records, err := topicread.All(ctx, k.client, k.topic)
 	if err != nil {
 		return nil, err
 	}
-	latest := map[string]storedAnnouncement{}
+	latest := map[string]*kgo.Record{}
 	for _, r := range records {
-		a := storedAnnouncement{key: string(r.Key), offset: r.Offset}
+		key := string(r.Key)
 		switch {
-		case !strings.HasPrefix(a.key, announcementPrefix):
+		case !strings.HasPrefix(key, prefix):
 		case r.Value == nil:
-			delete(latest, a.key)
+			delete(latest, key)
 		default:
-			a.unreadable = json.Unmarshal(r.Value, &a.announcement) != nil
-			latest[a.key] = a
+			latest[key] = r
 		}
 	}
-	return slices.Collect(maps.Values(latest)), nil
+	return latest, nil
+}
+
+// readAnnouncements returns the announcements and reports that have not been replaced or deleted, in no order.
+func (k *kafka) readAnnouncements(ctx context.Context) ([]storedAnnouncement, error) {
+	records, err := k.readLatest(ctx, announcementPrefix)
+	if err != nil {
+		return nil, err
+	}
+	var list []storedAnnouncement
+	for key, r := range records {
+		a := storedAnnouncement{key: key, offset: r.Offset}
+		a.unreadable = json.Unmarshal(r.Value, &a.announcement) != nil
+		list = append(list, a)
+	}
+	return list, nil
 }
 
 // readAnnouncementsAtRest is like readAnnouncements, but starts over if the topic changes meanwhile. Compaction
@@ -169,29 +183,42 @@ type Reports struct {
 // baseline is what the database knows about the announcements.
 type baseline struct {
 	// identity is the number of the last identity whose recovery has finished. That recovery has accounted for the
-	// processes of earlier identities.
+	// processes of earlier identities. It is 0 if the database has never been used.
 	identity int
+	// startedAt is when that recovery began.
+	startedAt time.Time
 	// position is where the announcements begin that the database has not fenced off.
 	position topics.Position
 	// allInDoubt is the reason that an unfinished recovery has saved, or "".
 	allInDoubt string
 }
 
-const baselineSQL = `SELECT number, kafka, announced_from,
+const baselineSQL = `SELECT number, started_at, kafka, announced_from,
 		(SELECT coalesce(max(all_in_doubt), '') FROM ebb.database_identities later WHERE later.number > i.number)
 	FROM ebb.database_identities i WHERE finished_at IS NOT NULL ORDER BY number DESC LIMIT 1`
+
+func (r *Recovery) readBaseline(ctx context.Context) (baseline, error) {
+	var b baseline
+	err := r.checker.conn.QueryRow(ctx, baselineSQL).Scan(&b.identity, &b.startedAt, &b.position.TopicID, &b.position.Next, &b.allInDoubt)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return baseline{}, nil
+	}
+	if err != nil {
+		return baseline{}, fmt.Errorf("read ebb.database_identities: %w", err)
+	}
+	return b, nil
+}
 
 // AwaitReports returns the reports once every process that has announced itself has reported, or after
 // Config.ReportTimeout. Call it after Begin, because until then a process can announce itself on the old primary.
 func (r *Recovery) AwaitReports(ctx context.Context) (Reports, error) {
 	c := r.checker
-	var b baseline
-	err := c.conn.QueryRow(ctx, baselineSQL).Scan(&b.identity, &b.position.TopicID, &b.position.Next, &b.allInDoubt)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return Reports{WhyUnknown: "this database has never been used"}, nil
-	}
+	b, err := r.readBaseline(ctx)
 	if err != nil {
-		return Reports{}, fmt.Errorf("read ebb.database_identities: %w", err)
+		return Reports{}, err
+	}
+	if b.identity == 0 {
+		return Reports{WhyUnknown: "this database has never been used"}, nil
 	}
 	if b.allInDoubt != "" {
 		return Reports{WhyUnknown: b.allInDoubt}, nil

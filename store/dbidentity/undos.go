@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -134,28 +132,8 @@ func (k *kafka) writeUndos(ctx context.Context, undos undosRecord) error {
 	return nil
 }
 
-// readUndos returns the records that announce undos and have not been deleted, by key.
-func (k *kafka) readUndos(ctx context.Context) (map[string]*kgo.Record, error) {
-	records, err := topicread.All(ctx, k.client, k.topic)
-	if err != nil {
-		return nil, err
-	}
-	latest := map[string]*kgo.Record{}
-	for _, r := range records {
-		key := string(r.Key)
-		switch {
-		case !strings.HasPrefix(key, undosPrefix):
-		case r.Value == nil:
-			delete(latest, key)
-		default:
-			latest[key] = r
-		}
-	}
-	return latest, nil
-}
-
 func (k *kafka) deleteExpiredUndos(ctx context.Context) error {
-	records, err := k.readUndos(ctx)
+	records, err := k.readLatest(ctx, undosPrefix)
 	if err != nil {
 		return err
 	}
@@ -163,34 +141,41 @@ func (k *kafka) deleteExpiredUndos(ctx context.Context) error {
 		if time.Since(r.Timestamp) < undosRetention {
 			continue
 		}
-		if err := k.deleteAnnouncement(ctx, key); err != nil {
+		if err := k.deleteRecord(ctx, key); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// AnnouncedUndos is what the identity topic says about undos that may have been sent.
+type AnnouncedUndos struct {
+	Notices []sagastore.UndoNotice
+	// Unreadable counts the records that cannot be decoded. Their undos are unknown.
+	Unreadable int
+}
+
 // AnnouncedUndos returns the notices since the last finished recovery that the database knows, which has accounted for
 // the earlier ones. Call it after Begin, because until then a process can announce more on the old primary.
-func (r *Recovery) AnnouncedUndos(ctx context.Context) ([]sagastore.UndoNotice, error) {
-	const finishedSQL = "SELECT coalesce(max(number), 0) FROM ebb.database_identities WHERE finished_at IS NOT NULL"
-	var finished int
-	if err := r.checker.conn.QueryRow(ctx, finishedSQL).Scan(&finished); err != nil {
-		return nil, fmt.Errorf("read ebb.database_identities: %w", err)
-	}
-	records, err := r.checker.kafka.readUndos(ctx)
+func (r *Recovery) AnnouncedUndos(ctx context.Context) (AnnouncedUndos, error) {
+	b, err := r.readBaseline(ctx)
 	if err != nil {
-		return nil, err
+		return AnnouncedUndos{}, err
 	}
-	var notices []sagastore.UndoNotice
+	records, err := r.checker.kafka.readLatest(ctx, undosPrefix)
+	if err != nil {
+		return AnnouncedUndos{}, err
+	}
+	var undos AnnouncedUndos
 	for _, record := range records {
 		var value undosRecord
-		if json.Unmarshal(record.Value, &value) != nil {
-			continue // Ebb has not written it
-		}
-		if value.Identity >= finished {
-			notices = append(notices, value.Undos...)
+		err := json.Unmarshal(record.Value, &value)
+		switch {
+		case err == nil && value.Identity >= b.identity:
+			undos.Notices = append(undos.Notices, value.Undos...)
+		case err != nil && !record.Timestamp.Before(b.startedAt):
+			undos.Unreadable++
 		}
 	}
-	return notices, nil
+	return undos, nil
 }

@@ -43,7 +43,7 @@ func TestAnnounceUndos_SucceedsForACallerThatCannotWait(t *testing.T) {
 	r, _ := b.begin()
 	found, err := r.AnnouncedUndos(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, notices, found)
+	require.Equal(t, notices, found.Notices)
 }
 
 func TestReplaceEarlier_DeletesOnlyExpiredUndos(t *testing.T) {
@@ -60,7 +60,22 @@ func TestReplaceEarlier_DeletesOnlyExpiredUndos(t *testing.T) {
 	b.startAndStop()
 
 	r, _ := b.begin()
-	notices, err := r.AnnouncedUndos(t.Context())
+	found, err := r.AnnouncedUndos(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, recent, notices)
+	require.Equal(t, recent, found.Notices)
+}
+
+func TestAnnouncedUndos_CountsUnreadableRecordsSinceTheLastRecovery(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.consumer()
+	topic := names.Default.IdentityTopic()
+	earlier := &kgo.Record{Topic: topic, Key: []byte("undos/earlier"), Value: []byte("{"), Timestamp: time.Now().AddDate(0, 0, -1)}
+	later := &kgo.Record{Topic: topic, Key: []byte("undos/later"), Value: []byte("{"), Timestamp: time.Now().Add(time.Minute)}
+	require.NoError(t, b.client().ProduceSync(t.Context(), earlier, later).FirstErr())
+
+	r, _ := b.begin()
+	found, err := r.AnnouncedUndos(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, dbidentity.AnnouncedUndos{Unreadable: 1}, found)
 }

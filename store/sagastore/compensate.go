@@ -171,8 +171,8 @@ WHERE t.state IN ('READY', 'RESOLVING') AND t.doubt <> '' AND t.next_attempt_at 
 // ends the compensation holds of destinations that have recovered. It also releases the steps whose
 // records were lost, failingFor after their gap was closed.
 //
-// As a result, no saga depends on a message that Kafka may delay or lose, and steps time out even
-// if their consumer is stopped or not allowed to claim (G9).
+// As a result, no saga depends on a message that the stream may delay or lose, and steps time out even
+// if their consumer is stopped or not allowed to claim (G9). Only the undos of a cancel need Kafka to be reachable.
 //
 // Sweep announces the compensations before it starts them; see [UndoNotice]. If that fails, it does its other work and
 // returns the error. It then starts only the compensations that a rejection or a timeout has caused, because their
