@@ -65,10 +65,6 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 	return e, nil
 }
 
-// batchWait is how long a record waits for others. Events that are published together are also fetched
-// and stored together, which saves far more CPU in the consumers and PostgreSQL than in the relay.
-const batchWait = 25 * time.Millisecond
-
 // newEventClient returns a client for the event producer. Per-partition ordering and at-least-once
 // delivery require idempotence, acks from all in-sync replicas, unlimited retries and a single
 // in-flight request. The last is the client's default with idempotence; a higher limit permanently

@@ -3,10 +3,12 @@ package relay
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -50,11 +52,21 @@ func recordID(record *kgo.Record) string {
 // batches, and every consumer group has to buffer at least one.
 const maxBatchBytes = 256 << 10
 
-// producer publishes events. A client has one size limit for both batches and records, so a second
-// client sends the records that do not fit in a batch.
+// batchWait is the longest time that a record waits for others. Events that are published together are also fetched
+// and stored together, which saves far more CPU in the consumers and PostgreSQL than in the relay.
+const batchWait = 25 * time.Millisecond
+
+// producer publishes events. It sends at once when idle, and in batches when busy; see [producer.flushUrgent].
 type producer struct {
 	*kgo.Client
+	// large sends the records that do not fit in a batch, because a client has one size limit for both batches and records.
 	large *kgo.Client
+
+	// stepTopic is the topic of the step events. No order waits for those, so they are not urgent.
+	stepTopic string
+	// urgent has a value if an urgent record was produced since the last flush.
+	urgent       chan struct{}
+	stopFlushing context.CancelFunc
 }
 
 func newProducer(cfg Config) (*producer, error) {
@@ -67,11 +79,46 @@ func newProducer(cfg Config) (*producer, error) {
 		batched.Close()
 		return nil, err
 	}
-	return &producer{batched, large}, nil
+	ctx, cancel := context.WithCancel(context.Background())
+	p := &producer{
+		Client: batched, large: large,
+		stepTopic: cfg.Namespace.Topic(schemas.AggregateStep), urgent: make(chan struct{}, 1), stopFlushing: cancel,
+	}
+	go p.flushUrgent(ctx)
+	return p, nil
+}
+
+// flushUrgent sends the buffered records when there is an urgent one, but at most once per batchWait, until ctx is canceled.
+//
+// For example, a record that arrives after a quiet period is sent at once. Those that arrive 5 and 20 ms later are sent
+// together, 25 ms after the first.
+func (p *producer) flushUrgent(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.urgent:
+		}
+		next := time.Now().Add(batchWait)
+		// No record waits during a flush, and under load a flush would never finish. Canceling it cancels no record.
+		brief, cancel := context.WithTimeout(ctx, time.Millisecond)
+		_ = p.Flush(brief)
+		cancel()
+		sleep.For(ctx, time.Until(next))
+	}
+}
+
+// requestFlush tells flushUrgent that there is an urgent record.
+func (p *producer) requestFlush() {
+	select {
+	case p.urgent <- struct{}{}:
+	default:
+	}
 }
 
 // Close closes both clients.
 func (p *producer) Close() {
+	p.stopFlushing()
 	p.Client.Close()
 	p.large.Close()
 }
@@ -80,7 +127,11 @@ func (p *producer) Close() {
 // for Kafka, it sends a placeholder instead, so that only the row's aggregate waits.
 func (p *producer) produce(ctx context.Context, table string, record *kgo.Record, promise promiseFunc) {
 	if size(record)+batchOverhead*(1+len(record.Headers)) <= maxBatchBytes {
+		urgent := record.Topic != p.stepTopic
 		p.Produce(ctx, record, promise)
+		if urgent {
+			p.requestFlush()
+		}
 		return
 	}
 	err := p.produceAlone(ctx, record)
