@@ -70,7 +70,7 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	fake.Unlock()
 	status, stdout, stderr = apply("--set", "max.batch.size=4096")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "~ max.batch.size = 4096, was 2048")
+	require.Contains(t, stdout, "~ max.batch.size = 4096, was 1")
 	require.Contains(t, stdout, "~ database.password = ${env:EBB_CDC_PASSWORD}, was ***")
 	require.NotContains(t, stdout+stderr, "written-by-hand")
 }

@@ -26,7 +26,7 @@ spec:
     heartbeat.interval.ms: "10000"
     key.converter: "org.apache.kafka.connect.storage.StringConverter"
     lsn.flush.mode: "connector"
-    max.batch.size: "2048"
+    max.batch.size: "1"
     max.queue.size: "8192"
     max.queue.size.in.bytes: "134217728"
     message.prefix.exclude.list: "ebb\\.heartbeat"
