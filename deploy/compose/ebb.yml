@@ -62,9 +62,11 @@ x-service: &service
   stop_grace_period: 11m
   healthcheck:
     test: ["CMD", "/usr/local/bin/ebb", "admin", "ready"]
-    interval: 10s
+    # Each check starts a process, which costs more CPU than an idle service. Compose uses the checks only to order
+    # the startup, at start_interval. `ebb status` does not depend on them.
+    interval: 60s
     timeout: 5s
-    retries: 6
+    retries: 2
     start_period: 240s
     start_interval: 500ms
 
@@ -79,7 +81,13 @@ services:
   postgres:
     <<: *infrastructure
     image: ${POSTGRES_IMAGE:-postgres:17.12-alpine}
-    command: [postgres, -c, wal_level=logical, -c, max_slot_wal_keep_size=4GB, -c, max_connections=200, -c, max_locks_per_transaction=128]
+    command:
+      - postgres
+      - -cwal_level=logical
+      - -cmax_slot_wal_keep_size=4GB
+      - -cmax_connections=200
+      - -cmax_locks_per_transaction=128
+      - -cjit=off # compiling a short statement takes longer than running it
     environment:
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?restore .env, or run `ebb init .` for a new installation}
       EBB_DB_PASSWORD: ${EBB_DB_PASSWORD}
@@ -99,9 +107,9 @@ services:
       # Avoid a shell: if the check times out, the postmaster adopts the orphaned process, mistakes
       # its exit for a backend crash and restarts.
       test: ["CMD", "pg_isready", "-q", "-h", "127.0.0.1", "-U", "ebb", "-d", "ebb"]
-      interval: 5s
+      interval: 60s
       timeout: 3s
-      retries: 10
+      retries: 2
       start_period: 240s
       start_interval: 500ms
 
@@ -138,9 +146,9 @@ services:
     healthcheck:
       # The port opens once the broker is serving. A deeper check would start a JVM each time.
       test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/9092"]
-      interval: 5s
+      interval: 60s
       timeout: 3s
-      retries: 10
+      retries: 2
       start_period: 240s
       start_interval: 500ms
 
@@ -160,9 +168,9 @@ services:
     restart: unless-stopped
     healthcheck:
       test: ["CMD", "curl", "-fsS", "-o", "/dev/null", "http://localhost:8080/apis/ccompat/v7/subjects"]
-      interval: 10s
+      interval: 60s
       timeout: 5s
-      retries: 6
+      retries: 2
       start_period: 240s
       start_interval: 1s
 
@@ -203,9 +211,9 @@ services:
     stop_grace_period: 30s
     healthcheck:
       test: ["CMD", "curl", "-fsS", "-o", "/dev/null", "http://localhost:8083/connectors"]
-      interval: 10s
+      interval: 60s
       timeout: 5s
-      retries: 6
+      retries: 2
       start_period: 240s
       start_interval: 1s
 
@@ -293,9 +301,9 @@ services:
     restart: unless-stopped
     healthcheck:
       test: ["CMD", "wget", "-q", "-O", "/dev/null", "http://127.0.0.1:9090/-/ready"]
-      interval: 10s
+      interval: 60s
       timeout: 5s
-      retries: 6
+      retries: 2
       start_period: 30s
       start_interval: 1s
   grafana:

@@ -18,9 +18,9 @@ x-service: &service
   stop_grace_period: 11m
   healthcheck:
     test: ["CMD", "/usr/local/bin/ebb", "admin", "ready"]
-    interval: 10s
+    interval: 60s
     timeout: 5s
-    retries: 6
+    retries: 2
     start_period: 240s
     start_interval: 500ms
 

@@ -98,6 +98,7 @@ services:
       - -cmax_slot_wal_keep_size=4GB
       - -cmax_connections=200
       - -cmax_locks_per_transaction=128
+      - -cjit=off
       - -cssl=on
       - -cssl_cert_file=/var/lib/postgresql/tls/server.crt
       - -cssl_key_file=/var/lib/postgresql/tls/server.key
