@@ -119,6 +119,9 @@ type Client struct {
 	ids     sync.Map // *message -> int
 	// generation is incremented whenever Refresh remaps IDs.
 	generation atomic.Int64
+	// refreshes counts the calls of Refresh, and refreshFailed reports whether the last one has failed.
+	refreshes     atomic.Int64
+	refreshFailed atomic.Bool
 }
 
 // NewClient returns a client; it does not connect yet.

@@ -10,7 +10,33 @@ import (
 // Refresh compares the cached IDs of the client's event types with the registry and updates them if
 // the registry was rebuilt with different IDs. If it fails with a [NotRegisteredError] or an
 // [UnavailableError], the cached IDs remain in use.
+//
+// Refresh is meant to be called periodically. Each call looks up the next event type in turn. It looks up all of them
+// if that one has changed, or if the previous call has failed, as it does while a registry is being rebuilt.
 func (c *Client) Refresh(ctx context.Context) error {
+	err := c.refresh(ctx)
+	c.refreshFailed.Store(err != nil)
+	return err
+}
+
+func (c *Client) refresh(ctx context.Context) error {
+	messages := c.events.messages
+	if len(messages) == 0 || c.refreshFailed.Load() {
+		return c.refreshAll(ctx)
+	}
+	turn := c.refreshes.Add(1)
+	m := messages[turn%int64(len(messages))]
+	id, err := c.lookup(ctx, m)
+	if err != nil {
+		return err
+	}
+	if cached, ok := c.ids.Load(m); ok && cached == id {
+		return nil
+	}
+	return c.refreshAll(ctx)
+}
+
+func (c *Client) refreshAll(ctx context.Context) error {
 	ids := map[*message]int{}
 	changed := false
 	for _, m := range c.events.messages {
