@@ -182,7 +182,7 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	if err := s.resumeDue(ctx); err != nil {
 		return got, fmt.Errorf("resume destinations: %w", err)
 	}
-	if _, err := s.pool.Exec(ctx, endRecoveredHoldsSQL); err != nil {
+	if err := s.endRecoveredHolds(ctx); err != nil {
 		return got, fmt.Errorf("end compensation holds: %w", err)
 	}
 	if err := s.releaseStranded(ctx, failingFor, limit); err != nil {

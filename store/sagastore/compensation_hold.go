@@ -42,6 +42,21 @@ WHERE t.spec_version > h.version OR t.spec_version = h.version AND NOT EXISTS (S
 	WHERE destination = h.destination AND direction = 'do' AND outcome = 'REJECTED' AND recorded_at > latest.recorded_at))`
 )
 
+// endRecoveredHolds ends the holds of the destinations that succeed again. It first looks for an active hold, because
+// there is rarely one, and the update is expensive to plan.
+func (s *Store) endRecoveredHolds(ctx context.Context) error {
+	var anyActive bool
+	err := s.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.compensation_holds WHERE active)").Scan(&anyActive)
+	if err != nil {
+		return err
+	}
+	if !anyActive {
+		return nil
+	}
+	_, err = s.pool.Exec(ctx, endRecoveredHoldsSQL)
+	return err
+}
+
 // holdCheck returns the transaction's saga.Env.OnHold.
 func (u *unitOfWork) holdCheck(ctx context.Context) func(*saga.Step) bool {
 	return func(t *saga.Step) bool {
