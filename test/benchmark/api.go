@@ -76,16 +76,27 @@ func (a *apiProcess) stop() {
 }
 
 func (a *apiProcess) ledger(ctx context.Context) (l ledger, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, a.url+"/ledger", nil)
+	err = a.request(ctx, http.MethodGet, "/ledger", &l)
+	return l, err
+}
+
+// takeFirstCalls returns when the first request of each customer arrived, and makes the API forget those times.
+func (a *apiProcess) takeFirstCalls(ctx context.Context) (calls map[string]time.Time, err error) {
+	err = a.request(ctx, http.MethodDelete, "/first-calls", &calls)
+	return calls, err
+}
+
+func (a *apiProcess) request(ctx context.Context, method, path string, response any) error {
+	req, err := http.NewRequestWithContext(ctx, method, a.url+path, nil)
 	if err != nil {
-		return l, err
+		return err
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return l, err
+		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	return l, json.NewDecoder(resp.Body).Decode(&l)
+	return json.NewDecoder(resp.Body).Decode(response)
 }
 
 // serveAPI prints its address and serves until standard input is closed, which also happens when
@@ -114,9 +125,10 @@ func serveAPI(ctx context.Context) error {
 type api struct {
 	latency time.Duration
 
-	mu      sync.Mutex
-	effects map[string]effect // by Idempotency-Key
-	totals  ledger
+	mu         sync.Mutex
+	effects    map[string]effect    // by Idempotency-Key
+	firstCalls map[string]time.Time // by customer
+	totals     ledger
 }
 
 // effect is what the API did with the first request of a key.
@@ -143,6 +155,13 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(a.totals)
 		return
 	}
+	if r.URL.Path == "/first-calls" {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		_ = json.NewEncoder(w).Encode(a.firstCalls)
+		clear(a.firstCalls)
+		return
+	}
 	if _, key, found := strings.Cut(r.URL.Path, "/by-key/"); found {
 		a.serveLookup(w, key)
 		return
@@ -152,6 +171,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // the client disconnected
 	}
+	a.noteArrival(body, arrived)
 	key := r.Header.Get("Idempotency-Key")
 	response, forward := responses[r.URL.Path]
 	undo := strings.HasSuffix(r.URL.Path, "/release") || strings.HasSuffix(r.URL.Path, "/cancel")
@@ -189,6 +209,23 @@ func (a *api) serveLookup(w http.ResponseWriter, key string) {
 		_, _ = io.WriteString(w, `{"status":"rejected"}`)
 	default:
 		_, _ = fmt.Fprintf(w, lookupResponse, order)
+	}
+}
+
+// noteArrival stores the time of a request if it is the first that names its customer.
+func (a *api) noteArrival(body []byte, at time.Time) {
+	_, rest, found := bytes.Cut(body, []byte(`"customerId":"`))
+	if !found {
+		return
+	}
+	customer, _, _ := bytes.Cut(rest, []byte(`"`))
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.firstCalls == nil {
+		a.firstCalls = map[string]time.Time{}
+	}
+	if _, called := a.firstCalls[string(customer)]; !called {
+		a.firstCalls[string(customer)] = at
 	}
 }
 

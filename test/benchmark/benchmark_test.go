@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -31,6 +31,25 @@ func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 	require.Equal(t, http.StatusOK, ask(http.MethodDelete, "/api/inventory/R-30/release", "30:inventory:undo", ""))
 	require.Equal(t, ledger{Calls: 5, Charged: 1, Rejected: 1, Undone: 1}, a.totals)
 	require.Equal(t, http.StatusBadRequest, ask(http.MethodPost, "/api/billing", "", customer(1)))
+}
+
+func TestAPI_ReportsFirstCallOfEachCustomerOnce(t *testing.T) {
+	t.Parallel()
+	a := &api{effects: map[string]effect{}}
+	first := time.Unix(100, 0).UTC()
+	a.noteArrival([]byte(`{"orderId":1,"customerId":"a"}`), first)
+	a.noteArrival([]byte(`{"orderId":1,"customerId":"a"}`), first.Add(time.Second))
+	a.noteArrival(nil, first)
+	server := httptest.NewServer(a)
+	defer server.Close()
+	process := &apiProcess{url: server.URL}
+
+	calls, err := process.takeFirstCalls(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, map[string]time.Time{"a": first}, calls)
+	calls, err = process.takeFirstCalls(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, calls)
 }
 
 func TestAPI_AnswersLookups(t *testing.T) {
@@ -112,7 +131,7 @@ func TestParseOptions(t *testing.T) {
 		`unknown scenario "idel"`: {"idel"},
 		"must come before":        {"idle", "--quick"},
 		"at least 1":              {"--rounds", "0"},
-		"--baseline applies only": {"--baseline", os.Args[0], "idle"},
+		"--baseline applies only": {"--baseline", "HEAD", "idle"},
 	} {
 		_, err := parseOptions(args)
 		require.ErrorContains(t, err, want)

@@ -10,8 +10,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // compose measures docker-compose.yml as shipped, except that the destinations call the benchmark's API.
@@ -19,38 +26,100 @@ func compose(ctx context.Context, b *bench) error {
 	if runtime.GOOS != "linux" {
 		return errors.New("the Docker engine must run on this machine, which requires Linux")
 	}
-	ebb, err := measureVersions(ctx, b, func(ctx context.Context, binary string) (speed, error) { return measureCompose(ctx, b, binary) })
-	if err != nil {
-		return err
-	}
-	b.expect(fmt.Sprintf("p50 at %d orders/s, ms", steadyRate), ebb.steady.p50, under, 120)
-	return nil
+	_, err := measureVersions(ctx, b, func(ctx context.Context, v version) ([]measurement, error) { return measureCompose(ctx, b, v) })
+	return err
 }
 
-func measureCompose(ctx context.Context, b *bench, binary string) (s speed, err error) {
-	length := scaled(b, 20*time.Second, time.Second)
+func measureCompose(ctx context.Context, b *bench, v version) (figures []measurement, err error) {
 	err = b.withBareHost(ctx, func(ctx context.Context, h *host) error {
-		h.ebb = binary
+		h.ebb = v
 		// Containers reach the host at this address, and other machines do not.
 		h.apiHost, err = h.docker(ctx, "network", "inspect", "bridge", "--format", "{{(index .IPAM.Config 0).Gateway}}")
 		if err != nil {
 			return err
 		}
-		return runProgram(ctx, h, startCompose, func(p program) error {
-			// Kafka and Connect use much more CPU until the JVM has compiled their code, so full load
-			// comes first, after a warm-up.
-			if _, err := observe(ctx, h, p, fullLoad, 3*length); err != nil {
-				return err
-			}
-			s.full, err = observe(ctx, h, p, fullLoad, length)
-			if err != nil {
-				return err
-			}
-			s.steady, err = observe(ctx, h, p, steadyRate, length)
+		var s *sample
+		err = runProgram(ctx, h, startCompose, func(p program) error {
+			s = p.(*sample)
+			figures, err = observeStack(ctx, b, h, p)
 			return err
 		})
+		if err != nil {
+			return err
+		}
+		// This comes after the comparison with the ledger, because it adds events that are never delivered.
+		events := scaled(b, 100_000, 1000)
+		drain, err := drainBacklog(ctx, h, s, events)
+		if err != nil {
+			return err
+		}
+		figures = append(figures,
+			measurement{name: fmt.Sprintf("with %d events in the WAL: time to publish them", events), unit: "s", value: drain.Seconds()},
+			measurement{name: "at startup: time until healthy", unit: "s", value: h.startup.Seconds()})
+		return nil
 	})
-	return s, err
+	return figures, err
+}
+
+// observeStack measures a stack that has just started, first without orders and then at each rate.
+func observeStack(ctx context.Context, b *bench, h *host, p program) ([]measurement, error) {
+	length := scaled(b, 20*time.Second, time.Second)
+	idle := observeIdle(ctx, h, 3*length) // as long as the interval of the health checks
+	// Kafka and Connect use much more CPU until the JVM has compiled their code, so full load
+	// comes next, after a warm-up.
+	if _, err := observe(ctx, h, p, fullLoad, 3*length); err != nil {
+		return nil, err
+	}
+	full, err := observe(ctx, h, p, fullLoad, length)
+	if err != nil {
+		return nil, err
+	}
+	busy, err := observe(ctx, h, p, busyRate, length)
+	if err != nil {
+		return nil, err
+	}
+	ordinary, err := observe(ctx, h, p, ordinaryRate, 3*length)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(ordinary.pacedFigures(ordinaryRate), busy.pacedFigures(busyRate), full.fullLoadFigures(), idle.idleFigures()), nil
+}
+
+// observeIdle measures the CPU for the given length of time, after the tasks that follow a start.
+func observeIdle(ctx context.Context, h *host, length time.Duration) window {
+	sleep.For(ctx, length/4)
+	started := time.Now()
+	before := h.cpu(ctx)
+	sleep.For(ctx, length)
+	return window{seconds: time.Since(started).Seconds(), cpu: h.cpu(ctx).since(before)}
+}
+
+// copyEventSQL writes $1 copies of one of the sample's events, each for another aggregate.
+const copyEventSQL = `INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+SELECT orders.uuid7(), aggregatetype, 'copy-' || n, type, payload, version, schema_version
+FROM (SELECT * FROM orders.outbox LIMIT 1) original, generate_series(1, $1::int) n`
+
+// drainBacklog commits events in one transaction, and returns how long Debezium takes to publish them. It first kills the
+// services that would compete for the processors.
+func drainBacklog(ctx context.Context, h *host, s *sample, events int) (time.Duration, error) {
+	if _, err := h.docker(ctx, "compose", "stop", "--timeout", "0", "consumers", "compensator", "monitor", "producer"); err != nil {
+		return 0, err
+	}
+	published := func() (records int) {
+		ends, err := kadm.NewClient(s.sagas).ListEndOffsets(ctx, names.Default.Topic(schemas.AggregateOrder))
+		if err != nil {
+			h.fail(fmt.Errorf("list end offsets: %w", err))
+		}
+		ends.Each(func(end kadm.ListedOffset) { records += int(end.Offset) })
+		return records
+	}
+	want := published() + events
+	if _, err := s.orders.Exec(ctx, copyEventSQL, events); err != nil {
+		return 0, fmt.Errorf("write the backlog: %w", err)
+	}
+	committed := time.Now()
+	err := await(ctx, "published events", want, published)
+	return time.Since(committed), err
 }
 
 // startCompose runs the sample in a new Compose project. The project is a copy without the developer's
@@ -76,9 +145,11 @@ func startCompose(ctx context.Context, h *host, api string) (program, error) {
 		h.env = append(h.env, name+"_PORT=0")
 	}
 	h.cleanup(func() { _, _ = h.docker(context.WithoutCancel(ctx), "compose", "down", "--volumes", "--timeout", "0") })
+	started := time.Now()
 	if _, err := h.docker(ctx, "compose", "up", "--detach", "--wait", "--no-build"); err != nil {
 		return nil, err
 	}
+	h.startup = time.Since(started)
 	if err := h.findContainers(ctx); err != nil {
 		return nil, err
 	}
@@ -116,7 +187,7 @@ ENTRYPOINT ["/usr/local/bin/ebb"]
 
 // buildImage builds an image of the host's binary, which is removed when the run finishes.
 func (h *host) buildImage(ctx context.Context, name string) error {
-	binary, err := os.ReadFile(h.ebb)
+	binary, err := os.ReadFile(h.ebb.binary)
 	if err != nil {
 		return err
 	}

@@ -125,7 +125,7 @@ func bystanders(ctx context.Context, b *bench) error {
 		}
 		cpu = append(cpu, w.cpuPerOrder())
 		offsetRows = append(offsetRows, w.writes.offsetRows/w.orders)
-		b.recordSteady(fmt.Sprint(n, " bystanders"), w)
+		b.recordFigures(fmt.Sprint(n, " bystanders "), w.pacedFigures(busyRate))
 	}
 	b.expect("with / without: CPU per order", cpu[1]/cpu[0], atMost, 1.3)
 	b.record("with / without: offset rows per order", offsetRows[1]/offsetRows[0])
@@ -144,7 +144,7 @@ func measureBystanders(ctx context.Context, b *bench, n int) (w window, err erro
 			}
 		}
 		return runProgram(ctx, h, startSample, func(p program) error {
-			w, err = observe(ctx, h, p, steadyRate, scaled(b, 30*time.Second, time.Second))
+			w, err = observe(ctx, h, p, busyRate, scaled(b, 30*time.Second, time.Second))
 			return err
 		})
 	})
@@ -259,7 +259,7 @@ func sampleStorage(ctx context.Context, b *bench) error {
 			const serviceSize = `SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND relnamespace = 'orders'::regnamespace`
 			before := h.tableSizes(ctx)
 			serviceBefore := service.number(ctx, serviceSize)
-			l := startLoad(ctx, h, p, 3*steadyRate)
+			l := startLoad(ctx, h, p, 3*busyRate)
 			err := l.await(ctx, scaled(b, 10_000, 200))
 			l.stop()
 			if err != nil {

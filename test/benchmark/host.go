@@ -23,7 +23,7 @@ import (
 
 // host is the environment of one run: a scratch directory, a PostgreSQL server and ebb processes.
 type host struct {
-	ebb  string // path of the binary
+	ebb  version
 	sync bool   // whether commits call fsync
 	dir  string // working directory of ebb, where it finds sources/, consumers/ and .ebb/
 	dsn  string
@@ -31,7 +31,9 @@ type host struct {
 	env  []string // added to the environment of ebb
 
 	apiHost    string         // IP address on which the API listens
+	api        *apiProcess    // set by runProgram
 	containers map[string]int // process that runs each Compose service and its health checks
+	startup    time.Duration  // that `docker compose up` took
 
 	pids     []int       // of the ebb processes
 	fail     func(error) // cancels the run
@@ -61,7 +63,7 @@ func (b *bench) withBareHost(ctx context.Context, run func(context.Context, *hos
 	defer func() { _ = os.RemoveAll(dir) }()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	h := &host{ebb: b.ebb, sync: !b.quick, dir: dir, apiHost: "127.0.0.1", fail: cancel}
+	h := &host{ebb: b.current, sync: !b.quick, dir: dir, apiHost: "127.0.0.1", fail: cancel}
 	defer func() {
 		for _, cleanup := range slices.Backward(h.cleanups) {
 			cleanup()
@@ -120,10 +122,10 @@ func (h *host) openPool(ctx context.Context, dsn string) (*pgxpool.Pool, error) 
 	return pool, nil
 }
 
-// copyFiles copies the repository's files and directories that match the patterns to the same paths in
+// copyFiles copies Ebb's files and directories that match the patterns to the same paths in
 // the working directory.
 func (h *host) copyFiles(patterns ...string) error {
-	root := os.DirFS(repository)
+	root := os.DirFS(h.ebb.tree)
 	copyFile := func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -161,7 +163,7 @@ func (h *host) writeFile(name string, content []byte) error {
 }
 
 func (h *host) command(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, h.ebb, append([]string{"--log-level", "warn"}, args...)...)
+	cmd := exec.CommandContext(ctx, h.ebb.binary, append([]string{"--log-level", "warn"}, args...)...)
 	cmd.Dir = h.dir
 	cmd.Env = append(os.Environ(), h.env...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }

@@ -25,9 +25,10 @@ ALTER TABLE public.outbox ADD PRIMARY KEY (id);
 CREATE INDEX ON public.outbox (created_at)`
 
 // largeSource adds a source whose table already has many rows, measures its idle audit, and recovers it
-// from the loss of its slot.
+// from the loss of its slot, after which the service writes a thousand more.
 func largeSource(ctx context.Context, b *bench) error {
 	const orders = 100
+	missed := scaled(b, 1000, 10)
 	return b.withHost(ctx, withoutStatistics, func(ctx context.Context, h *host) error {
 		s := shop{host: h, api: newReceiver(h.fail)}
 		if err := s.addLargeSource(ctx, b); err != nil {
@@ -50,13 +51,15 @@ func largeSource(ctx context.Context, b *bench) error {
 		if err := s.dropSourceSlot(ctx); err != nil {
 			return err
 		}
-		if err := s.writeQueue(ctx, 1); err != nil {
+		if err := s.writeQueue(ctx, missed); err != nil {
 			return err
 		}
-		if err := s.measureCommand(ctx, b, "recovering the source", "recover", "--source", "purchase"); err != nil {
+		took, err := s.measureCommand(ctx, b, "recovering the source", "recover", "--source", "purchase")
+		if err != nil {
 			return err
 		}
-		return s.settle(ctx, orders+1)
+		b.expect("recovering the source: time, s", took.Seconds(), under, 60)
+		return s.settle(ctx, orders+missed)
 	})
 }
 
@@ -77,23 +80,27 @@ func (s shop) addLargeSource(ctx context.Context, b *bench) error {
 	if err := os.WriteFile(filepath.Join(s.dir, "sources", "purchase.yaml"), []byte(timed), 0o644); err != nil {
 		return err
 	}
-	return s.measureCommand(ctx, b, "adding the source", "apply")
+	took, err := s.measureCommand(ctx, b, "adding the source", "apply")
+	if err != nil {
+		return err
+	}
+	b.record("adding the source: time, s", took.Seconds())
+	return nil
 }
 
-// measureCommand runs an ebb command to completion, and records its peak memory and its duration.
-func (h *host) measureCommand(ctx context.Context, b *bench, name string, args ...string) error {
+// measureCommand runs an ebb command to completion, records its peak memory, and returns its duration.
+func (h *host) measureCommand(ctx context.Context, b *bench, name string, args ...string) (time.Duration, error) {
 	cmd := h.command(ctx, args...)
 	started := time.Now()
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("ebb %s: %w\n%s", args[0], err, out)
+		return 0, fmt.Errorf("ebb %s: %w\n%s", args[0], err, out)
 	}
 	peak := float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)
 	if runtime.GOOS != "darwin" { // elsewhere the unit is kibibytes
 		peak *= 1024
 	}
 	b.expect(name+": peak memory, MB", peak/1e6, under, 300)
-	b.record(name+": time, s", time.Since(started).Seconds())
-	return nil
+	return time.Since(started), nil
 }
 
 // measureAudit records the CPU of the idle audit. That is the difference between two monitors, one of

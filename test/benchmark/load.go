@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,8 +16,9 @@ import (
 
 // program is a system under test, either Ebb or the baseline worker pool.
 type program interface {
-	// order creates an order and waits for any order to finish, not necessarily the same one.
-	order(ctx context.Context, customer string) error
+	// order creates an order and waits for any order to finish, not necessarily the same one. It returns when
+	// the creation was committed.
+	order(ctx context.Context, customer string) (committed time.Time, err error)
 	// open returns the number of orders in flight at full load.
 	open() int
 	// table returns the database and name of the orders table, which has the columns status,
@@ -36,6 +38,7 @@ func runProgram(ctx context.Context, h *host, start starter, run func(program) e
 		return err
 	}
 	h.cleanup(api.stop)
+	h.api = api
 	p, err := start(ctx, h, api.url)
 	if err != nil {
 		return err
@@ -67,6 +70,7 @@ type load struct {
 	created, finished atomic.Int64
 	stopped           atomic.Bool
 	clients           sync.WaitGroup
+	commits           sync.Map // customer to the time.Time at which its order was committed
 }
 
 // fullLoad is the rate at which only the program's concurrency limit applies.
@@ -92,9 +96,12 @@ func startLoad(ctx context.Context, h *host, p program, rate int) *load {
 	for range p.open() {
 		l.clients.Go(func() {
 			for range ticks {
-				if err := p.order(ctx, customer(l.created.Add(1))); err != nil {
+				name := customer(l.created.Add(1))
+				committed, err := p.order(ctx, name)
+				if err != nil {
 					h.fail(err)
 				}
+				l.commits.Store(name, committed)
 				l.finished.Add(1)
 			}
 		})
@@ -113,6 +120,23 @@ func (l *load) stop() {
 	l.clients.Wait()
 }
 
+// medianFirstCall returns the median time in milliseconds from a commit to the order's first call, for the orders that were
+// committed between from and to. It returns NaN if there were none.
+func (l *load) medianFirstCall(firstCalls map[string]time.Time, from, to time.Time) float64 {
+	var delays []float64
+	for name, called := range firstCalls {
+		value, _ := l.commits.Load(name)
+		committed, _ := value.(time.Time)
+		if committed.After(from) && committed.Before(to) {
+			delays = append(delays, called.Sub(committed).Seconds()*1000)
+		}
+	}
+	if len(delays) == 0 {
+		return math.NaN()
+	}
+	return median(delays)
+}
+
 // customer returns the customer name for the nth order. The API rejects every tenth order, rotating
 // through the destinations.
 func customer(n int64) string {
@@ -125,11 +149,12 @@ func customer(n int64) string {
 
 // window holds the measurements for one time interval.
 type window struct {
-	orders   float64 // that reached a final status
-	seconds  float64
-	cpu      cpu
-	writes   writes
-	p50, p99 float64 // milliseconds from creation to final status
+	orders    float64 // that reached a final status
+	seconds   float64
+	cpu       cpu
+	writes    writes
+	p50, p99  float64 // milliseconds from creation to final status
+	firstCall float64 // median milliseconds from the commit to the first call
 }
 
 // perOrder converts seconds in the window to milliseconds per order.
@@ -137,6 +162,10 @@ func (w window) perOrder(seconds float64) float64 { return seconds * 1000 / w.or
 
 // cpuPerOrder returns the milliseconds of CPU per order in all processes.
 func (w window) cpuPerOrder() float64 { return w.perOrder(w.cpu.total()) }
+
+// relativeCPU returns the CPU of the system under test as a multiple of that of the load generator and the API. Their work
+// per order is constant, so the result depends little on the machine's speed.
+func (w window) relativeCPU() float64 { return (w.cpu.total() - w.cpu.rest) / w.cpu.rest }
 
 // rate returns the orders per second.
 func (w window) rate() float64 { return w.orders / w.seconds }
@@ -168,7 +197,12 @@ func observe(ctx context.Context, h *host, p program, rate int, length time.Dura
 	to := time.Now()
 	w := window{seconds: to.Sub(from).Seconds(), cpu: h.cpu(ctx).since(before), writes: h.writes(ctx).since(written)}
 	l.stop()
-	err := db.QueryRow(ctx, `SELECT count(*), percentile_cont(0.5) WITHIN GROUP (ORDER BY took),
+	firstCalls, err := h.api.takeFirstCalls(ctx)
+	if err != nil {
+		return window{}, fmt.Errorf("read the times of the first calls: %w", err)
+	}
+	w.firstCall = l.medianFirstCall(firstCalls, from, to)
+	err = db.QueryRow(ctx, `SELECT count(*), percentile_cont(0.5) WITHIN GROUP (ORDER BY took),
 	percentile_cont(0.99) WITHIN GROUP (ORDER BY took)
 FROM (SELECT extract(epoch FROM updated_at - created_at)::float8 * 1000 AS took FROM `+ended+` AND updated_at < $2) AS ended`,
 		from, to).Scan(&w.orders, &w.p50, &w.p99)

@@ -46,11 +46,16 @@ func main() {
 
 // options holds the command line.
 type options struct {
-	scenarios     []scenario
-	rounds        int
-	quick, list   bool
-	json          string
-	ebb, baseline string // absolute paths of binaries
+	scenarios        []scenario
+	rounds           int
+	quick, list      bool
+	json             string
+	ebb              string // absolute path of a binary, or "" to build one
+	baselineRevision string
+
+	// These are set by prepareVersions. baseline may be nil.
+	current  version
+	baseline *version
 }
 
 func parseOptions(args []string) (o options, err error) {
@@ -60,8 +65,7 @@ func parseOptions(args []string) (o options, err error) {
 	flags.IntVar(&o.rounds, "rounds", 3, "number of runs per scenario; with --quick, the default is 1")
 	flags.StringVar(&o.json, "json", "", "also write the report to `file` as JSON")
 	flags.Func("ebb", "use the ebb binary at `path` instead of building one", binaryFlag(&o.ebb))
-	flags.Func("baseline", "also measure throughput with the ebb binary at `path`, which must have the same sample schema",
-		binaryFlag(&o.baseline))
+	flags.StringVar(&o.baselineRevision, "baseline", "", "alternate with the Git `revision`, which must have the same sample schema")
 	_ = flags.Parse(args) // exits on error
 	if o.quick {
 		o.rounds = 1
@@ -74,7 +78,8 @@ func parseOptions(args []string) (o options, err error) {
 	if o.rounds < 1 {
 		return o, errors.New("--rounds must be at least 1")
 	}
-	if o.baseline != "" && !slices.ContainsFunc(o.scenarios, func(s scenario) bool { return slices.Contains(defaultScenarios, s.name) }) {
+	hasBaseline := func(s scenario) bool { return slices.Contains(defaultScenarios, s.name) }
+	if o.baselineRevision != "" && !slices.ContainsFunc(o.scenarios, hasBaseline) {
 		return o, fmt.Errorf("--baseline applies only to the scenarios %s", strings.Join(defaultScenarios, " and "))
 	}
 	return o, nil
@@ -102,18 +107,13 @@ func benchmark(ctx context.Context) error {
 		}
 		return nil
 	}
-	if o.ebb == "" {
-		dir, err := os.MkdirTemp("", "ebb-benchmark-")
-		if err != nil {
-			return err
-		}
-		defer func() { _ = os.RemoveAll(dir) }()
-		o.ebb = filepath.Join(dir, "ebb")
-		build := exec.CommandContext(ctx, "go", "build", "-C", repository, "-buildvcs=false", "-o", o.ebb, "./cmd/ebb")
-		build.Env = append(os.Environ(), "CGO_ENABLED=0") // the image has no C library
-		if out, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("build ebb: %w\n%s", err, out)
-		}
+	dir, err := os.MkdirTemp("", "ebb-benchmark-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	if err := o.prepareVersions(ctx, dir); err != nil {
+		return err
 	}
 	return runScenarios(ctx, o)
 }
@@ -130,6 +130,7 @@ func runScenarios(ctx context.Context, o options) error {
 		var err error
 		for n := 0; n < o.rounds && err == nil; n++ {
 			slog.Info("measuring", "scenario", s.name, "round", n+1, "of", o.rounds)
+			b.round = n
 			err = s.run(ctx, b)
 		}
 		b.Seconds = time.Since(started).Seconds()

@@ -96,13 +96,14 @@ var (
 	bill    = call{"billing", "do", http.MethodPost, "/api/billing"}
 )
 
-func (p *pool) order(ctx context.Context, customer string) error {
+func (p *pool) order(ctx context.Context, customer string) (committed time.Time, err error) {
 	o := &poolOrder{pool: p, customer: customer}
-	err := p.db.QueryRow(ctx, `INSERT INTO orders (customer_id, total_amount, currency, shipping_type)
+	err = p.db.QueryRow(ctx, `INSERT INTO orders (customer_id, total_amount, currency, shipping_type)
 VALUES ($1, $2::text::numeric, 'USD', 'domestic') RETURNING id`, customer, orderAmount).Scan(&o.id)
 	if err != nil {
-		return err
+		return time.Time{}, err
 	}
+	committed = time.Now()
 	status := "CONFIRMED"
 	confirmed, err := o.forward(ctx)
 	if err == nil && !confirmed {
@@ -110,10 +111,10 @@ VALUES ($1, $2::text::numeric, 'USD', 'domestic') RETURNING id`, customer, order
 		err = o.compensate(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("order %d: %w", o.id, err)
+		return time.Time{}, fmt.Errorf("order %d: %w", o.id, err)
 	}
 	_, err = p.db.Exec(ctx, `UPDATE orders SET status = $2, updated_at = clock_timestamp() WHERE id = $1`, o.id, status)
-	return err
+	return committed, err
 }
 
 type poolOrder struct {

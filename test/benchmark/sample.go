@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -72,8 +71,7 @@ func connectSample(ctx context.Context, h *host, at addresses) (program, error) 
 		return nil, err
 	}
 	s := &sample{db: h.db, finished: make(chan struct{})}
-	// A baseline may keep the sample in Ebb's database.
-	s.orders, err = h.openPool(ctx, cmp.Or(at.Variables["SAMPLE_DSN"], h.dsn))
+	s.orders, err = h.openPool(ctx, at.Variables["SAMPLE_DSN"])
 	if err != nil {
 		return nil, err
 	}
@@ -122,11 +120,12 @@ func (s *sample) create(ctx context.Context, customer string) error {
 	return err
 }
 
-func (s *sample) order(ctx context.Context, customer string) error {
+func (s *sample) order(ctx context.Context, customer string) (committed time.Time, err error) {
 	if err := s.create(ctx, customer); err != nil {
-		return err
+		return time.Time{}, err
 	}
-	return s.awaitFinished(ctx)
+	committed = time.Now()
+	return committed, s.awaitFinished(ctx)
 }
 
 // awaitFinished waits until one more saga has finished.

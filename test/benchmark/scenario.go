@@ -23,14 +23,14 @@ var scenarios = []scenario{
 	{"pending", "13,000 orders that are accepted with 202 and polled an hour later", pending},
 	{"outage", "a destination that is down for 15 minutes with 50,000 orders waiting", outage},
 	{"idle", "statements and CPU with 200 destination files and no events", idle},
-	{"large-source", "CPU of the audit, and memory to add and recover a source with 10 million rows", largeSource},
+	{"large-source", "CPU of the audit, and time and memory to add and recover a source with 10 million rows", largeSource},
 	{"catch-up", "memory while 20 destinations catch up on 5,000 events of 20 KB", catchUp},
 	{"replicas", "CPU per order and database sessions with one and four consumer processes", replicas},
 	{"snapshot", "pages read per order during 31,000 orders, with and without an open snapshot", snapshot},
 	{"storage", "bytes per order by table, with small bodies and with bodies of 1 to 20 KB", storage},
 	{"bystanders", "CPU and offset rows per order with 200 destinations that do not subscribe to the event", bystanders},
-	{"embedded", "throughput, latency and CPU of `ebb up`, compared with a plain worker pool (default)", embedded},
-	{"compose", "throughput, latency and CPU per container of the Compose stack; needs Docker on Linux (default)", compose},
+	{"embedded", "latency, CPU and throughput of `ebb up`, compared with a plain worker pool (default)", embedded},
+	{"compose", "latency, CPU per container and throughput of the Compose stack; needs Docker on Linux (default)", compose},
 }
 
 // selectScenarios returns the named scenarios, or the defaults if there are no names.
@@ -61,6 +61,7 @@ func selectScenarios(names []string) (selected []scenario, err error) {
 type bench struct {
 	options
 	*result
+	round int // from 0
 }
 
 // scaled returns the full or the scaled-down value of a parameter.
