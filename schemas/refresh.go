@@ -12,7 +12,8 @@ import (
 // [UnavailableError], the cached IDs remain in use.
 //
 // Refresh is meant to be called periodically. Each call looks up the next event type in turn. It looks up all of them
-// if that one has changed, or if the previous call has failed, as it does while a registry is being rebuilt.
+// if that one has changed, or if the previous call has failed, as it does while a registry is being rebuilt. A change to
+// only some of the types is therefore noticed within as many calls as there are types.
 func (c *Client) Refresh(ctx context.Context) error {
 	err := c.refresh(ctx)
 	c.refreshFailed.Store(err != nil)

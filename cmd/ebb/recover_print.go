@@ -132,6 +132,9 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 	if len(s.Reasons) == 0 && s.Err() == nil {
 		fmt.Fprintf(w, "source %s: nothing to recover\n", s.Source)
 	}
+	if s.Window != nil {
+		fmt.Fprintf(w, "rows compared: %s\n", describeWindow(*s.Window))
+	}
 	if s.Planned {
 		fmt.Fprintf(w, "rows %s: %d, of which %d new events that can cause calls; not sent: %d from before the source, %d past retention, "+
 			"%d held\n", republishVerb(s), s.Events, s.New, s.Prior, s.Expired, s.HeldCount)
@@ -146,6 +149,17 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 	}
 	printConnectorState(w, s)
 	printComparison(w, s.Rows)
+}
+
+func describeWindow(window republish.Window) string {
+	text := "all"
+	if !window.Since.IsZero() {
+		text = "those written since " + formatTime(window.Since)
+	}
+	if window.Reason != "" {
+		text += ", because " + escape(window.Reason)
+	}
+	return text
 }
 
 func printUnlisted(w io.Writer, what string, n int) {

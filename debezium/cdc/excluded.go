@@ -33,6 +33,13 @@ const (
 	AcceptedKeysSQL = "SELECT DISTINCT unnest(keys) AS key FROM ebb.excluded_rows WHERE aggregate = $1 AND NOT prior"
 )
 
+// IsPriorSQL returns a condition that holds if the row with a key predates source $1. key is a qualified column. The condition
+// probes the index once per row, whatever the planner's settings.
+func IsPriorSQL(key string) string {
+	return fmt.Sprintf(`(SELECT bool_or(%s = ANY (keys)) FROM ebb.excluded_rows
+		WHERE aggregate = $1 AND prior AND prefix = substr(%[1]s, 1, 2))`, key)
+}
+
 type progressKey struct{}
 
 // WithProgress returns a context with which [StartSource] calls progress after each batch of rows.
@@ -83,8 +90,7 @@ func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) 
 // [RowKeySQL], and ebb is Ebb's database.
 func FindPriorRows(ctx context.Context, ebb pgsession.Database, source string, keys [][]byte) ([]int, error) {
 	// CollectRows returns the error
-	rows, _ := ebb.Query(ctx, `SELECT n - 1 FROM unnest($2::bytea[]) WITH ORDINALITY AS r (key, n) WHERE EXISTS (
-		SELECT FROM ebb.excluded_rows WHERE aggregate = $1 AND prior AND prefix = substr(r.key, 1, 2) AND r.key = ANY (keys))`, source, keys)
+	rows, _ := ebb.Query(ctx, "SELECT n - 1 FROM unnest($2::bytea[]) WITH ORDINALITY AS r (key, n) WHERE "+IsPriorSQL("r.key"), source, keys)
 	indexes, err := pgx.CollectRows(rows, pgx.RowTo[int])
 	if err != nil {
 		return nil, fmt.Errorf("read excluded rows: %w", err)

@@ -19,6 +19,9 @@ type Outbox struct {
 	// Start is when Ebb created the source's first slot. It is zero if the rows that predate the source
 	// are unknown, because the record was lost or the source now maps other rows.
 	Start time.Time
+	// StartBoundary was taken just before that slot was created, so the rows before it predate the source. It is nil if
+	// Start is zero, if some of those rows were sent in a backfill, or if the server may have been restored since.
+	StartBoundary *Boundary
 }
 
 // ReadOutbox inspects a source's table through conn and compares it with the record in ebb, which is
@@ -36,6 +39,7 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 	renamed := o.Publication.Includes() && o.Publication.Membership == was.Publication.Membership
 	if was.rowKey == RowKeySQL(spec) && (was.table == spec.Outbox.Table || renamed) {
 		o.Start = was.startedAt
+		o.StartBoundary = was.startBoundary
 	}
 	return o, nil
 }
@@ -51,9 +55,9 @@ func CheckSource(ctx context.Context, ebb, conn pgsession.Database, spec *source
 }
 
 // storeStart records how the source's excluded rows are identified, and when its stream began.
-func (o Outbox) storeStart(ctx context.Context, tx pgx.Tx, start time.Time) error {
-	_, err := tx.Exec(ctx, "UPDATE ebb.streams SET table_name = $2, row_key = $3, started_at = $4, starting = false WHERE source = $1",
-		o.Spec.Aggregate, o.Spec.Outbox.Table, RowKeySQL(o.Spec), zeronull.Timestamptz(start))
+func (o Outbox) storeStart(ctx context.Context, tx pgx.Tx, start time.Time, boundary *Boundary) error {
+	_, err := tx.Exec(ctx, `UPDATE ebb.streams SET table_name = $2, row_key = $3, started_at = $4, start_boundary = $5, starting = false
+		WHERE source = $1`, o.Spec.Aggregate, o.Spec.Outbox.Table, RowKeySQL(o.Spec), zeronull.Timestamptz(start), boundary)
 	return err
 }
 
@@ -64,11 +68,15 @@ func (o Outbox) Recovered(ctx context.Context, ebb Writer, how Resolution, exclu
 	if start.IsZero() { // an operator has now decided on every row, but their ages remain unknown
 		start = time.Unix(0, 0)
 	}
+	boundary := o.StartBoundary
+	if o.MayBeSnapshot() {
+		boundary = nil
+	}
 	err := pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
 		if err := Accept(ctx, tx, o.Observation, how); err != nil {
 			return err
 		}
-		if err := o.storeStart(ctx, tx, start); err != nil {
+		if err := o.storeStart(ctx, tx, start, boundary); err != nil {
 			return err
 		}
 		_, err := tx.Exec(ctx, excludeSQL(false, excluded), o.Spec.Aggregate)

@@ -42,6 +42,7 @@ type Record struct {
 	// The remaining fields describe the rows that predate a source. See [Outbox].
 	table, rowKey string
 	startedAt     time.Time
+	startBoundary *Boundary
 	starting      bool // the slot may exist, but those rows are not recorded yet
 }
 
@@ -75,6 +76,7 @@ type recordRow struct {
 	Confirmed, Mark          uint64
 	MarkedAt                 time.Time
 	StreamedUntil, StartedAt pgtype.Timestamptz
+	StartBoundary            *Boundary
 	Starting                 bool
 	Address                  string
 	ServerStartedAt          pgtype.Timestamptz
@@ -86,7 +88,7 @@ func ReadRecord(ctx context.Context, ebb pgsession.Database, source string) (Rec
 	// CollectOneRow returns the error
 	rows, _ := ebb.Query(ctx, `SELECT revision, slot, system_id, timeline, database, publication AS oid, publication_xmin AS xmin,
 			publication_owner AS owner, membership, confirmed, mark, marked_at, streamed_until, table_name, row_key, started_at, starting,
-			address, server_started_at
+			start_boundary, address, server_started_at
 		FROM ebb.streams WHERE source = $1`, source)
 	r, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[recordRow])
 	if errors.Is(err, pgx.ErrNoRows) {
@@ -99,7 +101,7 @@ func ReadRecord(ctx context.Context, ebb pgsession.Database, source string) (Rec
 		Slot: r.Slot, Server: r.Server, Publication: r.PublicationVersion, Confirmed: r.Confirmed, StreamedUntil: r.StreamedUntil.Time,
 		Location: Location{Address: r.Address, Started: r.ServerStartedAt.Time.UTC()},
 		mark:     r.Mark, markedAt: r.MarkedAt, revision: r.Revision,
-		table: r.TableName, rowKey: r.RowKey, startedAt: r.StartedAt.Time, starting: r.Starting,
+		table: r.TableName, rowKey: r.RowKey, startedAt: r.StartedAt.Time, startBoundary: r.StartBoundary, starting: r.Starting,
 	}, nil
 }
 

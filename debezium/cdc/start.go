@@ -68,7 +68,7 @@ func (o Outbox) adopt(ctx context.Context, ebb Writer) error {
 				return err
 			}
 		}
-		return o.storeStart(ctx, tx, o.Start)
+		return o.storeStart(ctx, tx, o.Start, o.StartBoundary)
 	})
 	if err != nil {
 		return fmt.Errorf("record source %s: %w", o.Spec.Aggregate, err)
@@ -114,6 +114,11 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 	}
 	defer func() { _ = replication.Close(context.WithoutCancel(ctx)) }()
 	start := time.Now()
+	// The creation of a slot waits for the running transactions, so its snapshot has the rows of all before the boundary.
+	boundary, err := TakeBoundary(ctx, conn, o.Spec.Outbox.Table)
+	if err != nil {
+		return err
+	}
 	if err := createSlotWithSnapshot(ctx, replication, conn, slot, o.Settings.Version); err != nil {
 		return err
 	}
@@ -121,7 +126,7 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 		return err
 	}
 	err = pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
-		if err := o.storeStart(ctx, tx, start); err != nil {
+		if err := o.storeStart(ctx, tx, start, &boundary); err != nil {
 			return err
 		}
 		return o.excludeRows(ctx, tx, replication)

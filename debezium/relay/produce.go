@@ -100,7 +100,7 @@ func (p *producer) flushUrgent(ctx context.Context) {
 		case <-p.urgent:
 		}
 		next := time.Now().Add(batchWait)
-		// No record waits during a flush, and under load a flush would never finish. Canceling it cancels no record.
+		// A flush turns off lingering until all records are acknowledged, which under load is never. Canceling it fails no record.
 		brief, cancel := context.WithTimeout(ctx, time.Millisecond)
 		_ = p.Flush(brief)
 		cancel()

@@ -62,11 +62,11 @@ x-service: &service
   stop_grace_period: 11m
   healthcheck:
     test: ["CMD", "/usr/local/bin/ebb", "admin", "ready"]
-    # Each check starts a process, which costs more CPU than an idle service. Compose uses the checks only to order
-    # the startup, at start_interval. `ebb status` does not depend on them.
+    # Each check starts a process, which costs more CPU than an idle service. During startup, Compose checks at
+    # start_interval instead. `ebb status` does not depend on these checks.
     interval: 60s
     timeout: 5s
-    retries: 2
+    retries: 3
     start_period: 240s
     start_interval: 500ms
 
@@ -109,7 +109,7 @@ services:
       test: ["CMD", "pg_isready", "-q", "-h", "127.0.0.1", "-U", "ebb", "-d", "ebb"]
       interval: 60s
       timeout: 3s
-      retries: 2
+      retries: 3
       start_period: 240s
       start_interval: 500ms
 
@@ -148,7 +148,7 @@ services:
       test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/9092"]
       interval: 60s
       timeout: 3s
-      retries: 2
+      retries: 3
       start_period: 240s
       start_interval: 500ms
 
@@ -170,7 +170,7 @@ services:
       test: ["CMD", "curl", "-fsS", "-o", "/dev/null", "http://localhost:8080/apis/ccompat/v7/subjects"]
       interval: 60s
       timeout: 5s
-      retries: 2
+      retries: 3
       start_period: 240s
       start_interval: 1s
 
@@ -213,7 +213,7 @@ services:
       test: ["CMD", "curl", "-fsS", "-o", "/dev/null", "http://localhost:8083/connectors"]
       interval: 60s
       timeout: 5s
-      retries: 2
+      retries: 3
       start_period: 240s
       start_interval: 1s
 
@@ -303,8 +303,8 @@ services:
       test: ["CMD", "wget", "-q", "-O", "/dev/null", "http://127.0.0.1:9090/-/ready"]
       interval: 60s
       timeout: 5s
-      retries: 2
-      start_period: 30s
+      retries: 3
+      start_period: 240s
       start_interval: 1s
   grafana:
     <<: *infrastructure

@@ -20,7 +20,7 @@ x-service: &service
     test: ["CMD", "/usr/local/bin/ebb", "admin", "ready"]
     interval: 60s
     timeout: 5s
-    retries: 2
+    retries: 3
     start_period: 240s
     start_interval: 500ms
 

@@ -29,6 +29,12 @@
 // restarted or replaced, the anchor and the row of every later record must still exist, unless all older
 // rows have been pruned as well.
 //
+// # Confirmations
+//
+// A cursor can pass a row that is committed later, so it cannot tell a recovery which rows to skip. A [Confirmation] can.
+// The audit takes a [cdc.Boundary] at the end of a turn. It confirms it in a later turn, if the slot has passed it and no gap
+// is open.
+//
 // # Concurrency
 //
 // A cursor is stored in the same transaction as the gap that it has passed, and only if no other auditor

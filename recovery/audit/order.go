@@ -42,6 +42,15 @@ func (o order) timed() bool { return !o.isZero() && o.sqlType != typeInteger }
 
 func (o order) identifier() string { return pgx.Identifier{o.column}.Sanitize() }
 
+// basis returns a text that changes if positions come to mean other rows. outbox is zero for Ebb's own.
+func (o order) basis(outbox cdc.Outbox) string {
+	basis := o.column + " " + o.sqlType
+	if outbox.Spec == nil {
+		return basis
+	}
+	return basis + fmt.Sprintf(", ID %s, started %d", outbox.Spec.Fields.ID, outbox.Start.UnixMicro())
+}
+
 // positionSQL returns an expression for a row's position. JSON is independent of DateStyle.
 func (o order) positionSQL() string {
 	if o.isZero() {

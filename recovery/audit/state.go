@@ -32,6 +32,10 @@ type state struct {
 	// RecoveredAt is when a recovery last closed a gap of the stream, as far as the audit has seen.
 	RecoveredAt time.Time `json:"recoveredAt,omitzero"`
 
+	// Confirmed is the latest confirmation, and Pending is the next, which waits for the slot. Either may be nil.
+	Confirmed *Confirmation `json:"confirmed,omitempty"`
+	Pending   *Confirmation `json:"pending,omitempty"`
+
 	// through and expiredBefore are published as [Coverage].
 	through, expiredBefore time.Time
 	// revision counts the changes of the stored state. It is zero if there is none.

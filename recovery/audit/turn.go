@@ -53,6 +53,9 @@ func (t *turn) run(ctx context.Context, since time.Time) (err error) {
 	if err := t.auditNewRows(ctx); err != nil {
 		return err
 	}
+	if err := t.advanceConfirmation(ctx); err != nil {
+		return err
+	}
 	return t.rereadRows(ctx)
 }
 
@@ -91,10 +94,7 @@ func (s *stream) loadOrStart(ctx context.Context, since time.Time) (*state, erro
 	if err != nil {
 		return nil, err
 	}
-	basis := s.order.column + " " + s.order.sqlType
-	if !s.isOwn() {
-		basis += fmt.Sprintf(", ID %s, started %d", s.outbox.Spec.Fields.ID, s.outbox.Start.UnixMicro())
-	}
+	basis := s.order.basis(s.outbox)
 	if st.Basis == basis {
 		return st, nil
 	}

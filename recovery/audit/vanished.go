@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -111,12 +113,16 @@ func (t *turn) checkCommits(ctx context.Context) error {
 			return errAwaitsRecovery
 		}
 	}
+	if restarted || !t.recoveredAt.Equal(st.RecoveredAt) { // the server may issue their transaction IDs again
+		st.Confirmed = nil
+		st.Pending = nil
+	}
 	st.ServerStart = serverStart
 	st.RecoveredAt = t.recoveredAt
 	if st.Anchor == nil {
 		return nil
 	}
-	exists, err := t.hasAnchor(ctx, st.Anchor)
+	exists, err := st.Anchor.exists(ctx, t.db, t.outbox.Spec, t.order)
 	if err != nil {
 		return err
 	}
@@ -160,7 +166,7 @@ func (s *stream) findVanished(ctx context.Context, st *state) (v Verification, e
 	}
 	anchored := present > 0
 	if anchor != nil {
-		anchored, err = s.hasAnchor(ctx, anchor)
+		anchored, err = anchor.exists(ctx, s.db, s.outbox.Spec, s.order)
 		if err != nil {
 			return v, err
 		}
@@ -205,13 +211,14 @@ func (s *stream) unacceptedRange(ctx context.Context, st *state) (a *anchor, sin
 	return a, since, nil
 }
 
-func (s *stream) hasAnchor(ctx context.Context, a *anchor) (exists bool, err error) {
+// exists reports whether a source's table in db has the anchor's row. o is the order of the anchor's position.
+func (a anchor) exists(ctx context.Context, db pgsession.Database, spec *sources.Spec, o order) (exists bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	sql := fmt.Sprintf("SELECT EXISTS (SELECT FROM %s WHERE %s = $1::text::%s AND %s = $2)",
-		s.identifier, s.order.identifier(), s.order.sqlType, cdc.RowKeySQL(s.outbox.Spec))
-	if err := s.db.QueryRow(ctx, sql, a.Position, a.Key).Scan(&exists); err != nil {
-		return false, fmt.Errorf("look up the last audited row of %s: %w", s.tableName, err)
+		spec.Outbox.Identifier(), o.identifier(), o.sqlType, cdc.RowKeySQL(spec))
+	if err := db.QueryRow(ctx, sql, a.Position, a.Key).Scan(&exists); err != nil {
+		return false, fmt.Errorf("look up the last audited row of %s: %w", spec.Outbox.Table, err)
 	}
 	return exists, nil
 }

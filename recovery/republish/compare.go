@@ -49,11 +49,12 @@ CREATE TEMP TABLE events (
 CREATE TEMP TABLE table_rows (
 	n bigint, key bytea, location text, age int, old_default boolean,
 	event uuid, aggregate_id text COLLATE "C", id text COLLATE "C", type text, version bigint, written_at timestamptz, digest bytea,
-	no_payload boolean DEFAULT false
+	no_payload boolean DEFAULT false,
+	behind_head boolean DEFAULT false -- see audit.Confirmation.BehindHeadSQL
 );
 -- The events of the rows. An inexact match has another payload.
 CREATE TEMP TABLE matches (row_n bigint, event_n bigint, exact boolean);
--- The rows that predate the source, and the events whose loss was accepted earlier.
+-- The rows that predate the source, and the events whose loss was accepted earlier. A partial comparison lists only its own rows.
 CREATE TEMP TABLE prior_rows (key bytea);
 CREATE TEMP TABLE accepted (key bytea);
 -- The rows that the slot has yet to deliver.
@@ -67,6 +68,9 @@ CREATE TEMP TABLE exclusions (key bytea);`
 type comparison struct {
 	db     scratch
 	outbox cdc.Outbox
+	window Window
+	// hasOlderRow is set if the window is partial, and the table was seen to have a row from before it.
+	hasOlderRow bool
 	// survivedUntil is a record time before which no event can have been lost with its commit, or zero.
 	survivedUntil time.Time
 	// snapshot is the session in which the rows were read. Its transaction stays open, so that they can
@@ -108,9 +112,9 @@ func (s *sourceStream) load(ctx context.Context, c *comparison) error {
 func (c *comparison) loadStored(ctx context.Context) error {
 	_, err := c.db.Exec(ctx, `INSERT INTO pg_temp.sightings (event, aggregate_id, id, type, digest, at, written_at, place)
 		SELECT coalesce(reused_id, id), aggregate_id, coalesce(nullif(published_id, ''), id::text), type, nullif(digest, ''),
-			created_at, occurred_at, 'events' FROM ebb.events WHERE aggregate_type = $1
-		UNION ALL SELECT event_id, aggregate_id, '', '', digest, created_at, NULL, 'cancels' FROM ebb.cancels WHERE aggregate_type = $1`,
-		c.outbox.Spec.Aggregate)
+			created_at, occurred_at, 'events' FROM ebb.events WHERE aggregate_type = $1 AND created_at >= $2
+		UNION ALL SELECT event_id, aggregate_id, '', '', digest, created_at, NULL, 'cancels' FROM ebb.cancels
+			WHERE aggregate_type = $1 AND created_at >= $2`, c.outbox.Spec.Aggregate, c.window.eventsSince())
 	if err != nil {
 		return fmt.Errorf("read stored events: %w", err)
 	}
@@ -136,7 +140,7 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 		return w.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), audit.Storable(e.ID), audit.Storable(e.Type), e.Digest,
 			r.Timestamp, zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset, held, e.NoPayload, r.Value == nil)
 	}
-	if err := readTopics(ctx, cfg, time.Time{}, []string{topic}, add); err != nil {
+	if err := readTopics(ctx, cfg, c.window.eventsSince(), []string{topic}, add); err != nil {
 		return err
 	}
 	if err := readUnmentioned(ctx, cfg.Pool, topic, add); err != nil {
@@ -218,10 +222,9 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 	spec := c.outbox.Spec
 	w := c.db.writer("table_rows",
 		"n", "key", "location", "age", "old_default", "event", "aggregate_id", "id", "type", "version", "written_at", "digest",
-		"no_payload")
-	q := relay.Query{Extra: []string{"encode(" + cdc.RowKeySQL(spec) + ", 'hex')", "ctid", "age(xmin)"}}
+		"no_payload", "behind_head")
 	var n int64
-	err = relay.ReadRecords(ctx, c.snapshot, stream.Namespace, spec, q, func(r *kgo.Record, extra []pgtype.Text) error {
+	err = relay.ReadRecords(ctx, c.snapshot, stream.Namespace, spec, c.rowsQuery(), func(r *kgo.Record, extra []pgtype.Text) error {
 		e, err := audit.EventOf(ctx, mapping, r)
 		if errors.Is(err, inbox.ErrNoEvent) {
 			return nil
@@ -239,12 +242,25 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 		}
 		n++
 		return w.add(ctx, n, key, extra[1].String, age, age >= clockAge, [16]byte(e.Event), audit.Storable(e.AggregateID),
-			audit.Storable(e.ID), audit.Storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), e.Digest, e.NoPayload)
+			audit.Storable(e.ID), audit.Storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), e.Digest, e.NoPayload, extra[3].String == "true")
 	})
 	if err != nil {
 		return err
 	}
 	return w.finish(ctx)
+}
+
+// rowsQuery selects the window's rows, with their key, location, age and behind_head.
+func (c *comparison) rowsQuery() (q relay.Query) {
+	behindHead := "false"
+	if c.window.confirmed != nil {
+		behindHead, q.Args = c.window.confirmed.BehindHeadSQL()
+	}
+	q.Extra = []string{"encode(" + cdc.RowKeySQL(c.outbox.Spec) + ", 'hex')", "ctid", "age(xmin)", behindHead}
+	if c.window.partial() {
+		q.Tail = "WHERE " + c.window.boundary.AfterSQL()
+	}
+	return q
 }
 
 func (c *comparison) loadPending(ctx context.Context, conn *pgx.Conn, mainSlot string) error {
@@ -306,8 +322,12 @@ UNION ALL SELECT row_n, event_n, exact FROM pairs p WHERE NOT exact AND p.alike
 // match fills the tables prior_rows, accepted, events and matches.
 func (c *comparison) match(ctx context.Context) error {
 	serial := c.outbox.Serial()
+	priorKeys := cdc.PriorKeysSQL
+	if c.window.partial() {
+		priorKeys = "SELECT DISTINCT key FROM pg_temp.table_rows r WHERE " + cdc.IsPriorSQL("r.key")
+	}
 	var b pgx.Batch
-	b.Queue("INSERT INTO pg_temp.prior_rows "+cdc.PriorKeysSQL, c.outbox.Spec.Aggregate)
+	b.Queue("INSERT INTO pg_temp.prior_rows "+priorKeys, c.outbox.Spec.Aggregate)
 	b.Queue("INSERT INTO pg_temp.accepted "+cdc.AcceptedKeysSQL, c.outbox.Spec.Aggregate)
 	b.Queue("ANALYZE pg_temp.prior_rows, pg_temp.accepted")
 	b.Queue(fillKeysSQL)

@@ -14,6 +14,12 @@
 // The sequence does not know whose stream it repairs. What differs is behind the interface kind, which
 // source.go and own.go implement.
 //
+// # Windows
+//
+// A source is compared in the narrowest [Window] that is sound: the rows after those that the audit has confirmed, the rows
+// since the start of the source, or all. If a partial comparison finds something that the rows outside it could explain, such
+// as an event without a row, a wider window is loaded.
+//
 // # Losses
 //
 // A gap is closed as repaired only if the table can still supply its events. That is not the case for a

@@ -45,6 +45,11 @@ func (s *sourceStream) survivedFailover(ctx context.Context) (bool, error) {
 	if s.spec.Outbox.RowsDeleted() {
 		return false, nil
 	}
+	return s.keptAllCommits(ctx)
+}
+
+// keptAllCommits reports whether the table is known to have the row of every event that reached Kafka.
+func (s *sourceStream) keptAllCommits(ctx context.Context) (bool, error) {
 	v, err := audit.Verify(ctx, audit.Config{Env: s.cfg.Env, Decoder: s.cfg.Decoder}, s.spec.Aggregate)
 	if _, tooMany := errors.AsType[*audit.TooManyRowsError](err); tooMany {
 		return false, nil

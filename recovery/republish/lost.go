@@ -1,6 +1,7 @@
 package republish
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -30,8 +31,14 @@ type LostEvent struct {
 // missingSQL matches the events e that the table should have and does not.
 const missingSQL = "e.expected AND NOT EXISTS (SELECT FROM pg_temp.matches WHERE event_n = e.n)"
 
-// priorRowSQL is true if the table still has a row that predates the source.
-const priorRowSQL = "EXISTS (SELECT FROM pg_temp.table_rows JOIN pg_temp.prior_rows USING (key))"
+// olderRowSQL returns a condition that holds if the table still has a row from before all those that the comparison expects.
+// That is a row that predates the source, or one before a partial window.
+func (c *comparison) olderRowSQL() string {
+	if c.hasOlderRow {
+		return "true"
+	}
+	return "EXISTS (SELECT FROM pg_temp.table_rows JOIN pg_temp.prior_rows USING (key))"
+}
 
 // integerSQL returns an expression for the value of a text column as a bigint, or null if it is none.
 func integerSQL(column string) string {
@@ -127,21 +134,21 @@ func (c *comparison) countLosses(ctx context.Context, restored bool) (l losses, 
 		}
 	}
 	restored = restored || l.reused.total > 0
-	var hasPrior bool
+	var hasOlder bool
 	var firstKept, lastKept, lastSurvived int64
-	err = c.db.QueryRow(ctx, "SELECT "+priorRowSQL+`, coalesce(min(event_n), 0), coalesce(max(event_n), 0),
+	err = c.db.QueryRow(ctx, "SELECT "+c.olderRowSQL()+`, coalesce(min(event_n), 0), coalesce(max(event_n), 0),
 		(SELECT coalesce(max(n), 0) FROM pg_temp.events WHERE at < $1) FROM pg_temp.matches`,
-		c.survivedUntil).Scan(&hasPrior, &firstKept, &lastKept, &lastSurvived)
+		c.survivedUntil).Scan(&hasOlder, &firstKept, &lastKept, &lastSurvived)
 	if err != nil {
 		return l, err
 	}
-	l.anchored = hasPrior || lastKept > 0
+	l.anchored = hasOlder || lastKept > 0
 	switch {
 	case !restored && !l.anchored:
 		return l, nil
 	case !restored:
 		l.after = lastKept
-	case !hasPrior:
+	case !hasOlder:
 		l.after = firstKept
 	}
 	l.after = max(l.after, lastSurvived)
@@ -149,7 +156,7 @@ func (c *comparison) countLosses(ctx context.Context, restored bool) (l losses, 
 	err = c.db.QueryRow(ctx, `WITH lost AS (SELECT count(*), min(n) AS first FROM pg_temp.events e WHERE n > $1 AND `+missingSQL+`)
 		SELECT count, (SELECT max(at) FROM pg_temp.events JOIN pg_temp.matches ON event_n = n WHERE coalesce(n < first, true)) FROM lost`,
 		l.after).Scan(&l.count, &intactUntil)
-	l.intactUntil = intactUntil.Time
+	l.intactUntil = cmp.Or(intactUntil.Time, c.window.Since)
 	return l, err
 }
 

@@ -102,7 +102,7 @@ func (s *sourceStream) prunedDuring(ctx context.Context, c *comparison, g cdc.Ga
 		}
 	}
 	var hasEarlierRow, lacksKnownRow bool
-	err := c.db.QueryRow(ctx, `SELECT `+priorRowSQL+` OR EXISTS (SELECT FROM pg_temp.table_rows WHERE written_at < $2)
+	err := c.db.QueryRow(ctx, `SELECT `+c.olderRowSQL()+` OR EXISTS (SELECT FROM pg_temp.table_rows WHERE written_at < $2)
 			OR EXISTS (SELECT FROM pg_temp.matches JOIN pg_temp.events e ON e.n = event_n JOIN pg_temp.table_rows r ON r.n = row_n
 				WHERE least(e.at, r.written_at + $3::interval) <= $1),
 		EXISTS (SELECT FROM pg_temp.events e WHERE `+missingSQL+`) OR EXISTS (SELECT FROM pg_temp.prior_rows)`,
@@ -164,9 +164,7 @@ func (c *comparison) aggregatesWithoutRows(ctx context.Context, g cdc.Gap) (exce
 // findMissingIDs reports the IDs above the highest known one that the table lacks, up to last or its
 // highest ID. It includes the rows of all aggregate types, which share the sequence.
 func (s *sourceStream) findMissingIDs(ctx context.Context, c *comparison, last int64) error {
-	var known int64
-	err := c.db.QueryRow(ctx, `SELECT coalesce(max(`+integerSQL("id")+`), 0) FROM (SELECT id FROM pg_temp.events
-		UNION ALL SELECT id FROM pg_temp.table_rows JOIN pg_temp.prior_rows USING (key)) ids`).Scan(&known)
+	known, err := c.highestKnownID(ctx)
 	if err != nil {
 		return fmt.Errorf("read the highest known ID: %w", err)
 	}
@@ -183,13 +181,34 @@ func (s *sourceStream) findMissingIDs(ctx context.Context, c *comparison, last i
 		return nil
 	}
 	g := s.outbox.Gaps.With(cdc.SlotLost, cdc.Unpublished)[0]
-	g.From, err = c.latest(ctx, s.outbox.Start)
+	g.From, err = c.latest(ctx, cmp.Or(c.window.Since, s.outbox.Start))
 	if err != nil {
 		return err
 	}
 	s.Report.addPeriod(fmt.Sprintf("possible loss: IDs %s are unaccounted for; "+
 		"the service either pruned them before they were streamed, or never committed them", holes), g)
 	return nil
+}
+
+// highestKnownID returns the highest serial ID of the events, of the rows that predate the source and of those before the
+// window. It returns 0 if there are none.
+func (c *comparison) highestKnownID(ctx context.Context) (int64, error) {
+	var compared, older int64
+	err := c.db.QueryRow(ctx, `SELECT coalesce(max(`+integerSQL("id")+`), 0) FROM (SELECT id FROM pg_temp.events
+		UNION ALL SELECT id FROM pg_temp.table_rows JOIN pg_temp.prior_rows USING (key)) ids`).Scan(&compared)
+	if err != nil {
+		return 0, err
+	}
+	if !c.window.partial() {
+		return compared, nil
+	}
+	spec := c.outbox.Spec
+	err = c.snapshot.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(max(%s), 0)::int8 FROM %s WHERE NOT %s",
+		pgx.Identifier{spec.Fields.ID.Name}.Sanitize(), spec.Outbox.Identifier(), c.window.boundary.AfterSQL())).Scan(&older)
+	if err != nil {
+		return 0, err
+	}
+	return max(compared, older), nil
 }
 
 // latest returns the time of the latest event, or start if there is none since.

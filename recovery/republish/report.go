@@ -22,6 +22,8 @@ type Report struct {
 	Detected bool `json:"-"`
 	// Planned reports whether the stream's rows were examined.
 	Planned bool `json:"-"`
+	// Window is nil if no rows of a source's table were compared.
+	Window *Window `json:"compared,omitempty"`
 	Plan
 	// Events is the number of rows that were, or would be, republished.
 	Events int `json:"events"`

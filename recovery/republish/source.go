@@ -98,12 +98,6 @@ func (s *sourceStream) compare(ctx context.Context) error {
 		s.Report.note("the rows that its slot has yet to deliver are not counted, and would be sent too")
 	}
 	s.findEarlierGaps()
-	db, err := openScratch(ctx, s.cfg.DSN, comparisonTables)
-	if err != nil {
-		return err
-	}
-	c := &comparison{db: db, outbox: s.outbox}
-	s.compared = c
 	intact, err := s.survivedFailover(ctx)
 	if err != nil {
 		return err
@@ -111,11 +105,12 @@ func (s *sourceStream) compare(ctx context.Context) error {
 	if intact {
 		s.lost = losses{intactUntil: s.outbox.Record.StreamedUntil}
 		s.Report.note("its slot and its latest rows survived the failover, so older rows were not compared")
-		return nil
+		return s.openComparison(ctx, Window{}) // it stays empty
 	}
-	if err := s.load(ctx, c); err != nil {
+	if err := s.loadNarrowest(ctx); err != nil {
 		return err
 	}
+	c := s.compared
 	// Read last: retention advances the horizon before it deletes events.
 	var horizon time.Time
 	if err := s.cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&horizon); err != nil {
@@ -133,6 +128,17 @@ func (s *sourceStream) compare(ctx context.Context) error {
 		}
 	}
 	return s.findUnrelatedRows(ctx, c)
+}
+
+// openComparison replaces the stream's comparison with an empty one.
+func (s *sourceStream) openComparison(ctx context.Context, w Window) error {
+	s.closeComparison()
+	db, err := openScratch(ctx, s.cfg.DSN, comparisonTables)
+	if err != nil {
+		return err
+	}
+	s.compared = &comparison{db: db, outbox: s.outbox, window: w}
+	return nil
 }
 
 // findUnrelatedRows keeps the stream stopped if nothing shows that the new rows of a replaced database belong to this
@@ -219,6 +225,7 @@ func (s *sourceStream) includeBackfilled(ctx context.Context, tx pgx.Tx) error {
 	if !requested {
 		return nil
 	}
+	s.outbox.StartBoundary = nil // those rows are before it
 	_, err := tx.Exec(ctx, `DELETE FROM pg_temp.prior_rows p USING pg_temp.table_rows r
 		WHERE r.key = p.key AND (r.written_at >= $1 OR $1 IS NULL)`, zeronull.Timestamptz(since))
 	if err != nil {

@@ -650,6 +650,7 @@ CREATE TABLE ebb.streams (
 	table_name        text        NOT NULL DEFAULT '', -- schema.table
 	row_key           text        NOT NULL DEFAULT '', -- the expression that produced the keys in excluded_rows
 	started_at        timestamptz, -- null if those rows are unknown
+	start_boundary    jsonb, -- the rows of earlier transactions predate the source; null if unknown
 	starting          boolean     NOT NULL DEFAULT false -- the slot may exist, but those rows are not recorded yet
 );
 COMMENT ON TABLE ebb.streams IS 'The last state in which the stream of each outbox was known to be complete.';
