@@ -13,7 +13,8 @@ import (
 // and is a loss. So is a compensation that may be a copy's.
 func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[sagastore.Key]*sagastore.Lost) error {
 	if n := out.announcedUndos.Unreadable; n > 0 {
-		out.addLoss(fmt.Sprintf("Kafka has unreadable notices of undos (%d): a recent cancel or redo may be lost, although its undos were sent", n))
+		out.addLoss(fmt.Sprintf("Kafka has unreadable notices of undos (%d): "+
+			"a recent cancel or redo may be lost, although its undos were sent", n))
 	}
 	undos, err := r.cfg.Store.LostUndos(ctx, out.announcedUndos.Notices)
 	if err != nil {
