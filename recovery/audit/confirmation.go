@@ -20,9 +20,9 @@ type Confirmation struct {
 	Head    string `json:"head"`
 	Anchor  anchor `json:"anchor"`
 	Column  string `json:"column"`
-	SQLType string `json:"type"`
-	// At is when the slot was seen to have passed the boundary. No row before the boundary has a later record.
-	At time.Time `json:"at,omitzero"`
+	SQLType string `json:"sqlType"`
+	// ConfirmedAt is when the slot was seen to have passed the boundary. No row before the boundary has a later record.
+	ConfirmedAt time.Time `json:"confirmedAt,omitzero"`
 }
 
 func (c *Confirmation) order() order { return order{column: c.Column, sqlType: c.SQLType} }
@@ -80,7 +80,7 @@ func (t *turn) advanceConfirmation(ctx context.Context) error {
 			return nil
 		}
 		st.Confirmed = st.Pending
-		st.Confirmed.At = time.Now()
+		st.Confirmed.ConfirmedAt = time.Now()
 	}
 	boundary, err := cdc.TakeBoundary(ctx, t.db, t.tableName)
 	if err != nil {

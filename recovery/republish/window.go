@@ -45,7 +45,7 @@ func (w Window) expectedSince() time.Time {
 	if w.confirmed == nil {
 		return time.Time{}
 	}
-	return w.confirmed.At
+	return w.confirmed.ConfirmedAt
 }
 
 // tooNarrowError is a clause that says why a window cannot be used.
