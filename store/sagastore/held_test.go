@@ -82,6 +82,29 @@ func TestHeld_DismissedEventNeverRuns(t *testing.T) {
 	require.Empty(t, h.heldTypes())
 }
 
+func TestHeld_ReleasedEventRunsAlthoughItIsDatedBeforeItsSource(t *testing.T) {
+	t.Parallel()
+	for name, readFirst := range map[string]bool{"consumer has read it": true, "consumer lags": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := startHotel(t)
+			e := h.publish(hotelEvent{id: 1, eventType: "Placed", booking: heldBooking.ID})
+			e.Origin.HoldReason = "may predate the source"
+			e.Origin.Timestamp = time.Now()
+			e.Origin.RowTime = time.Now().AddDate(0, 0, -10)
+			e.CreatedAt = e.Origin.RowTime
+			require.NoError(t, h.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
+			if readFirst {
+				h.consume("pay")
+			}
+
+			require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{heldIDOf(e)}}, by))
+			h.consume("pay")
+			require.Equal(t, eventID(1), h.do("pay", succeeded).Saga)
+		})
+	}
+}
+
 func TestHeld_OneOfSeveralIsDismissedAlone(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)

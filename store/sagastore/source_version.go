@@ -121,6 +121,12 @@ func (c *catalog) kindOf(e *Event) saga.EventKind {
 // that the source gave them when the record was written.
 func (s *Store) KindOf(e *Event) saga.EventKind { return s.catalog.kindOf(e) }
 
+// datedBeforeSource reports whether a recovery has published an event with a time before its source was first added.
+func (c *catalog) datedBeforeSource(e *Event) bool {
+	first := c.sourceSet().First(e.Aggregate.Type, (*sources.Spec).HasFile)
+	return first != nil && !e.Origin.RowTime.IsZero() && e.Origin.RowTime.Before(first.AppliedAt)
+}
+
 // occurredBefore reports whether the event's time field is before both its record and t, by more
 // than a time zone can explain.
 func (e *Event) occurredBefore(t time.Time) bool {
