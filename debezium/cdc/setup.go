@@ -289,8 +289,10 @@ func createSlot(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 // are visible to the current role.
 func oldestTransactions(ctx context.Context, conn *pgx.Conn) []string {
 	rows, _ := conn.Query(ctx, `
-		SELECT format('pid %s since %s', pid, coalesce(xact_start::text, 'unknown')) FROM pg_stat_activity
-		WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid() ORDER BY xact_start LIMIT 3`) // CollectRows returns the error
+		SELECT format('%s since %s', name, coalesce(began::text, 'unknown')) FROM (
+			SELECT 'pid ' || pid, xact_start FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid()
+			UNION ALL SELECT format('prepared transaction %L', gid), prepared FROM pg_prepared_xacts
+		) running (name, began) ORDER BY began LIMIT 3`) // CollectRows returns the error
 	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return []string{"unknown: " + err.Error()}
