@@ -91,6 +91,9 @@ func (s *sourceStream) findVanished(ctx context.Context, c *comparison, g cdc.Ga
 // are still there. For example, if a gap starts on Tuesday and the table has a row from Monday,
 // nothing of the gap was pruned. If its oldest row is from Wednesday, the gap's rows may be gone.
 // That is reported only if there is a sign that the service prunes the table at all.
+//
+// A row that Ebb does not know counts only if it is dated a day before the gap. Otherwise it may be one of the gap's own rows,
+// whose transaction began earlier.
 func (s *sourceStream) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (string, error) {
 	if g.Cause == cdc.RowsMissing {
 		gone, err := c.aggregatesWithoutRows(ctx, g)
@@ -106,7 +109,7 @@ func (s *sourceStream) prunedDuring(ctx context.Context, c *comparison, g cdc.Ga
 			OR EXISTS (SELECT FROM pg_temp.matches JOIN pg_temp.events e ON e.n = event_n JOIN pg_temp.table_rows r ON r.n = row_n
 				WHERE least(e.at, r.written_at + $3::interval) <= $1),
 		EXISTS (SELECT FROM pg_temp.events e WHERE `+missingSQL+`) OR EXISTS (SELECT FROM pg_temp.prior_rows)`,
-		streamedBefore(g), g.From.Add(-c.zoneError()), c.zoneError()).Scan(&hasEarlierRow, &lacksKnownRow)
+		streamedBefore(g), g.From.Add(-c.zoneError()-commitMargin), c.zoneError()).Scan(&hasEarlierRow, &lacksKnownRow)
 	if err != nil {
 		return "", err
 	}
