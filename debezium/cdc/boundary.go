@@ -41,11 +41,17 @@ func (b Boundary) ageSQL() string {
 	return "(SELECT age('" + strconv.FormatUint(b.XID, 10) + "'::xid8::xid))"
 }
 
-// AfterSQL returns a condition that holds for every row that was inserted or updated after the boundary. It may also hold for
-// a few rows that are billions of transactions older, because a row has only 32 bits of its transaction's ID.
+// AfterSQL returns a condition that holds for every row that was inserted or updated after the boundary, or whose partition
+// or child table was attached after it. It may also hold for a few rows that are billions of transactions older, because a
+// row has only 32 bits of its transaction's ID.
 //
 // Use it only if the server's present boundary [Boundary.Continues] this one.
-func (b Boundary) AfterSQL() string { return "(age(xmin) BETWEEN 0 AND " + b.ageSQL() + ")" }
+func (b Boundary) AfterSQL() string {
+	return fmt.Sprintf(`(age(xmin) BETWEEN 0 AND %[1]s OR tableoid IN (WITH RECURSIVE attached (oid) AS (
+		SELECT inhrelid FROM pg_inherits i WHERE age(i.xmin) BETWEEN 0 AND %[1]s
+		UNION SELECT inhrelid FROM pg_inherits JOIN attached ON inhparent = attached.oid
+	) TABLE attached))`, b.ageSQL())
+}
 
 // maxBoundaryAge is the number of transactions for which a boundary is used. PostgreSQL can compare the IDs of rows
 // over twice that distance.

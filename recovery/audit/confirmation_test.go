@@ -177,6 +177,33 @@ func TestRecovery_ComparesAllRowsOfReplacedTable(t *testing.T) {
 	require.Equal(t, 1, r.New)
 }
 
+func TestRecovery_ComparesPartitionThatWasAttachedDuringTheGap(t *testing.T) {
+	t.Parallel()
+	s, _ := newIsolatedService(t, layout{ddl: "CREATE TABLE trips (id bigserial PRIMARY KEY, " + commonColumns + `) PARTITION BY RANGE (id);
+		CREATE TABLE first PARTITION OF trips FOR VALUES FROM (0) TO (1000)`})
+	s.deliver("old")
+	s.exec("CREATE TABLE loaded (LIKE trips INCLUDING ALL); INSERT INTO loaded (id, aggregateid) VALUES (-1, 'attached')")
+	s.auditUntilConfirmed()
+	s.dropSlot()
+	s.exec("ALTER TABLE trips ATTACH PARTITION loaded FOR VALUES FROM (-1000) TO (0)")
+
+	require.Equal(t, 1, s.previewRecovery().New)
+}
+
+func TestRecovery_RowOfLongTransactionDoesNotHidePruning(t *testing.T) {
+	t.Parallel()
+	s, _ := newIsolatedService(t, indexedTime)
+	s.deliver("old")
+	s.auditUntilConfirmed()
+	s.dropSlot()
+	s.insert("pruned")
+	s.exec("DELETE FROM trips; INSERT INTO trips (aggregateid, at) VALUES ('slow', now() - interval '5 minutes')")
+
+	r := s.previewRecovery()
+	require.Len(t, r.Periods, 1)
+	require.Contains(t, r.Periods[0].Reason, "pruned every row")
+}
+
 func TestRecovery_AccountsForBackfilledRows(t *testing.T) {
 	t.Parallel()
 	s, _ := newIsolatedService(t, serialID.with("INSERT INTO trips (aggregateid) VALUES ('prior')", ""))

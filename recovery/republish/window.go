@@ -55,7 +55,7 @@ func (e tooNarrowError) Error() string { return string(e) }
 
 const (
 	errMayHaveLost = tooNarrowError("the table may have lost events")
-	errNoOlderRow  = tooNarrowError("no row from before the source remains")
+	errNoPriorRows = tooNarrowError("no row is known to predate the source")
 )
 
 // loadNarrowest loads a comparison of the narrowest window that is sure to have all missed rows, and to show all losses.
@@ -78,7 +78,7 @@ func (s *sourceStream) loadNarrowest(ctx context.Context) error {
 	if !tooNarrow {
 		return err
 	}
-	if next != errNoOlderRow { // without older rows, that window would have been the whole table anyway
+	if next != errNoPriorRows { // otherwise that window had no rows to skip, and the first reason is the one that matters
 		reason = next
 	}
 	return s.loadWindow(ctx, Window{Reason: string(reason)})
@@ -89,8 +89,10 @@ func (s *sourceStream) reasonToCompareAll() string {
 	o := s.outbox
 	requested := slices.ContainsFunc(o.Gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != "" })
 	switch {
-	case requested, len(o.Gaps) == 0:
+	case requested:
 		return "that was requested"
+	case len(o.Gaps) == 0:
+		return "no gap is recorded, so any row may be missing"
 	case s.spec.Outbox.RowsDeleted():
 		return "the table is meant to be empty"
 	case o.Start.IsZero():
@@ -136,15 +138,10 @@ func (s *sourceStream) loadSinceConfirmation(ctx context.Context) error {
 func (s *sourceStream) loadSinceStart(ctx context.Context, reason string) error {
 	o := s.outbox
 	if o.StartBoundary == nil {
-		return tooNarrowError("rows from before the source may have been sent, or the server restored")
-	}
-	if slices.ContainsFunc(o.Gaps.With(cdc.RowsMissing), func(g cdc.Gap) bool { return g.From.Before(o.Start) }) {
-		return errOldRowsMissing
+		return errNoPriorRows
 	}
 	return s.loadPartial(ctx, Window{Since: o.Start, Reason: reason, boundary: o.StartBoundary})
 }
-
-const errOldRowsMissing = tooNarrowError("the missing rows may be older than the source")
 
 // loadPartial loads the comparison of a partial window. It returns a [tooNarrowError] if that may give another result than
 // a full comparison.
@@ -171,9 +168,6 @@ func (s *sourceStream) loadPartial(ctx context.Context, w Window) error {
 	}
 	c.hasOlderRow = true
 	if err := c.checkUnmatched(ctx); err != nil {
-		return err
-	}
-	if err := c.checkMissingRows(ctx); err != nil {
 		return err
 	}
 	return c.excuseOlderEvents(ctx)
@@ -233,7 +227,7 @@ func (s *sourceStream) checkOlderRow(ctx context.Context, conn *pgx.Conn, w Wind
 // priorRowsProbed is the number of rows among which checkPriorRow looks for one of the source. Others may share the table.
 const priorRowsProbed = 10_000
 
-// checkPriorRow returns errNoOlderRow unless the table has a row of the source from before its start boundary.
+// checkPriorRow returns errNoPriorRows unless the table has a row of the source from before its start boundary.
 func (s *sourceStream) checkPriorRow(ctx context.Context, conn *pgx.Conn, start cdc.Boundary) error {
 	mapping := inbox.NewMapping(s.cfg.Namespace, s.spec, s.cfg.Decoder)
 	q := relay.Query{Tail: fmt.Sprintf("WHERE NOT %s LIMIT %d", start.AfterSQL(), priorRowsProbed)}
@@ -256,7 +250,7 @@ func (s *sourceStream) checkPriorRow(ctx context.Context, conn *pgx.Conn, start 
 		return fmt.Errorf("read rows of %s: %w", s.spec.Outbox.Table, err)
 	}
 	if !found {
-		return errNoOlderRow
+		return errNoPriorRows
 	}
 	return nil
 }
@@ -282,21 +276,6 @@ func (c *comparison) checkUnmatched(ctx context.Context) error {
 	}
 	if lacksEvent {
 		return tooNarrowError("the service has updated old rows, or backdated new ones")
-	}
-	return nil
-}
-
-// checkMissingRows returns a [tooNarrowError] if a partial comparison lacks rows that the audit has found missing. They may be
-// in an old partition that was attached.
-func (c *comparison) checkMissingRows(ctx context.Context) error {
-	for _, g := range c.outbox.Gaps.With(cdc.RowsMissing) {
-		absent, err := c.aggregatesWithoutRows(ctx, g)
-		if err != nil {
-			return fmt.Errorf("look for the missing rows: %w", err)
-		}
-		if absent.total > 0 {
-			return errOldRowsMissing
-		}
 	}
 	return nil
 }
