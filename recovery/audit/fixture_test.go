@@ -92,7 +92,8 @@ func newServiceAt(t *testing.T, dsn string, l layout) *service {
 	require.NoError(t, os.WriteFile(s.dsnFile, []byte(dsn), 0o600))
 	s.spec = s.parse(l.fields)
 	s.exec(l.ddl)
-	s.exec("CREATE PUBLICATION " + s.spec.Stream(s.env.Slot).Publication + " FOR TABLE trips WITH (publish = 'insert', publish_via_partition_root = true)")
+	s.exec("CREATE PUBLICATION " + s.spec.Stream(s.env.Slot).Publication +
+		" FOR TABLE trips WITH (publish = 'insert', publish_via_partition_root = true)")
 	_, err = cdc.StartSource(t.Context(), s.env.Pool, s.spec, dsn, s.env.Slot)
 	require.NoError(t, err)
 	s.register(s.spec)
