@@ -31,8 +31,10 @@ type LostEvent struct {
 // missingSQL matches the events e that the table should have and does not.
 const missingSQL = "e.expected AND NOT EXISTS (SELECT FROM pg_temp.matches WHERE event_n = e.n)"
 
-// olderRowSQL returns a condition that holds if the table still has a row from before all those that the comparison expects.
-// That is a row that predates the source, or one before a partial window.
+// unmatchedSQL matches the events e that the table should have, and that no row equals.
+const unmatchedSQL = "e.expected AND NOT EXISTS (SELECT FROM pg_temp.matches WHERE event_n = e.n AND exact)"
+
+// olderRowSQL returns a condition that holds if the table still has a row from before the source, or from before a partial window.
 func (c *comparison) olderRowSQL() string {
 	if c.hasOlderRow {
 		return "true"
@@ -199,8 +201,8 @@ func (s *sourceStream) findLost(ctx context.Context, c *comparison, sequence str
 	r := &s.Report
 	restored := !s.cfg.NothingLost && (s.outbox.Gaps.Restored() || s.outbox.PublicationReplaced())
 	var rewound bool
-	err := c.db.QueryRow(ctx, "SELECT $1::bigint >= 0 AND EXISTS (SELECT FROM pg_temp.events e WHERE e.expected AND "+integerSQL("id")+` > $1
-		AND NOT EXISTS (SELECT FROM pg_temp.matches WHERE event_n = e.n AND exact))`, last).Scan(&rewound)
+	query := "SELECT $1::bigint >= 0 AND EXISTS (SELECT FROM pg_temp.events e WHERE " + integerSQL("id") + " > $1 AND " + unmatchedSQL + ")"
+	err := c.db.QueryRow(ctx, query, last).Scan(&rewound)
 	if err != nil {
 		return err
 	}

@@ -255,9 +255,6 @@ func (s *sourceStream) checkPriorRow(ctx context.Context, conn *pgx.Conn, start 
 	return nil
 }
 
-// unmatchedSQL matches the events e that the table should have, and that no row equals.
-const unmatchedSQL = "e.expected AND NOT EXISTS (SELECT FROM pg_temp.matches WHERE event_n = e.n AND exact)"
-
 // checkUnmatched returns a [tooNarrowError] if a partial comparison cannot explain a row or an event:
 //
 //   - A recent event has no row. Only a full comparison can tell what was lost.
