@@ -131,19 +131,19 @@ func buildImages(t *testing.T, s *shell) {
 }
 
 // loadImages copies the images that Docker has to the cluster, which pulls the others itself: kind cannot
-// always load a multi-platform image. It returns pairs of placeholders and image names.
+// always load a multi-platform image. It returns each placeholder of testdata/infrastructure.yaml, followed by its image.
 func loadImages(t *testing.T, s *shell) []string {
 	t.Helper()
 	buildImages(t, s)
-	images := map[string]string{"API_IMAGE": apiImage, "EBB_IMAGE": ebbImage(), "HANDLER_IMAGE": handlerImage, "NEXT_IMAGE": nextImage}
+	images := []string{apiImage, ebbImage(), handlerImage, nextImage}
+	replacements := []string{"${API_IMAGE}", apiImage}
 	setting := regexp.MustCompile(`(?m)^((?:POSTGRES|KAFKA|CONNECT|REGISTRY)_IMAGE)=(\S+)`)
 	for _, match := range setting.FindAllStringSubmatch(read(t, root+"/.env"), -1) {
-		images[match[1]] = match[2]
+		images = append(images, match[2])
+		replacements = append(replacements, "${"+match[1]+"}", match[2])
 	}
-	var replacements []string
-	for variable, image := range images {
+	for _, image := range images {
 		s.run(t, fmt.Sprintf("if docker image inspect %[1]s >/dev/null; then $EBB_TEST_LOAD_IMAGE %[1]s; fi", image))
-		replacements = append(replacements, "${"+variable+"}", image)
 	}
 	return replacements
 }
