@@ -51,7 +51,7 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	before := other.snapshot(t)
 	require.Contains(t, before, "group eu_1.ebb.billing eu_1.outbox.event.order/0")
 	require.Contains(t, restored.Run(0, "run", "producer", "recover"), "restored 1 orders")
-	restored.runWithConnect("recover", "--reason", "restored", "--in-flight", "1ms")
+	restored.recoverAndResume(t)
 	require.Equal(t, before, other.snapshot(t))
 
 	restored.start()
@@ -64,7 +64,10 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	}
 }
 
-const exitRejected = 5
+const (
+	exitFailed   = 1
+	exitRejected = 5
+)
 
 // installation is a namespace whose databases are named after it and are streamed by Debezium.
 type installation struct {
@@ -130,6 +133,16 @@ func (i *installation) createConnectors(t *testing.T) {
 		_, err = connector.AwaitRunning(t.Context(), i.connect, applied, waitTimeout)
 		require.NoError(t, err)
 	}
+}
+
+// recoverAndResume recovers the installation and starts its connectors. The recovery leaves the sample's
+// connector stopped, because it cannot know that the worker's address and the host's lead to the same database.
+func (i *installation) recoverAndResume(t *testing.T) {
+	t.Helper()
+	out := i.Run(exitFailed, "recover", "--reason", "restored", "--in-flight", "1ms", "--connect", i.connectURL)
+	require.Contains(t, out, "services can be started")
+	require.Contains(t, out, "stays stopped, because it may still have the previous address")
+	i.runWithConnect("admin", "connector", "restart", "--source", "order")
 }
 
 // runWithConnect runs a command that uses Kafka Connect, and requires it to succeed.
