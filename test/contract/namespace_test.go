@@ -42,7 +42,7 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	restored.runWithConnect("admin", "connector", "stop", "--source", "order")
 	restored.restore(t)
 	restored.NewService("compensator").Rejection()
-	require.Contains(t, restored.Run(exitRejected, "recover", "--takeover", "--namespace", other.namespace), "belongs to namespace")
+	require.Contains(t, restored.Run(harness.ExitRejected, "recover", "--takeover", "--namespace", other.namespace), "belongs to namespace")
 	other.confirm("during the outage")
 
 	// Kafka protects groups that have members, so the recovery runs while the other services are down.
@@ -63,11 +63,6 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 		require.Len(t, i.Sim.Effects(simulator.Filter{Destination: simulator.Billing}), 3, "%s charges each order once", i.namespace)
 	}
 }
-
-const (
-	exitFailed   = 1
-	exitRejected = 5
-)
 
 // installation is a namespace whose databases are named after it and are streamed by Debezium.
 type installation struct {
@@ -139,7 +134,7 @@ func (i *installation) createConnectors(t *testing.T) {
 // connector stopped, because it cannot know that the worker's address and the host's lead to the same database.
 func (i *installation) recoverAndResume(t *testing.T) {
 	t.Helper()
-	out := i.Run(exitFailed, "recover", "--reason", "restored", "--in-flight", "1ms", "--connect", i.connectURL)
+	out := i.Run(harness.ExitFailed, "recover", "--reason", "restored", "--in-flight", "1ms", "--connect", i.connectURL)
 	require.Contains(t, out, "services can be started")
 	require.Contains(t, out, "stays stopped, because it may still have the previous address")
 	i.runWithConnect("admin", "connector", "restart", "--source", "order")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // extra returns the file for an additional destination that receives notifications.
@@ -78,14 +79,14 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	s.until(func() (bool, string) {
 		return s.states(kept)["crm do"] == "SUCCEEDED", "crm: " + s.states(kept)["crm do"]
 	})
-	s.exits(exitUsage, "apply", "--watch", "--prune")
+	s.exits(harness.ExitUsage, "apply", "--watch", "--prune")
 	s.prune()
 	third := s.create()
 	s.awaitCompleted(third, 1)
 	require.Empty(t, s.states(third)["crm do"])
 
 	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
-	report := s.awaitStatus(exitFailed, "crm missed 1 events .* including those of "+third)
+	report := s.awaitStatus(harness.ExitFailed, "crm missed 1 events .* including those of "+third)
 	replay := regexp.MustCompile(`ebb (replay crm .*) --dry-run`).FindStringSubmatch(report)
 	require.NotNil(t, replay)
 	s.exits(0, append(strings.Fields(replay[1]), "--reason", "the file was missing", "--yes", "--wait")...)
@@ -101,8 +102,8 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	fourth := s.create()
 	s.awaitCompleted(fourth, 1)
 	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
-	s.awaitStatus(exitFailed, "ebb replay crm --accept-loss")
-	s.exits(exitUsage, "replay", "crm", "--accept-loss", "--since", "1h", "--reason", "not needed", "--yes")
+	s.awaitStatus(harness.ExitFailed, "ebb replay crm --accept-loss")
+	s.exits(harness.ExitUsage, "replay", "crm", "--accept-loss", "--since", "1h", "--reason", "not needed", "--yes")
 	require.Contains(t, s.exits(0, "replay", "crm", "--accept-loss", "--reason", "not needed", "--yes"), "missed 1 events")
 	s.awaitStatus(0, "No problems found")
 	require.Empty(t, s.states(fourth)["crm do"])

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // wrongPlaceholder refers to a field that no response contains.
@@ -84,7 +85,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		require.Zero(t, s.ebb.Stop())
 		s.rewrite(chain().with(simulator.Shipping, func(d *file) { d.undo = "#" }))
 		s.restart()
-		s.awaitStatus(exitFailed, `shipping\.yaml.*undo is required`)
+		s.awaitStatus(harness.ExitFailed, `shipping\.yaml.*undo is required`)
 		require.Zero(t, s.ebb.Stop())
 		s.rewrite(chain().with(simulator.Shipping, func(d *file) { d.undo = "undo: none" }))
 		s.restart()

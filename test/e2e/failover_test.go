@@ -191,7 +191,7 @@ func TestFailover_LeavesALossToTheOperator(t *testing.T) {
 	require.Contains(t, s.ebb.WaitLine("the failover needs an operator"), "ebb recover --accept-loss")
 	s.ebb.DB().Reset()
 	require.Equal(t, "1", s.text("SELECT count(*)::text FROM ebb.database_identities"), "the old primary is not fenced off")
-	s.awaitStatus(exitFailed, "(?s)^Database failed over.*cannot account for all events.*next: ebb recover")
+	s.awaitStatus(harness.ExitFailed, "(?s)^Database failed over.*cannot account for all events.*next: ebb recover")
 
 	s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms")
 	s.awaitResumed()
@@ -292,7 +292,7 @@ func TestFailover_SourceThatLostCommitsWaitsForTheOperator(t *testing.T) {
 			if options.deleted { // the table may not show which events it has lost
 				headline = "(Service lost 1 event|Recovery needs a decision)"
 			}
-			s.awaitStatus(exitFailed, "(?s)^"+headline+".*next: ebb recover --source shop")
+			s.awaitStatus(harness.ExitFailed, "(?s)^"+headline+".*next: ebb recover --source shop")
 			require.Equal(t, []string{"kept", "lost"}, s.charges())
 
 			s.recover(0, "--accept-loss")

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // A cancellation after the pivot does not trigger compensation automatically. An operator must keep
@@ -33,7 +34,7 @@ func TestCancel_AfterPivot(t *testing.T) {
 	s.await(kept, "CONFIRMED")
 	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention was not cleared" })
 	out, code = s.run("saga", "resolve", "--keep", "-y", s.sagaID(kept), "--reason", "again")
-	require.Equal(t, exitRejected, code, out)
+	require.Equal(t, harness.ExitRejected, code, out)
 	require.Contains(t, out, "no cancel is waiting for a decision")
 	out, code = s.run("saga", "resolve", "--compensate", "-y", s.sagaID(undone), "--reason", "parcel returned")
 	require.Zero(t, code, out)

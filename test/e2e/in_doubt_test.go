@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // inDoubtFaults returns, by order ID, the faults that leave a call's outcome unknown: (a) the
@@ -111,11 +112,11 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			require.Zero(t, code, out)
 			require.Contains(t, out, "not idempotent")
 			out, code = s.run("saga", "retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
-			require.Equal(t, exitRejected, code, out)
+			require.Equal(t, harness.ExitRejected, code, out)
 			require.Contains(t, out, "not idempotent")
 			out, code = s.run("saga", "resolve", "-y", s.sagaID(id), "inventory", "do", "--without-response",
 				"--manual", "none", "--reason", "already done")
-			require.Equal(t, exitRejected, code, out)
+			require.Equal(t, harness.ExitRejected, code, out)
 			s.cancel(id) // a canceled saga must not reach COMPENSATED either
 		}
 		for _, id := range ids {
@@ -139,7 +140,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			require.NoError(t, os.WriteFile(response, fmt.Appendf(nil, `{"processingId":%[1]q,"transaction":{"id":%[1]q}}`,
 				s.effects(id, simulator.Billing, simulator.Do)[0].Resource), 0o600))
 			out, code := s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--reason", "seen at the gateway")
-			require.Equal(t, exitUsage, code, out)
+			require.Equal(t, harness.ExitUsage, code, out)
 			require.Regexp(t, "nothing was changed.*--response FILE.*--without-response", out)
 			out, code = s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--response", response,
 				"--reason", "seen at the gateway")
@@ -171,7 +172,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		require.Zero(t, code, out)
 		s.await(id, "CANCELED")
 		out, code = s.run("saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "again")
-		require.Equal(t, exitRejected, code, out)
+		require.Equal(t, harness.ExitRejected, code, out)
 		s.oracle()
 	})
 

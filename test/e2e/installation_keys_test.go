@@ -85,7 +85,7 @@ func TestKeys_TakeoverByAnotherInstallationReportsLoss(t *testing.T) {
 	require.Zero(t, other.ebb.Stop())
 
 	s.withKafka(func(*kadm.Client) {
-		out := s.exits(exitFailed, "recover", "--dsn", server.DSN(), "--takeover", "--dry-run")
+		out := s.exits(harness.ExitFailed, "recover", "--dsn", server.DSN(), "--takeover", "--dry-run")
 		require.Contains(t, out, "idempotency keys of another installation")
 	})
 }

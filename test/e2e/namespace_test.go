@@ -117,10 +117,10 @@ func requireOtherNamespacesRejected(t *testing.T, i *harness.Sample, own, foreig
 		"recover --takeover",
 		"apply --connect " + connectURL, "admin connector restart --connect " + connectURL,
 	} {
-		out := i.Run(exitRejected, append(strings.Fields(command), "--namespace", foreign)...)
+		out := i.Run(harness.ExitRejected, append(strings.Fields(command), "--namespace", foreign)...)
 		require.Contains(t, out, fmt.Sprintf("belongs to namespace %q, but this process uses namespace %q", own, foreign), command)
 	}
-	require.Contains(t, i.Run(exitRejected, "run", "compensator", "--namespace="), "this process uses the empty namespace")
+	require.Contains(t, i.Run(harness.ExitRejected, "run", "compensator", "--namespace="), "this process uses the empty namespace")
 	status, _ := i.CLI("status")
 	require.NotContains(t, status, "exited", "rejected processes are not part of this installation")
 }

@@ -98,7 +98,7 @@ func TestRecover_RestoresTopicOfAnotherAggregate(t *testing.T) {
 					require.NoError(t, err)
 				}
 			})
-			require.Contains(t, s.exits(exitFailed, "recover", "--dry-run"), topic)
+			require.Contains(t, s.exits(harness.ExitFailed, "recover", "--dry-run"), topic)
 			require.Contains(t, s.exits(0, "recover", "--in-flight", "1ms"), topic)
 			s.exits(0, "recover", "--dry-run")
 			s.ebb.Restart()
@@ -121,10 +121,10 @@ func TestRelay_NeverAdvisesRecoverForAnotherDatabase(t *testing.T) {
 	require.NotContains(t, relay.Output(), "ebb recover")
 
 	s.exits(0, "admin", "migrate", "--dsn", dsn, "--slot", slot)
-	out := s.exits(exitRejected, "run", "relay", "--dsn", dsn, "--slot", slot, "--ops", "127.0.0.1:0")
+	out := s.exits(harness.ExitRejected, "run", "relay", "--dsn", dsn, "--slot", slot, "--ops", "127.0.0.1:0")
 	require.Contains(t, out, "check --dsn")
 	require.NotContains(t, out, "ebb recover")
-	require.Contains(t, s.exits(exitRejected, "recover", "--dsn", dsn, "--slot", slot), "Nothing was changed")
+	require.Contains(t, s.exits(harness.ExitRejected, "recover", "--dsn", dsn, "--slot", slot), "Nothing was changed")
 	s.await(s.create(), "CONFIRMED")
 }
 
@@ -138,7 +138,7 @@ func TestRelay_OversizedRowDelaysOnlyItsAggregate(t *testing.T) {
 	s.awaitRows("1", "ebb.steps WHERE destination = 'psp' AND state = 'PARKED'")
 	s.awaitLedger("other")
 
-	out := s.exits(exitFailed, "status")
+	out := s.exits(harness.ExitFailed, "status")
 	require.Contains(t, out, `outbox row "1" of "public.outbox"`)
 	command := regexp.MustCompile(`ebb (saga resolve \S+ psp --skip --reason) TEXT`).FindStringSubmatch(out)
 	require.NotNil(t, command, out)

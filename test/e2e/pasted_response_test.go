@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // labelsFile is not idempotent, so a lost response parks its step. The label's ID is redacted, so it is
@@ -84,7 +86,7 @@ func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 		`{"label":"LABEL-normal","fee":12,"printed":true}`:           "order/normal",
 	} {
 		for _, verdict := range [][]string{{"--happened"}, {"--manual", "ticket 7"}} {
-			require.Contains(t, l.exits(exitRejected, l.paste(second, "labels", response, verdict...)...), owner)
+			require.Contains(t, l.exits(harness.ExitRejected, l.paste(second, "labels", response, verdict...)...), owner)
 		}
 	}
 	l.exits(0, l.paste(second, "labels", labelOf("lost-2"), "--happened")...)
@@ -101,7 +103,7 @@ func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 		return l.text(`SELECT count(*)::text FROM ebb.destinations WHERE name = 'carrier'`) != "0", "the file is not registered"
 	})
 	third := l.lose("lost-3")
-	require.Contains(t, l.exits(exitRejected, l.paste(third, "carrier", labelOf("normal"), "--happened")...), "order/normal")
+	require.Contains(t, l.exits(harness.ExitRejected, l.paste(third, "carrier", labelOf("normal"), "--happened")...), "order/normal")
 }
 
 func TestPastedResponse_CannotFeedALaterStepOfAnotherOrder(t *testing.T) {
@@ -114,7 +116,7 @@ func TestPastedResponse_CannotFeedALaterStepOfAnotherOrder(t *testing.T) {
 	})
 	l.awaitSagaState(l.event("normal", "Placed", `{}`), "COMPLETED")
 	id := l.lose("lost-1")
-	require.Contains(t, l.exits(exitRejected, l.paste(id, "labels", labelOf("normal"), "--happened")...), "order/normal")
+	require.Contains(t, l.exits(harness.ExitRejected, l.paste(id, "labels", labelOf("normal"), "--happened")...), "order/normal")
 
 	l.exits(0, l.paste(id, "labels", labelOf("lost-1"), "--happened")...) // the same depot is no reason to refuse it
 	l.awaitSagaState(id, "COMPLETED")

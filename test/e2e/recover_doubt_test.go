@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // The shop's API has no idempotency, so only its ledger can tell which of the unknown rows were sent.
@@ -25,7 +27,7 @@ func TestRecover_StartsUnknownRowsInDoubtIfKafkaIsLostToo(t *testing.T) {
 	restore()
 	s.recoverOrders()
 
-	out := s.exits(exitFailed, "recover")
+	out := s.exits(harness.ExitFailed, "recover")
 	require.Equal(t, 2, strings.Count(out, "IN DOUBT"), out)
 	require.Contains(t, out, "shop/b  Due")
 	accept := regexp.MustCompile("`ebb (recover --accept-loss.*?)`").FindStringSubmatch(out)

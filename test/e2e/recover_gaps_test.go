@@ -71,7 +71,7 @@ func (s shop) expireUnread(events ...string) {
 		require.NoError(s.t, deleted.Error())
 	})
 	s.ebb.Restart()
-	s.awaitStatus(exitFailed, "ebb recover --source shop")
+	s.awaitStatus(harness.ExitFailed, "ebb recover --source shop")
 }
 
 func TestRecover_ResendsExpiredRecordsUnlessPruned(t *testing.T) {
@@ -93,7 +93,7 @@ func TestRecover_ResendsExpiredRecordsUnlessPruned(t *testing.T) {
 	s.expireUnread("pruned", "kept")
 	s.sql("DELETE FROM public.outbox WHERE body ->> 'name' <> 'kept'")
 	for range 2 {
-		require.Regexp(t, "(?s)LOSS .* pruned .*`ebb recover --source shop --accept-loss`", s.exits(exitFailed, "recover"))
+		require.Regexp(t, "(?s)LOSS .* pruned .*`ebb recover --source shop --accept-loss`", s.exits(harness.ExitFailed, "recover"))
 	}
 	s.requireCalls("old", "live", "expired1", "expired2", "next", "kept", "last") // the loss does not stop the stream
 	s.recover(0, "--accept-loss")
@@ -121,9 +121,9 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 		require.NotRegexp(t, `"(slot\.inactive|relay\.stopped|service\.unready)"`, justAdded, "a stream that is starting needs no action")
 	}
 	suggestion := regexp.MustCompile("ebb (recover .*--backfill shop) --dry-run")
-	backfill := suggestion.FindStringSubmatch(s.awaitStatus(exitFailed, suggestion.String()))
+	backfill := suggestion.FindStringSubmatch(s.awaitStatus(harness.ExitFailed, suggestion.String()))
 	require.Contains(t, s.recover(0, "--dry-run"), "2 rows predate the source")
-	s.exits(exitUsage, "recover", "--backfill", "shop", "--since", "1h")
+	s.exits(harness.ExitUsage, "recover", "--backfill", "shop", "--since", "1h")
 	s.exits(0, strings.Fields(backfill[1])...)
 	s.requireCalls("live", "meanwhile", "last")
 	require.Contains(t, s.recover(0), "1 rows predate the source")
@@ -136,7 +136,7 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(s.sourceDir, "shop.yaml"), file))
 	s.ebb.AwaitCLI(func(_ string, code int) bool { return code == 0 }, "source", "remove", "shop")
 	s.applySource(file)
-	s.awaitStatus(exitFailed, "ebb recover --source shop --accept-loss")
+	s.awaitStatus(harness.ExitFailed, "ebb recover --source shop --accept-loss")
 	require.Contains(t, s.exits(0, "recover", "--source", "shop", "--accept-loss"), "while the source was removed is accepted")
 	status, _ := s.run("status", "--json")
 	require.NotContains(t, status, "events.missed")
@@ -186,7 +186,7 @@ func TestRecover_RepairsOwnOutboxWhileRunning(t *testing.T) {
 	})
 	s.awaitStoredOffsets([]string{names.Default.EndOffsetsGroup()}, schemas.OwnTopics(names.Default)...)
 	exec("DELETE FROM ebb.outbox")
-	require.Regexp(t, "(?s)LOSS .* ebb.outbox no longer has.*`ebb recover --accept-loss`", s.exits(exitFailed, "recover"))
+	require.Regexp(t, "(?s)LOSS .* ebb.outbox no longer has.*`ebb recover --accept-loss`", s.exits(harness.ExitFailed, "recover"))
 	s.exits(0, "recover", "--accept-loss")
 	s.await(s.create(), "CONFIRMED")
 	// The slot may have kept some of the deleted rows, which the relay has now published.
@@ -196,7 +196,7 @@ func TestRecover_RepairsOwnOutboxWhileRunning(t *testing.T) {
 
 	// A gap may also belong to a topic that no source file describes.
 	require.NoError(t, cdc.RecordGap(t.Context(), s.ebb.DB(), cdc.Gap{Source: "trip", Cause: cdc.RecordsExpired, Reason: "records expired"}))
-	require.Contains(t, s.exits(exitFailed, "recover", "--accept-loss"), "`ebb recover --source trip --accept-loss`")
+	require.Contains(t, s.exits(harness.ExitFailed, "recover", "--accept-loss"), "`ebb recover --source trip --accept-loss`")
 	s.exits(0, "recover", "--source", "trip", "--accept-loss")
 	s.exits(0, "recover")
 }

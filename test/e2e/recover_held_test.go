@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // heldID returns the dead letter ID of the held event with a name.
@@ -58,7 +60,7 @@ func TestRecoverSource_NeverGuessesOrder(t *testing.T) {
 	_, err = conn.Exec(t.Context(), "COMMIT")
 	require.NoError(t, err)
 
-	advice := s.recover(exitHeld)
+	advice := s.recover(harness.ExitHeld)
 	cancel := s.heldID("canceled")
 	status, _ := s.run("status")
 	why, _ := s.run("why", "shop/a")
@@ -72,7 +74,7 @@ func TestRecoverSource_NeverGuessesOrder(t *testing.T) {
 
 	s.exits(0, "dlq", "retry", "--reason", "everything", "--yes")
 	s.exits(0, "dlq", "retry", "--cause", "held", "--reason", "all held events", "--yes")
-	t.Log(s.decide(exitRejected, "retry", "canceled"))
+	t.Log(s.decide(harness.ExitRejected, "retry", "canceled"))
 	s.awaitRows(2, "ebb.held_events WHERE resolution = ''")
 
 	t.Log(s.decide(0, "retry", "changed", "canceled"))
@@ -95,7 +97,7 @@ func TestRecoverSource_NewDefaultOrdersOnlyLaterRows(t *testing.T) {
 	s.write("second")
 	s.write("third")
 	s.sql("ALTER TABLE public.outbox ALTER created_at SET DEFAULT clock_timestamp()")
-	s.recover(exitHeld)
+	s.recover(harness.ExitHeld)
 	s.decide(0, "retry", "second", "third")
 	s.awaitCharges(3)
 

@@ -38,7 +38,7 @@ func TestRecover_SerialOutboxSkipsNoCharge(t *testing.T) {
 	s.charge("b", "early2")
 	var out string
 	for range 2 {
-		out = s.exits(exitFailed, "recover", "--in-flight", "1ms")
+		out = s.exits(harness.ExitFailed, "recover", "--in-flight", "1ms")
 		require.Equal(t, 3, strings.Count(out, "LOST"), out)
 		require.Contains(t, out, "rows 2, 3 reuse the IDs")
 		require.Contains(t, out, "`ebb recover --source shop --accept-loss`")

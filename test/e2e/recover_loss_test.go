@@ -56,7 +56,7 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 			s.recoverOrders()
 
 			for range 2 { // the first run must not destroy the evidence
-				out := s.exits(exitFailed, "recover", "--in-flight", "1ms")
+				out := s.exits(harness.ExitFailed, "recover", "--in-flight", "1ms")
 				require.Regexp(t, affectedPeriod, out)
 				require.Contains(t, out, "events lost unknown")
 				s.ebb.Launch()
@@ -88,9 +88,9 @@ func TestRecover_ReportsExpiredRecords(t *testing.T) {
 		_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
 		require.NoError(t, err)
 		for range 2 {
-			require.Contains(t, s.exits(exitFailed, "recover"), "no longer has offsets")
+			require.Contains(t, s.exits(harness.ExitFailed, "recover"), "no longer has offsets")
 		}
-		s.exits(exitRejected, "recover", "--nothing-lost")
+		s.exits(harness.ExitRejected, "recover", "--nothing-lost")
 	})
 }
 
@@ -118,7 +118,7 @@ func TestRecover_RequiresConfirmationAfterRestart(t *testing.T) {
 	require.Zero(t, s.ebb.Stop())
 	s.loseKafka()
 	server.Snapshot() // restarts the server
-	require.Contains(t, s.exits(exitFailed, "recover"), "`ebb recover --nothing-lost`")
+	require.Contains(t, s.exits(harness.ExitFailed, "recover"), "`ebb recover --nothing-lost`")
 	s.exits(0, "recover", "--nothing-lost")
 	s.ebb.Restart()
 	s.requireNewOrderCompletes()
@@ -150,9 +150,9 @@ func TestRecover_RejectsAnotherInstallation(t *testing.T) {
 	foreign := []string{other.ebb.DSN(), startServer(t).DSN()} // used with another Kafka, and never used
 	rejectAll := func() {
 		for _, dsn := range foreign {
-			require.NotContains(t, s.exits(exitRejected, "run", "compensator", "--dsn", dsn), "ebb recover")
+			require.NotContains(t, s.exits(harness.ExitRejected, "run", "compensator", "--dsn", dsn), "ebb recover")
 			for _, flag := range []string{"--reason=x", "--dry-run", "--accept-loss", "--nothing-lost", "--since=1h"} {
-				require.Contains(t, s.exits(exitRejected, "recover", "--dsn", dsn, flag), "Kafka belongs to installation")
+				require.Contains(t, s.exits(harness.ExitRejected, "recover", "--dsn", dsn, flag), "Kafka belongs to installation")
 			}
 		}
 	}
@@ -172,7 +172,7 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 	copied := server.StartCopy(backup).DSN("ebb")
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		relay := harness.StartService(t, infra, "relay")
-		require.Contains(t, s.exits(exitRejected, "recover", "--dsn", copied), "running on another copy")
+		require.Contains(t, s.exits(harness.ExitRejected, "recover", "--dsn", copied), "running on another copy")
 		s.exits(0, "recover", "--dry-run") // the original still owns Kafka
 
 		out, code := infra.CLIWith(onCopy(copied), "run", "producer", "recover")

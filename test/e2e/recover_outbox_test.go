@@ -145,7 +145,7 @@ func TestPriorRows_AreSentOnlyAsBackfill(t *testing.T) {
 	s.write("lost1", "lost2")
 	s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('invoice', 'a', 'Due', '{"name": "foreign"}');
 		UPDATE public.outbox SET kind = kind`) // old rows now look new to PostgreSQL
-	for _, preview := range []string{s.exits(exitFailed, "recover", "--dry-run"), s.recover(exitFailed, "--dry-run")} {
+	for _, preview := range []string{s.exits(harness.ExitFailed, "recover", "--dry-run"), s.recover(harness.ExitFailed, "--dry-run")} {
 		require.Contains(t, preview, "2 missing, 2 confirmed lost")
 		require.Contains(t, preview, "2 new events that can cause calls; not sent: 2 from before")
 		require.Contains(t, preview, "rerun the command without --dry-run")
@@ -159,7 +159,7 @@ func TestPriorRows_AreSentOnlyAsBackfill(t *testing.T) {
 
 	_, code = s.ebb.CLIWith([]string{"EBB_FAILPOINTS=republish.recorded=kill"}, "recover", "--source", "shop", "--backfill", "shop")
 	require.Equal(t, -1, code)
-	require.Contains(t, s.recover(exitHeld), "a later event of the aggregate has been processed") // finishes the backfill
+	require.Contains(t, s.recover(harness.ExitHeld), "a later event of the aggregate has been processed") // finishes the backfill
 	s.decide(0, "retry", "old1", "old2")
 	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next", "old1", "old2", "last")
 }
@@ -171,7 +171,7 @@ func TestPriorRows_AreHeldIfTheirKeyWasOverwritten(t *testing.T) {
 	s.sql("UPDATE public.outbox SET cart = 'erased' WHERE body ->> 'name' = 'old'")
 	s.dropSlot()
 	s.write("lost")
-	require.Regexp(t, "HELD .* shop/erased .* may predate the source", s.recover(exitHeld))
+	require.Regexp(t, "HELD .* shop/erased .* may predate the source", s.recover(harness.ExitHeld))
 	s.exits(0, "dlq", "dismiss", "--cause", "held", "--reason", "sent before", "--yes")
 	s.requireCalls("live", "lost", "last")
 }
@@ -193,13 +193,13 @@ func TestRecoverSource_ListsEventsLostInRestore(t *testing.T) {
 			s.awaitCharges(3)
 			restore()
 
-			out := s.recover(exitFailed)
+			out := s.recover(harness.ExitFailed)
 			require.Equal(t, 1, strings.Count(out, "LOST"), out)
 			require.Contains(t, out, "event 3  shop/77  Placed  order total 12.50 EUR  completed")
 			require.Contains(t, out, "highest shop ID: 77")
 			s.sql(regexp.MustCompile(`SELECT setval.*`).FindString(out))
 			s.write("waiting")
-			require.Contains(t, s.recover(exitFailed), "shop/77")
+			require.Contains(t, s.recover(harness.ExitFailed), "shop/77")
 			require.Contains(t, s.recover(0, "--accept-loss"), "outcomes resent: 3")
 			s.requireCalls("pruned", "kept", "forgotten", "waiting", "last")
 			require.Contains(t, s.recover(0), "nothing to recover")
@@ -227,17 +227,17 @@ func TestRecoverSource_HoldsRowsOfUnknownOrder(t *testing.T) {
 	s.requireCalls("live")
 	s.dropSlot()
 	s.write("e1", "e2", "e3", "e4", "e5")
-	require.Equal(t, 5, strings.Count(s.recover(exitHeld), "HELD"))
+	require.Equal(t, 5, strings.Count(s.recover(harness.ExitHeld), "HELD"))
 	s.write("e6") // must not overtake the held events
 	s.charge("b", "other")
 	s.awaitCharges(2)
-	require.Regexp(t, `HELD .* shop/a  Due  waits`, s.recover(exitHeld, "--dry-run"))
+	require.Regexp(t, `HELD .* shop/a  Due  waits`, s.recover(harness.ExitHeld, "--dry-run"))
 	s.decide(0, "retry", "e1", "e2", "e3", "e4", "e5")
 	s.requireCalls("live", "other", "e1", "e2", "e3", "e4", "e5", "e6", "next")
 
 	s.dropSlot()
 	s.write("released", "skipped")
-	s.recover(exitHeld)
+	s.recover(harness.ExitHeld)
 	s.decide(0, "dismiss", "skipped")
 	s.decide(0, "retry", "released")
 	s.requireCalls("live", "other", "e1", "e2", "e3", "e4", "e5", "e6", "next", "released", "last")
@@ -253,7 +253,7 @@ func TestRecoverSource_SendsGapOfRecreatedOutbox(t *testing.T) {
 	s.sql(`CREATE TABLE public.copy (LIKE public.outbox INCLUDING ALL); INSERT INTO public.copy SELECT * FROM public.outbox;
 		DROP TABLE public.outbox; ALTER TABLE public.copy RENAME TO outbox`)
 	s.write("gap")
-	s.awaitStatus(exitFailed, "ebb recover --source shop")
+	s.awaitStatus(harness.ExitFailed, "ebb recover --source shop")
 	s.recover(0)
 	s.requireCalls("live", "gap", "last")
 	s.awaitStatus(0, "")
@@ -261,9 +261,9 @@ func TestRecoverSource_SendsGapOfRecreatedOutbox(t *testing.T) {
 	// A restore of Ebb's database to before the source was added loses the record of its start.
 	s.sql("DELETE FROM ebb.streams WHERE source <> ''")
 	s.dropSlot()
-	require.Regexp(t, "HELD .* may predate the source", s.recover(exitHeld))
+	require.Regexp(t, "HELD .* may predate the source", s.recover(harness.ExitHeld))
 	s.sql("DROP TABLE public.outbox")
-	require.Contains(t, s.recover(exitFailed), "`ebb source remove shop --force`")
+	require.Contains(t, s.recover(harness.ExitFailed), "`ebb source remove shop --force`")
 }
 
 func TestRecoverSource_RestoresLostTopicWhileRunning(t *testing.T) {
@@ -287,7 +287,7 @@ func TestRecoverSource_NamesPeriodOfDeletedRows(t *testing.T) {
 	require.Contains(t, s.exits(0, "recover", "--dry-run"), "source shop was not compared: its rows are deleted")
 	s.dropSlot()
 	for range 2 {
-		require.Regexp(t, `LOSS +from \d.* to .* keeps no rows`, s.recover(exitFailed))
+		require.Regexp(t, `LOSS +from \d.* to .* keeps no rows`, s.recover(harness.ExitFailed))
 	}
 	s.write("republished")
 	s.sql("DELETE FROM public.outbox")
@@ -300,7 +300,7 @@ func TestRecoverSource_NamesPeriodOfDeletedRows(t *testing.T) {
 	s.awaitRows(1, "ebb.gaps WHERE source = 'shop' AND resolution IS NULL")
 	s.write("kept")
 	s.sql("DELETE FROM public.outbox")
-	s.recover(exitFailed)
+	s.recover(harness.ExitFailed)
 	s.recover(0, "--accept-loss")
 	s.requireCalls("live", "republished", "last", "kept", "end")
 }
@@ -312,9 +312,9 @@ func TestRecoverSource_RepairsPublicationAndReportsPrunedRows(t *testing.T) {
 	s.sql("ALTER PUBLICATION " + s.text("SELECT pubname::text FROM pg_publication WHERE pubname LIKE '%shop'") + " SET (publish = 'update')")
 	s.write("withheld", "pruned")
 	s.sql(`UPDATE public.outbox SET body = body || '{"done": true}' WHERE id = 1; DELETE FROM public.outbox WHERE id = 3`)
-	s.awaitStatus(exitFailed, "does not publish the table's inserts")
+	s.awaitStatus(harness.ExitFailed, "does not publish the table's inserts")
 	for range 2 {
-		out := s.recover(exitFailed)
+		out := s.recover(harness.ExitFailed)
 		require.Regexp(t, "LOSS .* IDs 3 are unaccounted for", out)
 		require.NotContains(t, out, "LOST")
 	}
@@ -354,7 +354,7 @@ func TestRecoverSource_RepublishesRowsOfWrongMapping(t *testing.T) {
 	plan, _ := s.run("dlq", "retry", "--dry-run")
 	hint := regexp.MustCompile("`ebb recover --source shop (--since \\S+)`").FindStringSubmatch(plan)
 	require.NotNil(t, hint, plan)
-	require.Regexp(t, "HELD .*shop/d.* a later event", s.recover(exitHeld, strings.Fields(hint[1])...))
+	require.Regexp(t, "HELD .*shop/d.* a later event", s.recover(harness.ExitHeld, strings.Fields(hint[1])...))
 	held := s.text("SELECT string_agg(id::text, ' ' ORDER BY published_id::bigint) FROM ebb.held_events WHERE reason <> ''")
 	s.exits(0, append([]string{"dlq", "retry", "--reason", "in the order of their serial IDs", "--yes"}, strings.Fields(held)...)...)
 	s.recover(0, strings.Fields(hint[1])...)

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/test/harness"
 )
 
 func TestRecover_RestoresSourcesAfterKafkaLoss(t *testing.T) {
@@ -21,7 +23,7 @@ func TestRecover_RestoresSourcesAfterKafkaLoss(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("aggregate: trip\ntopic: trips\n"), 0o600))
 	s.applySource(file)
 	require.Contains(t, s.exits(0, "recover", "--source", "trip"), "it is the external topic trips")
-	require.Contains(t, s.exits(exitFailed, "recover", "--dry-run", "--source", "trip"), "it is an external topic")
+	require.Contains(t, s.exits(harness.ExitFailed, "recover", "--dry-run", "--source", "trip"), "it is an external topic")
 
 	save(t, s.dir, "taxi", "destination: taxi\naggregate: trip\non: Booked\nbase_url: "+s.api.url+
 		"\nidempotent: true\nundo: none\nrequest: {url: /}\n"+okResult)
@@ -32,7 +34,7 @@ func TestRecover_RestoresSourcesAfterKafkaLoss(t *testing.T) {
 	require.Zero(t, s.ebb.Stop())
 	s.write("lost")
 	s.loseKafka()
-	out := s.exits(exitFailed, "recover", "--in-flight", "1ms")
+	out := s.exits(harness.ExitFailed, "recover", "--in-flight", "1ms")
 	require.Contains(t, out, "source shop: topic outbox.event.shop is missing")
 	require.Contains(t, out, "`ebb recover --source trip --accept-loss`")
 	s.withKafka(func(admin *kadm.Client) {

@@ -18,9 +18,6 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// exitFailed is the exit code of a command that found a problem.
-const exitFailed = 1
-
 // losses lists the ways in which a database can lose its latest commits.
 var losses = map[string]func(*databaseServer) (lose func()){
 	"restored copy on the same timeline": (*databaseServer).keepSnapshot,
@@ -185,7 +182,7 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 		out, code := infra.CLIWith(onCopy(copied), "run", "producer", "recover")
 		require.Zero(t, code, out)
 		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied)
-		require.Equal(t, exitRejected, code, out)
+		require.Equal(t, harness.ExitRejected, code, out)
 		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover", "--in-flight", "1ms")
 		require.Zero(t, code, out)
 	})
@@ -304,7 +301,7 @@ func (s *stack) recover(known bool) {
 	s.t.Helper()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		out, code := infra.CLI("recover", "--dry-run")
-		require.Equal(s.t, exitFailed, code, out)
+		require.Equal(s.t, harness.ExitFailed, code, out)
 		require.Contains(s.t, out, "reason ")
 		if known {
 			require.Regexp(s.t, `events lost .*\d in `+testkit.TopicSaga, out)

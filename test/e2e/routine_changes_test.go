@@ -45,7 +45,7 @@ func TestRename_AcrossConsumerRestart(t *testing.T) {
 	}
 	a.renameBilling("payments", "")
 	out, code := a.run("apply", "--destinations", a.dir)
-	require.Equal(t, exitUsage, code, out)
+	require.Equal(t, harness.ExitUsage, code, out)
 	all := a.service("consumer")
 	all.AwaitReady()
 	a.requireChargedOnceBy(a.create(), "billing")

@@ -190,7 +190,7 @@ func (s *sourceSuite) testRetry() {
 	id := s.completed()
 	s.undoFails.Store(int64(s.n))
 	s.cancelByEvent(id)
-	s.awaitStatus(exitFailed, `\nNeeds action\n.* charge .*\n.*order total 12\.50 EUR`)
+	s.awaitStatus(harness.ExitFailed, `\nNeeds action\n.* charge .*\n.*order total 12\.50 EUR`)
 	s.undoFails.Store(0)
 	s.exits(0, "saga", "retry", s.ref(id), "--reason", "fixed", "--yes")
 	s.until(func() (bool, string) { return strings.HasSuffix(s.ledger(id), "refund release"), s.ledger(id) })
@@ -243,7 +243,7 @@ func (s *sourceSuite) testRecover() {
 	s.awaitDatabaseRejected()
 	args := []string{"recover", "--reason", "restored", "--in-flight", "1ms"}
 	if s.restoredWithEbb {
-		require.Contains(s.t, s.exits(exitFailed, args...), "12.50 EUR", "the service has lost a row that was charged")
+		require.Contains(s.t, s.exits(harness.ExitFailed, args...), "12.50 EUR", "the service has lost a row that was charged")
 		args = []string{"recover", "--source", s.aggregate, "--accept-loss", "--reason", "reconciled"}
 	}
 	s.exits(0, args...)

@@ -347,15 +347,6 @@ func (s *stack) restart(list ...string) {
 	s.ebb.Restart("EBB_FAILPOINTS=" + failpoints(list...))
 }
 
-// exitRejected is the exit code of a command that is not allowed in its target's current state.
-const exitRejected = 5
-
-// exitHeld is the exit code of a recovery after which events are held.
-const exitHeld = 6
-
-// exitUsage is the exit code for a usage error.
-const exitUsage = 2
-
 // run runs a CLI command to completion.
 func (s *stack) run(args ...string) (out string, code int) {
 	s.t.Helper()

@@ -53,7 +53,7 @@ func (s *stack) awaitFinding(code inspect.Code, subject string) {
 		if err := json.NewDecoder(strings.NewReader(out)).Decode(&status); err != nil {
 			return false
 		}
-		return exit == exitFailed && slices.ContainsFunc(status.Findings, matches)
+		return exit == harness.ExitFailed && slices.ContainsFunc(status.Findings, matches)
 	}, "status", "--json", "--log-level", "error")
 }
 

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // subscribe adds a destination for one of the shop's event types.
@@ -43,6 +45,6 @@ func TestRecover_HoldsIgnoredEventThatHasSinceGotADestination(t *testing.T) {
 	s.requireCalls("live")
 	s.subscribe("Viewed")
 	s.expireUnread("expired")
-	require.Regexp(t, "HELD .* shop/b .* may have been ignored", s.recover(exitHeld))
+	require.Regexp(t, "HELD .* shop/b .* may have been ignored", s.recover(harness.ExitHeld))
 	s.requireCalls("live", "expired", "last")
 }

@@ -7,9 +7,6 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// exitRejected is the exit code of a command that refuses the database.
-const exitRejected = 5
-
 // startClone starts a promoted base backup of the stream's server.
 func (s *stream) startClone() *testkit.Cluster {
 	backup := s.cluster.BaseBackup()
@@ -39,7 +36,7 @@ func (in *installation) deployBesideCopy(copied *testkit.Cluster) (end func()) {
 		release := in.stopServices(ebbServices()...)
 		defer release()
 		in.hotel.takeBookings()
-		staging.Run(exitRejected, "recover") // returns once Kafka knows that production has stopped
+		staging.Run(harness.ExitRejected, "recover") // returns once Kafka knows that production has stopped
 		services = append(services, staging.StartCommand("run", monitor))
 		for _, service := range services {
 			service.AwaitRefusalToResume()

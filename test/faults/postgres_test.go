@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -296,7 +297,7 @@ func routeRowsToChildTable(in *installation) func() {
 		CREATE TRIGGER route_messages BEFORE INSERT ON hotel.message_log FOR EACH ROW EXECUTE FUNCTION hotel.route()`)
 	return func() {
 		in.awaitFinding("gap.rows-missing", "stored in table hotel.message_log_new")
-		require.Contains(in.t, in.ebb.Run(exitFailed, "recover", "--source", "booking"), "new events are still being lost")
+		require.Contains(in.t, in.ebb.Run(harness.ExitFailed, "recover", "--source", "booking"), "new events are still being lost")
 
 		in.hotel.takeBookings()
 		returned := in.awaitFinding("gap.rows-missing", "returned after the repair")

@@ -10,10 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
-)
 
-// exitFailed is the exit code of a recovery that is unfinished.
-const exitFailed = 1
+	"github.com/ebbline/ebb/test/harness"
+)
 
 // pruneBehindRecreatedPublication leaves a booking only in a slot whose publication was replaced.
 func pruneBehindRecreatedPublication(in *installation) func() {
@@ -46,7 +45,7 @@ func (in *installation) pruneUnstreamedBooking(damage func()) func() {
 		return lsn
 	}
 	before := position()
-	refused := in.ebb.With("EBB_CONNECT_URL=").Run(exitFailed, "recover", "--source", "booking")
+	refused := in.ebb.With("EBB_CONNECT_URL=").Run(harness.ExitFailed, "recover", "--source", "booking")
 	require.Contains(in.t, refused, "--accept-loss")
 	require.Equal(in.t, before, position(), "the slot was replaced:\n%s", refused)
 	return nil
@@ -61,7 +60,7 @@ func recoverWithoutKey(in *installation) func() {
 	restore := restoreSnapshot(in, in.own)
 	return func() {
 		restore()
-		refused := in.ebb.With("EBB_ENCRYPTION_KEY=").Run(exitFailed, "recover")
+		refused := in.ebb.With("EBB_ENCRYPTION_KEY=").Run(harness.ExitFailed, "recover")
 		in.record("%s", refused)
 		require.Contains(in.t, refused, "EBB_ENCRYPTION_KEY")
 		require.NotContains(in.t, in.readStatus().objections(), "recovery.unfinished", "the recovery must not have begun")

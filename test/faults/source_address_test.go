@@ -104,6 +104,6 @@ func (in *installation) requireCopyQuestion() {
 	require.NotContains(in.t, preview, "--since")
 
 	r := in.runAndRecord("recover", "--source", "booking")
-	require.Equal(in.t, exitFailed, r.Code, r.Output())
+	require.Equal(in.t, harness.ExitFailed, r.Code, r.Output())
 	require.Regexp(in.t, `(?s)own\s+database\?.*secret.*--accept-loss`, r.Output())
 }

@@ -154,7 +154,7 @@ func (in *installation) requireCopyWaits(copied *harness.Installation) {
 	sandbox := startAPI(in.t)
 	copied = copied.With("API_URL=" + sandbox.url)
 	// The command returns once Kafka knows that production has stopped.
-	refusal := copied.Run(exitRejected, "recover", "--accept-loss")
+	refusal := copied.Run(harness.ExitRejected, "recover", "--accept-loss")
 	in.record("%s", refusal)
 	require.Contains(in.t, refusal, "may be a copy")
 	services := []*harness.Process{copied.StartCommand("run", monitor), copied.StartCommand("run", consumer)}

@@ -95,6 +95,14 @@ func (i *Installation) CLIWith(env []string, args ...string) (out string, code i
 	return i.With(env...).CLI(args...)
 }
 
+// Exit codes of the ebb command, for [Installation.Run].
+const (
+	ExitFailed   = 1 // the command failed or found a problem
+	ExitUsage    = 2 // the command line or a file is invalid
+	ExitRejected = 5 // the command is not allowed in its target's current state
+	ExitHeld     = 6 // a recovery has finished, but events wait for a decision
+)
+
 // Run is like CLI but requires the exit code.
 func (i *Installation) Run(want int, args ...string) string {
 	i.t.Helper()
