@@ -39,11 +39,11 @@ fields: {key: "body:$.ref", type: name, payload: body, time: at}`), 0o600))
 	}
 	exec(insert)
 	awaitRecords(1)
-	s.awaitStatus(1, `(?s)Nothing is reading Ebb's own outbox.*table public.events, read by Ebb's relay, [^\n]* last event `)
+	s.awaitStatus(harness.ExitFailed, `(?s)Nothing is reading Ebb's own outbox.*table public.events, read by Ebb's relay, [^\n]* last event `)
 
 	exec("ALTER PUBLICATION " + s.ebb.Slot() + "_booking DROP TABLE public.events")
 	exec(insert)
-	s.awaitStatus(1, "source booking: table public.events left its publication.*\n +next: ebb recover --source booking")
+	s.awaitStatus(harness.ExitFailed, "source booking: table public.events left its publication.*\n +next: ebb recover --source booking")
 	require.Contains(t, s.exits(harness.ExitFailed, "status", "--all"), "gap.unpublished")
 	// No monitor is running, so the gap is stored only when the relay reconnects.
 	exec("SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE database = current_database() AND active")

@@ -77,10 +77,10 @@ func TestStatus_SeparateServices(t *testing.T) {
 	for _, service := range []string{"compensator", "monitor", "relay"} {
 		a.awaitFinding(health.ServiceDead, service)
 	}
-	a.awaitStatus(1, `ebb run relay \([^)]+\) is not responding`) // unlike the others, it still has its connection
+	a.awaitStatus(harness.ExitFailed, `ebb run relay \([^)]+\) is not responding`) // unlike the others, it still has its connection
 	a.relay.Resume()
 	a.compensator.Restart()
-	a.awaitStatus(1, "4 of 5 services ready")
+	a.awaitStatus(harness.ExitFailed, "4 of 5 services ready")
 	out, _ := a.run("status", "--prune")
 	require.Regexp(t, "^Service not running\n\nNeeds action\n.*\n +no monitor is running.*\n +next: ebb run monitor\n"+
 		" +note: with Docker Compose, run `docker compose up --detach`\n +help: .*\n\n", out)
@@ -103,7 +103,7 @@ func TestStatus_StuckConsumers(t *testing.T) {
 	s.awaitStatus(0, "No problems found")
 	exec("ALTER TABLE ebb.offsets ADD CONSTRAINT broken CHECK (consumer_group <> 'ebb.billing') NOT VALID")
 	id := s.create()
-	s.awaitStatus(1, `ebb up .* is not ready: .*records for billing: .*"broken"`)
+	s.awaitStatus(harness.ExitFailed, `ebb up .* is not ready: .*records for billing: .*"broken"`)
 	s.until(func() (bool, string) {
 		samples := s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE consumer_group = $1", harness.CancelGroup)
 		return samples == "1", "the lag was not sampled"

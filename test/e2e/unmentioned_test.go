@@ -23,15 +23,15 @@ func TestStatus_FailsUntilRenamedEventsAreRetried(t *testing.T) {
 	for _, name := range []string{"first", "second", "third"} {
 		s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('shop', 'b', 'Renamed', jsonb_build_object('name', $1::text))`, name)
 	}
-	status := s.awaitStatus(1, "3 with type Renamed")
+	status := s.awaitStatus(harness.ExitFailed, "3 with type Renamed")
 	require.NotContains(t, status, "Nothing needs action")
 	require.Contains(t, status, "Events not delivered")
 	require.Contains(t, status, "ebb dlq retry --topic outbox.event.shop --cause unmentioned")
 	retry := []string{"dlq", "retry", "--topic", "outbox.event.shop", "--cause", "unmentioned", "--reason", "renamed", "--yes", "--wait"}
-	s.exits(1, retry...)
+	s.exits(harness.ExitFailed, retry...)
 
 	s.subscribe("Renamed")
-	s.awaitStatus(1, `but\s+not\s+for\s+psp`)
+	s.awaitStatus(harness.ExitFailed, `but\s+not\s+for\s+psp`)
 	s.requireCalls("live") // the new destination receives no earlier event by itself
 	s.exits(0, retry...)
 	require.Equal(t, []string{"live", "first", "second", "third"}, s.awaitCharges(4))
