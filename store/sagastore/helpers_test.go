@@ -38,7 +38,18 @@ func (typeEncoder) Encode(_ context.Context, v schemas.Event) ([]byte, error) {
 
 func setup(t *testing.T, dests ...Destination) *testBundle {
 	t.Helper()
-	dsn := testkit.DB(t, Migrate, testkit.OrderSource)
+	return setupAt(t, testkit.DB(t, Migrate, testkit.OrderSource), dests...)
+}
+
+// setupFresh is like setup, for tests of query plans. The planner sees the pages that earlier tests
+// have left in a reused database.
+func setupFresh(t *testing.T, dests ...Destination) *testBundle {
+	t.Helper()
+	return setupAt(t, testkit.FreshDB(t, Migrate, testkit.OrderSource), dests...)
+}
+
+func setupAt(t *testing.T, dsn string, dests ...Destination) *testBundle {
+	t.Helper()
 	pool := testkit.Pool(t, dsn)
 	s, err := Open(Config{Env: testkit.Env(pool), Encoder: typeEncoder{}})
 	require.NoError(t, err)

@@ -14,7 +14,7 @@ import (
 // heavily that all plans cost about the same, and the planner may then scan a large table too.
 func TestFrequentStatements_UseIndexes(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("a"))
+	b := setupFresh(t, dest("a"))
 	conn, err := b.pool.Acquire(t.Context())
 	require.NoError(t, err)
 	defer conn.Release()

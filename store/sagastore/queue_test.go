@@ -106,7 +106,7 @@ func TestRejectedCreate_FailsWholeQueue(t *testing.T) {
 func TestLoad_ScansOnlyRequiredSagas(t *testing.T) {
 	t.Parallel()
 	const n = 30
-	b := setup(t, dest("a").on("OrderCreated", updated))
+	b := setupFresh(t, dest("a").on("OrderCreated", updated))
 	// If autovacuum told the planner how small the table is, a wider scan would be as good a plan.
 	_, err := b.pool.Exec(t.Context(), "ALTER TABLE ebb.sagas SET (autovacuum_enabled = false)")
 	require.NoError(t, err)

@@ -30,13 +30,17 @@ import (
 // processes to start.
 const parallelism = "8"
 
-// smokeTests names the tests that run with -short. They cover compensation, kill -9 and replay.
-var smokeTests = []string{"TestUndo_OrderIgnoresClocks", "TestCrash_AroundCall", "TestReplay_RedoAndResend"}
+// smokeTests names the cases that run with -short. They cover compensation, kill -9 and replay.
+var smokeTests = []string{
+	"TestUndo_OrderIgnoresClocks/clock_moves_backward_between_steps",
+	"TestCrash_AroundCall/response_received,_not_recorded",
+	"TestReplay_RedoAndResend",
+}
 
 // finishedSmokeTests holds the names of the smoke tests that have run to their end.
 var finishedSmokeTests sync.Map
 
-// smoke marks a test as one of smokeTests.
+// smoke records that a case has run. Each of smokeTests must call it.
 func smoke(t *testing.T) {
 	t.Cleanup(func() {
 		if !t.Skipped() {
@@ -48,14 +52,14 @@ func smoke(t *testing.T) {
 func TestMain(m *testing.M) {
 	flag.Parse()
 	setDefault("test.parallel", parallelism)
-	smokePattern := "^(" + strings.Join(smokeTests, "|") + ")$"
+	smokePattern := strings.Join(smokeTests, "|")
 	if testing.Short() {
 		setDefault("test.run", smokePattern)
 	}
 	// Use a dedicated server. These tests freeze processes mid-transaction, and creating a
 	// replication slot waits for every open transaction on the server, so they would block tests in
 	// other packages.
-	_ = os.Unsetenv(testkit.DSNVariable)
+	testkit.UseOwnServer()
 	code := harness.Run(m)
 	isSmokeRun := flag.Lookup("test.run").Value.String() == smokePattern && flag.Lookup("test.list").Value.String() == ""
 	if code == 0 && isSmokeRun {

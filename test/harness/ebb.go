@@ -119,9 +119,9 @@ func newEbb(t testing.TB, o Options, services bool) *Ebb {
 	case o.DSN != "":
 		e.dsn = o.DSN
 	case !o.Embedded:
-		e.dsn = testkit.DB(t, sagastore.Migrate)
+		e.dsn = testkit.FreshDB(t, sagastore.Migrate) // Ebb creates publications and slots
 		e.slot = cmp.Or(o.Slot, testkit.Name(t, "slot"))
-		e.Setenv(orderservice.DSNVariable + "=" + testkit.DB(t, postgres.Migrate))
+		e.Setenv(orderservice.DSNVariable + "=" + testkit.FreshDB(t, postgres.Migrate))
 	}
 	e.data = testkit.ServerDir(t)
 	e.flags = []string{"--data", e.data}

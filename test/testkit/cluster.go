@@ -76,6 +76,7 @@ func clusterTemplate(t testing.TB, databases Databases) string {
 	c := &Cluster{t: t}
 	c.start(dir)
 	defer c.Stop()
+	require.NoError(t, rehashPassword(Context(t), c.DSN("postgres")))
 	for _, name := range names {
 		c.Exec("postgres", "CREATE DATABASE "+name)
 		if migrate := databases[name]; migrate != nil {

@@ -5,12 +5,31 @@
 //
 // All tests in a process share one PostgreSQL server. Unless EBB_TEST_DSN specifies a server, the
 // first call to [DB] starts one in a temporary directory. That server stops when the process exits
-// for any reason (see package pgserver). Each call to DB creates an empty database, which is
-// dropped along with its replication slots when the test finishes.
+// for any reason (see package pgserver). A package that uses it must call [Main].
 //
 // `go run ./test/setup go test ./...` starts one server for all packages.
 //
 // A test that restores or replaces its server starts a private [Cluster] instead.
+//
+// # Reused databases
+//
+// [DB] lends a migrated database to one test at a time, and [Pool] lends its open connections. When
+// the test finishes, testkit resets the pool's sessions and terminates all others. It then returns
+// every table and sequence to the state in which the migrations left it.
+//
+// A test may change anything else, too. For example, it may add a trigger, revoke a privilege or
+// create a replication slot. testkit notices that in the catalog, and drops the database instead of
+// lending it again.
+//
+// Only dead rows and prepared statements reach the next test. A test that can observe those, such as
+// a test of query plans, uses [FreshDB].
+//
+// # Go's test cache
+//
+// Go reuses a package's result unless its code has changed, or a file or variable that it read while
+// its tests ran. The server's address and the temporary directory differ in every run, so testkit
+// reads EBB_TEST_DSN and EBB_TEST_TMPDIR before the tests start. Pass -count=1 to repeat the tests on
+// another server.
 //
 // # External Kafka and registry
 //

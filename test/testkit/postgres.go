@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -28,9 +29,26 @@ import (
 // one. The role must be a superuser, and the server must run with wal_level=logical.
 const DSNVariable = "EBB_TEST_DSN"
 
-// init lets any test binary that imports this package act as its server's supervisor, so that
-// packages without TestMain can also use DB. Only test binaries link this package.
-func init() { pgserver.MaybeSupervise() }
+// TempDirVariable is the environment variable that holds a directory for the temporary files of the
+// tests and their child processes. See the package documentation for why it is not TMPDIR.
+const TempDirVariable = "EBB_TEST_TMPDIR"
+
+// externalDSN is read before the tests start, so that Go's test cache does not depend on it.
+var externalDSN = os.Getenv(DSNVariable)
+
+// init lets any test binary that imports this package act as its server's supervisor. Only test
+// binaries link this package.
+func init() {
+	pgserver.MaybeSupervise()
+	if dir := os.Getenv(TempDirVariable); dir != "" {
+		_ = os.Setenv("GOTMPDIR", cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir())) // dir may be mounted noexec
+		_ = os.Setenv("TMPDIR", dir)
+	}
+}
+
+// UseOwnServer makes this process start its own server even if EBB_TEST_DSN is set. Call it from
+// TestMain.
+func UseOwnServer() { externalDSN = "" }
 
 // shared is the server used by all tests in this process.
 var shared struct {
@@ -43,8 +61,8 @@ var shared struct {
 // serverDSN returns the DSN of the shared server, starting it on first use.
 func serverDSN() (string, error) {
 	shared.once.Do(func() {
-		if dsn := os.Getenv(DSNVariable); dsn != "" {
-			shared.dsn = dsn
+		if externalDSN != "" {
+			shared.dsn = externalDSN
 			return
 		}
 		shared.server, shared.err = StartServer(context.Background())
@@ -62,19 +80,29 @@ func StartServer(ctx context.Context) (*pgserver.Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create test server directory: %w", err)
 	}
-	return pgserver.Start(ctx, pgserver.Config{
+	server, err := pgserver.Start(ctx, pgserver.Config{
 		DataDir:   dir,
 		Ephemeral: true,
 		Settings: map[string]string{
-			"max_connections":       "400",
-			"max_replication_slots": "256",
-			"max_wal_senders":       "128",
-			"max_wal_size":          "256MB",
-			"shared_buffers":        "128MB",
-			"statement_timeout":     strconv.FormatInt(Timeout.Milliseconds(), 10), // fail at the blocked statement instead of hanging
+			"autovacuum_analyze_threshold": "1000", // a database with statistics cannot be reused
+			"autovacuum_naptime":           "1min",
+			"max_connections":              "400",
+			"max_replication_slots":        "256",
+			"max_wal_senders":              "128",
+			"max_wal_size":                 "256MB",
+			"shared_buffers":               "128MB",
+			"statement_timeout":            strconv.FormatInt(Timeout.Milliseconds(), 10), // fail at the blocked statement instead of hanging
 		},
 		Logger: slog.New(slog.DiscardHandler),
 	})
+	if err != nil {
+		return nil, err
+	}
+	err = rehashPassword(ctx, server.DSN("postgres"))
+	if err != nil {
+		return nil, errors.Join(err, server.Stop(ctx))
+	}
+	return server, nil
 }
 
 // ServerDir is like t.TempDir, for a PostgreSQL server's files. When the tests run as root, the
@@ -88,64 +116,77 @@ func ServerDir(t testing.TB) string {
 	return dir
 }
 
-// stopServer stops this process's server or, if the server is external, drops this process's
-// templates.
+// stopServer drops this process's databases, and stops the server unless it is external.
 func stopServer() error {
-	if shared.server == nil {
-		return dropTemplates()
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
-	return shared.server.Stop(ctx)
+	err := errors.Join(dropIdleDBs(ctx), dropTemplates(ctx))
+	if shared.server == nil {
+		return err
+	}
+	return errors.Join(err, shared.server.Stop(ctx))
 }
 
 // Migration migrates a database. It must be a package-level function, not a closure, since DB
 // identifies it by its address.
 type Migration func(ctx context.Context, dsn string) error
 
-// DB creates a database, applies the migrations and returns its DSN. The migrations run once per
-// process, on a template that is then copied. When the test finishes, the database is dropped along
-// with its connections and replication slots.
+// DB returns the DSN of a database that is the test's own until it finishes, and holds only what
+// the migrations have created. An earlier test may have used it; see the package documentation.
+// Without migrations, DB is the same as [FreshDB].
 func DB(t testing.TB, migrations ...Migration) string {
 	t.Helper()
-	admin, err := serverDSN()
-	require.NoError(t, err, "PostgreSQL for tests (set %s to use a running server)", DSNVariable)
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	from := "template1"
-	if len(migrations) > 0 {
-		from, err = template(ctx, admin, migrations)
-		require.NoError(t, err)
+	if len(migrations) == 0 {
+		return FreshDB(t)
 	}
-	name := Name(t, "test")
-	require.NoError(t, copyDatabase(ctx, admin, from, name))
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		defer cancel()
-		require.NoError(t, dropDatabase(ctx, admin, name))
-	})
-	dsn, err := pgsession.WithDatabase(admin, name)
+	db, err := borrowDB(Context(t), template(t, migrations))
 	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, db.giveBack(Context(t))) })
+	return db.dsn
+}
+
+// FreshDB is like [DB], but no other test has used the database. When the test finishes, the
+// database is dropped along with its connections and replication slots.
+//
+// Use it if the test depends on query plans or on the physical layout of a table. It is also cheaper
+// than DB for a test that always changes the schema.
+func FreshDB(t testing.TB, migrations ...Migration) string {
+	t.Helper()
+	name, dsn, err := createDatabase(Context(t), "test", template(t, migrations))
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, dropDatabase(Context(t), shared.dsn, name)) })
 	return dsn
 }
 
-// copyDatabase creates the database name from a template, by copying its files. Since PostgreSQL 15, the
-// default is to copy each page through the WAL. That takes twice as long, and the replication slot of
-// every other test then has to read those pages.
-func copyDatabase(ctx context.Context, admin, from, name string) error {
+// createDatabase creates a database with a unique name on the shared server, by copying a template's
+// files. Since PostgreSQL 15, the default is to copy each page through the WAL. That takes twice as
+// long, and the replication slot of every other test then has to read those pages.
+func createDatabase(ctx context.Context, prefix, template string) (name, dsn string, err error) {
+	admin, err := serverDSN()
+	if err != nil {
+		return "", "", fmt.Errorf("start PostgreSQL (set %s to use a running server): %w", DSNVariable, err)
+	}
 	conn, err := pgx.Connect(ctx, admin)
 	if err != nil {
-		return fmt.Errorf("connect to the test server: %w", err)
+		return "", "", fmt.Errorf("connect to the test server: %w", err)
 	}
 	defer func() { _ = conn.Close(ctx) }()
-	create := "CREATE DATABASE " + pgx.Identifier{name}.Sanitize() + " TEMPLATE " + pgx.Identifier{from}.Sanitize()
+	name = prefix + "_" + strings.ToLower(rand.Text()[:16])
+	create := "CREATE DATABASE " + name + " TEMPLATE " + template
 	hasStrategies := !strings.HasPrefix(conn.PgConn().ParameterStatus("server_version"), "14.")
 	if hasStrategies {
 		create += " STRATEGY FILE_COPY"
 	}
 	_, err = conn.Exec(ctx, create)
-	return err
+	if err != nil {
+		return "", "", err
+	}
+	dsn, err = pgsession.WithDatabase(admin, name)
+	return name, dsn, err
 }
+
+// emptyTemplate is the template that initdb creates.
+const emptyTemplate = "template1"
 
 // templates holds this process's migrated databases, keyed by date and migration function
 // addresses.
@@ -154,7 +195,12 @@ var templates struct {
 	names map[string]string
 }
 
-func template(ctx context.Context, admin string, migrations []Migration) (string, error) {
+// template returns the name of a database with the migrations applied. They run once per process.
+func template(t testing.TB, migrations []Migration) string {
+	t.Helper()
+	if len(migrations) == 0 {
+		return emptyTemplate
+	}
 	key := time.Now().UTC().Format(time.DateOnly) // migrations create partitions starting today
 	for _, m := range migrations {
 		key += fmt.Sprintf(" %x", reflect.ValueOf(m).Pointer())
@@ -162,39 +208,27 @@ func template(ctx context.Context, admin string, migrations []Migration) (string
 	templates.Lock()
 	defer templates.Unlock()
 	if name, ok := templates.names[key]; ok {
-		return name, nil
+		return name
 	}
-	name := "template_" + strings.ToLower(rand.Text())
-	if err := copyDatabase(ctx, admin, "template1", name); err != nil {
-		return "", err
-	}
-	dsn, err := pgsession.WithDatabase(admin, name)
-	if err != nil {
-		return "", err
-	}
-	for _, m := range migrations {
-		if err := m(ctx, dsn); err != nil {
-			return "", err
-		}
+	ctx := Context(t)
+	name, dsn, err := createDatabase(ctx, "template", emptyTemplate)
+	require.NoError(t, err)
+	for _, migrate := range migrations {
+		require.NoError(t, migrate(ctx, dsn))
 	}
 	// A template cannot be copied while it has sessions, and PostgreSQL waits only five seconds for
 	// them to exit.
-	if err := exec(ctx, admin, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = '"+name+"'"); err != nil {
-		return "", err
-	}
+	require.NoError(t, exec(ctx, shared.dsn, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = '"+name+"'"))
 	if templates.names == nil {
 		templates.names = map[string]string{}
 	}
 	templates.names[key] = name
-	return name, nil
+	return name
 }
 
-// dropTemplates drops the templates from a server shared with other processes.
-func dropTemplates() error {
+func dropTemplates(ctx context.Context) error {
 	templates.Lock()
 	defer templates.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
 	var errs []error
 	for _, name := range templates.names {
 		errs = append(errs, dropDatabase(ctx, shared.dsn, name))
@@ -202,9 +236,14 @@ func dropTemplates() error {
 	return errors.Join(errs...)
 }
 
-// Pool opens a connection pool that is closed when the test finishes.
+// Pool returns a connection pool for use until the test finishes. Each call returns another pool.
+// For a DSN from [DB], the first one keeps the open connections of earlier tests.
 func Pool(t testing.TB, dsn string) *pgxpool.Pool {
 	t.Helper()
+	warm := borrowPool(dsn)
+	if warm != nil {
+		return warm
+	}
 	pool, err := pgxpool.New(context.Background(), dsn)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
@@ -219,17 +258,13 @@ func TempPool(ctx context.Context) (pool *pgxpool.Pool, cleanup func()) {
 			panic(err)
 		}
 	}
-	admin, err := serverDSN()
-	must(err)
-	name := "example_" + strings.ToLower(rand.Text())
-	must(copyDatabase(ctx, admin, "template1", name))
-	dsn, err := pgsession.WithDatabase(admin, name)
+	name, dsn, err := createDatabase(ctx, "example", emptyTemplate)
 	must(err)
 	pool, err = pgxpool.New(ctx, dsn)
 	must(err)
 	return pool, func() {
 		pool.Close()
-		must(dropDatabase(context.WithoutCancel(ctx), admin, name))
+		must(dropDatabase(context.WithoutCancel(ctx), shared.dsn, name))
 	}
 }
 
