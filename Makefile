@@ -6,7 +6,9 @@ GO_TEST_FLAGS ?= -vet=off -count=1 -timeout 45m
 # collecting their garbage less often saves about a quarter of their processor time.
 WITH_SERVER    = GOGC=400 $(GO) run ./test/setup
 # Parallelism exceeds the core count by one because tests often wait for leases and child processes.
-TESTS          = $(WITH_SERVER) $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
+TESTS          = $(WITH_SERVER) $(GO) test -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
+# `go test ./...` would also print a line for each package without tests.
+PACKAGES       = $$($(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 # Skip VCS stamping if git is missing or the clone belongs to another user.
 VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=false)
 # The version that `make image` stamps. The image's build context has no Git history.
@@ -23,7 +25,7 @@ ORDERS        ?= 100
 CHAOS_FLAGS   ?=
 FAULTS_FLAGS  ?=
 SCHEDULES     ?= 20
-E2E_PACKAGES  ?= ./...
+E2E_PACKAGES  ?= $(PACKAGES)
 E2E_FLAGS     ?=
 UP_FLAGS      ?=
 UPGRADE_FLAGS ?=
@@ -88,11 +90,13 @@ compose-secure-test: build ## Test the stack with TLS and authentication, and ve
 compose-scale-test: build ## Test the stack with three brokers and two Connect workers, killing one of each
 	$(COMPOSE_TESTS) -run TestScale $(COMPOSE_TEST_FLAGS)
 
+# Without -count=1, Go repeats only the packages that an edit can affect.
 .PHONY: test
+test: GO_TEST_FLAGS = -vet=off -timeout 45m
 test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 test: build ## Run the unit, PostgreSQL and smoke tests
-	@echo 'The first run takes a few minutes to compile. Each package is listed when it finishes.'
-	@$(TESTS) -short ./...
+	@$(TESTS) -short $(PACKAGES)
+	@echo 'To run the slow tests too: make test-e2e. CONTRIBUTING.md lists the other suites.'
 
 .PHONY: test-e2e
 test-e2e: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
@@ -110,7 +114,7 @@ quickstart: ## Follow the README's quickstart and check each result
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: ## Test concurrent code with the race detector; requires a C compiler
-	@$(TESTS) -race $$($(GO) list ./... | grep -vE '/(cmd/ebb|saga|test/.*)$$')
+	@$(TESTS) -race $$(printf '%s\n' $(PACKAGES) | grep -vE '/(cmd/ebb|saga|test/.*)$$')
 	@$(GO) test -race $(GO_TEST_FLAGS) -run TestCLI_RunningPipeline ./cmd/ebb
 
 .PHONY: examples

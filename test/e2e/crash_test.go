@@ -12,7 +12,6 @@ import (
 // after its record is durable (G2), the intent is recorded before the effect (G3), and no kill
 // loses or duplicates an effect (G12).
 func TestCrash_AroundCall(t *testing.T) {
-	smoke(t)
 	t.Parallel()
 	t.Run("consumed, not stored", func(t *testing.T) {
 		t.Parallel()
@@ -74,6 +73,7 @@ func TestCrash_AroundCall(t *testing.T) {
 	})
 
 	t.Run("response received, not recorded", func(t *testing.T) {
+		smoke(t)
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, withShortLease), failpoints("worker.after-response.billing=kill@1"))
 		id := s.create()

@@ -15,7 +15,6 @@ import (
 // The steps are independent, so only the sequence determines which completed last. Before
 // compensation, the test rewrites the order's stored timestamps to simulate faulty clocks.
 func TestUndo_OrderIgnoresClocks(t *testing.T) {
-	smoke(t)
 	t.Parallel()
 	// seq is the step's position in completion order, starting at 1.
 	for name, at := range map[string]string{
@@ -24,6 +23,7 @@ func TestUndo_OrderIgnoresClocks(t *testing.T) {
 		"three simultaneous results":         `now()`,
 	} {
 		t.Run(name, func(t *testing.T) {
+			smoke(t)
 			t.Parallel()
 			s := start(t, flat(), "")
 			// Complete shipping, then billing, then inventory, which differs from name order, plan

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -17,6 +18,10 @@ import (
 
 // BinaryVariable is the environment variable that specifies a prebuilt binary to use.
 const BinaryVariable = "EBB_TEST_BINARY"
+
+// DigestVariable is the environment variable that holds a hash of the prebuilt binary. Go's test
+// cache then repeats the tests that run the binary only if it has changed.
+const DigestVariable = "EBB_TEST_BINARY_DIGEST"
 
 // built is the binary that all tests of this process share.
 var built struct {
@@ -40,12 +45,16 @@ func Binary() (string, error) {
 }
 
 func build() (string, error) {
-	if path := os.Getenv(BinaryVariable); path != "" {
-		return filepath.Abs(path)
-	}
 	root, err := moduleRoot()
 	if err != nil {
 		return "", err
+	}
+	err = tieCacheToBinary(root)
+	if err != nil {
+		return "", err
+	}
+	if path := os.Getenv(BinaryVariable); path != "" {
+		return filepath.Abs(path)
 	}
 	dir, err := os.MkdirTemp("", "ebb-test-bin-")
 	if err != nil {
@@ -63,6 +72,27 @@ func build() (string, error) {
 		return "", fmt.Errorf("go build ./cmd/ebb: %w\n%s", err, out)
 	}
 	return path, nil
+}
+
+// tieCacheToBinary keeps Go's test cache from reusing a result after the binary has changed. The cache
+// watches the variables and files that a test reads, but not its child processes. So this function
+// reads the binary's digest, or else the directories of all its sources.
+func tieCacheToBinary(root string) error {
+	if os.Getenv(DigestVariable) != "" {
+		return nil
+	}
+	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrPermission) {
+			return nil // the compiler cannot read it either
+		}
+		if err != nil {
+			return err
+		}
+		if entry.IsDir() && path != root && strings.HasPrefix(entry.Name(), ".") {
+			return filepath.SkipDir
+		}
+		return nil
+	})
 }
 
 // Clean removes the binary that this process built.

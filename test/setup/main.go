@@ -1,6 +1,6 @@
 // Command setup runs a command with resources that all test packages share: the ebb binary
-// (EBB_TEST_BINARY), a temporary directory (TMPDIR) and a PostgreSQL server (EBB_TEST_DSN). It
-// exits with the command's exit code.
+// (EBB_TEST_BINARY and its digest), a temporary directory (EBB_TEST_TMPDIR) and a PostgreSQL server
+// (EBB_TEST_DSN). It exits with the command's exit code.
 //
 //	go run ./test/setup go test ./...
 //
@@ -8,8 +8,8 @@
 package main
 
 import (
-	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -55,16 +55,23 @@ func runWithEnv(ctx context.Context, cmd *exec.Cmd) error {
 		return err
 	}
 	defer harness.Clean()
+	contents, err := os.ReadFile(binary)
+	if err != nil {
+		return err
+	}
+	digest := fmt.Sprintf("%x", sha256.Sum256(contents))
+	env := os.Environ() // with the caller's TMPDIR, which Go's test cache depends on
 	dir, err := os.MkdirTemp(tempRoot(), "ebb-test-")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // includes leftovers from interrupted tests
-	if err := errors.Join(
-		os.Chmod(dir, 0o755), // PostgreSQL may run as another user
-		os.Setenv("GOTMPDIR", cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir())), // /dev/shm may be mounted noexec
-		os.Setenv("TMPDIR", dir),
-	); err != nil {
+	err = os.Chmod(dir, 0o755) // PostgreSQL may run as another user
+	if err != nil {
+		return err
+	}
+	err = os.Setenv("TMPDIR", dir)
+	if err != nil {
 		return err
 	}
 	server, err := testkit.StartServer(ctx)
@@ -72,7 +79,8 @@ func runWithEnv(ctx context.Context, cmd *exec.Cmd) error {
 		return err
 	}
 	defer func() { _ = server.Stop(context.Background()) }()
-	cmd.Env = append(os.Environ(), testkit.DSNVariable+"="+server.DSN("postgres"), harness.BinaryVariable+"="+binary)
+	cmd.Env = append(env, harness.BinaryVariable+"="+binary, harness.DigestVariable+"="+digest,
+		testkit.TempDirVariable+"="+dir, testkit.DSNVariable+"="+server.DSN("postgres"))
 	cmd.Stdin = os.Stdin
 	cmd.Stdout = os.Stdout
 	cmd.Stderr = os.Stderr
