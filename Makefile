@@ -25,6 +25,7 @@ ORDERS        ?= 100
 CHAOS_FLAGS   ?=
 FAULTS_FLAGS  ?=
 SCHEDULES     ?= 20
+TEST_FLAGS    ?=
 E2E_PACKAGES  ?= $(PACKAGES)
 E2E_FLAGS     ?=
 UP_FLAGS      ?=
@@ -95,7 +96,7 @@ compose-scale-test: build ## Test the stack with three brokers and two Connect w
 test: GO_TEST_FLAGS = -vet=off -timeout 45m
 test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 test: build ## Run the unit, PostgreSQL and smoke tests
-	@$(TESTS) -short $(PACKAGES)
+	@$(TESTS) -short $(TEST_FLAGS) $(PACKAGES)
 	@echo 'To run the slow tests too: make test-e2e. CONTRIBUTING.md lists the other suites.'
 
 .PHONY: test-e2e
