@@ -163,7 +163,7 @@ type stack struct {
 	created    int
 
 	mu        sync.Mutex
-	services  map[string]*harness.Service // by service
+	services  map[string]*harness.Process // by service
 	responses map[string]int              // status by destination
 }
 
@@ -182,7 +182,7 @@ breaker: { probe: 100ms, probe_max: 1s }
 `
 
 func start(t *testing.T) *stack {
-	s := &stack{t: t, services: map[string]*harness.Service{}, responses: map[string]int{}}
+	s := &stack{t: t, services: map[string]*harness.Process{}, responses: map[string]int{}}
 	server := httptest.NewServer(http.HandlerFunc(s.serve))
 	t.Cleanup(server.Close)
 	files := map[string]string{}
@@ -197,23 +197,14 @@ func start(t *testing.T) *stack {
 		Embedded: true, Destinations: harness.WriteDestinations(t, files), Partitions: 1, Env: []string{"DESTINATION_URL=" + server.URL},
 	})
 	for _, service := range []string{"producer", "consumers", "compensator", "relay", "monitor"} {
-		s.services[service] = harness.NewService(t, s.infra, strings.TrimSuffix(service, "s"))
-	}
-	s.run()
-	s.orders = harness.OrdersAt(s.infra, s.services["producer"])
-	s.prometheus = startPrometheus(t, s.find)
-	return s
-}
-
-// run starts all services and waits until they are ready.
-func (s *stack) run() {
-	s.t.Helper()
-	for _, r := range s.services {
-		r.Launch()
+		s.services[service] = s.infra.LaunchServices(strings.TrimSuffix(service, "s"))[0]
 	}
 	for _, r := range s.services {
 		r.AwaitReady()
 	}
+	s.orders = harness.OrdersAt(s.infra, s.services["producer"])
+	s.prometheus = startPrometheus(t, s.find)
+	return s
 }
 
 // find returns the addresses of the running services.

@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -19,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/harness/child"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -58,26 +58,12 @@ func startPrometheus(t *testing.T, find targets) *prometheus {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), []byte(faster(string(rules))), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), fmt.Appendf(nil, config, "alerts.yml", discovery.URL), 0o600))
 	p := &prometheus{t, fmt.Sprintf("127.0.0.1:%d", testkit.Port(t))}
-	var log testkit.Log
-	cmd := exec.Command("prometheus", "--config.file="+filepath.Join(dir, "prometheus.yml"),
-		"--storage.tsdb.path="+dir, "--web.listen-address="+p.base)
-	cmd.Stdout = &log
-	cmd.Stderr = &log
-	cmd.SysProcAttr = harness.KillOnParentExit()
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if t.Failed() {
-			t.Log(log.String())
-		}
+	harness.StartProgram(t, "prometheus", []string{
+		"--config.file=" + filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path=" + dir, "--web.listen-address=" + p.base,
 	})
 	testkit.Eventually(t, func() (bool, string) {
-		resp, err := http.Get("http://" + p.base + "/-/ready")
-		if err != nil {
-			return false, err.Error()
-		}
-		return resp.StatusCode == http.StatusOK, fmt.Sprint("Prometheus is not ready: ", resp.Status, resp.Body.Close())
+		err := child.Probe(t.Context(), "http://"+p.base+"/-/ready")
+		return err == nil, fmt.Sprint("Prometheus: ", err)
 	})
 	return p
 }

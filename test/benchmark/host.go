@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,7 +16,9 @@ import (
 
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/test/harness/child"
 )
 
 // host is the environment of one run: a scratch directory, a PostgreSQL server and ebb processes.
@@ -162,12 +162,15 @@ func (h *host) writeFile(name string, content []byte) error {
 	return os.WriteFile(path, content, 0o755)
 }
 
+// gracePeriod is how long an ebb process may take to exit after SIGTERM.
+const gracePeriod = 30 * time.Second
+
 func (h *host) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, h.ebb.binary, append([]string{"--log-level", "warn"}, args...)...)
 	cmd.Dir = h.dir
 	cmd.Env = append(os.Environ(), h.env...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = 30 * time.Second
+	cmd.WaitDelay = gracePeriod
 	return cmd
 }
 
@@ -181,53 +184,33 @@ func (h *host) run(ctx context.Context, args ...string) error {
 
 // start starts an ebb service that runs until the host is cleaned up, and returns its process ID.
 func (h *host) start(ctx context.Context, args ...string) (pid int, err error) {
-	log, err := os.CreateTemp(h.dir, args[0]+"-*.log")
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = log.Close() }()
 	// Services stop in reverse order, so that the broker outlives its clients.
-	running, stop := context.WithCancel(context.WithoutCancel(ctx))
-	cmd := h.command(running, args...)
-	cmd.Stdout = log
-	cmd.Stderr = log
-	if err := cmd.Start(); err != nil {
-		stop()
+	run, err := child.Start(h.command(context.WithoutCancel(ctx), args...), h.dir)
+	if err != nil {
 		return 0, fmt.Errorf("start ebb %s: %w", args[0], err)
 	}
-	exited := make(chan struct{})
 	go func() {
-		defer close(exited)
-		_ = cmd.Wait()
-		text, _ := os.ReadFile(log.Name())
+		<-run.Done
+		text, _ := os.ReadFile(run.Log)
 		h.fail(fmt.Errorf("ebb %s exited; last lines of its log:\n%s", args[0], text[max(0, len(text)-2000):]))
 	}()
-	h.cleanup(func() { stop(); <-exited })
-	h.pids = append(h.pids, cmd.Process.Pid)
-	return cmd.Process.Pid, nil
-}
-
-// addresses holds the addresses that `ebb up` writes to run.json.
-type addresses struct {
-	HTTP     string   `json:"http"`
-	Brokers  []string `json:"brokers"`
-	Registry []string `json:"registry"`
-
-	Variables map[string]string `json:"variables"`
+	h.cleanup(func() { run.Stop(gracePeriod) })
+	h.pids = append(h.pids, run.Cmd.Process.Pid)
+	return run.Cmd.Process.Pid, nil
 }
 
 // up starts all services in one process and waits until they are ready.
-func (h *host) up(ctx context.Context) (addresses, error) {
+func (h *host) up(ctx context.Context) (runfile.File, error) {
 	at, err := h.launch(ctx, "--no-simulator", "--http", "127.0.0.1:0")
 	if err != nil {
 		return at, err
 	}
-	return at, until(ctx, "ready processes", func() bool { return ready(ctx, at.HTTP) })
+	return at, until(ctx, "ready processes", func() bool { return child.Probe(ctx, at.HTTP+"/readyz") == nil })
 }
 
 // upSplit starts the infrastructure and each of the services in its own process, and registers the
 // destination files.
-func (h *host) upSplit(ctx context.Context, services ...string) (addresses, error) {
+func (h *host) upSplit(ctx context.Context, services ...string) (runfile.File, error) {
 	at, err := h.launch(ctx, "--infra", "--partitions", "4")
 	if err != nil {
 		return at, err
@@ -244,28 +227,15 @@ func (h *host) upSplit(ctx context.Context, services ...string) (addresses, erro
 }
 
 // launch starts `ebb up` and waits for its addresses.
-func (h *host) launch(ctx context.Context, flags ...string) (at addresses, err error) {
+func (h *host) launch(ctx context.Context, flags ...string) (at runfile.File, err error) {
 	if _, err := h.start(ctx, append([]string{"up", "--postgres", h.dsn, fmt.Sprint("--sync=", h.sync)}, flags...)...); err != nil {
 		return at, err
 	}
 	err = until(ctx, "started processes", func() bool {
-		text, err := os.ReadFile(filepath.Join(h.dir, ".ebb", "run.json"))
-		return err == nil && json.Unmarshal(text, &at) == nil
+		at, err = runfile.Read(runfile.Path(filepath.Join(h.dir, ".ebb")))
+		return err == nil
 	})
 	return at, err
-}
-
-func ready(ctx context.Context, url string) bool {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/readyz", nil)
-	if err != nil {
-		return false
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return false
-	}
-	_ = resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
 }
 
 // number returns the result of a query for one number. An error cancels the run.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/test/harness/child"
 )
 
 // largeTable creates an outbox with %d rows from the last month. Its primary key is random, so only the
@@ -130,16 +131,13 @@ func (s shop) measureAudit(ctx context.Context, b *bench) error {
 // CPU that Ebb and PostgreSQL used during the latter, in percent of a core.
 func (s shop) idleCPU(ctx context.Context, length time.Duration, flags ...string) (float64, error) {
 	launched := time.Now()
-	monitor := s.command(ctx, append([]string{"run", "monitor", "--ops", "127.0.0.1:0"}, flags...)...)
-	if err := monitor.Start(); err != nil {
+	monitor, err := child.Start(s.command(ctx, append([]string{"run", "monitor", "--ops", "127.0.0.1:0"}, flags...)...), s.dir)
+	if err != nil {
 		return 0, fmt.Errorf("start the monitor: %w", err)
 	}
-	defer func() {
-		_ = monitor.Cancel()
-		_ = monitor.Wait()
-	}()
-	s.pids = append(s.pids, monitor.Process.Pid)
-	err := until(ctx, "audited sources", func() bool { return s.count(ctx, "ebb.audits WHERE source <> '' AND through > $1", launched) > 0 })
+	defer monitor.Stop(gracePeriod)
+	s.pids = append(s.pids, monitor.Cmd.Process.Pid)
+	err = until(ctx, "audited sources", func() bool { return s.count(ctx, "ebb.audits WHERE source <> '' AND through > $1", launched) > 0 })
 	if err != nil {
 		return 0, err
 	}

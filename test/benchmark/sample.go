@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/schemas"
@@ -61,7 +62,7 @@ func destinationURLs(api string) (env []string) {
 	return env
 }
 
-func connectSample(ctx context.Context, h *host, at addresses) (program, error) {
+func connectSample(ctx context.Context, h *host, at runfile.File) (program, error) {
 	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: at.Registry, Events: schemas.OrderEvents()})
 	if err != nil {
 		return nil, err

@@ -107,7 +107,7 @@ type pipeline struct {
 	t         *testing.T
 	seed      seed
 	infra     *harness.Ebb
-	services  []*harness.Service
+	services  harness.Processes
 	bookings  *bookings
 	checkouts *checkouts
 	killed    map[string]int
@@ -115,31 +115,18 @@ type pipeline struct {
 
 func startPipeline(t *testing.T, s seed, b *bookings, o harness.Options) *pipeline {
 	p := &pipeline{t: t, seed: s, bookings: b, infra: harness.StartInfra(t, o), killed: map[string]int{}}
-	for _, name := range []string{"producer", "relay", "compensator", "consumer", "consumer"} {
-		p.services = append(p.services, harness.StartService(t, p.infra, name))
-	}
+	p.services = p.infra.LaunchServices("producer", "relay", "compensator", "consumer", "consumer")
+	p.services.AwaitReady()
 	return p
 }
 
 // keepAlive restarts exited processes, as an orchestrator would. A service may fail to start while
 // the database is unavailable, but a running service must wait instead of exiting.
 func (p *pipeline) keepAlive() {
-	if !p.infra.Running() {
-		p.infra.Launch()
+	harness.Processes{p.infra.Process}.RestartExited(0)
+	for _, crash := range p.services.RestartExited(0) {
+		p.t.Errorf("a service exited when another process was killed: %s", crash)
 	}
-	for _, r := range p.services {
-		if !r.Running() {
-			if r.HasLine("msg=listening") {
-				p.t.Errorf("%s exited when another process was killed:\n%s", r.Name(), lastLine(r.Output()))
-			}
-			r.Launch()
-		}
-	}
-}
-
-func lastLine(text string) string {
-	lines := strings.Split(strings.TrimSpace(text), "\n")
-	return lines[len(lines)-1]
 }
 
 // kill kills and restarts the nth victim.
@@ -157,10 +144,8 @@ func (p *pipeline) kill(n int) {
 		name = "broker and PostgreSQL"
 		p.infra.KillWithPostgres()
 	case 3:
-		for _, r := range p.services {
-			r.Kill()
-			defer r.Launch()
-		}
+		p.services.Kill()
+		defer p.services.Launch()
 		p.infra.KillWithPostgres()
 	case 4:
 		name = "the booking service's PostgreSQL (restarted)"
@@ -171,9 +156,7 @@ func (p *pipeline) kill(n int) {
 		p.services[victim].Launch()
 	}
 	p.killed[name]++
-	if !p.infra.Running() {
-		p.infra.Launch()
-	}
+	harness.Processes{p.infra.Process}.RestartExited(0)
 }
 
 // killUntilDone kills a process after every 50 to 150 finished orders, until all orders have

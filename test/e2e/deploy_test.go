@@ -101,7 +101,7 @@ func rollingRestart(t *testing.T) {
 	}()
 	restarted := map[string]bool{}
 	created := []string{}
-	next := a.all()
+	next := a.others
 	for id := range ids {
 		created = append(created, id)
 		if len(created)%(orders/10) == 0 && len(next) > 0 {

@@ -137,13 +137,9 @@ func TestFailover_ServicesResumeWithTwoMonitors(t *testing.T) {
 	server := startServer(t)
 	split := startSplitInfra(t, chain(), harness.Options{DSN: server.DSN()})
 	s := split.stack
-	services := []*harness.Service{
-		split.service("relay"), split.service("consumer"), split.service("compensator"), split.service("monitor"), split.service("monitor"),
-	}
-	producer := split.service("producer")
-	for _, service := range append(services, producer) {
-		service.AwaitReady()
-	}
+	services := s.ebb.LaunchServices("relay", "consumer", "compensator", "monitor", "monitor")
+	producer := harness.StartService(t, s.ebb, "producer")
+	services.AwaitReady()
 	s.orders = harness.OrdersAt(s.ebb, producer)
 	s.await(s.create(), "CONFIRMED")
 	standby := server.StartStandby(testkit.Synchronous)

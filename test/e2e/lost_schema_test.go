@@ -28,9 +28,7 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 	t.Parallel()
 	registry := testkit.NewProxy(t)
 	s := startWithRegistryProxy(t, chain(), registry)
-	for _, r := range s.all() {
-		r.AwaitReady()
-	}
+	s.others.AwaitReady()
 	s.awaitCompleted(s.create(), 1)
 
 	next := s.nextRelease(registry)

@@ -5,12 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/test/doctest"
 	"github.com/ebbline/ebb/test/harness"
@@ -168,8 +168,8 @@ type managedInstallation struct {
 	own, source       managedServer
 	sim               *harness.Sim
 	orders            *harness.Orders
-	services          []*harness.Service
-	consumer, monitor *harness.Service
+	services          harness.Processes
+	consumer, monitor *harness.Process
 	// ledger holds the effects that billing must have, in order.
 	ledger []string
 }
@@ -187,17 +187,6 @@ func createOwnDatabase(t *testing.T, server managedServer) (name string) {
 	return name
 }
 
-// startKafka starts a broker and a registry, and returns the settings that locate them.
-func startKafka(t *testing.T) (env []string) {
-	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: t.TempDir()})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = broker.Close() })
-	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(t.TempDir(), "schemas")})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = registry.Close() })
-	return []string{"EBB_BROKERS=" + broker.Addr(), "EBB_REGISTRY_URL=" + registry.URL()}
-}
-
 func installOnManagedServers(t *testing.T) *managedInstallation {
 	m := &managedInstallation{t: t, own: startManagedServer(t), source: startManagedServer(t)}
 	m.own.addRDSRole()
@@ -208,21 +197,16 @@ func installOnManagedServers(t *testing.T) *managedInstallation {
 		"GRANT shop TO admin", "CREATE DATABASE orders OWNER shop")
 	m.source.honorRDSRole()
 
-	env := append(startKafka(t), "EBB_DSN="+m.own.dsnOf(database, database), "SAMPLE_DSN="+m.source.dsnOf("shop", "orders"))
+	env := append(harness.StartKafka(t), "EBB_DSN="+m.own.dsnOf(database, database), "SAMPLE_DSN="+m.source.dsnOf("shop", "orders"))
 	sample := harness.InstallSample(t, env...)
 	m.Installation = sample.Installation
 	m.sim = sample.Sim
-	launch := func(service, role string) *harness.Service {
-		s := m.With("EBB_DSN=" + m.own.dsnOf(role, database)).NewService(service)
-		s.Launch()
-		m.services = append(m.services, s)
-		return s
-	}
-	m.consumer = launch("consumer", "pipeline")
-	m.monitor = launch("monitor", database)
-	launch("compensator", "pipeline")
-	launch("relay", "cdc")
-	producer := launch("producer", "pipeline")
+	as := func(role string) *harness.Installation { return m.With("EBB_DSN=" + m.own.dsnOf(role, database)) }
+	m.services = slices.Concat(as("pipeline").LaunchServices("consumer", "compensator", "producer"),
+		as(database).LaunchServices("monitor"), as("cdc").LaunchServices("relay"))
+	m.consumer = m.services.Named("consumer")[0]
+	m.monitor = m.services.Named("monitor")[0]
+	producer := m.services.Named("producer")[0]
 	producer.AwaitReady()
 	m.orders = producer.Orders()
 	return m

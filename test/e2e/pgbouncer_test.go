@@ -18,16 +18,12 @@ func TestPgBouncer(t *testing.T) {
 	session := testkit.PgBouncer(t, s.ebb.DSN())
 	transaction := testkit.PgBouncer(t, s.ebb.DSN(), "pool_mode = transaction")
 
-	services := []*harness.Service{
-		s.service("relay"), s.service("producer", "--sample-dsn", testkit.PgBouncer(t, s.ebb.OrdersDSN()), "--pool-size", "2"),
-	}
-	for _, name := range []string{"consumer", "compensator"} {
-		services = append(services, s.service(name, "--dsn", session, "--pool-size", "2"))
-	}
-	for _, r := range services {
-		r.AwaitReady()
-	}
-	s.orders = harness.OrdersAt(s.ebb, services[1])
+	s.service("relay")
+	producer := s.service("producer", "--sample-dsn", testkit.PgBouncer(t, s.ebb.OrdersDSN()), "--pool-size", "2")
+	s.service("consumer", "--dsn", session, "--pool-size", "2")
+	s.service("compensator", "--dsn", session, "--pool-size", "2")
+	s.others.AwaitReady()
+	s.orders = harness.OrdersAt(s.ebb, producer)
 	id := s.create()
 	s.await(id, "CONFIRMED")
 	s.cancel(id)

@@ -30,7 +30,7 @@ func TestRegistryOutage(t *testing.T) {
 			s := startWithRegistryProxy(t, chain(), registry)
 
 			// Outage during a cold start.
-			for _, r := range s.all() {
+			for _, r := range s.others {
 				if r != s.relay { // the relay needs no schemas
 					s.awaitReadiness(r, http.StatusServiceUnavailable, "waiting for the schema registry")
 				}
@@ -42,7 +42,7 @@ func TestRegistryOutage(t *testing.T) {
 			require.Contains(t, rejected.Body, "waiting for the schema registry")
 			require.Equal(t, "0", s.ordersText(`SELECT count(*)::text FROM orders.orders`))
 			registry.Restore()
-			for _, r := range s.all() {
+			for _, r := range s.others {
 				s.awaitReadiness(r, http.StatusOK, "")
 			}
 			s.awaitCompleted(s.create(), 1)
@@ -78,9 +78,7 @@ func TestProducer_StartsWithCachedSchemas(t *testing.T) {
 	t.Parallel()
 	registry := testkit.NewProxy(t)
 	s := startWithRegistryProxy(t, chain(), registry)
-	for _, r := range s.all() {
-		r.AwaitReady()
-	}
+	s.others.AwaitReady()
 	s.awaitCompleted(s.create(), 1) // the consumers load an event's schema when they first need it
 	file := t.TempDir() + "/schemas.json"
 	args := []string{"--registry", registry.URL, "--schema-file", file}

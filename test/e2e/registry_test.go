@@ -73,19 +73,13 @@ func startWithRegistryProxy(t *testing.T, f *fixture, before *testkit.Proxy) *sp
 	addresses, ok := a.ebb.Addresses()
 	require.True(t, ok)
 	before.SetTarget(addresses.Registry[0])
-	a.producer = a.service("producer", "--registry", before.URL)
-	a.relay = a.service("relay")
-	a.compensator = a.service("compensator", "--registry", before.URL)
-	for name := range f.files {
-		a.consumers[name] = append(a.consumers[name], a.service("consumer", "--destination", name, "--registry", before.URL))
-	}
-	a.orders = harness.OrdersAt(a.ebb, a.producer)
+	a.launchServices(f, "--registry", before.URL)
 	return a
 }
 
 // awaitReadiness waits until a service's /readyz returns the given status and a body containing
 // text.
-func (s *stack) awaitReadiness(r *harness.Service, status int, text string) {
+func (s *stack) awaitReadiness(r *harness.Process, status int, text string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		if r.Ops() == "" {

@@ -15,27 +15,30 @@ import (
 // frozen or restarted individually.
 type splitStack struct {
 	*stack
-	producer    *harness.Service
-	relay       *harness.Service
-	compensator *harness.Service
-	consumers   map[string][]*harness.Service
+	producer    *harness.Process
+	relay       *harness.Process
+	compensator *harness.Process
+	consumers   map[string][]*harness.Process
 }
 
 // startSplit starts one process per service and destination. Use consumer to add more.
 func startSplit(t *testing.T, f *fixture, partitions int) *splitStack {
 	t.Helper()
 	a := startSplitInfra(t, f, harness.Options{Partitions: partitions})
-	a.producer = a.service("producer")
+	a.launchServices(f)
+	a.others.AwaitReady()
+	return a
+}
+
+// launchServices launches one process per service and destination. flags go to all but the relay.
+func (a *splitStack) launchServices(f *fixture, flags ...string) {
+	a.producer = a.service("producer", flags...)
 	a.relay = a.service("relay")
-	a.compensator = a.service("compensator")
+	a.compensator = a.service("compensator", flags...)
 	for name := range f.files {
-		a.consumer(name)
+		a.consumer(name, flags...)
 	}
 	a.orders = harness.OrdersAt(a.ebb, a.producer)
-	for _, r := range a.all() {
-		r.AwaitReady()
-	}
-	return a
 }
 
 // startSplitInfra starts the infrastructure and the simulator, but no service.
@@ -43,30 +46,22 @@ func startSplitInfra(t *testing.T, f *fixture, o harness.Options) *splitStack {
 	t.Helper()
 	o.Sim = harness.StartSim(t)
 	o.Destinations = f.write(t)
-	return &splitStack{stack: startInfraStack(t, o), consumers: map[string][]*harness.Service{}}
+	return &splitStack{stack: startInfraStack(t, o), consumers: map[string][]*harness.Process{}}
 }
 
 // service launches a service.
-func (a *splitStack) service(name string, args ...string) *harness.Service {
-	r := harness.NewService(a.t, a.ebb, name, args...)
-	a.others = append(a.others, r.Process)
+func (a *splitStack) service(name string, args ...string) *harness.Process {
+	r := a.ebb.NewService(name, args...)
+	a.others = append(a.others, r)
 	r.Launch()
 	return r
 }
 
 // consumer launches an additional consumer for a destination.
-func (a *splitStack) consumer(destination string) *harness.Service {
-	r := a.service("consumer", "--destination", destination)
+func (a *splitStack) consumer(destination string, flags ...string) *harness.Process {
+	r := a.service("consumer", append([]string{"--destination", destination}, flags...)...)
 	a.consumers[destination] = append(a.consumers[destination], r)
 	return r
-}
-
-func (a *splitStack) all() []*harness.Service {
-	out := []*harness.Service{a.producer, a.relay, a.compensator}
-	for _, list := range a.consumers {
-		out = append(out, list...)
-	}
-	return out
 }
 
 // awaitMembers waits until a destination's consumer group is stable with n members.
@@ -76,7 +71,7 @@ func (a *splitStack) awaitMembers(destination string, n int) {
 }
 
 // workerName returns the worker name that a consumer process uses in its claims.
-func workerName(r *harness.Service) string {
+func workerName(r *harness.Process) string {
 	host, _ := os.Hostname()
 	return fmt.Sprintf("%s/%d", host, r.PID())
 }

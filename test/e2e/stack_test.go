@@ -36,8 +36,8 @@ type stack struct {
 	sim    *harness.Sim
 	ebb    *harness.Ebb
 	orders *harness.Orders
-	n      int // number of orders created, and the latest order's ID
-	others []*harness.Process
+	n      int               // number of orders created, and the latest order's ID
+	others harness.Processes // the services that run in their own processes
 	// sourceDir is the directory of source files that `ebb up` watches, or "" for the bundled file.
 	sourceDir string
 }
@@ -101,15 +101,15 @@ func newStack(t *testing.T, start func(testing.TB, harness.Options) *harness.Ebb
 
 // startSecond starts another instance of a destination's consumer and waits until both are in the
 // group.
-func (s *stack) startSecond(destination string) *harness.Service {
+func (s *stack) startSecond(destination string) *harness.Process {
 	s.t.Helper()
 	return s.service("ebb."+destination, failpoints(), "consumer", "--destination", destination)
 }
 
-func (s *stack) service(group, firstRun, name string, args ...string) *harness.Service {
+func (s *stack) service(group, firstRun, name string, args ...string) *harness.Process {
 	s.t.Helper()
-	r := harness.NewService(s.t, s.ebb, name, args...)
-	s.others = append(s.others, r.Process)
+	r := s.ebb.NewService(name, args...)
+	s.others = append(s.others, r)
 	r.Restart("EBB_FAILPOINTS=" + firstRun)
 	s.awaitGroup(group, 2)
 	return r
@@ -484,8 +484,6 @@ func (s *stack) oracle() {
 // (I5).
 func (s *stack) rerun() {
 	s.t.Helper()
-	for _, p := range s.others {
-		require.Zero(s.t, p.Stop(), p.Name())
-	}
+	s.others.Stop()
 	harness.Rerun(s.t, s.ebb, s.sim)
 }

@@ -27,10 +27,7 @@ func startSnapshotCopy(in *installation) func() { return in.deployBesideCopy(in.
 func (in *installation) deployBesideCopy(copied *testkit.Cluster) (end func()) {
 	sandbox := startAPI(in.t)
 	staging := in.ebb.With("EBB_DSN="+copied.DSN(in.own.database), "API_URL="+sandbox.url)
-	var services []*harness.Process
-	for _, name := range []string{consumer, compensator, monitor} {
-		services = append(services, staging.StartCommand("run", name))
-	}
+	services := staging.LaunchServices(consumer, compensator, monitor)
 	return func() {
 		in.reach("delivered bookings", in.wrongAccounts)
 		release := in.stopServices(ebbServices()...)

@@ -1,54 +1,27 @@
 package faults
 
 import (
-	"crypto/rand"
-	"net/http"
 	"net/url"
-	"os/exec"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/harness/child"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// worker is a Kafka Connect worker in a container. It shares the host's network, so it reaches the
-// servers through the same proxies as Ebb does.
-type worker struct {
-	*harness.Process // docker run, which forwards all signals but SIGKILL
-	container        string
-}
-
-func (w worker) Kill() {
-	_ = exec.Command("docker", "rm", "--force", w.container).Run() // fails if the container has exited
-	w.Process.Kill()
-}
-
-// startWorker makes Debezium the reader of both streams.
+// startWorker makes Debezium the reader of both streams. Its container shares the host's network, so
+// it reaches the servers through the same proxies as Ebb does.
 func (in *installation) startWorker() {
 	in.createWorkerTopics()
 	port := strconv.Itoa(testkit.Port(in.t))
 	address := "http://127.0.0.1:" + port
-	w := worker{container: "ebb-faults-" + strings.ToLower(rand.Text())}
-	args := []string{"run", "--rm", "--network", "host", "--name", w.container}
-	for _, variable := range in.workerVariables(address, port) {
-		args = append(args, "--env", variable)
-	}
-	w.Process = harness.StartProgram(in.t, "docker", append(args, *debeziumImage))
-	in.t.Cleanup(w.Kill)
-	in.services[reader] = &service{process: w, started: time.Now()}
+	in.services = append(in.services, harness.StartContainer(in.t, reader, *debeziumImage, in.workerVariables(address, port)...))
 	in.ebb.Setenv("EBB_CONNECT_URL=" + address)
 	in.waitFor("Kafka Connect did not start", func() string {
-		resp, err := http.Get(address + "/connectors")
-		if err != nil {
+		if err := child.Probe(in.t.Context(), address+"/connectors"); err != nil {
 			return err.Error()
-		}
-		defer resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return resp.Status
 		}
 		return ""
 	})

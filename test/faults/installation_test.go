@@ -8,10 +8,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -63,21 +61,6 @@ type stream struct {
 	readers  []string // the services that consume the topics
 }
 
-// process is a program that can be started again.
-type process interface {
-	Launch(env ...string)
-	Running() bool
-	Signal(syscall.Signal)
-	Kill()
-}
-
-// service is a process that is restarted when it exits, as under an orchestrator.
-type service struct {
-	process
-	holds   int // reasons to keep it stopped
-	started time.Time
-}
-
 // installation is Ebb with everything around it. Only the test's goroutine may use it.
 type installation struct {
 	t     *testing.T
@@ -93,7 +76,7 @@ type installation struct {
 
 	dir      string // of the project's files
 	ebb      *harness.Installation
-	services map[string]*service
+	services harness.Processes // restarted while the test waits, as under an orchestrator
 
 	// overlapping is set if another fault may have stopped what a fault waits for.
 	overlapping bool
@@ -107,7 +90,7 @@ type installation struct {
 
 // newInstallation starts the servers and writes the project's files. Call start to run Ebb.
 func newInstallation(t *testing.T) *installation {
-	in := &installation{t: t, api: startAPI(t), dir: t.TempDir(), services: map[string]*service{}}
+	in := &installation{t: t, api: startAPI(t), dir: t.TempDir()}
 	in.ebb = harness.NewInstallation(t, "API_URL="+in.api.url, "EBB_ALLOW_PRIVATE=1", "EBB_AUDIT_INTERVAL=500ms")
 	in.ebb.Timeout = *patience
 	in.ebb.Setenv("EBB_SOURCES="+filepath.Join(in.dir, "sources"), "EBB_DESTINATIONS="+filepath.Join(in.dir, "consumers"))
@@ -177,8 +160,8 @@ func (in *installation) replaceBroker(dir string) {
 	require.NoError(in.t, err)
 	in.t.Cleanup(client.Close)
 	in.kafka = kadm.NewClient(client)
-	if *debeziumImage != "" && in.services[reader] != nil { // the worker keeps its state in Kafka
-		in.services[reader].Kill()
+	if *debeziumImage != "" && in.services != nil { // the worker keeps its state in Kafka
+		in.services.Named(reader).Kill()
 		in.createWorkerTopics()
 	}
 }
@@ -199,9 +182,7 @@ func (in *installation) start() {
 		in.startWorker()
 	}
 	in.ebb.Run(0, "apply", "--partitions", strconv.Itoa(partitions))
-	for _, name := range ebbServices() {
-		in.services[name] = &service{process: in.ebb.StartCommand("run", name), started: time.Now()}
-	}
+	in.services = append(in.services, in.ebb.LaunchServices(ebbServices()...)...)
 }
 
 // addFile copies a file from testdata to a path in the project.
@@ -249,33 +230,7 @@ func (in *installation) record(format string, args ...any) {
 
 // stopServices keeps services stopped until the returned function is called.
 func (in *installation) stopServices(names ...string) (release func()) {
-	for _, name := range names {
-		in.services[name].holds++
-		in.services[name].Signal(syscall.SIGTERM)
-	}
-	const gracePeriod = 5 * time.Second
-	in.waitAtMost(gracePeriod, func() bool {
-		return !slices.ContainsFunc(names, func(name string) bool { return in.services[name].Running() })
-	})
-	for _, name := range names {
-		in.services[name].Kill()
-	}
-	return func() {
-		for _, name := range names {
-			in.services[name].holds--
-			in.services[name].started = time.Time{}
-		}
-		in.restartExitedServices()
-	}
-}
-
-func (in *installation) restartExitedServices() {
-	for _, s := range in.services {
-		if s.holds == 0 && !s.Running() && time.Since(s.started) > restartDelay {
-			s.started = time.Now()
-			s.Launch()
-		}
-	}
+	return in.services.Named(names...).Hold()
 }
 
 // waitAtMost polls a condition and reports whether it came true. Meanwhile, it restarts services
@@ -283,7 +238,7 @@ func (in *installation) restartExitedServices() {
 func (in *installation) waitAtMost(limit time.Duration, cond func() bool) bool {
 	deadline := time.Now().Add(limit)
 	for {
-		in.restartExitedServices()
+		in.services.RestartExited(restartDelay)
 		began := time.Now()
 		if cond() {
 			return true

@@ -351,9 +351,7 @@ func (o *outage) crashDuringCalls() {
 	o.gateway.open()
 }
 
-func (o *outage) processOf(name string) *harness.Process {
-	return o.services[name].process.(*harness.Process)
-}
+func (o *outage) processOf(name string) *harness.Process { return o.services.Named(name)[0] }
 
 // nameOf returns the name by which Ebb refers to the latest process of a service.
 func (o *outage) nameOf(name string) string {
@@ -372,9 +370,7 @@ func (o *outage) replaceConsumer() {
 
 // shutDown is like stopServices, but never kills a process that is slow to exit.
 func (o *outage) shutDown(names ...string) (release func()) {
-	for _, name := range names {
-		require.Zero(o.t, o.processOf(name).Stop())
-	}
+	o.services.Named(names...).Stop()
 	return o.stopServices(names...)
 }
 

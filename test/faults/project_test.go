@@ -112,9 +112,7 @@ func killDuringCall(in *installation) func() {
 				return "no voucher was issued"
 			}
 		})
-		for _, s := range in.services {
-			s.Kill()
-		}
+		in.services.Kill()
 	}
 }
 

@@ -70,13 +70,9 @@ func (in *installation) deployWithSourceDSN(dsn string) (undo func()) {
 	if *debeziumImage != "" {
 		in.t.Skip("it needs the relay")
 	}
-	names := []string{reader, monitor}
-	release := in.stopServices(names...)
+	release := in.stopServices(reader, monitor)
 	in.ebb = in.ebb.With("HOTEL_DSN=" + dsn)
-	var deployed []*harness.Process
-	for _, name := range names {
-		deployed = append(deployed, in.ebb.StartCommand("run", name))
-	}
+	deployed := in.ebb.LaunchServices(reader, monitor)
 	in.waitFor("the new processes did not start", func() string {
 		for _, f := range in.readStatus().Findings {
 			if f.Code == "service.missing" || f.Code == "service.starting" {

@@ -157,7 +157,7 @@ func (in *installation) requireCopyWaits(copied *harness.Installation) {
 	refusal := copied.Run(harness.ExitRejected, "recover", "--accept-loss")
 	in.record("%s", refusal)
 	require.Contains(in.t, refusal, "may be a copy")
-	services := []*harness.Process{copied.StartCommand("run", monitor), copied.StartCommand("run", consumer)}
+	services := copied.LaunchServices(monitor, consumer)
 	for _, service := range services {
 		require.Contains(in.t, service.AwaitRefusalToResume(), "may be a copy")
 	}
@@ -196,7 +196,7 @@ func (in *installation) bookAtSandbox(copied *harness.Installation) {
 	in.t.Helper()
 	sandbox := startAPI(in.t)
 	copied = copied.With("API_URL=" + sandbox.url)
-	services := []*harness.Process{copied.StartCommand("run", consumer), copied.StartCommand("run", compensator)}
+	services := copied.LaunchServices(consumer, compensator)
 	var placed, blocked *booking
 	in.hotel.commit(func(tx pgx.Tx) {
 		placed = in.hotel.place(tx, false)
@@ -209,9 +209,7 @@ func (in *installation) bookAtSandbox(copied *harness.Installation) {
 		}
 		return fmt.Sprint(ledger)
 	})
-	for _, service := range services {
-		require.Zero(in.t, service.Stop())
-	}
+	services.Stop()
 	require.Zero(in.t, in.api.ledger()[placed.reference].charges)
 }
 
@@ -235,10 +233,7 @@ func (in *installation) testAtSandbox(copied *harness.Installation, serviceDSN s
 
 	sandbox := startAPI(in.t)
 	copied = copied.With("API_URL=" + sandbox.url)
-	var processes []*harness.Process
-	for _, name := range []string{reader, consumer, compensator} {
-		processes = append(processes, copied.StartCommand("run", name))
-	}
+	services := copied.LaunchServices(reader, consumer, compensator)
 	in.waitFor("the copy did not deliver its events", func() string {
 		ledger := sandbox.ledger()
 		isOpen := func(reference string) bool { return ledger[reference].outcome != "COMPLETED" }
@@ -247,9 +242,7 @@ func (in *installation) testAtSandbox(copied *harness.Installation, serviceDSN s
 		}
 		return ""
 	})
-	for _, p := range processes {
-		require.Zero(in.t, p.Stop())
-	}
+	services.Stop()
 }
 
 // requireForeignQuestion runs a command that must list calls and ask whether to import them. It returns the output.

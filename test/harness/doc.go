@@ -24,7 +24,8 @@
 //     sets the sample up on them.
 //
 // A [Process] is a program that can be run repeatedly. Kill, Stop and Restart preserve its data
-// directory, flags and environment. A failpoint applies to one run only.
+// directory, flags and environment. A failpoint applies to one run only. [Processes] supervises
+// several: it starts them together, stops or kills them, and restarts those that exit.
 //
 // # The oracle
 //

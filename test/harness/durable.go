@@ -224,7 +224,7 @@ func (e *Ebb) Infrastructure(f func(infra *Ebb)) {
 
 // infrastructure launches `ebb up --infra` on the data directory of a stopped `ebb up`.
 func (e *Ebb) infrastructure() *Ebb {
-	infra := &Ebb{Installation: e.Installation, t: e.t, opts: e.opts, services: true, dsn: e.dsn, data: e.data, http: e.http, pools: e.pools}
+	infra := &Ebb{Installation: e.Installation, t: e.t, opts: e.opts, services: true, dsn: e.dsn, data: e.data, pools: e.pools}
 	infra.opts.Args = nil
 	infra.Process = e.newProcess("infra of "+e.name, infra.args())
 	infra.Launch()

@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"bytes"
 	"cmp"
 	"net/http"
 	"os"
@@ -63,7 +62,6 @@ type Ebb struct {
 	data     string
 	dsn      string // empty for an embedded database
 	services bool   // infrastructure only; services run in separate processes
-	http     *http.Client
 
 	mu    sync.Mutex
 	pools map[string]*pgxpool.Pool
@@ -112,7 +110,7 @@ func newEbb(t testing.TB, o Options, services bool) *Ebb {
 	if o.Destinations == "" {
 		o.Destinations = ShippedDestinations(t)
 	}
-	e := &Ebb{Installation: NewInstallation(t, o.Env...), t: t, opts: o, services: services, http: client(t)}
+	e := &Ebb{Installation: NewInstallation(t, o.Env...), t: t, opts: o, services: services}
 	e.pools = map[string]*pgxpool.Pool{}
 	e.slot = cmp.Or(o.Slot, "ebb_outbox")
 	switch {
@@ -216,24 +214,9 @@ func (e *Ebb) AwaitReady() {
 		case e.services:
 			return true, ""
 		}
-		return ready(e.http, a.Ops)
+		return ready(a.Ops)
 	})
 	e.resetPools()
-}
-
-// ready queries a service's readiness endpoint.
-func ready(c *http.Client, base string) (bool, string) {
-	if base == "" {
-		return false, "address is not known yet"
-	}
-	resp, err := c.Get(base + "/readyz")
-	if err != nil {
-		return false, err.Error()
-	}
-	defer resp.Body.Close()
-	var b bytes.Buffer
-	_, _ = b.ReadFrom(resp.Body)
-	return resp.StatusCode == http.StatusOK, "not ready: " + b.String()
 }
 
 // client returns an HTTP client whose connections are closed when the test finishes.

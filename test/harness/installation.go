@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -43,6 +45,17 @@ type Installation struct {
 // It starts nothing.
 func NewInstallation(t testing.TB, env ...string) *Installation {
 	return &Installation{Timeout: testkit.Timeout, t: t, settings: append([]string{smallPools}, env...)}
+}
+
+// StartKafka starts a broker and a registry, and returns the settings that locate them.
+func StartKafka(t testing.TB) (env []string) {
+	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: t.TempDir(), Sync: true})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = broker.Close() })
+	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(t.TempDir(), "schemas")})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = registry.Close() })
+	return []string{"EBB_BROKERS=" + broker.Addr(), "EBB_REGISTRY_URL=" + registry.URL()}
 }
 
 // Setenv adds NAME=value settings. Services that were created earlier do not get them.
@@ -158,7 +171,5 @@ func (i *Installation) StartCommand(args ...string) *Process {
 
 // newProcess returns an unstarted ebb process with the installation's settings.
 func (i *Installation) newProcess(name string, args []string) *Process {
-	p := newProcess(i.t, name, slices.Concat(args, i.flags), i.settings)
-	p.program = i.binary
-	return p
+	return newProcess(i.t, name, cmp.Or(i.binary, Build(i.t)), slices.Concat(args, i.flags), i.settings)
 }

@@ -90,10 +90,10 @@ type Orders struct {
 func (e *Ebb) Orders() *Orders { return &Orders{e.t, e, e.API, client(e.t)} }
 
 // Orders returns a client for the order API of a producer process. Its orders have no sagas.
-func (r *Service) Orders() *Orders { return &Orders{t: r.t, base: r.API, http: client(r.t)} }
+func (p *Process) Orders() *Orders { return &Orders{t: p.t, base: p.API, http: client(p.t)} }
 
 // OrdersAt returns a client for the order API of a separate producer process.
-func OrdersAt(infra *Ebb, producer *Service) *Orders {
+func OrdersAt(infra *Ebb, producer *Process) *Orders {
 	return &Orders{infra.t, infra, producer.API, client(infra.t)}
 }
 

@@ -3,10 +3,10 @@ package harness
 import (
 	"bufio"
 	"cmp"
+	"crypto/rand"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -15,40 +15,35 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/harness/child"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
 // Process is a program that can be run repeatedly with the same flags and environment. An exit is
 // not an error in itself; tests assert on it as needed.
 type Process struct {
-	t       testing.TB
-	name    string
-	program string // empty for ebb
-	args    []string
-	env     []string // NAME=value, for every run
-	logs    string   // directory with one log file per run
+	t         testing.TB
+	name      string
+	program   string
+	args      []string
+	env       []string // NAME=value, for every run
+	logs      string   // directory with one log file per run
+	container string   // that the program runs, if it is Docker
+	holds     int      // see Processes.Hold
 
 	mu   sync.Mutex
-	runs []*run
-}
-
-// run is one run of the process.
-type run struct {
-	cmd  *exec.Cmd
-	log  string        // path of the log file
-	done chan struct{} // closed on exit
+	runs []*child.Run
 }
 
 // newProcess returns an unstarted process. It is killed when the test finishes.
-func newProcess(t testing.TB, name string, args, env []string) *Process {
+func newProcess(t testing.TB, name, program string, args, env []string) *Process {
 	logs, err := os.MkdirTemp(t.ArtifactDir(), fmt.Sprintf("%.60s-", strings.NewReplacer("/", "_", " ", "_").Replace(name)))
 	require.NoError(t, err)
-	p := &Process{t: t, name: name, args: args, env: env, logs: logs}
+	p := &Process{t: t, name: name, program: program, args: args, env: env, logs: logs}
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {
-			lines := strings.SplitAfter(p.Output(), "\n")
-			t.Logf("last lines of %s:\n%s", name, strings.Join(lines[max(0, len(lines)-150):], "  "))
+			t.Logf("last lines of %s:\n%s", name, p.lastLines(150))
 		}
 	})
 	return p
@@ -57,8 +52,21 @@ func newProcess(t testing.TB, name string, args, env []string) *Process {
 // StartProgram starts a program other than ebb. It is killed when the test finishes.
 func StartProgram(t testing.TB, program string, args []string, env ...string) *Process {
 	t.Helper()
-	p := newProcess(t, program, args, env)
-	p.program = program
+	p := newProcess(t, program, program, args, env)
+	p.Launch()
+	return p
+}
+
+// StartContainer runs an image on the host's network. It is removed when the test finishes.
+func StartContainer(t testing.TB, name, image string, env ...string) *Process {
+	t.Helper()
+	container := "ebb-test-" + strings.ToLower(rand.Text())
+	args := []string{"run", "--rm", "--network", "host", "--name", container}
+	for _, variable := range env {
+		args = append(args, "--env", variable)
+	}
+	p := newProcess(t, name, "docker", append(args, image), nil)
+	p.container = container
 	p.Launch()
 	return p
 }
@@ -67,29 +75,17 @@ func StartProgram(t testing.TB, program string, args []string, env ...string) *P
 func (p *Process) Launch(env ...string) {
 	p.t.Helper()
 	require.False(p.t, p.Running(), "%s is already running", p.name)
+	cmd := exec.Command(p.program, p.args...)
+	cmd.Env = slices.Concat(os.Environ(), p.env, env)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := &run{
-		cmd: exec.Command(cmp.Or(p.program, Build(p.t)), p.args...),
-		log: filepath.Join(p.logs, fmt.Sprintf("%d.log", len(p.runs)+1)), done: make(chan struct{}),
-	}
-	log, err := os.Create(r.log)
-	require.NoError(p.t, err)
-	defer func() { _ = log.Close() }()
-	r.cmd.Env = slices.Concat(os.Environ(), p.env, env)
-	r.cmd.SysProcAttr = KillOnParentExit()
-	r.cmd.Stdout = log
-	r.cmd.Stderr = log
-	require.NoError(p.t, r.cmd.Start(), "start %s", p.name)
+	r, err := child.Start(cmd, p.logs)
+	require.NoError(p.t, err, "start %s", p.name)
 	p.runs = append(p.runs, r)
-	go func() {
-		_ = r.cmd.Wait()
-		close(r.done)
-	}()
 }
 
 // current returns the latest run, or nil if the process was never started.
-func (p *Process) current() *run {
+func (p *Process) current() *child.Run {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.runs) == 0 {
@@ -105,7 +101,7 @@ func (p *Process) Running() bool {
 		return false
 	}
 	select {
-	case <-r.done:
+	case <-r.Done:
 		return false
 	default:
 		return true
@@ -115,7 +111,7 @@ func (p *Process) Running() bool {
 // PID returns the process ID of the latest run, or 0 if the process was never started.
 func (p *Process) PID() int {
 	if r := p.current(); r != nil {
-		return r.cmd.Process.Pid
+		return r.Cmd.Process.Pid
 	}
 	return 0
 }
@@ -126,15 +122,18 @@ func (p *Process) Name() string { return p.name }
 // Signal sends a signal. It does nothing if the process has exited.
 func (p *Process) Signal(sig syscall.Signal) {
 	if p.Running() {
-		_ = p.current().cmd.Process.Signal(sig)
+		_ = p.current().Cmd.Process.Signal(sig)
 	}
 }
 
 // Kill sends SIGKILL and waits for the process to exit.
 func (p *Process) Kill() {
+	if p.container != "" { // docker run forwards all signals but SIGKILL
+		_ = exec.Command("docker", "rm", "--force", p.container).Run() // fails if the container has exited
+	}
 	if r := p.current(); r != nil {
-		_ = r.cmd.Process.Kill()
-		<-r.done
+		_ = r.Cmd.Process.Kill()
+		<-r.Done
 	}
 }
 
@@ -145,12 +144,12 @@ func (p *Process) Stop() int {
 	return p.Wait()
 }
 
-// Pause freezes the process (SIGSTOP) until Continue (SIGCONT).
+// Pause freezes the process (SIGSTOP) until Resume (SIGCONT).
 func (p *Process) Pause() {
 	p.t.Helper()
 	p.Signal(syscall.SIGSTOP)
 	testkit.Eventually(p.t, func() (bool, string) {
-		return !p.Running() || stopped(p.current().cmd.Process.Pid), p.name + " did not stop"
+		return !p.Running() || p.current().Frozen(), p.name + " did not stop"
 	})
 }
 
@@ -162,12 +161,12 @@ func (p *Process) Wait() int {
 	p.t.Helper()
 	r := p.current()
 	require.NotNil(p.t, r, "%s was never started", p.name)
-	testkit.Receive(p.t, r.done, "exit of "+p.name)
-	return r.cmd.ProcessState.ExitCode()
+	testkit.Receive(p.t, r.Done, "exit of "+p.name)
+	return r.Cmd.ProcessState.ExitCode()
 }
 
 // State returns the state of the latest run, which must have exited.
-func (p *Process) State() *os.ProcessState { return p.current().cmd.ProcessState }
+func (p *Process) State() *os.ProcessState { return p.current().Cmd.ProcessState }
 
 // WaitLine waits until the current run writes a line containing text, such as "failpoint NAME:
 // kill", and returns the line.
@@ -201,7 +200,7 @@ func (p *Process) KillWhen(failpoint string, reached func() bool) {
 	p.t.Helper()
 	released := 0
 	p.await(func() (bool, string) {
-		log, err := os.ReadFile(p.current().log)
+		log, err := os.ReadFile(p.current().Log)
 		require.NoError(p.t, err)
 		hits := strings.Count(string(log), "failpoint "+failpoint+": pause")
 		if hits == released {
@@ -243,7 +242,7 @@ func (p *Process) find(text string) (line string, ok bool) {
 	if r == nil {
 		return "", false
 	}
-	log, err := os.Open(r.log)
+	log, err := os.Open(r.Log)
 	require.NoError(p.t, err)
 	defer func() { _ = log.Close() }()
 	for in := bufio.NewReader(log); err == nil; {
@@ -261,11 +260,16 @@ func (p *Process) Output() string {
 	defer p.mu.Unlock()
 	var out strings.Builder
 	for _, r := range p.runs {
-		text, err := os.ReadFile(r.log)
+		text, err := os.ReadFile(r.Log)
 		require.NoError(p.t, err)
 		out.Write(text)
 	}
 	return out.String()
+}
+
+func (p *Process) lastLines(n int) string {
+	lines := slices.Collect(strings.Lines(p.Output()))
+	return strings.Join(lines[max(0, len(lines)-n):], "")
 }
 
 // await waits for a condition and fails the test if the process exits first.

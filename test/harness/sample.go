@@ -1,10 +1,6 @@
 package harness
 
-import (
-	"testing"
-
-	"github.com/stretchr/testify/require"
-)
+import "testing"
 
 // Sample is an installation of the sample on existing servers, which it may share with other
 // installations. It runs each service in its own process and calls its own simulated destinations.
@@ -14,7 +10,7 @@ type Sample struct {
 	// Sources and Destinations are the directories of its files.
 	Sources, Destinations string
 
-	services []*Service
+	services Processes
 }
 
 // InstallSample migrates an installation and applies the sample's files. env holds its namespace
@@ -35,22 +31,10 @@ func InstallSample(t testing.TB, env ...string) *Sample {
 // they are ready, and returns a client for the order API.
 func (s *Sample) Start(further ...string) *Orders {
 	s.t.Helper()
-	for _, name := range append([]string{"producer", "consumer", "compensator"}, further...) {
-		service := s.NewService(name)
-		service.Launch()
-		s.services = append(s.services, service)
-	}
-	for _, service := range s.services {
-		service.AwaitReady()
-	}
+	s.services = s.LaunchServices(append([]string{"producer", "consumer", "compensator"}, further...)...)
+	s.services.AwaitReady()
 	return s.services[0].Orders()
 }
 
 // Stop stops the services.
-func (s *Sample) Stop() {
-	s.t.Helper()
-	for _, service := range s.services {
-		require.Zero(s.t, service.Stop(), service.Name())
-	}
-	s.services = nil
-}
+func (s *Sample) Stop() { s.services.Stop() }

@@ -1,39 +1,37 @@
 package harness
 
 import (
-	"net/http"
+	"context"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-)
 
-// Service is a service running in its own process.
-type Service struct {
-	*Process
-	http *http.Client
-}
+	"github.com/ebbline/ebb/test/harness/child"
+	"github.com/ebbline/ebb/test/testkit"
+)
 
 // StartService starts a service ("producer", "consumer", "compensator", "relay", "apply") against
 // running infrastructure and waits until it is ready.
-func StartService(t testing.TB, infra *Ebb, name string, args ...string) *Service {
+func StartService(t testing.TB, infra *Ebb, name string, args ...string) *Process {
 	t.Helper()
-	r := NewService(t, infra, name, args...)
-	r.Restart()
-	return r
+	p := infra.NewService(name, args...)
+	p.Restart()
+	return p
 }
 
 // NewService is short for infra.NewService.
-func NewService(t testing.TB, infra *Ebb, name string, args ...string) *Service {
+func NewService(t testing.TB, infra *Ebb, name string, args ...string) *Process {
 	t.Helper()
 	return infra.NewService(name, args...)
 }
 
 // NewService returns an unstarted service. Start it with Restart or Launch, which accept per-run
 // environment variables such as EBB_FAILPOINTS.
-func (i *Installation) NewService(name string, args ...string) *Service {
+func (i *Installation) NewService(name string, args ...string) *Process {
 	command := []string{"run", name}
 	if name == "apply" {
 		command = []string{"apply", "--watch"}
@@ -50,43 +48,54 @@ func (i *Installation) NewService(name string, args ...string) *Service {
 			command = append(command, "--slot", i.slot)
 		}
 	}
-	return &Service{Process: i.newProcess(title, command), http: client(i.t)}
+	return i.newProcess(title, command)
 }
 
 // Rejection starts a service that must reject its database, stops it again and returns the reason.
-func (r *Service) Rejection(env ...string) string {
-	r.t.Helper()
-	r.Launch(env...)
-	reason := r.AwaitRejection()
-	require.Zero(r.t, r.Stop())
+func (p *Process) Rejection(env ...string) string {
+	p.t.Helper()
+	p.Launch(env...)
+	reason := p.AwaitRejection()
+	require.Zero(p.t, p.Stop())
 	return reason
 }
 
 // Restart launches the service and waits until it is ready. env applies to this run only.
-func (r *Service) Restart(env ...string) {
-	r.t.Helper()
-	r.Launch(env...)
-	r.AwaitReady()
+func (p *Process) Restart(env ...string) {
+	p.t.Helper()
+	p.Launch(env...)
+	p.AwaitReady()
 }
 
 // API returns the base URL of the current run's order API, or "" if it is not listening yet.
-func (r *Service) API() string { return r.address("http") }
+func (p *Process) API() string { return p.address("http") }
 
 // Ops returns the base URL of the current run's readiness and metrics endpoints, or "" if it is not
 // listening yet.
-func (r *Service) Ops() string { return r.address("ops") }
+func (p *Process) Ops() string { return p.address("ops") }
 
-func (r *Service) address(name string) string {
-	line, _ := r.find("msg=listening " + name + "=")
+func (p *Process) address(name string) string {
+	line, _ := p.find("msg=listening " + name + "=")
 	_, address, _ := strings.Cut(line, " "+name+"=")
 	address, _, _ = strings.Cut(address, " ")
 	return address
 }
 
 // AwaitReady waits until the latest run is ready. It fails the test if the process exits first.
-func (r *Service) AwaitReady() {
-	r.t.Helper()
-	r.await(func() (bool, string) { return ready(r.http, r.Ops()) })
+func (p *Process) AwaitReady() {
+	p.t.Helper()
+	p.await(func() (bool, string) { return ready(p.Ops()) })
+}
+
+// ready queries the readiness endpoint of a service.
+func ready(ops string) (bool, string) {
+	if ops == "" {
+		return false, "address is not known yet"
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
+	defer cancel()
+	err := child.Probe(ctx, ops+"/readyz")
+	return err == nil, fmt.Sprint(err)
 }
 
 // HandlerDestination is the destination of a test's Go handler. Its effects are not in the
@@ -95,11 +104,10 @@ const HandlerDestination = "goHandler"
 
 // StartHandler runs the test binary with env, which must make its TestMain serve a Go handler, and
 // waits until it is ready.
-func StartHandler(t testing.TB, infra *Ebb, env ...string) *Service {
+func StartHandler(t testing.TB, infra *Ebb, env ...string) *Process {
 	t.Helper()
 	env = slices.Concat(infra.settings, env, []string{"EBB_DATA=" + infra.data})
-	r := &Service{Process: newProcess(t, "handler", nil, env), http: client(t)}
-	r.program = os.Args[0]
-	r.Restart()
-	return r
+	p := newProcess(t, "handler", os.Args[0], nil, env)
+	p.Restart()
+	return p
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -43,7 +42,7 @@ var (
 type version struct {
 	*harness.Installation
 	name    string
-	running map[*service][]*harness.Service
+	running map[*service]harness.Processes
 }
 
 // installation is Ebb with everything around it. Only the test's goroutine may use it.
@@ -64,23 +63,18 @@ type installation struct {
 func newInstallation(t *testing.T, earlierBinary string) *installation {
 	cluster := testkit.StartCluster(t, testkit.Databases{"ebb": nil, "shop": nil})
 	cluster.Exec("shop", createOutbox)
-	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: t.TempDir(), Sync: true})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = broker.Close() })
-	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(t.TempDir(), "schemas")})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = registry.Close() })
 
 	in := &installation{t: t, dir: t.TempDir(), db: testkit.Pool(t, cluster.DSN("ebb"))}
 	in.shop = &shop{db: testkit.Pool(t, cluster.DSN("shop")), api: startAPI(t)}
 	require.NoError(t, os.CopyFS(in.dir, os.DirFS("testdata")))
 	ebb := harness.NewInstallation(t,
-		"EBB_DSN="+cluster.DSN("ebb"), "EBB_BROKERS="+broker.Addr(), "EBB_REGISTRY_URL="+registry.URL(),
+		"EBB_DSN="+cluster.DSN("ebb"),
 		"EBB_SOURCES="+filepath.Join(in.dir, "sources"), "EBB_DESTINATIONS="+filepath.Join(in.dir, "consumers"),
 		"SHOP_DSN="+cluster.DSN("shop"), "API_URL="+in.shop.api.url, "EBB_ALLOW_PRIVATE=1", "EBB_AUDIT_INTERVAL=2s",
 	)
-	in.earlier = &version{Installation: ebb.WithBinary(earlierBinary), name: "earlier", running: map[*service][]*harness.Service{}}
-	in.later = &version{Installation: ebb, name: "later", running: map[*service][]*harness.Service{}}
+	ebb.Setenv(harness.StartKafka(t)...)
+	in.earlier = &version{Installation: ebb.WithBinary(earlierBinary), name: "earlier", running: map[*service]harness.Processes{}}
+	in.later = &version{Installation: ebb, name: "later", running: map[*service]harness.Processes{}}
 	in.current = in.earlier
 	return in
 }
@@ -91,49 +85,30 @@ func (v *version) migrateAndApply() {
 	v.Run(0, "apply", "--partitions", "2")
 }
 
-// launch starts services and returns their processes.
-func (in *installation) launch(v *version, services ...*service) (started []*harness.Service) {
-	in.t.Helper()
-	for _, s := range services {
-		for _, command := range s.commands {
-			args := strings.Fields(command)
-			process := v.NewService(args[0], args[1:]...)
-			process.Launch()
-			v.running[s] = append(v.running[s], process)
-			started = append(started, process)
-		}
-	}
-	return started
-}
-
 // start starts services and waits until they are ready.
 func (in *installation) start(v *version, services ...*service) {
-	in.t.Helper()
-	for _, process := range in.launch(v, services...) {
-		process.AwaitReady()
+	for _, s := range services {
+		v.running[s] = v.LaunchServices(s.commands...)
+	}
+	for _, s := range services {
+		v.running[s].AwaitReady()
 	}
 }
 
 // stop stops a service as an orchestrator does. Its calls in flight return only after the signal.
 func (in *installation) stop(v *version, s *service) {
 	in.t.Helper()
-	for _, process := range v.running[s] {
-		process.Signal(syscall.SIGTERM)
-	}
+	v.running[s].Signal(syscall.SIGTERM)
 	in.shop.api.answerSlowCalls(s.calls)
-	for _, process := range v.running[s] {
-		require.Zero(in.t, process.Wait(), "exit code of the %s %s", v.name, process.Name())
-		in.requireNoSchemaError(v, process)
-	}
+	v.running[s].AwaitCleanExit()
+	in.requireNoSchemaError(v, s)
 	delete(v.running, s)
 }
 
 func (in *installation) kill(v *version, s *service) {
 	in.t.Helper()
-	for _, process := range v.running[s] {
-		process.Kill()
-		in.requireNoSchemaError(v, process)
-	}
+	v.running[s].Kill()
+	in.requireNoSchemaError(v, s)
 	delete(v.running, s)
 }
 
@@ -142,11 +117,13 @@ func (in *installation) kill(v *version, s *service) {
 // See https://www.postgresql.org/docs/current/errcodes-appendix.html.
 var schemaError = regexp.MustCompile(`SQLSTATE (0A|22|23|42)`)
 
-func (in *installation) requireNoSchemaError(v *version, process *harness.Service) {
+func (in *installation) requireNoSchemaError(v *version, s *service) {
 	in.t.Helper()
-	for line := range strings.Lines(process.Output()) {
-		if schemaError.MatchString(line) {
-			in.t.Fatalf("the %s version's %s cannot use the schema:\n%s", v.name, process.Name(), line)
+	for _, process := range v.running[s] {
+		for line := range strings.Lines(process.Output()) {
+			if schemaError.MatchString(line) {
+				in.t.Fatalf("the %s version's %s cannot use the schema:\n%s", v.name, process.Name(), line)
+			}
 		}
 	}
 }
@@ -154,9 +131,9 @@ func (in *installation) requireNoSchemaError(v *version, process *harness.Servic
 func (in *installation) requireWorkingProcesses() {
 	in.t.Helper()
 	for _, v := range []*version{in.earlier, in.later} {
-		for _, processes := range v.running {
+		for s, processes := range v.running {
+			in.requireNoSchemaError(v, s)
 			for _, process := range processes {
-				in.requireNoSchemaError(v, process)
 				require.True(in.t, process.Running(), "the %s version's %s has exited", v.name, process.Name())
 			}
 		}

@@ -84,7 +84,8 @@ func (in *installation) moveTo(incoming *version) []*order {
 	in.retire(outgoing, compensator)
 
 	// A slot has one reader, so the incoming relay is ready only after the outgoing one has stopped.
-	standby := in.launch(incoming, relay)[0]
+	incoming.running[relay] = incoming.LaunchServices(relay.commands...)
+	standby := incoming.running[relay][0]
 	standby.WaitLine("waiting for the slot")
 	in.retire(outgoing, relay)
 	standby.AwaitReady()
