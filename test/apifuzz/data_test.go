@@ -5,11 +5,9 @@ package apifuzz
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -60,17 +58,9 @@ func start(t *testing.T) pipeline {
 // call makes a request that must succeed, and returns the response body.
 func (p pipeline) call(method, path, body string) []byte {
 	p.t.Helper()
-	r, err := http.NewRequestWithContext(p.t.Context(), method, p.url+path, strings.NewReader(body))
-	require.NoError(p.t, err)
-	r.Header.Set("Content-Type", "application/json")
-	r.Close = true
-	resp, err := http.DefaultClient.Do(r)
-	require.NoError(p.t, err)
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	require.NoError(p.t, err)
-	require.Equal(p.t, http.StatusOK, resp.StatusCode, "%s: %s", path, text)
-	return text
+	status, text := harness.Request(p.t, method, p.url+path, body)
+	require.Equal(p.t, http.StatusOK, status, "%s: %s", path, text)
+	return []byte(text)
 }
 
 // plan returns the ID of the plan that the preview at path saves.

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -170,7 +171,7 @@ func connectCompose(ctx context.Context, h *host, kafkaPort int) (program, error
 	if err != nil {
 		return nil, err
 	}
-	return connectSample(ctx, h, addresses{
+	return connectSample(ctx, h, runfile.File{
 		Brokers:   []string{fmt.Sprint("127.0.0.1:", kafkaPort)},
 		Registry:  []string{"http://" + registry + "/apis/ccompat/v7"},
 		Variables: map[string]string{"SAMPLE_DSN": server + "/orders"},

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"testing"
 
@@ -53,12 +52,8 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 	for _, path := range []string{
 		ops + "/metrics", ops + "/readyz", api + "/api/orders", api + "/api/orders/" + ids[0], api + "/api/orders/" + ids[1],
 	} {
-		resp, err := http.Get(path)
-		require.NoError(t, err)
-		page, err := io.ReadAll(resp.Body)
-		require.NoError(t, err)
-		require.NoError(t, resp.Body.Close())
-		require.NotContains(t, string(page), canary, path)
+		_, page := harness.Request(t, http.MethodGet, path, "")
+		require.NotContains(t, page, canary, path)
 	}
 	client, _ := s.ebb.Kafka()
 	records := harness.Records(t, client, testkit.TopicOrder, testkit.TopicCompensation,

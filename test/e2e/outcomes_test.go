@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -73,11 +73,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 		return redriven && strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"}`), "not delivered"
 	})
 
-	response, err := http.Get(s.ebb.API() + "/api/aggregates/booking/" + url.PathEscape(id))
-	require.NoError(t, err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	require.NoError(t, err)
-	require.JSONEq(t, `{"source":"booking","aggregateId":"eu/bk:1","outcomes":[`+first.Body+`]}`, string(body))
+	_, body := harness.Request(t, http.MethodGet, s.ebb.API()+"/api/aggregates/booking/"+url.PathEscape(id), "")
+	require.JSONEq(t, `{"source":"booking","aggregateId":"eu/bk:1","outcomes":[`+first.Body+`]}`, body)
 	require.Len(t, psp.calls(id, "pay"), 1)
 }

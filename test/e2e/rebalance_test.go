@@ -55,7 +55,7 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 
 	// The first instance freezes with five calls in flight, until its leases expire and its
 	// partition moves to the second.
-	zombie := workerName(first)
+	zombie := first.WorkerName()
 	second.Pause() // so that the first instance claims the steps
 	a.addFaults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangAfter, Next: 5})
 	frozen := five()
@@ -68,7 +68,7 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	}
 	later := a.create()
 	a.await(later, "CONFIRMED") // the partition has moved to the second instance
-	require.Equal(t, workerName(second),
+	require.Equal(t, second.WorkerName(),
 		a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later)))
 
 	first.Resume()

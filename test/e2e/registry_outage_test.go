@@ -3,7 +3,6 @@ package e2e
 import (
 	"errors"
 	"net/http"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,8 +13,6 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
-
-func contains(text, part string) bool { return strings.Contains(text, part) }
 
 // TestRegistryOutage checks that nothing is parked or skipped because the schema registry is
 // unavailable or rejects the credentials (G10). A service that starts during the outage waits and
@@ -32,7 +29,7 @@ func TestRegistryOutage(t *testing.T) {
 			// Outage during a cold start.
 			for _, r := range s.others {
 				if r != s.relay { // the relay needs no schemas
-					s.awaitReadiness(r, http.StatusServiceUnavailable, "waiting for the schema registry")
+					s.awaitUnready(r.Ops, "waiting for the schema registry")
 				}
 			}
 			_, err := s.orders.CreateOnce(t.Context(), harness.ClientKey("order", 1), harness.Order{})
@@ -42,9 +39,7 @@ func TestRegistryOutage(t *testing.T) {
 			require.Contains(t, rejected.Body, "waiting for the schema registry")
 			require.Equal(t, "0", s.ordersText(`SELECT count(*)::text FROM orders.orders`))
 			registry.Restore()
-			for _, r := range s.others {
-				s.awaitReadiness(r, http.StatusOK, "")
-			}
+			s.others.AwaitReady()
 			s.awaitCompleted(s.create(), 1)
 
 			// Outage with all schema IDs cached.

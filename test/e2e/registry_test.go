@@ -2,9 +2,8 @@ package e2e
 
 import (
 	"encoding/binary"
-	"fmt"
-	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -77,23 +76,14 @@ func startWithRegistryProxy(t *testing.T, f *fixture, before *testkit.Proxy) *sp
 	return a
 }
 
-// awaitReadiness waits until a service's /readyz returns the given status and a body containing
-// text.
-func (s *stack) awaitReadiness(r *harness.Process, status int, text string) {
+// awaitUnready waits until /readyz returns status 503 with a body that contains reason. ops is the
+// Ops method of a process.
+func (s *stack) awaitUnready(ops func() string, reason string) {
 	s.t.Helper()
+	s.until(func() (bool, string) { return ops() != "", "the process is not listening yet" })
 	s.until(func() (bool, string) {
-		if r.Ops() == "" {
-			return false, r.Name() + " is not listening yet"
-		}
-		resp, err := http.Get(r.Ops() + "/readyz")
-		if err != nil {
-			return false, err.Error()
-		}
-		defer resp.Body.Close()
-		body, err := io.ReadAll(resp.Body)
-		require.NoError(s.t, err)
-		got := string(body)
-		return resp.StatusCode == status && (text == "" || contains(got, text)), fmt.Sprintf("%s: %d %s", r.Name(), resp.StatusCode, got)
+		status, body := harness.Request(s.t, http.MethodGet, ops()+"/readyz", "")
+		return status == http.StatusServiceUnavailable && strings.Contains(body, reason), body
 	})
 }
 

@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"io"
-	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -149,13 +147,7 @@ func TestReadOnlyDatabase_NotReadyUntilWritable(t *testing.T) {
 
 	exec(setReadOnly + "on")
 	exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'ebb'")
-	s.until(func() (bool, string) {
-		resp, err := http.Get(s.ebb.Ops() + "/readyz")
-		require.NoError(t, err)
-		defer resp.Body.Close()
-		body, _ := io.ReadAll(resp.Body)
-		return resp.StatusCode == http.StatusServiceUnavailable && strings.Contains(string(body), pgsession.ErrReadOnly.Error()), string(body)
-	})
+	s.awaitUnready(s.ebb.Ops, pgsession.ErrReadOnly.Error())
 	exec(setReadOnly + "off")
 	s.ebb.AwaitReady()
 	s.requireChargedOnceBy(s.create(), "billing")

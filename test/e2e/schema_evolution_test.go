@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -115,7 +116,7 @@ func TestSchemaEvolution(t *testing.T) {
 		"a cancel needs only its headers, and version 1 has no predecessor")
 	s.until(func() (bool, string) {
 		got := s.ordersText(`SELECT coalesce(string_agg(reason, ', '), '') FROM orders.dead_letters WHERE key = $1`, []byte(id))
-		return contains(got, fmt.Sprintf("schema ID %d", parkedID)), got
+		return strings.Contains(got, fmt.Sprintf("schema ID %d", parkedID)), got
 	})
 	require.Equal(t, "CONFIRMED", s.order(id).Status, "an undecodable outcome must not affect the order")
 	require.Nil(t, s.order(id).Attention)
@@ -124,7 +125,7 @@ func TestSchemaEvolution(t *testing.T) {
 	s.orders.AwaitAllFinished(s.n)
 	s.until(func() (bool, string) {
 		for _, found := range harness.Violations(t, s.ebb, s.sim) {
-			if !contains(found, "pricing do succeeded without an effect") { // a pricing request has none
+			if !strings.Contains(found, "pricing do succeeded without an effect") { // a pricing request has none
 				return false, found
 			}
 		}

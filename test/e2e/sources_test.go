@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -147,12 +146,7 @@ func (s *sourceSuite) completed() string {
 
 func (s *sourceSuite) get(path string) (status int, body string) {
 	s.t.Helper()
-	resp, err := http.Get(s.ebb.API() + path)
-	require.NoError(s.t, err)
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	require.NoError(s.t, err)
-	return resp.StatusCode, string(text)
+	return harness.Request(s.t, http.MethodGet, s.ebb.API()+path, "")
 }
 
 // awaitExit repeats a command until it exits with the code, and returns its output.

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -68,12 +67,6 @@ func (a *splitStack) consumer(destination string, flags ...string) *harness.Proc
 func (a *splitStack) awaitMembers(destination string, n int) {
 	a.t.Helper()
 	a.awaitGroup(harness.Group(destination), n)
-}
-
-// workerName returns the worker name that a consumer process uses in its claims.
-func workerName(r *harness.Process) string {
-	host, _ := os.Hostname()
-	return fmt.Sprintf("%s/%d", host, r.PID())
 }
 
 // requireOneEffect checks that an order had exactly one effect at a destination, from the given

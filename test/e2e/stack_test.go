@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -366,12 +365,8 @@ func (s *stack) applySource(file string) string {
 // metrics returns the metrics of the first instance.
 func (s *stack) metrics() string {
 	s.t.Helper()
-	resp, err := http.Get(s.ebb.Ops() + "/metrics")
-	require.NoError(s.t, err)
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	require.NoError(s.t, err)
-	return string(text)
+	_, text := harness.Request(s.t, http.MethodGet, s.ebb.Ops()+"/metrics", "")
+	return text
 }
 
 // rewrite replaces the destination files.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -160,7 +159,7 @@ func TestOutage_SilentConsumerLeavesAllInDoubt(t *testing.T) {
 			standby := o.detachStandby()
 			known := len(o.hotel.events)
 			end := silence.begin(o)
-			name := o.nameOf(consumer)
+			name := o.processOf(consumer).WorkerName()
 			o.hotel.cancelLatest()
 			o.book(forward)
 			o.waitFor("the events were not published", o.unpublished)
@@ -187,7 +186,7 @@ func TestOutage_SilentConsumerLeavesAllInDoubt(t *testing.T) {
 func killConsumerInOutage(o *outage) func() {
 	o.book(withhold, chargeStep)
 	o.crashDuringCalls()
-	o.services[consumer].Kill() // the next wait starts its replacement
+	o.processOf(consumer).Kill() // the next wait starts its replacement
 	return nil
 }
 
@@ -352,13 +351,6 @@ func (o *outage) crashDuringCalls() {
 }
 
 func (o *outage) processOf(name string) *harness.Process { return o.services.Named(name)[0] }
-
-// nameOf returns the name by which Ebb refers to the latest process of a service.
-func (o *outage) nameOf(name string) string {
-	host, err := os.Hostname()
-	require.NoError(o.t, err)
-	return fmt.Sprintf("%s/%d", host, o.processOf(name).PID())
-}
 
 // replaceConsumer kills the consumer, and waits until a new one has accounted for it.
 func (o *outage) replaceConsumer() {

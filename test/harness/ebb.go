@@ -129,16 +129,9 @@ func newEbb(t testing.TB, o Options, services bool) *Ebb {
 	if o.Sim != nil {
 		e.Setenv(o.Sim.URLs()...)
 	}
-	e.Process = e.newProcess(e.command(), e.args())
+	e.Process = e.newProcess("up", e.args())
 	t.Cleanup(e.closePools) // before the database is dropped
 	return e
-}
-
-func (e *Ebb) command() string {
-	if e.services {
-		return "infrastructure"
-	}
-	return "up"
 }
 
 func (e *Ebb) args() []string {

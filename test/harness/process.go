@@ -116,6 +116,13 @@ func (p *Process) PID() int {
 	return 0
 }
 
+// WorkerName returns the name by which Ebb refers to the latest run, as in "myhost/4242".
+func (p *Process) WorkerName() string {
+	host, err := os.Hostname()
+	require.NoError(p.t, err)
+	return fmt.Sprintf("%s/%d", host, p.PID())
+}
+
 // Name returns the process name used in messages.
 func (p *Process) Name() string { return p.name }
 

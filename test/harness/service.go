@@ -3,6 +3,8 @@ package harness
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -96,6 +98,22 @@ func ready(ops string) (bool, string) {
 	defer cancel()
 	err := child.Probe(ctx, ops+"/readyz")
 	return err == nil, fmt.Sprint(err)
+}
+
+// Request sends one HTTP request, whose body is JSON or empty. It fails the test if there is no
+// response.
+func Request(t testing.TB, method, url, body string) (status int, text string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(testkit.Context(t), method, url, strings.NewReader(body))
+	require.NoError(t, err)
+	req.Header.Set("Content-Type", "application/json")
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	data, err := io.ReadAll(resp.Body)
+	require.NoError(t, err)
+	return resp.StatusCode, string(data)
 }
 
 // HandlerDestination is the destination of a test's Go handler. Its effects are not in the

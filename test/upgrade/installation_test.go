@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -155,16 +154,7 @@ func (in *installation) await(cond func() (bool, string)) {
 // requestConsole sends a request to the current version's console, and requires status 200.
 func (in *installation) requestConsole(method, path, body string) {
 	in.t.Helper()
-	url := in.current.running[console][0].API() + path
-	request, err := http.NewRequestWithContext(testkit.Context(in.t), method, url, strings.NewReader(body))
-	require.NoError(in.t, err)
-	request.Header.Set("Content-Type", "application/json")
-	request.Close = true
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(in.t, err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	require.NoError(in.t, err)
-	require.Equal(in.t, http.StatusOK, response.StatusCode, "%s %s of the %s version: %s", method, path, in.current.name, text)
-	require.NotRegexp(in.t, schemaError, string(text), "%s %s of the %s version", method, path, in.current.name)
+	status, text := harness.Request(in.t, method, in.current.running[console][0].API()+path, body)
+	require.Equal(in.t, http.StatusOK, status, "%s %s of the %s version: %s", method, path, in.current.name, text)
+	require.NotRegexp(in.t, schemaError, text, "%s %s of the %s version", method, path, in.current.name)
 }
