@@ -10,29 +10,25 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // A wrong currency in a new version of a file once canceled 50 of 120 orders before anyone was asked.
 func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	t.Parallel()
-	var mu sync.Mutex
-	charges := map[string]int{}
-	released := map[string]bool{}
+	var charges, releases fakeapi.Ledger
 	api := startFakeAPI(t, func(r apiRequest) apiResponse {
-		mu.Lock()
-		defer mu.Unlock()
 		switch {
 		case r.Target == "/releases":
-			released[r.Aggregate] = true
+			releases.Add(r.Aggregate, "release")
 		case r.Target == "/charges/EUR":
-			charges[r.Aggregate]++
+			charges.Add(r.Aggregate, "charge")
 		case strings.HasPrefix(r.Target, "/charges/"):
 			return respondWith(http.StatusUnprocessableEntity, `{"error":{"code":"invalid_currency"}}`)
 		}
@@ -67,10 +63,7 @@ func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	list := regexp.MustCompile(`5 orders were already undone: ebb (.*)`).FindStringSubmatch(status)
 	require.NotNil(t, list, status)
 	undone := regexp.MustCompile(`late-\d+`).FindAllString(s.exits(0, strings.Fields(list[1])...), -1)
-	mu.Lock()
-	inLedger := slices.Collect(maps.Keys(released))
-	mu.Unlock()
-	require.ElementsMatch(t, inLedger, undone)
+	require.ElementsMatch(t, slices.Collect(maps.Keys(releases.Accounts())), undone)
 
 	out, _ := s.run("status", "--json")
 	var parsed health.Status
@@ -84,13 +77,11 @@ func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	s.confirm("saga", "retry", "--destination", "charge", "--step", "HELD")
 	s.awaitText("5 COMPENSATED, 135 COMPLETED", statesSQL)
 	s.awaitText("false", "SELECT active::text FROM ebb.compensation_holds")
-	mu.Lock()
-	defer mu.Unlock()
-	require.Len(t, released, 5)
-	require.Len(t, charges, 135)
-	for order, n := range charges {
-		require.Equal(t, 1, n, order)
-		require.False(t, released[order], order)
+	require.Len(t, releases.Accounts(), 5)
+	require.Len(t, charges.Accounts(), 135)
+	for order, effects := range charges.Accounts() {
+		require.Len(t, effects, 1, order)
+		require.Empty(t, releases.Effects(order), order)
 	}
 }
 

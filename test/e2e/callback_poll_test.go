@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -16,19 +17,14 @@ import (
 // payment of order 1 is pay-1, and its refund is refund-1.
 type polledVendor struct {
 	*webhookVendor
-
-	mu       sync.Mutex
-	statuses map[string]string // by ID; "open" if absent
-	// gate delays the response to the next request that equals gated, such as "GET /a", until it is closed.
-	gate  chan struct{}
-	gated string
+	statuses sync.Map // by ID; "open" if absent
 }
 
 // startPolledVendor runs the file from the reference. Its backoff outlasts the test, so only a webhook
 // can cause a poll.
 func startPolledVendor(t *testing.T, pendingTimeout string) *polledVendor {
 	t.Helper()
-	v := &polledVendor{webhookVendor: &webhookVendor{}, statuses: map[string]string{}}
+	v := &polledVendor{webhookVendor: &webhookVendor{}}
 	v.api = startFakeAPI(t, v.respondTo)
 	file := strings.Replace(callbackDocs(t, "yaml")[1], "24h", pendingTimeout, 1) + "timeout: 60s\n"
 	dir := harness.WriteDestinations(t, map[string]string{"payments": file})
@@ -36,49 +32,28 @@ func startPolledVendor(t *testing.T, pendingTimeout string) *polledVendor {
 	return v
 }
 
-// respondTo reads the status before it waits at the gate, so a delayed response is out of date.
 func (v *polledVendor) respondTo(r apiRequest) apiResponse {
 	id := "pay-" + r.Aggregate
 	if strings.Contains(r.Target, "/refunds") {
 		id = "refund-" + r.Aggregate
 	}
-	v.mu.Lock()
-	status, decided := v.statuses[id]
-	gate := v.gate
-	gated := v.gated == r.Method+" "+r.Target
-	if gated {
-		v.gated = ""
-	}
-	v.mu.Unlock()
+	status, decided := v.statuses.Load(id)
 	if !decided || r.Method == http.MethodPost {
 		status = "open"
-	}
-	if gated {
-		r.wait(gate)
 	}
 	return respondWith(http.StatusOK, fmt.Sprintf(`{"id":%q,"paymentId":"pay-%s","status":%q}`, id, r.Aggregate, status))
 }
 
-func (v *polledVendor) set(id, status string) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.statuses[id] = status
-}
+func (v *polledVendor) set(id, status string) { v.statuses.Store(id, status) }
 
-// during calls cause, and then calls f while the response to the request that it causes is delayed.
+// during calls cause, and then calls f while the response to the request that it causes is held. That
+// response has the status from before f.
 func (v *polledVendor) during(request string, cause, f func()) {
 	v.t.Helper()
 	gate := make(chan struct{})
-	v.mu.Lock()
-	v.gate = gate
-	v.gated = request
-	v.mu.Unlock()
+	v.api.InjectOnce("", request, fakeapi.HoldResponse(gate))
 	cause()
-	v.until(func() (bool, string) {
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		return v.gated == "", "no request " + request
-	})
+	v.until(func() (bool, string) { return len(v.api.Unapplied()) == 0, "no request " + request })
 	f()
 	close(gate)
 }

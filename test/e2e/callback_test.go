@@ -47,8 +47,8 @@ func startWebhookVendor(t *testing.T, pendingTimeout, firstRun string) *webhookV
 	t.Helper()
 	v := &webhookVendor{respond: make(chan struct{}), ids: map[string]string{}, ledger: map[string]int{}}
 	v.api = startFakeAPI(t, func(r apiRequest) apiResponse {
-		r.wait(v.respond)
-		return respondWith(http.StatusCreated, fmt.Sprintf(`{"status":"received","pspReference":%q}`, v.idOf(r)))
+		body := fmt.Sprintf(`{"status":"received","pspReference":%q}`, v.idOf(r))
+		return apiResponse{Status: http.StatusCreated, Body: body, Hold: v.respond}
 	})
 	file := strings.Replace(callbackDocs(t, "yaml")[0], "24h", pendingTimeout, 1) + "timeout: 20s\n"
 	dir := harness.WriteDestinations(t, map[string]string{"payments": file})

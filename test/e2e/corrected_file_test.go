@@ -2,50 +2,45 @@ package e2e
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // strictAPI is an API that remembers each idempotency key and rejects its reuse with a different
 // request.
 type strictAPI struct {
-	mu       sync.Mutex
-	requests map[string]string // by key
-	charges  map[string]int    // by aggregate
+	requests fakeapi.Results // the target and the body of each key's first request
+	ledger   fakeapi.Ledger
 	accepts  func(apiRequest) bool
 }
 
 func (p *strictAPI) respond(c apiRequest) apiResponse {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	if c.Destination != "charge" {
+		return respondWith(200, `{}`)
+	}
 	request := c.Target + " " + c.Body
-	switch was, known := p.requests[c.Key]; {
-	case known && was != request:
+	first := p.requests.Once(c.Key, func() apiResponse {
+		if p.accepts(c) {
+			p.ledger.Add(c.Aggregate, "charge")
+		}
+		return apiResponse{Body: request}
+	})
+	switch {
+	case first.Body != request:
 		return respondWith(422, `{"code":"idempotency_key_reused"}`)
 	case !p.accepts(c):
-		p.requests[c.Key] = request
 		return respondWith(422, `{"code":"invalid"}`)
-	case !known:
-		p.requests[c.Key] = request
-		p.charges[c.Aggregate]++
 	}
 	return respondWith(200, `{}`)
 }
 
 func startStrictAPI(t *testing.T, accepts func(apiRequest) bool) (*strictAPI, *fakeAPI) {
-	t.Helper()
-	p := &strictAPI{requests: map[string]string{}, charges: map[string]int{}, accepts: accepts}
-	return p, startFakeAPI(t, func(c apiRequest) apiResponse {
-		if c.Destination == "charge" {
-			return p.respond(c)
-		}
-		return respondWith(200, `{}`)
-	})
+	p := &strictAPI{accepts: accepts}
+	return p, startFakeAPI(t, p.respond)
 }
 
 // declinedResult holds rules that do not match the strict API's response to an invalid request.
@@ -91,7 +86,7 @@ func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 			s.correct(file(`{ url: /charges, body: { amount: "{{ event.amount }} EUR" } }`), ids...)
 			for n, id := range ids {
 				s.awaitSagaState(id, "COMPLETED")
-				require.Equal(t, 1, api.charges[fmt.Sprint(n)])
+				require.Equal(t, 1, api.ledger.Count(fmt.Sprint(n), "charge"))
 				require.Equal(t, []string{"POST /stock"}, w.targets(fmt.Sprint(n), "stock"), "nothing was undone")
 			}
 		})
@@ -103,18 +98,15 @@ func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 func TestCorrectedFile_LooksUpNewRequest(t *testing.T) {
 	t.Parallel()
 	api, w := startStrictAPI(t, func(c apiRequest) bool { return c.Body == `{"amount":"99.90 EUR"}` })
-	charge := w.apiResponse
-	w.apiResponse = func(c apiRequest) apiResponse {
-		if c.Method == http.MethodGet {
-			api.mu.Lock()
-			defer api.mu.Unlock()
-			key, _ := url.PathUnescape(strings.TrimPrefix(c.Target, "/charges/"))
-			return respondWith(200, fmt.Sprintf(`{"status":"%t"}`, strings.Contains(api.requests[key], "EUR")))
-		}
+	w.Inject("", "GET /charges/*", func(c apiRequest, _ fakeapi.Handler) apiResponse {
+		first, _ := api.requests.Lookup(c.Segment(1))
+		return respondWith(200, fmt.Sprintf(`{"status":"%t"}`, strings.Contains(first.Body, "EUR")))
+	})
+	w.Inject("", "POST /charges", func(c apiRequest, charge fakeapi.Handler) apiResponse {
 		a := charge(c)
-		a.lost = a.status == 200
+		a.Lost = a.Status == 200
 		return a
-	}
+	})
 	file := func(form string) string {
 		return minimalFile("charge", "Charged", declinedResult+`timeout: 5s
 lookup:
@@ -130,5 +122,5 @@ undo: none
 	s.awaitSagaState(id, "RUNNING", "no result rule matches")
 	s.correct(file(" EUR"), id)
 	s.awaitSagaState(id, "COMPLETED")
-	require.Equal(t, 1, api.charges["a"])
+	require.Equal(t, 1, api.ledger.Count("a", "charge"))
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // bookingAPI holds one booking per aggregate, whose ID is the aggregate's. Its gateway answers any
@@ -18,18 +20,11 @@ type bookingAPI struct {
 	bookings sync.Map
 }
 
-// startBookingAPI serves the destination pay, whose undo is given. If intercept is not nil, it can
-// replace the API's handling of a DELETE.
-func startBookingAPI(t *testing.T, undo string, intercept func(c apiRequest, serve func() apiResponse) apiResponse) *bookingAPI {
+// startBookingAPI serves the destination pay, whose undo is given.
+func startBookingAPI(t *testing.T, undo string) *bookingAPI {
 	t.Helper()
 	b := &bookingAPI{scriptedAPI: &scriptedAPI{}}
-	b.fakeAPI = startFakeAPI(t, func(c apiRequest) apiResponse {
-		serve := func() apiResponse { return b.serve(c) }
-		if c.Method == http.MethodDelete && intercept != nil {
-			return intercept(c, serve)
-		}
-		return serve()
-	})
+	b.fakeAPI = startFakeAPI(t, b.serve)
 	b.stack = b.pipeline(t, map[string]string{"hold": holdFile, "pay": payFile(paidRule + undo)})
 	return b
 }
@@ -70,12 +65,8 @@ func deleteAt(collection, succeeded string) string {
 
 func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
 	t.Parallel()
-	b := startBookingAPI(t, deleteAt("bookings", "status == 200"), func(c apiRequest, serve func() apiResponse) apiResponse {
-		if c.Aggregate == "unrouted" {
-			return respondWith(410, `{"code":"no_route"}`)
-		}
-		return serve()
-	})
+	b := startBookingAPI(t, deleteAt("bookings", "status == 200"))
+	b.on("unrouted", "DELETE /bookings/*", respondWith(410, `{"code":"no_route"}`))
 	unrouted := b.book("unrouted")
 	expired := b.book("expired")
 	b.bookings.Delete("expired")
@@ -97,7 +88,7 @@ func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
 // The 404 answered the mistyped URL, so the corrected file's rule says nothing about it.
 func TestUndoDelete_RuleDoesNotApplyToReplacedRequest(t *testing.T) {
 	t.Parallel()
-	b := startBookingAPI(t, deleteAt("bokings", "status == 200"), nil)
+	b := startBookingAPI(t, deleteAt("bokings", "status == 200"))
 	id := b.book("a")
 	b.operate("saga", "resolve", "--compensate", id)
 	b.awaitFirstRequest("a", "DELETE /bokings/a")
@@ -117,10 +108,8 @@ func TestUndoDelete_LostResponseIsLookedUp(t *testing.T) {
     url: /bookings/{{ response.id }}
     result: [ { succeeded: status == 404 }, { not_found: status == 200 } ]
 `
-	b := startBookingAPI(t, undo, func(_ apiRequest, serve func() apiResponse) apiResponse {
-		serve()
-		return apiResponse{lost: true}
-	})
+	b := startBookingAPI(t, undo)
+	b.Inject("", "DELETE /bookings/*", fakeapi.LoseResponse)
 	for _, aggregate := range []string{"first", "second"} { // the second is verified against the first
 		id := b.book(aggregate)
 		b.operate("saga", "resolve", "--compensate", id)
@@ -132,9 +121,8 @@ func TestUndoDelete_LostResponseIsLookedUp(t *testing.T) {
 
 func TestUndo_CorrectedRulesApplyToEarlierSagas(t *testing.T) {
 	t.Parallel()
-	b := startBookingAPI(t, deleteAt("bookings", "status == 200"), func(apiRequest, func() apiResponse) apiResponse {
-		return respondWith(200, `{"state":"failed"}`)
-	})
+	b := startBookingAPI(t, deleteAt("bookings", "status == 200"))
+	b.on("", "DELETE /bookings/*", respondWith(200, `{"state":"failed"}`))
 	sameRequest := b.book("same")
 	otherRequest := b.book("other")
 	corrected := paidRule + deleteAt("bookings", `response.state == "done"`) + "    - rejected: response.state == \"failed\"\n"
@@ -152,11 +140,10 @@ func TestUndo_CorrectedRulesApplyToEarlierSagas(t *testing.T) {
 
 func TestUndo_CorrectedRulesFollowRename(t *testing.T) {
 	t.Parallel()
-	b := startBookingAPI(t, deleteAt("bookings", "status == 200"), func(c apiRequest, serve func() apiResponse) apiResponse {
-		if c.Aggregate == "failed" {
-			return respondWith(200, `{"state":"failed"}`)
-		}
-		serve()
+	b := startBookingAPI(t, deleteAt("bookings", "status == 200"))
+	b.on("failed", "DELETE /bookings/*", respondWith(200, `{"state":"failed"}`))
+	b.Inject("gone", "DELETE /bookings/*", func(c apiRequest, serve fakeapi.Handler) apiResponse {
+		serve(c)
 		return respondWith(200, `{"state":"gone"}`)
 	})
 	failed := b.book("failed")

@@ -2,14 +2,8 @@ package e2e
 
 import (
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -17,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -24,91 +19,25 @@ import (
 // fakeAPI is a server that stands in for every destination in tests that depend on exact request
 // and response bytes. It returns scripted responses and records each request.
 type fakeAPI struct {
-	url         string
-	apiResponse func(apiRequest) apiResponse
-
-	mu       sync.Mutex
-	received []apiRequest
+	fakeapi.API
+	url string
 }
 
-// apiRequest is a recorded request.
-type apiRequest struct {
-	Method, Target, Key, Aggregate, Destination, Body string
-	Header                                            http.Header
-	At                                                time.Time // arrival time
-	// Nth is the number of this call among those with the same key, starting at 1.
-	Nth int
-	// done is closed when the test finishes.
-	done <-chan struct{}
-}
+type (
+	apiRequest  = fakeapi.Request
+	apiResponse = fakeapi.Response
+)
 
-// wait delays the response until c is closed. It also returns when the test finishes, because the
-// server cannot close while a handler is running.
-func (s apiRequest) wait(c <-chan struct{}) {
-	select {
-	case <-c:
-	case <-s.done:
-	}
-}
+func respondWith(status int, body string) apiResponse { return apiResponse{Status: status, Body: body} }
 
-type apiResponse struct {
-	lost   bool // drop the connection instead of responding
-	status int
-	header http.Header
-	body   string
-}
-
-func respondWith(status int, body string) apiResponse { return apiResponse{status: status, body: body} }
-
-func startFakeAPI(t *testing.T, f func(apiRequest) apiResponse) *fakeAPI {
-	t.Helper()
-	w := &fakeAPI{apiResponse: f}
-	done := make(chan struct{})
-	server := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		call := apiRequest{
-			Method: r.Method, Target: r.RequestURI, Key: r.Header.Get("Idempotency-Key"), Aggregate: r.Header.Get("X-Aggregate-Id"),
-			Destination: r.Header.Get("X-Destination"), Body: string(body), Header: r.Header.Clone(), At: time.Now(), done: done,
-		}
-		w.mu.Lock()
-		w.received = append(w.received, call)
-		call.Nth = w.nth(call.Key)
-		w.mu.Unlock()
-		a := w.apiResponse(call)
-		if a.lost {
-			panic(http.ErrAbortHandler)
-		}
-		for name, values := range a.header {
-			rw.Header()[name] = values
-		}
-		rw.WriteHeader(a.status)
-		_, _ = io.WriteString(rw, a.body)
-	}))
-	t.Cleanup(func() {
-		close(done)
-		server.Close()
-	})
-	w.url = server.URL
+func startFakeAPI(t *testing.T, handler fakeapi.Handler) *fakeAPI {
+	w := &fakeAPI{API: fakeapi.API{Handler: handler, RecordCalls: true}}
+	w.url = w.Start(t)
 	return w
 }
 
-func (w *fakeAPI) nth(key string) (n int) {
-	for _, c := range w.received {
-		if c.Key == key {
-			n++
-		}
-	}
-	return n
-}
-
-// calls returns the requests received for an aggregate at a destination. An empty argument matches
-// any value.
 func (w *fakeAPI) calls(aggregate, destination string) []apiRequest {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(w.received), func(c apiRequest) bool {
-		return aggregate != "" && c.Aggregate != aggregate || destination != "" && c.Destination != destination
-	})
+	return w.Calls(aggregate, destination)
 }
 
 // targets is like calls but formats each request as "POST /a".

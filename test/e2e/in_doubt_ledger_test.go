@@ -5,10 +5,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // ledgerFault changes how the API answers a charge or refund.
@@ -25,7 +26,7 @@ type ledgerFault struct {
 var (
 	gatewayTimeout = ledgerFault{response: respondWith(400, `{"code":"GATEWAY_TIMEOUT"}`)}
 	invalidRequest = ledgerFault{refuses: true, response: respondWith(400, `{"code":"INVALID"}`)}
-	lostResponse   = ledgerFault{response: apiResponse{lost: true}}
+	lostResponse   = ledgerFault{response: apiResponse{Lost: true}}
 	serverError    = ledgerFault{response: respondWith(500, `{}`)}
 )
 
@@ -34,14 +35,8 @@ type ledgerAPI struct {
 	*fakeAPI
 	*stack
 	tokenFile string
-
-	mu      sync.Mutex
-	entries map[string][]string    // "charge" and "refund", by aggregate
-	keys    map[string]bool        // token and key of each request that took effect
-	faults  map[string]ledgerFault // by aggregate and entry
-	replays map[string]apiResponse // by token and key
-	// failed is how many more lookups report a charge as failed, by aggregate.
-	failed map[string]int
+	entries   fakeapi.Ledger  // "charge" and "refund", by aggregate
+	results   fakeapi.Results // by scopedKey
 }
 
 const (
@@ -69,11 +64,7 @@ result: [ { succeeded: response.state == "done" } ]
 // its lookups.
 func startLedger(t *testing.T, more string) *ledgerAPI {
 	t.Helper()
-	b := &ledgerAPI{
-		tokenFile: filepath.Join(t.TempDir(), "token"),
-		entries:   map[string][]string{}, keys: map[string]bool{}, faults: map[string]ledgerFault{}, failed: map[string]int{},
-		replays: map[string]apiResponse{},
-	}
+	b := &ledgerAPI{tokenFile: filepath.Join(t.TempDir(), "token")}
 	require.NoError(t, os.WriteFile(b.tokenFile, []byte("first-token"), 0o600))
 	b.fakeAPI = startFakeAPI(t, b.serve)
 	b.stack = b.pipeline(t, map[string]string{"bank": strings.Replace(ledgerFile(more), "TOKEN_FILE", b.tokenFile, 1)})
@@ -81,54 +72,46 @@ func startLedger(t *testing.T, more string) *ledgerAPI {
 	return b
 }
 
+func scopedKey(r apiRequest) string { return r.Header.Get("Authorization") + " " + r.Key }
+
 func (b *ledgerAPI) serve(r apiRequest) apiResponse {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	entry, _, _ := strings.Cut(r.Target[1:], "?")
+	entry := r.Path[1:]
 	done := respondWith(200, `{"state":"done"}`)
 	if r.Method == "GET" {
-		switch {
-		case b.failed[r.Aggregate] > 0:
-			b.failed[r.Aggregate]--
-			return respondWith(200, `{"state":"failed"}`)
-		case slices.Contains(b.entries[r.Aggregate], entry):
+		if b.entries.Count(r.Aggregate, entry) > 0 {
 			return done
 		}
 		return respondWith(404, `{}`)
 	}
-	fault, faulty := b.faults[r.Aggregate+" "+r.Target[1:]]
-	key := r.Header.Get("Authorization") + " " + r.Key
-	if response, stored := b.replays[key]; stored {
-		return response
-	}
-	if fault.next != nil {
-		b.faults[r.Aggregate+" "+r.Target[1:]] = *fault.next
-	}
-	if fault.replayed {
-		b.replays[key] = fault.response
-	}
-	if !fault.refuses && !b.keys[key] {
-		b.keys[key] = true
-		b.entries[r.Aggregate] = append(b.entries[r.Aggregate], entry)
-	}
-	if faulty {
-		return fault.response
-	}
-	return done
+	return b.results.Once(scopedKey(r), func() apiResponse {
+		b.entries.Add(r.Aggregate, entry)
+		return done
+	})
 }
 
-// fail applies the fault to the aggregate's requests for an entry, "charge" or "refund".
+// fail applies the fault to the aggregate's requests for an entry, "charge" or "refund". It spares a
+// request with a query, which stands for a corrected one.
 func (b *ledgerAPI) fail(aggregate, entry string, fault ledgerFault) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.faults[aggregate+" "+entry] = fault
+	inject := b.Inject
+	if fault.next != nil {
+		b.fail(aggregate, entry, *fault.next)
+		inject = b.InjectOnce
+	}
+	inject(aggregate, "POST /"+entry, func(r apiRequest, serve fakeapi.Handler) apiResponse {
+		if r.Target != r.Path {
+			return serve(r)
+		}
+		if !fault.refuses {
+			serve(r)
+		}
+		if fault.replayed {
+			b.results.Store(scopedKey(r), fault.response)
+		}
+		return fault.response
+	})
 }
 
-func (b *ledgerAPI) heal() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	clear(b.faults)
-}
+func (b *ledgerAPI) heal() { b.Heal("") }
 
 func (b *ledgerAPI) setToken(token string) {
 	next := b.tokenFile + ".new"
@@ -143,9 +126,7 @@ func (b *ledgerAPI) order(aggregate string, fault ledgerFault) string {
 }
 
 func (b *ledgerAPI) ledger(aggregate string) string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return strings.Join(b.entries[aggregate], " ")
+	return strings.Join(b.entries.Effects(aggregate), " ")
 }
 
 // posts counts the aggregate's requests other than lookups.
@@ -238,9 +219,7 @@ func TestUnmatched_ReclassifiedDuringLookups(t *testing.T) {
 func TestLookup_EarlyRejectionIsNotTrusted(t *testing.T) {
 	t.Parallel()
 	b := startLedger(t, "idempotent: { same_response: true }\n"+ledgerLookup+ledgerUndo)
-	b.mu.Lock()
-	b.failed["a"] = 1
-	b.mu.Unlock()
+	b.InjectOnce("a", "GET /charge", fakeapi.Respond(respondWith(200, `{"state":"failed"}`)))
 	id := b.order("a", serverError)
 	b.until(func() (bool, string) { return b.posts("a") > 0, "the charge was not sent" })
 	b.awaitSagaState(b.event("other", "Placed", `{}`), "COMPLETED")

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -11,32 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 )
-
-// chargeLedger counts the charges and refunds per order of an API whose responses do not match its
-// effects.
-type chargeLedger struct {
-	mu               sync.Mutex
-	charges, refunds map[string]int
-}
-
-func newChargeLedger() *chargeLedger {
-	return &chargeLedger{charges: map[string]int{}, refunds: map[string]int{}}
-}
-
-// do records a charge or a refund.
-func (p *chargeLedger) do(ledger map[string]int, order string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	ledger[order]++
-}
-
-func (p *chargeLedger) charged(order string) (charges, refunds int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.charges[order], p.refunds[order]
-}
 
 // warmUp completes one event of each type, so that lookups can be verified against a known call.
 func (s *stack) warmUp(aggregate string, eventTypes ...string) {
@@ -71,7 +47,7 @@ result:
 // is rejected as a duplicate. The saga must not be compensated as if there had been no charge.
 func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 	t.Parallel()
-	p := newChargeLedger()
+	var ledger fakeapi.Ledger
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		lookup := c.Method == http.MethodGet
 		refund := strings.HasSuffix(c.Target, "/refunds")
@@ -88,13 +64,13 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 		case lookup:
 			return respondWith(200, `{"id":"ch-`+c.Aggregate+`"}`)
 		case refund && c.Nth == 1:
-			p.do(p.refunds, c.Aggregate)
-			return apiResponse{lost: lostRefund, status: 200, body: `{}`}
+			ledger.Add(c.Aggregate, "refund")
+			return apiResponse{Lost: lostRefund, Status: 200, Body: `{}`}
 		case refund:
 			return respondWith(code, `{"code":"already_refunded"}`)
 		case c.Nth == 1:
-			p.do(p.charges, c.Aggregate)
-			return apiResponse{lost: !lostRefund, status: 200, body: `{"id":"ch-` + c.Aggregate + `"}`}
+			ledger.Add(c.Aggregate, "charge")
+			return apiResponse{Lost: !lostRefund, Status: 200, Body: `{"id":"ch-` + c.Aggregate + `"}`}
 		}
 		return respondWith(code, `{"code":"duplicate_order"}`)
 	})
@@ -131,11 +107,9 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 		case "refund":
 			s.awaitSagaState(id, "COMPENSATING", "paid undo needs action: ", "in doubt")
 			s.requireSuggestion(id, "ebb saga resolve "+id+" paid undo")
-			_, refunds := p.charged(order)
-			require.Equal(t, 1, refunds, order)
+			require.Equal(t, 1, ledger.Count(order, "refund"), order)
 		}
-		charges, _ := p.charged(order)
-		require.Equal(t, 1, charges, order)
+		require.Equal(t, 1, ledger.Count(order, "charge"), order)
 	}
 	out, code := s.run("saga", "resolve", "-y", ids["refund-422"], "paid", "undo", "--happened", "--reason", "seen in the list")
 	require.Zero(t, code, out)
@@ -146,12 +120,12 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 // lags.
 func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	t.Parallel()
-	p := newChargeLedger()
+	var ledger fakeapi.Ledger
 	var indexed sync.Map // contents of the API's index
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Method != http.MethodGet {
-			p.do(p.charges, c.Aggregate)
-			return apiResponse{lost: strings.HasPrefix(c.Aggregate, "lost"), status: 200, body: `{"id":"ch-` + c.Aggregate + `"}`}
+			ledger.Add(c.Aggregate, "charge")
+			return apiResponse{Lost: strings.HasPrefix(c.Aggregate, "lost"), Status: 200, Body: `{"id":"ch-` + c.Aggregate + `"}`}
 		}
 		switch c.Destination {
 		case "page":
@@ -181,7 +155,7 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	for _, name := range []string{"Page", "Typo", "Code", "Lags"} {
 		ids[name] = s.event("lost-"+name, name, `{"amount":99.90}`)
 	}
-	s.until(func() (bool, string) { charges, _ := p.charged("lost-Lags"); return charges > 0, "not charged" })
+	s.until(func() (bool, string) { return ledger.Count("lost-Lags", "charge") > 0, "not charged" })
 	for _, name := range []string{"Page", "Typo", "Code"} {
 		s.event("later-"+name, name, `{"amount":99.90}`)
 		s.awaitSagaState(ids[name], "RUNNING", strings.ToLower(name)+" do needs action: in doubt, and the lookup is inconclusive",
@@ -196,10 +170,8 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	s.until(func() (bool, string) { return lookups() > before+2, "not looked up" })
 	indexed.Store("lost-Lags", true)
 	s.awaitSagaState(ids["Lags"], "COMPLETED")
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for order, charges := range maps.All(p.charges) {
-		require.Equal(t, 1, charges, order)
+	for order, effects := range ledger.Accounts() {
+		require.Equal(t, []string{"charge"}, effects, order)
 	}
 }
 
@@ -207,7 +179,7 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 // unreadable one, even if the rule reads only the status.
 func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	t.Parallel()
-	p := newChargeLedger()
+	var ledger fakeapi.Ledger
 	responses := map[string]apiResponse{
 		"page": respondWith(200, page), "text": respondWith(200, "OK"), "null": respondWith(200, "null"),
 		"cut": respondWith(200, `{"id":"ch-`), "nothing": respondWith(204, ""),
@@ -224,12 +196,12 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 		case isMisleading && (what != "refund" || refund):
 			return misleading
 		case refund:
-			p.do(p.refunds, c.Aggregate)
+			ledger.Add(c.Aggregate, "refund")
 			return respondWith(200, `{}`)
 		}
-		p.do(p.charges, c.Aggregate)
+		ledger.Add(c.Aggregate, "charge")
 		if order == "location" {
-			return apiResponse{status: 201, header: http.Header{"Location": {"/charges/ch-1"}}}
+			return apiResponse{Status: 201, Header: http.Header{"Location": {"/charges/ch-1"}}}
 		}
 		return respondWith(200, `{"id":"ch-1","status":"paid","note":"cut o`)
 	})
@@ -249,8 +221,7 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	s.awaitSagaState(s.event("refund-cut off", "Refunded", `{"amount":1}`), "COMPENSATED")
 	s.awaitSagaState(s.event("refund-location", "Located", `{"amount":1}`), "COMPENSATED")
 	for _, order := range []string{"refund-cut off", "refund-location"} {
-		charges, refunds := p.charged(order)
-		require.Equal(t, []int{1, 1}, []int{charges, refunds}, order)
+		require.Equal(t, []string{"charge", "refund"}, ledger.Effects(order), order)
 	}
 	ids := map[string]string{}
 	for name := range responses {
@@ -263,8 +234,7 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 		destination, _, _ := strings.Cut(order, "-")
 		s.awaitSagaState(id, "RUNNING", destination+" do needs action: ")
 		s.requireSuggestion(id, "ebb saga resolve "+id+" "+destination)
-		charges, _ := p.charged(order)
-		require.Zero(t, charges, order)
+		require.Zero(t, ledger.Count(order, "charge"), order)
 	}
 	for _, name := range []string{"page", "accepted"} {
 		id := s.event("refund-"+name, "Refunded", `{"amount":1}`)
@@ -281,7 +251,7 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 	// The API's responses when Ebb verifies the lookup against the order that was charged.
 	checks := map[string]apiResponse{
 		"same": respondWith(200, `{"id":"ch-good"}`), "down": respondWith(503, `{}`), "throttled": respondWith(429, `{}`),
-		"page": respondWith(200, page), "lost": {lost: true},
+		"page": respondWith(200, page), "lost": {Lost: true},
 	}
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		good := strings.HasPrefix(c.Aggregate, "good")
@@ -325,7 +295,7 @@ func TestUndo_RetriesEarlyNotFound(t *testing.T) {
 		case c.Destination == "last":
 			return respondWith(422, `{"code":"closed"}`)
 		case c.Method == http.MethodPost:
-			return apiResponse{status: 201, header: http.Header{"Location": {"/holds/urn%3Ahold%2F7"}}}
+			return apiResponse{Status: 201, Header: http.Header{"Location": {"/holds/urn%3Ahold%2F7"}}}
 		case c.Nth < 3 || c.Target != "/holds/urn%3Ahold%2F7":
 			return respondWith(404, `{"code":"not_found"}`)
 		}
@@ -346,7 +316,7 @@ func TestUndo_RetriesEarlyNotFound(t *testing.T) {
 // confirmed, and the other stays pending.
 func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 	t.Parallel()
-	p := newChargeLedger()
+	var ledger fakeapi.Ledger
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		switch {
 		case c.Destination != "billing":
@@ -357,8 +327,8 @@ func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 		case c.Method == http.MethodGet:
 			return respondWith(404, page)
 		case c.Nth == 1:
-			p.do(p.charges, c.Aggregate)
-			return apiResponse{lost: true}
+			ledger.Add(c.Aggregate, "charge")
+			return apiResponse{Lost: true}
 		}
 		return respondWith(422, `{"code":"duplicate_order"}`)
 	})
@@ -374,7 +344,6 @@ func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 	require.Equal(t, "PENDING", s.order(lost).Status)
 	require.Equal(t, "RUNNING", s.saga(lost).State)
 	for _, order := range []string{found, lost} {
-		charges, _ := p.charged(order)
-		require.Equal(t, 1, charges)
+		require.Equal(t, 1, ledger.Count(order, "charge"))
 	}
 }

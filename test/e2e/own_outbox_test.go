@@ -2,17 +2,15 @@ package e2e
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -21,26 +19,23 @@ import (
 // idempotent.
 type tenant struct {
 	*stack
-	mu     sync.Mutex
-	ledger []string
+	ledger fakeapi.Ledger // has one account, "shop"
 }
 
 func startTenant(t *testing.T) *tenant {
 	t.Helper()
 	s := &tenant{}
-	api := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.ledger = append(s.ledger, r.URL.Path[1:])
-	}))
-	t.Cleanup(api.Close)
+	api := startFakeAPI(t, func(r apiRequest) apiResponse {
+		s.ledger.Add("shop", r.Path[1:])
+		return apiResponse{}
+	})
 	s.stack = startWith(t, chain(), harness.Options{DSN: startServer(t).DSN(), Partitions: 1})
 	_, err := s.ebb.DB().Exec(t.Context(),
 		"CREATE TABLE public.outbox (id bigserial PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload jsonb)")
 	require.NoError(t, err)
 	s.exits(0, "source", "add", "public.outbox", "--aggregate", "shop", "--sources", t.TempDir())
 	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
-		"request: { url: \"/{{ event.charge }}\" }\n%s\n", api.URL, okResult))
+		"request: { url: \"/{{ event.charge }}\" }\n%s\n", api.url, okResult))
 	s.awaitRows("1", "ebb.destinations WHERE name = 'psp'")
 	return s
 }
@@ -62,9 +57,8 @@ func (s *tenant) awaitRows(want, from string) {
 func (s *tenant) awaitLedger(want ...string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return slices.Equal(want, s.ledger), fmt.Sprint("ledger: ", s.ledger)
+		got := s.ledger.Effects("shop")
+		return slices.Equal(want, got), fmt.Sprint("ledger: ", got)
 	})
 	s.awaitRows(fmt.Sprint(len(want)), "ebb.steps WHERE destination = 'psp' AND state = 'SUCCEEDED'")
 }

@@ -41,7 +41,7 @@ func startLabelAPI(t *testing.T, files map[string]string) labelAPI {
 	t.Helper()
 	api := startFakeAPI(t, func(r apiRequest) apiResponse {
 		if r.Target == "/labels" && strings.HasPrefix(r.Aggregate, "lost") {
-			return apiResponse{lost: true}
+			return apiResponse{Lost: true}
 		}
 		return respondWith(http.StatusOK, labelOf(r.Aggregate))
 	})

@@ -111,11 +111,10 @@ func TestRecipe_ForwardWebhooks(t *testing.T) {
 	var isPaid atomic.Bool
 	respond := make(chan struct{})
 	api := startFakeAPI(t, func(r apiRequest) apiResponse {
-		r.wait(respond)
 		if r.Method == http.MethodGet && isPaid.Load() {
 			return respondWith(http.StatusOK, `{"id":"pay_1","status":"authorized"}`)
 		}
-		return respondWith(http.StatusOK, `{"id":"pay_1","status":"open"}`)
+		return apiResponse{Body: `{"id":"pay_1","status":"open"}`, Hold: respond}
 	})
 	sh := writeRecipe(t, "forward-webhooks.md")
 	server := startEmptyServer(t)

@@ -32,12 +32,12 @@ func TestRedact_FieldsDoNotLeak(t *testing.T) {
 		case c.Destination == "late":
 			return respondWith(422, `{}`)
 		case c.Destination == "vault" && c.Nth == 1 && strings.HasPrefix(c.Target, "/cards"):
-			return apiResponse{status: 500, header: echo, body: fmt.Sprintf(`{"error":"no room for %s","token":%q}`, card, token)}
+			return apiResponse{Status: 500, Header: echo, Body: fmt.Sprintf(`{"error":"no room for %s","token":%q}`, card, token)}
 		case c.Destination == "vault" && c.Nth == 2 && c.Method == "POST" && strings.HasPrefix(c.Target, "/cards"):
 			return respondWith(503, "<html>"+card+token)
 		}
 		body := fmt.Sprintf(`{"id":"t/1","token":%q,"iban":%q,"again":{"card":%q}}`, token, iban, card)
-		return apiResponse{status: 200, header: echo, body: body}
+		return apiResponse{Status: 200, Header: echo, Body: body}
 	})
 	key := func(b byte) string { return base64.StdEncoding.EncodeToString([]byte(strings.Repeat(string(b), 32))) }
 	s := w.pipeline(t, map[string]string{
@@ -144,7 +144,7 @@ func TestEncryption_DumpHoldsNoBodies(t *testing.T) {
 		if c.Destination == "debit" {
 			return respondWith(422, fmt.Sprintf(`{"message":"account %s of %s is closed"}`, iban, name))
 		}
-		return apiResponse{status: 200, header: http.Header{"X-Holder": {name}}, body: fmt.Sprintf(`{"iban":%q}`, iban)}
+		return apiResponse{Status: 200, Header: http.Header{"X-Holder": {name}}, Body: fmt.Sprintf(`{"iban":%q}`, iban)}
 	})
 	s := w.pipeline(t, map[string]string{
 		"bank": destinationFile("bank", "Paid", `request: { url: /accounts, body: { email: "{{ event.email }}" } }

@@ -4,29 +4,30 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // replayingBank is a payment API that answers a repeated idempotency key with its first response,
 // even a rejection. It also holds stock.
 type replayingBank struct {
 	*stack
-	api *fakeAPI
+	api     *fakeAPI
+	ledger  fakeapi.Ledger
+	results fakeapi.Results
 
-	mu                sync.Mutex
-	declines          bool // new payments and refunds are declined
-	rejectsDuplicates bool // a repeated payment is declined, although the first one stands
-	responses         map[string]apiResponse
-	charges, stock    map[string]int // by aggregate
+	declines          atomic.Bool // new payments and refunds are declined
+	rejectsDuplicates atomic.Bool // a repeated payment is declined, although the first one stands
 }
 
 // startReplayingBank starts a pipeline in which pay follows hold. more is added to pay's file.
 func startReplayingBank(t *testing.T, more string) *replayingBank {
 	t.Helper()
-	b := &replayingBank{responses: map[string]apiResponse{}, charges: map[string]int{}, stock: map[string]int{}}
+	b := &replayingBank{}
 	b.api = startFakeAPI(t, b.serve)
 	b.stack = b.api.pipeline(t, map[string]string{"hold": holdFile, "pay": payFile(more + `idempotent: true
 result: [ { succeeded: status == 200 }, { rejected: status == 402 } ]
@@ -40,48 +41,32 @@ undo:
 }
 
 func (b *replayingBank) serve(r apiRequest) apiResponse {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	declined := respondWith(http.StatusPaymentRequired, `{}`)
-	first, repeated := b.responses[r.Key]
-	switch {
-	case repeated && b.rejectsDuplicates && r.Target == "/payments":
+	if _, repeated := b.results.Lookup(r.Key); repeated && b.rejectsDuplicates.Load() && r.Target == "/payments" {
 		return declined
-	case repeated:
-		return first
 	}
-	response := respondWith(http.StatusOK, `{"id":"p1"}`)
-	switch {
-	case r.Target == "/holds":
-		b.stock[r.Aggregate]++
-	case r.Target == "/releases":
-		b.stock[r.Aggregate]--
-	case b.declines:
-		response = declined
-	case r.Target == "/payments":
-		b.charges[r.Aggregate]++
-	case strings.Contains(r.Body, strings.ToUpper(r.Key)):
-		b.charges[r.Aggregate]--
-	default: // the refund's reference is not its key
-		response = declined
-	}
-	b.responses[r.Key] = response
-	return response
-}
-
-func (b *replayingBank) set(setting *bool, value bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	*setting = value
+	return b.results.Once(r.Key, func() apiResponse {
+		switch {
+		case r.Target == "/holds" || r.Target == "/releases":
+			b.ledger.Add(r.Aggregate, r.Target)
+		case b.declines.Load():
+			return declined
+		case r.Target == "/payments":
+			b.ledger.Add(r.Aggregate, r.Target)
+		case strings.Contains(r.Body, strings.ToUpper(r.Key)):
+			b.ledger.Add(r.Aggregate, "/refunds")
+		default: // the refund's reference is not its key
+			return declined
+		}
+		return respondWith(http.StatusOK, `{"id":"p1"}`)
+	})
 }
 
 // requireHolds checks the number of charges, and of stock holds, that remain for an aggregate.
 func (b *replayingBank) requireHolds(aggregate string, want int) {
 	b.t.Helper()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	require.Equal(b.t, want, b.charges[aggregate], "charges of %s", aggregate)
-	require.Equal(b.t, want, b.stock[aggregate], "stock of %s", aggregate)
+	require.Equal(b.t, want, b.ledger.Count(aggregate, "/payments")-b.ledger.Count(aggregate, "/refunds"), "charges of %s", aggregate)
+	require.Equal(b.t, want, b.ledger.Count(aggregate, "/holds")-b.ledger.Count(aggregate, "/releases"), "stock of %s", aggregate)
 }
 
 // confirm runs an operator's command without a prompt, and returns its output.
@@ -93,7 +78,7 @@ func (s *stack) confirm(args ...string) string {
 func TestCompensationHold_SavesValidOrders(t *testing.T) {
 	t.Parallel()
 	b := startReplayingBank(t, "compensation_hold: { count: 1 }\n")
-	b.set(&b.declines, true)
+	b.declines.Store(true)
 	b.awaitSagaState(b.event("first", "Placed", `{}`), "COMPENSATED")
 	invalid := b.event("invalid", "Placed", `{}`)
 	b.awaitSagaState(invalid, "RUNNING", "held by compensation_hold")
@@ -112,7 +97,7 @@ func TestCompensationHold_SavesValidOrders(t *testing.T) {
 	b.requireHolds("invalid", 0)
 	require.Equal(t, "pay", b.text("SELECT cause FROM ebb.sagas WHERE id = $1::uuid", invalid), "the saga reports the rejection")
 
-	b.set(&b.declines, false)
+	b.declines.Store(false)
 	b.confirm("saga", "retry", "--destination", "pay", "--step", "HELD")
 	for aggregate, id := range valid {
 		b.awaitSagaState(id, "COMPLETED")
@@ -130,13 +115,13 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	// The refund is declined twice. Each retry needs a new key, which is also part of the body.
 	id := b.event("refund", "Placed", `{}`)
 	b.awaitSagaState(id, "COMPLETED")
-	b.set(&b.declines, true)
+	b.declines.Store(true)
 	b.confirm("saga", "resolve", "--compensate", id)
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
 	b.run("saga", "retry", id, "--yes", "--reason", "too early")
 	b.until(func() (bool, string) { return len(b.api.calls("refund", "pay")) == 3, "the refund was not retried" })
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
-	b.set(&b.declines, false)
+	b.declines.Store(false)
 	b.confirm("saga", "retry", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	b.requireHolds("refund", 0)
@@ -144,7 +129,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	// The resend of a payment is declined, which leaves the first payment to be refunded.
 	id = b.event("resend", "Placed", `{}`)
 	b.awaitSagaState(id, "COMPLETED")
-	b.set(&b.rejectsDuplicates, true)
+	b.rejectsDuplicates.Store(true)
 	b.run("replay", "pay", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
 	b.awaitSagaState(id, "COMPLETED", "pay do needs action: rejected")
 	b.confirm("saga", "resolve", "--compensate", id)

@@ -3,39 +3,31 @@ package e2e
 import (
 	"fmt"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // ledger is an idempotent API that replays its response for a repeated key. It records the request
 // behind each effect.
 type ledger struct {
-	mu        sync.Mutex
-	responses map[string]string // by key
-	effects   map[string][]string
+	fakeapi.Ledger
+	results fakeapi.Results
+	lastID  atomic.Int64
 }
 
 func (l *ledger) respond(c apiRequest) apiResponse {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if c.Header.Get("X-Request-Key") != c.Key {
 		return respondWith(400, `{"error":"two keys"}`)
 	}
-	if l.responses[c.Key] == "" {
-		l.responses[c.Key] = fmt.Sprintf(`{"id":"CH-%d"}`, len(l.responses)+1)
-		l.effects[c.Aggregate] = append(l.effects[c.Aggregate], c.Target+" "+c.Body)
-	}
-	return respondWith(200, l.responses[c.Key])
-}
-
-func (l *ledger) effectsFor(order string) []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.effects[order]
+	return l.results.Once(c.Key, func() apiResponse {
+		l.Add(c.Aggregate, c.Target+" "+c.Body)
+		return respondWith(200, fmt.Sprintf(`{"id":"CH-%d"}`, l.lastID.Add(1)))
+	})
 }
 
 // operation runs a command that starts an operation, kills and restarts the pipeline once inFlight
@@ -59,7 +51,7 @@ func TestReplay_RedoAndResend(t *testing.T) {
 	smoke(t)
 	t.Parallel()
 	const n, lost = 6, 3
-	api := &ledger{responses: map[string]string{}, effects: map[string][]string{}}
+	api := &ledger{}
 	w := startFakeAPI(t, api.respond)
 	file := func(amount string) string {
 		return destinationFile("charge",
@@ -75,36 +67,34 @@ func TestReplay_RedoAndResend(t *testing.T) {
 	}
 	for i, id := range ids {
 		s.awaitSagaState(id, "COMPLETED")
-		require.Len(t, api.effectsFor(orders[i]), 1)
+		require.Len(t, api.Effects(orders[i]), 1)
 	}
 
 	save(t, s.dir, "charge", file("1"))
 	s.ebb.AwaitCLI(func(out string, _ int) bool {
 		return strings.Contains(out, fmt.Sprintf("undo, then call  %d", n)) && strings.Count(out, ": refund CH-") == n
 	}, "replay", "charge", "--mode", "redo", "--since", "1h", "--dry-run")
-	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 1 }, "replay", "charge",
+	s.operation(func() bool { return len(api.Effects(orders[1])) > 1 }, "replay", "charge",
 		"--mode", "redo", "--since", "1h", "--yes", "--reason", "wrong amount")
 	for _, order := range orders {
-		got := api.effectsFor(order)
+		got := api.Effects(order)
 		require.Len(t, got, 3, "%s: %v", order, got)
 		require.Equal(t, `/charges {"amount":100}`, got[0])
 		require.Regexp(t, `^/charges/CH-\d+/refund`, got[1])
 		require.Equal(t, `/charges {"amount":1}`, got[2])
 	}
 
-	api.mu.Lock()
 	for _, id := range ids[:lost] {
-		delete(api.responses, s.idempotencyKey(id, "charge", saga.Do, 2))
+		api.results.Forget(s.idempotencyKey(id, "charge", saga.Do, 2))
 	}
-	api.mu.Unlock()
-	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 3 }, "replay", "charge", "--mode", "resend",
+	s.operation(func() bool { return len(api.Effects(orders[1])) > 3 }, "replay", "charge", "--mode", "resend",
 		"--since", "1h", "--yes", "--reason", "restored from a backup")
 	for i, order := range orders {
 		want := 3
 		if i < lost {
 			want = 4
 		}
-		require.Len(t, api.effectsFor(order), want, order)
-		require.Equal(t, `/charges {"amount":1}`, api.effectsFor(order)[want-1])
+		require.Len(t, api.Effects(order), want, order)
+		require.Equal(t, `/charges {"amount":1}`, api.Effects(order)[want-1])
 	}
 }

@@ -6,10 +6,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // payFile returns a file for the destination pay, which is not idempotent unless more says so.
@@ -40,29 +41,17 @@ undo: { method: POST, url: /releases, result: [ { succeeded: status == 200 } ] }
 type scriptedAPI struct {
 	*fakeAPI
 	*stack
-	mu     sync.Mutex
-	script map[string]apiResponse
 }
 
 func startScriptedAPI(t *testing.T, file string, env ...string) *scriptedAPI {
 	t.Helper()
-	p := &scriptedAPI{script: map[string]apiResponse{}}
-	p.fakeAPI = startFakeAPI(t, func(c apiRequest) apiResponse {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if r, ok := p.script[c.Aggregate+" "+c.Method+" "+c.Target]; ok {
-			return r
-		}
-		return respondWith(200, `{"state":"done"}`)
-	})
+	p := &scriptedAPI{fakeAPI: startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{"state":"done"}`) })}
 	p.stack = p.pipeline(t, map[string]string{"hold": holdFile, "pay": payFile(file)}, env...)
 	return p
 }
 
 func (p *scriptedAPI) on(aggregate, request string, r apiResponse) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.script[aggregate+" "+request] = r
+	p.Inject(aggregate, request, fakeapi.Respond(r))
 }
 
 // place starts a saga whose payment gets the response.
@@ -159,7 +148,7 @@ poll: { url: "/payments/{{ response.id }}", result: [ { succeeded: response.stat
 func TestUnmatched_RejectedRepeatStaysInDoubt(t *testing.T) {
 	t.Parallel()
 	p := startScriptedAPI(t, "idempotent: true\n"+paidRule+refundAll)
-	p.on("a", "POST /payments", apiResponse{lost: true})
+	p.on("a", "POST /payments", apiResponse{Lost: true})
 	id := p.event("a", "Placed", `{}`)
 	p.awaitRequests("a", "POST /payments", 2)
 	p.on("a", "POST /payments", respondWith(422, `{"code":"duplicate"}`))
@@ -231,7 +220,7 @@ undo:
 func TestPending_CancelWaitsForPaymentAndRefund(t *testing.T) {
 	t.Parallel()
 	p := startScriptedAPI(t, pollingFile)
-	p.on("a", "POST /payments/p1/refunds", apiResponse{status: 202, header: http.Header{"Location": {"/v1/refunds/r1"}}})
+	p.on("a", "POST /payments/p1/refunds", apiResponse{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	id := p.place("a", 200, `{"id":"p1","state":"open"}`)
 	p.awaitRequests("a", "GET /payments/p1", 1)
 	p.operate("saga", "resolve", "--compensate", id)
@@ -271,7 +260,7 @@ func TestPending_FailsOrTimesOut(t *testing.T) {
 	await(slow, "COMPLETED")
 	require.Equal(t, "/holds /payments", p.changes("slow"))
 
-	p.on("slow", "POST /payments/p1/refunds", apiResponse{status: 202, header: http.Header{"Location": {"/v1/refunds/r1"}}})
+	p.on("slow", "POST /payments/p1/refunds", apiResponse{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	p.on("slow", "GET /refunds/r1", respondWith(200, `{"state":"failed"}`))
 	p.operate("saga", "resolve", "--compensate", slow)
 	await(slow, "", "undo rejected")
@@ -292,7 +281,7 @@ func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
   record: response.hits.first()
   result: *states
 `)
-	p.on("a", "POST /payments", apiResponse{lost: true})
+	p.on("a", "POST /payments", apiResponse{Lost: true})
 	p.on("a", "POST /search/done", respondWith(200, `{"hits":[{"id":"p1","state":"open"}]}`))
 	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"paid"}`))
 	p.awaitSagaState(p.event("a", "Placed", `{}`), "COMPLETED")
@@ -310,7 +299,7 @@ func TestUndoLookup_ReadsOriginalResponse(t *testing.T) {
   result: [ { succeeded: response.state == "refunded" } ]
   lookup: { url: "/payments/{{ response.id }}" }
 `)
-	p.on("a", "POST /payments/p1/refunds", apiResponse{lost: true})
+	p.on("a", "POST /payments/p1/refunds", apiResponse{Lost: true})
 	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"refunded"}`))
 	id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
 	p.awaitSagaState(id, "COMPLETED")

@@ -31,11 +31,11 @@ func TestRetryAfter(t *testing.T) {
 		}
 		switch {
 		case name == "body" && c.Nth == 1:
-			return apiResponse{status: 429, header: http.Header{"Date": {date}}, body: `{"error":{"retryAt":1796033100000}}`}
+			return apiResponse{Status: 429, Header: http.Header{"Date": {date}}, Body: `{"error":{"retryAt":1796033100000}}`}
 		case name == "twice" && c.Nth == 1:
-			return apiResponse{status: code, header: http.Header{"Date": {date}, "retry-after": {"1", "300"}}}
+			return apiResponse{Status: code, Header: http.Header{"Date": {date}, "retry-after": {"1", "300"}}}
 		case known && c.Nth == 1:
-			return apiResponse{status: code, header: http.Header{"Date": {date}, "retry-after": {value}}}
+			return apiResponse{Status: code, Header: http.Header{"Date": {date}, "retry-after": {value}}}
 		}
 		return respondWith(200, `{}`)
 	})

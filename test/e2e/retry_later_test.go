@@ -24,7 +24,7 @@ func TestRetryLater_DoesNotCompensate(t *testing.T) {
 		if c.Destination != "charge" || !limited || c.Nth > times {
 			return respondWith(200, `{}`)
 		}
-		return apiResponse{status: status, header: http.Header{"Retry-After": {"0.01"}}, body: `{"message":"quota exceeded"}`}
+		return apiResponse{Status: status, Header: http.Header{"Retry-After": {"0.01"}}, Body: `{"message":"quota exceeded"}`}
 	})
 	s := w.pipeline(t, map[string]string{
 		"stock":  destinationFile("stock", "Charged", stock),
@@ -49,7 +49,7 @@ func TestRetryLater_ParksAfterTimeout(t *testing.T) {
 	t.Parallel()
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Destination == "charge" && c.Aggregate == "limited" {
-			return apiResponse{status: 429, header: http.Header{"Retry-After": {"0.01"}}, body: `{}`}
+			return apiResponse{Status: 429, Header: http.Header{"Retry-After": {"0.01"}}, Body: `{}`}
 		}
 		return respondWith(200, `{}`)
 	})

@@ -22,9 +22,9 @@ func TestSSRFAndRedirects(t *testing.T) {
 		switch c.Destination {
 		case "found", "moved", "permanent":
 			status := map[string]int{"found": 302, "moved": 307, "permanent": 308}[c.Destination]
-			return apiResponse{status: status, header: http.Header{"Location": {other.url + "/charges"}}}
+			return apiResponse{Status: status, Header: http.Header{"Location": {other.url + "/charges"}}}
 		case "itself":
-			return apiResponse{status: 302, header: http.Header{"Location": {w.url + "/elsewhere"}}}
+			return apiResponse{Status: 302, Header: http.Header{"Location": {w.url + "/elsewhere"}}}
 		}
 		return respondWith(200, `{}`)
 	})

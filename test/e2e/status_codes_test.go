@@ -42,10 +42,10 @@ func TestResponse_StatusClassification(t *testing.T) {
 		n, _ := strconv.Atoi(status)
 		a := respondWith(n, fmt.Sprintf(`{"code":%q}`, code))
 		if n == http.StatusNotModified {
-			a.body = ""
+			a.Body = ""
 		}
 		if code == "later" {
-			a.header = http.Header{"Retry-After": {"0"}}
+			a.Header = http.Header{"Retry-After": {"0"}}
 		}
 		return a
 	})
