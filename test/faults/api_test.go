@@ -1,14 +1,13 @@
 package faults
 
 import (
-	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
-	"net/http/httptest"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // account is what the APIs have done for one booking, and the last outcome that the service received.
@@ -29,29 +28,29 @@ func (a account) String() string {
 
 func (a account) hasRepeatedEffect() bool { return max(a.charges, a.refunds, a.vouchers, a.emails) > 1 }
 
-// api serves the destinations and the service's outcome webhook. Only the voucher endpoint ignores
-// idempotency keys.
+// api serves the destinations and the service's outcome webhook.
 type api struct {
+	fakeapi.API
 	url string
+	// ignoresKeys makes every endpoint ignore idempotency keys, as the one for vouchers always does.
+	ignoresKeys atomic.Bool
 
-	mu        sync.Mutex
-	accounts  map[string]account // by booking reference
-	keys      map[string]bool
-	revisions map[string]int64 // of the last outcome, by booking reference
-	onVoucher func()           // runs once, between an effect and its response
+	// entries holds the effects by booking reference, and notes such as "call" and "card declined".
+	entries  fakeapi.Ledger
+	results  fakeapi.Results
+	outcomes fakeapi.Outcomes
 }
 
 func startAPI(t testing.TB) *api {
-	a := &api{accounts: map[string]account{}, keys: map[string]bool{}, revisions: map[string]int64{}}
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST /charges", a.idempotent(func(to *account) { to.charges++ }))
-	mux.HandleFunc("POST /charges/{reference}/refund", a.idempotent(func(to *account) { to.refunds++ }))
-	mux.HandleFunc("POST /emails", a.idempotent(func(to *account) { to.emails++ }))
-	mux.HandleFunc("POST /vouchers", a.issueVoucher)
-	mux.HandleFunc("POST /outcomes", a.receiveOutcome)
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	a.url = server.URL
+	a := &api{outcomes: fakeapi.Outcomes{AcceptRepeats: true}}
+	a.Handler = fakeapi.Routes{
+		"POST /charges":          func(r fakeapi.Request) fakeapi.Response { return a.applyOnce(r, referenceOf(r), "charge") },
+		"POST /charges/*/refund": func(r fakeapi.Request) fakeapi.Response { return a.applyOnce(r, r.Segment(1), "refund") },
+		"POST /emails":           func(r fakeapi.Request) fakeapi.Response { return a.applyOnce(r, referenceOf(r), "email") },
+		"POST /vouchers":         a.issueVoucher,
+		"POST /outcomes":         a.receiveOutcome,
+	}.Serve
+	a.url = a.Start(t)
 	return a
 }
 
@@ -60,106 +59,79 @@ type apiRequest struct {
 	Blocked   bool   `json:"blocked"`
 }
 
-func readRequest(r *http.Request) (request apiRequest, err error) {
-	request.Reference = r.PathValue("reference")
-	if request.Reference != "" {
-		return request, nil
-	}
-	err = json.NewDecoder(r.Body).Decode(&request)
-	return request, err
-}
+func referenceOf(r fakeapi.Request) string { return fakeapi.DecodeJSON[apiRequest](r).Reference }
 
 // successBody is the response to every successful call for a booking.
 func successBody(reference string) []byte { return fmt.Appendf(nil, `{"id": %q}`, reference) }
 
-func respond(w http.ResponseWriter, status int, reference string) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_, _ = w.Write(successBody(reference))
+func responseFor(status int, reference string) fakeapi.Response {
+	return fakeapi.JSON(status, string(successBody(reference)))
 }
 
-func (a *api) idempotent(effect func(*account)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		request, err := readRequest(r)
-		if err != nil {
-			panic(http.ErrAbortHandler) // the caller died while sending
-		}
-		if a.ledger()[request.Reference].cardDeclined {
-			respond(w, http.StatusPaymentRequired, request.Reference)
-			return
-		}
-		key := r.Header.Get("Idempotency-Key")
-		a.update(request.Reference, func(to *account) {
-			if !a.keys[key] {
-				a.keys[key] = true
-				effect(to)
-			}
-		})
-		respond(w, http.StatusOK, request.Reference)
+func (a *api) applyOnce(r fakeapi.Request, reference, effect string) fakeapi.Response {
+	if a.entries.Count(reference, "card declined") > 0 {
+		return responseFor(http.StatusPaymentRequired, reference)
 	}
+	if a.ignoresKeys.Load() {
+		r.Key = ""
+	}
+	a.entries.Add(reference, "call")
+	return a.results.Once(r.Key, func() fakeapi.Response {
+		a.entries.Add(reference, effect)
+		return responseFor(http.StatusOK, reference)
+	})
 }
 
-func (a *api) issueVoucher(w http.ResponseWriter, r *http.Request) {
-	request, err := readRequest(r)
-	if err != nil {
-		panic(http.ErrAbortHandler)
-	}
+func (a *api) issueVoucher(r fakeapi.Request) fakeapi.Response {
+	request := fakeapi.DecodeJSON[apiRequest](r)
 	if request.Blocked {
-		a.update(request.Reference, func(to *account) { to.declined = true })
-		respond(w, http.StatusUnprocessableEntity, request.Reference)
-		return
+		a.entries.Add(request.Reference, "voucher declined")
+		return responseFor(http.StatusUnprocessableEntity, request.Reference)
 	}
-	var hook func()
-	a.update(request.Reference, func(to *account) {
-		to.vouchers++
-		hook = a.onVoucher
-		a.onVoucher = nil
-	})
-	if hook != nil {
-		hook()
-	}
-	respond(w, http.StatusOK, request.Reference)
+	a.entries.Add(request.Reference, "voucher")
+	return responseFor(http.StatusOK, request.Reference)
 }
 
-// receiveOutcome ignores an outcome if it has seen a higher revision, as the reference requires.
-func (a *api) receiveOutcome(_ http.ResponseWriter, r *http.Request) {
-	var outcome struct {
-		Reference string `json:"aggregateId"`
-		EventKind string `json:"eventKind"`
-		State     string `json:"state"`
-		Revision  int64  `json:"revision"`
+func (a *api) receiveOutcome(r fakeapi.Request) fakeapi.Response {
+	o := fakeapi.DecodeJSON[fakeapi.Outcome](r)
+	a.entries.Add(o.AggregateID, "call")
+	if o.EventKind == "cancel" {
+		return fakeapi.Response{}
 	}
-	if err := json.NewDecoder(r.Body).Decode(&outcome); err != nil {
-		panic(http.ErrAbortHandler)
+	accepted := a.outcomes.Receive(o.AggregateID, o)
+	if accepted && o.State == "COMPLETED" && a.entries.Count(o.AggregateID, "voucher") == 0 {
+		a.entries.Add(o.AggregateID, "completed early")
 	}
-	a.update(outcome.Reference, func(to *account) {
-		if outcome.EventKind != "cancel" && outcome.Revision >= a.revisions[outcome.Reference] {
-			a.revisions[outcome.Reference] = outcome.Revision
-			to.outcome = outcome.State
-			to.completedEarly = to.completedEarly || outcome.State == "COMPLETED" && to.vouchers == 0
-		}
-	})
-}
-
-func (a *api) update(reference string, change func(*account)) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	updated := a.accounts[reference]
-	change(&updated)
-	updated.lastCall = time.Now()
-	a.accounts[reference] = updated
+	return fakeapi.Response{}
 }
 
 // interruptNextVoucher calls f after the next voucher is issued and before the caller learns of it.
 func (a *api) interruptNextVoucher(f func()) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.onVoucher = f
+	var interrupted atomic.Bool
+	a.Inject("", "POST /vouchers", func(r fakeapi.Request, issue fakeapi.Handler) fakeapi.Response {
+		response := issue(r)
+		if response.Status != http.StatusOK {
+			return response
+		}
+		isFirst := interrupted.CompareAndSwap(false, true)
+		if isFirst {
+			f()
+		}
+		return response
+	})
 }
 
-// ledger returns a copy of the accounts.
+// ledger returns the accounts by booking reference.
 func (a *api) ledger() map[string]account {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return maps.Clone(a.accounts)
+	accounts := map[string]account{}
+	for reference := range a.entries.Accounts() {
+		count := func(effect string) int { return a.entries.Count(reference, effect) }
+		accounts[reference] = account{
+			outcome: a.outcomes.Latest(reference).State,
+			charges: count("charge"), refunds: count("refund"), vouchers: count("voucher"), emails: count("email"),
+			declined: count("voucher declined") > 0, cardDeclined: count("card declined") > 0, completedEarly: count("completed early") > 0,
+			lastCall: a.entries.Updated(reference),
+		}
+	}
+	return accounts
 }

@@ -3,22 +3,17 @@ package faults
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
-	"path"
 	"path/filepath"
-	"regexp"
-	"sync"
-	"testing"
+	"strings"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -36,124 +31,39 @@ const (
 	emailStep   = "email do"
 )
 
-// treatment is what a gateway does with a request.
-type treatment int
+var stepRoutes = map[string]string{
+	chargeStep: "POST /charges", refundStep: "POST /charges/*/refund", voucherStep: "POST /vouchers", emailStep: "POST /emails",
+}
 
-const (
-	forward treatment = iota
-	// throttle answers with status 429. The request has no effect, and Ebb knows that.
-	throttle
-	// drop closes the connection. The request has no effect, but Ebb cannot know that.
-	drop
-	// withhold lets the request take effect, and keeps back its response until the gateway is opened.
-	withhold
-)
+// throttle keeps a request from taking effect, and lets Ebb know that.
+var throttle = fakeapi.Respond(fakeapi.Response{Status: http.StatusTooManyRequests})
 
-// gateway stands between Ebb and the APIs, and can interfere with single calls. It replaces every idempotency key,
-// so the ledger shows any request that is repeated.
+// gateway interferes with single calls to the API. It makes the API ignore idempotency keys, so the
+// ledger shows any request that is repeated.
 type gateway struct {
-	url    string
-	apiURL string
+	*api
 	opened chan struct{}
-
-	mu      sync.Mutex
-	planned map[call]treatment
-	applied map[call]treatment // to the latest request
 }
 
-func startGateway(t testing.TB, apiURL string) *gateway {
-	g := &gateway{apiURL: apiURL, opened: make(chan struct{}), planned: map[call]treatment{}, applied: map[call]treatment{}}
-	server := httptest.NewServer(g)
-	t.Cleanup(server.Close)
-	g.url = server.URL
-	return g
+func startGateway(a *api) *gateway {
+	a.ignoresKeys.Store(true)
+	return &gateway{api: a, opened: make(chan struct{})}
 }
 
-var referencePattern = regexp.MustCompile(`bk-\d+`)
-
-func callOf(r *http.Request, body []byte) call {
-	steps := map[string]string{"charges": chargeStep, "refund": refundStep, "vouchers": voucherStep, "emails": emailStep}
-	return call{step: steps[path.Base(r.URL.Path)], reference: referencePattern.FindString(r.URL.Path + string(body))}
+// plan applies a fault to a call's further requests.
+func (g *gateway) plan(c call, planned fakeapi.Fault) {
+	g.Inject(c.reference, stepRoutes[c.step], planned)
 }
 
-func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		panic(http.ErrAbortHandler) // the caller died while sending
-	}
-	c := callOf(r, body)
-	g.mu.Lock()
-	planned := g.planned[c]
-	g.mu.Unlock()
-	switch planned {
-	case throttle:
-		g.noteApplied(c, throttle)
-		w.WriteHeader(http.StatusTooManyRequests)
-		return
-	case drop:
-		g.noteApplied(c, drop)
-		panic(http.ErrAbortHandler)
-	}
+// withhold lets a request take effect, and keeps back its response until the gateway is opened.
+func (g *gateway) withhold() fakeapi.Fault { return fakeapi.HoldResponse(g.opened) }
 
-	status, err := post(context.WithoutCancel(r.Context()), g.apiURL+r.URL.Path, body)
-	if err != nil {
-		panic(http.ErrAbortHandler)
-	}
-	g.noteApplied(c, planned)
-	if planned == withhold {
-		select {
-		case <-g.opened:
-		case <-r.Context().Done():
-		}
-	}
-	respond(w, status, c.reference)
-}
-
-// post sends a request with a new idempotency key, and returns the status of the response.
-func post(ctx context.Context, url string, body []byte) (status int, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
-	if err != nil {
-		return 0, err
-	}
-	request.Header.Set("Idempotency-Key", rand.Text())
-	request.Close = true // the client would repeat a request that fails on a reused connection
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return 0, err
-	}
-	return response.StatusCode, response.Body.Close()
-}
-
-func (g *gateway) noteApplied(c call, applied treatment) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.applied[c] = applied
-}
-
-// plan sets the treatment of a call's further requests.
-func (g *gateway) plan(c call, planned treatment) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.planned[c] = planned
-}
-
-// untreated objects until each planned treatment has been applied to a request.
-func (g *gateway) untreated() string {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for c, planned := range g.planned {
-		if g.applied[c] != planned {
-			return fmt.Sprintf("no request for %s of %s", c.step, c.reference)
-		}
-	}
-	return ""
-}
+// untreated objects until each planned fault has been applied to a request.
+func (g *gateway) untreated() string { return strings.Join(g.Unapplied(), "\n") }
 
 // open sends the withheld responses, and forwards all further requests. Call it at most once.
 func (g *gateway) open() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	clear(g.planned)
+	g.Heal("")
 	close(g.opened)
 }
 
@@ -194,12 +104,19 @@ func (h emailHandler) Do(ctx context.Context, c consumers.Call[apiRequest]) (ema
 	if err != nil {
 		return email{}, err
 	}
-	status, err := post(ctx, h.url, body)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, h.url, bytes.NewReader(body))
 	if err != nil {
 		return email{}, err
 	}
-	if status != http.StatusOK {
-		return email{}, fmt.Errorf("send email: status %d", status)
+	request.Header.Set("X-Aggregate-Id", c.Input.Reference)
+	request.Close = true // the client would repeat a request that fails on a reused connection
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return email{}, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return email{}, fmt.Errorf("send email: status %d", response.StatusCode)
 	}
 	return email{ID: c.Input.Reference}, nil
 }

@@ -398,7 +398,7 @@ func (o *operator) answer(v sagaView, step stepView) []string {
 		return commandsIn(comment)[giveUp]
 	case slices.Contains(args, "--manual") && step.Direction == "undo" && !happened:
 		o.record("the operator refunds %s manually", v.Reference)
-		o.api.update(v.Reference, func(to *account) { to.refunds++ })
+		o.api.entries.Add(v.Reference, "refund")
 		return args
 	case !step.InDoubt:
 		return args

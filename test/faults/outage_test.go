@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -36,7 +37,7 @@ func TestOutage_DoubtDoesNotGrow(t *testing.T) {
 			o := prepareOutage(t)
 			o.replaceConsumer() // one that was killed before the outage must not matter
 			standby := o.detachStandby()
-			inFlight := o.book(withhold, chargeStep)
+			inFlight := o.book(o.gateway.withhold(), chargeStep)
 			o.crashDuringCalls()
 
 			for range length.rounds {
@@ -57,7 +58,7 @@ func TestOutage_RestoreByTheGuideLeavesNothingInDoubt(t *testing.T) {
 	t.Parallel()
 	o := prepareOutage(t)
 	o.own.cluster.Dump(o.own.database)
-	o.book(forward) // the dump lacks it, but Kafka has its results
+	o.book(nil) // the dump lacks it, but Kafka has its results
 	o.waitFor("the booking after the dump was not delivered", o.wrongAccounts)
 
 	releaseServices := o.shutDown(consumer, compensator, monitor)
@@ -83,7 +84,7 @@ func TestOutage_LostCallsAreInDoubt(t *testing.T) {
 	o := prepareOutage(t)
 	o.startEmailHandler(o.gateway.url)
 	canceled := o.hotel.bookings[0]
-	resolved := o.book(drop, chargeStep)
+	resolved := o.book(fakeapi.LoseRequest, chargeStep)
 	require.Equal(t, []call{{chargeStep, resolved}}, o.awaitParkedCalls())
 	retried := o.book(throttle, chargeStep)
 	o.waitFor("the first attempt was not made", o.gateway.untreated)
@@ -91,11 +92,11 @@ func TestOutage_LostCallsAreInDoubt(t *testing.T) {
 
 	lost := []call{{chargeStep, retried}, {chargeStep, resolved}, {refundStep, canceled.reference}}
 	for _, c := range lost {
-		o.gateway.plan(c, withhold)
+		o.gateway.plan(c, o.gateway.withhold())
 	}
 	o.operator.answerParkedSteps()
 	o.hotel.commit(func(tx pgx.Tx) { o.hotel.cancel(tx, canceled) })
-	handled := o.book(withhold, chargeStep, emailStep)
+	handled := o.book(o.gateway.withhold(), chargeStep, emailStep)
 	lost = append(lost, call{chargeStep, handled}, call{emailStep, handled})
 	o.crashDuringCalls()
 	o.takePublishedBookings()
@@ -113,8 +114,8 @@ func TestOutage_LostOperatorCancelIsNotRefundedTwice(t *testing.T) {
 	skipUnlessEnabled(t)
 	t.Parallel()
 	o := prepareOutage(t)
-	o.book(forward)
-	o.book(forward)
+	o.book(nil)
+	o.book(nil)
 	canceled := o.hotel.bookings[len(o.hotel.bookings)-2:]
 	o.waitFor("the bookings were not delivered", o.wrongAccounts)
 	o.awaitPublishedResults()
@@ -125,7 +126,7 @@ func TestOutage_LostOperatorCancelIsNotRefundedTwice(t *testing.T) {
 	for _, b := range canceled {
 		refund := call{refundStep, b.reference}
 		refunds = append(refunds, refund)
-		o.gateway.plan(refund, withhold)
+		o.gateway.plan(refund, o.gateway.withhold())
 		o.ebb.Run(0, "saga", "cancel", b.reference, "--yes", "--reason", "the guest has called")
 	}
 	o.crashDuringCalls()
@@ -161,7 +162,7 @@ func TestOutage_SilentConsumerLeavesAllInDoubt(t *testing.T) {
 			end := silence.begin(o)
 			name := o.processOf(consumer).WorkerName()
 			o.hotel.cancelLatest()
-			o.book(forward)
+			o.book(nil)
 			o.waitFor("the events were not published", o.unpublished)
 			standby.Promote()
 
@@ -184,7 +185,7 @@ func TestOutage_SilentConsumerLeavesAllInDoubt(t *testing.T) {
 }
 
 func killConsumerInOutage(o *outage) func() {
-	o.book(withhold, chargeStep)
+	o.book(o.gateway.withhold(), chargeStep)
 	o.crashDuringCalls()
 	o.processOf(consumer).Kill() // the next wait starts its replacement
 	return nil
@@ -196,7 +197,7 @@ func cutConsumerOffFromKafka(o *outage) func() {
 	reference := o.book(throttle, chargeStep)
 	o.waitFor("the first attempt was not made", o.gateway.untreated)
 	o.kafkaProxy.Freeze()
-	o.gateway.plan(call{chargeStep, reference}, withhold)
+	o.gateway.plan(call{chargeStep, reference}, o.gateway.withhold())
 	o.waitFor("the call was not retried without Kafka", o.gateway.untreated)
 	p := o.processOf(consumer)
 	p.Pause()
@@ -214,7 +215,7 @@ func freezeConsumerBeforeSend(o *outage) func() {
 	p := o.processOf(consumer)
 	require.Zero(o.t, p.Stop())
 	p.Launch("EBB_FAILPOINTS=worker.before-send=pause@1")
-	o.book(forward)
+	o.book(nil)
 	p.WaitLine("failpoint worker.before-send: pause")
 	p.Pause()
 	o.crashDuringCalls()
@@ -236,7 +237,7 @@ func TestOutage_DoubtIgnoresClocksAndKilledRecoveries(t *testing.T) {
 	standby := o.detachStandby()
 	const setClock = "ALTER TABLE hotel.message_log ALTER logged_at SET DEFAULT clock_timestamp()"
 	o.source.cluster.Exec(o.source.database, setClock+" + interval '1 hour'")
-	inFlight := o.book(withhold, chargeStep)
+	inFlight := o.book(o.gateway.withhold(), chargeStep)
 	o.source.cluster.Exec(o.source.database, setClock)
 	o.crashDuringCalls()
 	o.takePublishedBookings()
@@ -293,8 +294,7 @@ type outage struct {
 func prepareOutage(t *testing.T) *outage {
 	o := &outage{}
 	useGateway := func(in *installation) {
-		o.gateway = startGateway(t, in.api.url)
-		in.editFiles("consumers/*", "${env:API_URL}", o.gateway.url)
+		o.gateway = startGateway(in.api)
 		in.editFiles("consumers/*", "timeout: 5s", "timeout: 30s") // a withheld response must outlast the primary
 		in.editFiles("consumers/payment.yaml", "idempotent: { same_response: true }", "idempotent: false\nbreaker: { after: 1000 }")
 		in.editFiles("consumers/payment.yaml", "\nresult:\n", "\nresult:\n  - retry: status == 429\n")
@@ -309,9 +309,9 @@ func prepareOutage(t *testing.T) *outage {
 	return o
 }
 
-// book places a booking whose steps get a treatment, and returns its reference. The guest never cancels it, because the
+// book places a booking whose steps meet a fault, and returns its reference. The guest never cancels it, because the
 // undos of a booking from the lost period are in doubt whenever its cancel is written.
-func (o *outage) book(planned treatment, steps ...string) (reference string) {
+func (o *outage) book(planned fakeapi.Fault, steps ...string) (reference string) {
 	o.hotel.commit(func(tx pgx.Tx) {
 		b := o.hotel.place(tx, false)
 		b.final = true

@@ -130,7 +130,7 @@ func declineReplayedCharge(in *installation) func() {
 		declined := in.hotel.bookings[slices.IndexFunc(in.hotel.bookings, func(b *booking) bool { return !b.final })]
 		declined.blocked = true // it must end compensated
 		declined.final = true
-		in.api.update(declined.reference, func(to *account) { to.cardDeclined = true })
+		in.api.entries.Add(declined.reference, "card declined")
 		require.NoError(in.t, os.WriteFile(path, text, 0o644))
 		in.runBesideFaults("apply", "--partitions", strconv.Itoa(partitions))
 	}
