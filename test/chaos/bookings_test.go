@@ -2,20 +2,18 @@ package chaos
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -30,21 +28,13 @@ type bookings struct {
 	url    string
 	placed int
 
-	mu       sync.Mutex
-	keys     map[string]bool     // idempotency keys seen
-	effects  map[string][]string // by booking
-	outcomes map[string]bookingOutcome
-}
-
-type bookingOutcome struct {
-	AggregateID, State string
-	Revision           int64
+	ledger   fakeapi.Ledger   // by booking
+	outcomes fakeapi.Outcomes // by booking
 }
 
 func startBookings(t *testing.T) *bookings {
 	b := &bookings{
 		t: t, config: pgserver.Config{DataDir: testkit.ServerDir(t), Port: testkit.Port(t), Logger: slog.New(slog.DiscardHandler)},
-		keys: map[string]bool{}, effects: map[string][]string{}, outcomes: map[string]bookingOutcome{},
 	}
 	b.start()
 	t.Cleanup(b.stop)
@@ -54,9 +44,12 @@ func startBookings(t *testing.T) *bookings {
 	t.Cleanup(b.db.Close)
 	_, err = b.db.Exec(t.Context(), "CREATE TABLE outbox (id bigserial PRIMARY KEY, booking bigint, kind text, data jsonb DEFAULT '{}')")
 	require.NoError(t, err)
-	api := httptest.NewServer(b)
-	t.Cleanup(api.Close)
-	b.url = api.URL
+	var results fakeapi.Results
+	apply := results.Idempotent(b.apply)
+	api := &fakeapi.API{Handler: fakeapi.Routes{
+		"POST /hold": apply, "POST /unhold": apply, "POST /pay": apply, "POST /unpay": apply, "POST /outcomes": b.receiveOutcome,
+	}.Serve}
+	b.url = api.Start(t)
 	return b
 }
 
@@ -117,30 +110,19 @@ func (b *bookings) place(n int) {
 	}
 }
 
-func (b *bookings) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	id := r.Header.Get("X-Aggregate-Id")
-	key := r.Header.Get("Idempotency-Key")
-	booking, _ := strconv.Atoi(id)
-	switch {
-	case r.URL.Path == "/outcomes":
-		var o bookingOutcome
-		if json.NewDecoder(r.Body).Decode(&o) != nil { // the sender was killed
-			w.WriteHeader(http.StatusServiceUnavailable)
-			return
-		}
-		if o.Revision > b.outcomes[o.AggregateID].Revision {
-			b.outcomes[o.AggregateID] = o
-		}
-	case r.URL.Path == "/pay" && declined(booking):
-		response(w, http.StatusPaymentRequired, "application/json", "{}")
-		return
-	case !b.keys[key]:
-		b.keys[key] = true
-		b.effects[id] = append(b.effects[id], r.URL.Path[1:])
+func (b *bookings) apply(r fakeapi.Request) fakeapi.Response {
+	booking, _ := strconv.Atoi(r.Aggregate)
+	if r.Path == "/pay" && declined(booking) {
+		return fakeapi.JSON(http.StatusPaymentRequired, "{}")
 	}
-	response(w, http.StatusOK, "application/json", "{}")
+	b.ledger.Add(r.Aggregate, r.Segment(0))
+	return fakeapi.JSON(http.StatusOK, "{}")
+}
+
+func (b *bookings) receiveOutcome(r fakeapi.Request) fakeapi.Response {
+	o := fakeapi.DecodeJSON[fakeapi.Outcome](r)
+	b.outcomes.Receive(o.AggregateID, o)
+	return fakeapi.Response{}
 }
 
 // verify waits until the service has the final outcome of every booking, and checks the effects.
@@ -160,10 +142,9 @@ func (b *bookings) verify(keepAlive func()) {
 		var effects string
 		testkit.Eventually(b.t, func() (bool, string) {
 			keepAlive()
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			effects = strings.Join(b.effects[id], " ")
-			return b.outcomes[id].State == state, fmt.Sprintf("booking %s has outcome %+v and effects %q", id, b.outcomes[id], effects)
+			outcome := b.outcomes.Latest(id)
+			effects = strings.Join(b.ledger.Effects(id), " ")
+			return outcome.State == state, fmt.Sprintf("booking %s has outcome %+v and effects %q", id, outcome, effects)
 		})
 		require.Contains(b.t, valid, effects, "booking %s", id)
 	}

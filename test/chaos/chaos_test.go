@@ -295,7 +295,7 @@ func report(t *testing.T, sim *harness.Sim, a *api, problems []string) {
 			if !explained {
 				details = sim.History(id)
 			}
-			t.Logf("%s\n%s  %s", what, details, strings.Join(a.recordOf(id), "\n  "))
+			t.Logf("%s\n%s  %s", what, details, strings.Join(a.records.Effects(id), "\n  "))
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {

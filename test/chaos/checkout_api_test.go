@@ -1,13 +1,14 @@
 package chaos
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // payment is when a customer completes a payment.
@@ -23,12 +24,12 @@ const (
 // checkoutAPI plays the stock and payment APIs of the checkouts, and receives their outcomes. It loses
 // some requests and responses.
 type checkoutAPI struct {
-	seed seed
+	seed     seed
+	results  fakeapi.Results
+	outcomes fakeapi.Outcomes // by event ID
 
 	mu       sync.Mutex
 	accounts map[int]*account
-	replies  map[string]reply // by idempotency key
-	outcomes map[string]checkoutOutcome
 	broken   []string
 }
 
@@ -40,54 +41,35 @@ type account struct {
 	calls    []string
 }
 
-type reply struct {
-	status int
-	body   string
-}
-
-type checkoutOutcome struct {
-	EventID, State string
-	Kept           bool
-	Revision       int64
-}
-
-func newCheckoutAPI(s seed) *checkoutAPI {
-	return &checkoutAPI{seed: s, accounts: map[int]*account{}, replies: map[string]reply{}, outcomes: map[string]checkoutOutcome{}}
-}
-
-func (a *checkoutAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/outcomes" {
-		a.receiveOutcome(w, r)
-		return
+func (a *checkoutAPI) serve(r fakeapi.Request) fakeapi.Response {
+	if r.Path == "/outcomes" {
+		o := fakeapi.DecodeJSON[fakeapi.Outcome](r)
+		a.outcomes.Receive(o.EventID, o)
+		return fakeapi.Response{}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	checkout, _ := strconv.Atoi(r.Header.Get("X-Aggregate-Id"))
+	checkout, _ := strconv.Atoi(r.Aggregate)
 	if a.accounts[checkout] == nil {
 		a.accounts[checkout] = &account{}
 	}
 	of := a.accounts[checkout]
-	of.calls = append(of.calls, r.URL.Path)
-	fault := a.seed.draw(12, "checkout", checkout, len(of.calls))
-	if fault == 0 {
-		panic(http.ErrAbortHandler)
-	}
-	key := r.Header.Get("Idempotency-Key")
-	answer, known := a.replies[key]
-	if !known || r.Method == http.MethodGet {
-		answer = a.process(checkout, r.URL.Path)
-	}
+	of.calls = append(of.calls, r.Path)
+	var handle fakeapi.Handler = func(fakeapi.Request) fakeapi.Response { return a.process(checkout, r.Path) }
 	if r.Method != http.MethodGet {
-		a.replies[key] = answer
+		handle = a.results.Idempotent(handle)
 	}
-	if fault == 1 {
-		panic(http.ErrAbortHandler)
+	switch a.seed.draw(12, "checkout", checkout, len(of.calls)) {
+	case 0:
+		return fakeapi.LoseRequest(r, handle)
+	case 1:
+		return fakeapi.LoseResponse(r, handle)
 	}
-	response(w, answer.status, "application/json", answer.body)
+	return handle(r)
 }
 
 // process applies a request to the ledger, and notes any rule that it breaks.
-func (a *checkoutAPI) process(checkout int, path string) reply {
+func (a *checkoutAPI) process(checkout int, path string) fakeapi.Response {
 	of := a.accounts[checkout]
 	forbid := func(broken bool, rule string) {
 		if broken {
@@ -101,11 +83,11 @@ func (a *checkoutAPI) process(checkout int, path string) reply {
 	case "reserve":
 		forbid(of.reserved > 0, "two creates are live")
 		of.reserved++
-		return reply{http.StatusOK, "{}"}
+		return fakeapi.JSON(http.StatusOK, "{}")
 	case "release":
 		forbid(of.hasLivePayment(), "the stock was released while a payment was live")
 		of.reserved--
-		return reply{http.StatusOK, "{}"}
+		return fakeapi.JSON(http.StatusOK, "{}")
 	case "authorize":
 		forbid(of.hasLivePayment(), "two payments are live")
 		id = len(of.payments)
@@ -123,14 +105,14 @@ func (a *checkoutAPI) process(checkout int, path string) reply {
 	case "capture":
 		forbid(of.payments[id] != "authorized", "a payment was captured while "+of.payments[id])
 		if journey.declined {
-			return reply{http.StatusPaymentRequired, "{}"}
+			return fakeapi.JSON(http.StatusPaymentRequired, "{}")
 		}
 		of.payments[id] = "captured"
 	case "refund":
 		forbid(of.payments[id] != "captured", "a payment was refunded while "+of.payments[id])
 		of.refunded++
 	}
-	return reply{http.StatusOK, fmt.Sprintf(`{"id":%d,"state":%q}`, id, of.payments[id])}
+	return fakeapi.JSON(http.StatusOK, fmt.Sprintf(`{"id":%d,"state":%q}`, id, of.payments[id]))
 }
 
 // change moves a payment from one state to another if the condition holds.
@@ -144,27 +126,13 @@ func (a *account) hasLivePayment() bool {
 	return slices.ContainsFunc(a.payments, func(state string) bool { return state != "canceled" })
 }
 
-func (a *checkoutAPI) receiveOutcome(w http.ResponseWriter, r *http.Request) {
-	var o checkoutOutcome
-	if json.NewDecoder(r.Body).Decode(&o) != nil { // the sender was killed
-		w.WriteHeader(http.StatusServiceUnavailable)
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if o.Revision > a.outcomes[o.EventID].Revision {
-		a.outcomes[o.EventID] = o
-	}
-}
-
 // outcomeOf returns the latest outcome of an event, as in "COMPLETED, kept".
 func (a *checkoutAPI) outcomeOf(event string) string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.outcomes[event].Kept {
-		return a.outcomes[event].State + ", kept"
+	latest := a.outcomes.Latest(event)
+	if latest.Kept {
+		return latest.State + ", kept"
 	}
-	return a.outcomes[event].State
+	return latest.State
 }
 
 // ledgerOf returns what remains of a checkout, as in "1 reserved, 1 captured", and the calls for it.

@@ -2,13 +2,13 @@ package chaos
 
 import (
 	"fmt"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -73,10 +73,9 @@ func startCheckouts(t *testing.T, s seed, db *pgxpool.Pool) *checkouts {
 	_, err := db.Exec(t.Context(), `CREATE TABLE checkout_outbox (
 		id bigserial PRIMARY KEY, event text, checkout bigint, kind text, data jsonb DEFAULT '{}')`)
 	require.NoError(t, err)
-	api := newCheckoutAPI(s)
-	server := httptest.NewServer(api)
-	t.Cleanup(server.Close)
-	return &checkouts{t: t, db: db, api: api, url: server.URL}
+	api := &checkoutAPI{seed: s, accounts: map[int]*account{}}
+	server := &fakeapi.API{Handler: api.serve}
+	return &checkouts{t: t, db: db, api: api, url: server.Start(t)}
 }
 
 const checkoutSource = `aggregate: checkout
