@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,6 +21,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -161,10 +160,10 @@ type stack struct {
 	prometheus *prometheus
 	orders     *harness.Orders
 	created    int
+	api        fakeapi.API
 
-	mu        sync.Mutex
-	services  map[string]*harness.Process // by service
-	responses map[string]int              // status by destination
+	mu       sync.Mutex
+	services map[string]*harness.Process // by service
 }
 
 const file = `destination: %s
@@ -182,9 +181,9 @@ breaker: { probe: 100ms, probe_max: 1s }
 `
 
 func start(t *testing.T) *stack {
-	s := &stack{t: t, services: map[string]*harness.Process{}, responses: map[string]int{}}
-	server := httptest.NewServer(http.HandlerFunc(s.serve))
-	t.Cleanup(server.Close)
+	s := &stack{t: t, services: map[string]*harness.Process{}}
+	s.api.Handler = func(fakeapi.Request) fakeapi.Response { return fakeapi.Response{} }
+	apiURL := s.api.Start(t)
 	files := map[string]string{}
 	for name, more := range map[string]string{
 		"late": "", "paused": "", "hasty": "",
@@ -194,7 +193,7 @@ func start(t *testing.T) *stack {
 	}
 	files["hasty"] = strings.Replace(files["hasty"], "retry: {", "retry: { max_elapsed: 1s,", 1)
 	s.infra = harness.StartInfra(t, harness.Options{
-		Embedded: true, Destinations: harness.WriteDestinations(t, files), Partitions: 1, Env: []string{"DESTINATION_URL=" + server.URL},
+		Embedded: true, Destinations: harness.WriteDestinations(t, files), Partitions: 1, Env: []string{"DESTINATION_URL=" + apiURL},
 	})
 	for _, service := range []string{"producer", "consumers", "compensator", "relay", "monitor"} {
 		s.services[service] = s.infra.LaunchServices(strings.TrimSuffix(service, "s"))[0]
@@ -220,22 +219,14 @@ func (s *stack) find() map[string]string {
 	return out
 }
 
-// serve handles requests for all destinations. The strict destination rejects only some orders.
-func (s *stack) serve(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	status := s.responses[r.Header.Get("X-Destination")]
-	if status == 0 || status == http.StatusUnprocessableEntity && !strings.Contains(string(body), "rejected") {
-		status = http.StatusOK
-	}
-	w.WriteHeader(status)
-}
-
+// respond sets the status of a destination's responses. A 422 applies only to the customer "rejected".
 func (s *stack) respond(destination string, status int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.responses[destination] = status
+	s.api.Inject("", "POST /"+destination, func(r fakeapi.Request, accept fakeapi.Handler) fakeapi.Response {
+		if status == http.StatusUnprocessableEntity && !strings.Contains(r.Body, "rejected") {
+			return accept(r)
+		}
+		return fakeapi.Response{Status: status}
+	})
 }
 
 // save writes a destination file and applies it.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // apiEnv is the environment variable that makes this program run as the API process. Its value is the
@@ -108,7 +107,7 @@ func serveAPI(ctx context.Context) error {
 		return err
 	}
 	fmt.Println("http://" + ln.Addr().String())
-	srv := &http.Server{Handler: &api{latency: apiLatency, effects: map[string]effect{}}, ReadHeaderTimeout: 10 * time.Second}
+	srv := &http.Server{Handler: newAPI(), ReadHeaderTimeout: 10 * time.Second}
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		_ = srv.Close()
@@ -123,18 +122,19 @@ func serveAPI(ctx context.Context) error {
 // repeated Idempotency-Key. It rejects an order at the destination named by the suffix of the
 // customer name.
 type api struct {
-	latency time.Duration
+	fakeapi.API
+	results fakeapi.Results
 
+	// The API only counts effects, because a list of them would grow during a measurement.
 	mu         sync.Mutex
-	effects    map[string]effect    // by Idempotency-Key
-	firstCalls map[string]time.Time // by customer
 	totals     ledger
+	firstCalls map[string]time.Time // by customer
 }
 
-// effect is what the API did with the first request of a key.
-type effect struct {
-	destination string // empty for an undo
-	rejected    bool
+func newAPI() *api {
+	a := &api{firstCalls: map[string]time.Time{}}
+	a.Handler = a.serve
+	return a
 }
 
 // lookupResponse has the IDs that the undo of any destination reads.
@@ -147,103 +147,67 @@ var responses = map[string]struct{ destination, body, rejection string }{
 	"/api/billing":           {"billing", `{"status":"success","transaction":{"id":"T-%s"}}`, "card_declined"},
 }
 
-// ServeHTTP implements http.Handler.
-func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/ledger" {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		_ = json.NewEncoder(w).Encode(a.totals)
-		return
+func (a *api) serve(r fakeapi.Request) fakeapi.Response {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch r.Path {
+	case "/ledger":
+		return fakeapi.EncodeJSON(a.totals)
+	case "/first-calls":
+		defer clear(a.firstCalls)
+		return fakeapi.EncodeJSON(a.firstCalls)
 	}
-	if r.URL.Path == "/first-calls" {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		_ = json.NewEncoder(w).Encode(a.firstCalls)
-		clear(a.firstCalls)
-		return
+	if _, key, found := strings.Cut(r.Path, "/by-key/"); found {
+		a.totals.Calls++
+		return a.lookUp(key)
 	}
-	if _, key, found := strings.Cut(r.URL.Path, "/by-key/"); found {
-		a.serveLookup(w, key)
-		return
+	a.noteArrival(r.Body, r.At)
+	_, forward := responses[r.Path]
+	undo := strings.HasSuffix(r.Path, "/release") || strings.HasSuffix(r.Path, "/cancel")
+	if r.Key == "" || !forward && !undo {
+		return fakeapi.Response{Status: http.StatusBadRequest, Body: "unknown operation or missing Idempotency-Key"}
 	}
-	arrived := time.Now()
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		return // the client disconnected
-	}
-	a.noteArrival(body, arrived)
-	key := r.Header.Get("Idempotency-Key")
-	response, forward := responses[r.URL.Path]
-	undo := strings.HasSuffix(r.URL.Path, "/release") || strings.HasSuffix(r.URL.Path, "/cancel")
-	if key == "" || !forward && !undo {
-		http.Error(w, "unknown operation or missing Idempotency-Key", http.StatusBadRequest)
-		return
-	}
-	rejected := forward && bytes.Contains(body, []byte("-reject-"+response.destination+`"`))
-	a.record(key, effect{destination: response.destination, rejected: rejected})
-	sleep.For(r.Context(), a.latency-time.Since(arrived))
-	w.Header().Set("Content-Type", "application/json")
-	switch order, _, _ := strings.Cut(key, ":"); {
-	case rejected:
-		w.WriteHeader(http.StatusUnprocessableEntity)
-		_, _ = fmt.Fprintf(w, `{"code":%q}`, response.rejection)
-	case undo:
-		_, _ = io.WriteString(w, `{"status":"undone"}`)
-	default:
-		_, _ = fmt.Fprintf(w, response.body, order)
-	}
+	a.totals.Calls++
+	response := a.results.Once(r.Key, func() fakeapi.Response { return a.apply(r) })
+	response.Latency = apiLatency
+	return response
 }
 
-// serveLookup tells what has become of a key. Ebb asks when a lease expires, as it may on an overloaded machine.
-func (a *api) serveLookup(w http.ResponseWriter, key string) {
-	a.mu.Lock()
-	a.totals.Calls++
-	e, found := a.effects[key]
-	a.mu.Unlock()
-	w.Header().Set("Content-Type", "application/json")
-	switch order, _, _ := strings.Cut(key, ":"); {
-	case !found:
-		w.WriteHeader(http.StatusNotFound)
-		_, _ = io.WriteString(w, `{"code":"not_found"}`)
-	case e.rejected:
-		_, _ = io.WriteString(w, `{"status":"rejected"}`)
-	default:
-		_, _ = fmt.Fprintf(w, lookupResponse, order)
+// apply counts the effect of the first request with a key.
+func (a *api) apply(r fakeapi.Request) fakeapi.Response {
+	response, forward := responses[r.Path]
+	switch {
+	case !forward:
+		a.totals.Undone++
+		return fakeapi.JSON(http.StatusOK, `{"status":"undone"}`)
+	case strings.Contains(r.Body, "-reject-"+response.destination+`"`):
+		a.totals.Rejected++
+		return fakeapi.JSON(http.StatusUnprocessableEntity, fmt.Sprintf(`{"code":%q}`, response.rejection))
+	case response.destination == "billing":
+		a.totals.Charged++
 	}
+	order, _, _ := strings.Cut(r.Key, ":")
+	return fakeapi.JSON(http.StatusOK, fmt.Sprintf(response.body, order))
+}
+
+// lookUp tells what has become of a key. Ebb asks when a lease expires, as it may on an overloaded machine.
+func (a *api) lookUp(key string) fakeapi.Response {
+	first, found := a.results.Lookup(key)
+	switch {
+	case !found:
+		return fakeapi.JSON(http.StatusNotFound, `{"code":"not_found"}`)
+	case first.Status != http.StatusOK:
+		return fakeapi.JSON(http.StatusOK, `{"status":"rejected"}`)
+	}
+	order, _, _ := strings.Cut(key, ":")
+	return fakeapi.JSON(http.StatusOK, fmt.Sprintf(lookupResponse, order))
 }
 
 // noteArrival stores the time of a request if it is the first that names its customer.
-func (a *api) noteArrival(body []byte, at time.Time) {
-	_, rest, found := bytes.Cut(body, []byte(`"customerId":"`))
-	if !found {
-		return
-	}
-	customer, _, _ := bytes.Cut(rest, []byte(`"`))
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.firstCalls == nil {
-		a.firstCalls = map[string]time.Time{}
-	}
-	if _, called := a.firstCalls[string(customer)]; !called {
-		a.firstCalls[string(customer)] = at
-	}
-}
-
-// record adds a request to the ledger.
-func (a *api) record(key string, e effect) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.totals.Calls++
-	if _, repeated := a.effects[key]; repeated {
-		return
-	}
-	a.effects[key] = e
-	switch {
-	case e.rejected:
-		a.totals.Rejected++
-	case e.destination == "billing":
-		a.totals.Charged++
-	case e.destination == "":
-		a.totals.Undone++
+func (a *api) noteArrival(body string, at time.Time) {
+	_, rest, found := strings.Cut(body, `"customerId":"`)
+	customer, _, _ := strings.Cut(rest, `"`)
+	if _, called := a.firstCalls[customer]; found && !called {
+		a.firstCalls[strings.Clone(customer)] = at // a substring would keep the whole body in memory
 	}
 }

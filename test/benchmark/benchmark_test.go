@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 	t.Parallel()
-	a := &api{effects: map[string]effect{}}
+	a := newAPI()
 	ask := func(method, path, key, customer string) int {
 		r := httptest.NewRequestWithContext(t.Context(), method, path, strings.NewReader(`{"customerId":"`+customer+`"}`))
 		r.Header.Set("Idempotency-Key", key)
@@ -35,14 +37,12 @@ func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 
 func TestAPI_ReportsFirstCallOfEachCustomerOnce(t *testing.T) {
 	t.Parallel()
-	a := &api{effects: map[string]effect{}}
+	a := newAPI()
 	first := time.Unix(100, 0).UTC()
-	a.noteArrival([]byte(`{"orderId":1,"customerId":"a"}`), first)
-	a.noteArrival([]byte(`{"orderId":1,"customerId":"a"}`), first.Add(time.Second))
-	a.noteArrival(nil, first)
-	server := httptest.NewServer(a)
-	defer server.Close()
-	process := &apiProcess{url: server.URL}
+	a.noteArrival(`{"orderId":1,"customerId":"a"}`, first)
+	a.noteArrival(`{"orderId":1,"customerId":"a"}`, first.Add(time.Second))
+	a.noteArrival("", first)
+	process := &apiProcess{url: a.Start(t)}
 
 	calls, err := process.takeFirstCalls(t.Context())
 	require.NoError(t, err)
@@ -54,7 +54,9 @@ func TestAPI_ReportsFirstCallOfEachCustomerOnce(t *testing.T) {
 
 func TestAPI_AnswersLookups(t *testing.T) {
 	t.Parallel()
-	a := &api{effects: map[string]effect{"1:billing:do": {destination: "billing"}, "30:billing:do": {destination: "billing", rejected: true}}}
+	a := newAPI()
+	a.results.Store("1:billing:do", fakeapi.Response{Status: http.StatusOK})
+	a.results.Store("30:billing:do", fakeapi.Response{Status: http.StatusUnprocessableEntity})
 	lookUp := func(key string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()
 		a.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/api/billing/by-key/"+key, nil))
@@ -68,10 +70,9 @@ func TestAPI_AnswersLookups(t *testing.T) {
 
 func TestCompare_FailsOnLedgerMismatch(t *testing.T) {
 	t.Parallel()
-	a := &api{effects: map[string]effect{}, totals: ledger{Calls: 4, Charged: 1}}
-	server := httptest.NewServer(a)
-	defer server.Close()
-	process := &apiProcess{url: server.URL}
+	a := newAPI()
+	a.totals = ledger{Calls: 4, Charged: 1}
+	process := &apiProcess{url: a.Start(t)}
 	require.NoError(t, compare(t.Context(), fakeProgram{ledger: ledger{Calls: 4, Charged: 1}}, process))
 	require.ErrorContains(t, compare(t.Context(), fakeProgram{ledger: ledger{Calls: 4, Charged: 2}}, process), "do not match")
 }

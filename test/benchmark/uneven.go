@@ -8,6 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // This file holds the scenarios with uneven load. They fail if Ebb misses a requirement or stalls.
@@ -29,14 +30,14 @@ func hotAggregate(ctx context.Context, b *bench) error {
 	for _, v := range []struct {
 		name    string
 		events  int
-		respond func(delivery) response
+		respond func(delivery) fakeapi.Response
 	}{
-		{"300 ms calls", 500, func(delivery) response { return response{delay: 300 * time.Millisecond} }},
-		{"429 for one aggregate", 250, func(d delivery) response {
+		{"300 ms calls", 500, func(delivery) fakeapi.Response { return fakeapi.Response{Latency: 300 * time.Millisecond} }},
+		{"429 for one aggregate", 250, func(d delivery) fakeapi.Response {
 			if d.Aggregate == hotID {
-				return response{status: http.StatusTooManyRequests, retryAfter: time.Second}
+				return fakeapi.Response{Status: http.StatusTooManyRequests, Header: http.Header{"Retry-After": {"1"}}}
 			}
-			return response{}
+			return fakeapi.Response{}
 		}},
 	} {
 		err := b.withShop(ctx, shopConfig{subscribers: 1}, func(ctx context.Context, s shop) error {
@@ -110,11 +111,11 @@ func (s shop) runQueue(ctx context.Context, n int) error {
 // runParkedQueue is like runQueue, but the first event parks at d0. It is retried after d1 has
 // received the whole queue.
 func (s shop) runParkedQueue(ctx context.Context, n int) error {
-	s.api.respondWith(func(d delivery) response {
+	s.api.respondWith(func(d delivery) fakeapi.Response {
 		if d.queue == (queue{"d0", hotID}) {
-			return response{status: http.StatusBadRequest} // matches no result rule
+			return fakeapi.Response{Status: http.StatusBadRequest} // matches no result rule
 		}
-		return response{}
+		return fakeapi.Response{}
 	})
 	if err := s.runQueue(ctx, n); err != nil {
 		return err
@@ -131,7 +132,9 @@ func (s shop) runParkedQueue(ctx context.Context, n int) error {
 func pending(ctx context.Context, b *bench) error {
 	orders := scaled(b, 13_000, 12_000)
 	return b.withShop(ctx, shopConfig{subscribers: 1}, func(ctx context.Context, s shop) error {
-		s.api.respondWith(func(delivery) response { return response{status: http.StatusAccepted, retryAfter: time.Hour} })
+		s.api.respondWith(func(delivery) fakeapi.Response {
+			return fakeapi.Response{Status: http.StatusAccepted, Header: http.Header{"Retry-After": {"3600"}}}
+		})
 		if err := s.writeOrders(ctx, orders, padding{}); err != nil {
 			return err
 		}
@@ -146,11 +149,11 @@ func pending(ctx context.Context, b *bench) error {
 func outage(ctx context.Context, b *bench) error {
 	orders := scaled(b, 50_000, 14_000) // see pending
 	return b.withShop(ctx, shopConfig{subscribers: 2}, func(ctx context.Context, s shop) error {
-		s.api.respondWith(func(d delivery) response {
+		s.api.respondWith(func(d delivery) fakeapi.Response {
 			if d.Destination == "d0" {
-				return response{status: http.StatusServiceUnavailable}
+				return fakeapi.Response{Status: http.StatusServiceUnavailable}
 			}
-			return response{}
+			return fakeapi.Response{}
 		})
 		if err := s.writeOrders(ctx, orders, padding{}); err != nil {
 			return err

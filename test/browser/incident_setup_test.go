@@ -3,17 +3,15 @@
 package browser
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -80,43 +78,23 @@ type reply struct {
 	code   string // of the error, or ""
 }
 
-// fakeAPI stands for all destinations. It accepts every request for which it has no reply.
-type fakeAPI struct {
-	calls   atomic.Int64
-	replies sync.Map // by order ID
-}
-
-func (a *fakeAPI) replyTo(path, orderID string) reply {
-	stored, _ := a.replies.Load(orderID)
-	if r, ok := stored.(reply); ok && r.path == path {
-		return r
+// fault implements [fakeapi.Fault].
+func (r reply) fault(request fakeapi.Request, accept fakeapi.Handler) fakeapi.Response {
+	if r.code != "" {
+		return fakeapi.JSON(r.status, fmt.Sprintf(`{"error":{"code":%q}}`, r.code))
 	}
-	return reply{status: http.StatusOK}
-}
-
-func (a *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var order struct{ Ref string }
-	if err := json.NewDecoder(r.Body).Decode(&order); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
+	if r.status == 0 {
+		return fakeapi.Response{Lost: true}
 	}
-	answer := a.replyTo(r.URL.Path, order.Ref)
-	if answer.status == 0 {
-		panic(http.ErrAbortHandler)
-	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(answer.status)
-	if answer.code != "" {
-		fmt.Fprintf(w, `{"error":{"code":%q}}`, answer.code)
-		return
-	}
-	fmt.Fprintf(w, `{"id":"%s_%d","status":"ok"}`, r.URL.Path[1:4], 1000+a.calls.Add(1))
+	response := accept(request)
+	response.Status = r.status
+	return response
 }
 
 // incident is an installation with two sources and nine problems, six of which need action.
 type incident struct {
 	hotel
-	api    fakeAPI
+	api    fakeapi.API // stands for all destinations
 	orders int
 	// The IDs of one booking of each kind.
 	refundBlocked, inDoubt, awaitingCallback string
@@ -125,8 +103,11 @@ type incident struct {
 func startIncident(t *testing.T) *incident {
 	t.Helper()
 	s := &incident{hotel: hotel{t: t, sources: t.TempDir()}}
-	api := httptest.NewServer(&s.api)
-	t.Cleanup(api.Close)
+	var calls atomic.Int64
+	s.api.Handler = func(r fakeapi.Request) fakeapi.Response {
+		return fakeapi.JSON(http.StatusOK, fmt.Sprintf(`{"id":"%s_%d","status":"ok"}`, r.Path[1:4], 1000+calls.Add(1)))
+	}
+	apiURL := s.api.Start(t)
 	dsn := testkit.DB(t, sagastore.Migrate)
 	pool := testkit.Pool(t, dsn)
 	destinations := t.TempDir()
@@ -139,7 +120,7 @@ func startIncident(t *testing.T) *incident {
 		}
 	}
 	s.Ebb = harness.Start(t, harness.Options{
-		DSN: dsn, Destinations: destinations, Env: []string{"EBB_BY=operator-1", "API=" + api.URL},
+		DSN: dsn, Destinations: destinations, Env: []string{"EBB_BY=operator-1", "API=" + apiURL},
 		Slot: testkit.Name(t, "slot"), Args: []string{"--sources", s.sources},
 	})
 	s.blockOrders()
@@ -195,7 +176,7 @@ func (s *incident) place(source string, n int, currency string, r reply) (ids []
 	for range n {
 		s.orders++
 		id := fmt.Sprintf("%s-%d", prefix, 1000+s.orders)
-		s.api.replies.Store(id, r)
+		s.api.Inject(id, "POST "+r.path, r.fault)
 		s.exec("INSERT INTO public."+source+"_outbox (ref, type, payload) VALUES ($1, $2, $3)", id, source+".placed", map[string]string{
 			"ref": id, "guest": fmt.Sprintf("guest-%d", s.orders%40),
 			"price": fmt.Sprintf("%d.50", 120+s.orders*137%1100), "currency": currency,

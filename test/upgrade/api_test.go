@@ -1,16 +1,15 @@
 package upgrade
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // answer is how the API treats a call. The zero value carries it out at once.
@@ -32,242 +31,186 @@ const (
 // "outcome" stands for the shop's webhook, and "poll" for the first poll after an abort.
 type answers map[string]answer
 
-// account is what the API knows about one order.
-type account struct {
-	answers answers
-	// effects is the ledger. It holds the name of each call that took effect, oldest first.
-	effects []string
-	// outcomes holds the latest outcome of each event, by event ID.
-	outcomes map[string]outcome
-
-	results      map[string]string // what a poll or lookup finds, by call
-	doubtfulKeys map[string]string // the idempotency key of an attempt that got a 500, by call
-	aborted      bool
-	slowCalls    map[string]chan struct{} // closed to let a call respond
-}
-
-type outcome struct {
-	AggregateID    string `json:"aggregateId"`
-	EventID        string `json:"eventId"`
-	State          string `json:"state"`
-	Revision       int64  `json:"revision"`
-	RequiresAction bool   `json:"requiresAction"`
-}
-
 // api serves every destination and the shop's outcome webhook. It never deduplicates a call.
 type api struct {
+	fakeapi.API
 	url string
 
-	mu       sync.Mutex
-	accounts map[string]*account
+	ledger   fakeapi.Ledger   // the name of each call that took effect, by order
+	results  fakeapi.Results  // what a poll or lookup finds, by resultKey
+	received fakeapi.Outcomes // by order and event ID
+
+	mu           sync.Mutex
+	answers      map[string]answers       // by order, until it is unblocked
+	aborted      map[string]bool          // by order
+	doubtfulKeys map[string]string        // the idempotency key of an attempt that got a 500, by resultKey
+	slowCalls    map[string]chan struct{} // closed to let the calls with a name respond
 }
 
 func startAPI(t testing.TB) *api {
-	a := &api{accounts: map[string]*account{}}
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST /calls/{call}/{order}", a.serveCall)
-	mux.HandleFunc("GET /results/{call}/{order}", a.serveResult)
-	mux.HandleFunc("POST /aborts/{order}", a.serveAbort)
-	mux.HandleFunc("POST /outcomes", a.serveOutcome)
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	a.url = server.URL
+	a := &api{
+		received: fakeapi.Outcomes{AcceptRepeats: true}, answers: map[string]answers{}, aborted: map[string]bool{},
+		doubtfulKeys: map[string]string{}, slowCalls: map[string]chan struct{}{},
+	}
+	routes := fakeapi.Routes{
+		"POST /calls/*/*": a.serveCall, "GET /results/*/*": a.serveResult, "POST /aborts/*": a.serveAbort, "POST /outcomes": a.serveOutcome,
+	}
+	a.Handler = func(r fakeapi.Request) fakeapi.Response {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return routes.Serve(r)
+	}
+	a.url = a.Start(t)
 	return a
 }
 
-// withAccount calls f with exclusive access to an order's account, which it creates if necessary.
-func (a *api) withAccount(order string, f func(*account)) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.accounts[order] == nil {
-		a.accounts[order] = &account{
-			answers: answers{}, outcomes: map[string]outcome{}, results: map[string]string{},
-			doubtfulKeys: map[string]string{}, slowCalls: map[string]chan struct{}{},
-		}
-	}
-	f(a.accounts[order])
-}
+func resultKey(order, call string) string { return order + " " + call }
 
 func responseBody(order, status string) string {
 	return fmt.Sprintf(`{"order": %q, "status": %q}`, order, status)
 }
 
-func respond(w http.ResponseWriter, code int, order, status string) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(code)
-	_, _ = io.WriteString(w, responseBody(order, status))
+func response(code int, order, status string) fakeapi.Response {
+	return fakeapi.JSON(code, responseBody(order, status))
 }
 
-func (a *api) serveCall(w http.ResponseWriter, r *http.Request) {
-	_, _ = io.Copy(io.Discard, r.Body) // the server notices a dead caller only after the body
-	order := r.PathValue("order")
-	call := r.PathValue("call")
-	var how answer
-	var answered chan struct{}
-	a.withAccount(order, func(to *account) {
-		how = to.recordCall(call, r.Header.Get("Idempotency-Key"))
-		answered = to.slowCalls[call]
-	})
-	switch how {
+// serveCall also adds an entry to the ledger for a call that a real API would have applied twice.
+func (a *api) serveCall(r fakeapi.Request) fakeapi.Response {
+	call := r.Segment(1)
+	order := r.Segment(2)
+	if earlier := a.doubtfulKeys[resultKey(order, call)]; earlier != "" && earlier != r.Key {
+		a.ledger.Add(order, call+" resent with another key")
+	}
+	switch a.answers[order][call] {
 	case busy:
-		respond(w, http.StatusConflict, order, "busy")
+		return response(http.StatusConflict, order, "busy")
 	case broken:
-		respond(w, http.StatusInternalServerError, order, "error")
+		a.doubtfulKeys[resultKey(order, call)] = r.Key
+		return response(http.StatusInternalServerError, order, "error")
 	case garbled:
-		respond(w, http.StatusTeapot, order, "garbled")
+		return response(http.StatusTeapot, order, "garbled")
 	case declined:
-		respond(w, http.StatusPaymentRequired, order, "declined")
+		delete(a.answers[order], call)
+		return response(http.StatusPaymentRequired, order, "declined")
 	case lost:
-		panic(http.ErrAbortHandler)
+		a.apply(order, call)
+		return fakeapi.Response{Lost: true}
 	case pending, expiring, abortable:
-		respond(w, http.StatusOK, order, "pending")
+		if a.isPending(order, call) {
+			a.ledger.Add(order, call+" resent while pending")
+		}
+		return a.storeResult(order, call, "pending")
 	case slow:
-		awaitAnswer(r, answered)
-		respond(w, http.StatusOK, order, "done")
-	default:
-		respond(w, http.StatusOK, order, "done")
+		delete(a.answers[order], call)
+		done := a.apply(order, call)
+		done.Hold = a.addSlowCall(call)
+		return done
 	}
+	return a.apply(order, call)
 }
 
-// awaitAnswer waits until a slow call may respond, or its caller has gone.
-func awaitAnswer(r *http.Request, answered <-chan struct{}) {
-	select {
-	case <-answered:
-	case <-r.Context().Done():
-	}
+func (a *api) apply(order, call string) fakeapi.Response {
+	a.ledger.Add(order, call)
+	return a.storeResult(order, call, "done")
 }
 
-// recordCall applies a call and returns how to answer it. A call that a real API would have
-// applied twice adds an entry to the ledger.
-func (c *account) recordCall(call, key string) answer {
-	if earlier := c.doubtfulKeys[call]; earlier != "" && earlier != key {
-		c.effects = append(c.effects, call+" resent with another key")
-	}
-	how := c.answers[call]
-	switch how {
-	case busy, garbled:
-	case broken:
-		c.doubtfulKeys[call] = key
-	case declined:
-		delete(c.answers, call)
-	case pending, expiring, abortable:
-		if c.results[call] == "pending" {
-			c.effects = append(c.effects, call+" resent while pending")
-		}
-		c.results[call] = "pending"
-	case slow:
-		c.slowCalls[call] = make(chan struct{})
-		delete(c.answers, call)
-		c.apply(call)
-	default:
-		c.apply(call)
-	}
-	return how
+func (a *api) storeResult(order, call, status string) fakeapi.Response {
+	result := response(http.StatusOK, order, status)
+	a.results.Store(resultKey(order, call), result)
+	return result
 }
 
-func (c *account) apply(call string) {
-	c.effects = append(c.effects, call)
-	c.results[call] = "done"
+func (a *api) isPending(order, call string) bool {
+	result, _ := a.results.Lookup(resultKey(order, call))
+	return result.Body == responseBody(order, "pending")
 }
 
-func (a *api) serveResult(w http.ResponseWriter, r *http.Request) {
-	order := r.PathValue("order")
-	call := r.PathValue("call")
-	var result string
-	var answered chan struct{}
-	a.withAccount(order, func(of *account) {
-		if of.answers[call] != lost {
-			result = of.results[call]
-		}
-		answered = of.slowCalls["poll"]
-	})
-	if answered != nil {
-		awaitAnswer(r, answered)
+// addSlowCall returns a channel that the next answerSlowCalls with this name closes.
+func (a *api) addSlowCall(call string) <-chan struct{} {
+	if a.slowCalls[call] == nil {
+		a.slowCalls[call] = make(chan struct{})
 	}
-	if result == "" {
-		respond(w, http.StatusInternalServerError, order, "error")
-		return
-	}
-	respond(w, http.StatusOK, order, result)
+	return a.slowCalls[call]
 }
 
-func (a *api) serveAbort(_ http.ResponseWriter, r *http.Request) {
-	a.withAccount(r.PathValue("order"), func(to *account) {
-		if to.answers["poll"] == slow && !to.aborted {
-			to.slowCalls["poll"] = make(chan struct{})
-		}
-		to.aborted = true
-	})
+func (a *api) serveResult(r fakeapi.Request) fakeapi.Response {
+	call := r.Segment(1)
+	order := r.Segment(2)
+	result, found := a.results.Lookup(resultKey(order, call))
+	if !found || a.answers[order][call] == lost {
+		return response(http.StatusInternalServerError, order, "error")
+	}
+	return result
 }
 
-// serveOutcome ignores an outcome if it has seen a higher revision, as the reference requires.
-func (a *api) serveOutcome(w http.ResponseWriter, r *http.Request) {
-	var received outcome
-	if err := json.NewDecoder(r.Body).Decode(&received); err != nil {
-		panic(http.ErrAbortHandler)
+func (a *api) serveAbort(r fakeapi.Request) fakeapi.Response {
+	order := r.Segment(1)
+	if a.answers[order]["poll"] == slow && !a.aborted[order] {
+		a.Inject(order, "GET /results/*/*", fakeapi.HoldResponse(a.addSlowCall("poll")))
 	}
-	a.withAccount(received.AggregateID, func(to *account) {
-		if to.answers["outcome"] == broken {
-			w.WriteHeader(http.StatusInternalServerError)
-			return
-		}
-		if received.Revision >= to.outcomes[received.EventID].Revision {
-			to.outcomes[received.EventID] = received
-		}
-	})
+	a.aborted[order] = true
+	return fakeapi.Response{}
+}
+
+func (a *api) serveOutcome(r fakeapi.Request) fakeapi.Response {
+	o := fakeapi.DecodeJSON[fakeapi.Outcome](r)
+	if a.answers[o.AggregateID]["outcome"] == broken {
+		return fakeapi.Response{Status: http.StatusInternalServerError}
+	}
+	a.received.Receive(o.AggregateID+" "+o.EventID, o)
+	return fakeapi.Response{}
 }
 
 func (a *api) setAnswers(order string, script answers) {
-	a.withAccount(order, func(to *account) { maps.Copy(to.answers, script) })
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.answers[order] == nil {
+		a.answers[order] = answers{}
+	}
+	maps.Copy(a.answers[order], script)
 }
 
 // unblock ends an order's pending calls, and lets its further calls succeed.
 func (a *api) unblock(order string) {
-	a.withAccount(order, func(to *account) {
-		for call, how := range to.answers {
-			switch {
-			case to.results[call] != "pending":
-			case how == expiring, how == abortable && to.aborted:
-				to.results[call] = "declined"
-			default:
-				to.apply(call)
-			}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for call, how := range a.answers[order] {
+		switch {
+		case !a.isPending(order, call):
+		case how == expiring, how == abortable && a.aborted[order]:
+			a.storeResult(order, call, "declined")
+		default:
+			a.apply(order, call)
 		}
-		clear(to.answers)
-	})
+	}
+	delete(a.answers, order)
 }
 
 // answerSlowCalls responds to the slow calls with the given names.
 func (a *api) answerSlowCalls(calls []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, account := range a.accounts {
-		for _, call := range calls {
-			if answered := account.slowCalls[call]; answered != nil {
-				close(answered)
-				delete(account.slowCalls, call)
-			}
+	for _, call := range calls {
+		if answered := a.slowCalls[call]; answered != nil {
+			close(answered)
+			delete(a.slowCalls, call)
 		}
 	}
 }
 
 // effects returns an order's ledger, such as "stock payment".
-func (a *api) effects(order string) (effects string) {
-	a.withAccount(order, func(of *account) { effects = strings.Join(of.effects, " ") })
-	return effects
-}
+func (a *api) effects(order string) string { return strings.Join(a.ledger.Effects(order), " ") }
 
 // outcomes returns the states that the webhook has received for some of an order's events, such as
 // "COMPENSATED COMPLETED". It omits events without an outcome.
 func (a *api) outcomes(order string, eventIDs []string) string {
 	var states []string
-	a.withAccount(order, func(of *account) {
-		for _, id := range eventIDs {
-			states = append(states, of.outcomes[id].State)
-			if of.outcomes[id].RequiresAction {
-				states = append(states, "(needs action)")
-			}
+	for _, id := range eventIDs {
+		latest := a.received.Latest(order + " " + id)
+		states = append(states, latest.State)
+		if latest.RequiresAction {
+			states = append(states, "(needs action)")
 		}
-	})
+	}
 	return strings.Join(slices.DeleteFunc(states, func(s string) bool { return s == "" }), " ")
 }

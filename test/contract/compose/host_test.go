@@ -4,7 +4,6 @@ package compose
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 const hostDestination = `destination: payments
@@ -32,11 +33,10 @@ undo:
 // testHostAPI connects an API on the host as described in docs/guides/deploy.md.
 func (s *stack) testHostAPI(t *testing.T) {
 	var received sync.Map // Authorization header by "AGGREGATE PATH"
-	port := serveOnHost(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		received.Store(r.Header.Get("X-Aggregate-Id")+" "+r.URL.Path, r.Header.Get("Authorization"))
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"ok":true}`)
-	}))
+	port := serveOnHost(t, &fakeapi.API{Handler: func(r fakeapi.Request) fakeapi.Response {
+		received.Store(r.Aggregate+" "+r.Path, r.Header.Get("Authorization"))
+		return fakeapi.JSON(http.StatusOK, `{"ok":true}`)
+	}})
 
 	settings := documentedFile(t, deployPage, "secrets/destinations.env")
 	require.Contains(t, settings, "PAYMENTS_URL=http://host.docker.internal:9000")

@@ -3,7 +3,6 @@
 package compose
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -11,13 +10,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/wait"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 const deployPage = "docs/guides/deploy.md"
@@ -99,11 +99,9 @@ func TestRecover_Project(t *testing.T) {
 // hotel is a project, and the service and API that it connects.
 type hotel struct {
 	*stack
-	db *pgx.Conn
-
-	mu     sync.Mutex
-	keys   map[string]bool     // idempotency keys that have taken effect
-	ledger map[string][]string // paths of the calls that have taken effect, by booking
+	db      *pgx.Conn
+	results fakeapi.Results
+	ledger  fakeapi.Ledger // paths of the calls that have taken effect, by booking
 }
 
 // deployHotel runs the deployment guide until the project is ready for bookings.
@@ -111,10 +109,10 @@ func deployHotel(t *testing.T) *hotel {
 	t.Helper()
 	steps := documentedBlocks(t, deployPage, "Deploy a project")
 	require.LessOrEqual(t, strings.Count(strings.Join(steps, ""), "\n"), 8, "the guide has too many commands")
-	h := &hotel{stack: newShell(t), keys: map[string]bool{}, ledger: map[string][]string{}}
+	h := &hotel{stack: newShell(t)}
 	h.buildImage(t)
 	databasePort := h.startDatabase(t)
-	apiPort := serveOnHost(t, h)
+	apiPort := serveOnHost(t, &fakeapi.API{Handler: h.serve})
 
 	h.dir = t.TempDir()
 	h.run(t, "umask 077; "+steps[0])
@@ -201,37 +199,26 @@ func (h *hotel) addHandler(t *testing.T) {
 	h.awaitOutput(t, "ebb saga show guest/edsger", "visas", "Done")
 }
 
-// ServeHTTP records each idempotency key once. It has no room for the booking "full".
-func (h *hotel) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// serve records each idempotency key once. It has no room for the booking "full".
+func (h *hotel) serve(r fakeapi.Request) fakeapi.Response {
 	if r.Header.Get("Authorization") != "Bearer "+paymentsKey {
-		w.WriteHeader(http.StatusUnauthorized)
-		return
+		return fakeapi.Response{Status: http.StatusUnauthorized}
 	}
-	var call struct{ Booking string }
-	if err := json.NewDecoder(r.Body).Decode(&call); err != nil {
-		w.WriteHeader(http.StatusBadRequest)
-		return
+	booking := fakeapi.DecodeJSON[struct{ Booking string }](r).Booking
+	if booking == "full" && r.Path == "/reserve" {
+		return fakeapi.Response{Status: http.StatusUnprocessableEntity}
 	}
-	if call.Booking == "full" && r.URL.Path == "/reserve" {
-		w.WriteHeader(http.StatusUnprocessableEntity)
-		return
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	key := r.Header.Get("Idempotency-Key")
-	if !h.keys[key] {
-		h.keys[key] = true
-		h.ledger[call.Booking] = append(h.ledger[call.Booking], r.URL.Path)
-	}
-	w.WriteHeader(http.StatusCreated)
+	return h.results.Once(r.Key, func() fakeapi.Response {
+		h.ledger.Add(booking, r.Path)
+		return fakeapi.Response{Status: http.StatusCreated}
+	})
 }
 
 func (h *hotel) awaitLedger(t *testing.T, booking string, want ...string) {
 	t.Helper()
 	eventually(t, func() (bool, string) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		return slices.Equal(h.ledger[booking], want), fmt.Sprintf("the ledger of %s is %v, want %v", booking, h.ledger[booking], want)
+		got := h.ledger.Effects(booking)
+		return slices.Equal(got, want), fmt.Sprintf("the ledger of %s is %v, want %v", booking, got, want)
 	})
 }
 

@@ -3,77 +3,52 @@
 package main
 
 import (
-	"encoding/json"
 	"log"
 	"net/http"
-	"sync"
 	"time"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // latency keeps calls in flight while pods are stopped.
 const latency = 300 * time.Millisecond
 
-type ledger struct {
-	mu sync.Mutex
-	// effects lists the actions that took effect for each order, oldest first.
-	effects map[string][]string
-	// statuses holds the result of each call by its Idempotency-Key.
-	statuses map[string]string
+type api struct {
+	ledger  fakeapi.Ledger  // the actions, by order
+	results fakeapi.Results // by Idempotency-Key
 }
 
-func (l *ledger) act(w http.ResponseWriter, r *http.Request) {
+type call struct {
+	Order  string `json:"order"`
+	Reject bool   `json:"reject"`
+}
+
+func (a *api) act(r fakeapi.Request) fakeapi.Response {
 	if r.Header.Get("Authorization") != "Bearer api-key" {
-		http.Error(w, "wrong key", http.StatusUnauthorized)
-		return
+		return fakeapi.Response{Status: http.StatusUnauthorized, Body: "wrong key"}
 	}
-	var call struct {
-		Order  string `json:"order"`
-		Reject bool   `json:"reject"`
+	response := fakeapi.JSON(http.StatusOK, `{"status": "rejected"}`)
+	if c := fakeapi.DecodeJSON[call](r); !c.Reject {
+		a.ledger.Add(c.Order, r.Segment(1))
+		response.Body = `{"status": "done"}`
 	}
-	if err := json.NewDecoder(r.Body).Decode(&call); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	status := "rejected"
-	l.mu.Lock()
-	if !call.Reject {
-		status = "done"
-		l.effects[call.Order] = append(l.effects[call.Order], r.PathValue("action"))
-	}
-	l.statuses[r.Header.Get("Idempotency-Key")] = status
-	l.mu.Unlock()
-	<-time.After(latency)
-	respond(w, map[string]string{"status": status})
+	a.results.Store(r.Key, response)
+	response.Latency = latency
+	return response
 }
 
-func (l *ledger) lookUp(w http.ResponseWriter, r *http.Request) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	status, ok := l.statuses[r.PathValue("key")]
-	if !ok {
-		status = "missing"
+func (a *api) lookUp(r fakeapi.Request) fakeapi.Response {
+	if response, found := a.results.Lookup(r.Segment(1)); found {
+		return response
 	}
-	respond(w, map[string]string{"status": status})
+	return fakeapi.JSON(http.StatusOK, `{"status": "missing"}`)
 }
 
-func (l *ledger) list(w http.ResponseWriter, _ *http.Request) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	respond(w, l.effects)
-}
-
-func respond(w http.ResponseWriter, body any) {
-	w.Header().Set("Content-Type", "application/json")
-	if err := json.NewEncoder(w).Encode(body); err != nil {
-		log.Print(err)
-	}
-}
+func (a *api) list(fakeapi.Request) fakeapi.Response { return fakeapi.EncodeJSON(a.ledger.Accounts()) }
 
 func main() {
-	l := &ledger{effects: map[string][]string{}, statuses: map[string]string{}}
-	http.HandleFunc("POST /actions/{action}", l.act)
-	http.HandleFunc("GET /calls/{key}", l.lookUp)
-	http.HandleFunc("GET /ledger", l.list)
-	server := &http.Server{Addr: ":9000", ReadHeaderTimeout: time.Minute}
+	var a api
+	routes := fakeapi.Routes{"POST /actions/*": a.act, "GET /calls/*": a.lookUp, "GET /ledger": a.list}
+	server := &http.Server{Addr: ":9000", Handler: &fakeapi.API{Handler: routes.Serve}, ReadHeaderTimeout: time.Minute}
 	log.Fatal(server.ListenAndServe())
 }
