@@ -39,6 +39,8 @@ type testBundle struct {
 	pool  *pgxpool.Pool
 	codec *schemas.Codec
 	store *sagastore.Store
+	// watermark is nil unless the test has a topic whose end offsets date new versions.
+	watermark func(ctx context.Context, topic string) (*sagastore.Watermark, error)
 }
 
 // external is the state that a database restore does not affect.
@@ -61,9 +63,12 @@ func (e external) clone() external {
 
 func setup(t *testing.T) *testBundle {
 	t.Helper()
-	b := &testBundle{
-		t: t, pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource)), codec: stream.New(t, 1).Codec,
-	}
+	return newBundle(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource), stream.New(t, 1).Codec)
+}
+
+func newBundle(t *testing.T, dsn string, codec *schemas.Codec) *testBundle {
+	t.Helper()
+	b := &testBundle{t: t, pool: testkit.Pool(t, dsn), codec: codec}
 	b.responses = map[string]string{}
 	b.results = map[string]saga.Result{}
 	b.open()
@@ -72,7 +77,7 @@ func setup(t *testing.T) *testBundle {
 
 func (b *testBundle) open() {
 	var err error
-	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.codec, Keyring: b.keys})
+	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.codec, Keyring: b.keys, Watermark: b.watermark})
 	require.NoError(b.t, err)
 }
 

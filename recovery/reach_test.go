@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/dbidentity"
@@ -48,9 +47,12 @@ func (o *outage) unread() (sourceTopic, []sagastore.Record) {
 	list, err := o.r.sourceTopics(ctx)
 	require.NoError(o.t, err)
 	topic := list[0]
-	all, err := topicread.All(ctx, o.r.client, topic.name)
-	require.NoError(o.t, err)
-	records, err := o.r.mappingOf(topic).Records(ctx, all[topic.earliestOffset(0):])
+	var unread []*kgo.Record
+	require.NoError(o.t, o.r.read(ctx, topic.name, topic.earliestOffset, func(batch []*kgo.Record) error {
+		unread = append(unread, batch...)
+		return nil
+	}))
+	records, err := o.r.mappingOf(topic).Records(ctx, unread)
 	require.NoError(o.t, err)
 	return topic, records
 }

@@ -57,6 +57,12 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	ingest(3, "OrderCreated", "43", 1)
 	ingest(4, "OrderCreated", uuidOrder, 1)
 
+	ledger := writeTemp(t, "43\n")
+	for flag, sagas := range map[string]int{"--ids": 1, "--except-ids": 3} {
+		listed, _ := requireExit(t, exitOK, "saga", "list", flag, ledger, "--json", "--dsn", dsn)
+		require.Len(t, parseJSONLines(t, listed), sagas, flag)
+	}
+
 	skip := func(args ...string) (int, string) {
 		status, stdout, stderr := ebb(t,
 			append([]string{"saga", "resolve", "--skip", "-y", "--reason", "not needed", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)

@@ -2,6 +2,7 @@ package cdc_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,5 +36,7 @@ func TestReadLayout_TrustsOnlyValuesTakenAtTheInsert(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, c.byID, layout.OrderedByID(), c.id)
 		require.Equal(t, c.byTime, layout.OrderedByTime(), c.at)
+		warned := strings.Contains(fmt.Sprint(layout.Limitations()), "no column orders the rows")
+		require.Equal(t, !c.byID && !c.byTime, warned, "%s, %s", c.id, c.at)
 	}
 }
