@@ -224,7 +224,17 @@ func dropSlotDuringOverlap(in *installation) func() {
 	h.commit(func(tx pgx.Tx) { b = h.place(tx, false) })
 	h.cancel(canceling, b)
 	require.NoError(in.t, canceling.Commit(in.t.Context()))
-	return nil
+	if in.overlapping {
+		return nil
+	}
+	return func() {
+		r := in.runAndRecord("recover", "--source", "booking")
+		require.Equal(in.t, harness.ExitHeld, r.Code, r.Output())
+		why := in.run("why", "booking/"+b.reference).Output()
+		require.Contains(in.t, why, "ebb dlq show")
+		advice := r.Output() + why + in.run("status").Output() + in.run("dlq", "list").Output()
+		require.NotRegexp(in.t, "dlq retry [^`]", advice, "a command that can be pasted would guess the order")
+	}
 }
 
 // dropSlotAndPrune loses a booking for good: the service prunes a row that never reached Kafka.

@@ -51,6 +51,26 @@ func (in *installation) pruneUnstreamedBooking(damage func()) func() {
 	return nil
 }
 
+// killRecoveryAfter returns a fault that damages the source's stream, and then kills its recovery at each failpoint in turn.
+// The service takes bookings in between, and cancels some whose events the recovery has yet to resend.
+func killRecoveryAfter(damage func(*installation, *stream) func()) func(*installation) func() {
+	failpoints := []string{
+		"republish.recorded", "republish.stopped", "republish.slot", "relay.republished", "republish.sent", "republish.accepted",
+	}
+	return func(in *installation) func() {
+		endDamage := damage(in, in.source)
+		return func() {
+			if endDamage != nil {
+				endDamage()
+			}
+			for _, point := range failpoints {
+				in.ebb.With("EBB_FAILPOINTS="+point+"=kill").Run(exitKilled, "recover", "--source", "booking")
+				in.hotel.takeBookings()
+			}
+		}
+	}
+}
+
 func useEncryptionKey(in *installation) {
 	in.ebb.Setenv("EBB_ENCRYPTION_KEY=" + strings.Repeat("A", 43) + "=")
 }

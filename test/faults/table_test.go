@@ -116,6 +116,8 @@ var otherFaults = []fault{
 	{name: "first recovery lacks the key", prepare: useEncryptionKey, begin: recoverWithoutKey, destroys: ownCommits, alone: true},
 	{name: "publication recreated and rows pruned", begin: pruneBehindRecreatedPublication, destroys: sourceRecords | sourceRows, alone: true},
 	{name: "payload omitted and rows pruned", begin: pruneBehindIncompleteRow, destroys: sourceRecords | sourceRows, alone: true},
+	{name: "slot lost and recovery killed", begin: killRecoveryAfter(dropSlot), destroys: sourceRecords, alone: true},
+	{name: "records expire and recovery killed", begin: killRecoveryAfter(deleteUnreadRecords), destroys: sourceRecords, alone: true},
 	{name: "erased booking canceled", begin: cancelErasedBooking, harm: unattended, alone: true},
 	{name: "slot lost during overlapping transactions", prepare: useTransactionTime, begin: dropSlotDuringOverlap, destroys: sourceRecords},
 	{name: "slot lost and rows pruned", begin: dropSlotAndPrune, destroys: sourceRecords | sourceRows},
