@@ -19,8 +19,8 @@ func readDoc(t *testing.T, page string) string {
 }
 
 // testOperatorGuides runs every ebb command in the shell blocks of the operator guides. Here `ebb
-// recover` either finds nothing or is rejected because Ebb is running;
-// TestRecover_SuggestedCommandFixesEachLoss runs it after each kind of loss.
+// recover` either finds nothing or is rejected because Ebb is running; the fault table in
+// test/faults runs it after each kind of loss.
 func (p *pipeline) testOperatorGuides(t *testing.T) {
 	for _, page := range []string{"troubleshoot", "replay", "retention", "backup-and-recovery"} {
 		ran := 0

@@ -17,9 +17,6 @@ import (
 // reviewNotice is how `ebb recover` reports a failover that may have lost commits.
 const reviewNotice = "the monitor recovered from a failover"
 
-// timedRows holds the columns of an outbox that only its time orders.
-const timedRows = randomID + ", created_at timestamptz DEFAULT clock_timestamp()"
-
 // requireSlotSynchronization skips a test before PostgreSQL 17. To run it, put 17 first in PATH.
 func requireSlotSynchronization(t *testing.T, server *databaseServer) {
 	t.Helper()
@@ -195,55 +192,28 @@ func TestFailover_LeavesALossToTheOperator(t *testing.T) {
 	s.requireNoDuplicateEffects()
 }
 
-func TestFailover_LeavesSourceInAnotherDatabaseToTheOperator(t *testing.T) {
-	t.Parallel()
-	s, _ := startShopWith(t, shopOptions{columns: serialID, remote: true})
-	s.requireCalls("live")
-	s.dropSlot()
-	s.awaitRows(1, "ebb.gaps WHERE source = 'shop'")
-	standby := s.own.StartStandby(testkit.Asynchronous)
-	standby.CatchUp()
-
-	standby.Promote()
-	s.ebb.WaitLine("recovering a source after a failover") // the sample, whose database is on the same server
-
-	s.ebb.DB().Reset()
-	s.ebb.OrdersDB().Reset()
-	s.requireNewOrderCompletes()
-	require.Equal(t, "0", s.text("SELECT count(resolution)::text FROM ebb.gaps WHERE source = 'shop'"))
+// startLosslessShop starts a shop that deletes its rows and declares its failovers lossless. It has delivered the event "kept".
+func startLosslessShop(t *testing.T) shop {
+	t.Helper()
+	requireSlotSynchronization(t, startServer(t))
+	s, _ := startShopWith(t, shopOptions{columns: randomID, remote: true, deleted: true, lossless: true})
+	s.requireCalls("kept")
+	return s
 }
 
-func TestFailover_SourceResumes(t *testing.T) {
+func TestFailover_LosslessSourceResumes(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		shop        shopOptions
-		replication testkit.Replication
-	}{
-		"asynchronous standby":            {shopOptions{columns: serialID}, testkit.Asynchronous},
-		"synchronous standby":             {shopOptions{columns: timedRows}, testkit.Synchronous},
-		"deleted rows, declared lossless": {shopOptions{columns: randomID, deleted: true, lossless: true}, testkit.Synchronous},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			if c.replication == testkit.Synchronous {
-				requireSlotSynchronization(t, startServer(t))
-			}
-			c.shop.remote = true
-			s, _ := startShopWith(t, c.shop)
-			s.requireCalls("delivered")
-			standby := s.server.StartStandby(c.replication)
-			standby.CatchUp()
-			s.ebb.Pause() // the row reaches the standby, but not Kafka
-			s.write("unread")
-			standby.CatchUp()
+	s := startLosslessShop(t)
+	standby := s.server.StartStandby(testkit.Synchronous)
+	standby.CatchUp()
+	s.ebb.Pause() // the row reaches the standby, but not Kafka
+	s.write("unread")
+	standby.CatchUp()
+	standby.Promote()
+	s.ebb.Resume()
 
-			standby.Promote()
-			s.ebb.Resume()
-			timeResumption(t, func() { s.requireCalls("delivered", "unread", "new") })
-
-			s.ebb.AwaitCLI(func(_ string, code int) bool { return code == 0 }, "status")
-		})
-	}
+	timeResumption(t, func() { s.requireCalls("kept", "unread", "new") })
+	s.ebb.AwaitCLI(func(_ string, code int) bool { return code == 0 }, "status")
 }
 
 // awaitConfirmed waits until the relay has stored and confirmed a position after all of the shop's commits.
@@ -262,37 +232,21 @@ func (s shop) awaitConfirmed() {
 	})
 }
 
-func TestFailover_SourceThatLostCommitsWaitsForTheOperator(t *testing.T) {
+func TestFailover_FalselyLosslessSourceWaitsForTheOperator(t *testing.T) {
 	t.Parallel()
-	for name, options := range map[string]shopOptions{
-		"kept rows": {columns: timedRows, remote: true},
-		"deleted rows, falsely declared lossless": {columns: randomID, remote: true, deleted: true, lossless: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			if options.lossless {
-				requireSlotSynchronization(t, startServer(t))
-			}
-			s, _ := startShopWith(t, options)
-			s.requireCalls("kept")
-			standby := s.server.StartStandby(testkit.Asynchronous)
-			standby.CatchUp()
-			standby.Disconnect()
-			s.requireCalls("kept", "lost")
-			s.awaitConfirmed() // if rows are deleted, only the relay's stored position shows what the standby lacks
+	s := startLosslessShop(t)
+	standby := s.server.StartStandby(testkit.Asynchronous)
+	standby.CatchUp()
+	standby.Disconnect()
+	s.requireCalls("kept", "lost")
+	s.awaitConfirmed() // only the relay's stored position shows what the standby lacks
+	standby.Promote()
+	s.write("new")
 
-			standby.Promote()
-			s.write("new")
-			require.Contains(t, s.ebb.WaitLine("needs an operator"), "ebb recover --source shop --accept-loss")
-			headline := "Service lost 1 event"
-			if options.deleted { // the table may not show which events it has lost
-				headline = "(Service lost 1 event|Recovery needs a decision)"
-			}
-			s.awaitStatus(harness.ExitFailed, "(?s)^"+headline+".*next: ebb recover --source shop")
-			require.Equal(t, []string{"kept", "lost"}, s.charges())
-
-			s.recover(0, "--accept-loss")
-			s.requireCalls("kept", "lost", "new", "last")
-		})
-	}
+	require.Contains(t, s.ebb.WaitLine("needs an operator"), "ebb recover --source shop --accept-loss")
+	// The table may not show which events it has lost.
+	s.awaitStatus(harness.ExitFailed, "(?s)^(Service lost 1 event|Recovery needs a decision).*next: ebb recover --source shop")
+	require.Equal(t, []string{"kept", "lost"}, s.charges())
+	s.exits(0, "recover", "--source", "shop", "--accept-loss")
+	s.requireCalls("kept", "lost", "new", "last")
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/producer/outbox"
@@ -72,20 +71,4 @@ func TestKeys_SurviveLossOfDatabase(t *testing.T) {
 	s.await(id, "CONFIRMED")
 	require.Greater(t, len(s.calls(id, simulator.Billing, simulator.Do)), 1, "the charge was resent")
 	require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
-}
-
-func TestKeys_TakeoverByAnotherInstallationReportsLoss(t *testing.T) {
-	t.Parallel()
-	s := start(t, chain(), "")
-	s.await(s.create(), "CONFIRMED")
-	require.Zero(t, s.ebb.Stop())
-	server := startServer(t)
-	other := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
-	other.await(other.create(), "CONFIRMED")
-	require.Zero(t, other.ebb.Stop())
-
-	s.withKafka(func(*kadm.Client) {
-		out := s.exits(harness.ExitFailed, "recover", "--dsn", server.DSN(), "--takeover", "--dry-run")
-		require.Contains(t, out, "idempotency keys of another installation")
-	})
 }

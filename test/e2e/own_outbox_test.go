@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
@@ -73,34 +72,6 @@ func TestSourceAdd_UnusableOutboxBlocksNothing(t *testing.T) {
 	s.text("INSERT INTO public.events VALUES (1, 'shop', 'a', '{}') RETURNING aggregate_id")
 	s.write("a", "charged", 0)
 	s.awaitLedger("charged")
-}
-
-func TestRecover_RestoresTopicOfAnotherAggregate(t *testing.T) {
-	t.Parallel()
-	const topic = "outbox.event.shop"
-	for name, recreate := range map[string]bool{"deleted": false, "recreated": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := startTenant(t)
-			s.write("a", "before", 0)
-			s.awaitLedger("before")
-			require.Zero(t, s.ebb.Stop())
-			s.write("a", "lost", 0)
-			s.withKafka(func(admin *kadm.Client) {
-				s.delete(admin, topic)
-				if recreate {
-					_, err := admin.CreateTopic(t.Context(), 1, 1, nil, topic)
-					require.NoError(t, err)
-				}
-			})
-			require.Contains(t, s.exits(harness.ExitFailed, "recover", "--dry-run"), topic)
-			require.Contains(t, s.exits(0, "recover", "--in-flight", "1ms"), topic)
-			s.exits(0, "recover", "--dry-run")
-			s.ebb.Restart()
-			s.write("a", "after", 0)
-			s.awaitLedger("before", "lost", "after")
-		})
-	}
 }
 
 func TestRelay_NeverAdvisesRecoverForAnotherDatabase(t *testing.T) {

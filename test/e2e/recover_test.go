@@ -5,12 +5,16 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
@@ -18,220 +22,215 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// losses lists the ways in which a database can lose its latest commits.
-var losses = map[string]func(*databaseServer) (lose func()){
-	"restored copy on the same timeline": (*databaseServer).keepSnapshot,
-	"dump loaded into the same server":   (*databaseServer).keepDump,
-}
+// The rules of recovery are tested in package recovery, and its scenarios in test/faults. These tests
+// cover what neither has: `ebb up`, the sample's own recovery, and the commands of an operator.
 
-// TestRecover covers a database that loses its latest commits after calls were made and records
-// were consumed. No records are processed and no calls are made until `ebb recover` has reconciled
-// it with Kafka. Afterward, nothing is duplicated or lost (G3, G9, G11, G12).
-func TestRecover(t *testing.T) {
+// A crash without --sync can lose the latest commits of both embedded databases.
+func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
 	t.Parallel()
-	for name, keep := range losses {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			server := startServer(t)
-			s := startWith(t, manyAttempts(), harness.Options{DSN: server.DSN(), Partitions: 1})
-			for range 2 {
-				s.await(s.create(), "CONFIRMED")
-			}
-			late := s.createPendingOrder()
-			canceled := s.createPendingOrder()
-			lose := keep(server)
-			s.awaitReady()
-			s.clearFaults()
-			s.await(late, "CONFIRMED")
-			s.cancel(canceled)
-			s.await(canceled, "CANCELED")
-			s.cancel("1")
-			s.await("1", "CANCELED")
-			s.reject(simulator.Billing, strconv.Itoa(s.n+1))
-			s.await(s.create(), "REJECTED")
-			s.await(s.create(), "CONFIRMED")
-			withdrawn := s.create()
-			s.await(withdrawn, "CONFIRMED")
-			s.cancel(withdrawn)
-			s.await(withdrawn, "CANCELED")
-			want := s.statuses()
-			before := s.sim.Stats()
-
-			help := s.ebb.API() + "/docs/guides/troubleshoot.md"
-			s.requirePage(help, "Database not trusted")
-			lose()
-			s.ebb.AwaitRejection()
-			s.requirePage(help, "Database not trusted") // the rest of the console is unavailable
-			s.awaitDatabaseRejected()
-			s.until(func() (bool, string) { // recovery must not rely on timestamps; stale connections fail once
-				_, err := s.ebb.DB().Exec(t.Context(), "UPDATE ebb.offsets SET updated_at = clock_timestamp()")
-				return err == nil, fmt.Sprint(err)
-			})
-			s.recover(true)
-			s.ebb.Restart()
-			s.awaitStatuses(want)
-			require.Equal(t, before.Effects, s.sim.Stats().Effects, "no effect is repeated")
-			require.Equal(t, before.Calls, s.sim.Stats().Calls, "results restored from Kafka need no call")
-			s.requireNewOrderCompletes()
-			s.oracleAfterLoss()
-		})
-	}
-}
-
-// TestRecover_UnrecordedCall covers a call that is recorded in neither the database nor Kafka. The
-// outcome depends on the destination's guarantees.
-func TestRecover_UnrecordedCall(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		billing func(*file)
-		sim     simulator.Settings
-		status  string // empty if operator action is required
-		calls   int
-	}{
-		"resent with the same key": {func(*file) {}, simulator.Settings{}, "CONFIRMED", 2},
-		"looked up":                {withLookup, simulator.Settings{}, "CONFIRMED", 1},
-		"parked without a lookup":  {func(d *file) { d.idempotent = "false" }, simulator.Settings{}, "", 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			server := startServer(t)
-			s := startWith(t, chain().with(simulator.Billing, c.billing), harness.Options{DSN: server.DSN(), Partitions: 1})
-			s.await(s.create(), "CONFIRMED")
-			backup := server.Snapshot()
-			s.awaitReady()
-			s.await(s.create(), "CONFIRMED")
-			s.awaitCaughtUp(harness.Group(simulator.Billing)) // the committed offset reveals the restore
-			s.kill()
-			s.restart("worker.after-response.billing=kill@1")
-			id := s.create()
-			s.awaitKilled("worker.after-response.billing")
-			require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
-
-			server.Restore(backup)
-			s.ebb.Launch()
-			s.awaitDatabaseRejected()
-			s.recover(false)
-			s.ebb.Restart()
-			if c.status == "" {
-				s.awaitAttention(id, "billing do needs action: in doubt after a failover or restore")
-			} else {
-				s.await(id, c.status)
-			}
-			require.Len(t, s.calls(id, simulator.Billing, simulator.Do), c.calls)
-			require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
-			s.oracleAfterLoss()
-		})
-	}
-}
-
-// TestRecover_ResumesAfterKill kills recovery at each of its failpoints and checks that a rerun
-// reaches the same result.
-func TestRecover_ResumesAfterKill(t *testing.T) {
-	t.Parallel()
-	server := startServer(t)
-	s := startWith(t, manyAttempts(), harness.Options{DSN: server.DSN(), Partitions: 1})
-	half := s.createPendingOrder()
-	promote := server.keepStandby()
-	s.clearFaults()
-	s.await(half, "CONFIRMED")
+	s := startWith(t, chain(), harness.Options{Embedded: true, Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
-	want := s.statuses()
-	before := s.sim.Stats()
-	require.Zero(t, s.ebb.Stop()) // it would recover by itself
-	promote()
-	s.recoverOrders()
-	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		for _, failpointName := range []string{"begun", "stream", "ids", "destinations", "sagas", "decisions", "results", "groups"} {
-			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + failpointName + "=kill@1"},
-				"recover", "--reason", "failed over", "--in-flight", "1ms")
-			require.Equal(t, -1, code, "at %s: %s", failpointName, out)
-			harness.NewService(t, infra, "compensator").Rejection() // no service may start before the recovery finishes
-		}
-	})
-	s.recover(false)
+	at, _ := s.ebb.Addresses()
+	backup := filepath.Join(testkit.ServerDir(t), "backup")
+	require.Zero(t, s.ebb.Stop())
+	require.NoError(t, exec.CommandContext(t.Context(), "cp", "-a", at.Postgres, backup).Run())
 	s.ebb.Restart()
-	s.awaitStatuses(want)
-	require.Equal(t, before.Effects, s.sim.Stats().Effects)
+	lost := s.create()
+	s.await(lost, "CONFIRMED")
+	require.Zero(t, s.ebb.Stop())
+	require.NoError(t, os.RemoveAll(at.Postgres))
+	require.NoError(t, os.Rename(backup, at.Postgres))
+
+	s.ebb.Launch()
+	require.Contains(t, s.ebb.AwaitRejection(), "ebb recover")
+	s.requirePage(s.ebb.API()+"/docs/guides/troubleshoot.md", "Database not trusted") // the rest of the console is unavailable
+	s.exits(0, "recover", "--in-flight", "1ms")
+	s.awaitReady() // without a restart
+
+	s.await(lost, "CONFIRMED")
 	s.requireNewOrderCompletes()
 	s.oracleAfterLoss()
 }
 
-// TestRecover_FencesStaleCopy runs a copy of the database, with the same identity, against the same
-// Kafka. The copy is rejected while the original keeps working. Once the copy has taken over, the
-// original is the stale one.
-func TestRecover_FencesStaleCopy(t *testing.T) {
+const outboxRowsSQL = `SELECT string_agg(concat_ws(' ', id, aggregateid, type, version, md5(payload)), ', ' ORDER BY id) FROM orders.outbox`
+
+// The order service runs in its own process, as with Docker Compose, so nothing rebuilds its orders
+// except `ebb run producer recover`.
+func TestProducerRecover_RestoresLostOrdersWithoutDuplicateCharges(t *testing.T) {
 	t.Parallel()
+	server := startServer(t)
+	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	kept := s.create()
+	s.await(kept, "CONFIRMED")
+	require.Zero(t, s.ebb.Stop())
+	load := server.keepDump()
+	s.ebb.Restart()
+	s.cancel(kept)
+	s.await(kept, "CANCELED")
+	s.await(s.create(), "CONFIRMED")
+	shipped := s.create()
+	s.await(shipped, "CONFIRMED")
+	s.orders.SetStatus("", shipped, "SHIPPED")
+	s.oracle()
+	statuses := s.statuses()
+	rows := s.ordersText(outboxRowsSQL)
+	ledger := s.sim.Stats()
+	require.Zero(t, s.ebb.Stop())
+
+	load()
+	s.ebb.OrdersDB().Reset()
+	s.ebb.DB().Reset()
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		require.Contains(t, harness.NewService(t, infra, "producer").Rejection(), "`ebb run producer recover`")
+		for _, point := range []string{"begun", "replayed"} {
+			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=producer.recover." + point + "=kill@1"}, "run", "producer", "recover")
+			require.Equal(t, -1, code, out)
+			require.Contains(t, harness.NewService(t, infra, "producer").Rejection(), "has not finished", point)
+		}
+		s.recoverOrders()
+		require.Equal(t, rows, s.ordersText(outboxRowsSQL), "the rows have their original IDs and bytes")
+
+		producer := harness.StartService(t, infra, "producer")
+		_, err := harness.OrdersAt(infra, producer).CreateOnce(t.Context(), "early", harness.Order{})
+		var rejected *harness.APIError
+		require.ErrorAs(t, err, &rejected)
+		require.Equal(t, http.StatusServiceUnavailable, rejected.Status, "a dump has no replication slot")
+		require.Zero(t, producer.Stop())
+
+		require.NotContains(t, s.exits(0, "recover", "--in-flight", "1ms"), "LOST")
+	})
+	s.ebb.Restart()
+	s.awaitStatuses(statuses)
+	require.Equal(t, ledger.Calls, s.sim.Stats().Calls)
+	s.requireNewOrderCompletes()
+	require.Len(t, s.effects("", simulator.Billing, simulator.Do), s.n+1, "one charge per order")
+	s.oracleAfterLoss()
+}
+
+// Package recovery tests each action at every backup point. This test covers the path through
+// Kafka.
+func TestRecover_RestoresOperatorDecisions(t *testing.T) {
+	t.Parallel()
+	const customer = "jane-doe-7"
+	server := startServer(t)
+	files := flat()
+	delete(files.files, simulator.Billing)
+	delete(files.files, simulator.Shipping)
+	s := startWith(t, files, harness.Options{DSN: server.DSN(), Partitions: 1})
+	awaitCount := func(want, from string) {
+		s.until(func() (bool, string) { return s.text("SELECT count(*)::text FROM "+from) == want, from })
+	}
+	replay := func(args ...string) {
+		s.exits(0, append([]string{"replay", "--since", "1h", "--reason", "test", "--yes"}, args...)...)
+		awaitCount("0", "ebb.operations WHERE finished_at IS NULL")
+	}
+	old := s.create()
+	s.await(old, "CONFIRMED")
+	promote := server.keepStandby()
+
+	save(t, s.dir, simulator.Shipping, (&file{}).text(simulator.Shipping))
+	awaitCount("3", "ebb.destinations")
+	replay(simulator.Shipping)
+	replay(simulator.Inventory, "--mode", "resend")
+	save(t, s.dir, simulator.Inventory, (&file{attempts: 5}).text(simulator.Inventory))
+	awaitCount("4", "ebb.destinations")
+	replay(simulator.Inventory, "--mode", "redo")
+	recent := s.create()
+	s.await(recent, "CONFIRMED")
+	erased := s.orders.Create("erased", harness.Order{Customer: customer})
+	s.await(erased, "CONFIRMED")
+	s.exits(0, "saga", "cancel", erased, "--reason", "requested by "+customer, "--yes")
+	s.await(erased, "CANCELED")
+	awaitCount("0", "ebb.operations WHERE finished_at IS NULL")
+	s.exits(0, "admin", "erase", "--customer", customer, "--reason", "request 114", "--yes")
+	client, _ := s.ebb.Kafka()
+	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("x")}).FirstErr())
+	awaitCount("1", "ebb.dead_letters")
+	s.exits(0, "dlq", "dismiss", "--reason", "test", "--yes")
+	s.exits(0, "destination", "pause", simulator.FraudCheck, "--reason", "test")
+	s.until(func() (bool, string) {
+		records := harness.Records(t, client, testkit.TopicJournal)
+		return string(records[len(records)-2].Key) == "DestinationPaused", "the pause and its audit entry are not in Kafka"
+	})
+	require.Zero(t, s.ebb.Stop())
+	before := s.sim.Stats()
+
+	promote()
+	s.recoverOrders()
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover.entry=kill@5"}, "recover", "--in-flight", "1ms")
+		require.Equal(t, -1, code, out)
+		out, code = infra.CLI("recover", "--in-flight", "1ms")
+		require.Zero(t, code, out)
+		require.Contains(t, out, "DestinationPaused fraudCheck")
+	})
+	s.ebb.Restart()
+	s.ebb.DB().Reset()
+	s.await(erased, "CANCELED")
+	s.await(recent, "CONFIRMED")
+	s.requireErased(customer)
+	require.Equal(t, simulator.FraudCheck, s.text("SELECT name FROM ebb.paused_destinations"))
+	replay(simulator.Shipping)
+	require.Equal(t, before.Calls, s.sim.Stats().Calls)
+
+	for id, reservations := range map[string]int{old: 2, recent: 1} {
+		s.cancel(id)
+		s.await(id, "CANCELED")
+		for _, dir := range []simulator.Direction{simulator.Do, simulator.Undo} {
+			require.Len(t, s.effects(id, simulator.Shipping, dir), 1, s.sim.History(id))
+			require.Len(t, s.effects(id, simulator.Inventory, dir), reservations, s.sim.History(id))
+		}
+	}
+	require.Equal(t, "dismissed", s.text("SELECT string_agg(resolution, ',') FROM ebb.dead_letters"))
+}
+
+// A lone relay is the hardest case because it belongs to no consumer group that reads events.
+func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
+	t.Parallel()
+	s, server, backup := startWithBackup(t)
+	require.Zero(t, s.ebb.Stop())
+	copied := server.StartCopy(backup).DSN("ebb")
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		relay := harness.StartService(t, infra, "relay")
+		require.Contains(t, harness.NewService(t, infra, "relay", "--dsn", copied).Rejection(), "ebb recover")
+		require.Contains(t, s.exits(harness.ExitRejected, "recover", "--dsn", copied), "running on another copy")
+		s.exits(0, "recover", "--dry-run") // the original still owns Kafka
+
+		out, code := infra.CLIWith(onCopy(copied), "run", "producer", "recover")
+		require.Zero(t, code, out)
+		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover")
+		require.Zero(t, code, out)
+		require.Contains(t, out, "1 in "+testkit.TopicSaga)
+		relay.AwaitRejection()
+	})
+	s.requireNoDuplicateEffects()
+}
+
+// onCopy returns the environment in which commands use the sample's database on the server of dsn,
+// a copy of Ebb's database.
+func onCopy(dsn string) []string {
+	return []string{"SAMPLE_DSN=" + strings.Replace(dsn, "/ebb?", "/orders?", 1)}
+}
+
+// startWithBackup returns a pipeline that confirmed order 1 before the backup and order 2 after it.
+func startWithBackup(t *testing.T) (*stack, *databaseServer, testkit.Backup) {
+	t.Helper()
 	server := startServer(t)
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
 	backup := server.Snapshot()
 	s.awaitReady()
 	s.await(s.create(), "CONFIRMED")
-	copied := server.StartCopy(backup).DSN("ebb")
-	for _, service := range [][]string{
-		{"compensator"}, {"consumer", "--destination", "billing"}, {"relay"},
-	} {
-		onTheCopy := harness.NewService(t, s.ebb, service[0], append(service[1:], "--dsn", copied)...)
-		require.Contains(t, onTheCopy.Rejection(), "ebb recover")
-	}
-	harness.NewService(t, s.ebb, "producer").Rejection(onCopy(copied)...)
-	s.await(s.create(), "CONFIRMED")
-
-	require.Zero(t, s.ebb.Stop())
-	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		out, code := infra.CLIWith(onCopy(copied), "run", "producer", "recover")
-		require.Zero(t, code, out)
-		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied)
-		require.Equal(t, harness.ExitRejected, code, out)
-		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover", "--in-flight", "1ms")
-		require.Zero(t, code, out)
-	})
-	s.ebb.Launch()
-	s.awaitDatabaseRejected()
-	require.Contains(t, s.ebb.Output(), "Kafka has database identity 2, but this database has 1")
-	s.requireNoDuplicateEffects()
+	return s, server, backup
 }
 
-// TestRecover_PlannedSwitchover covers a switchover to a server that has all the data, while no
-// monitor is running.
-func TestRecover_PlannedSwitchover(t *testing.T) {
-	t.Parallel()
-	server := startServer(t)
-	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
-	s.await(s.create(), "CONFIRMED")
-	require.Zero(t, s.ebb.Stop())
-	server.StartStandby(testkit.Asynchronous).Promote()
+// withKafka calls f while only the infrastructure of a stopped pipeline is running.
+func (s *stack) withKafka(f func(*kadm.Client)) {
+	s.t.Helper()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		out, code := infra.CLI("recover", "--nothing-lost", "--reason", "switchover")
-		require.Zero(t, code, out)
-		out, code = infra.CLI("recover", "--reason", "again")
-		require.Zero(t, code, out)
-		require.Contains(t, out, "no data was lost")
+		_, admin := infra.Kafka()
+		f(admin)
 	})
-	s.ebb.Restart()
-	s.requireNewOrderCompletes()
-	s.oracleAfterLoss()
-}
-
-// TestRecover_IgnoresForeignRecord writes a record with an unknown ID to the order topic. It
-// becomes a dead letter, and processing continues.
-func TestRecover_IgnoresForeignRecord(t *testing.T) {
-	t.Parallel()
-	s := start(t, chain(), "")
-	s.await(s.create(), "CONFIRMED")
-	client, _ := s.ebb.Kafka()
-	require.NoError(t,
-		client.ProduceSync(t.Context(), &kgo.Record{Topic: testkit.TopicOrder, Key: []byte("9"), Value: []byte("x")}).FirstErr())
-	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.dead_letters") != "0", "the record is not a dead letter"
-	})
-	require.Zero(t, s.ebb.Stop())
-	s.ebb.Launch()
-	s.ebb.AwaitReady()
-	s.await(s.create(), "CONFIRMED")
-	out, code := s.run("recover", "--dry-run")
-	require.Zero(t, code, out)
-	s.requireNoDuplicateEffects()
 }
 
 // manyAttempts returns a fixture in which billing effectively never runs out of attempts.
@@ -293,22 +292,6 @@ func (s *stack) requirePage(url, text string) {
 		defer response.Body.Close()
 		page, err := io.ReadAll(response.Body)
 		return strings.Contains(string(page), text), fmt.Sprintf("%s: %s, %v", url, response.Status, err)
-	})
-}
-
-// recover performs a dry run and then a recovery, with only the infrastructure running.
-func (s *stack) recover(known bool) {
-	s.t.Helper()
-	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		out, code := infra.CLI("recover", "--dry-run")
-		require.Equal(s.t, harness.ExitFailed, code, out)
-		require.Contains(s.t, out, "reason ")
-		if known {
-			require.Regexp(s.t, `events lost .*\d in `+testkit.TopicSaga, out)
-		}
-		out, code = infra.CLI("recover", "--reason", "the disk was lost", "--in-flight", "1ms")
-		require.Zero(s.t, code, out)
-		s.t.Log(out)
 	})
 }
 

@@ -27,12 +27,6 @@ func startServer(t testing.TB) *databaseServer {
 // DSN returns the connection string of Ebb's database.
 func (s *databaseServer) DSN() string { return s.Cluster.DSN("ebb") }
 
-// keepSnapshot copies the server's files. The result returns the server to that state.
-func (s *databaseServer) keepSnapshot() (restore func()) {
-	snapshot := s.Snapshot()
-	return func() { s.Restore(snapshot) }
-}
-
 // keepDump dumps both databases. The result loads them into the same server.
 func (s *databaseServer) keepDump() (restore func()) {
 	s.Dump(databases...)

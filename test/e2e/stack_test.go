@@ -352,6 +352,12 @@ func (s *stack) run(args ...string) (out string, code int) {
 	return s.ebb.CLI(args...)
 }
 
+// exits runs a command, requires its exit code and returns its output.
+func (s *stack) exits(want int, args ...string) string {
+	s.t.Helper()
+	return s.ebb.Run(want, args...)
+}
+
 // applySource applies a source file that is alone in its directory, and returns the output.
 func (s *stack) applySource(file string) string {
 	s.t.Helper()

@@ -37,14 +37,3 @@ func TestStatus_FailsUntilRenamedEventsAreRetried(t *testing.T) {
 	require.Equal(t, []string{"live", "first", "second", "third"}, s.awaitCharges(4))
 	s.awaitStatus(0, "")
 }
-
-func TestRecover_HoldsIgnoredEventThatHasSinceGotADestination(t *testing.T) {
-	t.Parallel()
-	s, _ := startShop(t, serialID)
-	s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('shop', 'b', 'Viewed', '{"name": "ignored"}')`)
-	s.requireCalls("live")
-	s.subscribe("Viewed")
-	s.expireUnread("expired")
-	require.Regexp(t, "HELD .* shop/b .* may have been ignored", s.recover(harness.ExitHeld))
-	s.requireCalls("live", "expired", "last")
-}
