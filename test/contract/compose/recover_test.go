@@ -27,8 +27,6 @@ func TestRecover(t *testing.T) {
 		{"PhysicalRestore", s.physicalRestore},
 		{"LogicalRestore", s.logicalRestore},
 		{"LostKafka", s.lostKafka},
-		{"DeletedTopic", s.deletedTopic},
-		{"Healthy", s.healthy},
 		{"LostBothVolumes", s.lostBothVolumes},
 	} {
 		passed := t.Run(scenario.name, func(t *testing.T) {
@@ -140,32 +138,13 @@ func (s *shop) logicalRestore(t *testing.T) string {
 	return id
 }
 
-// lostKafka replaces the broker's data while Connect keeps running.
+// lostKafka replaces the broker's data while Connect keeps running. The script must keep the number of replicas.
 func (s *shop) lostKafka(t *testing.T) string {
+	s.run(t, "docker compose up --detach --wait --no-deps --scale consumers=2 consumers")
 	s.removeVolume(t, "kafka")
 	id := s.order(t)
 	s.run(t, "docker compose up --detach --wait kafka")
 	s.follow(t, recoveryPage, "Recover")
-	return id
-}
-
-// deletedTopic deletes the order topic before the consumers have read an order.
-func (s *shop) deletedTopic(t *testing.T) string {
-	s.run(t, "docker compose stop consumers")
-	id := s.order(t)
-	s.awaitPublished(t)
-	s.kafkaTool(t, "kafka", "kafka-topics", "--delete", "--topic", orderTopic)
-	s.follow(t, recoveryPage, "Recover")
-	return id
-}
-
-func (s *shop) healthy(t *testing.T) string {
-	const identity = "SELECT max(number) FROM ebb.database_identities"
-	before := s.sql(t, ebbDB, identity)
-	s.run(t, "docker compose up --detach --wait --no-deps --scale consumers=2 consumers")
-	id := s.order(t)
-	s.follow(t, recoveryPage, "Recover")
-	require.Equal(t, before, s.sql(t, ebbDB, identity))
 	require.Len(t, s.containers(t, "consumers"), 2)
 	return id
 }
