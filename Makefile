@@ -122,7 +122,7 @@ race: ## Test concurrent code with the race detector; requires a C compiler
 examples: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 examples: build ## Test the examples module, and the recipe for other languages; requires Python, Java, Maven and Node
 	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
-	$(GO) test $(GO_TEST_FLAGS) ./test/languages -languages
+	$(GO) test -tags languages $(GO_TEST_FLAGS) ./test/languages
 
 # The cases mostly wait for Ebb's deadlines and intervals.
 FAULT_TESTS = $(WITH_SERVER) $(GO) test $(GO_TEST_FLAGS) -timeout 3h -parallel $$(( 4 * $$(getconf _NPROCESSORS_ONLN) )) ./test/faults -faults
@@ -149,7 +149,7 @@ failovers-debezium: ## Run them with Debezium instead of the relay, in container
 .PHONY: chaos
 chaos: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 chaos: build ## Send 10,000 orders to faulty APIs while killing processes, then overlap faults; CHAOS_FLAGS='-for 5m -seed 42' SCHEDULES=5
-	$(GO) test $(GO_TEST_FLAGS) -v -timeout 3h ./test/chaos -orders 10000 $(CHAOS_FLAGS)
+	$(GO) test -tags chaos $(GO_TEST_FLAGS) -v -timeout 3h ./test/chaos $(CHAOS_FLAGS)
 	[ $(SCHEDULES) = 0 ] || $(FAULT_TESTS) -run Overlap -seed 0 -schedules $(SCHEDULES) -overlap 3 $(FAULTS_FLAGS)
 
 .PHONY: upgrade-test
@@ -214,7 +214,7 @@ alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and ch
 lint: export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/lint-cache
 lint: ## Check style and import rules in every module
 	$(GO) run ./test/style
-	for module in $(MODULES); do (cd $$module && $(GOLANGCI_LINT) run --build-tags browser,compose,containers,bench,kubernetes,prometheus,schemathesis ./...) || exit 1; done
+	for module in $(MODULES); do (cd $$module && $(GOLANGCI_LINT) run --build-tags browser,chaos,compose,containers,bench,kubernetes,languages,prometheus,schemathesis ./...) || exit 1; done
 	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
 
 .PHONY: lint-workflows

@@ -1,3 +1,5 @@
+//go:build chaos
+
 package chaos
 
 import (
@@ -23,7 +25,7 @@ import (
 )
 
 var (
-	orderCount   = flag.Int("orders", 0, "number of `orders` to send; 0 skips the test")
+	orderCount   = flag.Int("orders", 10_000, "number of `orders` to send")
 	sendDuration = flag.Duration("for", time.Hour, "stop sending orders after this `duration`")
 	seedFlag     = flag.Uint64("seed", 0, "random `seed` to reproduce a run; 0 picks a new one")
 )
@@ -50,10 +52,6 @@ var files embed.FS
 
 // TestG12_OrdersMatchLedger is described in the package documentation.
 func TestG12_OrdersMatchLedger(t *testing.T) {
-	testkit.Slow(t)
-	if *orderCount == 0 {
-		t.Skip("run it with: make chaos")
-	}
 	s := seed(*seedFlag)
 	if s == 0 {
 		s = seed(time.Now().UnixNano() % 1_000_000)

@@ -10,6 +10,8 @@
 //	make chaos                                  # 10,000 orders
 //	make chaos CHAOS_FLAGS='-for 5m -seed 42'   # as many as fit into five minutes
 //
+// The test requires the build tag chaos, which `make chaos` passes.
+//
 // A seed determines the orders, the response to the nth call of each step, and the sequence of
 // kills. It does not reproduce process timing.
 //

@@ -23,7 +23,7 @@ import (
 func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	t.Parallel()
 	var charges, releases fakeapi.Ledger
-	api := startFakeAPI(t, func(r apiRequest) apiResponse {
+	api := startFakeAPI(t, func(r fakeapi.Request) fakeapi.Response {
 		switch {
 		case r.Target == "/releases":
 			releases.Add(r.Aggregate, "release")

@@ -32,7 +32,7 @@ func startPolledVendor(t *testing.T, pendingTimeout string) *polledVendor {
 	return v
 }
 
-func (v *polledVendor) respondTo(r apiRequest) apiResponse {
+func (v *polledVendor) respondTo(r fakeapi.Request) fakeapi.Response {
 	id := "pay-" + r.Aggregate
 	if strings.Contains(r.Target, "/refunds") {
 		id = "refund-" + r.Aggregate

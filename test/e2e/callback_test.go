@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -46,9 +47,9 @@ func callbackDocs(t *testing.T, language string) (blocks []string) {
 func startWebhookVendor(t *testing.T, pendingTimeout, firstRun string) *webhookVendor {
 	t.Helper()
 	v := &webhookVendor{respond: make(chan struct{}), ids: map[string]string{}, ledger: map[string]int{}}
-	v.api = startFakeAPI(t, func(r apiRequest) apiResponse {
+	v.api = startFakeAPI(t, func(r fakeapi.Request) fakeapi.Response {
 		body := fmt.Sprintf(`{"status":"received","pspReference":%q}`, v.idOf(r))
-		return apiResponse{Status: http.StatusCreated, Body: body, Hold: v.respond}
+		return fakeapi.Response{Status: http.StatusCreated, Body: body, Hold: v.respond}
 	})
 	file := strings.Replace(callbackDocs(t, "yaml")[0], "24h", pendingTimeout, 1) + "timeout: 20s\n"
 	dir := harness.WriteDestinations(t, map[string]string{"payments": file})
@@ -56,7 +57,7 @@ func startWebhookVendor(t *testing.T, pendingTimeout, firstRun string) *webhookV
 	return v
 }
 
-func (v *webhookVendor) idOf(r apiRequest) string {
+func (v *webhookVendor) idOf(r fakeapi.Request) string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.ids[r.Key] == "" {
@@ -66,17 +67,17 @@ func (v *webhookVendor) idOf(r apiRequest) string {
 }
 
 // request waits for the order's nth request, counting from 0.
-func (v *webhookVendor) request(order string, n int) apiRequest {
+func (v *webhookVendor) request(order string, n int) fakeapi.Request {
 	v.t.Helper()
 	v.until(func() (bool, string) { return len(v.api.calls(order, "")) > n, "no request for order " + order })
 	return v.api.calls(order, "")[n]
 }
 
-func (v *webhookVendor) approve(r apiRequest) string { return v.decide(r, true) }
-func (v *webhookVendor) decline(r apiRequest) string { return v.decide(r, false) }
+func (v *webhookVendor) approve(r fakeapi.Request) string { return v.decide(r, true) }
+func (v *webhookVendor) decline(r fakeapi.Request) string { return v.decide(r, false) }
 
 // decide books a request if it succeeds, and returns the delivery of its webhook.
-func (v *webhookVendor) decide(r apiRequest, success bool) string {
+func (v *webhookVendor) decide(r fakeapi.Request, success bool) string {
 	direction := "do"
 	event := "AUTHORISATION"
 	amount := 1

@@ -15,19 +15,19 @@ import (
 type strictAPI struct {
 	requests fakeapi.Results // the target and the body of each key's first request
 	ledger   fakeapi.Ledger
-	accepts  func(apiRequest) bool
+	accepts  func(fakeapi.Request) bool
 }
 
-func (p *strictAPI) respond(c apiRequest) apiResponse {
+func (p *strictAPI) respond(c fakeapi.Request) fakeapi.Response {
 	if c.Destination != "charge" {
 		return respondWith(200, `{}`)
 	}
 	request := c.Target + " " + c.Body
-	first := p.requests.Once(c.Key, func() apiResponse {
+	first := p.requests.Once(c.Key, func() fakeapi.Response {
 		if p.accepts(c) {
 			p.ledger.Add(c.Aggregate, "charge")
 		}
-		return apiResponse{Body: request}
+		return fakeapi.Response{Body: request}
 	})
 	switch {
 	case first.Body != request:
@@ -38,7 +38,7 @@ func (p *strictAPI) respond(c apiRequest) apiResponse {
 	return respondWith(200, `{}`)
 }
 
-func startStrictAPI(t *testing.T, accepts func(apiRequest) bool) (*strictAPI, *fakeAPI) {
+func startStrictAPI(t *testing.T, accepts func(fakeapi.Request) bool) (*strictAPI, *fakeAPI) {
 	p := &strictAPI{accepts: accepts}
 	return p, startFakeAPI(t, p.respond)
 }
@@ -70,7 +70,7 @@ func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			api, w := startStrictAPI(t, func(c apiRequest) bool { return c.Target == "/charges" && c.Body == `{"amount":"99.90 EUR"}` })
+			api, w := startStrictAPI(t, func(c fakeapi.Request) bool { return c.Target == "/charges" && c.Body == `{"amount":"99.90 EUR"}` })
 			file := func(request string) string {
 				return destinationFile("charge", "Charged", "after: stock\nrequest: "+request+"\nundo: none\n"+declinedResult)
 			}
@@ -97,12 +97,12 @@ func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 // charge rather than the earlier invalid one, or the customer would be charged again.
 func TestCorrectedFile_LooksUpNewRequest(t *testing.T) {
 	t.Parallel()
-	api, w := startStrictAPI(t, func(c apiRequest) bool { return c.Body == `{"amount":"99.90 EUR"}` })
-	w.Inject("", "GET /charges/*", func(c apiRequest, _ fakeapi.Handler) apiResponse {
+	api, w := startStrictAPI(t, func(c fakeapi.Request) bool { return c.Body == `{"amount":"99.90 EUR"}` })
+	w.Inject("", "GET /charges/*", func(c fakeapi.Request, _ fakeapi.Handler) fakeapi.Response {
 		first, _ := api.requests.Lookup(c.Segment(1))
 		return respondWith(200, fmt.Sprintf(`{"status":"%t"}`, strings.Contains(first.Body, "EUR")))
 	})
-	w.Inject("", "POST /charges", func(c apiRequest, charge fakeapi.Handler) apiResponse {
+	w.Inject("", "POST /charges", func(c fakeapi.Request, charge fakeapi.Handler) fakeapi.Response {
 		a := charge(c)
 		a.Lost = a.Status == 200
 		return a

@@ -29,7 +29,7 @@ func startBookingAPI(t *testing.T, undo string) *bookingAPI {
 	return b
 }
 
-func (b *bookingAPI) serve(c apiRequest) apiResponse {
+func (b *bookingAPI) serve(c fakeapi.Request) fakeapi.Response {
 	switch {
 	case c.Destination == "hold":
 		return respondWith(200, `{}`)
@@ -142,7 +142,7 @@ func TestUndo_CorrectedRulesFollowRename(t *testing.T) {
 	t.Parallel()
 	b := startBookingAPI(t, deleteAt("bookings", "status == 200"))
 	b.on("failed", "DELETE /bookings/*", respondWith(200, `{"state":"failed"}`))
-	b.Inject("gone", "DELETE /bookings/*", func(c apiRequest, serve fakeapi.Handler) apiResponse {
+	b.Inject("gone", "DELETE /bookings/*", func(c fakeapi.Request, serve fakeapi.Handler) fakeapi.Response {
 		serve(c)
 		return respondWith(200, `{"state":"gone"}`)
 	})

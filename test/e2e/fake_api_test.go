@@ -23,12 +23,9 @@ type fakeAPI struct {
 	url string
 }
 
-type (
-	apiRequest  = fakeapi.Request
-	apiResponse = fakeapi.Response
-)
-
-func respondWith(status int, body string) apiResponse { return apiResponse{Status: status, Body: body} }
+func respondWith(status int, body string) fakeapi.Response {
+	return fakeapi.Response{Status: status, Body: body}
+}
 
 func startFakeAPI(t *testing.T, handler fakeapi.Handler) *fakeAPI {
 	w := &fakeAPI{API: fakeapi.API{Handler: handler, RecordCalls: true}}
@@ -36,7 +33,7 @@ func startFakeAPI(t *testing.T, handler fakeapi.Handler) *fakeAPI {
 	return w
 }
 
-func (w *fakeAPI) calls(aggregate, destination string) []apiRequest {
+func (w *fakeAPI) calls(aggregate, destination string) []fakeapi.Request {
 	return w.Calls(aggregate, destination)
 }
 

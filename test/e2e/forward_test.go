@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -16,7 +17,7 @@ import (
 // or compensate the order.
 func TestCancel_AfterPivot(t *testing.T) {
 	t.Parallel()
-	w := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{}`) })
+	w := startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(200, `{}`) })
 	s := w.pipeline(t, map[string]string{
 		"parcel": destinationFile("parcel", "OrderCreated",
 			"pivot: true\nrequest: { url: /parcels }\n"+undoAt("POST", "/parcels/back")),
@@ -46,7 +47,7 @@ func TestCancel_AfterPivot(t *testing.T) {
 // An undo that is in doubt at a non-idempotent destination is resolved by a lookup (G3).
 func TestUndo_LookedUpWhenInDoubt(t *testing.T) {
 	t.Parallel()
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		switch {
 		case c.Destination == "last":
 			return respondWith(422, `{}`)
@@ -87,7 +88,7 @@ undo:
 // it from taking effect later.
 func TestUndo_ByKey(t *testing.T) {
 	t.Parallel()
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		if c.Method == http.MethodPost && c.Target == "/charges" {
 			return respondWith(500, `{}`)
 		}
@@ -109,7 +110,7 @@ undo: { method: DELETE, url: "/charges/{{ meta.eventId }}", by_key: true, result
 // A burst of failures puts compensation on hold until an operator reviews it (G10).
 func TestCompensationHold(t *testing.T) {
 	t.Parallel()
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		if c.Destination == "charge" {
 			return respondWith(422, `{}`)
 		}

@@ -20,9 +20,9 @@ type requestIDAPI struct {
 
 // serve loses the first response to each charge and refund. The payment of the aggregate "open" stays
 // pending until it is stopped, which fails the first time.
-func (a *requestIDAPI) serve(r apiRequest) apiResponse {
+func (a *requestIDAPI) serve(r fakeapi.Request) fakeapi.Response {
 	lost := false
-	reply := a.replies.Once(r.Header.Get("Request-Id"), func() apiResponse {
+	reply := a.replies.Once(r.Header.Get("Request-Id"), func() fakeapi.Response {
 		lost = r.Target == "/charge" || r.Target == "/refund"
 		if lost || r.Target == "/stop" {
 			a.ledger.Add(r.Aggregate, r.Target[1:])

@@ -18,7 +18,7 @@ type ledgerFault struct {
 	refuses bool
 	// replayed makes the API repeat the response for the request's key, even after it has healed.
 	replayed bool
-	response apiResponse
+	response fakeapi.Response
 	// next, if not nil, replaces the fault after one request.
 	next *ledgerFault
 }
@@ -26,7 +26,7 @@ type ledgerFault struct {
 var (
 	gatewayTimeout = ledgerFault{response: respondWith(400, `{"code":"GATEWAY_TIMEOUT"}`)}
 	invalidRequest = ledgerFault{refuses: true, response: respondWith(400, `{"code":"INVALID"}`)}
-	lostResponse   = ledgerFault{response: apiResponse{Lost: true}}
+	lostResponse   = ledgerFault{response: fakeapi.Response{Lost: true}}
 	serverError    = ledgerFault{response: respondWith(500, `{}`)}
 )
 
@@ -72,9 +72,9 @@ func startLedger(t *testing.T, more string) *ledgerAPI {
 	return b
 }
 
-func scopedKey(r apiRequest) string { return r.Header.Get("Authorization") + " " + r.Key }
+func scopedKey(r fakeapi.Request) string { return r.Header.Get("Authorization") + " " + r.Key }
 
-func (b *ledgerAPI) serve(r apiRequest) apiResponse {
+func (b *ledgerAPI) serve(r fakeapi.Request) fakeapi.Response {
 	entry := r.Path[1:]
 	done := respondWith(200, `{"state":"done"}`)
 	if r.Method == "GET" {
@@ -83,7 +83,7 @@ func (b *ledgerAPI) serve(r apiRequest) apiResponse {
 		}
 		return respondWith(404, `{}`)
 	}
-	return b.results.Once(scopedKey(r), func() apiResponse {
+	return b.results.Once(scopedKey(r), func() fakeapi.Response {
 		b.entries.Add(r.Aggregate, entry)
 		return done
 	})
@@ -97,7 +97,7 @@ func (b *ledgerAPI) fail(aggregate, entry string, fault ledgerFault) {
 		b.fail(aggregate, entry, *fault.next)
 		inject = b.InjectOnce
 	}
-	inject(aggregate, "POST /"+entry, func(r apiRequest, serve fakeapi.Handler) apiResponse {
+	inject(aggregate, "POST /"+entry, func(r fakeapi.Request, serve fakeapi.Handler) fakeapi.Response {
 		if r.Target != r.Path {
 			return serve(r)
 		}
@@ -131,7 +131,7 @@ func (b *ledgerAPI) ledger(aggregate string) string {
 
 // posts counts the aggregate's requests other than lookups.
 func (b *ledgerAPI) posts(aggregate string) int {
-	return len(slices.DeleteFunc(b.fakeAPI.calls(aggregate, "bank"), func(r apiRequest) bool { return r.Method == "GET" }))
+	return len(slices.DeleteFunc(b.fakeAPI.calls(aggregate, "bank"), func(r fakeapi.Request) bool { return r.Method == "GET" }))
 }
 
 func (b *ledgerAPI) operate(args ...string) {

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -28,7 +29,7 @@ func (s *databaseServer) migrateAgain() {
 
 func TestKeys_NewInstallationChargesReusedEventID(t *testing.T) {
 	t.Parallel()
-	api := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(201, "{}") })
+	api := startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(201, "{}") })
 	file := destinationFile("charge", "[OrderCreated, Placed]", "request: { url: /charges }\nundo: none\n")
 	dir := harness.WriteDestinations(t, map[string]string{"charge": file})
 	event := outbox.Event{

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/catalog"
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 const contradiction = "a delivered result contradicts the recorded one"
@@ -21,7 +22,7 @@ func startReadyMade(t *testing.T, name string) (*scriptedAPI, *webhookVendor) {
 	file, err := fs.ReadFile(catalog.Files, name+".yaml")
 	require.NoError(t, err)
 	text := strings.Replace(string(file), "on: OrderCreated", "on: Placed", 1) + "retry: { base: 20ms, max: 100ms }\n"
-	p := &scriptedAPI{fakeAPI: startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusNotFound, `{}`) })}
+	p := &scriptedAPI{fakeAPI: startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(http.StatusNotFound, `{}`) })}
 	p.stack = p.pipeline(t, map[string]string{name: text}, "STRIPE_URL="+p.url, "STRIPE_KEY=sk_test_key", "ADYEN_URL="+p.url,
 		"ADYEN_API_KEY=adyen_test_key", "EBB_ENCRYPTION_KEY="+base64.StdEncoding.EncodeToString(make([]byte, 32)))
 	return p, &webhookVendor{stack: p.stack}
@@ -40,7 +41,7 @@ func TestStripe_WatchesRefunds(t *testing.T) {
 		p.on(order, "GET /v1/refunds", respondWith(200, `{"data":[`+refund(order, status)+`]}`))
 		p.on(order, "GET /v1/refunds/re_"+order, respondWith(200, refund(order, status)))
 	}
-	cancel := func(order string, response apiResponse) string {
+	cancel := func(order string, response fakeapi.Response) string {
 		p.on(order, "POST /v1/payment_intents", respondWith(200, `{"id":"pi_`+order+`","status":"succeeded"}`))
 		p.on(order, "POST /v1/refunds", response)
 		id := p.event(order, "Placed", cardOrder)

@@ -48,7 +48,7 @@ result:
 func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 	t.Parallel()
 	var ledger fakeapi.Ledger
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		lookup := c.Method == http.MethodGet
 		refund := strings.HasSuffix(c.Target, "/refunds")
 		lostRefund := strings.HasPrefix(c.Aggregate, "refund")
@@ -65,12 +65,12 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 			return respondWith(200, `{"id":"ch-`+c.Aggregate+`"}`)
 		case refund && c.Nth == 1:
 			ledger.Add(c.Aggregate, "refund")
-			return apiResponse{Lost: lostRefund, Status: 200, Body: `{}`}
+			return fakeapi.Response{Lost: lostRefund, Status: 200, Body: `{}`}
 		case refund:
 			return respondWith(code, `{"code":"already_refunded"}`)
 		case c.Nth == 1:
 			ledger.Add(c.Aggregate, "charge")
-			return apiResponse{Lost: !lostRefund, Status: 200, Body: `{"id":"ch-` + c.Aggregate + `"}`}
+			return fakeapi.Response{Lost: !lostRefund, Status: 200, Body: `{"id":"ch-` + c.Aggregate + `"}`}
 		}
 		return respondWith(code, `{"code":"duplicate_order"}`)
 	})
@@ -122,10 +122,10 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	t.Parallel()
 	var ledger fakeapi.Ledger
 	var indexed sync.Map // contents of the API's index
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		if c.Method != http.MethodGet {
 			ledger.Add(c.Aggregate, "charge")
-			return apiResponse{Lost: strings.HasPrefix(c.Aggregate, "lost"), Status: 200, Body: `{"id":"ch-` + c.Aggregate + `"}`}
+			return fakeapi.Response{Lost: strings.HasPrefix(c.Aggregate, "lost"), Status: 200, Body: `{"id":"ch-` + c.Aggregate + `"}`}
 		}
 		switch c.Destination {
 		case "page":
@@ -180,13 +180,13 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	t.Parallel()
 	var ledger fakeapi.Ledger
-	responses := map[string]apiResponse{
+	responses := map[string]fakeapi.Response{
 		"page": respondWith(200, page), "text": respondWith(200, "OK"), "null": respondWith(200, "null"),
 		"cut": respondWith(200, `{"id":"ch-`), "nothing": respondWith(204, ""),
 		"accepted": respondWith(202, `{"status":"pending"}`),
 		"error":    respondWith(200, `{"error":{"code":"card_declined"}}`), "failed": respondWith(200, `{"id":"ch-1","status":"failed"}`),
 	}
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		what, order, _ := strings.Cut(c.Aggregate, "-")
 		misleading, isMisleading := responses[order]
 		refund := strings.HasSuffix(c.Target, "/refunds")
@@ -201,7 +201,7 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 		}
 		ledger.Add(c.Aggregate, "charge")
 		if order == "location" {
-			return apiResponse{Status: 201, Header: http.Header{"Location": {"/charges/ch-1"}}}
+			return fakeapi.Response{Status: 201, Header: http.Header{"Location": {"/charges/ch-1"}}}
 		}
 		return respondWith(200, `{"id":"ch-1","status":"paid","note":"cut o`)
 	})
@@ -249,11 +249,11 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 	t.Parallel()
 	// The API's responses when Ebb verifies the lookup against the order that was charged.
-	checks := map[string]apiResponse{
+	checks := map[string]fakeapi.Response{
 		"same": respondWith(200, `{"id":"ch-good"}`), "down": respondWith(503, `{}`), "throttled": respondWith(429, `{}`),
 		"page": respondWith(200, page), "lost": {Lost: true},
 	}
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		good := strings.HasPrefix(c.Aggregate, "good")
 		lookup := c.Method == http.MethodGet
 		switch {
@@ -290,12 +290,12 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 // comes from a link, where it is percent-encoded.
 func TestUndo_RetriesEarlyNotFound(t *testing.T) {
 	t.Parallel()
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		switch {
 		case c.Destination == "last":
 			return respondWith(422, `{"code":"closed"}`)
 		case c.Method == http.MethodPost:
-			return apiResponse{Status: 201, Header: http.Header{"Location": {"/holds/urn%3Ahold%2F7"}}}
+			return fakeapi.Response{Status: 201, Header: http.Header{"Location": {"/holds/urn%3Ahold%2F7"}}}
 		case c.Nth < 3 || c.Target != "/holds/urn%3Ahold%2F7":
 			return respondWith(404, `{"code":"not_found"}`)
 		}
@@ -317,7 +317,7 @@ func TestUndo_RetriesEarlyNotFound(t *testing.T) {
 func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 	t.Parallel()
 	var ledger fakeapi.Ledger
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		switch {
 		case c.Destination != "billing":
 			status := map[string]string{"inventory": "reserved", "shipping": "confirmed", "notifications": "sent"}[c.Destination]
@@ -328,7 +328,7 @@ func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 			return respondWith(404, page)
 		case c.Nth == 1:
 			ledger.Add(c.Aggregate, "charge")
-			return apiResponse{Lost: true}
+			return fakeapi.Response{Lost: true}
 		}
 		return respondWith(422, `{"code":"duplicate_order"}`)
 	})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
@@ -25,8 +26,8 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	const id, topic = "eu/bk:1", "Hotel.events"
 	var status atomic.Int64
 	status.Store(http.StatusOK)
-	service := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(int(status.Load()), "") })
-	psp := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusCreated, `{"id":"pay_7"}`) })
+	service := startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(int(status.Load()), "") })
+	psp := startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(http.StatusCreated, `{"id":"pay_7"}`) })
 	s := psp.pipeline(t, nil)
 	s.kill()
 	s.restart("outcomes.after-send=kill")
@@ -69,7 +70,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	status.Store(http.StatusOK)
 	s.exits(0, "dlq", "retry", "--topic", "outbox.event.saga", "--yes", "--reason", "the receiver is fixed")
 	s.until(func() (bool, string) {
-		redriven := slices.ContainsFunc(service.calls("", ""), func(r apiRequest) bool { return r.Key != first.Key && r.Body == first.Body })
+		redriven := slices.ContainsFunc(service.calls("", ""), func(r fakeapi.Request) bool { return r.Key != first.Key && r.Body == first.Body })
 		return redriven && strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"}`), "not delivered"
 	})
 

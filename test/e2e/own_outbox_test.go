@@ -24,9 +24,9 @@ type tenant struct {
 func startTenant(t *testing.T) *tenant {
 	t.Helper()
 	s := &tenant{}
-	api := startFakeAPI(t, func(r apiRequest) apiResponse {
+	api := startFakeAPI(t, func(r fakeapi.Request) fakeapi.Response {
 		s.ledger.Add("shop", r.Path[1:])
-		return apiResponse{}
+		return fakeapi.Response{}
 	})
 	s.stack = startWith(t, chain(), harness.Options{DSN: startServer(t).DSN(), Partitions: 1})
 	_, err := s.ebb.DB().Exec(t.Context(),
@@ -80,7 +80,7 @@ func TestRelay_NeverAdvisesRecoverForAnotherDatabase(t *testing.T) {
 	s.await(s.create(), "CONFIRMED")
 	dsn := testkit.DB(t)
 	slot := testkit.Name(t, "slot")
-	relay := harness.NewService(t, s.ebb, "relay", "--dsn", dsn)
+	relay := s.ebb.NewService("relay", "--dsn", dsn)
 	relay.Launch()
 	relay.WaitLine("relay: stream closed")
 	relay.Kill()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -39,9 +40,9 @@ type labelAPI struct {
 
 func startLabelAPI(t *testing.T, files map[string]string) labelAPI {
 	t.Helper()
-	api := startFakeAPI(t, func(r apiRequest) apiResponse {
+	api := startFakeAPI(t, func(r fakeapi.Request) fakeapi.Response {
 		if r.Target == "/labels" && strings.HasPrefix(r.Aggregate, "lost") {
-			return apiResponse{Lost: true}
+			return fakeapi.Response{Lost: true}
 		}
 		return respondWith(http.StatusOK, labelOf(r.Aggregate))
 	})

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // TestPlaceholder_InvalidValueParksStep checks that neither a step nor its undo is sent if a value
@@ -22,7 +24,7 @@ func TestPlaceholder_InvalidValueParksStep(t *testing.T) {
 		}
 		return fmt.Sprintf(`{"held":true,"holdId":%s}`, values[name])
 	}
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		switch c.Destination {
 		case "hold":
 			return respondWith(200, member(strings.TrimPrefix(c.Aggregate, "undo-")))

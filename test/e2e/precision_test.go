@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -14,7 +15,7 @@ import (
 // way into a URL, body, condition or undo request.
 func TestNumbers_KeepPrecision(t *testing.T) {
 	t.Parallel()
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		switch {
 		case c.Destination == "late":
 			return respondWith(422, `{}`)

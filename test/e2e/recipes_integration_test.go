@@ -17,6 +17,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/test/doctest"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -61,7 +62,7 @@ func startWithToken(t *testing.T, sh *doctest.Shell, permissions string) {
 }
 
 // respondAsCheckout answers the calls of examples/checkout. The card's token decides the payment.
-func respondAsCheckout(r apiRequest) apiResponse {
+func respondAsCheckout(r fakeapi.Request) fakeapi.Response {
 	switch {
 	case r.Target == "/reservations":
 		return respondWith(http.StatusOK, `{"id":"res_1","status":"reserved"}`)
@@ -110,11 +111,11 @@ func TestRecipe_ForwardWebhooks(t *testing.T) {
 	requirePrograms(t, "psql", "python3")
 	var isPaid atomic.Bool
 	respond := make(chan struct{})
-	api := startFakeAPI(t, func(r apiRequest) apiResponse {
+	api := startFakeAPI(t, func(r fakeapi.Request) fakeapi.Response {
 		if r.Method == http.MethodGet && isPaid.Load() {
 			return respondWith(http.StatusOK, `{"id":"pay_1","status":"authorized"}`)
 		}
-		return apiResponse{Body: `{"id":"pay_1","status":"open"}`, Hold: respond}
+		return fakeapi.Response{Body: `{"id":"pay_1","status":"open"}`, Hold: respond}
 	})
 	sh := writeRecipe(t, "forward-webhooks.md")
 	server := startEmptyServer(t)
@@ -156,7 +157,7 @@ func mysqlRecord(id, key, eventType, payload string, createdAt time.Time) *kgo.R
 
 func TestRecipe_MySQL(t *testing.T) {
 	t.Parallel()
-	api := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusOK, "{}") })
+	api := startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(http.StatusOK, "{}") })
 	source, err := os.ReadFile(filepath.Join(writeRecipe(t, "mysql.md").Dir, "sources/order.yaml"))
 	require.NoError(t, err)
 	sh := newReader(t)
@@ -221,7 +222,7 @@ type shopSite struct {
 // startShopSite starts a site whose payment API is down for the order "open".
 func startShopSite(t *testing.T) shopSite {
 	t.Helper()
-	respond := func(r apiRequest) apiResponse {
+	respond := func(r fakeapi.Request) fakeapi.Response {
 		if r.Aggregate == "open" {
 			return respondWith(http.StatusServiceUnavailable, "{}")
 		}

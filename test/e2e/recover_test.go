@@ -81,11 +81,11 @@ func TestProducerRecover_RestoresLostOrdersWithoutDuplicateCharges(t *testing.T)
 	s.ebb.OrdersDB().Reset()
 	s.ebb.DB().Reset()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		require.Contains(t, harness.NewService(t, infra, "producer").Rejection(), "`ebb run producer recover`")
+		require.Contains(t, infra.NewService("producer").Rejection(), "`ebb run producer recover`")
 		for _, point := range []string{"begun", "replayed"} {
 			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=producer.recover." + point + "=kill@1"}, "run", "producer", "recover")
 			require.Equal(t, -1, code, out)
-			require.Contains(t, harness.NewService(t, infra, "producer").Rejection(), "has not finished", point)
+			require.Contains(t, infra.NewService("producer").Rejection(), "has not finished", point)
 		}
 		s.recoverOrders()
 		require.Equal(t, rows, s.ordersText(outboxRowsSQL), "the rows have their original IDs and bytes")
@@ -192,7 +192,7 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 	copied := server.StartCopy(backup).DSN("ebb")
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		relay := harness.StartService(t, infra, "relay")
-		require.Contains(t, harness.NewService(t, infra, "relay", "--dsn", copied).Rejection(), "ebb recover")
+		require.Contains(t, infra.NewService("relay", "--dsn", copied).Rejection(), "ebb recover")
 		require.Contains(t, s.exits(harness.ExitRejected, "recover", "--dsn", copied), "running on another copy")
 		s.exits(0, "recover", "--dry-run") // the original still owns Kafka
 

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -26,18 +27,18 @@ func TestRedact_FieldsDoNotLeak(t *testing.T) {
 		token = "token-canary-9f3e" // from the destination
 		iban  = "iban-canary-7d21"  // from the destination, and redacted only by a later step
 	)
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		echo := http.Header{"X-Card": {c.Header.Get("X-Card")}, "X-Echo": {"got " + token}}
 		switch {
 		case c.Destination == "late":
 			return respondWith(422, `{}`)
 		case c.Destination == "vault" && c.Nth == 1 && strings.HasPrefix(c.Target, "/cards"):
-			return apiResponse{Status: 500, Header: echo, Body: fmt.Sprintf(`{"error":"no room for %s","token":%q}`, card, token)}
+			return fakeapi.Response{Status: 500, Header: echo, Body: fmt.Sprintf(`{"error":"no room for %s","token":%q}`, card, token)}
 		case c.Destination == "vault" && c.Nth == 2 && c.Method == "POST" && strings.HasPrefix(c.Target, "/cards"):
 			return respondWith(503, "<html>"+card+token)
 		}
 		body := fmt.Sprintf(`{"id":"t/1","token":%q,"iban":%q,"again":{"card":%q}}`, token, iban, card)
-		return apiResponse{Status: 200, Header: echo, Body: body}
+		return fakeapi.Response{Status: 200, Header: echo, Body: body}
 	})
 	key := func(b byte) string { return base64.StdEncoding.EncodeToString([]byte(strings.Repeat(string(b), 32))) }
 	s := w.pipeline(t, map[string]string{
@@ -140,11 +141,11 @@ func TestEncryption_DumpHoldsNoBodies(t *testing.T) {
 		iban  = "DE89370400440532013000" // from a response
 		name  = "Canary Holder"          // from a response header and an error
 	)
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		if c.Destination == "debit" {
 			return respondWith(422, fmt.Sprintf(`{"message":"account %s of %s is closed"}`, iban, name))
 		}
-		return apiResponse{Status: 200, Header: http.Header{"X-Holder": {name}}, Body: fmt.Sprintf(`{"iban":%q}`, iban)}
+		return fakeapi.Response{Status: 200, Header: http.Header{"X-Holder": {name}}, Body: fmt.Sprintf(`{"iban":%q}`, iban)}
 	})
 	s := w.pipeline(t, map[string]string{
 		"bank": destinationFile("bank", "Paid", `request: { url: /accounts, body: { email: "{{ event.email }}" } }

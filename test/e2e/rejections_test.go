@@ -40,12 +40,12 @@ undo:
 	return b
 }
 
-func (b *replayingBank) serve(r apiRequest) apiResponse {
+func (b *replayingBank) serve(r fakeapi.Request) fakeapi.Response {
 	declined := respondWith(http.StatusPaymentRequired, `{}`)
 	if _, repeated := b.results.Lookup(r.Key); repeated && b.rejectsDuplicates.Load() && r.Target == "/payments" {
 		return declined
 	}
-	return b.results.Once(r.Key, func() apiResponse {
+	return b.results.Once(r.Key, func() fakeapi.Response {
 		switch {
 		case r.Target == "/holds" || r.Target == "/releases":
 			b.ledger.Add(r.Aggregate, r.Target)

@@ -20,11 +20,11 @@ type ledger struct {
 	lastID  atomic.Int64
 }
 
-func (l *ledger) respond(c apiRequest) apiResponse {
+func (l *ledger) respond(c fakeapi.Request) fakeapi.Response {
 	if c.Header.Get("X-Request-Key") != c.Key {
 		return respondWith(400, `{"error":"two keys"}`)
 	}
-	return l.results.Once(c.Key, func() apiResponse {
+	return l.results.Once(c.Key, func() fakeapi.Response {
 		l.Add(c.Aggregate, c.Target+" "+c.Body)
 		return respondWith(200, fmt.Sprintf(`{"id":"CH-%d"}`, l.lastID.Add(1)))
 	})

@@ -45,12 +45,12 @@ type scriptedAPI struct {
 
 func startScriptedAPI(t *testing.T, file string, env ...string) *scriptedAPI {
 	t.Helper()
-	p := &scriptedAPI{fakeAPI: startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{"state":"done"}`) })}
+	p := &scriptedAPI{fakeAPI: startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(200, `{"state":"done"}`) })}
 	p.stack = p.pipeline(t, map[string]string{"hold": holdFile, "pay": payFile(file)}, env...)
 	return p
 }
 
-func (p *scriptedAPI) on(aggregate, request string, r apiResponse) {
+func (p *scriptedAPI) on(aggregate, request string, r fakeapi.Response) {
 	p.Inject(aggregate, request, fakeapi.Respond(r))
 }
 
@@ -148,7 +148,7 @@ poll: { url: "/payments/{{ response.id }}", result: [ { succeeded: response.stat
 func TestUnmatched_RejectedRepeatStaysInDoubt(t *testing.T) {
 	t.Parallel()
 	p := startScriptedAPI(t, "idempotent: true\n"+paidRule+refundAll)
-	p.on("a", "POST /payments", apiResponse{Lost: true})
+	p.on("a", "POST /payments", fakeapi.Response{Lost: true})
 	id := p.event("a", "Placed", `{}`)
 	p.awaitRequests("a", "POST /payments", 2)
 	p.on("a", "POST /payments", respondWith(422, `{"code":"duplicate"}`))
@@ -220,7 +220,7 @@ undo:
 func TestPending_CancelWaitsForPaymentAndRefund(t *testing.T) {
 	t.Parallel()
 	p := startScriptedAPI(t, pollingFile)
-	p.on("a", "POST /payments/p1/refunds", apiResponse{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
+	p.on("a", "POST /payments/p1/refunds", fakeapi.Response{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	id := p.place("a", 200, `{"id":"p1","state":"open"}`)
 	p.awaitRequests("a", "GET /payments/p1", 1)
 	p.operate("saga", "resolve", "--compensate", id)
@@ -260,7 +260,7 @@ func TestPending_FailsOrTimesOut(t *testing.T) {
 	await(slow, "COMPLETED")
 	require.Equal(t, "/holds /payments", p.changes("slow"))
 
-	p.on("slow", "POST /payments/p1/refunds", apiResponse{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
+	p.on("slow", "POST /payments/p1/refunds", fakeapi.Response{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	p.on("slow", "GET /refunds/r1", respondWith(200, `{"state":"failed"}`))
 	p.operate("saga", "resolve", "--compensate", slow)
 	await(slow, "", "undo rejected")
@@ -281,7 +281,7 @@ func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
   record: response.hits.first()
   result: *states
 `)
-	p.on("a", "POST /payments", apiResponse{Lost: true})
+	p.on("a", "POST /payments", fakeapi.Response{Lost: true})
 	p.on("a", "POST /search/done", respondWith(200, `{"hits":[{"id":"p1","state":"open"}]}`))
 	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"paid"}`))
 	p.awaitSagaState(p.event("a", "Placed", `{}`), "COMPLETED")
@@ -299,7 +299,7 @@ func TestUndoLookup_ReadsOriginalResponse(t *testing.T) {
   result: [ { succeeded: response.state == "refunded" } ]
   lookup: { url: "/payments/{{ response.id }}" }
 `)
-	p.on("a", "POST /payments/p1/refunds", apiResponse{Lost: true})
+	p.on("a", "POST /payments/p1/refunds", fakeapi.Response{Lost: true})
 	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"refunded"}`))
 	id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
 	p.awaitSagaState(id, "COMPLETED")

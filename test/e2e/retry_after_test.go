@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // TestRetryAfter checks that a valid Retry-After is honored relative to the server's clock, and
@@ -22,7 +24,7 @@ func TestRetryAfter(t *testing.T) {
 	invalid := map[string]string{
 		"zero": "0", "negative": "-5", "empty": "", "soon": "soon", "past": "Mon, 30 Nov 2026 09:00:00 GMT", "hex": "0x10",
 	}
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		name, status, _ := strings.Cut(c.Aggregate, "-")
 		code := map[string]int{"429": 429, "503": 503}[status]
 		value, known := long[name]
@@ -31,11 +33,11 @@ func TestRetryAfter(t *testing.T) {
 		}
 		switch {
 		case name == "body" && c.Nth == 1:
-			return apiResponse{Status: 429, Header: http.Header{"Date": {date}}, Body: `{"error":{"retryAt":1796033100000}}`}
+			return fakeapi.Response{Status: 429, Header: http.Header{"Date": {date}}, Body: `{"error":{"retryAt":1796033100000}}`}
 		case name == "twice" && c.Nth == 1:
-			return apiResponse{Status: code, Header: http.Header{"Date": {date}, "retry-after": {"1", "300"}}}
+			return fakeapi.Response{Status: code, Header: http.Header{"Date": {date}, "retry-after": {"1", "300"}}}
 		case known && c.Nth == 1:
-			return apiResponse{Status: code, Header: http.Header{"Date": {date}, "retry-after": {value}}}
+			return fakeapi.Response{Status: code, Header: http.Header{"Date": {date}, "retry-after": {value}}}
 		}
 		return respondWith(200, `{}`)
 	})

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // stock is a destination whose step is undone when an order fails.
@@ -19,12 +21,12 @@ func TestRetryLater_DoesNotCompensate(t *testing.T) {
 	t.Parallel()
 	const times = 9 // more than max_attempts
 	statuses := map[string]int{"limited": 429, "locked": 423, "early": 425, "busy": 503}
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		status, limited := statuses[c.Aggregate]
 		if c.Destination != "charge" || !limited || c.Nth > times {
 			return respondWith(200, `{}`)
 		}
-		return apiResponse{Status: status, Header: http.Header{"Retry-After": {"0.01"}}, Body: `{"message":"quota exceeded"}`}
+		return fakeapi.Response{Status: status, Header: http.Header{"Retry-After": {"0.01"}}, Body: `{"message":"quota exceeded"}`}
 	})
 	s := w.pipeline(t, map[string]string{
 		"stock":  destinationFile("stock", "Charged", stock),
@@ -47,9 +49,9 @@ func TestRetryLater_DoesNotCompensate(t *testing.T) {
 // Once `retry.max_elapsed` has elapsed, the step is parked for an operator with the actual reason.
 func TestRetryLater_ParksAfterTimeout(t *testing.T) {
 	t.Parallel()
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		if c.Destination == "charge" && c.Aggregate == "limited" {
-			return apiResponse{Status: 429, Header: http.Header{"Retry-After": {"0.01"}}, Body: `{}`}
+			return fakeapi.Response{Status: 429, Header: http.Header{"Retry-After": {"0.01"}}, Body: `{}`}
 		}
 		return respondWith(200, `{}`)
 	})
@@ -71,7 +73,7 @@ func TestRetry_SingleOrderBacksOff(t *testing.T) {
 	for name, status := range map[string]int{"unauthorized": 401, "redirected": 307, "down": 500} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(status, page) })
+			w := startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(status, page) })
 			file := strings.Replace(destinationFile("charge", "Charged", "request: { url: /charges }\nundo: none\n"), "max: 200ms", "max: 1h", 1)
 			s := w.pipeline(t, map[string]string{"charge": file})
 			id := s.event("lone", "Charged", `{}`)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -85,7 +86,7 @@ func TestRename_AcrossUpRestart(t *testing.T) {
 
 func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 	t.Parallel()
-	api := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, "{}") })
+	api := startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(200, "{}") })
 	dir := harness.WriteDestinations(t, map[string]string{"ground": destinationFile("ground", "OrderCreated", baselineFile)})
 	s := startInfraStack(t, harness.Options{Destinations: dir, Env: []string{"WORLD_URL=" + api.url}})
 	client, _ := s.ebb.Kafka()

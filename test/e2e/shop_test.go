@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -45,7 +46,7 @@ func startShop(t *testing.T, columns string, prior ...string) (shop, string) {
 func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	t.Helper()
 	own := startServer(t)
-	s := shop{server: own, api: startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusOK, "{}") })}
+	s := shop{server: own, api: startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(http.StatusOK, "{}") })}
 	outbox := "table: public.outbox"
 	fields := "key: cart, type: kind, payload: body, aggregate: entity"
 	if o.remote {

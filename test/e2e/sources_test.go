@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -85,7 +86,7 @@ func (s *sourceSuite) destination(name, more string) string {
 	return destinationFile(name, s.createdBy, fmt.Sprintf("aggregate: %s\nrequest: { url: /%s }\n%s\n", s.aggregate, name, more))
 }
 
-func (s *sourceSuite) respond(r apiRequest) apiResponse {
+func (s *sourceSuite) respond(r fakeapi.Request) fakeapi.Response {
 	id, _ := strconv.ParseInt(r.Aggregate, 10, 64)
 	if r.Target == "/charge" && id == s.declined.Load() || r.Target == "/refund" && id == s.undoFails.Load() {
 		return respondWith(http.StatusUnprocessableEntity, `{"error":"declined"}`)
@@ -127,7 +128,7 @@ type outcome struct {
 func (s *sourceSuite) awaitOutcome(id, state, ledger string) (got outcome) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
-		return slices.ContainsFunc(s.api.calls("", ""), func(r apiRequest) bool {
+		return slices.ContainsFunc(s.api.calls("", ""), func(r fakeapi.Request) bool {
 			got = outcome{}
 			return r.Target == "/outcomes" && json.Unmarshal([]byte(r.Body), &got) == nil && got.AggregateID == id && got.State == state
 		}), fmt.Sprintf("no outcome %s for %s; its ledger is %q", state, s.ref(id), s.ledger(id))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -16,15 +17,15 @@ import (
 // destination sees the credentials.
 func TestSSRFAndRedirects(t *testing.T) {
 	t.Parallel()
-	other := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{"transaction":{"id":"stolen"}}`) })
+	other := startFakeAPI(t, func(fakeapi.Request) fakeapi.Response { return respondWith(200, `{"transaction":{"id":"stolen"}}`) })
 	var w *fakeAPI
-	w = startFakeAPI(t, func(c apiRequest) apiResponse {
+	w = startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		switch c.Destination {
 		case "found", "moved", "permanent":
 			status := map[string]int{"found": 302, "moved": 307, "permanent": 308}[c.Destination]
-			return apiResponse{Status: status, Header: http.Header{"Location": {other.url + "/charges"}}}
+			return fakeapi.Response{Status: status, Header: http.Header{"Location": {other.url + "/charges"}}}
 		case "itself":
-			return apiResponse{Status: 302, Header: http.Header{"Location": {w.url + "/elsewhere"}}}
+			return fakeapi.Response{Status: 302, Header: http.Header{"Location": {w.url + "/elsewhere"}}}
 		}
 		return respondWith(200, `{}`)
 	})

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/fakeapi"
 )
 
 // TestResponse_StatusClassification sends one order per HTTP status. The first response has that
@@ -34,7 +36,7 @@ func TestResponse_StatusClassification(t *testing.T) {
 		"304":              {"MISCONFIGURED", ours}, "401": {"MISCONFIGURED", ours},
 		"403": {"MISCONFIGURED", ours}, "404": {"MISCONFIGURED", ours}, "410": {"MISCONFIGURED", ours}, "501": {"MISCONFIGURED", ours},
 	}
-	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		if c.Destination != "charge" || c.Nth > 1 {
 			return respondWith(200, `{"code":"captured"}`)
 		}

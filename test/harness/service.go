@@ -25,12 +25,6 @@ func StartService(t testing.TB, infra *Ebb, name string, args ...string) *Proces
 	return p
 }
 
-// NewService is short for infra.NewService.
-func NewService(t testing.TB, infra *Ebb, name string, args ...string) *Process {
-	t.Helper()
-	return infra.NewService(name, args...)
-}
-
 // NewService returns an unstarted service. Start it with Restart or Launch, which accept per-run
 // environment variables such as EBB_FAILPOINTS.
 func (i *Installation) NewService(name string, args ...string) *Process {

@@ -1,9 +1,10 @@
+//go:build languages
+
 package languages
 
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -26,8 +27,6 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-var enabled = flag.Bool("languages", false, "run the tests of this package")
-
 func TestMain(m *testing.M) { harness.Main(m) }
 
 const (
@@ -47,9 +46,6 @@ undo: { method: POST, url: /refunds, result: *ok }
 `
 
 func TestRecipe(t *testing.T) {
-	if !*enabled {
-		t.Skip("run `make examples`")
-	}
 	for _, language := range []struct{ name, install, run string }{
 		{
 			"Python",

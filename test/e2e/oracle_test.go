@@ -1,4 +1,4 @@
-package harness_test
+package e2e
 
 import (
 	"net/http"
@@ -16,7 +16,6 @@ import (
 // Each case bypasses the pipeline to violate one invariant, checks that the oracle reports it, and
 // restores the state.
 func TestOracle_ReportsViolations(t *testing.T) {
-	testkit.Slow(t)
 	t.Parallel()
 	s := harness.StartSim(t)
 	s.SkipCheck()

@@ -1,4 +1,4 @@
-package harness_test
+package e2e
 
 import (
 	"os"
@@ -7,11 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/harness"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestEbb_PauseAndKillWithPostgres(t *testing.T) {
-	testkit.Slow(t)
 	t.Parallel()
 	s := harness.StartSim(t)
 	e := harness.Start(t, harness.Options{Sim: s, Embedded: true, Partitions: 1})
