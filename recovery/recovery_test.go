@@ -39,12 +39,14 @@ func TestRecovery_ReportsMissingHistory(t *testing.T) {
 	for name, c := range map[string]struct {
 		emptyBackup, dump bool
 		damage            func(*shop)
+		// keepsEvent is set if Kafka still has the event whose row the restore removed.
+		keepsEvent bool
 	}{
 		"source topic deleted":               {damage: deleted(testkit.TopicOrder)},
 		"source topic deleted, empty backup": {damage: deleted(testkit.TopicOrder), emptyBackup: true},
 		"source records expired":             {damage: (*shop).expireRecords},
-		"step topic deleted":                 {damage: deleted(testkit.TopicStep)},
-		"journal deleted":                    {damage: deleted(testkit.TopicJournal)},
+		"step topic deleted":                 {damage: deleted(testkit.TopicStep), keepsEvent: true},
+		"journal deleted":                    {damage: deleted(testkit.TopicJournal), keepsEvent: true},
 		"all event topics deleted":           {damage: deleted(append(schemas.OwnTopics(names.Default), testkit.TopicOrder)...)},
 		"Kafka lost":                         {damage: (*shop).loseKafka},
 		"Kafka lost, dump restored":          {damage: (*shop).loseKafka, dump: true},
@@ -69,12 +71,32 @@ func TestRecovery_ReportsMissingHistory(t *testing.T) {
 				require.NotZero(t, loss.From)
 				require.ErrorAs(t, s.verify(), new(*dbidentity.RejectedError))
 			}
-			require.NoError(t, s.recoverAll(acceptLoss).Report.Err())
+			out := s.recoverAll(acceptLoss)
+			if c.keepsEvent {
+				require.ErrorContains(t, out.Err(), "`ebb recover --source order --accept-loss`")
+				s.exec(out.Sources[0].SQL) // or the next row would reuse that event's ID
+				require.NoError(t, s.recoverSource("order", acceptLoss).Err())
+			} else {
+				require.NoError(t, out.Err())
+			}
 			require.Equal(t, []string{"reconciled"}, s.query("SELECT accepted_loss ->> 'reason' FROM ebb.database_identities WHERE number = 2"))
 			require.Empty(t, s.previewAll().Reason)
 			require.NoError(t, s.verify())
+
+			s.calls = nil
+			s.write("3", "new")
+			s.requireCalls("new")
 		})
 	}
+}
+
+func TestRecovery_NamesExpiredRecords(t *testing.T) {
+	t.Parallel()
+	s := setupLiveShop(t, shopOptions{columns: serialID})
+	s.loseCall(s.backUp())
+	s.expireRecords()
+	require.ErrorIs(t, s.planError(nothingLost), ErrContradicted)
+	require.Contains(t, fmt.Sprint(s.recoverAll(Decisions{}).Losses), "no longer has offsets")
 }
 
 func TestRecovery_DetectsRestoreWithoutCommittedOffsets(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/services"
@@ -17,11 +18,14 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// ebb runs a command in-process with a one-minute timeout.
+// ebb runs a command in-process. It fails the test if the command takes over a minute, because its
+// exit code could then be mistaken for an expected failure.
 func ebb(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	status = run(testkit.Context(t), args, &out, &errs)
+	ctx := testkit.Context(t)
+	status = run(ctx, args, &out, &errs)
+	assert.NoError(t, ctx.Err(), "ebb %v did not return", args)
 	checkTextForPeople(t, args, out.String()+errs.String())
 	return status, out.String(), errs.String()
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -33,7 +35,8 @@ func TestWait_ExitCodeReportsFailedItems(t *testing.T) {
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.parkOrder("1")
-	c.parkOrder("2")
+	c.ingest("crm", schemas.EventOrderCreated, "2", 1)
+	c.call("crm", saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken}) // its undo will park
 	c.runOperations()
 
 	status, stdout, stderr := ebb(t, "saga", "resolve", "1", "--skip", "--yes", "--wait", "--json", "--reason", "test",
@@ -49,10 +52,8 @@ func TestWait_ExitCodeReportsFailedItems(t *testing.T) {
 		canceled <- status
 	}()
 	testkit.Eventually(t, func() (bool, string) {
-		tag, err := c.pool.Exec(t.Context(),
-			"UPDATE ebb.sagas SET attention = 'the refund was declined' WHERE aggregate_id = '2' AND state = 'FAILING'")
-		require.NoError(t, err)
-		return tag.RowsAffected() == 1, "the compensation has not started"
+		c.sweep()
+		return len(canceled) > 0, "the command is still waiting"
 	})
 	require.Equal(t, exitFailed, <-canceled)
 

@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
@@ -148,4 +149,29 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 	status, stdout, stderr := ebb(t, "saga", "cancel", "booking/7", "--yes", "--reason", "test", "--dsn", dsn)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "bookings: 1  order total unknown\nCancel 1 booking.\noperation 1: ")
+}
+
+// The help prescribes these two commands to reconcile calls in doubt with a destination's ledger.
+func TestSagaResolve_FollowsLedger(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	c := newWhyFixture(t)
+	for _, order := range []string{"1", "2"} {
+		c.ingest("crm", schemas.EventOrderCreated, order, 1)
+		c.call("crm", saga.Do, saga.Result{Outcome: saga.OutcomeUnknown})
+	}
+	c.runOperations()
+	ledger := writeTemp(t, "2\n")
+	resolve := func(flags ...string) {
+		requireExit(t, exitOK, append([]string{"saga", "resolve", "--destination", "crm", "--yes", "--reason", "the ledger says so",
+			"--dsn", c.dsn, "--registry", c.kafka.Registry()}, flags...)...)
+	}
+	resolve("--ids", ledger, "--happened")
+	resolve("--except-ids", ledger, "--not-happened")
+	testkit.Eventually(t, func() (bool, string) {
+		var steps string
+		require.NoError(t, c.pool.QueryRow(t.Context(), `SELECT string_agg(s.aggregate_id || ' ' || t.state, ', ' ORDER BY s.aggregate_id)
+			FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id`).Scan(&steps))
+		return steps == "1 READY, 2 SUCCEEDED", steps
+	})
 }

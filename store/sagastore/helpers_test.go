@@ -41,8 +41,8 @@ func setup(t *testing.T, dests ...Destination) *testBundle {
 	return setupAt(t, testkit.DB(t, Migrate, testkit.OrderSource), dests...)
 }
 
-// setupFresh is like setup, for tests of query plans. The planner sees the pages that earlier tests
-// have left in a reused database.
+// setupFresh is like setup, for tests that would notice the dead rows or the prepared statements of
+// a reused database.
 func setupFresh(t *testing.T, dests ...Destination) *testBundle {
 	t.Helper()
 	return setupAt(t, testkit.FreshDB(t, Migrate, testkit.OrderSource), dests...)

@@ -34,7 +34,7 @@ func TestAbort_SurvivesKillAndUndoesRacingPayment(t *testing.T) {
 	p.awaitSagaState(unpaid, "COMPENSATED")
 	require.Equal(t, "/holds /payments /payments/p1/cancel /payments/p1/cancel /releases", p.changes("unpaid"))
 	keys := map[string]bool{}
-	calls := p.fakeAPI.calls("unpaid", "pay")
+	calls := p.fakeAPI.Calls("unpaid", "pay")
 	for _, c := range calls {
 		keys[c.Key] = true
 	}

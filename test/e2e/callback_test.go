@@ -69,8 +69,8 @@ func (v *webhookVendor) idOf(r fakeapi.Request) string {
 // request waits for the order's nth request, counting from 0.
 func (v *webhookVendor) request(order string, n int) fakeapi.Request {
 	v.t.Helper()
-	v.until(func() (bool, string) { return len(v.api.calls(order, "")) > n, "no request for order " + order })
-	return v.api.calls(order, "")[n]
+	v.until(func() (bool, string) { return len(v.api.Calls(order, "")) > n, "no request for order " + order })
+	return v.api.Calls(order, "")[n]
 }
 
 func (v *webhookVendor) approve(r fakeapi.Request) string { return v.decide(r, true) }
@@ -136,7 +136,7 @@ func (v *webhookVendor) requireLedger(order, status string, want vendorTotals) {
 	v.t.Helper()
 	v.await(order, status)
 	require.Equal(v.t, want.balance, v.ledger[order])
-	require.Len(v.t, v.api.calls(order, ""), want.requests)
+	require.Len(v.t, v.api.Calls(order, ""), want.requests)
 }
 
 // shell runs a script from the reference.

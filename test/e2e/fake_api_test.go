@@ -33,14 +33,10 @@ func startFakeAPI(t *testing.T, handler fakeapi.Handler) *fakeAPI {
 	return w
 }
 
-func (w *fakeAPI) calls(aggregate, destination string) []fakeapi.Request {
-	return w.Calls(aggregate, destination)
-}
-
-// targets is like calls but formats each request as "POST /a".
+// targets is like Calls but formats each request as "POST /a".
 func (w *fakeAPI) targets(aggregate, destination string) []string {
 	var out []string
-	for _, c := range w.calls(aggregate, destination) {
+	for _, c := range w.Calls(aggregate, destination) {
 		out = append(out, c.Method+" "+c.Target)
 	}
 	return out

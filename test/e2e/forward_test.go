@@ -74,7 +74,7 @@ undo:
 	done := s.event("done", "Charged", `{}`)
 	lost := s.event("lost", "Charged", `{}`)
 	s.awaitSagaState(done, "COMPENSATED")
-	s.until(func() (bool, string) { return len(w.calls("lost", "charge")) > 2, "not looked up" })
+	s.until(func() (bool, string) { return len(w.Calls("lost", "charge")) > 2, "not looked up" })
 	s.awaitSagaState(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works
 	s.awaitSagaState(lost, "COMPENSATED")
 	key := s.idempotencyKey(done, "charge", saga.Undo, 1)

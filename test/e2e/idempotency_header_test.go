@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/fakeapi"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 // requestIDAPI is a payment API that ignores Idempotency-Key. It answers every request that repeats a
@@ -40,7 +39,6 @@ func (a *requestIDAPI) serve(r fakeapi.Request) fakeapi.Response {
 }
 
 func TestIdempotency_UnderAnotherHeader(t *testing.T) {
-	testkit.Slow(t)
 	t.Parallel()
 	api := &requestIDAPI{}
 	world := startFakeAPI(t, api.serve)
@@ -68,7 +66,7 @@ abort: { method: POST, url: /stop }
 	s.awaitSagaState(open, "COMPENSATED")
 	require.Equal(t, []string{"charge", "refund"}, api.ledger.Effects("paid"))
 	require.Equal(t, []string{"charge", "stop", "stop"}, api.ledger.Effects("open"))
-	for _, call := range world.calls("", "pay") {
+	for _, call := range world.Calls("", "pay") {
 		require.Equal(t, call.Key, call.Header.Get("Request-Id"), call.Target)
 	}
 }

@@ -37,6 +37,7 @@ type ledgerAPI struct {
 	tokenFile string
 	entries   fakeapi.Ledger  // "charge" and "refund", by aggregate
 	results   fakeapi.Results // by scopedKey
+	replays   fakeapi.Results // responses of faults that the API repeats, by scopedKey
 }
 
 const (
@@ -83,6 +84,9 @@ func (b *ledgerAPI) serve(r fakeapi.Request) fakeapi.Response {
 		}
 		return respondWith(404, `{}`)
 	}
+	if replay, found := b.replays.Lookup(scopedKey(r)); found {
+		return replay
+	}
 	return b.results.Once(scopedKey(r), func() fakeapi.Response {
 		b.entries.Add(r.Aggregate, entry)
 		return done
@@ -98,20 +102,19 @@ func (b *ledgerAPI) fail(aggregate, entry string, fault ledgerFault) {
 		inject = b.InjectOnce
 	}
 	inject(aggregate, "POST /"+entry, func(r fakeapi.Request, serve fakeapi.Handler) fakeapi.Response {
-		if r.Target != r.Path {
+		_, replays := b.replays.Lookup(scopedKey(r))
+		if replays || r.Target != r.Path {
 			return serve(r)
 		}
 		if !fault.refuses {
 			serve(r)
 		}
 		if fault.replayed {
-			b.results.Store(scopedKey(r), fault.response)
+			b.replays.Store(scopedKey(r), fault.response)
 		}
 		return fault.response
 	})
 }
-
-func (b *ledgerAPI) heal() { b.Heal("") }
 
 func (b *ledgerAPI) setToken(token string) {
 	next := b.tokenFile + ".new"
@@ -131,7 +134,7 @@ func (b *ledgerAPI) ledger(aggregate string) string {
 
 // posts counts the aggregate's requests other than lookups.
 func (b *ledgerAPI) posts(aggregate string) int {
-	return len(slices.DeleteFunc(b.fakeAPI.calls(aggregate, "bank"), func(r fakeapi.Request) bool { return r.Method == "GET" }))
+	return len(slices.DeleteFunc(b.fakeAPI.Calls(aggregate, "bank"), func(r fakeapi.Request) bool { return r.Method == "GET" }))
 }
 
 func (b *ledgerAPI) operate(args ...string) {
@@ -190,7 +193,7 @@ func TestUnmatched_ClientErrorIsLookedUp(t *testing.T) {
 	b.awaitSagaState(canceled, "RUNNING", "not found at the destination")
 	require.Equal(t, 1, b.posts("invalid"))
 
-	b.heal()
+	b.Heal("")
 	b.operate("saga", "retry", invalid)
 	b.operate("saga", "resolve", "--compensate", canceled)
 	b.awaitSagaState(invalid, "COMPLETED")
@@ -261,7 +264,7 @@ func TestInDoubt_OnlyUndoIsIdempotent(t *testing.T) {
 	b.fail("a", "refund", lostResponse)
 	b.operate("saga", "resolve", "--compensate", id)
 	b.until(func() (bool, string) { return b.posts("a") > 2, "the refund was not resent" })
-	b.heal()
+	b.Heal("")
 	b.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, "charge refund", b.ledger("a"))
 }
@@ -278,7 +281,7 @@ func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 	ignored := b.order("ignored", lostResponse)
 	b.awaitSagaState(ignored, "COMPLETED")
 	require.Contains(t, b.exits(0, "why", ignored), "The outcome at bank is unknown")
-	b.heal()
+	b.Heal("")
 	b.awaitSagaState(b.versionedEvent("ignored", "Placed", 2, `{}`), "COMPLETED")
 	for _, id := range []string{canceled, ignored} {
 		out, _ := b.run("saga", "show", id)
@@ -298,7 +301,7 @@ func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
 	out, _ := b.run("status")
 	require.Contains(t, out, "Needs action\n  Outcome unknown. bank returned 500")
 
-	b.heal()
+	b.Heal("")
 	b.operate("saga", "retry", id)
 	b.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, "charge", b.ledger("a"))

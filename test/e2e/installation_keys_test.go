@@ -48,7 +48,7 @@ func TestKeys_NewInstallationChargesReusedEventID(t *testing.T) {
 		require.Zero(t, s.ebb.Stop())
 	}
 
-	calls := api.calls("1", "charge")
+	calls := api.Calls("1", "charge")
 	require.Len(t, calls, 2)
 	require.NotEqual(t, calls[0].Key, calls[1].Key, "the API has not seen the key, so it charges")
 	require.NotEqual(t, calls[1].Header.Get("X-Event-Id")[:8], calls[1].Key[:8])

@@ -92,7 +92,7 @@ func TestAdyen_WatchesCapture(t *testing.T) {
 	p.confirm("saga", "resolve", id, "adyen", "--accept-conflict")
 	p.operate("saga", "resolve", "--compensate", id)
 	p.awaitSagaState(id, "COMPENSATED")
-	key := p.fakeAPI.calls("a", "")[0].Key
+	key := p.fakeAPI.Calls("a", "")[0].Key
 	webhooks.deliver(`{"destination":"adyen","direction":"do","key":"`+key+`","payload":
 		{"eventCode":"CAPTURE","success":"true","pspReference":"C1","originalReference":"P1","merchantReference":"`+key+`"}}`, "conflict")
 	p.on("a", "POST /payments/P1/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
@@ -116,7 +116,7 @@ func TestAdyen_ChecksPayloadOfPaymentWithoutID(t *testing.T) {
 	paymentOf := func(order string) string { // always delivered with the key of order a
 		return fmt.Sprintf(`{"destination":"adyen","direction":"do","key":%q,"payload":
 			{"eventCode":"AUTHORISATION","success":"true","pspReference":"P%s","merchantReference":%q}}`,
-			p.fakeAPI.calls("a", "")[0].Key, order, p.fakeAPI.calls(order, "")[0].Key)
+			p.fakeAPI.Calls("a", "")[0].Key, order, p.fakeAPI.Calls(order, "")[0].Key)
 	}
 	p.until(func() (bool, string) {
 		status, detail := webhooks.post(paymentOf("b"))
@@ -126,7 +126,7 @@ func TestAdyen_ChecksPayloadOfPaymentWithoutID(t *testing.T) {
 	p.on("a", "POST /payments/Pa/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
 	p.operate("saga", "resolve", "--compensate", ids["a"])
 	p.awaitFirstRequest("a", "POST /payments/Pa/reversals")
-	key := p.fakeAPI.calls("a", "")[1].Key
+	key := p.fakeAPI.Calls("a", "")[1].Key
 	webhooks.deliver(`{"destination":"adyen","direction":"undo","key":"`+key+`",
 		"payload":{"eventCode":"CANCEL_OR_REFUND","success":"true","pspReference":"R1","merchantReference":"`+key+`"}}`, "applied")
 	p.awaitSagaState(ids["a"], "COMPENSATED")

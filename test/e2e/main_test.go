@@ -18,6 +18,8 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -26,9 +28,12 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// parallelism is the default test parallelism. The tests mostly wait for leases to expire and
-// processes to start.
-const parallelism = "8"
+// stacksPerCore sets the default test parallelism. One stack would leave a core idle while it waits
+// for a lease to expire. More would only add load, because each stack polls while it waits.
+const stacksPerCore = 2
+
+// maxStacks keeps the tests within the connections and replication slots of their server.
+const maxStacks = 8
 
 // smokeTests names the cases that run with -short. They cover compensation, kill -9 and replay.
 var smokeTests = []string{
@@ -51,7 +56,7 @@ func smoke(t *testing.T) {
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	setDefault("test.parallel", parallelism)
+	setDefault("test.parallel", strconv.Itoa(min(stacksPerCore*runtime.NumCPU(), maxStacks)))
 	smokePattern := strings.Join(smokeTests, "|")
 	if testing.Short() {
 		setDefault("test.run", smokePattern)

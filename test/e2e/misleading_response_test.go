@@ -164,7 +164,7 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	}
 	// By now the fourth order has been looked up many times. Its index catches up only after a
 	// later charge.
-	lookups := func() int { return len(w.calls("lost-Lags", "lags")) }
+	lookups := func() int { return len(w.Calls("lost-Lags", "lags")) }
 	before := lookups()
 	s.awaitSagaState(s.event("later-Lags", "Lags", `{"amount":99.90}`), "COMPLETED")
 	s.until(func() (bool, string) { return lookups() > before+2, "not looked up" })
@@ -340,7 +340,7 @@ func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 	found := s.create()
 	lost := s.create()
 	s.await(found, "CONFIRMED")
-	s.until(func() (bool, string) { return len(w.calls(lost, "billing")) > 4, "not looked up" })
+	s.until(func() (bool, string) { return len(w.Calls(lost, "billing")) > 4, "not looked up" })
 	require.Equal(t, "PENDING", s.order(lost).Status)
 	require.Equal(t, "RUNNING", s.saga(lost).State)
 	for _, order := range []string{found, lost} {

@@ -49,7 +49,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	record := &kgo.Record{Topic: topic, Key: []byte(id), Value: []byte("{}"), Headers: stream.Headers("4711", "placed", 1)}
 	require.NoError(t, producer.ProduceSync(t.Context(), record).FirstErr())
 	s.awaitKilled("outcomes.after-send")
-	first := service.calls("", "")[0]
+	first := service.Calls("", "")[0]
 	require.Contains(t, first.Body, `"aggregateId":"eu/bk:1","eventId":"4711"`)
 	require.Contains(t, first.Body, `"pay":{"state":"SUCCEEDED","status":201,"response":{"id":"pay_7"}}`)
 
@@ -58,7 +58,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	s.ebb.AwaitCLI(func(out string, _ int) bool {
 		return strings.Contains(out, "outcomes of source booking are delayed: webhook returned status 503")
 	}, "status")
-	again := service.calls("", "")[1]
+	again := service.Calls("", "")[1]
 	require.Equal(t, []string{first.Key, first.Body}, []string{again.Key, again.Body})
 	require.Contains(t, s.metrics(), `ebb_outcome_deliveries_total{result="failed",source="booking"}`)
 
@@ -70,11 +70,11 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	status.Store(http.StatusOK)
 	s.exits(0, "dlq", "retry", "--topic", "outbox.event.saga", "--yes", "--reason", "the receiver is fixed")
 	s.until(func() (bool, string) {
-		redriven := slices.ContainsFunc(service.calls("", ""), func(r fakeapi.Request) bool { return r.Key != first.Key && r.Body == first.Body })
+		redriven := slices.ContainsFunc(service.Calls("", ""), func(r fakeapi.Request) bool { return r.Key != first.Key && r.Body == first.Body })
 		return redriven && strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"}`), "not delivered"
 	})
 
 	_, body := harness.Request(t, http.MethodGet, s.ebb.API()+"/api/aggregates/booking/"+url.PathEscape(id), "")
 	require.JSONEq(t, `{"source":"booking","aggregateId":"eu/bk:1","outcomes":[`+first.Body+`]}`, body)
-	require.Len(t, psp.calls(id, "pay"), 1)
+	require.Len(t, psp.Calls(id, "pay"), 1)
 }

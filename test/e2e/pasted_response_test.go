@@ -93,7 +93,7 @@ func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 	l.exits(0, l.paste(second, "labels", labelOf("lost-2"), "--happened")...)
 	l.confirm("saga", "resolve", "--compensate", second)
 	l.awaitSagaState(second, "COMPENSATED")
-	calls := l.fakeAPI.calls("lost-2", "labels")
+	calls := l.fakeAPI.Calls("lost-2", "labels")
 	require.Len(t, calls, 2)
 	require.Contains(t, calls[1].Body, "LABEL-lost-2")
 

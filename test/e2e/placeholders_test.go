@@ -53,13 +53,13 @@ undo: { method: DELETE, url: "/stock/holds/{{ response.holdId }}", result: [ { s
 			continue
 		}
 		s.awaitSagaState(forward, "RUNNING", "release do needs action: url: ", "event.holdId")
-		require.Empty(t, w.calls("do-"+name, ""), name)
+		require.Empty(t, w.Calls("do-"+name, ""), name)
 		s.awaitSagaState(undo, "COMPENSATING", "hold undo needs action: failed to render the undo request")
 		require.Equal(t, []string{"POST /stock/holds"}, w.targets("undo-"+name, "hold"), name)
 		require.Contains(t, s.text(`SELECT error FROM ebb.calls WHERE saga_id = $1::uuid AND destination = 'hold'`, undo),
 			"response.holdId", name)
 	}
-	for _, c := range w.calls("", "") {
+	for _, c := range w.Calls("", "") {
 		require.False(t, c.Method == "DELETE" && !strings.HasSuffix(c.Target, "/a%2Fb%3Fx%3D1%23f"), c.Target)
 		require.True(t, c.Method != "DELETE" || strings.HasPrefix(c.Target, "/stock/holds/"))
 	}

@@ -55,7 +55,7 @@ routes:
 
 	id := s.event("34", "Charged", `{"orderId":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234}`)
 	s.awaitSagaState(id, "COMPENSATED")
-	calls := w.calls("34", "charge")
+	calls := w.Calls("34", "charge")
 	require.Equal(t, []string{"POST /charges/9007199254740993", "POST /charges/634866135153775564/refunds"}, w.targets("34", "charge"))
 	require.Equal(t, `{"orderId":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"text":"of 12345678.90"}`, calls[0].Body)
 	require.Equal(t, `{"charge":634866135153775564,"amount":12345678.90,"jpy":5800,"kwd":1.234}`, calls[1].Body)
@@ -71,7 +71,7 @@ routes:
 		s.await(order, "CONFIRMED")
 		s.cancel(order)
 		s.await(order, "CANCELED")
-		calls := w.calls(order, "charge")
+		calls := w.Calls(order, "charge")
 		require.Equal(t, []string{"POST /charges/" + order, "POST /charges/634866135153775564/refunds"}, w.targets(order, "charge"))
 		require.Equal(t, `{"amount":`+c.sent+`,"currency":"`+c.currency+`"}`, calls[0].Body)
 		require.Equal(t, `{"charge":634866135153775564,"amount":`+c.sent+`}`, calls[1].Body)

@@ -131,8 +131,8 @@ func TestRecipe_ForwardWebhooks(t *testing.T) {
 
 	server.Exec("ebb", `INSERT INTO outbox (aggregate_id, event_type, payload)
 		VALUES ('1001', 'order.placed', '{"site": "eu", "total": 1250, "currency": "EUR"}')`)
-	testkit.Eventually(t, func() (bool, string) { return len(api.calls("", "")) > 0, "no payment" })
-	require.Contains(t, api.calls("", "")[0].Body, `"metadata":{"site":"eu"}`)
+	testkit.Eventually(t, func() (bool, string) { return len(api.Calls("", "")) > 0, "no payment" })
+	require.Contains(t, api.Calls("", "")[0].Body, `"metadata":{"site":"eu"}`)
 	require.Equal(t, "503\n", sh.Output(forward(own)), "the webhook has overtaken the response")
 	require.Equal(t, "200\n", sh.Output(forward(`{"id": "pay_9", "metadata": {"site": "us"}}`)))
 	require.Equal(t, "200\n", sh.Output(forward(`{"id": "pay_8", "metadata": None}`)))
@@ -185,7 +185,7 @@ func TestRecipe_MySQL(t *testing.T) {
 	sh.Await("ebb saga list --json", `…"COMPENSATED"…`)
 
 	require.Equal(t, []string{"POST /payments", "POST /refunds"}, api.targets("", ""))
-	require.Equal(t, `{"amount":12345678901234567.90}`, api.calls("1002", "")[0].Body)
+	require.Equal(t, `{"amount":12345678901234567.90}`, api.Calls("1002", "")[0].Body)
 	require.Contains(t, sh.Output("ebb dlq list --json"), "doubtful_event")
 	require.Contains(t, sh.Output("ebb source show order"), "08c9e43f-04de-11f2-ae5c-02fc00000001")
 }
@@ -239,7 +239,7 @@ func (s shopSite) place(eventID int, order string) {
 
 func (s shopSite) awaitOutcomes(t *testing.T, n int) {
 	t.Helper()
-	testkit.Eventually(t, func() (bool, string) { return len(s.outcomes.calls("", "")) >= n, "too few outcomes" })
+	testkit.Eventually(t, func() (bool, string) { return len(s.outcomes.Calls("", "")) >= n, "too few outcomes" })
 }
 
 // startProduction runs Ebb for a site, in a project that is a Git repository.
@@ -290,6 +290,6 @@ func TestRecipe_CopyToStaging(t *testing.T) {
 	require.Equal(t, []string{"POST /payments"}, staging.payments.targets("", ""), "only the new order")
 	require.Equal(t, []string{"POST /payments"}, production.payments.targets("paid", ""))
 	require.Equal(t, []string{"POST /payments"}, production.payments.targets("new", ""))
-	require.NotEqual(t, production.payments.calls("new", "")[0].Key, staging.payments.calls("new", "")[0].Key)
-	require.Len(t, production.outcomes.calls("", ""), 2)
+	require.NotEqual(t, production.payments.Calls("new", "")[0].Key, staging.payments.Calls("new", "")[0].Key)
+	require.Len(t, production.outcomes.Calls("", ""), 2)
 }

@@ -62,7 +62,7 @@ redact: { body: $.account }
 
 	id := s.event("45", "Paid", `{"amount":10.50,"card":"`+card+`"}`)
 	s.awaitSagaState(id, "COMPENSATED")
-	calls := w.calls("45", "vault")
+	calls := w.Calls("45", "vault")
 	require.Equal(t, []string{"POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /void/" + token},
 		w.targets("45", "vault"))
 	for _, c := range calls[:3] {
@@ -70,7 +70,7 @@ redact: { body: $.account }
 		require.Equal(t, card, c.Header.Get("X-Card"))
 	}
 	require.Equal(t, `{"pan":"`+card+`","amount":10.50}`, calls[3].Body, "the undo uses the stored response")
-	require.Equal(t, `{"account":"`+iban+`"}`, w.calls("45", "late")[0].Body, "a later step reads the real value")
+	require.Equal(t, `{"account":"`+iban+`"}`, w.Calls("45", "late")[0].Body, "a later step reads the real value")
 
 	responses := decryptedResponses(t, s, key('a'))
 	require.NotContains(t, responses, token, "a file's own fields are masked before they are stored")

@@ -119,7 +119,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	b.confirm("saga", "resolve", "--compensate", id)
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
 	b.run("saga", "retry", id, "--yes", "--reason", "too early")
-	b.until(func() (bool, string) { return len(b.api.calls("refund", "pay")) == 3, "the refund was not retried" })
+	b.until(func() (bool, string) { return len(b.api.Calls("refund", "pay")) == 3, "the refund was not retried" })
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
 	b.declines.Store(false)
 	b.confirm("saga", "retry", id)

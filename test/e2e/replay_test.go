@@ -54,9 +54,10 @@ func TestReplay_RedoAndResend(t *testing.T) {
 	api := &ledger{}
 	w := startFakeAPI(t, api.respond)
 	file := func(amount string) string {
-		return destinationFile("charge",
+		text := destinationFile("charge",
 			"Charged", "headers: { X-Request-Key: \"{{ key }}\" }\nrequest: { url: /charges, body: { amount: "+amount+" } }\n"+
 				undoAt("POST", "/charges/{{ response.id }}/refund"))
+		return strings.Replace(text, "timeout: 20s", "timeout: 5s", 1) // each kill leaves a lease to wait out
 	}
 	s := w.pipeline(t, map[string]string{"charge": file("100")})
 	ids := []string{}

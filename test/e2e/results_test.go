@@ -285,7 +285,7 @@ func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
 	p.on("a", "POST /search/done", respondWith(200, `{"hits":[{"id":"p1","state":"open"}]}`))
 	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"paid"}`))
 	p.awaitSagaState(p.event("a", "Placed", `{}`), "COMPLETED")
-	calls := p.fakeAPI.calls("a", "pay")
+	calls := p.fakeAPI.Calls("a", "pay")
 	require.Equal(t, []string{"POST /payments", "POST /search/done", "GET /payments/p1"}, p.targets("a", "pay"))
 	require.JSONEq(t, `{"reference":"`+calls[0].Key+`"}`, calls[1].Body)
 	require.NotEqual(t, calls[0].Key, calls[1].Key)
@@ -330,7 +330,7 @@ func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 			p.awaitSagaState(id, "COMPENSATED")
 			require.Equal(t, "/holds /payments"+c.sent+" /payments/p1/refunds /releases", p.changes("a"))
 			var keys []string
-			for _, call := range p.fakeAPI.calls("a", "pay") {
+			for _, call := range p.fakeAPI.Calls("a", "pay") {
 				require.NotContains(t, keys, call.Key, "each request has its own key")
 				keys = append(keys, call.Key)
 			}

@@ -64,7 +64,7 @@ func TestRetryAfter(t *testing.T) {
 		if value, ok := invalid[name]; ok {
 			destination := map[string]string{"429": "limited", "503": "unavailable"}[status]
 			s.awaitSagaState(id, "COMPLETED") // not blocked by earlier records in the partition
-			require.Len(t, w.calls(key, destination), 2, name)
+			require.Len(t, w.Calls(key, destination), 2, name)
 			outcome := "RETRY"
 			if status == "503" && value == "" {
 				outcome = "UNKNOWN" // a bare 503 leaves the outcome unknown

@@ -78,10 +78,10 @@ func TestRetry_SingleOrderBacksOff(t *testing.T) {
 			s := w.pipeline(t, map[string]string{"charge": file})
 			id := s.event("lone", "Charged", `{}`)
 			s.until(func() (bool, string) {
-				n := len(w.calls("lone", "charge"))
+				n := len(w.Calls("lone", "charge"))
 				return n >= 7, fmt.Sprintf("%d calls", n)
 			})
-			for i, calls := 1, w.calls("lone", "charge"); i < len(calls); i++ { // 40 ms, 80 ms, 160 ms ...
+			for i, calls := 1, w.Calls("lone", "charge"); i < len(calls); i++ { // 40 ms, 80 ms, 160 ms ...
 				require.GreaterOrEqual(t, calls[i].At.Sub(calls[i-1].At), 40*time.Millisecond<<(i-1), "call %d", i+1)
 			}
 			require.Equal(t, "1 in full", s.text(`SELECT count(*) FILTER (WHERE length(response_body) > 900000) || ' in full' ||

@@ -109,8 +109,8 @@ func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 	harness.StartService(t, s.ebb, "consumer")
 	for key, id := range map[string]string{"behind": behind, "ahead": ahead} {
 		s.awaitSagaState(id, "COMPLETED")
-		require.Len(t, api.calls(key, "pay"), 1, key)
-		require.Empty(t, api.calls(key, "late"), key)
+		require.Len(t, api.Calls(key, "pay"), 1, key)
+		require.Empty(t, api.Calls(key, "late"), key)
 	}
 }
 

@@ -106,7 +106,7 @@ func (s *sourceSuite) next() string {
 func (s *sourceSuite) ledger(id string) string {
 	var targets []string
 	seen := map[string]bool{}
-	for _, call := range s.api.calls(id, "") {
+	for _, call := range s.api.Calls(id, "") {
 		if !seen[call.Key] && call.Target != "/outcomes" {
 			seen[call.Key] = true
 			targets = append(targets, call.Target[1:])
@@ -128,7 +128,7 @@ type outcome struct {
 func (s *sourceSuite) awaitOutcome(id, state, ledger string) (got outcome) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
-		return slices.ContainsFunc(s.api.calls("", ""), func(r fakeapi.Request) bool {
+		return slices.ContainsFunc(s.api.Calls("", ""), func(r fakeapi.Request) bool {
 			got = outcome{}
 			return r.Target == "/outcomes" && json.Unmarshal([]byte(r.Body), &got) == nil && got.AggregateID == id && got.State == state
 		}), fmt.Sprintf("no outcome %s for %s; its ledger is %q", state, s.ref(id), s.ledger(id))
@@ -210,7 +210,7 @@ func (s *sourceSuite) testReplay() {
 	s.until(func() (bool, string) {
 		return s.text("SELECT count(*)::text FROM ebb.operations WHERE finished_at IS NULL") == "0", "the replay has not finished"
 	})
-	require.Len(s.t, s.api.calls("", "crm"), 1, "compensated sagas are not replayed")
+	require.Len(s.t, s.api.Calls("", "crm"), 1, "compensated sagas are not replayed")
 	require.NoError(s.t, os.Remove(filepath.Join(s.dir, "crm.yaml")))
 	s.awaitFinding(health.FileMissing, "crm")
 	s.prune()

@@ -69,9 +69,9 @@ func TestSSRFAndRedirects(t *testing.T) {
 		}
 		require.NotContains(t, s.describeSteps(id), canary)
 	}
-	require.Empty(t, other.calls("", ""), "the redirect target must not receive the credential")
+	require.Empty(t, other.Calls("", ""), "the redirect target must not receive the credential")
 	for name := range addresses {
-		require.Empty(t, w.calls("", name), name)
+		require.Empty(t, w.Calls("", name), name)
 	}
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.sagas WHERE state <> 'RUNNING'`), "none of these counts as a rejection (G10)")
 	harness.RequireNoLeak(t, s.ebb, canary)

@@ -75,7 +75,7 @@ result:
 		switch c.then {
 		case again:
 			s.awaitSagaState(id, "COMPLETED")
-			calls := w.calls(name, "charge")
+			calls := w.Calls(name, "charge")
 			outcomes := c.outcome + " " + status
 			if c.outcome != "SUCCEEDED" {
 				outcomes += ", SUCCEEDED 200"

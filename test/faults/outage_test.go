@@ -245,6 +245,7 @@ func TestOutage_DoubtIgnoresClocksAndKilledRecoveries(t *testing.T) {
 
 	for _, phase := range []string{"begun", "stream", "ids", "destinations", "doubt", "sagas", "decisions", "results", "groups"} {
 		o.runRecovery(exitKilled, "EBB_FAILPOINTS=recover."+phase+"=kill")
+		o.ebb.NewService(compensator).Rejection() // no service may start before the recovery has finished
 	}
 	o.runRecovery(0)
 	releaseMonitor()

@@ -82,7 +82,7 @@ func tieCacheToBinary(root string) error {
 		return nil
 	}
 	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrPermission) {
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
 			return nil // the compiler cannot read it either
 		}
 		if err != nil {

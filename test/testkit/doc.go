@@ -22,7 +22,8 @@
 // lending it again.
 //
 // Only dead rows and prepared statements reach the next test. A test that can observe those, such as
-// a test of query plans, uses [FreshDB].
+// a test of query plans, uses [FreshDB]. A test must stop its goroutines and child processes before it
+// finishes, or they could connect again and write to the next test's database.
 //
 // # Go's test cache
 //

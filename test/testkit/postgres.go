@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"reflect"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -86,7 +87,7 @@ func StartServer(ctx context.Context) (*pgserver.Server, error) {
 		Settings: map[string]string{
 			"autovacuum_analyze_threshold": "1000", // a database with statistics cannot be reused
 			"autovacuum_naptime":           "1min",
-			"max_connections":              "400",
+			"max_connections":              strconv.Itoa(200 * min(max(runtime.NumCPU(), 2), 10)), // more cores run more tests at once
 			"max_replication_slots":        "256",
 			"max_wal_senders":              "128",
 			"max_wal_size":                 "256MB",

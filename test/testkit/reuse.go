@@ -79,14 +79,26 @@ func borrowPool(dsn string) *pgxpool.Pool {
 	return db.pool
 }
 
-// giveBack resets the database for the next test, or drops it if it cannot be reset.
+// giveBack resets the database for the next test, or drops it if the test has changed too much.
 func (db *reusableDB) giveBack(ctx context.Context) error {
 	reusable.Lock()
 	delete(reusable.lent, db.dsn)
 	reusable.Unlock()
-	err := db.reset(ctx)
+	err := db.endSessions(ctx)
 	if err != nil {
 		return db.drop(ctx)
+	}
+	var fingerprint string
+	err = db.cleaner.QueryRow(ctx, db.fingerprintSQL).Scan(&fingerprint)
+	if err != nil {
+		return errors.Join(fmt.Errorf("inspect %s: %w", db.name, err), db.drop(ctx))
+	}
+	if fingerprint != db.fingerprint {
+		return db.drop(ctx)
+	}
+	_, err = db.cleaner.Exec(ctx, db.restoreSQL)
+	if err != nil {
+		return errors.Join(fmt.Errorf("reset %s: %w", db.name, err), db.drop(ctx))
 	}
 	reusable.Lock()
 	defer reusable.Unlock()
@@ -149,6 +161,7 @@ const fingerprintBuilderSQL = `SELECT $$SELECT concat_ws(' ',
 		(SELECT xmin FROM pg_database WHERE datname = current_database()),
 		(SELECT count(*) FROM pg_db_role_setting s JOIN pg_database d ON d.oid = s.setdatabase WHERE datname = current_database()),
 		(SELECT count(*) FROM pg_replication_slots WHERE database = current_database()),
+		(SELECT sum(reltuples) FROM pg_class WHERE oid >= 16384), -- VACUUM changes it in place
 		(SELECT count(*) FROM (` + userTablesSQL + `) t WHERE size > 1 << 20), $$
 	|| string_agg(format('(SELECT ROW(count(*), sum(xmin::text::bigint)) FROM %s)', oid::regclass), ', ') || ')'
 	FROM pg_class WHERE relnamespace = 'pg_catalog'::regnamespace AND relkind = 'r' AND NOT relisshared`
@@ -206,32 +219,20 @@ func (db *reusableDB) insertsOfCurrentRows(ctx context.Context) (string, error) 
 	return strings.Join(inserts, "; "), nil
 }
 
-// reset returns the database and its pool to their initial state. It fails if the test has changed
-// more than rows and sessions.
-func (db *reusableDB) reset(ctx context.Context) error {
+// endSessions resets the pool's sessions and terminates all others, because a child process or
+// another pool may still hold locks or be about to commit. It fails if the test has closed the pool,
+// still uses it, or has terminated one of its connections.
+func (db *reusableDB) endSessions(ctx context.Context) error {
 	pids, err := db.resetSessions(ctx)
 	if err != nil {
 		return err
 	}
-	// A child process or another pool may still hold locks, or be about to commit.
 	_, err = db.cleaner.Exec(ctx, `SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
 		WHERE datname = current_database() AND pid <> pg_backend_pid() AND pid <> ALL ($1)`, pids)
 	if err != nil {
 		return err
 	}
-	var fingerprint string
-	err = db.cleaner.QueryRow(ctx, db.fingerprintSQL).Scan(&fingerprint)
-	if err != nil {
-		return err
-	}
-	if fingerprint != db.fingerprint {
-		return errors.New("the test has changed more than rows")
-	}
-	_, err = db.cleaner.Exec(ctx, db.restoreSQL)
-	if err != nil {
-		return err
-	}
-	return db.pool.Ping(ctx) // the test may have closed it
+	return db.pool.Ping(ctx)
 }
 
 // resetSessionSQL is DISCARD ALL without the parts that forget prepared statements and plans.

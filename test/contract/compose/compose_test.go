@@ -149,7 +149,10 @@ func (s *stack) testTroubleshooting(t *testing.T) {
 			}
 		}
 	}
+	const identity = "SELECT max(number) FROM ebb.database_identities"
+	before := s.sql(t, ebbDB, identity)
 	s.run(t, "deploy/compose/recover --since 24h")
+	require.Equal(t, before, s.sql(t, ebbDB, identity), "a healthy database keeps its identity")
 }
 
 // testSetupIsIdempotent also shows that the registry kept its schemas across restarts.
