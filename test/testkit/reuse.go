@@ -131,7 +131,13 @@ func createReusableDB(ctx context.Context, template string) (*reusableDB, error)
 	if err != nil {
 		return nil, err
 	}
-	pool, err := pgxpool.New(context.Background(), dsn)
+	cfg, err := pgxpool.ParseConfig(dsn)
+	if err != nil {
+		return nil, err
+	}
+	// Ebb's services use this setting too. Without it, PostgreSQL plans many statements on every call.
+	cfg.ConnConfig.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
+	pool, err := pgxpool.NewWithConfig(context.Background(), cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -154,16 +160,19 @@ const userTablesSQL = `SELECT oid::regclass AS name, pg_relation_size(oid) AS si
 	WHERE relkind = 'r' AND relpersistence <> 't' AND oid >= 16384 AND pg_relation_size(oid) > 0`
 
 // fingerprintBuilderSQL returns a query whose result changes with everything that a reset does not
-// restore. That is any row of the database's own catalogs, such as a table, a grant, a publication
-// or the planner's statistics. It is also the database's settings and replication slots, and a table
-// of more than 1 MiB, whose dead rows would slow the next test down.
-const fingerprintBuilderSQL = `SELECT $$SELECT concat_ws(' ',
-		(SELECT xmin FROM pg_database WHERE datname = current_database()),
-		(SELECT count(*) FROM pg_db_role_setting s JOIN pg_database d ON d.oid = s.setdatabase WHERE datname = current_database()),
-		(SELECT count(*) FROM pg_replication_slots WHERE database = current_database()),
+// restore:
+//
+//   - A row in the database's own catalogs, such as a table, a grant or the planner's statistics.
+//     Each catalog counts its rows, and those that were written after the database was created.
+//   - The database's settings and replication slots.
+//   - A table of more than 1 MiB, whose dead rows would slow the next test down.
+const fingerprintBuilderSQL = `SELECT $$SELECT concat_ws(' ', d.xmin,
+		(SELECT count(*) FROM pg_db_role_setting WHERE setdatabase = d.oid),
+		(SELECT count(*) FROM pg_replication_slots WHERE datoid = d.oid),
 		(SELECT sum(reltuples) FROM pg_class WHERE oid >= 16384), -- VACUUM changes it in place
 		(SELECT count(*) FROM (` + userTablesSQL + `) t WHERE size > 1 << 20), $$
-	|| string_agg(format('(SELECT ROW(count(*), sum(xmin::text::bigint)) FROM %s)', oid::regclass), ', ') || ')'
+	|| string_agg(format('(SELECT ROW(count(*), count(*) FILTER (WHERE age(xmin) < age(d.xmin))) FROM %s)', oid::regclass), ', ')
+	|| ') FROM pg_database d WHERE datname = current_database()'
 	FROM pg_class WHERE relnamespace = 'pg_catalog'::regnamespace AND relkind = 'r' AND NOT relisshared`
 
 // emptyTablesSQL deletes rather than truncates, because TRUNCATE creates files and invalidates
