@@ -106,7 +106,7 @@ func TestResponse_Unmatched(t *testing.T) {
 			{400, `{}`, "UNMATCHED?"}, {402, ``, "UNMATCHED?"}, {422, `no`, "UNMATCHED?"}, {409, `{}`, "UNMATCHED?"}, {400, page, "UNKNOWN?"},
 			{404, `{}`, "MISCONFIGURED"}, {404, ``, "MISCONFIGURED"}, {404, `not found`, "MISCONFIGURED"}, {410, `{}`, "MISCONFIGURED"},
 			{301, ``, "MISCONFIGURED"}, {303, ``, "MISCONFIGURED?"}, {403, ``, "MISCONFIGURED"}, {501, ``, "MISCONFIGURED"},
-			{429, ``, "RETRY"}, {499, ``, "UNKNOWN?"}, {503, ``, "UNKNOWN?"}, {101, ``, "UNKNOWN?"},
+			{423, ``, "RETRY"}, {429, ``, "RETRY"}, {499, ``, "UNKNOWN?"}, {503, ``, "UNKNOWN?"}, {101, ``, "UNKNOWN?"},
 		},
 		"not idempotent": {{409, `{}`, "UNMATCHED?"}, {200, `ok`, "UNMATCHED?"}},
 		"with delay":     {{503, `{}`, "RETRY"}, {503, page, "UNKNOWN?"}, {500, `{}`, "UNKNOWN?"}},

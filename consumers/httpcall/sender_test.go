@@ -93,6 +93,12 @@ func TestSend_Responses(t *testing.T) {
 		"redirect": {
 			"HTTP/1.1 302 Found\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0,
 		},
+		"temporary redirect": {
+			"HTTP/1.1 307 Moved\r\nLocation: /elsewhere\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0,
+		},
+		"permanent redirect": {
+			"HTTP/1.1 308 Moved\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0,
+		},
 		"unauthorized": {"HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
 	}
 	for name, c := range cases {

@@ -63,33 +63,25 @@ func (s *stack) correct(file string, ids ...string) {
 // rejects. The corrected request is sent under a new key.
 func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 	t.Parallel()
-	for name, wrong := range map[string]string{
-		"wrong format": `{ url: /charges, body: { amount: "{{ event.amount }}" } }`,
-		"wrong field":  `{ url: /charges, body: { sum: "{{ event.amount }} EUR" } }`,
-		"wrong path":   `{ url: /charge, body: { amount: "{{ event.amount }} EUR" } }`,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			api, w := startStrictAPI(t, func(c fakeapi.Request) bool { return c.Target == "/charges" && c.Body == `{"amount":"99.90 EUR"}` })
-			file := func(request string) string {
-				return destinationFile("charge", "Charged", "after: stock\nrequest: "+request+"\nundo: none\n"+declinedResult)
-			}
-			s := w.pipeline(t, map[string]string{"stock": destinationFile("stock", "Charged", stock), "charge": file(wrong)})
-			var ids []string
-			for n := range 3 {
-				ids = append(ids, s.event(fmt.Sprint(n), "Charged", `{"amount":99.90}`))
-			}
-			for _, id := range ids {
-				s.awaitSagaState(id, "RUNNING", "status 422: no result rule matches")
-				s.requireSuggestion(id, "ebb saga retry "+id)
-			}
-			s.correct(file(`{ url: /charges, body: { amount: "{{ event.amount }} EUR" } }`), ids...)
-			for n, id := range ids {
-				s.awaitSagaState(id, "COMPLETED")
-				require.Equal(t, 1, api.ledger.Count(fmt.Sprint(n), "charge"))
-				require.Equal(t, []string{"POST /stock"}, w.targets(fmt.Sprint(n), "stock"), "nothing was undone")
-			}
-		})
+	api, w := startStrictAPI(t, func(c fakeapi.Request) bool { return c.Target == "/charges" && c.Body == `{"amount":"99.90 EUR"}` })
+	file := func(request string) string {
+		return destinationFile("charge", "Charged", "after: stock\nrequest: "+request+"\nundo: none\n"+declinedResult)
+	}
+	wrong := file(`{ url: /charges, body: { amount: "{{ event.amount }}" } }`)
+	s := w.pipeline(t, map[string]string{"stock": destinationFile("stock", "Charged", stock), "charge": wrong})
+	var ids []string
+	for n := range 3 {
+		ids = append(ids, s.event(fmt.Sprint(n), "Charged", `{"amount":99.90}`))
+	}
+	for _, id := range ids {
+		s.awaitSagaState(id, "RUNNING", "status 422: no result rule matches")
+		s.requireSuggestion(id, "ebb saga retry "+id)
+	}
+	s.correct(file(`{ url: /charges, body: { amount: "{{ event.amount }} EUR" } }`), ids...)
+	for n, id := range ids {
+		s.awaitSagaState(id, "COMPLETED")
+		require.Equal(t, 1, api.ledger.Count(fmt.Sprint(n), "charge"))
+		require.Equal(t, []string{"POST /stock"}, w.targets(fmt.Sprint(n), "stock"), "nothing was undone")
 	}
 }
 

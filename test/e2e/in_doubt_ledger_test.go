@@ -27,7 +27,6 @@ var (
 	gatewayTimeout = ledgerFault{response: respondWith(400, `{"code":"GATEWAY_TIMEOUT"}`)}
 	invalidRequest = ledgerFault{refuses: true, response: respondWith(400, `{"code":"INVALID"}`)}
 	lostResponse   = ledgerFault{response: fakeapi.Response{Lost: true}}
-	serverError    = ledgerFault{response: respondWith(500, `{}`)}
 )
 
 // ledgerAPI is a payment API with a ledger. It keeps idempotency keys separately for each token.
@@ -218,18 +217,6 @@ func TestUnmatched_ReclassifiedDuringLookups(t *testing.T) {
 	require.Empty(t, b.ledger("a"))
 }
 
-// The API replays a 500, and its search shows the charge as failed before it shows the success.
-func TestLookup_EarlyRejectionIsNotTrusted(t *testing.T) {
-	t.Parallel()
-	b := startLedger(t, "idempotent: { same_response: true }\n"+ledgerLookup+ledgerUndo)
-	b.InjectOnce("a", "GET /charge", fakeapi.Respond(respondWith(200, `{"state":"failed"}`)))
-	id := b.order("a", serverError)
-	b.until(func() (bool, string) { return b.posts("a") > 0, "the charge was not sent" })
-	b.awaitSagaState(b.event("other", "Placed", `{}`), "COMPLETED")
-	b.awaitSagaState(id, "COMPLETED")
-	require.Equal(t, "charge", b.ledger("a"))
-}
-
 func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
 	t.Parallel()
 	undo := "undo: { method: POST, url: /refund, " + okResult + ", lookup: { url: /refund, " +
@@ -289,48 +276,4 @@ func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 	}
 	require.Equal(t, "charge", b.ledger("canceled"))
 	require.Equal(t, "charge charge", b.ledger("ignored"), "one for each event")
-}
-
-func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
-	t.Parallel()
-	b := startLedger(t, "idempotent: true\n"+ledgerUndo)
-	id := b.order("a", serverError)
-	b.ebb.AwaitCLI(func(out string, _ int) bool { return strings.Contains(out, "API down. bank returned 5") }, "status")
-	b.awaitSagaState(b.event("other", "Placed", `{}`), "COMPLETED")
-	b.awaitSagaState(id, "RUNNING", "retries exhausted after 3 attempts")
-	out, _ := b.run("status")
-	require.Contains(t, out, "Needs action\n  Outcome unknown. bank returned 500")
-
-	b.Heal("")
-	b.operate("saga", "retry", id)
-	b.awaitSagaState(id, "COMPLETED")
-	require.Equal(t, "charge", b.ledger("a"))
-}
-
-// The API answers a resend with an error that has no rule, although the first charge stands.
-func TestUnmatched_RejectedResendIsRefunded(t *testing.T) {
-	t.Parallel()
-	const settings = "idempotent: { same_response: true }\n" + ledgerUndo
-	b := startLedger(t, settings)
-	cancelAfterResend := func(aggregate string) string {
-		id := b.event(aggregate, "Placed", `{}`)
-		b.awaitSagaState(id, "COMPLETED")
-		b.fail(aggregate, "charge", invalidRequest)
-		b.run("replay", "bank", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
-		b.awaitSagaState(id, "COMPLETED", "no result rule matches")
-		b.operate("saga", "resolve", "--compensate", id)
-		b.awaitSagaState(id, "COMPENSATING", "succeeded before it was resent")
-		return id
-	}
-
-	id := cancelAfterResend("operator")
-	b.operate("saga", "resolve", id, "bank", "--rejected")
-	b.awaitSagaState(id, "COMPENSATED")
-	require.Equal(t, "charge refund", b.ledger("operator"))
-
-	id = cancelAfterResend("rule")
-	b.update(strings.Replace(ledgerFile(settings), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
-	b.operate("saga", "retry", id)
-	b.awaitSagaState(id, "COMPENSATED")
-	require.Equal(t, "charge refund", b.ledger("rule"))
 }

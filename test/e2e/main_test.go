@@ -37,7 +37,7 @@ const maxStacks = 8
 
 // smokeTests names the cases that run with -short. They cover compensation, kill -9 and replay.
 var smokeTests = []string{
-	"TestUndo_OrderIgnoresClocks/clock_moves_backward_between_steps",
+	"TestUndo_OrderIgnoresClocks",
 	"TestCrash_AroundCall/response_received,_not_recorded",
 	"TestReplay_RedoAndResend",
 }

@@ -73,6 +73,23 @@ func TestResend_RemembersFirstCharge(t *testing.T) {
 	b.operate("saga", "resolve", id, "bank", "--skip")
 	b.operate("saga", "resolve", "--compensate", id)
 	b.requireRefunded("skipped", id)
+
+	// An operator, or a new rule, declares an unmatched response to be a rejection.
+	cancelAfterResend := func(aggregate string) string {
+		id := chargeAndResend(aggregate, invalidRequest)
+		b.awaitSagaState(id, "COMPLETED", "no result rule matches")
+		b.operate("saga", "resolve", "--compensate", id)
+		b.awaitSagaState(id, "COMPENSATING", "succeeded before it was resent")
+		return id
+	}
+	id = cancelAfterResend("operator")
+	b.operate("saga", "resolve", id, "bank", "--rejected")
+	b.requireRefunded("operator", id)
+
+	id = cancelAfterResend("rule")
+	b.update(strings.Replace(ledgerFile(settings), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
+	b.operate("saga", "retry", id)
+	b.requireRefunded("rule", id)
 }
 
 func TestResend_NotSentWithAnotherCredential(t *testing.T) {

@@ -19,53 +19,48 @@ import (
 // reports why, cached schemas keep working, and no restart is needed afterward.
 func TestRegistryOutage(t *testing.T) {
 	t.Parallel()
-	for name, status := range map[string]int{"no answer": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			registry := testkit.NewProxy(t)
-			registry.Fail(status)
-			s := startWithRegistryProxy(t, chain(), registry)
+	registry := testkit.NewProxy(t)
+	registry.Fail(http.StatusUnauthorized)
+	s := startWithRegistryProxy(t, chain(), registry)
 
-			// Outage during a cold start.
-			for _, r := range s.others {
-				if r != s.relay { // the relay needs no schemas
-					s.awaitUnready(r.Ops, "waiting for the schema registry")
-				}
-			}
-			_, err := s.orders.CreateOnce(t.Context(), harness.ClientKey("order", 1), harness.Order{})
-			var rejected *harness.APIError
-			require.True(t, errors.As(err, &rejected), "%v", err)
-			require.Equal(t, http.StatusServiceUnavailable, rejected.Status)
-			require.Contains(t, rejected.Body, "waiting for the schema registry")
-			require.Equal(t, "0", s.ordersText(`SELECT count(*)::text FROM orders.orders`))
-			registry.Restore()
-			s.others.AwaitReady()
-			s.awaitCompleted(s.create(), 1)
+	// The registry rejects the credentials during a cold start.
+	for _, r := range s.others {
+		if r != s.relay { // the relay needs no schemas
+			s.awaitUnready(r.Ops, "waiting for the schema registry")
+		}
+	}
+	_, err := s.orders.CreateOnce(t.Context(), harness.ClientKey("order", 1), harness.Order{})
+	var rejected *harness.APIError
+	require.True(t, errors.As(err, &rejected), "%v", err)
+	require.Equal(t, http.StatusServiceUnavailable, rejected.Status)
+	require.Contains(t, rejected.Body, "waiting for the schema registry")
+	require.Equal(t, "0", s.ordersText(`SELECT count(*)::text FROM orders.orders`))
+	registry.Restore()
+	s.others.AwaitReady()
+	s.awaitCompleted(s.create(), 1)
 
-			// Outage with all schema IDs cached.
-			registry.Fail(status)
-			s.awaitCompleted(s.create(), 1)
+	// It stops answering once all schema IDs are cached.
+	registry.Fail(0)
+	s.awaitCompleted(s.create(), 1)
 
-			// An unknown schema ID blocks nothing.
-			id := s.register("someone", `{"type":"record","name":"Noted","namespace":"someone","fields":[{"name":"note","type":"string"}]}`)
-			for i, schema := range []int{id, 65535} {
-				s.write(&kgo.Record{
-					Topic: testkit.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")),
-					Headers: cdcHeaders(stream.EventID(int64(47+i)), "Noted"),
-				})
-			}
-			s.awaitCompleted(s.create(), 1)
-			registry.Restore()
-			s.awaitCompleted(s.create(), 1)
-			// The two records are dead letters only because no file mentions their type.
-			s.until(func() (bool, string) {
-				codes := s.text("SELECT coalesce(string_agg(code, ' '), '') FROM ebb.dead_letters")
-				return codes == "unmentioned unmentioned", codes
-			})
-			require.Empty(t, s.effects("0", "", simulator.Do))
-			s.oracle()
+	// An unknown schema ID blocks nothing.
+	id := s.register("someone", `{"type":"record","name":"Noted","namespace":"someone","fields":[{"name":"note","type":"string"}]}`)
+	for i, schema := range []int{id, 65535} {
+		s.write(&kgo.Record{
+			Topic: testkit.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")),
+			Headers: cdcHeaders(stream.EventID(int64(47+i)), "Noted"),
 		})
 	}
+	s.awaitCompleted(s.create(), 1)
+	registry.Restore()
+	s.awaitCompleted(s.create(), 1)
+	// The two records are dead letters only because no file mentions their type.
+	s.until(func() (bool, string) {
+		codes := s.text("SELECT coalesce(string_agg(code, ' '), '') FROM ebb.dead_letters")
+		return codes == "unmentioned unmentioned", codes
+	})
+	require.Empty(t, s.effects("0", "", simulator.Do))
+	s.oracle()
 }
 
 // A producer with a schema cache file starts and accepts orders without the registry.

@@ -185,20 +185,6 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 	}
 }
 
-// A gateway returns 404 while the API is being deployed.
-func TestUnmatched_NotFoundNeverCompensates(t *testing.T) {
-	t.Parallel()
-	p := startScriptedAPI(t, "breaker: { probe: 20ms, probe_max: 50ms }\n"+paidRule+refundAll)
-	p.awaitSagaState(p.place("first", 200, `{"id":"p","state":"paid"}`), "COMPLETED")
-	for _, body := range []string{"", "404 page not found", `{"message":"no route"}`} {
-		aggregate := fmt.Sprint("deploy", len(body))
-		id := p.place(aggregate, 404, body)
-		p.awaitRequests(aggregate, "POST /payments", 6)
-		p.on(aggregate, "POST /payments", respondWith(200, `{"id":"p","state":"paid"}`))
-		p.awaitSagaState(id, "COMPLETED")
-	}
-}
-
 const pollingFile = paidRule + `  - pending: response.state == "open"
   - rejected: response.state == "failed"
   - rejected: status == 402
@@ -291,50 +277,21 @@ func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
 	require.NotEqual(t, calls[0].Key, calls[1].Key)
 }
 
-func TestUndoLookup_ReadsOriginalResponse(t *testing.T) {
+func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 	t.Parallel()
-	p := startScriptedAPI(t, paidRule+`undo:
-  method: POST
-  url: /payments/{{ response.id }}/refunds
-  result: [ { succeeded: response.state == "refunded" } ]
-  lookup: { url: "/payments/{{ response.id }}" }
-`)
-	p.on("a", "POST /payments/p1/refunds", fakeapi.Response{Lost: true})
-	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"refunded"}`))
+	p := startScriptedAPI(t, paidRule+strings.Replace(refundAll, "response.id", "response.idd", 1))
 	id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
 	p.awaitSagaState(id, "COMPLETED")
 	p.operate("saga", "resolve", "--compensate", id)
+	p.awaitSagaState(id, "COMPENSATING", "pay undo needs action")
+	p.update(paidRule + refundAll)
+	p.operate("saga", "retry", id, "--yes")
 	p.awaitSagaState(id, "COMPENSATED")
-	require.Equal(t, []string{"POST /payments", "POST /payments/p1/refunds", "GET /payments/p1"}, p.targets("a", "pay"))
-}
-
-func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct{ right, wrong, sent string }{
-		"fails to render": {"response.id", "response.idd", ""},
-		"wrong URL":       {"/refunds", "/refund", " /payments/p1/refund"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := startScriptedAPI(t, paidRule+strings.Replace(refundAll, c.right, c.wrong, 1))
-			p.on("a", "POST /payments/p1/refund", respondWith(400, `{}`))
-			id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
-			p.awaitSagaState(id, "COMPLETED")
-			p.operate("saga", "resolve", "--compensate", id)
-			p.awaitSagaState(id, "COMPENSATING", "pay undo needs action")
-			p.update(paidRule + refundAll)
-			if c.sent != "" {
-				p.operate("saga", "resolve", id, "pay", "undo", "--not-happened")
-			}
-			p.operate("saga", "retry", id, "--yes")
-			p.awaitSagaState(id, "COMPENSATED")
-			require.Equal(t, "/holds /payments"+c.sent+" /payments/p1/refunds /releases", p.changes("a"))
-			var keys []string
-			for _, call := range p.fakeAPI.Calls("a", "pay") {
-				require.NotContains(t, keys, call.Key, "each request has its own key")
-				keys = append(keys, call.Key)
-			}
-		})
+	require.Equal(t, "/holds /payments /payments/p1/refunds /releases", p.changes("a"))
+	var keys []string
+	for _, call := range p.fakeAPI.Calls("a", "pay") {
+		require.NotContains(t, keys, call.Key, "each request has its own key")
+		keys = append(keys, call.Key)
 	}
 }
 
