@@ -84,12 +84,3 @@ func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 		require.Empty(t, releases.Effects(order), order)
 	}
 }
-
-// awaitText waits until a query returns the given text.
-func (s *stack) awaitText(want, sql string) {
-	s.t.Helper()
-	s.until(func() (bool, string) {
-		got := s.text(sql)
-		return got == want, got
-	})
-}

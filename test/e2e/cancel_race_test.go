@@ -41,9 +41,7 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 			"groupconsumer.before-handle.ebb.shipping=pause@1", "groupconsumer.before-handle.ebb.billing=pause@1"))
 		id := s.create()
 		s.cancel(id)
-		s.until(func() (bool, string) {
-			return s.text(`SELECT count(*)::text FROM ebb.cancel_markers`) == "1", "no cancel marker"
-		})
+		s.awaitRows(1, "ebb.cancel_markers")
 		require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.sagas`))
 		for _, d := range []string{"inventory", "fraudCheck", "shipping", "billing"} {
 			s.ebb.WaitLine("failpoint groupconsumer.before-handle.ebb." + d + ": pause")

@@ -50,10 +50,7 @@ const declinedResult = `result: [ { succeeded: status == 200 }, { rejected: stat
 // sagas had no effect.
 func (s *stack) correct(file string, ids ...string) {
 	s.t.Helper()
-	save(s.t, s.dir, "charge", file)
-	s.until(func() (bool, string) {
-		return s.text("SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'") == "2", "the file is not registered"
-	})
+	s.deploy("charge", file)
 	for _, id := range ids {
 		s.exits(0, "saga", "resolve", id, "charge", "--not-happened", "--yes", "--reason", "corrected the file")
 	}

@@ -51,13 +51,6 @@ func (b *bookingAPI) isBooked(id string) bool {
 	return ok
 }
 
-// book completes a saga and returns its ID.
-func (b *bookingAPI) book(aggregate string) string {
-	id := b.event(aggregate, "Placed", `{}`)
-	b.awaitSagaState(id, "COMPLETED")
-	return id
-}
-
 // deleteAt returns an undo that deletes the booking in a collection.
 func deleteAt(collection, succeeded string) string {
 	return "undo:\n  method: DELETE\n  url: /" + collection + "/{{ response.id }}\n  result:\n    - succeeded: " + succeeded + "\n"
@@ -67,19 +60,19 @@ func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
 	t.Parallel()
 	b := startBookingAPI(t, deleteAt("bookings", "status == 200"))
 	b.on("unrouted", "DELETE /bookings/*", respondWith(410, `{"code":"no_route"}`))
-	unrouted := b.book("unrouted")
-	expired := b.book("expired")
+	unrouted := b.completeOrder("unrouted")
+	expired := b.completeOrder("expired")
 	b.bookings.Delete("expired")
-	b.operate("saga", "resolve", "--compensate", unrouted)
-	b.operate("saga", "resolve", "--compensate", expired)
+	b.confirm("saga", "resolve", "--compensate", unrouted)
+	b.confirm("saga", "resolve", "--compensate", expired)
 	b.awaitFirstRequest("unrouted", "DELETE /bookings/unrouted")
 	b.awaitFirstRequest("expired", "DELETE /bookings/expired")
-	b.book("healthy")
+	b.completeOrder("healthy")
 	b.awaitSagaState(unrouted, "COMPENSATING", "pay undo needs action", "add `succeeded: status == 410 && ")
 	b.awaitSagaState(expired, "COMPENSATING", "pay undo needs action", "add `succeeded: status == 404 && ")
 
 	b.update(paidRule + deleteAt("bookings", `status == 200 || status in [404, 410] && response.code == "no_booking"`))
-	b.operate("saga", "retry", "--destination", "pay", "--yes")
+	b.confirm("saga", "retry", "--destination", "pay")
 	b.awaitSagaState(expired, "COMPENSATED")
 	require.Contains(t, b.sagaState(unrouted), "COMPENSATING")
 	require.True(t, b.isBooked("unrouted"))
@@ -89,15 +82,15 @@ func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
 func TestUndoDelete_RuleDoesNotApplyToReplacedRequest(t *testing.T) {
 	t.Parallel()
 	b := startBookingAPI(t, deleteAt("bokings", "status == 200"))
-	id := b.book("a")
-	b.operate("saga", "resolve", "--compensate", id)
+	id := b.completeOrder("a")
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.awaitFirstRequest("a", "DELETE /bokings/a")
-	b.book("healthy")
+	b.completeOrder("healthy")
 	b.awaitSagaState(id, "COMPENSATING", "pay undo needs action")
 	require.True(t, b.isBooked("a"))
 
 	b.update(paidRule + deleteAt("bookings", "status in [200, 404]"))
-	b.operate("saga", "retry", id, "--yes")
+	b.confirm("saga", "retry", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	require.False(t, b.isBooked("a"))
 }
@@ -111,8 +104,8 @@ func TestUndoDelete_LostResponseIsLookedUp(t *testing.T) {
 	b := startBookingAPI(t, undo)
 	b.Inject("", "DELETE /bookings/*", fakeapi.LoseResponse)
 	for _, aggregate := range []string{"first", "second"} { // the second is verified against the first
-		id := b.book(aggregate)
-		b.operate("saga", "resolve", "--compensate", id)
+		id := b.completeOrder(aggregate)
+		b.confirm("saga", "resolve", "--compensate", id)
 		b.awaitSagaState(id, "COMPENSATED")
 		require.False(t, b.isBooked(aggregate))
 		require.Equal(t, 1, strings.Count(strings.Join(b.targets(aggregate, "pay"), " "), "DELETE"))
@@ -123,17 +116,17 @@ func TestUndo_CorrectedRulesApplyToEarlierSagas(t *testing.T) {
 	t.Parallel()
 	b := startBookingAPI(t, deleteAt("bookings", "status == 200"))
 	b.on("", "DELETE /bookings/*", respondWith(200, `{"state":"failed"}`))
-	sameRequest := b.book("same")
-	otherRequest := b.book("other")
+	sameRequest := b.completeOrder("same")
+	otherRequest := b.completeOrder("other")
 	corrected := paidRule + deleteAt("bookings", `response.state == "done"`) + "    - rejected: response.state == \"failed\"\n"
 
 	b.update(corrected)
-	b.operate("saga", "resolve", "--compensate", sameRequest)
+	b.confirm("saga", "resolve", "--compensate", sameRequest)
 	b.awaitSagaState(sameRequest, "COMPENSATING", "undo rejected")
 	require.True(t, b.isBooked("same"))
 
 	b.update(corrected + "  query: { notify: true }\n")
-	b.operate("saga", "resolve", "--compensate", otherRequest)
+	b.confirm("saga", "resolve", "--compensate", otherRequest)
 	b.awaitSagaState(otherRequest, "COMPENSATING", "pay undo needs action", "which says succeeded", "the latest version says rejected")
 	require.True(t, b.isBooked("other"))
 }
@@ -146,26 +139,23 @@ func TestUndo_CorrectedRulesFollowRename(t *testing.T) {
 		serve(c)
 		return respondWith(200, `{"state":"gone"}`)
 	})
-	failed := b.book("failed")
-	gone := b.book("gone")
+	failed := b.completeOrder("failed")
+	gone := b.completeOrder("gone")
 	rename := func(succeeded string) {
 		file := payFile(paidRule + deleteAt("bookings", succeeded) + "    - rejected: response.state == \"failed\"\n")
 		file = strings.Replace(file, "destination: pay", "destination: book\nrenamed_from: pay", 1)
-		save(t, b.dir, "pay", file)
-		b.until(func() (bool, string) {
-			return b.text(`SELECT count(*)::text FROM ebb.destinations WHERE spec = $1`, []byte(file)) != "0", "the file is not registered"
-		})
+		b.deploy("pay", file)
 	}
 
 	rename(`response.state == "done"`)
-	b.operate("saga", "resolve", "--compensate", failed)
-	b.operate("saga", "resolve", "--compensate", gone)
+	b.confirm("saga", "resolve", "--compensate", failed)
+	b.confirm("saga", "resolve", "--compensate", gone)
 	b.awaitSagaState(failed, "COMPENSATING", "pay undo needs action", "undo rejected")
 	b.awaitSagaState(gone, "COMPENSATING", "pay undo needs action", "no result rule matches")
 	require.True(t, b.isBooked("failed"))
 
 	rename(`response.state in ["done", "gone"]`)
-	b.operate("saga", "retry", gone, "--yes")
+	b.confirm("saga", "retry", gone)
 	b.awaitSagaState(gone, "COMPENSATED")
 	require.False(t, b.isBooked("gone"))
 }

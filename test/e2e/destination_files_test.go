@@ -26,6 +26,13 @@ func save(t *testing.T, dir, name, text string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(text), 0o600))
 }
 
+// deploy saves a destination file and waits until a version with that text is registered.
+func (s *stack) deploy(name, text string) {
+	s.t.Helper()
+	save(s.t, s.dir, name, text)
+	s.awaitText("true", "SELECT (count(*) > 0)::text FROM ebb.destinations WHERE spec = $1", []byte(text))
+}
+
 // registered returns the request path of each registered version of a destination, in version
 // order.
 func (s *stack) registered(name string) string {

@@ -46,10 +46,7 @@ func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 	for range orders {
 		s.create()
 	}
-	s.until(func() (bool, string) { // otherwise the second event would arrive first
-		n := s.text(`SELECT count(*)::text FROM ebb.sagas WHERE aggregate_id = '5'`)
-		return n == "1", "order 5 has not been read"
-	})
+	s.awaitRows(1, "ebb.sagas WHERE aggregate_id = '5'") // otherwise the second event would arrive first
 	second := s.statusUpdated(5)
 	for n := 1; n <= orders; n++ {
 		if n != 5 {
@@ -65,10 +62,7 @@ func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 	s.ebb.Kill()
 	s.restart()
 	s.await("5", "CONFIRMED")
-	s.until(func() (bool, string) {
-		state := s.text(`SELECT state FROM ebb.sagas WHERE id = $1::uuid`, second)
-		return state == "COMPLETED", state
-	})
+	s.awaitText("COMPLETED", "SELECT state FROM ebb.sagas WHERE id = $1::uuid", second)
 
 	for n := 1; n <= orders; n++ {
 		if n != 5 {

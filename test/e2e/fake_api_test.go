@@ -115,6 +115,15 @@ func (s *stack) versionedEvent(aggregate, eventType string, version int, body st
 	return id
 }
 
+// completeOrder publishes an empty Placed event, waits until its saga is complete, and returns the
+// saga's ID.
+func (s *stack) completeOrder(aggregate string) string {
+	s.t.Helper()
+	id := s.event(aggregate, "Placed", `{}`)
+	s.awaitSagaState(id, "COMPLETED")
+	return id
+}
+
 // sagaState returns the saga's state, such as "COMPENSATED", or "RUNNING parked: reason" if it
 // needs attention. It returns "" until the event is consumed.
 func (s *stack) sagaState(id string) string {

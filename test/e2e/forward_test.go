@@ -30,15 +30,12 @@ func TestCancel_AfterPivot(t *testing.T) {
 		s.awaitAttention(id, "after the pivot")
 		require.Equal(t, "CANCELING", s.order(id).Status)
 	}
-	out, code := s.run("saga", "resolve", "--keep", "-y", s.sagaID(kept), "--reason", "already shipped")
-	require.Zero(t, code, out)
+	s.exits(0, "saga", "resolve", "--keep", "-y", s.sagaID(kept), "--reason", "already shipped")
 	s.await(kept, "CONFIRMED")
 	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention was not cleared" })
-	out, code = s.run("saga", "resolve", "--keep", "-y", s.sagaID(kept), "--reason", "again")
-	require.Equal(t, harness.ExitRejected, code, out)
+	out := s.exits(harness.ExitRejected, "saga", "resolve", "--keep", "-y", s.sagaID(kept), "--reason", "again")
 	require.Contains(t, out, "no cancel is waiting for a decision")
-	out, code = s.run("saga", "resolve", "--compensate", "-y", s.sagaID(undone), "--reason", "parcel returned")
-	require.Zero(t, code, out)
+	s.exits(0, "saga", "resolve", "--compensate", "-y", s.sagaID(undone), "--reason", "parcel returned")
 	s.await(undone, "CANCELED")
 	require.Equal(t, []string{"POST /parcels"}, w.targets(kept, "parcel"))
 	require.Equal(t, []string{"POST /parcels", "POST /parcels/back"}, w.targets(undone, "parcel"))
@@ -101,8 +98,7 @@ undo: { method: DELETE, url: "/charges/{{ meta.eventId }}", by_key: true, result
 	})
 	id := s.event("a", "Charged", `{}`)
 	s.awaitSagaState(id, "RUNNING", "in doubt")
-	out, code := s.run("saga", "resolve", "--compensate", "-y", id, "--reason", "confirmed removed")
-	require.Zero(t, code, out)
+	s.exits(0, "saga", "resolve", "--compensate", "-y", id, "--reason", "confirmed removed")
 	s.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, []string{"POST /charges", "DELETE /charges/" + id}, w.targets("a", "charge"))
 }
@@ -128,16 +124,12 @@ func TestCompensationHold(t *testing.T) {
 	s.ebb.AwaitCLI(func(out string, _ int) bool { return strings.Contains(out, "--destination charge --step HELD") }, "status")
 	first := s.text(`SELECT min(saga_id::text) FROM ebb.steps WHERE reason_code = 'held'`)
 	s.awaitSagaState(first, "RUNNING", "held by compensation_hold")
-	out, code := s.run("saga", "resolve", "--destination", "stock", "--step", "HELD", "--compensate", "--yes", "--reason", "wrong name")
-	require.Zero(t, code, out)
+	out := s.exits(0, "saga", "resolve", "--destination", "stock", "--step", "HELD", "--compensate", "--yes", "--reason", "wrong name")
 	require.Contains(t, out, "Nothing to do")
-	s.until(func() (bool, string) { // a saga that fails after the preview would stay on hold
-		failed := s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'charge' AND state IN ('REJECTED', 'PARKED')`)
-		return failed == "6", failed + " sagas have failed"
-	})
-	out, code = s.run("saga", "resolve", "--destination", "charge", "--step", "HELD", "--compensate",
+	// A saga that fails after the preview would stay on hold.
+	s.awaitRows(6, "ebb.steps WHERE destination = 'charge' AND state IN ('REJECTED', 'PARKED')")
+	s.exits(0, "saga", "resolve", "--destination", "charge", "--step", "HELD", "--compensate",
 		"--yes", "--reason", "the rejections are valid")
-	require.Zero(t, code, out)
 	for _, id := range ids {
 		s.awaitSagaState(id, "COMPENSATED")
 	}

@@ -68,7 +68,7 @@ func startLedger(t *testing.T, more string) *ledgerAPI {
 	require.NoError(t, os.WriteFile(b.tokenFile, []byte("first-token"), 0o600))
 	b.fakeAPI = startFakeAPI(t, b.serve)
 	b.stack = b.pipeline(t, map[string]string{"bank": strings.Replace(ledgerFile(more), "TOKEN_FILE", b.tokenFile, 1)})
-	b.awaitSagaState(b.event("known", "Placed", `{}`), "COMPLETED")
+	b.completeOrder("known")
 	return b
 }
 
@@ -136,18 +136,9 @@ func (b *ledgerAPI) posts(aggregate string) int {
 	return len(slices.DeleteFunc(b.fakeAPI.Calls(aggregate, "bank"), func(r fakeapi.Request) bool { return r.Method == "GET" }))
 }
 
-func (b *ledgerAPI) operate(args ...string) {
-	b.t.Helper()
-	b.exits(0, append(args, "--yes", "--reason", "test")...)
-}
-
 // update replaces the file and waits until it is registered.
 func (b *ledgerAPI) update(file string) {
-	file = strings.Replace(file, "TOKEN_FILE", b.tokenFile, 1)
-	save(b.t, b.dir, "bank", file)
-	b.until(func() (bool, string) {
-		return b.text(`SELECT count(*)::text FROM ebb.destinations WHERE spec = $1`, []byte(file)) != "0", "the file is not registered"
-	})
+	b.deploy("bank", strings.Replace(file, "TOKEN_FILE", b.tokenFile, 1))
 }
 
 func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
@@ -161,9 +152,9 @@ func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 		b.requireSuggestion(id, "--not-happened")
 	}
 	b.fail("canceled", "refund", invalidRequest)
-	b.operate("saga", "resolve", "--compensate", canceled)
+	b.confirm("saga", "resolve", "--compensate", canceled)
 	b.awaitSagaState(canceled, "COMPENSATING", "no result rule matches")
-	b.operate("saga", "resolve", canceled, "bank", "--happened")
+	b.confirm("saga", "resolve", canceled, "bank", "--happened")
 	b.awaitSagaState(canceled, "COMPENSATING", "bank undo needs action")
 	b.requireSuggestion(canceled, "--not-happened")
 
@@ -171,9 +162,9 @@ func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 	b.update(strings.NewReplacer("/charge", `"/charge?v=2"`, "/refund", `"/refund?v=2"`).Replace(ledgerFile(ledgerUndo)))
 	out, code := b.run("saga", "retry", retried, "--yes", "--reason", "test")
 	require.NotZero(t, code, out)
-	b.operate("saga", "resolve", invalid, "bank", "--not-happened")
-	b.operate("saga", "resolve", canceled, "bank", "undo", "--not-happened")
-	b.operate("saga", "retry", canceled)
+	b.confirm("saga", "resolve", invalid, "bank", "--not-happened")
+	b.confirm("saga", "resolve", canceled, "bank", "undo", "--not-happened")
+	b.confirm("saga", "retry", canceled)
 	b.awaitSagaState(invalid, "COMPLETED")
 	b.awaitSagaState(canceled, "COMPENSATED")
 	require.Equal(t, "charge refund", b.ledger("canceled"))
@@ -193,8 +184,8 @@ func TestUnmatched_ClientErrorIsLookedUp(t *testing.T) {
 	require.Equal(t, 1, b.posts("invalid"))
 
 	b.Heal("")
-	b.operate("saga", "retry", invalid)
-	b.operate("saga", "resolve", "--compensate", canceled)
+	b.confirm("saga", "retry", invalid)
+	b.confirm("saga", "resolve", "--compensate", canceled)
 	b.awaitSagaState(invalid, "COMPLETED")
 	b.awaitSagaState(canceled, "COMPENSATED")
 	require.Equal(t, "charge", b.ledger("charged"))
@@ -212,7 +203,7 @@ func TestUnmatched_ReclassifiedDuringLookups(t *testing.T) {
 		return strings.Contains(b.outcomes(id, "bank"), "NOT_FOUND"), b.describeSteps(id)
 	})
 	b.update(strings.Replace(ledgerFile(slowLookup), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
-	b.operate("saga", "retry", id)
+	b.confirm("saga", "retry", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	require.Empty(t, b.ledger("a"))
 }
@@ -222,10 +213,9 @@ func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
 	undo := "undo: { method: POST, url: /refund, " + okResult + ", lookup: { url: /refund, " +
 		"result: [ { succeeded: response.state == \"done\" }, { not_found: status == 404 } ] } }\n"
 	b := startLedger(t, "idempotent: true\n"+ledgerLookup+undo)
-	refunded := b.event("refunded", "Placed", `{}`)
-	b.awaitSagaState(refunded, "COMPLETED")
+	refunded := b.completeOrder("refunded")
 	b.fail("refunded", "refund", lostResponse)
-	b.operate("saga", "resolve", "--compensate", refunded)
+	b.confirm("saga", "resolve", "--compensate", refunded)
 	charged := b.order("charged", lostResponse)
 	b.until(func() (bool, string) {
 		return b.posts("charged") > 0 && b.posts("refunded") > 1, "the calls were not sent"
@@ -247,9 +237,9 @@ func TestInDoubt_OnlyUndoIsIdempotent(t *testing.T) {
 	b := startLedger(t, "undo: { method: POST, url: /refund, idempotent: true, "+okResult+" }\n")
 	id := b.order("a", lostResponse)
 	b.awaitSagaState(id, "RUNNING", "not safe to resend")
-	b.operate("saga", "resolve", id, "bank", "--happened")
+	b.confirm("saga", "resolve", id, "bank", "--happened")
 	b.fail("a", "refund", lostResponse)
-	b.operate("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.until(func() (bool, string) { return b.posts("a") > 2, "the refund was not resent" })
 	b.Heal("")
 	b.awaitSagaState(id, "COMPENSATED")
@@ -261,7 +251,7 @@ func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 	b := startLedger(t, "undo: none\n")
 	canceled := b.order("canceled", gatewayTimeout)
 	b.awaitSagaState(canceled, "RUNNING", "no result rule matches")
-	b.operate("saga", "resolve", "--compensate", canceled)
+	b.confirm("saga", "resolve", "--compensate", canceled)
 	b.awaitSagaState(canceled, "COMPENSATED")
 
 	b.update(ledgerFile("undo: none\non_rejected: ignore\n"))

@@ -80,8 +80,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		require.Equal(t, "COMPENSATING", s.saga(id).State)
 		require.Empty(t, s.effects(id, simulator.Shipping, simulator.Undo), "dependencies must not be undone while the charge is in doubt")
 		s.clearFaults()
-		out, code := s.run("saga", "retry", s.sagaID(id), "--yes", "--reason", "the API works again")
-		require.Zero(t, code, out)
+		s.exits(0, "saga", "retry", s.sagaID(id), "--yes", "--reason", "the API works again")
 		s.await(id, "CANCELED")
 
 		require.Equal(t, []simulator.Kind{
@@ -105,18 +104,14 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			key := s.idempotencyKey(s.sagaID(id), simulator.Billing, saga.Do, 1)
 			require.Equal(t, key, s.requireSameCalls(id, simulator.Billing, simulator.Do, 1)[0].Key)
 			require.Equal(t, stepRow{State: "PARKED", InDoubt: true, Attempt: 1, Epoch: 1}, s.step(id, simulator.Billing, "do"))
-			out, code := s.run("saga", "show", id)
-			require.Zero(t, code, out)
+			out := s.exits(0, "saga", "show", id)
 			require.Contains(t, out, key)
-			out, code = s.run("saga", "retry", s.sagaID(id), "--dry-run")
-			require.Zero(t, code, out)
+			out = s.exits(0, "saga", "retry", s.sagaID(id), "--dry-run")
 			require.Contains(t, out, "not idempotent")
-			out, code = s.run("saga", "retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
-			require.Equal(t, harness.ExitRejected, code, out)
+			out = s.exits(harness.ExitRejected, "saga", "retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
 			require.Contains(t, out, "not idempotent")
-			out, code = s.run("saga", "resolve", "-y", s.sagaID(id), "inventory", "do", "--without-response",
+			s.exits(harness.ExitRejected, "saga", "resolve", "-y", s.sagaID(id), "inventory", "do", "--without-response",
 				"--manual", "none", "--reason", "already done")
-			require.Equal(t, harness.ExitRejected, code, out)
 			s.cancel(id) // a canceled saga must not reach COMPENSATED either
 		}
 		for _, id := range ids {
@@ -139,12 +134,10 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			response := filepath.Join(t.TempDir(), "charge.json")
 			require.NoError(t, os.WriteFile(response, fmt.Appendf(nil, `{"processingId":%[1]q,"transaction":{"id":%[1]q}}`,
 				s.effects(id, simulator.Billing, simulator.Do)[0].Resource), 0o600))
-			out, code := s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--reason", "seen at the gateway")
-			require.Equal(t, harness.ExitUsage, code, out)
+			out := s.exits(harness.ExitUsage, "saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--reason", "seen at the gateway")
 			require.Regexp(t, "nothing was changed.*--response FILE.*--without-response", out)
-			out, code = s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--response", response,
+			s.exits(0, "saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--response", response,
 				"--reason", "seen at the gateway")
-			require.Zero(t, code, out)
 			s.await(id, "CANCELED")
 			s.until(func() (bool, string) { return s.order(id).Attention == nil, "the order still needs attention" })
 			require.Len(t, s.effects(id, simulator.Billing, simulator.Undo), 1)
@@ -163,16 +156,13 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		id := s.create()
 		s.awaitParked(id, simulator.Billing, "do", saga.ReasonUnsafeToResend)
 		s.clearFaults()
-		out, code := s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--not-happened", "--reason", "not in the gateway's list")
-		require.Zero(t, code, out)
+		s.exits(0, "saga", "resolve", "-y", s.sagaID(id), "billing", "--not-happened", "--reason", "not in the gateway's list")
 		s.await(id, "CONFIRMED")
 		s.requireSameCalls(id, simulator.Billing, simulator.Do, 2)
 		require.Len(t, s.effects(id, simulator.Billing, ""), 1)
-		out, code = s.run("saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "the customer is on a list")
-		require.Zero(t, code, out)
+		s.exits(0, "saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "the customer is on a list")
 		s.await(id, "CANCELED")
-		out, code = s.run("saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "again")
-		require.Equal(t, harness.ExitRejected, code, out)
+		s.exits(harness.ExitRejected, "saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "again")
 		s.oracle()
 	})
 

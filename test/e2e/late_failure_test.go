@@ -46,7 +46,7 @@ func TestStripe_WatchesRefunds(t *testing.T) {
 		p.on(order, "POST /v1/refunds", response)
 		id := p.event(order, "Placed", cardOrder)
 		p.awaitSagaState(id, "COMPLETED")
-		p.operate("saga", "resolve", "--compensate", id)
+		p.confirm("saga", "resolve", "--compensate", id)
 		return id
 	}
 	alreadyRefunded := respondWith(400, `{"error":{"type":"invalid_request_error","code":"charge_already_refunded"}}`)
@@ -90,7 +90,7 @@ func TestAdyen_WatchesCapture(t *testing.T) {
 
 	// Adyen's own retry succeeds after the order was given up, so the payment is reversed.
 	p.confirm("saga", "resolve", id, "adyen", "--accept-conflict")
-	p.operate("saga", "resolve", "--compensate", id)
+	p.confirm("saga", "resolve", "--compensate", id)
 	p.awaitSagaState(id, "COMPENSATED")
 	key := p.fakeAPI.Calls("a", "")[0].Key
 	webhooks.deliver(`{"destination":"adyen","direction":"do","key":"`+key+`","payload":
@@ -124,7 +124,7 @@ func TestAdyen_ChecksPayloadOfPaymentWithoutID(t *testing.T) {
 	})
 	webhooks.deliver(paymentOf("a"), "applied")
 	p.on("a", "POST /payments/Pa/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
-	p.operate("saga", "resolve", "--compensate", ids["a"])
+	p.confirm("saga", "resolve", "--compensate", ids["a"])
 	p.awaitFirstRequest("a", "POST /payments/Pa/reversals")
 	key := p.fakeAPI.Calls("a", "")[1].Key
 	webhooks.deliver(`{"destination":"adyen","direction":"undo","key":"`+key+`",

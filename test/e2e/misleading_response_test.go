@@ -111,8 +111,7 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 		}
 		require.Equal(t, 1, ledger.Count(order, "charge"), order)
 	}
-	out, code := s.run("saga", "resolve", "-y", ids["refund-422"], "paid", "undo", "--happened", "--reason", "seen in the list")
-	require.Zero(t, code, out)
+	s.exits(0, "saga", "resolve", "-y", ids["refund-422"], "paid", "undo", "--happened", "--reason", "seen in the list")
 	s.awaitSagaState(ids["refund-422"], "COMPENSATED")
 }
 

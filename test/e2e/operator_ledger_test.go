@@ -13,13 +13,6 @@ var (
 	replayedFail = ledgerFault{refuses: true, replayed: true, response: respondWith(400, `{"code":"INVALID"}`)}
 )
 
-// charge completes a saga and returns its ID.
-func (b *ledgerAPI) charge(aggregate string) string {
-	id := b.event(aggregate, "Placed", `{}`)
-	b.awaitSagaState(id, "COMPLETED")
-	return id
-}
-
 // resend runs `ebb replay --mode resend`, whose exit code depends on how soon the step parks.
 func (b *ledgerAPI) resend(id string) {
 	b.run("replay", "bank", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
@@ -38,7 +31,7 @@ func TestResend_RemembersFirstCharge(t *testing.T) {
 	b := startLedger(t, settings)
 	b.update(strings.Replace(ledgerFile(settings), "result: [ ", "result: [ { rejected: status == 402 }, ", 1))
 	chargeAndResend := func(aggregate string, fault ledgerFault) string {
-		id := b.charge(aggregate)
+		id := b.completeOrder(aggregate)
 		b.fail(aggregate, "charge", fault)
 		b.resend(id)
 		return id
@@ -46,7 +39,7 @@ func TestResend_RemembersFirstCharge(t *testing.T) {
 
 	id := chargeAndResend("unavailable", ledgerFault{refuses: true, response: respondWith(503, `{}`), next: &declinedCard})
 	b.awaitSagaState(id, "COMPLETED", "rejected")
-	b.operate("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.requireRefunded("unavailable", id)
 
 	id = chargeAndResend("unmatched", invalidRequest)
@@ -54,52 +47,52 @@ func TestResend_RemembersFirstCharge(t *testing.T) {
 	out, code := b.run("saga", "resolve", id, "bank", "--skip", "--yes", "--reason", "test")
 	require.NotZero(t, code)
 	require.Contains(t, out, "effect of its own")
-	b.operate("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.awaitSagaState(id, "COMPENSATING", "no result rule matches")
-	b.operate("saga", "resolve", id, "bank", "--not-happened")
+	b.confirm("saga", "resolve", id, "bank", "--not-happened")
 	b.requireRefunded("unmatched", id)
 
 	id = chargeAndResend("declined-twice", declinedCard)
 	b.awaitSagaState(id, "COMPLETED", "rejected")
-	b.operate("saga", "resolve", id, "bank", "--not-happened")
+	b.confirm("saga", "resolve", id, "bank", "--not-happened")
 	b.awaitSagaState(id, "COMPLETED", "rejected")
 	require.Equal(t, 3, b.posts("declined-twice"))
-	b.operate("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.requireRefunded("declined-twice", id)
 
 	id = chargeAndResend("skipped", declinedCard)
 	b.awaitSagaState(id, "COMPLETED", "rejected")
 	b.requireSuggestion(id, "--skip")
-	b.operate("saga", "resolve", id, "bank", "--skip")
-	b.operate("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "resolve", id, "bank", "--skip")
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.requireRefunded("skipped", id)
 
 	// An operator, or a new rule, declares an unmatched response to be a rejection.
 	cancelAfterResend := func(aggregate string) string {
 		id := chargeAndResend(aggregate, invalidRequest)
 		b.awaitSagaState(id, "COMPLETED", "no result rule matches")
-		b.operate("saga", "resolve", "--compensate", id)
+		b.confirm("saga", "resolve", "--compensate", id)
 		b.awaitSagaState(id, "COMPENSATING", "succeeded before it was resent")
 		return id
 	}
 	id = cancelAfterResend("operator")
-	b.operate("saga", "resolve", id, "bank", "--rejected")
+	b.confirm("saga", "resolve", id, "bank", "--rejected")
 	b.requireRefunded("operator", id)
 
 	id = cancelAfterResend("rule")
 	b.update(strings.Replace(ledgerFile(settings), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
-	b.operate("saga", "retry", id)
+	b.confirm("saga", "retry", id)
 	b.requireRefunded("rule", id)
 }
 
 func TestResend_NotSentWithAnotherCredential(t *testing.T) {
 	t.Parallel()
 	b := startLedger(t, "idempotent: true\n"+ledgerUndo)
-	id := b.charge("a")
+	id := b.completeOrder("a")
 	b.setToken("second-token")
 	b.resend(id)
 	b.awaitSagaState(id, "COMPLETED", "the credential has changed")
-	b.operate("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.requireRefunded("a", id)
 }
 
@@ -116,22 +109,20 @@ func TestNotHappened_AnsweredRequestGetsNewKey(t *testing.T) {
 	id := b.order("charge", replayedFail)
 	b.awaitSagaState(id, "RUNNING", "no result rule matches")
 	b.Heal("")
-	b.operate("saga", "resolve", id, "bank", "--not-happened")
+	b.confirm("saga", "resolve", id, "bank", "--not-happened")
 	b.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, "charge", b.ledger("charge"))
 
 	received := ledgerFault{refuses: true, replayed: true, response: respondWith(200, `{"state":"received","id":"r1"}`)}
 	for aggregate, fault := range map[string]ledgerFault{"unmatched": replayedFail, "pending": received} {
-		id := b.charge(aggregate)
+		id := b.completeOrder(aggregate)
 		b.fail(aggregate, "refund", fault)
-		b.operate("saga", "resolve", "--compensate", id)
-		b.until(func() (bool, string) {
-			return b.text(`SELECT count(*)::text FROM ebb.steps WHERE saga_id = $1 AND response_kind <> ''`, id) == "1", b.describeSteps(id)
-		})
+		b.confirm("saga", "resolve", "--compensate", id)
+		b.awaitRows(1, "ebb.steps WHERE saga_id = $1 AND response_kind <> ''", id)
 		b.Heal("")
-		b.operate("saga", "resolve", id, "bank", "undo", "--not-happened")
+		b.confirm("saga", "resolve", id, "bank", "undo", "--not-happened")
 		b.awaitSagaState(id, "COMPENSATING", "had no effect")
-		b.operate("saga", "retry", id)
+		b.confirm("saga", "retry", id)
 		b.requireRefunded(aggregate, id)
 	}
 }
@@ -142,7 +133,7 @@ func TestNotFound_AnsweredRequestGetsNewKey(t *testing.T) {
 	id := b.order("a", replayedFail)
 	b.awaitSagaState(id, "RUNNING", "not found at the destination")
 	b.Heal("")
-	b.operate("saga", "retry", id)
+	b.confirm("saga", "retry", id)
 	b.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, "charge", b.ledger("a"))
 }
@@ -151,17 +142,17 @@ func TestMisconfigured_CorrectedURLIsUsed(t *testing.T) {
 	t.Parallel()
 	mistyped := strings.Replace(ledgerUndo, "/refund", "/refnud", 1)
 	b := startLedger(t, mistyped)
-	before := b.charge("before")
-	after := b.charge("after")
+	before := b.completeOrder("before")
+	after := b.completeOrder("after")
 	b.fail("before", "refnud", noSuchRoute)
 	b.fail("after", "refnud", noSuchRoute)
-	b.operate("saga", "resolve", "--compensate", before)
+	b.confirm("saga", "resolve", "--compensate", before)
 	b.until(func() (bool, string) { return b.posts("before") > 1, "the undo was not sent" })
 	b.update(ledgerFile(ledgerUndo))
-	b.operate("saga", "resolve", "--compensate", after)
+	b.confirm("saga", "resolve", "--compensate", after)
 	b.awaitSagaState(before, "COMPENSATING", "a retry sends the corrected one")
 	b.awaitSagaState(after, "COMPENSATING", "a retry sends the corrected one")
-	b.operate("saga", "retry", "--destination", "bank")
+	b.confirm("saga", "retry", "--destination", "bank")
 	b.requireRefunded("before", before)
 	b.requireRefunded("after", after)
 

@@ -42,10 +42,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	require.NoError(t, err)
 	_, err = store.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
-	save(t, s.dir, "pay", destinationFile("pay", "placed", "aggregate: booking\n"+baselineFile))
-	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.destinations WHERE name = 'pay'") == "1", "pay is not registered"
-	})
+	s.deploy("pay", destinationFile("pay", "placed", "aggregate: booking\n"+baselineFile))
 	record := &kgo.Record{Topic: topic, Key: []byte(id), Value: []byte("{}"), Headers: stream.Headers("4711", "placed", 1)}
 	require.NoError(t, producer.ProduceSync(t.Context(), record).FirstErr())
 	s.awaitKilled("outcomes.after-send")

@@ -33,9 +33,8 @@ func startTenant(t *testing.T) *tenant {
 		"CREATE TABLE public.outbox (id bigserial PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload jsonb)")
 	require.NoError(t, err)
 	s.exits(0, "source", "add", "public.outbox", "--aggregate", "shop", "--sources", t.TempDir())
-	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
+	s.deploy("psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
 		"request: { url: \"/{{ event.charge }}\" }\n%s\n", api.url, okResult))
-	s.awaitRows("1", "ebb.destinations WHERE name = 'psp'")
 	return s
 }
 
@@ -47,11 +46,6 @@ func (s *tenant) write(key, charge string, blocks int) {
 		key, charge, blocks)
 }
 
-func (s *tenant) awaitRows(want, from string) {
-	s.t.Helper()
-	s.until(func() (bool, string) { return s.text("SELECT count(*)::text FROM "+from) == want, from })
-}
-
 // awaitLedger waits until the API has received exactly these charges and Ebb has recorded them.
 func (s *tenant) awaitLedger(want ...string) {
 	s.t.Helper()
@@ -59,7 +53,7 @@ func (s *tenant) awaitLedger(want ...string) {
 		got := s.ledger.Effects("shop")
 		return slices.Equal(want, got), fmt.Sprint("ledger: ", got)
 	})
-	s.awaitRows(fmt.Sprint(len(want)), "ebb.steps WHERE destination = 'psp' AND state = 'SUCCEEDED'")
+	s.awaitRows(len(want), "ebb.steps WHERE destination = 'psp' AND state = 'SUCCEEDED'")
 }
 
 func TestSourceAdd_UnusableOutboxBlocksNothing(t *testing.T) {
@@ -101,7 +95,7 @@ func TestRelay_OversizedRowDelaysOnlyItsAggregate(t *testing.T) {
 	s.write("a", "next", 0)
 	s.write("b", "other", 0)
 	s.await(s.create(), "CONFIRMED")
-	s.awaitRows("1", "ebb.steps WHERE destination = 'psp' AND state = 'PARKED'")
+	s.awaitRows(1, "ebb.steps WHERE destination = 'psp' AND state = 'PARKED'")
 	s.awaitLedger("other")
 
 	out := s.exits(harness.ExitFailed, "status")

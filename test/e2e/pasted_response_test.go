@@ -72,7 +72,7 @@ func (l labelAPI) paste(id, destination, response string, verdict ...string) []s
 func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 	t.Parallel()
 	l := startLabelAPI(t, map[string]string{"labels": labelsFile})
-	l.awaitSagaState(l.event("normal", "Placed", `{}`), "COMPLETED")
+	l.completeOrder("normal")
 	first := l.lose("lost-1")
 	second := l.lose("lost-2")
 
@@ -99,10 +99,7 @@ func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 
 	// A rename does not make Ebb forget the labels.
 	require.NoError(t, os.Rename(filepath.Join(l.dir, "labels.yaml"), filepath.Join(l.dir, "carrier.yaml")))
-	save(t, l.dir, "carrier", strings.Replace(labelsFile, "destination: labels", "destination: carrier\nrenamed_from: labels", 1))
-	l.until(func() (bool, string) {
-		return l.text(`SELECT count(*)::text FROM ebb.destinations WHERE name = 'carrier'`) != "0", "the file is not registered"
-	})
+	l.deploy("carrier", strings.Replace(labelsFile, "destination: labels", "destination: carrier\nrenamed_from: labels", 1))
 	third := l.lose("lost-3")
 	require.Contains(t, l.exits(harness.ExitRejected, l.paste(third, "carrier", labelOf("normal"), "--happened")...), "order/normal")
 }
@@ -115,7 +112,7 @@ func TestPastedResponse_CannotFeedALaterStepOfAnotherOrder(t *testing.T) {
 		"print":  "destination: print\nrequest: { url: \"/prints/{{ from.labels.label }}\" }\n" + call,
 		"pickup": "destination: pickup\nrequest: { url: \"/depots/{{ from.labels.depot }}\" }\n" + call,
 	})
-	l.awaitSagaState(l.event("normal", "Placed", `{}`), "COMPLETED")
+	l.completeOrder("normal")
 	id := l.lose("lost-1")
 	require.Contains(t, l.exits(harness.ExitRejected, l.paste(id, "labels", labelOf("normal"), "--happened")...), "order/normal")
 

@@ -28,11 +28,9 @@ func TestPgBouncer(t *testing.T) {
 	s.await(id, "CONFIRMED")
 	s.cancel(id)
 	s.await(id, "CANCELED")
-	out, code := s.run("why", id, "--dsn", session)
-	require.Zero(t, code, out)
+	s.exits(0, "why", id, "--dsn", session)
 
-	out, code = s.run("run", "consumer", "--pool-size", "1")
-	require.Equal(t, 2, code, out)
+	out := s.exits(2, "run", "consumer", "--pool-size", "1")
 	require.Contains(t, out, "must be at least 2")
 
 	for _, test := range []struct{ command, dsn, message string }{

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -26,14 +25,6 @@ func (s shop) charges() []string {
 		names[i] = strings.TrimPrefix(target, "POST /")
 	}
 	return names
-}
-
-func (s shop) awaitRows(n int, from string) {
-	s.t.Helper()
-	s.until(func() (bool, string) {
-		got := s.text("SELECT count(*)::text FROM " + from)
-		return got == strconv.Itoa(n), got + " rows in " + from
-	})
 }
 
 func (s shop) awaitCharges(n int) []string {

@@ -74,10 +74,7 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	first.Resume()
 	const lateResults = `SELECT count(*)::text FROM ebb.calls WHERE worker = $1 AND epoch = 1 AND error <> 'worker lease expired'
 		AND saga_id IN (SELECT saga_id FROM ebb.steps WHERE destination = 'billing' AND epoch > 1)`
-	a.until(func() (bool, string) {
-		n := a.text(lateResults, zombie)
-		return n == "5", n + " late results have arrived"
-	})
+	a.awaitText("5", lateResults, zombie)
 	a.awaitMembers(simulator.Billing, 2)
 	last := a.create()
 	a.await(last, "CONFIRMED")

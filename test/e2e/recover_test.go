@@ -117,23 +117,20 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	delete(files.files, simulator.Billing)
 	delete(files.files, simulator.Shipping)
 	s := startWith(t, files, harness.Options{DSN: server.DSN(), Partitions: 1})
-	awaitCount := func(want, from string) {
-		s.until(func() (bool, string) { return s.text("SELECT count(*)::text FROM "+from) == want, from })
-	}
 	replay := func(args ...string) {
 		s.exits(0, append([]string{"replay", "--since", "1h", "--reason", "test", "--yes"}, args...)...)
-		awaitCount("0", "ebb.operations WHERE finished_at IS NULL")
+		s.awaitRows(0, "ebb.operations WHERE finished_at IS NULL")
 	}
 	old := s.create()
 	s.await(old, "CONFIRMED")
 	promote := server.keepStandby()
 
 	save(t, s.dir, simulator.Shipping, (&file{}).text(simulator.Shipping))
-	awaitCount("3", "ebb.destinations")
+	s.awaitRows(3, "ebb.destinations")
 	replay(simulator.Shipping)
 	replay(simulator.Inventory, "--mode", "resend")
 	save(t, s.dir, simulator.Inventory, (&file{attempts: 5}).text(simulator.Inventory))
-	awaitCount("4", "ebb.destinations")
+	s.awaitRows(4, "ebb.destinations")
 	replay(simulator.Inventory, "--mode", "redo")
 	recent := s.create()
 	s.await(recent, "CONFIRMED")
@@ -141,11 +138,11 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	s.await(erased, "CONFIRMED")
 	s.exits(0, "saga", "cancel", erased, "--reason", "requested by "+customer, "--yes")
 	s.await(erased, "CANCELED")
-	awaitCount("0", "ebb.operations WHERE finished_at IS NULL")
+	s.awaitRows(0, "ebb.operations WHERE finished_at IS NULL")
 	s.exits(0, "admin", "erase", "--customer", customer, "--reason", "request 114", "--yes")
 	client, _ := s.ebb.Kafka()
 	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("x")}).FirstErr())
-	awaitCount("1", "ebb.dead_letters")
+	s.awaitRows(1, "ebb.dead_letters")
 	s.exits(0, "dlq", "dismiss", "--reason", "test", "--yes")
 	s.exits(0, "destination", "pause", simulator.FraudCheck, "--reason", "test")
 	s.until(func() (bool, string) {

@@ -102,8 +102,7 @@ redact: { body: $.account }
 	for _, args := range [][]string{
 		{"saga", "list", "--json"}, {"saga", "show", id}, {"saga", "show", id, "--calls"}, {"saga", "show", id, "--json"},
 	} {
-		out, code := s.run(args...)
-		require.Zero(t, code, out)
+		out := s.exits(0, args...)
 		require.NotContains(t, out, card)
 		require.NotContains(t, out, token)
 		require.NotContains(t, out, iban)

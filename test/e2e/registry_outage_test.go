@@ -55,10 +55,7 @@ func TestRegistryOutage(t *testing.T) {
 	registry.Restore()
 	s.awaitCompleted(s.create(), 1)
 	// The two records are dead letters only because no file mentions their type.
-	s.until(func() (bool, string) {
-		codes := s.text("SELECT coalesce(string_agg(code, ' '), '') FROM ebb.dead_letters")
-		return codes == "unmentioned unmentioned", codes
-	})
+	s.awaitText("unmentioned unmentioned", "SELECT coalesce(string_agg(code, ' '), '') FROM ebb.dead_letters")
 	require.Empty(t, s.effects("0", "", simulator.Do))
 	s.oracle()
 }

@@ -69,12 +69,6 @@ func (b *replayingBank) requireHolds(aggregate string, want int) {
 	require.Equal(b.t, want, b.ledger.Count(aggregate, "/holds")-b.ledger.Count(aggregate, "/releases"), "stock of %s", aggregate)
 }
 
-// confirm runs an operator's command without a prompt, and returns its output.
-func (s *stack) confirm(args ...string) string {
-	s.t.Helper()
-	return s.exits(0, append(args, "--yes", "--reason", "checked with the vendor")...)
-}
-
 func TestCompensationHold_SavesValidOrders(t *testing.T) {
 	t.Parallel()
 	b := startReplayingBank(t, "compensation_hold: { count: 1 }\n")
@@ -103,9 +97,7 @@ func TestCompensationHold_SavesValidOrders(t *testing.T) {
 		b.awaitSagaState(id, "COMPLETED")
 		b.requireHolds(aggregate, 1)
 	}
-	b.until(func() (bool, string) {
-		return b.text("SELECT active::text FROM ebb.compensation_holds") == "false", "the hold has not ended"
-	})
+	b.awaitText("false", "SELECT active::text FROM ebb.compensation_holds")
 }
 
 func TestRejection_DoesNotPreventRefund(t *testing.T) {
@@ -113,8 +105,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	b := startReplayingBank(t, "")
 
 	// The refund is declined twice. Each retry needs a new key, which is also part of the body.
-	id := b.event("refund", "Placed", `{}`)
-	b.awaitSagaState(id, "COMPLETED")
+	id := b.completeOrder("refund")
 	b.declines.Store(true)
 	b.confirm("saga", "resolve", "--compensate", id)
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
@@ -127,8 +118,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	b.requireHolds("refund", 0)
 
 	// The resend of a payment is declined, which leaves the first payment to be refunded.
-	id = b.event("resend", "Placed", `{}`)
-	b.awaitSagaState(id, "COMPLETED")
+	id = b.completeOrder("resend")
 	b.rejectsDuplicates.Store(true)
 	b.run("replay", "pay", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
 	b.awaitSagaState(id, "COMPLETED", "pay do needs action: rejected")

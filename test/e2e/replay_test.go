@@ -34,8 +34,7 @@ func (l *ledger) respond(c fakeapi.Request) fakeapi.Response {
 // returns true, and waits for the operation to finish.
 func (s *stack) operation(inProgress func() bool, args ...string) {
 	s.t.Helper()
-	out, code := s.run(args...)
-	require.Zero(s.t, code, out)
+	s.exits(0, args...)
 	s.until(func() (bool, string) { return inProgress(), "nothing is called" })
 	s.kill()
 	s.restart()

@@ -62,19 +62,7 @@ func (p *scriptedAPI) place(aggregate string, status int, body string) string {
 
 // update replaces the file and waits until it is registered.
 func (p *scriptedAPI) update(file string) {
-	save(p.t, p.dir, "pay", payFile(file))
-	p.until(func() (bool, string) {
-		return p.text(`SELECT count(*)::text FROM ebb.destinations WHERE spec = $1`, []byte(payFile(file))) != "0", "the file is not registered"
-	})
-}
-
-func (p *scriptedAPI) operate(args ...string) {
-	p.t.Helper()
-	if args[0] == "saga" {
-		args = append(args, "--yes")
-	}
-	out, code := p.run(append(args, "--reason", "test")...)
-	require.Zero(p.t, code, out)
+	p.deploy("pay", payFile(file))
 }
 
 // changes lists the aggregate's requests other than GET.
@@ -133,11 +121,11 @@ poll: { url: "/payments/{{ response.id }}", result: [ { succeeded: response.stat
 	p.on("open", "GET /payments/p4", respondWith(200, `{"id":"p4","state":"paid"}`))
 	out, _ = p.run("saga", "retry", "--destination", "pay", "--dry-run")
 	require.Contains(t, out, "can start compensation")
-	p.operate("saga", "retry", "--destination", "pay", "--yes")
+	p.confirm("saga", "retry", "--destination", "pay")
 	for id, state := range map[string]string{settled: "COMPLETED", open: "COMPLETED", declined: "COMPENSATED", unfunded: "COMPENSATED"} {
 		p.awaitSagaState(id, state)
 	}
-	p.operate("saga", "resolve", "--compensate", settled)
+	p.confirm("saga", "resolve", "--compensate", settled)
 	p.awaitSagaState(settled, "COMPENSATED")
 	require.Equal(t, "/holds /payments /payments/p1/refunds /releases", p.changes("settled"))
 	require.Equal(t, "/holds /payments /releases", p.changes("declined"))
@@ -178,7 +166,7 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 			p.requireSuggestion(id, "--happened")
 		} else {
 			p.awaitSagaState(id, "COMPLETED")
-			p.operate("saga", "resolve", "--compensate", id)
+			p.confirm("saga", "resolve", "--compensate", id)
 			p.awaitSagaState(id, "COMPENSATED")
 		}
 		require.Equal(t, want, p.changes("a"))
@@ -209,7 +197,7 @@ func TestPending_CancelWaitsForPaymentAndRefund(t *testing.T) {
 	p.on("a", "POST /payments/p1/refunds", fakeapi.Response{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	id := p.place("a", 200, `{"id":"p1","state":"open"}`)
 	p.awaitRequests("a", "GET /payments/p1", 1)
-	p.operate("saga", "resolve", "--compensate", id)
+	p.confirm("saga", "resolve", "--compensate", id)
 	for _, status := range []int{402, 404} {
 		p.on("a", "GET /payments/p1", respondWith(status, `{"state":"failed"}`))
 		p.awaitRequests("a", "GET /payments/p1", 3)
@@ -248,7 +236,7 @@ func TestPending_FailsOrTimesOut(t *testing.T) {
 
 	p.on("slow", "POST /payments/p1/refunds", fakeapi.Response{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	p.on("slow", "GET /refunds/r1", respondWith(200, `{"state":"failed"}`))
-	p.operate("saga", "resolve", "--compensate", slow)
+	p.confirm("saga", "resolve", "--compensate", slow)
 	await(slow, "", "undo rejected")
 	require.Equal(t, "/holds /payments /payments/p1/refunds", p.changes("slow"))
 
@@ -270,7 +258,7 @@ func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
 	p.on("a", "POST /payments", fakeapi.Response{Lost: true})
 	p.on("a", "POST /search/done", respondWith(200, `{"hits":[{"id":"p1","state":"open"}]}`))
 	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"paid"}`))
-	p.awaitSagaState(p.event("a", "Placed", `{}`), "COMPLETED")
+	p.completeOrder("a")
 	calls := p.fakeAPI.Calls("a", "pay")
 	require.Equal(t, []string{"POST /payments", "POST /search/done", "GET /payments/p1"}, p.targets("a", "pay"))
 	require.JSONEq(t, `{"reference":"`+calls[0].Key+`"}`, calls[1].Body)
@@ -282,10 +270,10 @@ func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 	p := startScriptedAPI(t, paidRule+strings.Replace(refundAll, "response.id", "response.idd", 1))
 	id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
 	p.awaitSagaState(id, "COMPLETED")
-	p.operate("saga", "resolve", "--compensate", id)
+	p.confirm("saga", "resolve", "--compensate", id)
 	p.awaitSagaState(id, "COMPENSATING", "pay undo needs action")
 	p.update(paidRule + refundAll)
-	p.operate("saga", "retry", id, "--yes")
+	p.confirm("saga", "retry", id)
 	p.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, "/holds /payments /payments/p1/refunds /releases", p.changes("a"))
 	var keys []string
@@ -326,9 +314,9 @@ undo:
 	p.awaitSagaState(open, "RUNNING", "the API responded to the request with a 2xx")
 	require.Equal(t, "/holds /payments", p.changes("open"))
 
-	p.operate("saga", "resolve", "--compensate", ids[1])
+	p.confirm("saga", "resolve", "--compensate", ids[1])
 	p.awaitSagaState(ids[1], "COMPENSATED")
-	p.operate("saga", "resolve", "--compensate", ids[2])
+	p.confirm("saga", "resolve", "--compensate", ids[2])
 	p.awaitRequests("lost", "GET /refunds", 3)
 	require.Equal(t, "COMPENSATING", p.sagaState(ids[2]))
 }

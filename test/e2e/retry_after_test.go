@@ -72,10 +72,7 @@ func TestRetryAfter(t *testing.T) {
 			require.Equal(t, outcome+" "+status+", SUCCEEDED 200", s.outcomes(id, destination), key)
 			continue
 		}
-		s.until(func() (bool, string) {
-			steps := s.describeSteps(id)
-			return s.text(`SELECT count(*)::text FROM ebb.calls WHERE saga_id = $1::uuid`, id) == "1", steps
-		})
+		s.awaitRows(1, "ebb.calls WHERE saga_id = $1::uuid", id)
 		// Read the scheduled delay between this attempt and the next from the store.
 		wait := s.text(`SELECT round(extract(epoch FROM next_attempt_at - updated_at) / 60)::text
 			FROM ebb.steps WHERE saga_id = $1::uuid AND state = 'READY'`, id)

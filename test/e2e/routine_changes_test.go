@@ -43,12 +43,11 @@ func TestRename_AcrossConsumerRestart(t *testing.T) {
 		require.Zero(t, list[0].Stop())
 	}
 	a.renameBilling("payments", "")
-	out, code := a.run("apply", "--destinations", a.dir)
-	require.Equal(t, harness.ExitUsage, code, out)
+	a.exits(harness.ExitUsage, "apply", "--destinations", a.dir)
 	all := a.service("consumer")
 	all.AwaitReady()
 	a.requireChargedOnceBy(a.create(), "billing")
-	out, _ = a.run("status")
+	out, _ := a.run("status")
 	require.Contains(t, out, "renamed_from: billing")
 
 	// An order that is published before the rename is finished by the consumer of the new name.
@@ -63,8 +62,7 @@ func TestRename_AcrossConsumerRestart(t *testing.T) {
 	a.requireChargedOnceBy(waiting, "billing")
 	a.requireChargedOnceBy(a.create(), "payments")
 
-	out, code = a.run("replay", "payments", "--since", "2020-01-01T00:00:00Z", "--reason", "backfill", "--yes")
-	require.Zero(t, code, out)
+	a.exits(0, "replay", "payments", "--since", "2020-01-01T00:00:00Z", "--reason", "backfill", "--yes")
 	require.Equal(t, "0", a.text("SELECT count(*)::text FROM ebb.operation_items"))
 	a.awaitAllConfirmed(3)
 }

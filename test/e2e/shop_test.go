@@ -74,9 +74,8 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 		"created_by: Placed\nunique_by: {Placed: id}\nignore: [invoice, Viewed]\n"+
 		"amount: $.total\ncurrency: {const: EUR}\n", outbox, fields), 0o600))
 	out := s.applySource(file)
-	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\nundo: none\n"+
+	s.deploy("psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\nundo: none\n"+
 		"request: { url: \"/{{ event.name }}\" }\n%s\n", s.api.url, okResult))
-	s.awaitRows(1, "ebb.destinations WHERE name = 'psp'")
 	return s, out
 }
 

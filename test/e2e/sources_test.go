@@ -75,10 +75,7 @@ func startSourceSuite(t *testing.T, start func(*sourceSuite) sourceCase) *source
 	s.ebb.AwaitReady()
 	// The source may wait for a topic that started has just created. Its destinations are applied after it, and
 	// receive no earlier event.
-	s.until(func() (bool, string) {
-		applied := s.text("SELECT count(DISTINCT name)::text FROM ebb.destinations WHERE name IN ('reserve', 'charge')")
-		return applied == "2", "the destinations are not applied"
-	})
+	s.awaitText("2", "SELECT count(DISTINCT name)::text FROM ebb.destinations WHERE name IN ('reserve', 'charge')")
 	return s
 }
 
@@ -207,9 +204,7 @@ func (s *sourceSuite) testReplay() {
 	save(s.t, s.dir, "crm", s.destination("crm", "undo: none"))
 	s.awaitExit(0, "replay", "crm", "--since", "1h", "--reason", "backfill", "--yes")
 	s.until(func() (bool, string) { return s.ledger("1") == "reserve charge crm", s.ledger("1") })
-	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.operations WHERE finished_at IS NULL") == "0", "the replay has not finished"
-	})
+	s.awaitRows(0, "ebb.operations WHERE finished_at IS NULL")
 	require.Len(s.t, s.api.Calls("", "crm"), 1, "compensated sagas are not replayed")
 	require.NoError(s.t, os.Remove(filepath.Join(s.dir, "crm.yaml")))
 	s.awaitFinding(health.FileMissing, "crm")

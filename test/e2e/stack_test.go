@@ -231,6 +231,21 @@ func (s *stack) text(sql string, args ...any) string {
 	return out
 }
 
+// awaitText waits until a query returns the given text.
+func (s *stack) awaitText(want, sql string, args ...any) {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		got := s.text(sql, args...)
+		return got == want, fmt.Sprintf("got %q, not %q, from %s", got, want, sql)
+	})
+}
+
+// awaitRows waits until a FROM clause, such as "ebb.sagas WHERE state = $1", selects n rows.
+func (s *stack) awaitRows(n int, from string, args ...any) {
+	s.t.Helper()
+	s.awaitText(fmt.Sprint(n), "SELECT count(*)::text FROM "+from, args...)
+}
+
 // ordersText is like text, for the database of the sample order service.
 func (s *stack) ordersText(sql string, args ...any) string {
 	s.t.Helper()
@@ -356,6 +371,12 @@ func (s *stack) run(args ...string) (out string, code int) {
 func (s *stack) exits(want int, args ...string) string {
 	s.t.Helper()
 	return s.ebb.Run(want, args...)
+}
+
+// confirm runs an operator's command without a prompt, and returns its output.
+func (s *stack) confirm(args ...string) string {
+	s.t.Helper()
+	return s.exits(0, append(args, "--yes", "--reason", "checked with the vendor")...)
 }
 
 // applySource applies a source file that is alone in its directory, and returns the output.

@@ -104,10 +104,7 @@ func TestStatus_StuckConsumers(t *testing.T) {
 	exec("ALTER TABLE ebb.offsets ADD CONSTRAINT broken CHECK (consumer_group <> 'ebb.billing') NOT VALID")
 	id := s.create()
 	s.awaitStatus(harness.ExitFailed, `ebb up .* is not ready: .*records for billing: .*"broken"`)
-	s.until(func() (bool, string) {
-		samples := s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE consumer_group = $1", harness.CancelGroup)
-		return samples == "1", "the lag was not sampled"
-	})
+	s.awaitRows(1, "ebb.consumer_lag WHERE consumer_group = $1", harness.CancelGroup)
 	exec("UPDATE ebb.consumer_lag SET since = since - interval '1 min'")
 	s.awaitFinding(health.ConsumerStalled, harness.CancelGroup)
 

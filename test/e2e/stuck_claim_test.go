@@ -71,9 +71,7 @@ func TestClaim_OwnerKilledOrFrozen(t *testing.T) {
 			resume(s.ebb)
 			const lateRow = `SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND epoch = $2 AND NOT settled
 				AND error <> 'worker lease expired' AND outcome = $1 AND fenced = ($1 <> 'SUCCEEDED')`
-			s.until(func() (bool, string) {
-				return s.text(lateRow, late.outcome, frozen.Epoch) == "1", "the late result has not arrived"
-			})
+			s.awaitText("1", lateRow, late.outcome, frozen.Epoch)
 			s.awaitCompleted(id, 2)
 			require.Equal(t, settled, s.step(id, simulator.Billing, "do"))
 			require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'billing'`))

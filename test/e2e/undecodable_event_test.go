@@ -80,18 +80,9 @@ func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 		}
 	}
 	s.awaitCompleted(s.create(), 1)
-	due := func(state string, n int) {
-		t.Helper()
-		s.until(func() (bool, string) {
-			got := s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'fees' AND state = $1`, state)
-			return got == strconv.Itoa(n), got + " steps are " + state
-		})
-	}
-	due("WAITING", orders*(each-1))
-	s.until(func() (bool, string) {
-		tried := s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'fees' AND state = 'READY' AND epoch > 0`)
-		return tried == strconv.Itoa(orders), tried + " steps have been tried"
-	})
+	const steps = "ebb.steps WHERE destination = 'fees' AND state = $1"
+	s.awaitRows(orders*(each-1), steps, "WAITING")
+	s.awaitRows(orders, steps+" AND epoch > 0", "READY")
 	// The steps are retried automatically, so expire their retry window early. Repeat the update
 	// because an in-flight attempt may overwrite it.
 	s.until(func() (bool, string) {
@@ -106,14 +97,13 @@ func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 	require.Empty(t, s.charged(901))
 
 	require.Equal(t, schema, s.register("fees", feeDue))
-	out, code := s.run("saga", "retry", "--destination", "fees", "--error", "unreadable_event",
+	s.exits(0, "saga", "retry", "--destination", "fees", "--error", "unreadable_event",
 		"--yes", "--reason", "the schema is registered")
-	require.Zero(t, code, out)
 	s.kill()
 	s.ebb.Launch("EBB_FAILPOINTS=sagastore.read.after-commit=kill@2")
 	s.awaitKilled("sagastore.read.after-commit")
 	s.restart()
-	due("SUCCEEDED", orders*each)
+	s.awaitRows(orders*each, steps, "SUCCEEDED")
 	for order := 901; order <= 900+orders; order++ {
 		require.Equal(t, "1 2 3 ", s.charged(order), "order %d", order)
 	}
@@ -130,9 +120,7 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	client, _ := s.ebb.Kafka()
 	require.NoError(t, topics.EnsureDefault(t.Context(), client, topic))
 	save(t, s.sourceDir, "fee", "aggregate: fee\ntopic: "+topic)
-	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.destinations WHERE name = 'fees'") == "1", "fees is not registered"
-	})
+	s.awaitRows(1, "ebb.destinations WHERE name = 'fees'")
 	schema := s.register("fees", feeDue)
 	var list []*kgo.Record
 	for order := 901; order <= 903; order++ {
@@ -149,11 +137,9 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	letters := func() string { return s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE resolution = ''`) }
 	s.until(func() (bool, string) { return letters() == "4", letters() + " dead letters" })
 
-	out, code := s.run("dlq", "list", "--groups")
-	require.Zero(t, code, out)
+	out := s.exits(0, "dlq", "list", "--groups")
 	require.Contains(t, out, "header id is missing")
-	out, code = s.run("dlq", "retry", "--yes", "--reason", "not yet")
-	require.Zero(t, code, out)
+	out = s.exits(0, "dlq", "retry", "--yes", "--reason", "not yet")
 	require.Contains(t, out, "skip")
 	require.Equal(t, "4", letters())
 
@@ -161,24 +147,21 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("aggregate: fee\ntopic: "+topic+"\nfields: {id: event_id}\n"), 0o600))
 	s.applySource(file)
 	redrive := []string{"dlq", "retry", "--yes", "--reason", "custom header name"}
-	out, code = s.run("dlq", "retry", "--dry-run")
-	require.Zero(t, code, out)
+	out = s.exits(0, "dlq", "retry", "--dry-run")
 	require.Regexp(t, `outbox\.event\.fee +3 +retry +fees`, out)
 	require.Equal(t, "4", letters())
-	_, code = s.ebb.CLIWith([]string{"EBB_FAILPOINTS=sagastore.redrive.after-commit=kill@2"}, redrive...)
+	_, code := s.ebb.CLIWith([]string{"EBB_FAILPOINTS=sagastore.redrive.after-commit=kill@2"}, redrive...)
 	require.Equal(t, -1, code, "killed")
 	require.Equal(t, "2", letters())
 	for range 2 {
-		out, code = s.run(redrive...)
-		require.Zero(t, code, out)
+		out = s.exits(0, redrive...)
 		require.Contains(t, out, "record key is missing")
 	}
 	s.until(func() (bool, string) {
 		done := s.charged(901) + s.charged(902) + s.charged(903)
 		return done == "1 1 1 ", "charged: " + done
 	})
-	out, code = s.run("dlq", "dismiss", "--cause", "header id", "--yes", "--reason", "republished with a key")
-	require.Zero(t, code, out)
+	s.exits(0, "dlq", "dismiss", "--cause", "header id", "--yes", "--reason", "republished with a key")
 	require.Equal(t, "0", letters())
 	require.Equal(t, "4", s.text(`SELECT count(*)::text FROM ebb.operator_actions WHERE target LIKE 'dead letter %'`))
 	require.Empty(t, s.charged(904))

@@ -12,9 +12,8 @@ import (
 // subscribe adds a destination for one of the shop's event types.
 func (s shop) subscribe(eventType string) {
 	s.t.Helper()
-	save(s.t, s.dir, "late", fmt.Sprintf("destination: late\naggregate: shop\non: [%s]\nbase_url: %s\nidempotent: false\nundo: none\n"+
+	s.deploy("late", fmt.Sprintf("destination: late\naggregate: shop\non: [%s]\nbase_url: %s\nidempotent: false\nundo: none\n"+
 		"request: { url: \"/{{ event.name }}\" }\n%s\n", eventType, s.api.url, okResult))
-	s.awaitRows(1, "ebb.destinations WHERE name = 'late'")
 }
 
 func TestStatus_FailsUntilRenamedEventsAreRetried(t *testing.T) {

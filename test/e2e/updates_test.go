@@ -29,10 +29,7 @@ func TestStatusUpdates_EachNotifiesOnce(t *testing.T) {
 		n := len(s.effects(id, simulator.Notifications, simulator.Do))
 		return n == 2, fmt.Sprintf("%d notifications", n)
 	})
-	s.until(func() (bool, string) {
-		open := s.text(`SELECT count(*)::text FROM ebb.sagas WHERE state <> 'COMPLETED'`)
-		return open == "0", open + " sagas are open"
-	})
+	s.awaitRows(0, "ebb.sagas WHERE state <> 'COMPLETED'")
 	var sent []string
 	for _, c := range s.calls(id, simulator.Notifications, simulator.Do) {
 		sent = append(sent, c.Target)
