@@ -10,8 +10,8 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"

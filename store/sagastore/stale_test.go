@@ -8,7 +8,7 @@ import (
 
 func TestStore_RecoversFromRecreatedTypes(t *testing.T) {
 	t.Parallel()
-	b := setupFresh(t, dest("a")) // with no statement prepared yet
+	b := setupFresh(t, dest("a"))  // with no statement prepared yet
 	require.Empty(t, b.claim("a")) // registers the types
 	b.mustExec(`DROP TYPE ebb.new_offset;
 		CREATE TYPE ebb.new_offset AS (consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint)`)

@@ -66,7 +66,7 @@ func runWithEnv(ctx context.Context, cmd *exec.Cmd) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // includes leftovers from interrupted tests
-	err = os.Chmod(dir, 0o755) // PostgreSQL may run as another user
+	err = os.Chmod(dir, 0o755)               // PostgreSQL may run as another user
 	if err != nil {
 		return err
 	}
