@@ -60,7 +60,7 @@ jobs:
           cache-dependency-path: "**/go.sum"
       # Replication slots survive a failover only on PostgreSQL 17 or later, and the runner's server is older.
       - name: Install PostgreSQL 17
-        if: contains(fromJSON('["test-e2e", "faults", "failovers-debezium"]'), matrix.args)
+        if: contains(fromJSON('["test-e2e", "faults", "failovers-debezium", "contract"]'), matrix.args)
         run: |
           sudo /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y
           sudo apt-get install -y postgresql-17

@@ -28,9 +28,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// stacksPerCore sets the default test parallelism. One stack would leave a core idle while it waits
-// for a lease to expire. More would only add load, because each stack polls while it waits.
-const stacksPerCore = 2
+// stacksPerCore sets the default test parallelism. Fewer stacks would leave a core idle while they
+// wait for leases to expire. More would only add load, because each stack polls while it waits.
+const stacksPerCore = 3
 
 // maxStacks keeps the tests within the connections and replication slots of their server.
 const maxStacks = 8

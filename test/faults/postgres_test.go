@@ -197,10 +197,6 @@ func switchOver(in *installation, s *stream) func() {
 	}
 }
 
-func declareLossless(in *installation) { in.ebb.Setenv("EBB_FAILOVER=lossless") }
-
-func switchOwnOver(in *installation) func() { return switchOver(in, in.own) }
-
 func crashServer(in *installation, s *stream) func() {
 	return func() {
 		s.cluster.Crash()

@@ -63,6 +63,12 @@ func killRecoveryAfter(damage func(*installation, *stream) func()) func(*install
 			if endDamage != nil {
 				endDamage()
 			}
+			in.reach("a stored gap", func() string { // until a consumer has found expired records, there is nothing to recover
+				if slices.ContainsFunc(in.readStatus().Findings, finding.reportsLoss) {
+					return ""
+				}
+				return "status reports no loss"
+			})
 			for _, point := range failpoints {
 				in.ebb.With("EBB_FAILPOINTS="+point+"=kill").Run(exitKilled, "recover", "--source", "booking")
 				in.hotel.takeBookings()
