@@ -60,7 +60,7 @@ func runWithEnv(ctx context.Context, cmd *exec.Cmd) error {
 		return err
 	}
 	digest := fmt.Sprintf("%x", sha256.Sum256(contents))
-	env := os.Environ() // with the caller's TMPDIR, which Go's test cache depends on
+	cmd.Env = os.Environ() // with the caller's TMPDIR, which Go's test cache depends on
 	dir, err := os.MkdirTemp(tempRoot(), "ebb-test-")
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func runWithEnv(ctx context.Context, cmd *exec.Cmd) error {
 		return err
 	}
 	defer func() { _ = server.Stop(context.Background()) }()
-	cmd.Env = append(env, harness.BinaryVariable+"="+binary, harness.DigestVariable+"="+digest,
+	cmd.Env = append(cmd.Env, harness.BinaryVariable+"="+binary, harness.DigestVariable+"="+digest,
 		testkit.TempDirVariable+"="+dir, testkit.DSNVariable+"="+server.DSN("postgres"))
 	cmd.Stdin = os.Stdin
 	cmd.Stdout = os.Stdout
