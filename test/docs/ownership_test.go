@@ -1,4 +1,4 @@
-package sagastore
+package docs
 
 import (
 	"io/fs"
@@ -12,7 +12,7 @@ import (
 )
 
 // otherWriters lists the tables in schema ebb that hold no saga state, with the one other package
-// that may write each. All other tables, including new ones, are written only by this package.
+// that may write each. All other tables, including new ones, are written only by package sagastore.
 var otherWriters = map[string]string{
 	"operations":          "ops/bulk",
 	"operation_items":     "ops/bulk",
@@ -54,9 +54,9 @@ func forbiddenWrites(file, source string) (found []string) {
 
 func TestSagaTables_HaveNoOtherWriter(t *testing.T) {
 	t.Parallel()
-	root := os.DirFS("../..")
+	tree := os.DirFS(root)
 	var found, scanned []string
-	require.NoError(t, fs.WalkDir(root, ".", func(file string, d fs.DirEntry, err error) error {
+	require.NoError(t, fs.WalkDir(tree, ".", func(file string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -65,7 +65,7 @@ func TestSagaTables_HaveNoOtherWriter(t *testing.T) {
 		case strings.HasSuffix(file, "_test.go"), path.Ext(file) != ".go" && path.Ext(file) != ".sql":
 			return nil
 		}
-		source, err := fs.ReadFile(root, file)
+		source, err := fs.ReadFile(tree, file)
 		found = append(found, forbiddenWrites(file, string(source))...)
 		scanned = append(scanned, path.Dir(file))
 		return err
