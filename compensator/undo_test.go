@@ -3,8 +3,6 @@ package compensator_test
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"sync"
 	"testing"
 	"time"
@@ -16,62 +14,57 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// ledger is a fake external system that accepts and records every request.
-type ledger struct {
-	mu           sync.Mutex
-	calls        []string
-	flying, most int
-	held         chan struct{} // if non-nil, responses block until it is closed
+// gate is the handler of an external system that accepts every call. It can hold calls, and counts
+// how many are open.
+type gate struct {
+	mu         sync.Mutex
+	open, peak int
+	released   chan struct{} // if not nil, calls wait until it is closed
 }
 
-func (l *ledger) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
-	l.mu.Lock()
-	l.calls = append(l.calls, r.Method+" "+r.URL.Path)
-	l.flying++
-	l.most = max(l.most, l.flying)
-	held := l.held
-	l.mu.Unlock()
-	if held != nil {
-		<-held
+func (g *gate) serve(fakeapi.Request) fakeapi.Response {
+	g.mu.Lock()
+	g.open++
+	g.peak = max(g.peak, g.open)
+	released := g.released
+	g.mu.Unlock()
+	if released != nil {
+		<-released
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.flying--
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.open--
+	return fakeapi.Response{}
 }
 
 // hold blocks all responses until release is called.
-func (l *ledger) hold() (release func()) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	held := make(chan struct{})
-	l.held = held
-	l.most = 0
-	return func() { close(held) }
+func (g *gate) hold() (release func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	released := make(chan struct{})
+	g.released = released
+	g.peak = 0
+	return func() { close(released) }
 }
 
 // peakConcurrency returns the peak number of concurrent calls since hold was called.
-func (l *ledger) peakConcurrency() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.most
+func (g *gate) peakConcurrency() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.peak
 }
 
-func (l *ledger) all() []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return append([]string(nil), l.calls...)
-}
-
-// files registers a chain of dependent destinations served by l, and returns their specs.
-func (b *fixture) files(l *ledger, names ...string) []*config.Spec {
+// files registers a chain of dependent destinations served by handler, and returns their specs.
+func (b *fixture) files(handler fakeapi.Handler, names ...string) []*config.Spec {
 	b.t.Helper()
-	server := httptest.NewServer(l)
-	b.t.Cleanup(server.Close)
+	api := &fakeapi.API{Handler: handler}
+	url := api.Start(b.t)
 	b.t.Setenv("EBB_ALLOW_PRIVATE", "1")
 	var files []*config.Spec
 	var set []sagastore.Destination
@@ -79,7 +72,7 @@ func (b *fixture) files(l *ledger, names ...string) []*config.Spec {
 	for _, name := range names {
 		text := fmt.Sprintf("destination: %[1]s\naggregate: order\non: OrderCreated\nafter: [%[2]s]\nbase_url: %[3]s\nidempotent: true\n"+
 			"concurrency: 2\nrequest: { method: POST, url: /%[1]s }\nresult: &ok [ { succeeded: status == 200 } ]\n"+
-			"undo: { method: DELETE, url: /%[1]s, result: *ok }\n", name, after, server.URL)
+			"undo: { method: DELETE, url: /%[1]s, result: *ok }\n", name, after, url)
 		file, err := config.Parse(name+".yaml", []byte(text))
 		require.NoError(b.t, err)
 		files = append(files, file)
@@ -123,8 +116,12 @@ func TestG07_UndoesInReverseOrder(t *testing.T) {
 	for name, together := range map[string]bool{"shared process": true, "separate process": false} {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
-			var l ledger
-			files := b.files(&l, "stock", "billing", "shipping")
+			var ledger fakeapi.Ledger
+			book := func(r fakeapi.Request) fakeapi.Response {
+				ledger.Add("1", r.Method+" "+r.Path)
+				return fakeapi.Response{}
+			}
+			files := b.files(book, "stock", "billing", "shipping")
 			p := b.process("consumers")
 			b.consume(p, files)
 			b.kafka.Created(1)
@@ -139,7 +136,7 @@ func TestG07_UndoesInReverseOrder(t *testing.T) {
 			b.await(1, "COMPENSATED")
 			run.end()
 			require.Equal(t, []string{"POST /stock", "POST /billing", "POST /shipping", "DELETE /shipping", "DELETE /billing", "DELETE /stock"},
-				l.all())
+				ledger.Effects("1"))
 		})
 	}
 }
@@ -147,8 +144,8 @@ func TestG07_UndoesInReverseOrder(t *testing.T) {
 // Forward and undo calls share a destination's limits, and neither starves the other.
 func TestUndo_SharesConcurrencyLimit(t *testing.T) {
 	b := setup(t)
-	var l ledger
-	files := b.files(&l, "stock")
+	var g gate
+	files := b.files(g.serve, "stock")
 	p := b.process("both")
 	b.consume(p, files)
 	b.start(time.Millisecond, func(c *compensator.Config) { c.Process = p })
@@ -159,7 +156,7 @@ func TestUndo_SharesConcurrencyLimit(t *testing.T) {
 	for n := range int64(orders) {
 		b.await(n+1, "COMPLETED")
 	}
-	release := l.hold()
+	release := g.hold()
 	for n := range int64(orders) {
 		b.kafka.Canceled(stream.EventID(101+n), n+1, 2)
 		b.kafka.Created(orders + n + 1)
@@ -170,11 +167,11 @@ func TestUndo_SharesConcurrencyLimit(t *testing.T) {
 			return n == orders, fmt.Sprintf("%d steps in direction %s", n, dir)
 		})
 	}
-	testkit.Eventually(t, func() (bool, string) { return l.peakConcurrency() == 2, "concurrency has not reached 2" })
+	testkit.Eventually(t, func() (bool, string) { return g.peakConcurrency() == 2, "concurrency has not reached 2" })
 	release()
 	for n := range int64(orders) {
 		b.await(n+1, "COMPENSATED")
 		b.await(orders+n+1, "COMPLETED")
 	}
-	require.Equal(t, 2, l.peakConcurrency())
+	require.Equal(t, 2, g.peakConcurrency())
 }

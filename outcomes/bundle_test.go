@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"sync"
@@ -30,6 +28,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -256,18 +255,16 @@ type receiver struct {
 func newReceiver(t *testing.T, statuses ...int) *receiver {
 	t.Helper()
 	r := &receiver{t: t, statuses: statuses}
-	server := httptest.NewServer(r)
-	t.Cleanup(server.Close)
-	r.url = server.URL
+	api := &fakeapi.API{Handler: r.serve}
+	r.url = api.Start(t)
 	return r
 }
 
-func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	body, _ := io.ReadAll(req.Body)
-	assert.Equal(r.t, []string{"POST /outcomes", req.Header.Get("Idempotency-Key"), "t1", "application/json"},
-		[]string{req.Method + " " + req.URL.Path, req.Header.Get("Webhook-Id"), req.Header.Get("X-Tenant"), req.Header.Get("Content-Type")})
+func (r *receiver) serve(req fakeapi.Request) fakeapi.Response {
+	assert.Equal(r.t, []string{"POST /outcomes", req.Key, "t1", "application/json"},
+		[]string{req.Method + " " + req.Path, req.Header.Get("Webhook-Id"), req.Header.Get("X-Tenant"), req.Header.Get("Content-Type")})
 	if verifier, err := standardwebhooks.NewWebhook(secret); assert.NoError(r.t, err) {
-		assert.NoError(r.t, verifier.Verify(body, req.Header))
+		assert.NoError(r.t, verifier.Verify([]byte(req.Body), req.Header))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -275,17 +272,18 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if len(r.statuses) > 1 {
 		r.statuses = r.statuses[1:]
 	}
-	if r.failing != "" && regexp.MustCompile(r.failing).Match(body) {
+	if r.failing != "" && regexp.MustCompile(r.failing).MatchString(req.Body) {
 		status = http.StatusInternalServerError
 	}
-	r.keys = append(r.keys, req.Header.Get("Idempotency-Key"))
+	r.keys = append(r.keys, req.Key)
 	if status/100 == 2 {
-		r.accepted = append(r.accepted, string(body))
+		r.accepted = append(r.accepted, req.Body)
 	}
+	response := fakeapi.Response{Status: status}
 	if r.wait != "" {
-		w.Header().Set("Retry-After", r.wait)
+		response.Header = http.Header{"Retry-After": {r.wait}}
 	}
-	w.WriteHeader(status)
+	return response
 }
 
 func (r *receiver) setRetryAfter(seconds string) {

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -21,18 +21,15 @@ func TestUp_DeliversExternalOutbox(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	calls := make(chan string, 10)
-	crm := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		calls <- string(body)
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"id":"d-1"}`)
-	}))
-	t.Cleanup(crm.Close)
+	crm := &fakeapi.API{Handler: func(r fakeapi.Request) fakeapi.Response {
+		calls <- r.Body
+		return fakeapi.JSON(http.StatusOK, `{"id":"d-1"}`)
+	}}
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/destinations")))
 	file := fmt.Sprintf("destination: crm\naggregate: shop\non: order.created\nbase_url: %s\nidempotent: true\nundo: none\n"+
 		"result: [{ succeeded: status == 200 }]\n"+
-		"request: { url: /deals, body: { order: \"{{ event.orderId }}\", total: \"{{ event.total }}\" } }\n", crm.URL)
+		"request: { url: /deals, body: { order: \"{{ event.orderId }}\", total: \"{{ event.total }}\" } }\n", crm.Start(t))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "crm.yaml"), []byte(file), 0o600))
 	p := startPipeline(t, dir)
 

@@ -50,7 +50,8 @@ type Request struct {
 	Nth int
 }
 
-// Segment returns a part of the path. In "/charges/7", segment 1 is "7".
+// Segment returns a part of the path. In "/charges/7", segment 0 is "charges" and segment 1 is "7".
+// It panics if the path has no such part.
 func (r Request) Segment(i int) string { return strings.Split(r.Path, "/")[i+1] }
 
 // matches reports whether the request fits a route, as described at [Routes].

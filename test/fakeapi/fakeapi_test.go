@@ -22,7 +22,6 @@ type bank struct {
 }
 
 func startBank(t *testing.T) *bank {
-	t.Parallel()
 	b := &bank{}
 	book := func(r Request) Response {
 		b.ledger.Add(r.Aggregate, r.Segment(0))
@@ -49,6 +48,7 @@ func (b *bank) post(target, aggregate, key string) string {
 }
 
 func TestLedger_ShowsEveryEffect(t *testing.T) {
+	t.Parallel()
 	b := startBank(t)
 	b.post("/charge?v=2", "a", "1")
 	b.post("/charge", "b", "2")
@@ -63,6 +63,7 @@ func TestLedger_ShowsEveryEffect(t *testing.T) {
 }
 
 func TestResults_KeyTakesEffectOnce(t *testing.T) {
+	t.Parallel()
 	b := startBank(t)
 	var callers sync.WaitGroup
 	for range 20 {
@@ -77,6 +78,7 @@ func TestResults_KeyTakesEffectOnce(t *testing.T) {
 }
 
 func TestInject_LatestFaultAppliesUntilHealed(t *testing.T) {
+	t.Parallel()
 	b := startBank(t)
 	b.Inject("a", "POST /charge", Respond(JSON(503, "{}")))
 	b.InjectOnce("a", "POST /charge", LoseRequest)
@@ -91,6 +93,7 @@ func TestInject_LatestFaultAppliesUntilHealed(t *testing.T) {
 }
 
 func TestHoldResponse_FollowsTheEffect(t *testing.T) {
+	t.Parallel()
 	b := startBank(t)
 	release := make(chan struct{})
 	b.Inject("a", "POST /charge", HoldResponse(release))

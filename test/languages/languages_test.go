@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/doctest"
+	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -108,13 +109,12 @@ func startShop(t *testing.T, install, run string) *shop {
 	s.exec(string(schema))
 
 	// The provider repeats the request, so its response has the amount that it was sent.
-	payments := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) }))
-	t.Cleanup(payments.Close)
+	payments := &fakeapi.API{Handler: func(r fakeapi.Request) fakeapi.Response { return fakeapi.JSON(http.StatusOK, r.Body) }}
 	proxy := httptest.NewServer(http.HandlerFunc(s.recordOutcome))
 	t.Cleanup(proxy.Close)
 	createSecret := regexp.MustCompile("(?s)```sh\n(.*?)```").FindSubmatch(page)[1]
 	sh.Env = append(sh.Env, strings.TrimSpace(sh.Output(string(createSecret))), fmt.Sprint("PORT=", port),
-		"SHOP_DSN="+dsn, "SHOP_JDBC_URL="+jdbcURL(t, dsn), "SHOP_URL="+proxy.URL, "PAYMENTS_URL="+payments.URL)
+		"SHOP_DSN="+dsn, "SHOP_JDBC_URL="+jdbcURL(t, dsn), "SHOP_URL="+proxy.URL, "PAYMENTS_URL="+payments.Start(t))
 	sh.Start(run)
 	sh.Start("ebb up --http 127.0.0.1:0")
 	sh.Await("ebb status", "…\n…outbox, read by …\n…")
