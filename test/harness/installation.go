@@ -36,6 +36,7 @@ type Installation struct {
 
 	t        testing.TB
 	binary   string   // empty for the one that [Build] returns
+	dir      string   // where commands run; inside the checkout, they would look for its Compose stack
 	settings []string // NAME=value; the last value of a name wins
 	flags    []string // appended to every command line
 	slot     string   // empty for the default
@@ -44,7 +45,7 @@ type Installation struct {
 // NewInstallation returns an installation that is configured by NAME=value environment variables.
 // It starts nothing.
 func NewInstallation(t testing.TB, env ...string) *Installation {
-	return &Installation{Timeout: testkit.Timeout, t: t, settings: append([]string{smallPools}, env...)}
+	return &Installation{Timeout: testkit.Timeout, t: t, dir: t.TempDir(), settings: append([]string{smallPools}, env...)}
 }
 
 // StartKafka starts a broker and a registry, and returns the settings that locate them.
@@ -149,6 +150,7 @@ func (i *Installation) run(args []string, stdout, stderr *strings.Builder) int {
 	ctx, cancel := context.WithTimeout(context.Background(), i.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, slices.Concat(args, i.flags)...)
+	cmd.Dir = i.dir
 	cmd.Env = slices.Concat(os.Environ(), i.settings)
 	cmd.Stdout = stdout
 	cmd.Stderr = stderr
