@@ -230,7 +230,7 @@ func (in *installation) record(format string, args ...any) {
 
 // stopServices keeps services stopped until the returned function is called.
 func (in *installation) stopServices(names ...string) (release func()) {
-	return in.services.Named(names...).Hold()
+	return in.services.Named(names...).StopUntilReleased()
 }
 
 // waitAtMost polls a condition and reports whether it came true. Meanwhile, it restarts services

@@ -29,7 +29,7 @@ type Process struct {
 	env       []string // NAME=value, for every run
 	logs      string   // directory with one log file per run
 	container string   // that the program runs, if it is Docker
-	holds     int      // see Processes.Hold
+	stops     int      // unreleased calls of Processes.StopUntilReleased
 
 	mu   sync.Mutex
 	runs []*child.Run

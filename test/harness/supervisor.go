@@ -74,15 +74,15 @@ func (ps Processes) AwaitCleanExit() {
 	}
 }
 
-// Hold stops the processes as an orchestrator does: it sends SIGTERM, and kills those that still
-// run after five seconds. RestartExited then skips them. Holds may overlap, and release restarts
-// the processes that have no other hold.
-func (ps Processes) Hold() (release func()) {
+// StopUntilReleased stops the processes as an orchestrator does: it sends SIGTERM, and kills those
+// that still run after five seconds. RestartExited then skips them. Calls may overlap, and a process
+// restarts when the last one is released. Each process must have been launched.
+func (ps Processes) StopUntilReleased() (release func()) {
 	ps.Signal(syscall.SIGTERM)
 	grace, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	for _, p := range ps {
-		p.holds++
+		p.stops++
 		select {
 		case <-p.current().Done:
 		case <-grace.Done():
@@ -91,18 +91,20 @@ func (ps Processes) Hold() (release func()) {
 	ps.Kill()
 	return func() {
 		for _, p := range ps {
-			p.holds--
+			p.stops--
 		}
 		ps.RestartExited(0)
 	}
 }
 
-// RestartExited launches each process that has exited and is not held, unless its last run began
-// less than delay ago. It returns the name and the last line of those that had begun to listen. For
-// example, it omits a service that failed to start because its database was down.
+// RestartExited launches each process that has exited, unless it awaits a release or its last run
+// began less than delay ago. Each process must have been launched before.
+//
+// It returns the name and the last log line of each process that exited after it began to listen. It
+// omits a process that failed to start, for example because its database was down.
 func (ps Processes) RestartExited(delay time.Duration) (crashes []string) {
 	for _, p := range ps {
-		if p.holds > 0 || p.Running() || time.Since(p.current().Started) < delay {
+		if p.stops > 0 || p.Running() || time.Since(p.current().Started) < delay {
 			continue
 		}
 		if p.HasLine("msg=listening") {
