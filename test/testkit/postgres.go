@@ -238,7 +238,9 @@ func dropTemplates(ctx context.Context) error {
 }
 
 // Pool returns a connection pool for use until the test finishes. Each call returns another pool.
-// For a DSN from [DB], the first one keeps the open connections of earlier tests.
+//
+// For a DSN from [DB], the first pool keeps the open connections of earlier tests, and uses generic
+// plans so that it can keep those too. Every other pool has the server's default plan_cache_mode.
 func Pool(t testing.TB, dsn string) *pgxpool.Pool {
 	t.Helper()
 	warm := borrowPool(dsn)

@@ -86,7 +86,7 @@ func (db *reusableDB) giveBack(ctx context.Context) error {
 	reusable.Unlock()
 	err := db.endSessions(ctx)
 	if err != nil {
-		return db.drop(ctx)
+		return db.drop(ctx) // a test may close its pool or terminate its connections on purpose
 	}
 	var fingerprint string
 	err = db.cleaner.QueryRow(ctx, db.fingerprintSQL).Scan(&fingerprint)
@@ -135,7 +135,7 @@ func createReusableDB(ctx context.Context, template string) (*reusableDB, error)
 	if err != nil {
 		return nil, err
 	}
-	// Ebb's services use this setting too. Without it, PostgreSQL plans many statements on every call.
+	// Package sagastore uses this setting too. Without it, PostgreSQL plans many statements on every call.
 	cfg.ConnConfig.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
 	pool, err := pgxpool.NewWithConfig(context.Background(), cfg)
 	if err != nil {
