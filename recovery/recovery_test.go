@@ -130,7 +130,7 @@ func TestRecovery_DetectsRestoreThatLostOnlyAPause(t *testing.T) {
 }
 
 // The service resumes before the recovery, and its new rows get the IDs of lost ones.
-func TestRecovery_OfASharedDatabaseListsReusedIDs(t *testing.T) {
+func TestRecovery_ListsReusedIDsInSharedDatabase(t *testing.T) {
 	t.Parallel()
 	s := setupLiveShop(t, shopOptions{columns: serialID})
 	restore := s.backUp()
@@ -161,7 +161,9 @@ func TestRecovery_RequiresConfirmationAfterRestart(t *testing.T) {
 	t.Parallel()
 	s := setupLiveShop(t, shopOptions{columns: serialID})
 	s.publishOwn()
-	s.backUp() // restarts the server
+	s.own.Stop()
+	s.own.Start()
+	s.pool.Reset()
 	s.loseKafka()
 	_, err := republish.EnsureTopics(t.Context(), s.env, s.config().Stream.Topics)
 	require.ErrorContains(t, err, "topics are missing", "a migration must not hide the loss")
