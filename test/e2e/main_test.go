@@ -3,15 +3,17 @@
 //
 // # Model
 //
-// Each file covers one failure and is named after it, with one subtest per variant. A test runs the
-// real binary in child processes, kills or freezes them at failpoints, and then checks what the
-// simulated destinations recorded. Durations are scaled proportionally to at most a tenth of their
-// real values.
+// Each file covers one failure and is named after it. A test runs the real binary in child processes,
+// kills or freezes them at failpoints, and then checks what the simulated destinations recorded.
+// Durations are scaled proportionally to at most a tenth of their real values.
+//
+// Starting a stack costs more than most tests, so variants share one unless they would disturb each
+// other.
 //
 // # Rules
 //
-// Tests never sleep or assert on elapsed time. To show that something does not happen, a test waits
-// for a later operation to complete. Every test finishes by running the oracle.
+// Tests never sleep or require that something is fast. To show that something does not happen, a test
+// waits for a later operation to complete. Every test finishes by running the oracle.
 package e2e
 
 import (
