@@ -27,7 +27,7 @@ jobs:
           - release-check
           - run UP_FLAGS=--exit
           - quickstart
-          - test
+          - test TEST_FLAGS=-count=1
           - test-e2e
           - race
           - examples chart-test

@@ -24,7 +24,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
-      - run: make test
+      - run: make test TEST_FLAGS=-count=1
       - run: make upgrade-test FROM="$(test/upgrade/previous-release "$GITHUB_REF_NAME")"
 
   image:
