@@ -23,7 +23,8 @@ import (
 )
 
 // The rules of recovery are tested in package recovery, and its scenarios in test/faults. These tests
-// cover what neither has: `ebb up`, the sample's own recovery, and the commands of an operator.
+// cover what neither has: `ebb up`, lookups, the sample's own recovery, and the commands of an
+// operator.
 
 // A crash without --sync can lose the latest commits of both embedded databases.
 func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
@@ -49,6 +50,33 @@ func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
 
 	s.await(lost, "CONFIRMED")
 	s.requireNewOrderCompletes()
+	s.oracleAfterLoss()
+}
+
+// The charge is recorded in neither the restored database nor Kafka, so only the API knows of it.
+func TestRecover_LooksUpUnrecordedCall(t *testing.T) {
+	t.Parallel()
+	server := startServer(t)
+	s := startWith(t, chain().with(simulator.Billing, withLookup), harness.Options{DSN: server.DSN(), Partitions: 1})
+	s.await(s.create(), "CONFIRMED")
+	backup := server.Snapshot()
+	s.awaitReady()
+	s.await(s.create(), "CONFIRMED")
+	s.awaitCaughtUp(harness.Group(simulator.Billing)) // the committed offset reveals the restore
+	s.kill()
+	s.restart("worker.after-response.billing=kill@1")
+	id := s.create()
+	s.awaitKilled("worker.after-response.billing")
+	require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
+
+	server.Restore(backup)
+	s.ebb.Launch()
+	require.Contains(t, s.ebb.AwaitRejection(), "ebb recover")
+	s.exits(0, "recover", "--in-flight", "1ms")
+	s.awaitReady()
+
+	s.await(id, "CONFIRMED")
+	require.Len(t, s.calls(id, simulator.Billing, simulator.Do), 1)
 	s.oracleAfterLoss()
 }
 
