@@ -18,12 +18,15 @@
 // every table and sequence to the state in which the migrations left it.
 //
 // A test may change anything else, too. For example, it may add a trigger, revoke a privilege or
-// create a replication slot. testkit notices that in the catalog, and drops the database instead of
-// lending it again.
+// create a replication slot. After the reset, testkit compares the rows and the catalog with their
+// first state. If they differ, it drops the database instead of lending it again.
 //
-// Only dead rows and prepared statements reach the next test. A test that can observe those, such as
-// a test of query plans, uses [FreshDB]. A test must stop its goroutines and child processes before it
-// finishes, or they could connect again and write to the next test's database.
+// Dead rows and prepared statements reach the next test. So does what PostgreSQL cannot reset in a
+// session: a custom setting such as app.tenant becomes empty instead of NULL, and a replication origin
+// stays selected. A test that can observe these, such as a test of query plans, uses [FreshDB].
+//
+// A test must stop its goroutines and child processes before it finishes, or they could connect again
+// and write to the next test's database.
 //
 // # Go's test cache
 //

@@ -128,8 +128,8 @@ func stopServer() error {
 	return errors.Join(err, shared.server.Stop(ctx))
 }
 
-// Migration migrates a database. It must be a package-level function, not a closure, since DB
-// identifies it by its address.
+// Migration migrates a database. DB identifies it by its name, so it fails the test unless that is
+// the name of a package-level function.
 type Migration func(ctx context.Context, dsn string) error
 
 // DB returns the DSN of a database that is the test's own until it finishes, and holds only what
@@ -189,8 +189,7 @@ func createDatabase(ctx context.Context, prefix, template string) (name, dsn str
 // emptyTemplate is the template that initdb creates.
 const emptyTemplate = "template1"
 
-// templates holds this process's migrated databases, keyed by date and migration function
-// addresses.
+// templates holds this process's migrated databases, keyed by date and the names of the migrations.
 var templates struct {
 	sync.Mutex
 	names map[string]string
@@ -204,7 +203,9 @@ func template(t testing.TB, migrations []Migration) string {
 	}
 	key := time.Now().UTC().Format(time.DateOnly) // migrations create partitions starting today
 	for _, m := range migrations {
-		key += fmt.Sprintf(" %x", reflect.ValueOf(m).Pointer())
+		function := runtime.FuncForPC(reflect.ValueOf(m).Pointer()).Name()
+		require.NotRegexp(t, `\.func\d|-fm$`, function, "a migration must not be a closure or a method")
+		key += " " + function
 	}
 	templates.Lock()
 	defer templates.Unlock()

@@ -24,7 +24,7 @@ type Proxy struct {
 // dropConnection is a pseudo-status that drops the connection without a response.
 const dropConnection = 1
 
-// NewProxy starts a proxy that stops when the test finishes. Call Pass to set its upstream server.
+// NewProxy starts a proxy that stops when the test finishes. Call SetTarget to set its upstream server.
 func NewProxy(t testing.TB) *Proxy {
 	t.Helper()
 	f := &Proxy{t: t}
@@ -69,7 +69,7 @@ func (f *Proxy) Fail(status int) {
 	f.status.Store(int32(status))
 }
 
-// Restore resumes proxying after Away.
+// Restore resumes proxying after Fail.
 func (f *Proxy) Restore() { f.status.Store(0) }
 
 // Requests returns the number of requests received, including during outages.

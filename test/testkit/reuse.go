@@ -79,30 +79,40 @@ func borrowPool(dsn string) *pgxpool.Pool {
 	return db.pool
 }
 
-// giveBack resets the database for the next test, or drops it if the test has changed too much.
+// giveBack resets the database for the next test, or drops it if that fails.
 func (db *reusableDB) giveBack(ctx context.Context) error {
 	reusable.Lock()
 	delete(reusable.lent, db.dsn)
 	reusable.Unlock()
-	err := db.endSessions(ctx)
+	err := db.reset(ctx)
 	if err != nil {
-		return db.drop(ctx) // a test may close its pool or terminate its connections on purpose
-	}
-	var fingerprint string
-	err = db.cleaner.QueryRow(ctx, db.fingerprintSQL).Scan(&fingerprint)
-	if err != nil {
-		return errors.Join(fmt.Errorf("inspect %s: %w", db.name, err), db.drop(ctx))
-	}
-	if fingerprint != db.fingerprint {
-		return db.drop(ctx)
-	}
-	_, err = db.cleaner.Exec(ctx, db.restoreSQL)
-	if err != nil {
-		return errors.Join(fmt.Errorf("reset %s: %w", db.name, err), db.drop(ctx))
+		return db.drop(ctx) // not a failure, because a test may change anything
 	}
 	reusable.Lock()
 	defer reusable.Unlock()
 	reusable.idle[db.template] = append(reusable.idle[db.template], db)
+	return nil
+}
+
+// reset restores the database's rows and sequences. It fails unless the database is then as it was
+// before its first test.
+func (db *reusableDB) reset(ctx context.Context) error {
+	err := db.endSessions(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = db.cleaner.Exec(ctx, db.restoreSQL)
+	if err != nil {
+		return err
+	}
+	var fingerprint string
+	err = db.cleaner.QueryRow(ctx, db.fingerprintSQL).Scan(&fingerprint)
+	if err != nil {
+		return err
+	}
+	if fingerprint != db.fingerprint {
+		return errors.New("the database has changed")
+	}
 	return nil
 }
 
@@ -159,9 +169,9 @@ func createReusableDB(ctx context.Context, template string) (*reusableDB, error)
 const userTablesSQL = `SELECT oid::regclass AS name, pg_relation_size(oid) AS size FROM pg_class
 	WHERE relkind = 'r' AND relpersistence <> 't' AND oid >= 16384 AND pg_relation_size(oid) > 0`
 
-// fingerprintBuilderSQL returns a query whose result changes with everything that a reset does not
-// restore:
+// fingerprintBuilderSQL returns a query whose result changes with each of these:
 //
+//   - A row of a table, or the value of a sequence.
 //   - A row in the database's own catalogs, such as a table, a grant or the planner's statistics.
 //     Each catalog counts its rows, and those that were written after the database was created.
 //   - The database's settings and replication slots.
@@ -170,10 +180,15 @@ const fingerprintBuilderSQL = `SELECT $$SELECT concat_ws(' ', d.xmin,
 		(SELECT count(*) FROM pg_db_role_setting WHERE setdatabase = d.oid),
 		(SELECT count(*) FROM pg_replication_slots WHERE datoid = d.oid),
 		(SELECT sum(reltuples) FROM pg_class WHERE oid >= 16384), -- VACUUM changes it in place
-		(SELECT count(*) FROM (` + userTablesSQL + `) t WHERE size > 1 << 20), $$
-	|| string_agg(format('(SELECT ROW(count(*), count(*) FILTER (WHERE age(xmin) < age(d.xmin))) FROM %s)', oid::regclass), ', ')
-	|| ') FROM pg_database d WHERE datname = current_database()'
-	FROM pg_class WHERE relnamespace = 'pg_catalog'::regnamespace AND relkind = 'r' AND NOT relisshared`
+		(SELECT count(*) FROM (` + userTablesSQL + `) t WHERE size > 1 << 20), ARRAY[$$
+	|| string_agg(format(CASE
+		WHEN oid < 16384   THEN '(SELECT ROW(count(*), count(*) FILTER (WHERE age(xmin) < age(d.xmin))) FROM %s)::text'
+		WHEN relkind = 'S' THEN '(SELECT ROW(last_value, is_called) FROM %s)::text'
+		ELSE                    'ARRAY(SELECT ROW(t.*)::text FROM ONLY %s t ORDER BY 1)::text'
+		END, oid::regclass), ', ')
+	|| ']) FROM pg_database d WHERE datname = current_database()'
+	FROM pg_class WHERE relkind IN ('r', 'S') AND NOT relisshared
+		AND (relnamespace = 'pg_catalog'::regnamespace OR oid >= 16384)`
 
 // emptyTablesSQL deletes rather than truncates, because TRUNCATE creates files and invalidates
 // plans. The replica role turns off triggers and foreign keys.
@@ -189,7 +204,7 @@ const restoreSequencesBuilderSQL = `SELECT coalesce(string_agg(format('SELECT se
 	format('%I.%I', schemaname, sequencename), coalesce(last_value, start_value), last_value IS NOT NULL), '; '), '') FROM pg_sequences`
 
 // recordInitialState derives from the catalog how to restore the database's rows, and how to notice
-// any other change.
+// any change that remains.
 func (db *reusableDB) recordInitialState(ctx context.Context) error {
 	restoreRows, err := db.insertsOfCurrentRows(ctx)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -126,4 +127,43 @@ func TestDB_LeaksNoState(t *testing.T) {
 		first := testkit.Pool(t, dsn)
 		require.NotSame(t, first, testkit.Pool(t, dsn))
 	})
+}
+
+// migrateLedger creates a table whose rows a reset cannot delete.
+func migrateLedger(ctx context.Context, dsn string) error {
+	conn, err := pgx.Connect(ctx, dsn)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	_, err = conn.Exec(ctx, `
+		CREATE TABLE entries (cents int);
+		CREATE RULE append_only AS ON DELETE TO entries DO INSTEAD NOTHING;
+		ALTER TABLE entries ENABLE ALWAYS RULE append_only`)
+	return err
+}
+
+func TestDB_DropsDatabaseThatItCannotRestore(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"first test", "next test"} {
+		t.Run(name, func(t *testing.T) {
+			pool := testkit.Pool(t, testkit.DB(t, migrateLedger))
+			var entries int
+			require.NoError(t, pool.QueryRow(t.Context(), "SELECT count(*) FROM entries").Scan(&entries))
+			require.Zero(t, entries)
+			_, err := pool.Exec(t.Context(), "INSERT INTO entries VALUES (100)")
+			require.NoError(t, err)
+		})
+	}
+}
+
+// A database that cannot be reset is dropped silently, so only this test notices if a migration
+// makes every test slow.
+func TestDB_ReusesEbbsDatabase(t *testing.T) {
+	t.Parallel()
+	var dsns []string
+	for _, name := range []string{"first test", "next test"} {
+		t.Run(name, func(t *testing.T) { dsns = append(dsns, testkit.DB(t, sagastore.Migrate, testkit.OrderSource)) })
+	}
+	require.Equal(t, dsns[0], dsns[1])
 }

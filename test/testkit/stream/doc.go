@@ -4,6 +4,6 @@
 //
 // # Failure behavior
 //
-// Away makes the registry return an error status or drop connections until Back is called, so that
+// Fail makes the registry return an error status or drop connections until Restore is called, so that
 // tests can verify that a registry outage delays records without losing any.
 package stream

@@ -31,7 +31,7 @@ type Stream struct {
 	Brokers []string
 	Client  *kgo.Client
 	Admin   *kadm.Client
-	// Codec encodes Ebb's own events. It connects directly to the registry, so Away does not affect
+	// Codec encodes Ebb's own events. It connects directly to the registry, so Fail does not affect
 	// it.
 	Codec *schemas.Codec
 
@@ -122,7 +122,7 @@ func (s *Stream) Register(subject, schema string) int {
 	return registered.ID
 }
 
-// NewCodec returns a codec with an empty cache that connects through the proxy, so Away affects it.
+// NewCodec returns a codec with an empty cache that connects through the proxy, so Fail affects it.
 func (s *Stream) NewCodec() *schemas.Codec {
 	s.t.Helper()
 	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{s.URL}, NegativeCacheTTL: -1})
