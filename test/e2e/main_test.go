@@ -13,7 +13,9 @@
 // # Rules
 //
 // Tests never sleep or require that something is fast. To show that something does not happen, a test
-// waits for a later operation to complete. Every test finishes by running the oracle.
+// waits for a later operation to complete. A test of the simulated destinations finishes by running the
+// oracle. A test that needs other behavior starts its own API with startFakeAPI, and checks that API's
+// records instead.
 package e2e
 
 import (

@@ -10,7 +10,10 @@
 //		}),
 //	}.Serve}
 //	url := api.Start(t)
-//	api.InjectOnce("order-1", "POST /charges", fakeapi.LoseResponse)
+//	api.InjectOnce("1", "POST /charges", fakeapi.LoseResponse)
+//
+// Use url as the base_url of a destination file. The fault in this example applies to the aggregate
+// with ID 1.
 //
 // A handler keeps its state in a [Ledger] of effects, in [Results] for replays, lookups and polls,
 // and in [Outcomes] for a service's webhook. The zero value of each is ready for concurrent use.
@@ -22,12 +25,14 @@ package fakeapi
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -92,8 +97,7 @@ func EncodeJSON(value any) Response {
 	return JSON(http.StatusOK, string(body))
 }
 
-// DecodeJSON returns the body of a request. It panics if the body is malformed, which makes the
-// server log the error and close the connection.
+// DecodeJSON returns the body of a request. It panics if the body is malformed.
 func DecodeJSON[T any](r Request) (body T) {
 	if err := json.Unmarshal([]byte(r.Body), &body); err != nil {
 		panic(err)
@@ -105,17 +109,24 @@ func DecodeJSON[T any](r Request) (body T) {
 type Handler func(Request) Response
 
 // Routes holds handlers by route. A route is a method and a path, in which * stands for one segment:
-// "POST /charges/*/refunds". It ignores the query. At most one route may fit a request.
+// "POST /charges/*/refunds". It ignores the query.
 type Routes map[string]Handler
 
-// Serve calls the handler whose route fits the request, or returns a 404.
+// Serve calls the handler whose route fits the request, or returns a 404. It panics if several fit.
 func (routes Routes) Serve(r Request) Response {
-	for route, handle := range routes {
+	var fitting []string
+	for route := range routes {
 		if r.matches(route) {
-			return handle(r)
+			fitting = append(fitting, route)
 		}
 	}
-	return Response{Status: http.StatusNotFound}
+	switch len(fitting) {
+	case 0:
+		return Response{Status: http.StatusNotFound}
+	case 1:
+		return routes[fitting[0]](r)
+	}
+	panic(fmt.Sprintf("fakeapi: routes %q overlap", fitting))
 }
 
 // An API serves a [Handler]. Set its fields before the first request. A test calls [API.Start], and a
@@ -131,14 +142,32 @@ type API struct {
 	injections []*injection // oldest first
 }
 
-// Start serves the API on a free port until the test finishes, and returns its URL.
+// Start serves the API on a free port until the test finishes, and returns its URL. The test fails
+// if a handler panics, or if a fault from [API.InjectOnce] never meets a request.
 func (a *API) Start(t testing.TB) (url string) {
-	server := httptest.NewUnstartedServer(a)
+	t.Cleanup(func() { a.reportUnusedFaults(t) })
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer reportPanic(t)
+		a.ServeHTTP(w, r)
+	}))
 	// Close waits for held responses, so they must end with the test.
 	server.Config.BaseContext = func(net.Listener) context.Context { return t.Context() }
 	server.Start()
 	t.Cleanup(server.Close)
 	return server.URL
+}
+
+// reportPanic fails the test if a handler has panicked. Otherwise, the caller would only see a
+// closed connection, as it does after [LoseRequest].
+func reportPanic(t testing.TB) {
+	reason := recover()
+	if reason == nil {
+		return
+	}
+	if reason != any(http.ErrAbortHandler) {
+		t.Errorf("fakeapi: handler panicked: %v\n%s", reason, debug.Stack())
+	}
+	panic(http.ErrAbortHandler)
 }
 
 // ServeHTTP implements [http.Handler]. It ignores a request whose sender died while sending it.

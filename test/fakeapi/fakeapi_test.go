@@ -120,3 +120,27 @@ func TestOutcomes_KeepHighestRevision(t *testing.T) {
 		require.Equal(t, want, outcomes.Latest("a").State)
 	}
 }
+
+// recorder keeps the errors of a test instead of failing it.
+type recorder struct {
+	testing.TB
+	errors chan string
+}
+
+func (r recorder) Errorf(format string, args ...any) { r.errors <- fmt.Sprintf(format, args...) }
+
+func TestStart_ReportsMistakes(t *testing.T) {
+	t.Parallel()
+	errors := make(chan string, 2)
+	t.Run("mistaken test", func(t *testing.T) {
+		accept := func(Request) Response { return Response{} }
+		b := &bank{}
+		b.Handler = Routes{"POST /refund/*": accept, "POST /refund/all": accept}.Serve
+		b.url = b.Start(recorder{t, errors})
+		b.InjectOnce("b", "POST /charge", LoseRequest)
+		require.Equal(t, "lost", b.post("/refund/all", "a", "1"))
+	})
+	require.Len(t, errors, 2)
+	require.Contains(t, <-errors, "overlap")
+	require.Contains(t, <-errors, `no request met the fault for aggregate "b" on POST /charge`)
+}

@@ -1,6 +1,9 @@
 package fakeapi
 
-import "slices"
+import (
+	"slices"
+	"testing"
+)
 
 // A Fault takes the place of the API's handler. The request takes effect only if the fault calls
 // that handler.
@@ -73,6 +76,16 @@ func (a *API) Unapplied() (names []string) {
 		}
 	}
 	return names
+}
+
+func (a *API) reportUnusedFaults(t testing.TB) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, in := range a.injections {
+		if in.once && !in.taken {
+			t.Errorf("fakeapi: no request met the fault for aggregate %q on %s", in.aggregate, in.route)
+		}
+	}
 }
 
 // handle passes a request to its fault, or to the handler if it has none.
