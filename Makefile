@@ -91,7 +91,7 @@ compose-secure-test: build ## Test the stack with TLS and authentication, and ve
 compose-scale-test: build ## Test the stack with three brokers and two Connect workers, killing one of each
 	$(COMPOSE_TESTS) -run TestScale $(COMPOSE_TEST_FLAGS)
 
-# Without -count=1, Go repeats only the packages that an edit can affect.
+# Without -count=1, Go reuses the results of the packages that an edit cannot affect.
 .PHONY: test
 test: GO_TEST_FLAGS = -vet=off -timeout 45m
 test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb

@@ -20,7 +20,7 @@ import (
 const BinaryVariable = "EBB_TEST_BINARY"
 
 // DigestVariable is the environment variable that holds a hash of the prebuilt binary. Go's test
-// cache then repeats the tests that run the binary only if it has changed.
+// cache then notices a change to that binary, even if it is outside the module.
 const DigestVariable = "EBB_TEST_BINARY_DIGEST"
 
 // built is the binary that all tests of this process share.
@@ -33,6 +33,7 @@ var built struct {
 // Build returns the path of the ebb binary, building it once per test process. [Main] removes it.
 func Build(t testing.TB) string {
 	t.Helper()
+	_ = os.Getenv(DigestVariable) // Go does not record what TestMain has read before the tests
 	path, err := Binary()
 	require.NoError(t, err, "build cmd/ebb (set %s to use a prebuilt binary)", BinaryVariable)
 	return path

@@ -25,7 +25,7 @@ type Sim struct {
 }
 
 // StartSim starts the simulated destinations with no random failures or rejections. Unless
-// Unchecked is called, the test fails if the final ledger contains a violation.
+// SkipCheck is called, the test fails if the final ledger contains a violation.
 func StartSim(t testing.TB) *Sim {
 	t.Helper()
 	world, err := simulator.Open(simulator.Config{
