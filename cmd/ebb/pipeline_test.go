@@ -217,7 +217,9 @@ func shapeOf(at string, v any, into map[string]string) {
 func TestCLI_RunningPipeline(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	p := startPipeline(t, "testdata/destinations")
+	destinations, err := filepath.Abs("testdata/destinations")
+	require.NoError(t, err)
+	p := startPipeline(t, destinations)
 
 	t.Run("finished order", func(t *testing.T) {
 		p.finishOrder("c-1", "99.90")
@@ -266,7 +268,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 	t.Run("rates", func(t *testing.T) { p.testSimulator(t) })
 	t.Run("setup is idempotent", func(t *testing.T) {
 		for name, args := range map[string][]string{
-			"migrate": {"admin", "migrate", "--slot", p.slot, "--partitions", "1"}, "apply": {"apply", "--destinations", "testdata/destinations"},
+			"migrate": {"admin", "migrate", "--slot", p.slot, "--partitions", "1"}, "apply": {"apply", "--destinations", destinations},
 		} {
 			docs := p.runJSON(args...)
 			golden(t, name+".shape", shape(docs...))
@@ -275,7 +277,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 			require.NotContains(t, text, "created")
 			require.NotContains(t, text, "added")
 		}
-		require.Equal(t, "unchanged", p.runJSON("apply", "--destinations", "testdata/destinations", "--dry-run")[0]["action"])
+		require.Equal(t, "unchanged", p.runJSON("apply", "--destinations", destinations, "--dry-run")[0]["action"])
 	})
 	t.Run("missing destination file", func(t *testing.T) {
 		part := t.TempDir()
@@ -285,7 +287,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 		require.Contains(t, p.mustRun("apply", "--destinations", part), "destination billing has no file and stays active")
 		require.NotContains(t, p.mustRun("apply", "--dry-run", "--destinations", part), "be removed")
 		require.Contains(t, p.mustRun("apply", "--prune", "--dry-run", "--destinations", part), "billing would be removed")
-		require.Equal(t, "unchanged", p.runJSON("apply", "--destinations", "testdata/destinations")[0]["action"])
+		require.Equal(t, "unchanged", p.runJSON("apply", "--destinations", destinations)[0]["action"])
 	})
 	t.Run("operator guides", func(t *testing.T) { p.testOperatorGuides(t) })
 	t.Run("nothing to do", func(*testing.T) {

@@ -30,6 +30,8 @@ const DefaultPools = "EBB_POOL_SIZE=0"
 //
 // [Start] and [StartInfra] return an installation together with its servers. Use [NewInstallation]
 // if the test provides the servers.
+//
+// Commands run in an empty directory, so the paths in their arguments must be absolute.
 type Installation struct {
 	// Timeout limits each command. It defaults to testkit.Timeout.
 	Timeout time.Duration
