@@ -263,6 +263,15 @@ func TestG12_ServiceStopsAfterRecovery(t *testing.T) {
 	require.NoError(t, role.Start(t.Context()))
 	ran := make(chan error, 1)
 	go func() { ran <- role.Run(t.Context()) }()
+	// A lost connection is no reason to stop. Each one is replaced by another periodic check.
+	for range 3 {
+		testkit.Eventually(t, func() (bool, string) {
+			terminated, err := b.pool.Exec(t.Context(), `SELECT pg_terminate_backend(pid, 60000) FROM pg_locks
+				JOIN pg_database d ON d.oid = database WHERE datname = current_database() AND locktype = 'advisory'`)
+			require.NoError(t, err)
+			return terminated.RowsAffected() > 0, "the service has not taken its lock again"
+		})
+	}
 	b.exec(`INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, installation, finished_at)
 		SELECT 2, gen_random_uuid(), system_id, timeline, kafka, installation, now() FROM ebb.database_identities`)
 	rejectedWith(t, testkit.Receive(t, ran, "service exit"), dbidentity.Recovered)
