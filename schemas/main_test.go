@@ -3,7 +3,6 @@ package schemas_test
 import (
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"sync/atomic"
 	"testing"
@@ -58,7 +57,7 @@ func (r *testRegistry) forward(t *testing.T, address string) {
 	require.NoError(t, err)
 	transport := &http.Transport{}
 	t.Cleanup(transport.CloseIdleConnections)
-	r.external = &httputil.ReverseProxy{Transport: transport, Rewrite: func(p *httputil.ProxyRequest) { p.SetURL(target) }}
+	r.external = testkit.ReverseProxy(target, transport)
 }
 
 // fake returns the fake registry. It skips the test if the registry is external, because IDs cannot

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"slices"
 	"strings"
@@ -81,7 +80,7 @@ func (s *stack) nextRelease(front *testkit.Proxy) string {
 	require.NoError(s.t, err)
 	registry := s.registry()
 	mux := http.NewServeMux()
-	mux.Handle("/", httputil.NewSingleHostReverseProxy(behind))
+	mux.Handle("/", testkit.ReverseProxy(behind, http.DefaultTransport))
 	mux.HandleFunc("POST /subjects/{subject}", func(w http.ResponseWriter, r *http.Request) {
 		const latest = -1
 		found, err := registry.SchemaByVersion(r.Context(), r.PathValue("subject"), latest)

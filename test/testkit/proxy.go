@@ -1,6 +1,8 @@
 package testkit
 
 import (
+	"bytes"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -10,6 +12,22 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
+
+// ReverseProxy returns a handler that forwards each request to target, after it has read the whole
+// body. A plain [httputil.ReverseProxy] sometimes cuts off a fast response, because its server closes
+// the request's body while the transport still reads it (https://go.dev/issue/40747).
+func ReverseProxy(target *url.URL, transport http.RoundTripper) http.Handler {
+	proxy := &httputil.ReverseProxy{Transport: transport, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		buffered := r.Clone(r.Context())
+		buffered.Body = io.NopCloser(bytes.NewReader(body))
+		proxy.ServeHTTP(w, buffered)
+	})
+}
 
 // Proxy is an HTTP reverse proxy that can simulate an outage of its upstream server.
 type Proxy struct {
@@ -29,12 +47,11 @@ func NewProxy(t testing.TB) *Proxy {
 	t.Helper()
 	f := &Proxy{t: t}
 	transport := &http.Transport{}
-	proxy := &httputil.ReverseProxy{Transport: transport, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(f.target.Load()) }}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.requests.Add(1)
 		switch status := f.status.Load(); status {
 		case 0:
-			proxy.ServeHTTP(w, r)
+			ReverseProxy(f.target.Load(), transport).ServeHTTP(w, r)
 		case dropConnection:
 			panic(http.ErrAbortHandler)
 		default:

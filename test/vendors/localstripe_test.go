@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"path"
 	"strings"
@@ -169,9 +168,9 @@ func startShop(t *testing.T, files map[string]string) *shop {
 	s.stripe = serve(t, "python3", func(port string) []string { return []string{"testdata/run_localstripe.py", port} })
 	target, err := url.Parse(s.stripe)
 	require.NoError(t, err)
-	proxy := httputil.NewSingleHostReverseProxy(target)
-	proxy.Transport = &http.Transport{DisableKeepAlives: true}
-	s.client = &http.Client{Transport: proxy.Transport, Timeout: testkit.Timeout}
+	transport := &http.Transport{DisableKeepAlives: true}
+	proxy := testkit.ReverseProxy(target, transport)
+	s.client = &http.Client{Transport: transport, Timeout: testkit.Timeout}
 
 	mux := http.NewServeMux()
 	s.mux = mux
