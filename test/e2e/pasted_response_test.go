@@ -134,7 +134,7 @@ func TestPastedResponse_MayRepeatIfNothingReadsIt(t *testing.T) {
 
 func TestRecover_KeepsTheIdentifiersOfResponses(t *testing.T) {
 	t.Parallel()
-	s, server, backup := startWithBackup(t)
+	s, server, backup := startWithBackup(t, chain())
 	const identifiers = `SELECT coalesce(string_agg(identifiers::text, ' ' ORDER BY saga_id), '') FROM ebb.calls
 		WHERE destination = 'billing' AND direction = 'do' AND settled`
 	before := s.text(identifiers)

@@ -56,12 +56,7 @@ func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
 // The charge is recorded in neither the restored database nor Kafka, so only the API knows of it.
 func TestRecover_LooksUpUnrecordedCall(t *testing.T) {
 	t.Parallel()
-	server := startServer(t)
-	s := startWith(t, chain().with(simulator.Billing, withLookup), harness.Options{DSN: server.DSN(), Partitions: 1})
-	s.await(s.create(), "CONFIRMED")
-	backup := server.Snapshot()
-	s.awaitReady()
-	s.await(s.create(), "CONFIRMED")
+	s, server, backup := startWithBackup(t, chain().with(simulator.Billing, withLookup))
 	s.awaitCaughtUp(harness.Group(simulator.Billing)) // the committed offset reveals the restore
 	s.kill()
 	s.restart("worker.after-response.billing=kill@1")
@@ -212,7 +207,7 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 // A lone relay is the hardest case because it belongs to no consumer group that reads events.
 func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 	t.Parallel()
-	s, server, backup := startWithBackup(t)
+	s, server, backup := startWithBackup(t, chain())
 	require.Zero(t, s.ebb.Stop())
 	copied := server.StartCopy(backup).DSN("ebb")
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
@@ -238,10 +233,10 @@ func onCopy(dsn string) []string {
 }
 
 // startWithBackup returns a pipeline that confirmed order 1 before the backup and order 2 after it.
-func startWithBackup(t *testing.T) (*stack, *databaseServer, testkit.Backup) {
+func startWithBackup(t *testing.T, files *fixture) (*stack, *databaseServer, testkit.Backup) {
 	t.Helper()
 	server := startServer(t)
-	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	s := startWith(t, files, harness.Options{DSN: server.DSN(), Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
 	backup := server.Snapshot()
 	s.awaitReady()
