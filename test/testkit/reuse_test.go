@@ -11,14 +11,19 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// migrateShop creates tables that testkit has never heard of.
-func migrateShop(ctx context.Context, dsn string) error {
+func execSQL(ctx context.Context, dsn, sql string) error {
 	conn, err := pgx.Connect(ctx, dsn)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(ctx)
-	_, err = conn.Exec(ctx, `
+	_, err = conn.Exec(ctx, sql)
+	return err
+}
+
+// migrateShop creates tables that testkit has never heard of.
+func migrateShop(ctx context.Context, dsn string) error {
+	return execSQL(ctx, dsn, `
 		CREATE SCHEMA "Shop";
 		CREATE TABLE "Shop".plans (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text, t bytea);
 		INSERT INTO "Shop".plans (name, t) VALUES ('it''s "free"', '\x00ff'), (NULL, NULL);
@@ -27,7 +32,6 @@ func migrateShop(ctx context.Context, dsn string) error {
 		CREATE UNLOGGED TABLE audit (action text);
 		CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO audit VALUES (TG_OP); RETURN NULL; END';
 		CREATE TRIGGER audit AFTER INSERT OR DELETE ON "Shop".plans EXECUTE FUNCTION audit()`)
-	return err
 }
 
 // shopState describes everything that the cases of TestDB_LeaksNoState change.
@@ -131,16 +135,10 @@ func TestDB_LeaksNoState(t *testing.T) {
 
 // migrateLedger creates a table whose rows a reset cannot delete.
 func migrateLedger(ctx context.Context, dsn string) error {
-	conn, err := pgx.Connect(ctx, dsn)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(ctx)
-	_, err = conn.Exec(ctx, `
+	return execSQL(ctx, dsn, `
 		CREATE TABLE entries (cents int);
 		CREATE RULE append_only AS ON DELETE TO entries DO INSTEAD NOTHING;
 		ALTER TABLE entries ENABLE ALWAYS RULE append_only`)
-	return err
 }
 
 func TestDB_DropsDatabaseThatItCannotRestore(t *testing.T) {
