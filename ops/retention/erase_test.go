@@ -33,6 +33,7 @@ func TestErase_WaitsForHeldEvents(t *testing.T) {
 }
 
 // An erasure that is killed between orders resumes on the next run. test/e2e checks all tables.
+// The customer's ID is not hexadecimal, so that no UUID in the outbox can contain it.
 func TestErase_ResumesAfterKill(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -40,17 +41,17 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	var events []*sagastore.Event
 	for i := 1; i <= 4; i++ {
 		e := oldEvent(strconv.Itoa(i), 1, 2)
-		e.Body = []byte(`{"customerId":"c-1","totalAmount":1,"currency":"JPY"}`)
+		e.Body = []byte(`{"customerId":"u-1","totalAmount":1,"currency":"JPY"}`)
 		events = append(events, e)
 	}
 	require.Equal(t, 4, b.read(store, events...))
 	for range 2 {
-		b.killed("retention.erased=kill", eraseEnv+"=c-1")
+		b.killed("retention.erased=kill", eraseEnv+"=u-1")
 	}
 	b.exec("INSERT INTO ebb.operations (action, selection, who, reason, rate) VALUES ('cancel', " +
-		"'order 1 of customer c-1', 'ops', 'c-1 and c-1 c-1, not c-12', 0)")
+		"'order 1 of customer u-1', 'ops', 'u-1 and u-1 u-1, not u-12', 0)")
 	by := sagastore.Action{Who: "ops", Reason: "request 114"}
-	left, err := planAndErase(t.Context(), b.pool, "c-1", by)
+	left, err := planAndErase(t.Context(), b.pool, "u-1", by)
 	require.NoError(t, err)
 	require.Len(t, left, 2)
 	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM ebb.events WHERE customer IS NULL AND body IS NULL AND amount = 1"))
@@ -64,20 +65,20 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	missing, err := store.MissingEvents(t.Context(), []*sagastore.Event{note, other})
 	require.NoError(t, err)
 	require.Equal(t, []*sagastore.Event{other}, missing, "a replay from the topic must skip erased events")
-	const outbox = `outbox WHERE position('c-1' in payload) > 0
+	const outbox = `outbox WHERE position('u-1' in payload) > 0
 		OR type NOT IN ('DestinationRegistered', 'OperationChanged', 'ActionRecorded', 'AggregateErased')`
 	for _, table := range []string{"requests", "calls", outbox} {
 		require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb."+table), table)
 	}
 
-	require.Equal(t, []string{"order 1 of customer [erased]: [erased] and [erased] [erased], not c-12"},
+	require.Equal(t, []string{"order 1 of customer [erased]: [erased] and [erased] [erased], not u-12"},
 		b.texts("SELECT selection || ': ' || reason FROM ebb.operations"))
 
 	_, err = planAndErase(t.Context(), b.pool, "1", by)
 	require.NoError(t, err, "114 must not match customer 1")
-	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops", Reason: "requested by c-1"})
+	_, err = planAndErase(t.Context(), b.pool, "u-1", sagastore.Action{Who: "ops", Reason: "requested by u-1"})
 	require.ErrorIs(t, err, retention.ErrReasonMentionsCustomer)
-	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops"})
+	_, err = planAndErase(t.Context(), b.pool, "u-1", sagastore.Action{Who: "ops"})
 	require.ErrorIs(t, err, sagastore.ErrNoReason)
 }
 
