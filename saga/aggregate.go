@@ -11,16 +11,19 @@ import (
 type Aggregate struct {
 	Type string
 	Key  string
-	// Sagas is sorted by Version, then ID. To avoid loading a long history or queue, the caller may
-	// omit sagas that the transition neither reads nor changes. It must include:
+	// Sagas is sorted by Version. At equal versions, creates come first, and then the ID decides.
+	//
+	// To avoid loading a long history or queue, the caller may omit sagas that the transition neither reads
+	// nor changes. It must include:
 	//
 	//   - the sagas that the transition applies to
 	//   - sagas that are being compensated, and completed ones that need attention or are reopened
 	//   - for each destination, the first other saga whose step there is open and not superseded
 	//   - all creates, if one is open, compensated or being ingested, or CancelMarker is set
-	//   - for a transition that rejects a create or times it out, all later sagas, because it compensates them too
+	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the lifecycle
 	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
-	//   - for Ingest, all sagas if HasFailedCreate is true and the aggregate may have a pivot event
+	//   - for Ingest, all sagas if HasUndoneCreate is true and the aggregate may have a pivot event
+	//   - sagas with a given-up call, and then all sagas if a step may depend on an earlier event
 	//   - for EarlierSuccess, all creates and the saga that it returns
 	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel is true for the above, all sagas
 	Sagas []*Saga
@@ -36,8 +39,10 @@ type Aggregate struct {
 	emissions []Emission
 }
 
-// Policy holds the parts of a source file that affect transitions.
+// Policy holds the parts of a source file that affect transitions or the status.
 type Policy struct {
+	// HasCreates reports whether the source has create events.
+	HasCreates bool
 	// KeepAfterPivot keeps an aggregate that is canceled after a pivot, instead of asking an operator.
 	KeepAfterPivot bool
 }
@@ -67,6 +72,9 @@ type Saga struct {
 	// FailedWithCreate is set if the saga is compensated because it follows a create that was rejected, timed out
 	// or was compensated by an operator. It is not set if that create was canceled.
 	FailedWithCreate bool
+	// OutlivesCreate is set if the aggregate's create was undone, and the saga was not compensated with it. It is
+	// not set for the cancel itself, or for the notices that follow it.
+	OutlivesCreate bool
 	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
 	// Only the first saga of a lifecycle has one.
 	PendingDecision string
@@ -350,14 +358,17 @@ func (a *Aggregate) insert(s *Saga) {
 func compareSagas(x, y *Saga) int {
 	switch {
 	case x.Version != y.Version:
-		if x.Version < y.Version {
-			return -1
-		}
+		return cmp.Compare(x.Version, y.Version)
+	case x.isAttempt() && !y.isAttempt():
+		return -1
+	case y.isAttempt() && !x.isAttempt():
 		return 1
-	default:
-		return slices.Compare(x.ID[:], y.ID[:])
 	}
+	return slices.Compare(x.ID[:], y.ID[:])
 }
+
+// isAttempt reports whether the saga's event is a create that is not a repeat.
+func (s *Saga) isAttempt() bool { return s.Kind == Create || s.Kind == ExtraCreate }
 
 // Sort sorts Sagas into the order that transitions rely on.
 func (a *Aggregate) Sort() { slices.SortFunc(a.Sagas, compareSagas) }

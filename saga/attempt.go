@@ -112,7 +112,7 @@ func (t *Step) parkAsExtraCreate(reason string) {
 // the cancel and was parked aside. It cannot just run, because later events may have built on the previous create.
 func (a *Aggregate) blockBehindOvertakingCreate() {
 	i := slices.IndexFunc(a.Sagas, func(s *Saga) bool {
-		return s.Version >= a.CancelMarker && (s.Kind == Create || s.Kind == ExtraCreate)
+		return s.Version >= a.CancelMarker && s.isAttempt()
 	})
 	if i < 0 || !a.Sagas[i].isForward() {
 		return

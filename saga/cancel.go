@@ -46,7 +46,7 @@ func (a *Aggregate) undecided() [][]*Saga {
 	}
 	var out [][]*Saga
 	for _, scope := range a.cancelScopes() {
-		covered := forwardBelow(scope, a.CancelMarker)
+		covered := a.coveredBy(scope, a.CancelMarker)
 		if len(covered) > 0 && !slices.ContainsFunc(covered, a.holdsDecision) {
 			out = append(out, covered)
 		}
@@ -57,9 +57,12 @@ func (a *Aggregate) undecided() [][]*Saga {
 // holdsDecision reports whether the latest cancel was kept, or left to an operator, at saga s.
 func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PendingCancelVersion >= a.CancelMarker }
 
-// forwardBelow returns the running and completed sagas below a version.
-func forwardBelow(sagas []*Saga, version int64) []*Saga {
-	return slices.DeleteFunc(forward(sagas), func(s *Saga) bool { return s.Version >= version })
+// coveredBy returns the running and completed sagas that a cancel with the given version applies to. It spares
+// those that are meant to follow an earlier cancel, so that canceling twice does not undo a cancellation fee.
+func (a *Aggregate) coveredBy(sagas []*Saga, version int64) []*Saga {
+	return slices.DeleteFunc(forward(sagas), func(s *Saga) bool {
+		return s.Version >= version || s.isMeantToFollowCancelOf(a.createOf(s))
+	})
 }
 
 // decideCancel applies the latest cancel to the lifecycles whose pivots allow a decision.
@@ -97,7 +100,7 @@ func (s *Saga) isPivotEvent() bool {
 // awaitsPivot reports whether the cancel of a lifecycle has to wait. A pivot that is in doubt counts in any
 // lifecycle, because after a restore the create that precedes it may yet prove to be an extra one.
 func (a *Aggregate) awaitsPivot(covered []*Saga) bool {
-	all := forwardBelow(a.Sagas, a.CancelMarker)
+	all := a.coveredBy(a.Sagas, a.CancelMarker)
 	return a.meetsPivot(covered) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
 }
 
@@ -197,12 +200,13 @@ func (s *Saga) Kept() bool {
 	return s.isForward() && s.PendingCancelVersion != 0 && s.PendingDecision == ""
 }
 
-// applyPendingCancel compensates the sagas that the pending decision of s is about.
+// applyPendingCancel compensates the sagas that the pending decision of s is about. The operator has decided against
+// the pivots, so that includes those which have run since the cancel.
 func (a *Aggregate) applyPendingCancel(env Env, s *Saga, reason string) {
 	version := s.PendingCancelVersion
 	covered := forward(a.cancelScopeOf(s))
 	if version != OperatorCancel {
-		covered = forwardBelow(covered, version)
+		covered = slices.DeleteFunc(covered, func(x *Saga) bool { return x.Version >= version && !x.hasRunPivot() })
 	}
 	a.cancelAll(env, slices.Concat(covered, a.dependentsOf(covered)), version, reason)
 }

@@ -43,11 +43,23 @@
 // Only Compensate can compensate a lifecycle past a pivot. A rejection that would undo the pivot parks
 // its step instead. A cancel is decided as [Aggregate.Cancel] describes. That decision needs the sagas
 // of all earlier events, so the caller ingests them before the cancel. With Rules.PivotEvent, the event
-// itself protects the lifecycle from a cancel, even if its step never succeeds. A rejected create is still
-// compensated, but such an event parks, so that an order which has shipped unpaid requires action.
+// itself protects the lifecycle from a cancel, even if its step never succeeds.
+//
+// Undoing a create undoes its whole lifecycle, whatever the cause and whenever its events arrive. These
+// events are the exceptions:
+//
+//   - The service's cancel runs its own steps. After it, so does an event that has only notices.
+//   - A pivot event parks, and so does an unsent event that may leave a debt, because money may be owed.
+//   - The events that follow a parked pivot event wait for it. They run unless an operator gives it up.
 //
 // With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. It parks its
 // step, so a later refund, for example, waits for the operator too.
+//
+// # Giving up
+//
+// An operator can give up on one call or one undo with SkipStep. The saga goes on, and is reported as
+// [PartiallyCompleted] or [PartiallyCompensated]. A notice that runs out of retries needs no operator; see
+// [Step.IsNotice]. [Aggregate.Status] sums up all sagas of an order.
 //
 // # Steps
 //
@@ -120,7 +132,8 @@
 //     destination or is being compensated. A create also waits until earlier creates have been
 //     compensated, and is not affected by their rejection. A saga that only waits for steps that it
 //     undoes later counts as compensated here. [Aggregate.Waits] implements G7 and G8.
-//   - G9: COMPLETED means that every do step in the plan is done. COMPENSATED means that every do
+//   - G9: COMPLETED means that every do step in the plan is done, or was given up and is reported as
+//     [PartiallyCompleted]. COMPENSATED means that every do
 //     step is terminal and every effect was undone, has `undo: none`, or was left in place by
 //     SkipStep and reported as [PartiallyCompensated].
 //     An open saga always has a due step, a call in flight or Attention set, or waits for

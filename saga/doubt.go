@@ -103,24 +103,19 @@ func (t *Step) replaysResponse() bool {
 // worker says nothing about the destination, so only MaxExpiredLeases keeps it from being repeated.
 func (t *Step) exhausted() bool { return t.Attempt >= t.Rules.Attempts(t.Dir) && t.ExpiredLeases == 0 }
 
-// optional reports whether the saga takes the same course whatever the step's result is.
-func (t *Step) optional() bool {
-	return t.Dir == Do && t.Rules.UndoNone && t.Rules.IgnoreRejections && !t.Rules.Pivot
-}
-
 // needsResult reports whether what the saga does next depends on the result of step t.
 func (s *Saga) needsResult(t *Step) bool {
 	nothingToUndo := t.Dir == Do && t.Rules.UndoNone && s.State.BeingCompensated()
-	return !t.optional() && !nothingToUndo
+	return !t.IsNotice() && !nothingToUndo
 }
 
 // abandonInDoubt abandons the in-doubt steps whose results the saga does not need, instead of
-// leaving them to an operator. An optional step does not delay an undo either. The steps stay in doubt,
+// leaving them to an operator. A notice does not delay an undo either. The steps stay in doubt,
 // because they may have taken effect.
 func (s *Saga) abandonInDoubt() bool {
 	changed := false
 	for _, t := range s.Steps {
-		delaysUndo := t.State == Resolving && t.optional() && s.State.BeingCompensated()
+		delaysUndo := t.State == Resolving && t.IsNotice() && s.State.BeingCompensated()
 		if !t.InDoubt() || t.State != Parked && !delaysUndo || s.needsResult(t) {
 			continue
 		}

@@ -149,6 +149,7 @@ const stepSize = 5
 var codes = []saga.ReasonCode{
 	saga.ReasonUndoneByRedo, saga.ReasonCompletedManually, saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched,
 	saga.ReasonEffectRemains, saga.ReasonRepeated, saga.ReasonExtraCreate, saga.ReasonUncompared, saga.ReasonCreateCompensated,
+	saga.ReasonGivenUp, saga.ReasonDependencyGivenUp, saga.ReasonSentAnyway, saga.ReasonRetriesExhausted,
 }
 
 // encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within
@@ -157,8 +158,11 @@ func (w *world) encodeCode(t *saga.Step) byte {
 	if t.Code == saga.ReasonCompletedManually && !w.b.reversals {
 		return 0
 	}
-	return byte(slices.Index(codes, t.Code) + 1)
+	return byte(slices.Index(codes, t.Code)+1) | bit(t.EffectRemains() && t.GivenUp(), 7)
 }
+
+// flagAlsoGivenUp is set in the code of a step that was given up in doubt.
+const flagAlsoGivenUp = 1 << 7
 
 // flagUndoByKey encodes ABANDONED with UndoByKey set.
 const flagUndoByKey = 11
@@ -175,7 +179,7 @@ func (w *world) encodeStore(out []byte) []byte {
 		}
 		out = append(out,
 			byte(s.State)|bit(s.CancelVersion != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
-				5)|bit(s.PendingCancelVersion != 0, 6),
+				5)|bit(s.PendingCancelVersion != 0, 6)|bit(s.OutlivesCreate, 7),
 			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4))
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
@@ -261,6 +265,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 		if in[1]>>4&1 != 0 {
 			s.Kind = saga.Repeat
 		}
+		s.OutlivesCreate = in[0]>>7 != 0
 		s.TimedOut = in[1]>>3&1 != 0
 		in = in[2:]
 		steps := make([]saga.Step, 0, 2*len(w.b.plans[e]))
@@ -308,7 +313,10 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 		t.FirstSent = early
 	}
 	if in[3] != 0 {
-		t.Code = codes[in[3]-1]
+		t.Code = codes[in[3]&^flagAlsoGivenUp-1]
+	}
+	if in[3]&flagAlsoGivenUp != 0 {
+		t.CodeArg = string(saga.ReasonGivenUp)
 	}
 	switch t.State {
 	case saga.Expected:

@@ -30,9 +30,8 @@ type Planned struct {
 // destinations, which only Join can extend. A step requires attention if its group has not read the
 // event by expectBy. Ingest is idempotent (G11).
 //
-// A saga starts as COMPENSATED and makes no calls if a cancel has compensated its lifecycle, or its create
-// has failed. A pivot event parks instead, because it reports something that cannot be taken back. It also
-// protects the later events from the create's failure, until an operator compensates it.
+// A saga starts as COMPENSATED and makes no calls if a cancel covers it, or its create has been undone. The
+// package documentation lists the exceptions.
 //
 // A create begins a new lifecycle, unless it becomes an [ExtraCreate]. Its steps park if it follows a cancel
 // that canceled no create. A [Repeat] starts as COMPLETED, whatever became of the original.
@@ -74,66 +73,46 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	if ev.Uncompared != "" {
 		s.parkUncompared(ev.Uncompared)
 	}
-	reason, cancel := a.cancellation(s)
-	if reason == "" {
-		return s
-	}
-	if s.isPivotEvent() {
+	fate := a.fateOf(s)
+	isCanceled := a.isCanceledOnArrival(s)
+	switch {
+	case isCanceled && !s.isPivotEvent():
+		s.CancelVersion = a.CancelMarker
+		a.dropOnArrival(env, s, "", "canceled before the event was consumed")
+	case isCanceled, fate == fateParked:
 		s.parkWithoutCreate()
-		return s
+	case fate == fateUndone:
+		s.inheritCancel(a.createOf(s))
+		a.dropOnArrival(env, s, ReasonCreateCompensated, reasonFailedWithCreate)
 	}
-	s.CancelVersion = cancel
-	s.FailedWithCreate = cancel == 0
-	if !ev.Lost.IsZero() {
-		a.startFailing(env, s, Step{}, 0, reason)
-		return s
-	}
-	s.Reason = reason
-	a.fence(env, s)
-	s.State = Compensated
-	a.emitSaga(env, SagaCompensated, s)
 	return s
 }
 
-// cancellation returns the reason a newly consumed event must not be executed, or "", and the
-// CancelVersion that results. That version is zero if the event fails with its create.
-func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
-	if s.Version < a.CancelMarker && !a.joinsProtectedLifecycle(s) {
-		return "canceled before the event was consumed", a.CancelMarker
+// dropOnArrival compensates a new saga. Unless it is from a lost period, it has nothing to undo, so its steps are
+// abandoned at once, with the given code.
+func (a *Aggregate) dropOnArrival(env Env, s *Saga, code ReasonCode, reason string) {
+	if s.LostUntil != 0 {
+		a.startFailing(env, s, Step{}, 0, reason)
+		return
 	}
-	return a.cancellationByCreate(s)
+	s.Reason = reason
+	a.fence(env, s)
+	for _, t := range s.Steps {
+		t.Code = code
+	}
+	s.State = Compensated
+	a.emitSaga(env, SagaCompensated, s)
 }
 
-// cancellationByCreate is like cancellation, but considers only what has become of the saga's create.
-func (a *Aggregate) cancellationByCreate(s *Saga) (reason string, cancel int64) {
-	if s.Kind == Create {
-		return "", 0
-	}
-	for _, c := range slices.Backward(a.Sagas) {
-		if !before(c, s) {
-			continue
-		}
-		if c.Kind != Create && c.isForward() && c.isPivotEvent() && !s.isPivotEvent() { // see splitAtPivotEvent
-			break
-		}
-		if c.Kind != Create {
-			continue
-		}
-		if c.CancelVersion == OperatorCancel {
-			return "an operator canceled the aggregate's create event", OperatorCancel
-		}
-		if c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated) {
-			return reasonFailedWithCreate, 0
-		}
-		break
-	}
-	return "", 0
+// isCanceledOnArrival reports whether a cancel has overtaken the new saga s, and has been applied.
+func (a *Aggregate) isCanceledOnArrival(s *Saga) bool {
+	return s.Version < a.CancelMarker && !s.isMeantToFollowCancelOf(a.createOf(s)) && !a.joinsProtectedLifecycle(s)
 }
 
 // joinsProtectedLifecycle reports whether a pivot has kept the cancel from compensating the lifecycle of
 // s, a new saga below CancelMarker.
 func (a *Aggregate) joinsProtectedLifecycle(s *Saga) bool {
-	covered := forwardBelow(a.lifecycleOf(s), a.CancelMarker)
+	covered := a.coveredBy(a.lifecycleOf(s), a.CancelMarker)
 	return len(covered) > 1 || a.liveCreateBeside(s) != nil
 }
 
@@ -172,18 +151,26 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 		t.park(ReasonUncompared, s.Steps[i].Reason)
 	}
 	s.Steps = append(s.Steps, t)
+	if a.isTooLateToJoin(s) {
+		s.Steps = s.Steps[:len(s.Steps)-1]
+		return ErrAlreadyCompensated
+	}
 	a.advance(env)
 	return nil
+}
+
+// isTooLateToJoin reports whether the step that has just been added to s would follow the undo of its lifecycle.
+func (a *Aggregate) isTooLateToJoin(s *Saga) bool {
+	isNew := len(s.Steps) == 1
+	fate := a.fateOf(s)
+	return fate == fateUndone || fate == fateParked || isNew && a.isCanceledOnArrival(s)
 }
 
 // JoinNew is like Join, but creates the saga for an event that no destination has received.
 func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
 	s := &Saga{ID: ev.ID, EventType: ev.Type, Kind: ev.Kind, Version: ev.Version, State: Running}
 	a.insert(s)
-	err := ErrAlreadyCompensated
-	if reason, _ := a.cancellation(s); reason == "" {
-		err = a.Join(env, ev.ID, p)
-	}
+	err := a.Join(env, ev.ID, p)
 	if err != nil {
 		a.Sagas = slices.DeleteFunc(a.Sagas, func(x *Saga) bool { return x == s })
 		return err

@@ -204,6 +204,51 @@ func TestLifecycle_RejectionLeavesDebt(t *testing.T) {
 	})
 }
 
+// edited is placed and then edited. The edit pays again at A.
+func edited(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize}, {authorize}}, nil, changes)
+}
+
+func notice(d int) func(*bounds) {
+	return func(b *bounds) {
+		ignoreRejections(d)(b)
+		undoNone(d)(b)
+	}
+}
+
+// Undoing a create undoes its lifecycle, including the events that do not precede the cancel.
+func TestT01_UndoneCreateUndoesItsLifecycle(t *testing.T) {
+	t.Parallel()
+	isCancel := func(b *bounds) { b.kinds[1] = saga.Canceling }
+	parksRejections := func(b *bounds) { b.rules[authorize].ParkRejections = true }
+	events := func(plans ...[]int) func(*bounds) { return func(b *bounds) { b.plans = plans } }
+	checkAll(t, map[string]bounds{
+		"edited after the cancel":     edited(faults(1), cancelAt(15)),
+		"with the cancel's version":   edited(faults(1), cancelAt(20)),
+		"the cancel arrives late":     edited(faults(1), cancelAt(15), lateCancel),
+		"while the cancel waits":      edited(events([]int{authorize, capture}, []int{authorize}), faults(1), cancelAt(15)),
+		"the cancel has a call":       edited(isCancel, faults(1), cancelAt(20)),
+		"a notice follows the cancel": edited(events([]int{authorize}, []int{label}), notice(label), faults(1), cancelAt(15)),
+		"a debt follows the cancel":   edited(parksRejections, cancelAt(15), retries(1), resolutions(1), compensations(1)),
+		"data loss":                   edited(loss, cancelAt(15)),
+		"shipped, and then edited": authorizedTwice(events([]int{authorize}, []int{label, capture}, []int{authorize}),
+			pivotEvent, notice(label), cancelAt(15), retries(1), resolutions(1), compensations(1)),
+	})
+}
+
+// A saga that lacks a call says so, and nothing that depends on the call is sent without a decision.
+func TestT02_GivenUpCallIsReported(t *testing.T) {
+	t.Parallel()
+	throttled := func(b *bounds) { b.throttles = 2 }
+	checkAll(t, map[string]bounds{
+		"in the same event":         checkout(faults(1), retries(1), resolutions(2), cancelAt(0)),
+		"a later event replaces it": authorizedTwice(retries(1), resolutions(2), cancelAt(0)),
+		"queue heads only":          authorizedTwice(resolutions(1), cancelAt(0), headsOnly),
+		"debts":                     returned(pivotEvent, debts, retries(1), resolutions(2)),
+		"a notice runs out of time": orders(notice(0), throttled, maxElapsedExpires, faults(1)),
+	})
+}
+
 // A restore may interrupt a lifecycle at any point.
 func TestG12_LostLifecycle(t *testing.T) {
 	t.Parallel()

@@ -218,8 +218,12 @@ func (w *world) claim(m action) {
 	dir := int(m.dir)
 	// Check the state before the claim.
 	why, exemptions := w.claimAllowed(e, d, dir)
+	untimely := w.whyUntimely(e, d, dir)
 	if !w.applyTransition(m, callNone) {
 		return
+	}
+	if untimely != "" {
+		w.violate("T4: %s is sent %s", undoUnit{e, d}, untimely)
 	}
 	if why != "" && !w.b.outcomes {
 		w.violate("%s", why)

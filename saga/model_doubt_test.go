@@ -52,6 +52,8 @@ func (w *world) checkDoubt(s *saga.Saga, t *saga.Step) {
 	compensated := s.State.BeingCompensated() || s.State == saga.Compensated
 	matters := t.Dir == saga.Undo || !t.Rules.UndoNone || !ignored && !compensated
 	switch me := (undoUnit{eventIndex(s), destIndex(t.Dest)}); {
+	case t.State == saga.Parked && t.Code == saga.ReasonRetriesExhausted && isNotice(t):
+		w.violate("T6: notice %s needs an operator", me)
 	case !t.InDoubt():
 	case t.State.Terminal() && matters:
 		w.violate("G3: %s %s is %s and in doubt", me, t.Dir, t.State)

@@ -270,6 +270,7 @@ func (w *world) checkInvariants() string {
 	if !w.b.outcomes {
 		w.checkScope(func(s *saga.Saga) bool { return s.State == saga.Running || s.State == saga.Completed })
 	}
+	w.checkStatus()
 	return w.violation
 }
 
@@ -341,7 +342,7 @@ func (w *world) checkNoEffect(s *saga.Saga, e int) {
 // rejection.
 func (w *world) checkScope(stands func(*saga.Saga) bool) {
 	compensatedCreate := false
-	shipped := false // a pivot event that stands follows the create
+	shipped := false // a pivot event, or the create of a new order, follows the create
 	for _, s := range w.agg.Sagas {
 		if s.Kind == saga.Repeat {
 			continue
@@ -350,11 +351,11 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			compensatedCreate = false // a new create starts afresh
 			shipped = false
 		}
-		shipped = shipped || isPivotEvent(s) && (isForward(s) || !w.compensated[eventIndex(s)])
+		shipped = shipped || (isPivotEvent(s) || s.Kind == saga.ExtraCreate && w.canceled) && isForward(s)
 		switch {
 		case w.cancels(s) && stands(s):
 			w.checkProtected(s)
-		case compensatedCreate && stands(s) && !shipped:
+		case compensatedCreate && stands(s) && !shipped && !w.mayFollowUndoneCreate(s):
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
 			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s) && !w.followsOperatorCompensation(s) &&
@@ -362,7 +363,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
 		w.checkPivotRan(s)
-		if s.Kind == saga.Create && s.CancelVersion <= 0 && (s.State.BeingCompensated() || s.State == saga.Compensated) {
+		if s.Kind == saga.Create && (s.State.BeingCompensated() || s.State == saga.Compensated) {
 			compensatedCreate = true
 		}
 	}
@@ -447,7 +448,7 @@ func (w *world) canProgress(s *saga.Saga, seen uint8) bool {
 
 // blocks reports whether the earlier saga x blocks a step of s.
 func (w *world) blocks(x, s *saga.Saga) bool {
-	if w.heldUpTo(x) {
+	if w.heldUpTo(x) || isOpenWithoutCreate(x) {
 		return true
 	}
 	if x.State.BeingCompensated() {

@@ -279,7 +279,7 @@ func hasPivot(s *saga.Saga, matches func(*saga.Step) bool) bool {
 // checkPivotRan checks that the cancel does not stop the pivot of a change that precedes it, however slow
 // the pivot's consumer is.
 func (w *world) checkPivotRan(s *saga.Saga) {
-	if !w.b.spansEvents || s.Kind != saga.Change || s.CancelVersion == 0 || w.compensations > 0 || w.loss == lossHappened {
+	if !w.b.spansEvents || s.Kind != saga.Change || s.CancelVersion == 0 || !w.cancels(s) || w.compensations > 0 || w.loss == lossHappened {
 		return
 	}
 	first, _ := w.lifecycleOf(eventIndex(s))

@@ -29,13 +29,13 @@ func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
 	}
 	w.agg.Sagas = slices.DeleteFunc(w.agg.Sagas, func(s *saga.Saga) bool {
 		finished := w.b.spansEvents && s.State == saga.Completed && s.Attention == ""
-		omit := !needed[s] && s.Kind != saga.Create && (s.State == saga.Running || finished)
+		omit := !needed[s] && s.Kind != saga.Create && !s.LacksCall() && (s.State == saga.Running || finished)
 		if omit {
 			omitted = append(omitted, s)
 		}
 		return omit
 	})
-	if w.agg.HasUndecidedCancel() {
+	if w.agg.HasUndecidedCancel() || w.b.spansEvents && w.agg.HasGivenUpCall() {
 		w.agg.Sagas = append(w.agg.Sagas, omitted...)
 		w.agg.Sort()
 		return nil

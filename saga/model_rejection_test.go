@@ -229,8 +229,8 @@ func (w *world) checkDebt(m action, s *saga.Saga) {
 			w.violate("the debt of %s is held, so a release would erase it", me)
 		case startsFailing && s.Cause == t.Dest && m.kind != actCompensate:
 			w.violate("the rejection of %s was compensated away", me)
-		case wasDebt && t.State == saga.Skipped:
-			w.violate("the debt of %s was skipped", me)
+		case wasDebt && t.State == saga.Skipped && !t.GivenUp():
+			w.violate("the debt of %s was skipped without being reported", me)
 		}
 	}
 }

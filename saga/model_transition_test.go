@@ -48,12 +48,12 @@ func (w *world) transition(m action, finished call) bool {
 	case actManual:
 		return w.applied(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder)
 	case actOperatorSkip:
-		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt, saga.ErrDebt)
+		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt)
 	case actCompensate:
 		if s := a.Find(id); w.b.operatorCancels && s.Kind == saga.Create && s.PendingDecision == "" {
 			return w.applied(a.CancelByOperator(env, id, "operator request"))
 		}
-		return w.applied(a.Compensate(env, id, "operator request"), saga.ErrRepeat)
+		return w.applied(a.Compensate(env, id, "operator request"), saga.ErrRepeat, saga.ErrDebt)
 	case actKeep:
 		return w.applied(a.Keep(env, id))
 	case actClaim:

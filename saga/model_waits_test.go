@@ -35,6 +35,8 @@ func (w *world) justifies(s *saga.Saga, t *saga.Step, wait saga.Wait) bool {
 		return s.Kind == saga.Create && x.Kind == saga.Create && isForward(x)
 	case wait.Kind == saga.ForCompensation:
 		return x.Version < s.Version && isUndoing(x)
+	case isOpenWithoutCreate(x) && !wait.Step.State.Terminal():
+		return x.Version <= s.Version
 	case x == s:
 		return w.comesAfter(eventIndex(s), destIndex(t.Dest), destIndex(wait.Step.Dest)) && wait.Step.State != saga.Succeeded
 	}

@@ -96,18 +96,26 @@ func mutations() []mutation {
 			{"advance.go", "func (a *Aggregate) advance(env Env) {", "$0\n if MUTATED { return }"},
 		}},
 		{"a claim does not recheck ordering", faulty, []edit{
-			{"claim.go", "if t.State == Ready && !a.mayStart(s, t)", "$0 && !MUTATED"},
+			{"claim.go", "if t.State == Ready && (!a.mayStart(s, t)", "$0 && !MUTATED"},
 		}},
 		{"a cancel ignores events consumed later", faulty, []edit{
-			{"ingest.go", "if s.Version < a.CancelMarker", "$0 && !MUTATED"},
+			{"ingest.go", "return s.Version < a.CancelMarker", "$0 && !MUTATED"},
 			{"ingest.go", "expectBy Instant) {\n\ts := a.Find(ev.ID)", "$0\n if MUTATED { a.CancelMarker = 0 }"},
 		}},
 		{"a rejected create compensates only its own saga", faulty, []edit{
-			{"lifecycle.go", "if s.Kind == Create {\n\t\treturn forward", "if s.Kind == Create && !MUTATED {\n return forward"},
-			{"ingest.go", "for _, c := range slices.Backward(a.Sagas) {", "if MUTATED { return \"\", 0 }\n $0"},
+			{"undone_lifecycle.go", "case create == nil, create.isForward()", "$0, MUTATED"},
+		}},
+		{"an event runs after the cancel", edited(cancelAt(15)), []edit{
+			{"undone_lifecycle.go", "return isTheCancel", "$0 || MUTATED"},
 		}},
 		{"a rejected create also voids later creates", orders(recreated, cancelAt(0)), []edit{
-			{"ingest.go", "if s.Kind == Create {\n\t\treturn \"\", 0", "if s.Kind == Create && !MUTATED {\n return \"\", 0"},
+			{"lifecycle.go", "if c.Kind == Create && !before(s, c)", "$0 && !(MUTATED && c == s)"},
+		}},
+		{"a step runs after a call that was given up", checkout(cancelAt(0), resolutions(1)), []edit{
+			{"give_up.go", "if t.Dir != Do || t.Epoch > 0", "$0 || MUTATED"},
+		}},
+		{"an order is undone despite a recorded capture", checkout(pivotEvent, cancelAt(0), resolutions(1)), []edit{
+			{"status.go", "return s.OutlivesCreate", "$0 && !MUTATED"},
 		}},
 		{"a create does not wait for the decision on a cancel", createdAfterCancel(), []edit{
 			{"wait.go", "if live != nil", "$0 && !MUTATED"},
@@ -140,13 +148,10 @@ func mutations() []mutation {
 			{"restore.go", "if !isProtected", "if (MUTATED || !isProtected)"},
 		}},
 		{"a pivot event fails with its create", checkout(pivotEvent, cancelAt(0)), []edit{
-			{"lifecycle.go", "if first < 0", "$0 || MUTATED"},
+			{"undone_lifecycle.go", "case s.isPivotEvent()", "$0 && !MUTATED"},
 		}},
-		{"a pivot event is dropped after its create has failed", checkout(pivotEvent, cancelAt(0)), []edit{
-			{"ingest.go", "if s.isPivotEvent()", "$0 && !MUTATED"},
-		}},
-		{"events outlive the pivot event that protected them", returned(pivotEvent, debts, compensations(1)), []edit{
-			{"operator.go", "if s.isPivotEvent()", "$0 && !MUTATED"},
+		{"events outlive the pivot event that protected them", returned(pivotEvent, compensations(1)), []edit{
+			{"compensate.go", "if s.OutlivesCreate", "$0 && !MUTATED"},
 		}},
 		{"a debt is compensated away", checkout(debts, cancelAt(0)), []edit{
 			{"rejection.go", "case t.Rules.ParkRejections", "$0 && !MUTATED"},
@@ -154,8 +159,8 @@ func mutations() []mutation {
 		{"a hold takes over a debt", checkout(debts, hold, cancelAt(0)), []edit{
 			{"rejection.go", ": // ahead of a hold", " && !(MUTATED && env.OnHold(t))$0"},
 		}},
-		{"a debt is skipped", checkout(debts, cancelAt(0), resolutions(1)), []edit{
-			{"operator.go", "case s.IsDebt(t)", "$0 && !MUTATED"},
+		{"a skipped debt is reported as completed", checkout(debts, cancelAt(0), resolutions(1)), []edit{
+			{"give_up.go", "if givesUp", "$0 && !MUTATED"},
 		}},
 		{"a step does not wait for earlier events", checkout(cancelAt(0)), []edit{
 			{"wait.go", "case !s.followsEarlierEvents(t)", "$0 || MUTATED"},

@@ -1,6 +1,9 @@
 package saga
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // Errors returned by operator actions.
 var (
@@ -26,8 +29,9 @@ var (
 	// ErrNotInDoubt is returned by ResolveNotHappened and ResolveRejected for a step that is known
 	// not to have taken effect.
 	ErrNotInDoubt = errors.New("step is not in doubt")
-	// ErrDebt is returned by SkipStep for a debt, because the saga would be reported as completed.
-	ErrDebt = errors.New("the call is still owed; retry it, complete it manually, or give it up and undo the other steps")
+	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would stand, and
+	// nothing would show that the call is missing.
+	ErrDebt = errors.New("a call of the event is still owed; retry it, complete it manually, or skip it to give it up")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
 	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")
@@ -56,7 +60,11 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	if t.NeedsNewKey() {
 		t.retireKey()
 	}
+	isSentAnyway := t.Code == ReasonDependencyGivenUp
 	t.restart(env)
+	if isSentAnyway {
+		t.Code = ReasonSentAnyway
+	}
 	t.Superseded = false
 	if dir == Do && s.State.BeingCompensated() || t.InDoubt() && t.Rules.HasLookup(dir) {
 		t.State = Resolving
@@ -141,7 +149,7 @@ func (s *Saga) mayBeOutOfOrder(t *Step) bool {
 }
 
 func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode, outcome string) error {
-	if !t.isIdle() && !t.EffectRemains() {
+	if !t.isIdle() && !t.EffectRemains() && !s.Lacks(t) {
 		return ErrInProgress
 	}
 	a.succeed(env, s, t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
@@ -164,7 +172,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	case t == nil:
 		return ErrNoStep
 	case dir == Do && t.EffectRemains():
-		t.finish(Skipped, "an operator confirmed that it had no effect")
+		t.clearRemainingEffect()
 		a.republish(env, s)
 		return nil
 	case !t.isIdle():
@@ -200,47 +208,6 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	return nil
 }
 
-// SkipStep skips a do or undo step, leaving the destination unchanged. A late success is still
-// recorded. If the step's effect remains, it can also be resolved later. Skipping a resent do step
-// returns it to its prior success, or fails with ErrResendInDoubt. Skipping a debt fails with ErrDebt.
-// Skipping all steps of an uncompared event makes it a [Repeat].
-func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
-	s, t := a.findStep(id, dest, dir)
-	switch {
-	case t == nil:
-		return ErrNoStep
-	case !t.isIdle() && t.State != Expected:
-		return ErrInProgress
-	case s.IsDebt(t):
-		return ErrDebt
-	case t.Code == ReasonUncompared && !t.InDoubt():
-		a.dismissUncompared(env, s, t)
-		a.advance(env)
-		return nil
-	case t.hasKnownSuccess():
-		t.dropResend()
-		a.advance(env)
-		return nil
-	case dir == Do && t.HasPriorSuccess():
-		return ErrResendInDoubt
-	}
-	remains := s.skipLeavesEffect(t)
-	certain := remains && dir == Undo && !t.InDoubt() && !t.Pending()
-	t.finish(Skipped, "skipped")
-	t.setReason(reason)
-	if remains {
-		t.Code = ReasonEffectRemains
-	}
-	if certain {
-		t.CodeArg = EffectCertain
-	}
-	if dir == Undo && s.isForward() {
-		t.Seq = 0 // abort the redo; a later cancel still undoes the step
-	}
-	a.advance(env)
-	return nil
-}
-
 // isIdle reports whether the step is parked or awaiting a claim, with no attempt in flight.
 func (t *Step) isIdle() bool {
 	return t.State == Parked || t.State == Resolving || t.State == Ready
@@ -250,6 +217,8 @@ func (t *Step) isIdle() bool {
 // cancel if there is one. Otherwise it acts like a rejection, which for a create compensates the
 // lifecycle. If a step is parked with a rejection, the saga reports that rejection as its Cause
 // and Reason. Later sagas that build on a compensated one are compensated too, and undone first.
+//
+// Compensate may return ErrNoStep, ErrRepeat, ErrAlreadyCompensated or ErrDebt.
 func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	s := a.Find(id)
 	switch {
@@ -259,6 +228,8 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 		return ErrRepeat
 	case !s.isForward():
 		return ErrAlreadyCompensated
+	case s.wouldHideDebt():
+		return ErrDebt
 	}
 	if a.isSecondAttempt(s) { // the events that follow it belong to the first attempt from now on
 		s.Kind = ExtraCreate
@@ -268,16 +239,14 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	} else {
 		a.failWithDependents(env, s, reason)
 	}
-	if s.isPivotEvent() { // it no longer protects the later events
-		a.applyFailedCreates(env, a.lifecycleOf(s))
-	}
 	a.advance(env)
 	return nil
 }
 
 // failWithDependents acts like a rejection of s, and also compensates the sagas that build on it.
 func (a *Aggregate) failWithDependents(env Env, s *Saga, reason string) {
-	dependents := a.dependentsOf(a.scopeOf(s))
+	scope := a.scopeOf(s)
+	dependents := a.dependentsOf(scope)
 	if rejected := s.rejectedStep(); rejected != nil {
 		outcome := OutcomeRejected
 		if rejected.Pending() { // a compensation hold has parked its timeout
@@ -287,9 +256,29 @@ func (a *Aggregate) failWithDependents(env Env, s *Saga, reason string) {
 	} else {
 		a.failFrom(env, s, &Step{}, 0, reason)
 	}
+	for _, x := range undoneByOperator(scope[1:]) {
+		a.failWithCreate(env, x)
+	}
 	for _, x := range dependents {
 		a.startFailing(env, x, Step{}, 0, "builds on an event that an operator has undone")
 	}
+}
+
+// undoneByOperator returns the later sagas of a lifecycle that an operator decides about by compensating its create.
+// If no pivot has run yet, a pivot event is still owed, so it and what follows it need a decision of their own.
+func undoneByOperator(later []*Saga) []*Saga {
+	if slices.ContainsFunc(later, (*Saga).hasRunPivot) {
+		return later
+	}
+	return beforePivotEvent(later)
+}
+
+// wouldHideDebt reports whether compensating s would end a call that is owed, while the rest of the order stands.
+func (s *Saga) wouldHideDebt() bool {
+	if s.Kind == Create || s.OutlivesCreate || s.PendingDecision != "" || s.hasHeldStep() {
+		return false
+	}
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Rules.ParkRejections && s.SkipGivesUp(t) })
 }
 
 // Advance applies time-driven transitions: deadlines, and the compensator's check for sagas whose

@@ -57,16 +57,6 @@ func (a *Aggregate) passOnOperatorCancel(s *Saga) {
 	}
 }
 
-// extendOperatorCancel cancels the rest of the lifecycle if s is a create that an operator canceled. A pivot event
-// that the cancel covered has been restored as compensated, so any other one arrived afterward.
-func (a *Aggregate) extendOperatorCancel(env Env, s *Saga) {
-	if s.Kind == Create && s.CancelVersion == OperatorCancel {
-		unprotected, protected := splitAtPivotEvent(a.scopeOf(s))
-		parkPivotEvents(protected)
-		a.cancelAll(env, unprotected, OperatorCancel, s.Reason)
-	}
-}
-
 // AwaitsCompensation reports whether the saga's service or one of its destinations has given cause
 // to compensate it, and Ebb has left the decision to an operator. Compensating any other saga is an
 // operator's cancel.
@@ -74,5 +64,6 @@ func (s *Saga) AwaitsCompensation() bool {
 	if s.PendingDecision != "" && !s.hasPendingOperatorCancel() {
 		return true
 	}
-	return s.rejectedStep() != nil || slices.ContainsFunc(s.Steps, (*Step).isParkedWithoutCreate)
+	mayBeOwed := func(t *Step) bool { return t.isParkedWithoutCreate() || t.Code == ReasonConditionFalse }
+	return s.rejectedStep() != nil || slices.ContainsFunc(s.Steps, mayBeOwed)
 }

@@ -128,7 +128,7 @@ func kinds(ems []saga.Emission) []saga.EmissionKind {
 // A second cancel with the same or a lower version is a no-op.
 func TestG11_CancelIsIdempotent(t *testing.T) {
 	t.Parallel()
-	b := bounds{plans: [][]int{{0}, {0}}, kinds: []saga.EventKind{saga.Create, saga.Change}, rules: []saga.Rules{after()}}
+	b := bounds{plans: [][]int{{0}, {0}}, kinds: []saga.EventKind{saga.Create, saga.Create}, rules: []saga.Rules{after()}}
 	w := newWorld(&b)
 	w.ingest(0, 0)
 	w.ingest(1, 0)

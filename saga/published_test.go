@@ -20,6 +20,7 @@ func (w *world) before() {
 		was.held = false
 		was.rejected = false
 		was.kept = false
+		was.lacksCall = false
 		was.extra = false
 		was.timedOut = false
 		was.pending = 0
@@ -34,6 +35,7 @@ func (w *world) before() {
 		was.protected = w.hasPivotEvent(e, math.MaxInt64)
 		was.held = s.PendingDecision != ""
 		was.kept = s.Kept()
+		was.lacksCall = s.LacksCall()
 		was.timedOut = s.TimedOut
 		was.extra = s.Kind == saga.ExtraCreate
 		for _, t := range s.Steps {
@@ -153,7 +155,8 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 		return 0
 	}
 	completed := turned(saga.Completed)
-	if was.state == saga.Completed && s.State == saga.Completed && !s.Reopened() && sent[saga.StepSucceeded] > 0 {
+	hasNewResult := !s.Reopened() && sent[saga.StepSucceeded] > 0 || s.LacksCall() != was.lacksCall
+	if was.state == saga.Completed && s.State == saga.Completed && hasNewResult {
 		completed++ // republished
 	}
 	if sent[saga.SagaKept] > 0 && sent[saga.SagaCompleted] > completed && s.State == saga.Completed {

@@ -5,7 +5,7 @@ package saga
 //
 // The values are stored in the database and in journal checkpoints. Step events have no code field
 // because [PublishedStep.Redo] carries ReasonUndoneByRedo, and the other codes of a terminal
-// step result from an operator's action, which has a checkpoint.
+// step come with a checkpoint, or follow from the order of the events.
 type ReasonCode string
 
 const (
@@ -24,7 +24,8 @@ const (
 	ReasonRejectedResend ReasonCode = "rejected_resend"
 	// ReasonCanceledFirst marks a parked step of a create that arrived after a cancel which canceled no create.
 	ReasonCanceledFirst ReasonCode = "canceled_first"
-	// ReasonCreateCompensated marks a parked step of a pivot event whose create has been compensated.
+	// ReasonCreateCompensated marks a step whose create has been compensated. It is parked if its call may be
+	// owed, and abandoned if its event arrived afterward.
 	ReasonCreateCompensated ReasonCode = "create_compensated"
 	// ReasonRepeated marks a skipped step of a [Repeat].
 	ReasonRepeated ReasonCode = "repeated"
@@ -36,6 +37,16 @@ const (
 	ReasonMissingResponse ReasonCode = "missing_response"
 	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
 	ReasonEffectRemains ReasonCode = "effect_remains"
+	// ReasonGivenUp marks a skipped step; see [Step.GivenUp]. If an effect may remain too, it is the CodeArg of
+	// ReasonEffectRemains.
+	ReasonGivenUp ReasonCode = "given_up"
+	// ReasonDependencyGivenUp marks a step that is parked because it depends on a given-up call. CodeArg is the
+	// destination of that call.
+	ReasonDependencyGivenUp ReasonCode = "dependency_given_up"
+	// ReasonSentAnyway replaces ReasonDependencyGivenUp from an operator's retry until the step's first result.
+	ReasonSentAnyway ReasonCode = "sent_anyway"
+	// ReasonConditionFalse marks a parked step that may be owed, although its retry found nothing to send.
+	ReasonConditionFalse ReasonCode = "condition_false"
 	// ReasonUnsafeToResend marks a step that is parked in doubt because its destination is not idempotent.
 	ReasonUnsafeToResend ReasonCode = "unsafe_to_resend"
 	// ReasonKeyExpired marks a step that is parked in doubt because the destination has forgotten its key.
@@ -106,7 +117,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonWorkerCrashed, ReasonHistoryLost, ReasonSuperseded, ReasonNoRequest, ReasonErased, ReasonUnreadableEvent, ReasonEventTooLarge,
 	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
-	ReasonCreateCompensated,
+	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what Ebb did

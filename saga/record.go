@@ -187,7 +187,7 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	default:
 		switch {
 		case r.Outcome == OutcomeSkipped && t.Dir == Do:
-			t.finish(Skipped, "skipped: "+r.Reason)
+			s.handleFalseCondition(t, r.Reason)
 		case a.handleRejectedResend(env, t, r):
 		default:
 			a.reject(env, s, t, r.Outcome, r.Reason)
@@ -305,14 +305,14 @@ func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
 	switch {
 	case t.Dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "not found at the destination")
-	case t.Unmatched() && t.optional():
+	case t.Unmatched() && t.IsNotice():
 		a.reject(env, s, t, OutcomeUnmatched, t.Reason+"; not found at the destination")
 	case t.Unmatched():
 		t.parkUnmatched("not found at the destination")
 	case !t.exhausted():
 		a.scheduleRetry(env, s, t, 0)
-	case t.Dir == Undo:
-		t.giveUp(t.exhaustedReason("not found at the destination"))
+	case t.Dir == Undo, t.IsNotice():
+		a.endRetries(s, t, t.exhaustedReason("not found at the destination"))
 	default:
 		a.reject(env, s, t, OutcomeRetry, t.exhaustedReason("not found at the destination"))
 	}
@@ -374,7 +374,7 @@ func (a *Aggregate) handleNotProcessed(env Env, s *Saga, t *Step, r Result) {
 	default:
 		t.Outage = true
 		if t.maxElapsedExceeded(env) {
-			t.giveUp("retry.max_elapsed exceeded: " + r.Reason)
+			a.endRetries(s, t, "retry.max_elapsed exceeded: "+r.Reason)
 			return
 		}
 		a.scheduleRetry(env, s, t, r.RetryAfter)
@@ -390,7 +390,7 @@ func (a *Aggregate) handleUnknown(env Env, s *Saga, t *Step, r Result) {
 	case !t.Rules.canResend(t.Dir):
 		t.park(ReasonUnsafeToResend, "in doubt, and the request is not safe to resend: "+r.Reason)
 	case t.maxElapsedExceeded(env):
-		t.giveUp("retry.max_elapsed exceeded: " + r.Reason)
+		a.endRetries(s, t, "retry.max_elapsed exceeded: "+r.Reason)
 	case r.Outage, t.exhausted() && !r.Healthy && s.needsResult(t):
 		t.Attempt--
 		t.Outage = true
@@ -400,7 +400,7 @@ func (a *Aggregate) handleUnknown(env Env, s *Saga, t *Step, r Result) {
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	default:
-		t.giveUp(t.exhaustedReason(r.Reason))
+		a.endRetries(s, t, t.exhaustedReason(r.Reason))
 	}
 }
 

@@ -1,19 +1,27 @@
 package saga
 
-// PartiallyCompensated is the name under which a compensated saga is reported if an effect remains.
-// The state machine treats it as Compensated.
-const PartiallyCompensated = "PARTIALLY_COMPENSATED"
+// Names under which a finished saga is reported if an operator has given up on one of its steps. The state machine
+// treats them as Completed and Compensated.
+const (
+	PartiallyCompleted   = "PARTIALLY_COMPLETED"   // a required call is missing
+	PartiallyCompensated = "PARTIALLY_COMPENSATED" // an effect remains
+)
 
 // Report returns the state's name for services and operators.
-func (s State) Report(effectRemains bool) string {
-	if s == Compensated && effectRemains {
+func (s State) Report(lacksCall, effectRemains bool) string {
+	switch {
+	case s == Completed && lacksCall:
+		return PartiallyCompleted
+	case s == Compensated && effectRemains:
 		return PartiallyCompensated
 	}
 	return s.String()
 }
 
 // ReportedState returns the name of the saga's state for services and operators.
-func (s *Saga) ReportedState() string { return s.State.Report(len(s.RemainingEffects()) > 0) }
+func (s *Saga) ReportedState() string {
+	return s.State.Report(s.LacksCall(), len(s.RemainingEffects()) > 0)
+}
 
 // RemainingEffects returns the destinations of the steps whose effect remains.
 func (s *Saga) RemainingEffects() []string {
@@ -34,17 +42,17 @@ func (t *Step) EffectRemains() bool { return t.Code == ReasonEffectRemains }
 // EffectCertain is the CodeArg of a skipped undo that is known not to have taken effect.
 const EffectCertain = "certain"
 
-// skipLeavesEffect reports whether skipping the unfinished step t leaves an effect. A destination
-// with `undo: none` never does, and neither does the undo of a Redo, whose step is meant to stay.
-func (s *Saga) skipLeavesEffect(t *Step) bool {
-	if t.Dir == Undo {
-		return !s.isForward()
+// clearRemainingEffect records that a skipped do step had no effect. If it was given up, it still is.
+func (t *Step) clearRemainingEffect() {
+	wasGivenUp := t.GivenUp()
+	t.finish(Skipped, "an operator confirmed that it had no effect")
+	if wasGivenUp {
+		t.markGivenUp()
 	}
-	return (t.InDoubt() || t.Conflict == ConflictOpen) && !t.Rules.UndoNone
 }
 
-// republish publishes the outcome of a finished saga again, after its remaining effects have
-// changed.
+// republish publishes the outcome of a finished saga again, after its given-up calls or remaining
+// effects have changed.
 func (a *Aggregate) republish(env Env, s *Saga) {
 	switch s.State {
 	case Completed:

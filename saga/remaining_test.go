@@ -21,6 +21,11 @@ func TestSkipLeavesEffect(t *testing.T) {
 		"call with a late success":  {Running, Step{Dir: Do, Conflict: ConflictOpen, Rules: &Rules{}}, true},
 	} {
 		s := Saga{State: c.state}
-		require.Equal(t, c.want, s.skipLeavesEffect(&c.step), name)
+		if c.step.Dir == Undo {
+			s.skipUndo(&c.step, "")
+		} else {
+			new(Aggregate).skipCall(Env{}, &s, &c.step, "")
+		}
+		require.Equal(t, c.want, c.step.EffectRemains(), name)
 	}
 }

@@ -27,17 +27,16 @@ func (a *Aggregate) MarkRepeat(env Env, decoded, same ID) {
 	case slices.ContainsFunc(repeat.Steps, (*Step).needsUndo):
 		repeat.parkUncompared("repeats an earlier event, although some of its steps have been completed")
 	default:
-		a.turnIntoRepeat(env, repeat)
+		a.turnIntoRepeat(repeat)
 	}
 	a.advance(env)
 }
 
 // turnIntoRepeat makes a running saga a repeat. If it was taken for a create, the events that follow it belong to
 // the previous create after all, and are compensated if that one was rejected.
-func (a *Aggregate) turnIntoRepeat(env Env, s *Saga) {
-	scope := a.scopeOf(s)
+func (a *Aggregate) turnIntoRepeat(s *Saga) {
 	s.skipAsRepeat()
-	a.applyFailedCreates(env, scope)
+	a.Sort() // it no longer precedes the events with its version
 }
 
 // skipAsRepeat finishes a saga without calls.
@@ -81,11 +80,18 @@ func (s *Saga) isUncompared() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Code == ReasonUncompared })
 }
 
+// skipDismissesRepeat reports whether skipping step t says that its event is a repeat. It cannot say so once an
+// operator has sent another step of the event.
+func (s *Saga) skipDismissesRepeat(t *Step) bool {
+	isTakenForNew := func(other *Step) bool { return other.Code != ReasonUncompared && other.Code != ReasonRepeated }
+	return t.Code == ReasonUncompared && !t.InDoubt() && !slices.ContainsFunc(s.Steps, isTakenForNew)
+}
+
 // dismissUncompared skips a step because an operator has found its event to be a repeat. Once its last step is
 // skipped, the saga becomes a [Repeat]. If it merely completed, the service would take a create for a paid order.
-func (a *Aggregate) dismissUncompared(env Env, s *Saga, t *Step) {
+func (a *Aggregate) dismissUncompared(s *Saga, t *Step) {
 	t.skipAsRepeated()
 	if !slices.ContainsFunc(s.Steps, func(other *Step) bool { return other.Code != ReasonRepeated }) {
-		a.turnIntoRepeat(env, s)
+		a.turnIntoRepeat(s)
 	}
 }

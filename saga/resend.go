@@ -20,11 +20,15 @@ var (
 // order, and its undo request is rendered from the new response. A rejection or a change of
 // credential parks it, and compensation then undoes the earlier success. An undo step can be resent
 // only after its saga is compensated.
+//
+// Resend also sends a notice that ran out of retries. It may then return ErrAlreadyCompensated or ErrSuperseded.
 func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
 	case t == nil:
 		return ErrNoStep
+	case t.IsUnsentNotice():
+		return a.resendNotice(env, s, t)
 	case t.State != Succeeded, dir == Do && (!s.isForward() || s.undoOf(t) != nil),
 		dir == Undo && (s.State != Compensated || s.undoOf(s.Step(dest, Do)) != t):
 		return ErrNotSucceeded

@@ -104,15 +104,14 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	for _, p := range history.Cancels {
 		a.restoreCancel(env, p)
 	}
-	for _, s := range a.Sagas {
-		a.extendOperatorCancel(env, s) // later events were ingested before the cancel was restored
-	}
 	for _, p := range history.Steps {
 		if p.Kind == StepFailed {
 			a.restoreRejection(env, p)
 		}
 	}
-	a.restoreSagas(env, history.Sagas)
+	for _, p := range history.Sagas {
+		a.restoreSaga(env, p)
+	}
 	restored = append(restored, a.applyResults(env, history.Steps, current, a.restoreUndo)...)
 	a.advanceAfterLoss(env)
 	return restored
@@ -122,7 +121,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 // rejections are restored, because only they show where each lifecycle begins.
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.admitCancel(p.Version, p.Reason)
-	covered := forwardBelow(a.Sagas, p.Version)
+	covered := a.coveredBy(a.Sagas, p.Version)
 	isProtected := slices.ContainsFunc(covered, func(s *Saga) bool { return a.wasProtected(s, p.Version) })
 	if !isProtected && !a.meetsPivot(covered) {
 		a.cancelAll(env, covered, p.Version, p.Reason)
@@ -269,19 +268,6 @@ func (a *Aggregate) restoreRejection(env Env, p PublishedStep) {
 	}
 }
 
-// restoreSagas restores the published states of the sagas. If that compensates a create, its later events follow,
-// because the recovery has ingested them while the create seemed to stand.
-func (a *Aggregate) restoreSagas(env Env, published []PublishedSaga) {
-	beginsForward := func(scope []*Saga) bool { return len(scope) > 0 && scope[0].isForward() }
-	standing := slices.DeleteFunc(a.cancelScopes(), func(scope []*Saga) bool { return !beginsForward(scope) })
-	for _, p := range published {
-		a.restoreSaga(env, p)
-	}
-	for _, scope := range slices.DeleteFunc(standing, beginsForward) {
-		a.applyFailedCreates(env, scope)
-	}
-}
-
 // restoreSaga restores the published state of a saga. It also restores the revision, because
 // consumers ignore lower ones.
 func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
@@ -315,16 +301,13 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 		s.CancelVersion = a.CancelMarker
 		s.abandonPivots()
 	}
-	// A compensation with neither a cause nor a cancel was requested by an operator, or follows a failed create.
-	// A checkpoint has already restored the first kind, so s is of the second if its create has failed.
-	s.FailedWithCreate = cause == "" && s.CancelVersion == 0 && a.followsFailedCreate(s)
+	// A compensation with no cause of its own was requested by an operator, or follows an undone create.
+	// A checkpoint has already restored the first kind.
+	create := a.createOf(s)
+	if s.CancelVersion == 0 && create != nil && !create.isForward() && (cause == "" || cause == create.Cause) {
+		s.inheritCancel(create)
+	}
 	a.startFailing(env, s, Step{Dest: cause}, 0, reason)
-}
-
-// followsFailedCreate reports whether the create of s has been compensated other than by a cancel.
-func (a *Aggregate) followsFailedCreate(s *Saga) bool {
-	reason, cancel := a.cancellationByCreate(s)
-	return reason != "" && cancel == 0
 }
 
 // abandonPivots closes the open pivots of a saga that a cancel is known to have compensated. It would have
@@ -366,7 +349,7 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 // CancelInDoubt is like Cancel, for a cancel that may have been processed in a period of which no
 // record remains. Its undo steps start in doubt (G3).
 func (a *Aggregate) CancelInDoubt(env Env, version int64, reason string, lost LostPeriod) {
-	for _, s := range forwardBelow(a.Sagas, version) {
+	for _, s := range a.coveredBy(a.Sagas, version) {
 		if s.LostUntil < lost.Until {
 			s.markInDoubt(env, lost)
 		}

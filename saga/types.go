@@ -97,7 +97,10 @@ func (s State) String() string { return name(stateNames[:], int(s)) }
 
 // ParseState parses a state's name or the result of [State.Report].
 func ParseState(s string) (State, error) {
-	if s == PartiallyCompensated {
+	switch s {
+	case PartiallyCompleted:
+		return Completed, nil
+	case PartiallyCompensated:
 		return Compensated, nil
 	}
 	n, err := parse(stateNames[:], s, "saga state")

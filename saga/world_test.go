@@ -269,6 +269,7 @@ type world struct {
 		held      bool
 		rejected  bool
 		kept      bool
+		lacksCall bool
 		extra     bool
 		timedOut  bool
 		pending   uint8

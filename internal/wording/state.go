@@ -38,6 +38,7 @@ var codeWords = map[string]string{
 	"COMPENSATING":          "being undone",
 	"FINISHED":              "finished",
 	"COMPLETED":             "completed",
+	"PARTIALLY_COMPLETED":   "partly completed",
 	"COMPENSATED":           "undone",
 	"PARTIALLY_COMPENSATED": "partly undone",
 

@@ -12,17 +12,18 @@ type Status string
 
 // An order has the first of these statuses that applies.
 const (
-	NeedsAction    Status = "needs-action"    // stopped until someone acts
-	Waiting        Status = "waiting"         // retrying, paused or awaiting a result
-	InProgress     Status = "in-progress"     // calling or undoing
-	PartlyUndone   Status = "partly-undone"   // finished, but an effect remains
-	Undone         Status = "undone"          // nothing remains in effect
-	ChangeRejected Status = "change-rejected" // the create is in effect, but a later event was rejected and undone
-	Completed      Status = "completed"       // every required step is done
+	NeedsAction     Status = "needs-action"     // stopped until someone acts
+	Waiting         Status = "waiting"          // retrying, paused or awaiting a result
+	InProgress      Status = "in-progress"      // calling or undoing
+	PartlyUndone    Status = "partly-undone"    // finished, but an effect remains
+	PartlyCompleted Status = "partly-completed" // finished, but an operator gave up on a required call
+	Undone          Status = "undone"           // nothing remains in effect
+	ChangeRejected  Status = "change-rejected"  // the create is in effect, but a later event was rejected and undone
+	Completed       Status = "completed"        // every required step is done
 )
 
 // Statuses lists the statuses, those of unfinished orders first.
-var Statuses = []Status{NeedsAction, InProgress, Waiting, Completed, ChangeRejected, Undone, PartlyUndone}
+var Statuses = []Status{NeedsAction, InProgress, Waiting, Completed, PartlyCompleted, ChangeRejected, Undone, PartlyUndone}
 
 // Title returns the status as a label, such as "Needs action".
 func (s Status) Title() string { return Capitalize(strings.ReplaceAll(string(s), "-", " ")) }

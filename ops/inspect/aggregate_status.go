@@ -16,28 +16,45 @@ const waitingStep = `w.state IN ('EXPECTED', 'READY', 'CALLING', 'RESOLVING') AN
 	w.outage OR w.state = 'RESOLVING' OR w.attempt > (w.state = 'CALLING')::int OR w.response_kind IN ('polled', 'awaited')
 	OR w.destination = ANY (ARRAY(SELECT name FROM ebb.paused_destinations)))`
 
-// statusSQL returns the status of the aggregate that the saga or event with the given alias belongs to.
-// It is the only definition of an aggregate's status. StatusOf is its counterpart for one saga.
-//
-// Each saga is ranked by the first status that applies to it. If all have finished without leaving an
-// effect and none is a rejected change, the latest create decides. An aggregate without a create is undone once
-// all its changes are.
+// statusSQL returns the status of the aggregate that the saga or event with the given alias belongs to. It is the
+// twin of [saga.Aggregate.Status], and has the same cases in the same order.
 func statusSQL(alias string) string {
-	return fmt.Sprintf(`(SELECT CASE rank WHEN 1 THEN '%[2]s' WHEN 2 THEN '%[3]s' WHEN 3 THEN '%[4]s' WHEN 4 THEN '%[5]s'
-	ELSE CASE WHEN `+hasRejectedChangeSQL("deciding")+` THEN '%[8]s' WHEN state = 'COMPENSATED' THEN '%[6]s' ELSE '%[7]s' END END
+	then := func(status wording.Status) string { return " THEN '" + string(status) + "'" }
+	return `(SELECT CASE
+	WHEN needs_action` + then(wording.NeedsAction) + `
+	WHEN waiting` + then(wording.Waiting) + `
+	WHEN unfinished` + then(wording.InProgress) + `
+	WHEN partly_undone OR undone AND effect_without_create` + then(wording.PartlyUndone) + `
+	WHEN lacks_call` + then(wording.PartlyCompleted) + `
+	WHEN failed_change AND ` + hasRejectedChangeSQL("facts") + then(wording.ChangeRejected) + `
+	WHEN undone` + then(wording.Undone) + `
+	WHEN NOT undone` + then(wording.Completed) + ` END
 FROM (
-	SELECT u.aggregate_type, u.aggregate_id, u.state, CASE
-		WHEN u.attention <> '' THEN 1
-		WHEN u.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR u.reopened THEN
-			coalesce((SELECT 2 FROM ebb.steps w WHERE w.saga_id = u.id AND `+waitingStep+` LIMIT 1), 3)
-		WHEN u.state = 'COMPENSATED' THEN (SELECT 4 FROM `+remainingSteps+` AND t.saga_id = u.id LIMIT 1)
-	END AS rank
-	FROM ebb.sagas u WHERE u.aggregate_type = %[1]s.aggregate_type AND u.aggregate_id = %[1]s.aggregate_id
-	ORDER BY rank, CASE u.kind WHEN 'create' THEN -u.aggregate_version END, u.kind <> 'change', u.state <> 'COMPLETED' LIMIT 1
-) AS deciding)`,
-		alias, wording.NeedsAction, wording.Waiting, wording.InProgress, wording.PartlyUndone, wording.Undone, wording.Completed,
-		wording.ChangeRejected)
+	SELECT ` + alias + `.aggregate_type, ` + alias + `.aggregate_id, ` + statusFactsSQL + `
+	FROM ebb.sagas u WHERE u.aggregate_type = ` + alias + `.aggregate_type AND u.aggregate_id = ` + alias + `.aggregate_id
+) AS facts)`
 }
+
+// statusFactsSQL sums up the sagas u of an aggregate. OFFSET 0 forces one lookup of steps per saga.
+const statusFactsSQL = `bool_or(attention <> '') AS needs_action,
+	bool_or(` + sagastore.UnfinishedSQL + `
+		AND EXISTS (SELECT FROM ebb.steps w WHERE w.saga_id = u.id AND ` + waitingStep + ` OFFSET 0)) AS waiting,
+	bool_or(` + sagastore.UnfinishedSQL + `) AS unfinished,
+	bool_or(state = 'COMPENSATED' AND EXISTS (SELECT FROM ` + remainingSteps + ` AND t.saga_id = u.id OFFSET 0)) AS partly_undone,
+	bool_or(` + outlivingSaga + ` AND EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = u.id AND t.direction = 'do'
+		AND (t.state = 'SUCCEEDED' AND t.undo_mode <> 'none' OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `') OFFSET 0)
+	) AS effect_without_create,
+	bool_or(lacks_call) AS lacks_call,
+	bool_or(` + sagastore.FailedChangeSQL + `) AS failed_change,
+	coalesce(
+		bool_and(state = 'COMPENSATED') FILTER (WHERE kind = 'create'),
+		bool_and(state = 'COMPENSATED') FILTER (WHERE kind = 'change'),
+		bool_and(state = 'COMPENSATED')
+	) AS undone`
+
+// outlivingSaga is the condition that a saga has completed although its create was undone. It matches the index
+// sagas_outliving.
+const outlivingSaga = "outlives_create AND state = 'COMPLETED'"
 
 // hasRejectedChangeSQL returns the condition that the aggregate of the saga with the given alias, which must not be s,
 // has a rejected change.
@@ -58,12 +75,14 @@ type sagaSet struct {
 }
 
 var (
-	allSagas       = &sagaSet{parts: []string{"true"}, large: true}
-	undoneSagas    = &sagaSet{parts: []string{"state = 'COMPENSATED'"}, large: true}
-	rejectedSagas  = &sagaSet{parts: []string{sagastore.FailedChangeSQL}, large: true}
-	remainingSagas = &sagaSet{parts: []string{"id = ANY (ARRAY(SELECT t.saga_id FROM " + remainingSteps + "))"}}
-	stoppedSagas   = &sagaSet{parts: []string{"attention <> ''"}, unfinished: true}
-	openSagas      = &sagaSet{
+	allSagas          = &sagaSet{parts: []string{"true"}, large: true}
+	undoneSagas       = &sagaSet{parts: []string{"state = 'COMPENSATED'"}, large: true}
+	rejectedSagas     = &sagaSet{parts: []string{sagastore.FailedChangeSQL}, large: true}
+	remainingSagas    = &sagaSet{parts: []string{"id = ANY (ARRAY(SELECT t.saga_id FROM " + remainingSteps + "))"}}
+	partlyUndoneSagas = &sagaSet{parts: []string{"state = 'COMPENSATED' AND " + remainingSagas.parts[0], outlivingSaga}}
+	lackingSagas      = &sagaSet{parts: []string{"lacks_call"}}
+	stoppedSagas      = &sagaSet{parts: []string{"attention <> ''"}, unfinished: true}
+	openSagas         = &sagaSet{
 		parts:      []string{"state = 'RUNNING'", "state = 'FAILING'", "state = 'COMPENSATING'", "state = 'COMPLETED' AND reopened"},
 		unfinished: true,
 	}
@@ -87,7 +106,9 @@ func setOf(status wording.Status) *sagaSet {
 	case wording.Waiting, wording.InProgress:
 		return openSagas
 	case wording.PartlyUndone:
-		return remainingSagas
+		return partlyUndoneSagas
+	case wording.PartlyCompleted:
+		return lackingSagas
 	case wording.Undone:
 		return undoneSagas
 	case wording.ChangeRejected:
@@ -106,6 +127,8 @@ func (p Predicate) candidates() *sagaSet {
 		return stoppedSagas
 	case p.requiresRemainingEffect():
 		return remainingSagas
+	case p.State == saga.PartiallyCompleted:
+		return lackingSagas
 	case p.Step == StepActive || p.requiresOpenSaga():
 		return openSagas
 	case p.Step == StepRejected || p.selectsFailure():

@@ -86,8 +86,11 @@ const (
 
 // The values of Filter.State and Filter.Step.
 var (
-	FilterStates = []string{"OPEN", "RUNNING", "FAILING", "COMPENSATING", "FINISHED", "COMPLETED", "COMPENSATED", saga.PartiallyCompensated}
-	FilterSteps  = []string{StepActive, StepParked, StepHeld, StepRejected}
+	FilterStates = []string{
+		"OPEN", "RUNNING", "FAILING", "COMPENSATING", "FINISHED",
+		"COMPLETED", saga.PartiallyCompleted, "COMPENSATED", saga.PartiallyCompensated,
+	}
+	FilterSteps = []string{StepActive, StepParked, StepHeld, StepRejected}
 )
 
 // Normalize returns f with Status, State and Step in their printed spelling.
@@ -268,6 +271,8 @@ func (f Filter) states() string {
 		return "('RUNNING', 'FAILING', 'COMPENSATING')"
 	case "FINISHED":
 		return "('COMPLETED', 'COMPENSATED')"
+	case saga.PartiallyCompleted:
+		return "('COMPLETED')"
 	case saga.PartiallyCompensated:
 		return "('COMPENSATED')"
 	}
@@ -277,6 +282,8 @@ func (f Filter) states() string {
 // stateConditions returns the conditions on a saga o that do not depend on its steps.
 func (f Filter) stateConditions() string {
 	return when(f.State != "", "o.state IN "+f.states()) +
+		when(f.State == saga.PartiallyCompleted, "o.lacks_call") +
+		when(f.State == saga.Completed.String(), "NOT o.lacks_call") +
 		when(f.requiresRemainingEffect(), "o.id = ANY (ARRAY(SELECT t.saga_id FROM "+remainingSteps+"))") +
 		when(f.State == saga.Compensated.String(), "NOT EXISTS (SELECT FROM "+remainingSteps+" AND t.saga_id = o.id)") +
 		when(!f.RejectedSince.IsZero(), "o.cause <> '' AND o.failing_since >= @rejectedSince") +

@@ -106,7 +106,7 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 			return s, err
 		}
 		state, err := saga.ParseState(s.State)
-		s.State = state.Report(len(s.RemainingEffects) > 0)
+		s.State = state.Report(s.Status == wording.PartlyCompleted, len(s.RemainingEffects) > 0)
 		create.source = s.Aggregate
 		s.Customer = masks.customer(create, s.Customer)
 		s.CustomerMasked = s.Customer == render.Mask

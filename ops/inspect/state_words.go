@@ -1,43 +1,18 @@
 package inspect
 
 import (
-	"slices"
-
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// StatusOf returns the status of one saga, by the rules that statusSQL applies to a whole aggregate.
-// It knows of a paused destination only if the saga has been passed to Explain.
+// StatusOf returns the status of one saga. Unlike [saga.Saga.Status], it can be ChangeRejected.
 func StatusOf(v sagastore.SagaView) wording.Status {
-	switch {
-	case v.Attention != "":
-		return wording.NeedsAction
-	case v.Unfinished() && slices.ContainsFunc(v.Steps, isWaiting):
-		return wording.Waiting
-	case v.Unfinished():
-		return wording.InProgress
-	case v.ReportedState() == saga.PartiallyCompensated:
-		return wording.PartlyUndone
-	case v.RejectedChange:
+	status := v.Status(v.Env)
+	if status == wording.Undone && v.RejectedChange {
 		return wording.ChangeRejected
-	case v.State == saga.Compensated:
-		return wording.Undone
 	}
-	return wording.Completed
-}
-
-// isWaiting is the counterpart of waitingStep.
-func isWaiting(t sagastore.StepView) bool {
-	if t.State.Terminal() || t.State == saga.Waiting || isParked(t) {
-		return false
-	}
-	finishedAttempts := t.Attempt
-	if t.State == saga.Calling {
-		finishedAttempts--
-	}
-	return t.Outage || t.State == saga.Resolving || finishedAttempts > 0 || t.Pending() || t.Paused
+	return status
 }
 
 // statusMarks holds the marks of the steps that have a status.

@@ -54,6 +54,7 @@ func QueueErase(b *pgx.Batch, e Erasure) {
 // Their arguments are constants, which hold no data.
 var keptCodes = []string{
 	string(saga.ReasonEffectRemains), string(saga.ReasonRepeated), string(saga.ReasonCompletedManually), string(saga.ReasonUndoneByRedo),
+	string(saga.ReasonGivenUp), string(saga.ReasonCreateCompensated),
 }
 
 // QueueErasureAudit queues the journal entry and the audit entry for an erasure.

@@ -282,7 +282,8 @@ func (u *unitOfWork) checkpoint(id saga.ID) {
 }
 
 // needsCheckpoint reports whether a saga changed in a way that its events do not describe: by an
-// operator's action, by moving a step to another destination version, or by abandoning it in doubt.
+// operator's action, by moving a step to another destination version, by abandoning it in doubt, or by
+// giving up on a notice.
 func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	if u.byOperator {
 		return !mutableSagaColumns.equal(was.head, s) ||
@@ -291,7 +292,8 @@ func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	for i := range was.steps {
 		t := s.Steps[i]
 		old := &was.steps[i]
-		if t.Dir == saga.Do && t.SpecVersion != old.SpecVersion || t.ResultUnknown() && !old.ResultUnknown() {
+		endsWithoutResult := t.ResultUnknown() && !old.ResultUnknown() || t.IsUnsentNotice() && !old.IsUnsentNotice()
+		if t.Dir == saga.Do && t.SpecVersion != old.SpecVersion || endsWithoutResult {
 			return true
 		}
 	}

@@ -97,14 +97,14 @@ WHERE saga_id = $1 AND destination = $2 AND direction = 'do' AND settled ORDER B
 // isPartial reports whether the unit has loaded only a part of an aggregate's sagas.
 func (u *unitOfWork) isPartial(k Key) bool { return u.loadedFrom[k] != wholeHistory }
 
-// loadForPivots loads the rest of an aggregate if a pivot anywhere in its history may decide what becomes of a
-// cancel, or of an event that follows a failed create.
-func (u *unitOfWork) loadForPivots(ctx context.Context, k Key) error {
+// loadRestIfNeeded loads the rest of an aggregate if any saga of its history may decide what becomes of a cancel,
+// of an event that follows an undone create, or of a step that depends on a given-up call.
+func (u *unitOfWork) loadRestIfNeeded(ctx context.Context, k Key) error {
 	if !u.isPartial(k) {
 		return nil
 	}
 	agg := u.aggs[k].agg
-	isNeeded := agg.HasUndecidedCancel() || agg.HasFailedCreate() && u.store.catalog.spansEvents(k.Type)
+	isNeeded := agg.HasUndecidedCancel() || (agg.HasUndoneCreate() || agg.HasGivenUpCall()) && u.store.catalog.spansEvents(k.Type)
 	if !isNeeded {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (u *unitOfWork) loadMore(ctx context.Context, k Key, sql string, args ...an
 		return fmt.Errorf("load earlier sagas of %s: %w", k, err)
 	}
 	u.attach(slices.DeleteFunc(l.rows, func(r loadedRow) bool { return u.aggs[k].agg.Find(r.saga.ID) != nil }))
-	return u.loadForPivots(ctx, k)
+	return u.loadRestIfNeeded(ctx, k)
 }
 
 // addEarlierResponses adds the responses that do step t reads from earlier events.

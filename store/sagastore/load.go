@@ -130,6 +130,10 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	UNION
 	SELECT id FROM unnest($4::uuid[]) AS id
 	UNION
+	SELECT s.id FROM k CROSS JOIN LATERAL (
+		SELECT id FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND lacks_call OFFSET 0
+	) AS s
+	UNION
 	SELECT head.saga_id FROM k
 	CROSS JOIN LATERAL (SELECT DISTINCT name FROM ebb.destinations WHERE aggregate = k.t) AS d
 	CROSS JOIN LATERAL (
@@ -274,7 +278,7 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 	u.env.Reported = u.conflictReports(ctx)
 	u.env.OnHold = u.holdCheck(ctx)
 	for _, k := range u.keys {
-		if err := u.loadForPivots(ctx, k); err != nil {
+		if err := u.loadRestIfNeeded(ctx, k); err != nil {
 			return err
 		}
 	}
@@ -334,7 +338,7 @@ func (u *unitOfWork) assemble(l *load) {
 	for k, a := range u.aggs {
 		source := set.Get(k.Type)
 		a.agg.SeqBase = l.seq
-		a.agg.Policy = saga.Policy{KeepAfterPivot: source.KeepsAfterPivot()}
+		a.agg.Policy = saga.Policy{HasCreates: len(source.CreatedBy) > 0, KeepAfterPivot: source.KeepsAfterPivot()}
 	}
 	u.attach(l.rows)
 }
@@ -372,7 +376,7 @@ func (u *unitOfWork) attach(rows []loadedRow) {
 func snapshotOf(s *saga.Saga) sagaSnapshot {
 	head := *s
 	head.Steps = nil
-	img := sagaSnapshot{head: &head, steps: make([]saga.Step, len(s.Steps)), reopened: s.Reopened()}
+	img := sagaSnapshot{head: &head, steps: make([]saga.Step, len(s.Steps)), reopened: s.Reopened(), lacksCall: s.LacksCall()}
 	for i, t := range s.Steps {
 		img.steps[i] = *t
 	}

@@ -80,7 +80,7 @@ func (s *Store) ResendOutcomes(ctx context.Context, aggregate string, since time
 	for after := ""; ; {
 		needs, err := s.findSagas(ctx, `aggregate_type = $1 AND updated_at >= $2 AND aggregate_id IN (
 			SELECT DISTINCT aggregate_id FROM ebb.sagas WHERE aggregate_type = $1 AND updated_at >= $2 AND aggregate_id > $3 ORDER BY 1 LIMIT $4
-		) ORDER BY aggregate_id, aggregate_version, id`, aggregate, since, after, resendPage)
+		) ORDER BY aggregate_id, `+SagaOrderSQL, aggregate, since, after, resendPage)
 		if err != nil {
 			return n, err
 		}

@@ -19,8 +19,8 @@ func (u *unitOfWork) checkLoad() error {
 		l := u.aggs[k]
 		for _, s := range l.agg.Sagas {
 			was, _ := l.snapshot(s.ID)
-			if s.Kind == saga.Create && s.Version < from && (s.Cause != "" && was.head.Cause == "" || s.TimedOut && !was.head.TimedOut) {
-				missing = append(missing, loadScope{key: k, from: s.Version})
+			if s.Kind == saga.Create && from != wholeHistory && (s.Cause != "" && was.head.Cause == "" || s.TimedOut && !was.head.TimedOut) {
+				missing = append(missing, loadScope{key: k, from: wholeHistory})
 			}
 		}
 	}

@@ -178,7 +178,15 @@ func (s *Store) ResolveRejected(ctx context.Context, id saga.ID, dest string, di
 		})
 }
 
-// Skip skips a step as unnecessary, without doing or undoing anything at the destination.
+// ResolveNotNeeded records that a call which an operator has given up on is no longer needed.
+func (s *Store) ResolveNotNeeded(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not needed", by,
+		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+			return a.ResolveNotNeeded(u.env, id, dest, dir)
+		})
+}
+
+// Skip ends a step without doing or undoing anything at the destination.
 func (s *Store) Skip(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
 	return s.operate(ctx, id, "skip "+dest+" "+dir.String(), by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return a.SkipStep(u.env, id, dest, dir, by.Reason)

@@ -63,6 +63,7 @@ func addSagaRow(to *table, k Key, p Position, s *saga.Saga) {
 	w.int32(p.Partition)
 	w.int64(p.Offset)
 	w.bool(s.Reopened())
+	w.bool(s.LacksCall())
 	sagaColumns.write(w, s)
 }
 
@@ -131,13 +132,15 @@ ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
 )
 
 var (
-	// sagaRowColumns lists the attributes of ebb.saga_row. An update uses only the ID, reopened and mutableSagaColumns.
-	sagaRowColumns = `aggregate_type, aggregate_id, lock_key, topic, partition, record_offset, reopened, ` + sagaColumns.sql("%s")
+	// sagaRowColumns lists the attributes of ebb.saga_row. An update uses only the ID, reopened, lacks_call and
+	// mutableSagaColumns.
+	sagaRowColumns = `aggregate_type, aggregate_id, lock_key, topic, partition, record_offset, reopened, lacks_call, ` + sagaColumns.sql("%s")
 
 	insertSagas = `INSERT INTO ebb.sagas (` + sagaRowColumns + `) SELECT * FROM unnest($1::ebb.saga_row[])`
 
 	// A saga without a topic was started by a backfill, long after its event, so it has no latency.
-	updateSagas = `UPDATE ebb.sagas s SET ` + mutableSagaColumns.sql("%s = u.%s") + `, reopened = u.reopened, updated_at = clock_timestamp(),
+	updateSagas = `UPDATE ebb.sagas s SET ` + mutableSagaColumns.sql("%s = u.%s") + `,
+	reopened = u.reopened, lacks_call = u.lacks_call, updated_at = clock_timestamp(),
 	outcome_at = CASE WHEN s.outcome_at IS NULL AND s.state <> u.state AND s.topic <> '' AND NOT $2::boolean
 		AND (u.state = 'COMPLETED' OR u.state = 'COMPENSATED' AND u.cause <> '') THEN clock_timestamp() ELSE s.outcome_at END
 FROM unnest($1::ebb.saga_row[]) AS u

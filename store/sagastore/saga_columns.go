@@ -24,6 +24,7 @@ var sagaColumns = columnList[saga.Saga]{
 	column("lost_until", asTime, func(s *saga.Saga) *saga.Instant { return &s.LostUntil }),
 	column("timed_out", asBool, func(s *saga.Saga) *bool { return &s.TimedOut }),
 	column("failed_with_create", asBool, func(s *saga.Saga) *bool { return &s.FailedWithCreate }),
+	column("outlives_create", asBool, func(s *saga.Saga) *bool { return &s.OutlivesCreate }),
 }
 
 // mutableSagaColumns omits the four columns that describe the saga's event. Of those, only the kind can change, and

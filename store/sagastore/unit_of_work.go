@@ -94,9 +94,10 @@ func (l *loaded) snapshot(id saga.ID) (was sagaSnapshot, known bool) {
 var zeroSaga saga.Saga
 
 type sagaSnapshot struct {
-	head     *saga.Saga // without its steps
-	steps    []saga.Step
-	reopened bool
+	head      *saga.Saga // without its steps
+	steps     []saga.Step
+	reopened  bool
+	lacksCall bool
 }
 
 type stepKey struct {
@@ -393,7 +394,7 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		switch {
 		case !known:
 			addSagaRow(&u.rows.sagaInsert, k, u.rows.positions[s.ID], s)
-		case !mutableSagaColumns.equal(was.head, s) || was.reopened != s.Reopened():
+		case !mutableSagaColumns.equal(was.head, s) || was.reopened != s.Reopened() || was.lacksCall != s.LacksCall():
 			addSagaRow(&u.rows.sagaUpdate, Key{}, Position{}, s) // an update changes neither
 		}
 		for i, t := range s.Steps {

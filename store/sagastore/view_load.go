@@ -14,25 +14,25 @@ import (
 // been compensated. It matches the indexes on such sagas.
 const FailedChangeSQL = "state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out)"
 
-// RejectedChangeSQL is the condition that the saga s is a failed change, while the rest of its aggregate stays in
-// effect. The query must select from s alone. The rest stays in effect if:
-//
-//   - the latest create precedes s and has not been compensated, or
-//   - the source has create events but this aggregate's is unknown, so Ebb cannot have undone it, or
-//   - the source has no create events, and another saga of the aggregate has completed.
-const RejectedChangeSQL = `(` + FailedChangeSQL + ` AND coalesce(
-	(SELECT c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version < s.aggregate_version FROM ebb.sagas c
-		WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create')
-		ORDER BY c.aggregate_version DESC LIMIT 1),
+// RejectedChangeSQL is the condition that the saga s gives its aggregate the status "Change rejected", as
+// [saga.Aggregate.Status] defines it. The query must select from s alone.
+const RejectedChangeSQL = `(` + FailedChangeSQL + ` AND NOT EXISTS (SELECT FROM ebb.sagas c
+	WHERE (c.aggregate_type, c.aggregate_id, c.event_type, c.state) = (s.aggregate_type, s.aggregate_id, s.event_type, 'COMPLETED')
+		AND c.kind <> 'repeat' AND (c.aggregate_version, c.id) > (s.aggregate_version, s.id) OFFSET 0) AND coalesce(
+	(SELECT bool_or(c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version <= s.aggregate_version) FROM ebb.sagas c
+		WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create')),
 	EXISTS (SELECT FROM ebb.sources WHERE aggregate = s.aggregate_type AND creates OFFSET 0) OR EXISTS (SELECT FROM ebb.sagas c
 		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0)))`
+
+// SagaOrderSQL sorts the rows of ebb.sagas that belong to one aggregate like saga.Aggregate.Sagas.
+const SagaOrderSQL = "aggregate_version, kind NOT IN ('create', 'extra_create'), id"
 
 // UnfinishedSQL is saga.Saga.Unfinished for a row of ebb.sagas.
 const UnfinishedSQL = "(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened)"
 
 // SagasOf returns an aggregate's sagas, ordered by version.
 func (s *Store) SagasOf(ctx context.Context, k Key) ([]SagaView, error) {
-	return s.views(ctx, "WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY aggregate_version, id", k.Type, k.ID)
+	return s.views(ctx, "WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY "+SagaOrderSQL, k.Type, k.ID)
 }
 
 // SagaOf returns one saga, or ErrNoSaga.

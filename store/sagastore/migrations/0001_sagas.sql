@@ -25,11 +25,13 @@ CREATE TABLE ebb.sagas (
 	cause                  text        NOT NULL DEFAULT '', -- destination whose rejection or missing callback triggered compensation
 	timed_out              boolean     NOT NULL DEFAULT false, -- the timeout of a pending step triggered compensation
 	failed_with_create     boolean     NOT NULL DEFAULT false, -- compensated because its create failed, and not by a cancel
+	outlives_create        boolean     NOT NULL DEFAULT false, -- its create was undone, and it was not compensated with it
 	failing_since          timestamptz,
 	cancel_version         bigint      NOT NULL DEFAULT 0, -- version of the cancel that triggered compensation; -1 for an operator
 	pending_decision       text        NOT NULL DEFAULT '', -- reason for a cancel that followed a pivot; set on the lifecycle's first saga
 	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- version of the latest such cancel
 	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
+	lacks_call             boolean     NOT NULL DEFAULT false, -- RUNNING or COMPLETED, and an operator has given up on a required call
 	lost_from              timestamptz, -- start of the period lost in a restore
 	lost_until             timestamptz, -- end of that period, in which an undo may have been sent
 	lock_key               bigint      NOT NULL, -- advisory lock of the aggregate: FNV-1a of type, NUL, id
@@ -59,6 +61,9 @@ CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id) WHERE state = 'COMPENS
 -- Finds an aggregate's rejected changes without reading its history.
 CREATE INDEX sagas_rejected_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version)
 	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out);
+-- Find the aggregates that may be partly completed, or partly undone without a skipped undo.
+CREATE INDEX sagas_lacking ON ebb.sagas (aggregate_type, aggregate_id) WHERE lacks_call;
+CREATE INDEX sagas_outliving ON ebb.sagas (id) WHERE outlives_create AND state = 'COMPLETED';
 -- Counts failures per destination for compensation holds.
 CREATE INDEX sagas_cause ON ebb.sagas (cause, failing_since) WHERE cause <> '';
 
@@ -749,11 +754,11 @@ COMMENT ON TABLE ebb.verified_topics IS 'The topics that this database was last 
 -- A sagastore statement sends a transaction's rows as a single array of one of these. Never alter
 -- a type that a running release may use: add a new type, and drop the old one in the next release.
 CREATE TYPE ebb.saga_row AS (
-	aggregate_type text, aggregate_id text, lock_key bigint, topic text, partition int, record_offset bigint, reopened boolean,
+	aggregate_type text, aggregate_id text, lock_key bigint, topic text, partition int, record_offset bigint, reopened boolean, lacks_call boolean,
 	-- The rest follows sagaColumns in saga_columns.go.
 	id uuid, event_type text, kind text, aggregate_version bigint, state text, revision bigint, attention text, reason text,
 	cancel_version bigint, failing_since timestamptz, cause text, pending_decision text, pending_cancel_version bigint,
-	lost_from timestamptz, lost_until timestamptz, timed_out boolean, failed_with_create boolean
+	lost_from timestamptz, lost_until timestamptz, timed_out boolean, failed_with_create boolean, outlives_create boolean
 );
 CREATE TYPE ebb.step_row AS (
 	saga_id uuid, plan_position smallint, queue_type text, queue_id text, queue_version bigint,

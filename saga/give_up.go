@@ -1,0 +1,199 @@
+package saga
+
+import (
+	"errors"
+	"slices"
+)
+
+// ErrNotGivenUp is returned by ResolveNotNeeded for a step that no operator has given up on.
+var ErrNotGivenUp = errors.New("the call has not been given up")
+
+// SkipStep ends a do or undo step without a call. It undoes nothing, and lets later events run.
+//
+// Skipping a required call gives it up, so its saga ends as [PartiallyCompleted], and the steps that depend on it
+// park. Skipping an undo leaves an effect, so its saga ends as [PartiallyCompensated]. Either step can be resolved
+// later, and a late success is still recorded.
+//
+// Two kinds of skip only dismiss a question. A resent step returns to its prior success, and an uncompared event
+// becomes a [Repeat] with its last step.
+//
+// SkipStep may return ErrNoStep, ErrInProgress or ErrResendInDoubt.
+func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !t.isIdle() && t.State != Expected:
+		return ErrInProgress
+	}
+	wasProtecting := s.protectsLaterEvents()
+	switch {
+	case s.skipDismissesRepeat(t):
+		a.dismissUncompared(s, t)
+	case t.hasKnownSuccess():
+		t.dropResend()
+	case dir == Do && t.HasPriorSuccess():
+		return ErrResendInDoubt
+	case dir == Undo:
+		s.skipUndo(t, reason)
+	default:
+		a.skipCall(env, s, t, reason)
+	}
+	if wasProtecting && !s.protectsLaterEvents() {
+		a.withdrawProtection(s)
+	}
+	a.advance(env)
+	return nil
+}
+
+// skipUndo skips an undo step. The undo of a Redo leaves no effect to report, because its step is meant to stay.
+func (s *Saga) skipUndo(u *Step, reason string) {
+	isCertain := !u.InDoubt() && !u.Pending()
+	u.finish(Skipped, "skipped")
+	u.setReason(reason)
+	if s.isForward() {
+		u.Seq = 0 // abort the redo; a later cancel still undoes the step
+		return
+	}
+	u.Code = ReasonEffectRemains
+	if isCertain {
+		u.CodeArg = EffectCertain
+	}
+}
+
+// skipCall skips a do step.
+func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
+	givesUp := s.SkipGivesUp(t)
+	mayLeaveEffect := (t.InDoubt() || t.Conflict == ConflictOpen) && !t.Rules.UndoNone
+	t.finish(Skipped, "skipped")
+	t.setReason(reason)
+	if mayLeaveEffect {
+		t.Code = ReasonEffectRemains
+	}
+	if givesUp {
+		t.markGivenUp()
+		a.republish(env, s)
+	}
+}
+
+// SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call that it needs. It
+// does not need a notice, a superseded step, the steps of an extra create, or a replay.
+func (s *Saga) SkipGivesUp(t *Step) bool {
+	if !t.isRequired() || t.Superseded || t.HasPriorSuccess() || s.Kind == ExtraCreate || s.skipDismissesRepeat(t) {
+		return false
+	}
+	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
+	return s.State == Running || wasUndoneForRedo
+}
+
+func (t *Step) markGivenUp() {
+	if t.EffectRemains() { // compensation depends on that code
+		t.CodeArg = string(ReasonGivenUp)
+		return
+	}
+	t.Code = ReasonGivenUp
+}
+
+// GivenUp reports whether an operator has skipped a call that its saga needed, and has not resolved it since.
+func (t *Step) GivenUp() bool {
+	return t.Code == ReasonGivenUp || t.EffectRemains() && t.CodeArg == string(ReasonGivenUp)
+}
+
+// Lacks reports whether step t was given up and is still missing. A saga that is compensated lacks no call.
+func (s *Saga) Lacks(t *Step) bool { return s.isForward() && t.GivenUp() }
+
+// GivenUp returns the destinations of the calls that the saga lacks.
+func (s *Saga) GivenUp() []string {
+	var names []string
+	for _, t := range s.Steps {
+		if s.Lacks(t) {
+			names = append(names, t.Dest)
+		}
+	}
+	return names
+}
+
+// LacksCall reports whether the saga lacks any of its calls.
+func (s *Saga) LacksCall() bool { return slices.ContainsFunc(s.Steps, s.Lacks) }
+
+// HasGivenUpCall reports whether a saga of the aggregate lacks a call.
+func (a *Aggregate) HasGivenUpCall() bool { return slices.ContainsFunc(a.Sagas, (*Saga).LacksCall) }
+
+// ResolveNotNeeded records that the saga no longer needs a call that was given up, for example because a later
+// event has replaced it. The steps that depend on it run. ResolveNotNeeded may return ErrNoStep or ErrNotGivenUp.
+func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !s.Lacks(t):
+		return ErrNotGivenUp
+	}
+	t.Resolution = "an operator confirmed that it is no longer needed"
+	t.CodeArg = ""
+	if !t.EffectRemains() {
+		t.Code = ""
+	}
+	a.republish(env, s)
+	a.advance(env)
+	return nil
+}
+
+// GivenUpDependency returns a given-up call that keeps do step t of s from being sent, or nil. Without this rule,
+// giving up on an authorization would ship the order for free.
+//
+// Among earlier events, only the latest call to a destination counts. For example, a capture may run after a label
+// that was given up, once an edit has bought another one.
+func (a *Aggregate) GivenUpDependency(s *Saga, t *Step) *Step {
+	if t.Dir != Do || t.Epoch > 0 || t.Code == ReasonSentAnyway {
+		return nil
+	}
+	for _, name := range t.Rules.After {
+		dependency := s.Step(name, Do)
+		if dependency == nil {
+			dependency = a.latestCallBefore(s, name)
+		}
+		if dependency != nil && dependency.GivenUp() {
+			return dependency
+		}
+	}
+	return nil
+}
+
+// latestCallBefore returns the latest call to the named destination that precedes s in its lifecycle, among those
+// that are in effect or given up. It returns nil if there is none.
+func (a *Aggregate) latestCallBefore(s *Saga, name string) *Step {
+	for _, e := range slices.Backward(a.lifecycleOf(s)) {
+		if !before(e, s) || !e.isForward() {
+			continue
+		}
+		for _, t := range e.Steps {
+			if t.Dir == Do && t.isNamed(name) && (t.State == Succeeded || t.GivenUp()) {
+				return t
+			}
+		}
+	}
+	return nil
+}
+
+// start makes a do step READY now that it is its turn, or parks it if it depends on a call that was given up.
+func (a *Aggregate) start(env Env, s *Saga, t *Step) {
+	dependency := a.GivenUpDependency(s, t)
+	if dependency == nil {
+		t.resume(env)
+		return
+	}
+	t.park(ReasonDependencyGivenUp, "depends on "+dependency.Dest+", which an operator has given up on")
+	t.CodeArg = dependency.Dest
+}
+
+// handleFalseCondition skips a do step that has nothing to send. If an operator has retried it after a rejection or
+// an undone create, it parks again instead, because the retry would end a debt without anyone deciding so.
+func (s *Saga) handleFalseCondition(t *Step, reason string) {
+	mayBeOwed := t.Since > 0 || s.OutlivesCreate
+	if t.ParkRejection && mayBeOwed && s.State == Running && s.SkipGivesUp(t) {
+		t.park(ReasonConditionFalse, "the call may still be owed, but was not sent: "+reason)
+		return
+	}
+	t.finish(Skipped, "skipped: "+reason)
+}

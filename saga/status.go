@@ -1,0 +1,108 @@
+package saga
+
+import (
+	"slices"
+
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// Status returns the status of the whole order, which is the first one below that applies. All of its sagas must be
+// loaded, and there must be at least one.
+//
+// This is the definition of an order's status. Lists use a twin in SQL, which the simulation compares with it.
+func (a *Aggregate) Status(env Env) wording.Status {
+	anySagaIs := func(status wording.Status) bool {
+		return slices.ContainsFunc(a.Sagas, func(s *Saga) bool { return s.Status(env) == status })
+	}
+	switch {
+	case anySagaIs(wording.NeedsAction):
+		return wording.NeedsAction
+	case anySagaIs(wording.Waiting):
+		return wording.Waiting
+	case anySagaIs(wording.InProgress):
+		return wording.InProgress
+	case anySagaIs(wording.PartlyUndone), a.isUndone() && slices.ContainsFunc(a.Sagas, (*Saga).HasEffectWithoutCreate):
+		return wording.PartlyUndone
+	case anySagaIs(wording.PartlyCompleted):
+		return wording.PartlyCompleted
+	case slices.ContainsFunc(a.Sagas, a.isRejectedChange):
+		return wording.ChangeRejected
+	case a.isUndone():
+		return wording.Undone
+	}
+	return wording.Completed
+}
+
+// Status returns the status of one event. It is never ChangeRejected, which depends on the other events.
+func (s *Saga) Status(env Env) wording.Status {
+	switch {
+	case s.Attention != "":
+		return wording.NeedsAction
+	case slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isDelayed(env) }):
+		return wording.Waiting
+	case s.Unfinished():
+		return wording.InProgress
+	case s.ReportedState() == PartiallyCompensated:
+		return wording.PartlyUndone
+	case s.ReportedState() == PartiallyCompleted:
+		return wording.PartlyCompleted
+	case s.State == Compensated:
+		return wording.Undone
+	}
+	return wording.Completed
+}
+
+// isDelayed reports whether the step is being retried, awaits a result or is paused. It stays true during a retry,
+// so that the status does not change with each attempt.
+func (t *Step) isDelayed(env Env) bool {
+	if t.State.Terminal() || t.State == Waiting || t.State == Parked {
+		return false
+	}
+	finishedAttempts := t.Attempt
+	if t.State == Calling {
+		finishedAttempts--
+	}
+	return t.Outage || t.State == Resolving || finishedAttempts > 0 || t.Pending() || env.paused(t.Dest)
+}
+
+// isUndone reports whether all creates of a finished aggregate are compensated. If it has none, its changes decide,
+// and otherwise its other events.
+func (a *Aggregate) isUndone() bool {
+	deciding := a.sagasOfKind(Create)
+	if len(deciding) == 0 {
+		deciding = a.sagasOfKind(Change)
+	}
+	if len(deciding) == 0 {
+		deciding = a.Sagas
+	}
+	return !slices.ContainsFunc(deciding, (*Saga).isForward)
+}
+
+func (a *Aggregate) sagasOfKind(kind EventKind) []*Saga {
+	return slices.DeleteFunc(slices.Clone(a.Sagas), func(s *Saga) bool { return s.Kind != kind })
+}
+
+// HasEffectWithoutCreate reports whether s has completed although its create was undone, and may have an effect
+// that an undo would remove. An example is a capture that an operator has recorded after the authorization failed.
+func (s *Saga) HasEffectWithoutCreate() bool {
+	mayBeInEffect := func(t *Step) bool {
+		return t.Dir == Do && (t.State == Succeeded && t.UndoMode != UndoNone || t.EffectRemains())
+	}
+	return s.OutlivesCreate && s.State == Completed && slices.ContainsFunc(s.Steps, mayBeInEffect)
+}
+
+// isRejectedChange reports whether s is a later event that has failed while the rest of the order stands. That ends
+// when a later event of its type completes, as when next month's charge succeeds.
+func (a *Aggregate) isRejectedChange(s *Saga) bool {
+	hasFailed := s.State == Compensated && s.Kind != Create && (s.Cause != "" || s.TimedOut)
+	isCompleted := func(e *Saga) bool { return e.State == Completed && e.Kind != Repeat }
+	replacesIt := func(e *Saga) bool { return isCompleted(e) && e.EventType == s.EventType && before(s, e) }
+	if !hasFailed || slices.ContainsFunc(a.Sagas, replacesIt) {
+		return false
+	}
+	creates := a.sagasOfKind(Create)
+	if len(creates) == 0 { // Ebb cannot have undone a create that it has never seen
+		return a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted)
+	}
+	return slices.ContainsFunc(creates, func(c *Saga) bool { return c.isForward() && c.Version <= s.Version })
+}

@@ -1,0 +1,171 @@
+package saga
+
+import "slices"
+
+// Undoing a create undoes its whole lifecycle, whatever the cause and whenever the lifecycle's events arrive.
+// This file has that rule and its exceptions.
+
+// A fate is what becomes of a running or completed saga because of its create.
+type fate uint8
+
+const (
+	// fateUnaffected means that the create stands, or that the saga is meant to follow a cancel.
+	fateUnaffected fate = iota
+	// fateUndone means that the saga is compensated with its create.
+	fateUndone
+	// fateParked means that money may be owed, so an operator decides. For example, an order ships while its
+	// payment is pending, and the payment then fails. Undoing the shipment would leave the order unpaid
+	// without anyone being asked.
+	fateParked
+	// fateProtected means that the saga goes on, because it builds on an event that has outlived the create.
+	// An example is the return of that shipment.
+	fateProtected
+)
+
+// reasonFailedWithCreate explains fateUndone to an operator. No rule reads it.
+const reasonFailedWithCreate = "undone along with the aggregate's create event"
+
+// undoLifecycles applies the fate of each saga whose create has been undone.
+func (a *Aggregate) undoLifecycles(env Env) bool {
+	if !slices.ContainsFunc(a.Sagas, (*Saga).isUndoneCreate) {
+		return false
+	}
+	changed := false
+	for _, s := range forward(a.Sagas) {
+		if s.OutlivesCreate {
+			continue
+		}
+		switch a.fateOf(s) {
+		case fateUnaffected:
+			continue
+		case fateUndone:
+			a.failWithCreate(env, s)
+		case fateParked:
+			s.parkWithoutCreate()
+		case fateProtected:
+			s.OutlivesCreate = true
+		}
+		changed = true
+	}
+	return changed
+}
+
+// fateOf decides the fate of a running or completed saga.
+func (a *Aggregate) fateOf(s *Saga) fate {
+	create := a.createOf(s)
+	switch {
+	case create == nil && s.Kind == Change && a.HasUndoneCreate():
+		return fateProtected // it may belong to an earlier order, whose create Ebb has never seen
+	case create == nil, create.isForward(), s.isMeantToFollowCancelOf(create):
+		return fateUnaffected
+	case s.isPivotEvent(), s.pastPivot(), s.Kind == ExtraCreate && s.followsCancelOf(create):
+		return fateParked
+	case a.isProtected(s):
+		return fateProtected
+	case s.Kind != ExtraCreate && s.mayLeaveDebt() && !s.hasStarted():
+		return fateParked
+	}
+	return fateUndone
+}
+
+// HasUndoneCreate reports whether the aggregate's latest create is being compensated or has been. What becomes of a
+// new event then depends on whether a pivot event precedes it.
+func (a *Aggregate) HasUndoneCreate() bool {
+	for _, s := range slices.Backward(a.Sagas) {
+		if s.Kind == Create {
+			return !s.isForward()
+		}
+	}
+	return false
+}
+
+func (s *Saga) isUndoneCreate() bool { return s.Kind == Create && !s.isForward() }
+
+// followsCancelOf reports whether the service has canceled create, and wrote s no earlier than that cancel.
+func (s *Saga) followsCancelOf(create *Saga) bool {
+	return create.CancelVersion > 0 && s.Version >= create.CancelVersion
+}
+
+// isMeantToFollowCancelOf reports whether s is the service's cancel of create, or only sends notices after it.
+func (s *Saga) isMeantToFollowCancelOf(create *Saga) bool {
+	if create == nil || !s.followsCancelOf(create) {
+		return false
+	}
+	isTheCancel := s.Kind == Canceling && s.Version == create.CancelVersion
+	return isTheCancel || !slices.ContainsFunc(s.Steps, (*Step).isRequired)
+}
+
+// mayLeaveDebt reports whether the saga has a step with Rules.ParkRejections.
+func (s *Saga) mayLeaveDebt() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Rules.ParkRejections })
+}
+
+// isProtected reports whether an earlier saga of its lifecycle keeps s from being undone with their create.
+func (a *Aggregate) isProtected(s *Saga) bool {
+	return slices.ContainsFunc(a.lifecycleOf(s), func(e *Saga) bool { return before(e, s) && e.protectsLaterEvents() })
+}
+
+// protectsLaterEvents reports whether s has outlived its create, and later events may build on it instead. That is
+// true of a pivot event or an extra create, until an operator gives it up.
+func (s *Saga) protectsLaterEvents() bool {
+	switch {
+	case !s.OutlivesCreate || !s.isForward():
+		return false
+	case s.Kind == ExtraCreate:
+		return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State != Skipped })
+	}
+	return s.isPivotEvent() && !slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.State == Skipped })
+}
+
+// withdrawProtection makes advance decide again about the sagas that s has protected until now. If s was only given
+// up, those that have started are left alone, because giving up undoes nothing.
+func (a *Aggregate) withdrawProtection(s *Saga) {
+	for _, later := range forward(a.lifecycleOf(s)) {
+		isLeftAlone := s.isForward() && later.hasStarted()
+		if before(s, later) && !later.isPivotEvent() && !isLeftAlone {
+			later.OutlivesCreate = false
+		}
+	}
+}
+
+// failWithCreate requests compensation of s, for the same cause as that of its create.
+func (a *Aggregate) failWithCreate(env Env, s *Saga) {
+	create := a.createOf(s)
+	s.inheritCancel(create)
+	switch {
+	case create.CancelVersion != 0:
+		a.startFailing(env, s, Step{}, 0, create.Reason)
+	case create.Cause == "", create.TimedOut: // s has not timed out, so it would report the cause as a rejection
+		a.startFailing(env, s, Step{}, 0, reasonFailedWithCreate)
+	default:
+		a.startFailing(env, s, Step{Dest: create.Cause}, OutcomeRejected, reasonFailedWithCreate)
+	}
+}
+
+// inheritCancel records that s is compensated because create is.
+func (s *Saga) inheritCancel(create *Saga) {
+	s.CancelVersion = create.CancelVersion
+	s.FailedWithCreate = create.CancelVersion == 0
+}
+
+// parkWithoutCreate leaves the saga's unsent required calls to an operator. Its notices wait for them.
+func (s *Saga) parkWithoutCreate() {
+	s.OutlivesCreate = true
+	for _, t := range s.Steps {
+		isUnsent := t.Epoch == 0 && !t.State.Terminal()
+		staysParked := t.State == Parked && t.Code != ReasonDependencyGivenUp
+		if t.isRequired() && isUnsent && !staysParked {
+			t.park(ReasonCreateCompensated, "the call may be owed, but the aggregate's create has been undone")
+			t.ExpectBy = 0
+		}
+	}
+}
+
+func (t *Step) isParkedWithoutCreate() bool {
+	return t.State == Parked && t.Code == ReasonCreateCompensated
+}
+
+// ArrivedTooLate reports whether the saga's event caused no call, because its lifecycle had already been undone.
+func (s *Saga) ArrivedTooLate() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Abandoned && t.Code == ReasonCreateCompensated })
+}
