@@ -22,7 +22,7 @@ type Aggregate struct {
 	//   - all creates, if one is open, compensated or being ingested, or CancelMarker is set
 	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the lifecycle
 	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
-	//   - for Ingest, all sagas if HasUndoneCreate is true and the aggregate may have a pivot event
+	//   - sagas that outlive their create
 	//   - sagas with a given-up call, and then all sagas if a step may depend on an earlier event
 	//   - for EarlierSuccess, all creates and the saga that it returns
 	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel is true for the above, all sagas

@@ -132,7 +132,7 @@ func mutations() []mutation {
 		{"a late cancel loses the next create", createdTwice(cancelAt(15), lateCancel), []edit{
 			{"attempt.go", "if i < 0 || !a.Sagas[i].isForward()", "$0 || MUTATED"},
 		}},
-		{"a repeat runs", createdTwice(repeats(1), cancelAt(15)), []edit{
+		{"a repeat runs", createdTwice(repeats(1), cancelAt(0)), []edit{
 			{"ingest.go", "if ev.Kind == Repeat", "$0 && !MUTATED"},
 		}},
 		{"an event without the value runs", checkout(uncompared(1), cancelAt(0)), []edit{

@@ -54,7 +54,7 @@ func (a *Aggregate) undoLifecycles(env Env) bool {
 func (a *Aggregate) fateOf(s *Saga) fate {
 	create := a.createOf(s)
 	switch {
-	case create == nil && s.Kind == Change && a.HasUndoneCreate():
+	case create == nil && s.Kind == Change && a.isLatestCreateUndone():
 		return fateProtected // it may belong to an earlier order, whose create Ebb has never seen
 	case create == nil, create.isForward(), s.isMeantToFollowCancelOf(create):
 		return fateUnaffected
@@ -68,9 +68,8 @@ func (a *Aggregate) fateOf(s *Saga) fate {
 	return fateUndone
 }
 
-// HasUndoneCreate reports whether the aggregate's latest create is being compensated or has been. What becomes of a
-// new event then depends on whether a pivot event precedes it.
-func (a *Aggregate) HasUndoneCreate() bool {
+// isLatestCreateUndone reports whether the aggregate's latest create is being compensated or has been.
+func (a *Aggregate) isLatestCreateUndone() bool {
 	for _, s := range slices.Backward(a.Sagas) {
 		if s.Kind == Create {
 			return !s.isForward()

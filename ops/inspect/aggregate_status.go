@@ -53,7 +53,7 @@ const statusFactsSQL = `bool_or(attention <> '') AS needs_action,
 	) AS undone`
 
 // outlivingSaga is the condition that a saga has completed although its create was undone. It matches the index
-// sagas_outliving.
+// sagas_partial.
 const outlivingSaga = "outlives_create AND state = 'COMPLETED'"
 
 // hasRejectedChangeSQL returns the condition that the aggregate of the saga with the given alias, which must not be s,

@@ -98,13 +98,13 @@ WHERE saga_id = $1 AND destination = $2 AND direction = 'do' AND settled ORDER B
 func (u *unitOfWork) isPartial(k Key) bool { return u.loadedFrom[k] != wholeHistory }
 
 // loadRestIfNeeded loads the rest of an aggregate if any saga of its history may decide what becomes of a cancel,
-// of an event that follows an undone create, or of a step that depends on a given-up call.
+// or of a step that depends on a given-up call.
 func (u *unitOfWork) loadRestIfNeeded(ctx context.Context, k Key) error {
 	if !u.isPartial(k) {
 		return nil
 	}
 	agg := u.aggs[k].agg
-	isNeeded := agg.HasUndecidedCancel() || (agg.HasUndoneCreate() || agg.HasGivenUpCall()) && u.store.catalog.spansEvents(k.Type)
+	isNeeded := agg.HasUndecidedCancel() || agg.HasGivenUpCall() && u.store.catalog.spansEvents(k.Type)
 	if !isNeeded {
 		return nil
 	}

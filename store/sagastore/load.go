@@ -131,7 +131,7 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	SELECT id FROM unnest($4::uuid[]) AS id
 	UNION
 	SELECT s.id FROM k CROSS JOIN LATERAL (
-		SELECT id FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND lacks_call OFFSET 0
+		SELECT id FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND (lacks_call OR outlives_create) OFFSET 0
 	) AS s
 	UNION
 	SELECT head.saga_id FROM k

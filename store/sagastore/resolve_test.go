@@ -85,13 +85,17 @@ func TestResolveByHand_ParksUndoWithoutRequest(t *testing.T) {
 	require.Equal(t, "operator: complete a undo manually, ticket 8: seen at the destination", b.actions()[2])
 }
 
-func TestWaive_UnblocksDependents(t *testing.T) {
+func TestSkip_ParksDependents(t *testing.T) {
 	t.Parallel()
 	b := inDoubtAt(t, "a")
 	require.NoError(t, b.Skip(t.Context(), eventID(1), "a", saga.Do, by))
 	require.Equal(t, "SKIPPED", b.saga(1).state("a", "do"))
+	require.Equal(t, "PARKED", b.saga(1).state("z", "do"))
+	require.NoError(t, b.Retry(t.Context(), eventID(1), "z", saga.Do, by))
 	b.do("z", succeeded)
-	require.Equal(t, "COMPLETED", b.saga(1).State)
+	view, err := b.SagaOf(t.Context(), eventID(1))
+	require.NoError(t, err)
+	require.Equal(t, saga.PartiallyCompleted, view.ReportedState())
 }
 
 func TestOperatorActions_ValidateInput(t *testing.T) {

@@ -27,7 +27,10 @@ func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 		"completed manually": {lost, "z", func(b *testBundle) error {
 			return b.ResolveManually(b.t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{}, by)
 		}},
-		"skip":   {lost, "z", func(b *testBundle) error { return b.Skip(b.t.Context(), eventID(1), "a", saga.Do, by) }},
+		"not needed": {lost, "z", func(b *testBundle) error {
+			require.NoError(b.t, b.Skip(b.t.Context(), eventID(1), "a", saga.Do, by))
+			return b.ResolveNotNeeded(b.t.Context(), eventID(1), "a", saga.Do, by)
+		}},
 		"resume": {paused, "z", func(b *testBundle) error { return b.Resume(b.t.Context(), "z", by) }},
 	} {
 		t.Run(name, func(t *testing.T) {

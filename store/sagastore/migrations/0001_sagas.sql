@@ -61,9 +61,8 @@ CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id) WHERE state = 'COMPENS
 -- Finds an aggregate's rejected changes without reading its history.
 CREATE INDEX sagas_rejected_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version)
 	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out);
--- Find the aggregates that may be partly completed, or partly undone without a skipped undo.
-CREATE INDEX sagas_lacking ON ebb.sagas (aggregate_type, aggregate_id) WHERE lacks_call;
-CREATE INDEX sagas_outliving ON ebb.sagas (id) WHERE outlives_create AND state = 'COMPLETED';
+-- Rare sagas that affect the status of their aggregate and its later events, even once they have finished.
+CREATE INDEX sagas_partial ON ebb.sagas (aggregate_type, aggregate_id) WHERE lacks_call OR outlives_create;
 -- Counts failures per destination for compensation holds.
 CREATE INDEX sagas_cause ON ebb.sagas (cause, failing_since) WHERE cause <> '';
 

@@ -1,0 +1,183 @@
+package saga
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+var shopRules = map[string]*Rules{
+	"pay":     {},
+	"fee":     {},
+	"label":   {ParkRejections: true},
+	"capture": {After: []string{"label"}, ParkRejections: true, Pivot: true, PivotEvent: true},
+	"email":   {IgnoreRejections: true, UndoNone: true, MaxElapsed: time.Minute},
+}
+
+// shopOrder plays one order through the destinations of shopRules.
+type shopOrder struct {
+	Aggregate
+	t   *testing.T
+	env Env
+}
+
+func newShopOrder(t *testing.T) *shopOrder { return &shopOrder{t: t, env: Env{Now: 1}} }
+
+// write ingests an event. IDs decrease, so that they never happen to give the order of the events.
+func (o *shopOrder) write(kind EventKind, version int64, dests ...string) *Saga {
+	ev := Event{ID: ID{byte(100 - len(o.Sagas))}, Type: kind.String(), Kind: kind, Version: version}
+	if kind == Canceling {
+		o.Cancel(o.env, version, "canceled")
+	}
+	var plan []Planned
+	for _, dest := range dests {
+		plan = append(plan, Planned{Dest: dest, Rules: shopRules[dest]})
+	}
+	for _, dest := range dests {
+		o.Ingest(o.env, ev, plan, dest, 0)
+	}
+	return o.Find(ev.ID)
+}
+
+func (o *shopOrder) answer(s *Saga, dest string, dir Direction, outcome Outcome) {
+	o.t.Helper()
+	epoch, err := o.Claim(o.env, s.ID, dest, dir, "worker", o.env.Now)
+	require.NoError(o.t, err)
+	result := Result{Outcome: outcome, UndoMode: UndoPinned}
+	if shopRules[dest].UndoNone {
+		result.UndoMode = UndoNone
+	}
+	require.NoError(o.t, o.Record(o.env, s.ID, dest, dir, epoch, result))
+}
+
+// run lets every due call succeed, and checks those calls and the resulting status.
+func (o *shopOrder) run(status wording.Status, want ...string) {
+	o.t.Helper()
+	var calls []string
+	for s, step := o.startNext(); step != nil; s, step = o.startNext() {
+		calls = append(calls, step.Dir.String()+" "+step.Dest)
+		o.answer(s, step.Dest, step.Dir, OutcomeSucceeded)
+	}
+	require.Equal(o.t, want, calls)
+	require.Equal(o.t, status, o.Status(o.env))
+}
+
+// startNext starts the requested compensations, and returns a due step or nil.
+func (o *shopOrder) startNext() (*Saga, *Step) {
+	for _, s := range o.Sagas {
+		o.StartCompensation(o.env, s.ID)
+	}
+	for _, s := range o.Sagas {
+		for _, step := range s.Steps {
+			if step.State == Ready {
+				return s, step
+			}
+		}
+	}
+	return nil, nil
+}
+
+func TestStatus_EventsAroundCancel(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	o.write(Change, 2, "label")
+	o.run(wording.Completed, "do pay", "do label")
+	o.write(Canceling, 2, "fee")
+	o.run(wording.Undone, "undo label", "undo pay", "do fee")
+
+	require.True(t, o.write(Change, 3, "pay", "email").ArrivedTooLate())
+	o.write(Canceling, 4, "fee")
+	o.run(wording.Undone)
+	o.write(Change, 5, "email")
+	o.run(wording.Undone, "do email")
+
+	owed := o.write(Change, 6, "label", "email")
+	o.run(wording.NeedsAction)
+	require.NoError(t, o.RetryAndPark(o.env, owed.ID, "label", Do))
+	o.run(wording.PartlyUndone, "do label", "do email")
+}
+
+func TestStatus_ChangeWithVersionOfRejectedCreate(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.answer(o.write(Create, 1, "pay"), "pay", Do, OutcomeRejected)
+	o.write(Change, 1, "fee")
+	o.run(wording.Undone)
+}
+
+func TestStatus_ChangeBeforeRejectedCreate(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Change, 1, "fee")
+	o.answer(o.write(Create, 2, "pay"), "pay", Do, OutcomeRejected)
+	o.run(wording.PartlyUndone, "do fee")
+}
+
+func TestStatus_CorrectionReplacesGivenUpCall(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "pay", "label")
+	o.answer(placed, "label", Do, OutcomeRejected)
+	o.write(Change, 2, "label")
+	o.write(Change, 3, "capture")
+	o.run(wording.NeedsAction, "do pay")
+	require.ErrorIs(t, o.ResolveNotNeeded(o.env, placed.ID, "label", Do), ErrNotGivenUp)
+	require.NoError(t, o.SkipStep(o.env, placed.ID, "label", Do, "wrong address"))
+	o.run(wording.PartlyCompleted, "do label", "do capture")
+	require.NoError(t, o.ResolveNotNeeded(o.env, placed.ID, "label", Do))
+	o.run(wording.Completed)
+}
+
+func TestStatus_RecordedCallReleasesItsDependents(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "label")
+	require.NoError(t, o.SkipStep(o.env, placed.ID, "label", Do, "carrier is down"))
+	o.write(Change, 2, "capture")
+	o.run(wording.NeedsAction)
+	require.NoError(t, o.ResolveManually(o.env, placed.ID, "label", Do, UndoPinned, "ticket 7"))
+	o.run(wording.Completed, "do capture")
+}
+
+func TestStatus_DebtEndsOnlyByDecision(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "label")
+	o.run(wording.Completed, "do label")
+	shipped := o.write(Change, 2, "fee", "capture")
+	o.answer(shipped, "capture", Do, OutcomeRejected)
+	require.NoError(t, o.RetryAndPark(o.env, shipped.ID, "capture", Do))
+	o.answer(shipped, "capture", Do, OutcomeSkipped)
+	o.run(wording.NeedsAction, "do fee")
+	require.ErrorIs(t, o.Compensate(o.env, shipped.ID, "write-off"), ErrDebt)
+	require.NoError(t, o.SkipStep(o.env, shipped.ID, "capture", Do, "write-off"))
+	o.run(wording.PartlyCompleted)
+	require.Equal(t, []string{"capture"}, shipped.GivenUp())
+}
+
+func TestStatus_ChangeRejectedEnds(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "fee")
+	o.answer(o.write(Change, 2, "pay"), "pay", Do, OutcomeRejected)
+	o.write(Repeat, 3, "pay").EventType = Change.String()
+	o.run(wording.ChangeRejected, "do fee")
+	o.write(Change, 4, "pay")
+	o.run(wording.Completed, "do pay")
+}
+
+func TestStatus_NoticeRunsOutOfTime(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "pay", "email")
+	o.answer(placed, "email", Do, OutcomeRetry)
+	o.env.Now = o.env.Now.Add(time.Hour)
+	o.answer(placed, "email", Do, OutcomeRetry)
+	o.run(wording.Completed, "do pay")
+	require.NoError(t, o.Resend(o.env, placed.ID, "email", Do))
+	o.run(wording.Completed, "do email")
+}
