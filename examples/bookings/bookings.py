@@ -58,14 +58,21 @@ def show(db, booking_id):
 def record(db, outcome):
     """Applies an outcome. Outcomes can arrive twice or out of order, so the highest revision wins."""
     ended = "canceled" if outcome["canceled"] else "declined"
-    status = {"COMPLETED": "confirmed", "COMPENSATED": ended, "PARTIALLY_COMPENSATED": ended}.get(outcome["state"])
+    status = {
+        "COMPLETED": "confirmed",
+        "PARTIALLY_COMPLETED": "pending",  # the guest may have no room, or may not have paid
+        "COMPENSATED": ended,
+        "PARTIALLY_COMPENSATED": ended,
+    }.get(outcome["state"])
+    if outcome["givenUp"]:
+        outcome["reason"] = "an operator gave up on " + ", ".join(outcome["givenUp"])
     if outcome["remainingEffects"]:
         outcome["reason"] = "an effect remains at " + ", ".join(outcome["remainingEffects"])
     if status and outcome["eventType"] == "booking.placed":
         payment = outcome["results"].get("payment", {}).get("response") or {}
         db.execute(
             """UPDATE bookings SET revision = %(revision)s, payment_id = coalesce(%(payment)s, payment_id), reason = %(reason)s,
-                   status = CASE WHEN status = 'canceling' AND %(status)s = 'confirmed' THEN status ELSE %(status)s END
+                   status = CASE WHEN status = 'canceling' AND %(status)s IN ('pending', 'confirmed') THEN status ELSE %(status)s END
                WHERE id = %(aggregateId)s AND revision < %(revision)s""",
             {**outcome, "status": status, "payment": payment.get("transaction", {}).get("id")},
         )

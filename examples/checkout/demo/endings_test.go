@@ -129,7 +129,9 @@ func (d debt) testGivingUp(t *testing.T, in *installation, orderID string) {
 	d.incur(t, in, orderID)
 	parked := in.sagas(t, orderID, "--step", "PARKED")
 	require.Len(t, parked, 1)
-	in.playSteps(t, orderID, step{"give up", resolve(parked[0].ID, "--compensate"), d.givenUp})
+	require.ErrorContains(t, resolve(parked[0].ID, "--compensate")(t.Context(), in.stack, orderID), "still owed")
+	in.playSteps(t, orderID, step{"give up", resolve(orderID, d.destination, "--skip"), d.givenUp})
+	require.Contains(t, orderIDs(in.sagas(t, "--status", "partly-completed")), orderID)
 
 	// The parcel has left, so neither giving up nor a later cancel undoes the order.
 	require.NoError(t, cancel(t.Context(), in.stack, orderID))
@@ -259,10 +261,9 @@ func testShippedBeforePaymentFails(t *testing.T, in *installation, orderID strin
 	in.awaitStatus(t, "saga.parked")
 	require.Equal(t, []string{orderID}, orderIDs(in.sagas(t, "--status", "needs-action")))
 
-	parked := in.sagas(t, orderID, "--step", "PARKED")
-	require.Len(t, parked, 1)
-	require.NoError(t, resolve(parked[0].ID, "--compensate")(t.Context(), in.stack, orderID))
+	require.NoError(t, resolve(orderID, "capture", "--skip")(t.Context(), in.stack, orderID))
 	require.Empty(t, in.awaitIdle(t))
+	require.Contains(t, orderIDs(in.sagas(t, "--status", "partly-completed")), orderID)
 }
 
 func testOrderFromBeforeEbb(t *testing.T, in *installation, orderID string) {

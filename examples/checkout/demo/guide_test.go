@@ -160,4 +160,47 @@ func TestRecipes_Ledger(t *testing.T) {
 		in.playSteps(t, "declined", step{"ship", ship, "paid"})
 		require.Equal(t, confirmed+", refused: card_declined, captured 54.50", in.ledger("declined"))
 	})
+	t.Run("edit a canceled order", func(t *testing.T) { testEditAfterCancel(t, in, "edited-late") })
+	t.Run("give up on the old label", func(t *testing.T) { testOldLabelGivenUp(t, in, "label-used") })
+}
+
+// editAddressAndTotal moves an order to another country, and raises its total to 67.00.
+func (in *installation) editAddressAndTotal(t *testing.T, orderID string) {
+	t.Helper()
+	account := in.apis.Account(orderID)
+	in.writeEvent(t, orderID, "order.edited", fmt.Sprintf(`{
+		"orderId": %q, "editId": "e-1", "country": "CH", "previousLabelId": %q,
+		"attemptId": "1", "total": 6700, "currency": "EUR", "cardToken": %q, "previousPaymentId": %q
+	}`, orderID, account.Labels[0].ID, fakeapi.CardValid, account.Payments[0].ID))
+}
+
+func testEditAfterCancel(t *testing.T, in *installation, orderID string) {
+	in.playSteps(t, orderID,
+		step{"place", place(fakeapi.CardValid, "DE"), "confirmed"},
+		step{"cancel", cancel, "canceled"},
+	)
+	in.editAddressAndTotal(t, orderID)
+	require.Contains(t, in.awaitIdle(t), orderID)
+
+	parked := in.sagas(t, orderID, "--step", "PARKED")
+	require.Len(t, parked, 1)
+	require.NoError(t, resolve(parked[0].ID, "--compensate")(t.Context(), in.stack, orderID))
+	require.Empty(t, in.awaitIdle(t))
+	require.Equal(t, undone, in.ledger(orderID))
+	require.Contains(t, orderIDs(in.sagas(t, "--status", "undone")), orderID)
+}
+
+func testOldLabelGivenUp(t *testing.T, in *installation, orderID string) {
+	in.playSteps(t, orderID, step{"place", place(fakeapi.CardValid, "DE"), "confirmed"})
+	in.apis.UseLabel(in.apis.Account(orderID).Labels[0].ID)
+	in.editAddressAndTotal(t, orderID)
+	require.Contains(t, in.awaitIdle(t), orderID)
+
+	require.NoError(t, resolve(orderID, "void-label", "--skip")(t.Context(), in.stack, orderID))
+	in.playSteps(t, orderID, step{"ship", ship, "paid"})
+	require.Contains(t, orderIDs(in.sagas(t, "--status", "partly-completed")), orderID)
+
+	// The two voids run in parallel, so their order is unknown.
+	const want = confirmed + ", authorized 67.00, label bought, authorization voided, refused: already_used, captured 67.00"
+	require.ElementsMatch(t, strings.Split(want, ", "), in.apis.Ledger(orderID))
 }

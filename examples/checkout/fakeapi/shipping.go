@@ -8,7 +8,7 @@ import (
 // UnservedCountry is the country for which the carrier sells no labels.
 const UnservedCountry = "AQ"
 
-// A Label is purchased until it is voided.
+// A Label is purchased until it is voided or used.
 type Label struct {
 	ID        string `json:"id"`
 	Status    string `json:"status"`
@@ -36,9 +36,19 @@ func (s *Server) voidLabel(r *http.Request, _ []byte) reply {
 	if !ok {
 		return notFound
 	}
+	if l.Status == "used" {
+		return s.refuse(l.Reference, http.StatusUnprocessableEntity, "already_used")
+	}
 	if l.Status == "purchased" {
 		l.Status = "voided"
 		s.record(l.Reference, "label voided")
 	}
 	return success(l)
+}
+
+// UseLabel records that the carrier has scanned an existing label, which can then no longer be voided.
+func (s *Server) UseLabel(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.labels[id].Status = "used"
 }

@@ -3,22 +3,24 @@ package shop
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 )
 
 // outcome holds the fields of Ebb's webhook that the shop uses. See docs/reference/outcomes.md.
 type outcome struct {
-	OrderID        string `json:"aggregateId"`
-	EventID        string `json:"eventId"`
-	EventType      string `json:"eventType"`
-	SagaID         string `json:"sagaId"`
-	Revision       int64  `json:"revision"`
-	State          string `json:"state"`
-	Canceled       bool   `json:"canceled"`
-	TimedOut       bool   `json:"timedOut"`
-	Kept           bool   `json:"kept"`
-	RequiresAction bool   `json:"requiresAction"`
+	OrderID        string   `json:"aggregateId"`
+	EventID        string   `json:"eventId"`
+	EventType      string   `json:"eventType"`
+	SagaID         string   `json:"sagaId"`
+	Revision       int64    `json:"revision"`
+	State          string   `json:"state"`
+	Canceled       bool     `json:"canceled"`
+	TimedOut       bool     `json:"timedOut"`
+	Kept           bool     `json:"kept"`
+	GivenUp        []string `json:"givenUp"`
+	RequiresAction bool     `json:"requiresAction"`
 	Results        map[string]struct {
 		State    string          `json:"state"`
 		Response json.RawMessage `json:"response"`
@@ -27,6 +29,10 @@ type outcome struct {
 
 func (o outcome) completed() bool {
 	return o.State == "COMPLETED"
+}
+
+func (o outcome) gaveUp(destination string) bool {
+	return slices.Contains(o.GivenUp, destination)
 }
 
 func (o outcome) compensating() bool {
@@ -84,6 +90,8 @@ func (order *Order) applyPlacement(o outcome) error {
 		order.Status = Closing
 	case o.completed() && order.hasStatus(Placed, AwaitingPayment):
 		order.Status = Confirmed
+	case o.State == "PARTIALLY_COMPLETED" && order.hasStatus(AwaitingPayment, Confirmed):
+		order.Status = Placed // it lacks its stock, payment or label, so it must not ship
 	case o.State == "RUNNING" && authorization.State == "PENDING" && order.Cancellation == "":
 		var payment struct {
 			RedirectURL string `json:"redirectUrl"`
@@ -110,13 +118,16 @@ func closedStatus(o outcome) Status {
 // applyCapture applies an outcome of order.shipped. A rejected capture parks, so the order is unpaid
 // until an operator retries the capture, records a manual payment or gives up.
 func (order *Order) applyCapture(o outcome) {
+	if order.Status == WrittenOff && o.Results["capture"].State == "SUCCEEDED" {
+		order.Status = Paid // the customer has paid after all
+	}
 	if !order.hasStatus(Shipped, Unpaid) {
 		return
 	}
 	switch {
 	case o.completed():
 		order.Status = Paid
-	case o.compensated():
+	case o.gaveUp("capture"), o.compensated():
 		order.Status = WrittenOff
 	case o.RequiresAction:
 		order.Status = Unpaid
@@ -134,6 +145,8 @@ func refundProgress(o outcome) Progress {
 	// A refund has no undo, so it stays in effect even if its saga is compensated.
 	state := o.Results["refund"].State
 	switch {
+	case o.gaveUp("refund"): // its step is SKIPPED, like that of a free item
+		return Refused
 	case state == "SUCCEEDED" || state == "SKIPPED":
 		return Done
 	case o.compensated():

@@ -48,3 +48,27 @@ func TestApplyPlacement_OffersNoLinkAfterACancel(t *testing.T) {
 	require.NoError(t, order.applyPlacement(parseOutcome(t, `{"eventId": "1", "state": "RUNNING", `+pendingPayment+`}`)))
 	require.Empty(t, order.RedirectURL)
 }
+
+func TestApplyPlacement_ConfirmsOnlyOnceGivenUpCallIsResolved(t *testing.T) {
+	t.Parallel()
+	for _, status := range []Status{Placed, AwaitingPayment, Confirmed} {
+		order := Order{Status: status, placedEventID: "1"}
+		require.NoError(t, order.applyPlacement(parseOutcome(t, `{"eventId": "1", "state": "PARTIALLY_COMPLETED", "givenUp": ["authorize"]}`)))
+		require.Equal(t, Placed, order.Status)
+
+		require.NoError(t, order.applyPlacement(parseOutcome(t, `{"eventId": "1", "state": "COMPLETED"}`)))
+		require.Equal(t, Confirmed, order.Status)
+	}
+}
+
+func TestApplyCapture_EndsWriteOffOnlyWithAPayment(t *testing.T) {
+	t.Parallel()
+	for capture, want := range map[string]Status{"SUCCEEDED": Paid, "SKIPPED": WrittenOff} {
+		order := Order{Status: Unpaid}
+		order.applyCapture(parseOutcome(t, `{"state": "PARTIALLY_COMPLETED", "givenUp": ["capture"]}`))
+		require.Equal(t, WrittenOff, order.Status)
+
+		order.applyCapture(parseOutcome(t, `{"state": "COMPLETED", "results": {"capture": {"state": "`+capture+`"}}}`))
+		require.Equal(t, want, order.Status)
+	}
+}
