@@ -147,6 +147,18 @@ func TestWait_EndsWithEachKindOfOutcome(t *testing.T) {
 	}
 }
 
+func TestWait_EndsWhenCallIsGivenUp(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	id := uuid.New()
+	c.place(id.String(), "a")
+	done := c.startWaiting(t.Context(), id.String())
+	require.NoError(t, c.sagas.Skip(t.Context(), saga.ID(id), "pay", saga.Do, sagastore.Action{Who: "kim", Reason: "written off"}))
+	got := c.receive(done)
+	require.Equal(t, saga.PartiallyCompleted, got.State)
+	require.Equal(t, []string{"pay"}, got.GivenUp)
+}
+
 func TestWait_IgnoresEarlierAttempt(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)

@@ -296,7 +296,7 @@ paths:
         - { name: customer, in: query, schema: { type: string } }
         - name: state
           in: query
-          schema: { enum: [OPEN, RUNNING, FAILING, COMPENSATING, FINISHED, COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
+          schema: { enum: [OPEN, RUNNING, FAILING, COMPENSATING, FINISHED, COMPLETED, PARTIALLY_COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
         - name: status
           in: query
           description: The status of an aggregate
@@ -576,7 +576,7 @@ components:
     Reason: { type: string, minLength: 1, maxLength: 500 }
     Outcome:
       type: object
-      required: [source, aggregateId, eventId, eventType, eventKind, sagaId, state, revision, requiresAction, reason, canceled, rejectedBy, timedOut, kept, remainingEffects, results]
+      required: [source, aggregateId, eventId, eventType, eventKind, sagaId, state, revision, requiresAction, reason, canceled, rejectedBy, timedOut, kept, givenUp, remainingEffects, results]
       properties:
         source: { type: string }
         aggregateId: { type: string }
@@ -584,7 +584,7 @@ components:
         eventType: { type: string }
         eventKind: { enum: [create, change, cancel, extra_create] }
         sagaId: { type: string }
-        state: { enum: [RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
+        state: { enum: [RUNNING, FAILING, COMPENSATING, COMPLETED, PARTIALLY_COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
         revision: { type: integer }
         requiresAction: { type: boolean }
         reason: { type: [string, "null"] }
@@ -592,6 +592,7 @@ components:
         rejectedBy: { type: [string, "null"] }
         timedOut: { type: boolean, description: The timeout of a pending step started the compensation }
         kept: { type: boolean, description: A cancel followed a pivot and was not applied }
+        givenUp: { type: array, items: { type: string }, description: "Destinations whose required call an operator has given up on" }
         remainingEffects: { type: array, items: { type: string }, description: "Destinations at which an operator skipped an undo, or a call that was in doubt" }
         results:
           type: object

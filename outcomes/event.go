@@ -96,7 +96,7 @@ func Await(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, e Ev
 // has the revision of its pending outcome.
 func (o *Outcome) endsWait() bool {
 	switch o.State {
-	case saga.Completed.String(), saga.Compensated.String(), saga.PartiallyCompensated:
+	case saga.Completed.String(), saga.PartiallyCompleted, saga.Compensated.String(), saga.PartiallyCompensated:
 		return true
 	}
 	for _, r := range o.Results {

@@ -40,6 +40,8 @@ type Outcome struct {
 	TimedOut bool `json:"timedOut"`
 	// Kept reports whether a cancel followed a pivot and was not applied.
 	Kept bool `json:"kept"`
+	// GivenUp lists the destinations whose required call an operator has given up on.
+	GivenUp []string `json:"givenUp"`
 	// RemainingEffects lists the destinations at which an operator's skip has or may have left an
 	// effect.
 	RemainingEffects []string `json:"remainingEffects"`
@@ -131,7 +133,7 @@ func (d details) outcome(e schemas.SagaEvent) *Outcome {
 		Aggregate: e.AggregateType, ID: e.AggregateID, EventID: eventID, EventType: e.BegunBy, EventKind: e.EventRole, SagaID: id.String(),
 		State: e.State, Revision: e.Revision, RequiresAction: e.Attention != "", Reason: nullable(cmp.Or(e.Attention, e.Reason)),
 		Canceled: e.Canceled, RejectedBy: nullable(e.RejectedBy), TimedOut: e.TimedOut, Kept: e.Kept,
-		RemainingEffects: append([]string{}, e.RemainingEffects...), Results: map[string]Result{},
+		GivenUp: append([]string{}, e.GivenUp...), RemainingEffects: append([]string{}, e.RemainingEffects...), Results: map[string]Result{},
 	}
 	for _, step := range e.Destinations {
 		if strings.HasPrefix(step.State, saga.Undo.String()) {

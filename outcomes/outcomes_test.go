@@ -34,7 +34,7 @@ func TestOf_ReportsResults(t *testing.T) {
 
 	require.Equal(t, `{"source":"booking","aggregateId":"bk/1","eventId":"evt-bk/1","eventType":"placed","eventKind":"create",`+
 		`"sagaId":"`+id.String()+`","state":"COMPENSATED","revision":1,"requiresAction":false,"reason":"pay: status 402",`+
-		`"canceled":false,"rejectedBy":"pay","timedOut":false,"kept":false,"remainingEffects":[],`+
+		`"canceled":false,"rejectedBy":"pay","timedOut":false,"kept":false,"givenUp":[],"remainingEffects":[],`+
 		`"results":{"pay":{"state":"REJECTED","status":402,"responseText":"card declined"},`+
 		`"room":{"state":"UNDONE","status":201,"response":{"id":9007199254740993,"price":10.10,"door":"***"}}}}`, b.current("booking", "bk/1"))
 }

@@ -37,10 +37,10 @@ func TestOf_ReportsSkippedCallInDoubtUntilItIsVerified(t *testing.T) {
 	b.respond("pay", saga.Do, saga.OutcomeUnknown, 500, "")
 
 	require.NoError(t, b.store.Skip(t.Context(), id, "pay", saga.Do, by))
-	require.Regexp(t, `"state":"COMPLETED".*"remainingEffects":\["pay"\]`, b.current("booking", "1"))
+	require.Regexp(t, `"state":"PARTIALLY_COMPLETED".*"givenUp":\["pay"\],"remainingEffects":\["pay"\]`, b.current("booking", "1"))
 	require.NoError(t, b.store.CompensateSaga(t.Context(), id, by))
 	b.compensate()
-	require.Regexp(t, `"state":"PARTIALLY_COMPENSATED".*"remainingEffects":\["pay"\]`, b.current("booking", "1"))
+	require.Regexp(t, `"state":"PARTIALLY_COMPENSATED".*"givenUp":\[\],"remainingEffects":\["pay"\]`, b.current("booking", "1"))
 
 	require.NoError(t, b.store.ResolveNotHappened(t.Context(), id, "pay", saga.Do, by))
 	require.Regexp(t, `"state":"COMPENSATED".*"remainingEffects":\[\]`, b.current("booking", "1"))

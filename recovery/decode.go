@@ -95,11 +95,11 @@ func (h *history) addStep(e *lostEvent, m *schemas.StepEvent) {
 var sagaKinds = map[string]saga.EmissionKind{
 	schemas.EventSagaCompleted: saga.SagaCompleted, schemas.EventSagaCompensated: saga.SagaCompensated,
 	schemas.EventSagaParked: saga.SagaParked, schemas.EventSagaResumed: saga.SagaResumed, schemas.EventSagaKept: saga.SagaKept,
-	schemas.EventSagaPending: saga.SagaPending,
+	schemas.EventSagaPending: saga.SagaPending, schemas.EventSagaPartiallyCompleted: saga.SagaCompleted,
 }
 
 func publishedSaga(m *schemas.SagaEvent) saga.PublishedSaga {
-	p := saga.PublishedSaga{ID: saga.ID(m.SagaID), Kind: sagaKinds[m.Type], Revision: m.Revision, Reason: m.Reason}
+	p := saga.PublishedSaga{ID: saga.ID(m.SagaID), Kind: sagaKinds[m.Type], Revision: m.Revision, Reason: m.Reason, GivenUp: m.GivenUp}
 	p.TimedOut = m.TimedOut && p.Kind == saga.SagaCompensated // other events may have another reason
 	for _, d := range m.Destinations {
 		if d.State == saga.Succeeded.String() {

@@ -189,6 +189,24 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 	}
 }
 
+func TestRecovery_RestoresGivenUpCall(t *testing.T) {
+	t.Parallel()
+	const state = "SELECT concat_ws(' ', state, lacks_call, revision) FROM ebb.sagas"
+	b := setup(t)
+	b.run("billing create")
+	backup := b.snapshot()
+	b.run("unmatched skip")
+	crash := b.snapshot()
+	want := b.query(state)
+	require.Contains(t, want[0], "COMPLETED t")
+
+	require.Empty(t, b.recover(b.restore(backup, crash)).Losses)
+	require.Equal(t, want, b.query(state), "from a checkpoint")
+
+	b.recover(withoutTopic(b.restore(backup, crash), testkit.TopicJournal))
+	require.Contains(t, b.query(state)[0], "COMPLETED t", "from the outcome")
+}
+
 func TestRecovery_RestoresReasonCodes(t *testing.T) {
 	t.Parallel()
 	const codes = "SELECT concat_ws(' ', destination, direction, reason_code, failure_name) FROM ebb.steps WHERE reason_code <> ''"

@@ -70,6 +70,8 @@ type PublishedSaga struct {
 	FailedAt Instant
 	// Succeeded names the destinations whose do steps had succeeded.
 	Succeeded []string
+	// GivenUp names the destinations whose calls the saga lacked.
+	GivenUp []string
 }
 
 // PublishedCancel is a published cancellation of all events below Version.
@@ -254,6 +256,9 @@ func (a *Aggregate) restoreFinished(p PublishedSaga, as StepState, outcome strin
 	for _, t := range s.Steps {
 		if t.Dir == Do && !t.State.Terminal() && (as == Abandoned || !t.ParkRejection && !slices.Contains(p.Succeeded, t.Dest)) {
 			t.finish(as, outcome)
+			if slices.Contains(p.GivenUp, t.Dest) { // the checkpoint of the operator's skip could not be restored
+				t.markGivenUp()
+			}
 		}
 	}
 }

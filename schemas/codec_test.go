@@ -56,12 +56,13 @@ func samples(t *testing.T) map[string]struct {
 		`"destinations":[{"name":"billing","state":"SUCCEEDED","reason":null,"undone":false},` +
 		`{"name":"shipping","state":"REJECTED","reason":"no \"stock\" <here>","undone":false}],` +
 		`"aggregateType":"booking","state":"COMPENSATED","attention":null,"canceled":false,"rejectedBy":"shipping",` +
-		`"remainingEffects":["billing"],"timedOut":false,"kept":false}`
+		`"remainingEffects":["billing"],"timedOut":false,"kept":false,"givenUp":["inventory"]}`
 	saga := func(eventType string) sample {
 		return sample{
 			schemas.SagaEvent{
 				Type: eventType, SagaID: sagaID, AggregateID: "42", BegunBy: "OrderCreated", EventRole: "create", Revision: 3, Destinations: states,
 				AggregateType: "booking", State: "COMPENSATED", RejectedBy: "shipping", RemainingEffects: []string{"billing"},
+				GivenUp: []string{"inventory"},
 			}, sagaJSON,
 		}
 	}
@@ -89,15 +90,16 @@ func samples(t *testing.T) map[string]struct {
 		},
 			`{"sagaId":"` + sagaText +
 				`","aggregateId":"42","destination":"billing","outcome":"REJECTED","reason":"card declined","failedAt":"2025-08-04T18:00:00.123456Z"}`},
-		"SagaCompleted":   saga("SagaCompleted"),
-		"SagaCompensated": saga("SagaCompensated"),
-		"SagaParked":      saga("SagaParked"),
-		"SagaResumed":     saga("SagaResumed"),
-		"SagaKept":        saga("SagaKept"),
-		"SagaPending":     saga("SagaPending"),
-		"StepSucceeded":   step("StepSucceeded"),
-		"StepFailed":      step("StepFailed"),
-		"StepUndone":      step("StepUndone"),
+		"SagaCompleted":          saga("SagaCompleted"),
+		"SagaPartiallyCompleted": saga("SagaPartiallyCompleted"),
+		"SagaCompensated":        saga("SagaCompensated"),
+		"SagaParked":             saga("SagaParked"),
+		"SagaResumed":            saga("SagaResumed"),
+		"SagaKept":               saga("SagaKept"),
+		"SagaPending":            saga("SagaPending"),
+		"StepSucceeded":          step("StepSucceeded"),
+		"StepFailed":             step("StepFailed"),
+		"StepUndone":             step("StepUndone"),
 	}
 }
 

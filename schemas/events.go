@@ -27,7 +27,7 @@ type CompensationRequested struct {
 // EventType implements [Event].
 func (CompensationRequested) EventType() string { return EventCompensationRequested }
 
-// SagaEvent reports a change in a saga's state. It is shared by five event types.
+// SagaEvent reports a change in a saga's state. All event types of the saga topic share it.
 type SagaEvent struct {
 	Type         string             `avro:"-"` // EventSagaCompleted and so on
 	SagaID       uuid.UUID          `avro:"sagaId"`
@@ -48,6 +48,8 @@ type SagaEvent struct {
 	RemainingEffects []string `avro:"remainingEffects"`
 	TimedOut         bool     `avro:"timedOut"` // the timeout of a pending step started compensation
 	Kept             bool     `avro:"kept"`     // a cancel followed a pivot and was not applied
+	// GivenUp lists the destinations whose required call an operator has given up on.
+	GivenUp []string `avro:"givenUp"`
 }
 
 // EventType implements [Event].
@@ -85,3 +87,8 @@ type StepEvent struct {
 
 // EventType implements [Event].
 func (e StepEvent) EventType() string { return e.Type }
+
+// EndsSaga reports whether an event of the given type says that its saga has finished.
+func EndsSaga(eventType string) bool {
+	return eventType == EventSagaCompleted || eventType == EventSagaPartiallyCompleted || eventType == EventSagaCompensated
+}

@@ -102,6 +102,7 @@ var ownTopics = []Topic{
 	{AggregateSaga, []Event{
 		SagaEvent{Type: EventSagaCompleted}, SagaEvent{Type: EventSagaCompensated}, SagaEvent{Type: EventSagaParked},
 		SagaEvent{Type: EventSagaResumed}, SagaEvent{Type: EventSagaKept}, SagaEvent{Type: EventSagaPending},
+		SagaEvent{Type: EventSagaPartiallyCompleted},
 	}},
 	{AggregateStep, []Event{StepEvent{Type: EventStepSucceeded}, StepEvent{Type: EventStepFailed}, StepEvent{Type: EventStepUndone}}},
 }

@@ -24,16 +24,17 @@ const (
 
 // Event types: the value of HeaderEventType and the name of the Avro record.
 const (
-	EventCompensationRequested = "CompensationRequested"
-	EventSagaCompleted         = "SagaCompleted"
-	EventSagaCompensated       = "SagaCompensated"
-	EventSagaParked            = "SagaParked"
-	EventSagaResumed           = "SagaResumed"
-	EventSagaKept              = "SagaKept"
-	EventSagaPending           = "SagaPending"
-	EventStepSucceeded         = "StepSucceeded"
-	EventStepFailed            = "StepFailed"
-	EventStepUndone            = "StepUndone"
+	EventCompensationRequested  = "CompensationRequested"
+	EventSagaCompleted          = "SagaCompleted"
+	EventSagaPartiallyCompleted = "SagaPartiallyCompleted"
+	EventSagaCompensated        = "SagaCompensated"
+	EventSagaParked             = "SagaParked"
+	EventSagaResumed            = "SagaResumed"
+	EventSagaKept               = "SagaKept"
+	EventSagaPending            = "SagaPending"
+	EventStepSucceeded          = "StepSucceeded"
+	EventStepFailed             = "StepFailed"
+	EventStepUndone             = "StepUndone"
 )
 
 // Version is the value of [HeaderSchemaVersion] in Ebb's own events. It is incremented by each

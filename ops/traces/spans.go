@@ -111,8 +111,11 @@ func (t *trace) end(e end) {
 		steps[i] = d.Name + " " + d.State
 	}
 	s.Attributes = []*commonpb.KeyValue{stringAttr("ebb.steps", strings.Join(steps, ", "))}
-	if e.Type == schemas.EventSagaCompensated {
+	switch e.Type {
+	case schemas.EventSagaCompensated:
 		s.Status = errorStatus(e.Reason)
+	case schemas.EventSagaPartiallyCompleted:
+		s.Status = errorStatus("an operator gave up on " + strings.Join(e.GivenUp, ", "))
 	}
 }
 

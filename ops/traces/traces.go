@@ -65,7 +65,7 @@ func Run(ctx context.Context, cfg Config) error {
 // isNonTerminal reports whether the record is anything other than a saga's terminal event.
 func isNonTerminal(r *kgo.Record) bool {
 	kind := string(topicread.Header(r, schemas.HeaderEventType))
-	return r.Value == nil || kind != schemas.EventSagaCompleted && kind != schemas.EventSagaCompensated
+	return r.Value == nil || !schemas.EndsSaga(kind)
 }
 
 // end is a saga's terminal event with its commit time.

@@ -7,14 +7,14 @@
 // started by the order's create event. In the table, "=" succeeds without changing the status, "!"
 // keeps the status and flags the order for an operator, and "-" is rejected.
 //
-//	status      Ship     Deliver    Cancel      SagaCompleted  SagaCompensated  SagaKept
-//	PENDING     -        -          CANCELING  CONFIRMED      REJECTED         =
-//	CONFIRMED   SHIPPED  -          CANCELING  =              REJECTED         =
-//	SHIPPED     =        DELIVERED  -           =              !                =
-//	DELIVERED   -        =          -           =              !                =
-//	CANCELING  -        -          =           =              CANCELED        PENDING
-//	CANCELED   -        -          =           !              =                !
-//	REJECTED    -        -          -           !              =                !
+//	status     Ship     Deliver    Cancel     SagaCompleted  SagaPartiallyCompleted  SagaCompensated  SagaKept
+//	PENDING    -        -          CANCELING  CONFIRMED      =                       REJECTED         =
+//	CONFIRMED  SHIPPED  -          CANCELING  =              PENDING                 REJECTED         =
+//	SHIPPED    =        DELIVERED  -          =              =                       !                =
+//	DELIVERED  -        =          -          =              =                       !                =
+//	CANCELING  -        -          =          =              =                       CANCELED         PENDING
+//	CANCELED   -        -          =          !              !                       =                !
+//	REJECTED   -        -          -          !              !                       =                !
 //
 // Some transitions need explanation:
 //
@@ -23,6 +23,10 @@
 //   - A PENDING order cannot be shipped, because its saga may still be compensated.
 //   - SagaCompleted in CANCELING: the saga finished before the cancellation reached it. It is now
 //     being compensated, and the order waits for SagaCompensated.
+//   - SagaPartiallyCompleted never confirms an order, because the call that an operator gave up on
+//     may be the charge. The order's Attention field names that call. SagaCompleted follows if the
+//     operator resolves it after all.
+//   - SagaPartiallyCompleted in CONFIRMED: a call was undone to be made again, and then given up.
 //   - SagaCompensated in PENDING or CONFIRMED leads to CANCELED instead if an operator canceled the
 //     saga in Ebb. The outcome is how the service learns of that cancel.
 //   - SagaCompensated in CONFIRMED: a completed saga was compensated later.
@@ -32,7 +36,8 @@
 //     have taken effect, and that step has now been undone too.
 //   - SagaKept in CANCELING: the cancellation arrived after the saga's pivot, and an operator
 //     rejected it. SagaCompleted follows if the saga is completed.
-//   - SagaCompleted and SagaKept in CANCELED or REJECTED contradict an earlier outcome.
+//   - SagaCompleted, SagaPartiallyCompleted and SagaKept in CANCELED or REJECTED contradict an
+//     earlier outcome.
 //
 // SagaParked and SagaResumed never change the status. They only set and clear the order's Attention
 // field.

@@ -27,8 +27,8 @@ type Order struct {
 	UpdatedAt    time.Time
 	DeletedAt    *time.Time // nil unless deleted
 
-	// EffectRemains reports whether Attention is about a remaining effect, such as the charge for a canceled order.
-	EffectRemains bool
+	// StepSkipped reports whether Attention is about a step that an operator skipped, such as a charge or its refund.
+	StepSkipped bool
 }
 
 // Number returns the order ID as a string, which is the key of all the order's records.

@@ -10,13 +10,27 @@ import (
 type Outcome struct {
 	OrderID  int64
 	SagaID   string  // lowercase ID of the event that started the saga
-	Kind     Trigger // SagaCompleted, SagaCompensated, SagaParked, SagaResumed or SagaKept
+	Kind     Trigger // see Trigger.IsOutcome
 	Revision int64   // increases with each outcome of the saga, starting at 1
 	Reason   string  // SagaParked only; may be empty
 	// Canceled reports whether a cancel, rather than a rejection, started the compensation.
 	Canceled bool
 	// RemainingEffects names the destinations at which an operator left an effect, or is empty.
 	RemainingEffects string
+	// GivenUp names the destinations whose required call an operator gave up on, or is empty.
+	GivenUp string
+}
+
+// describeSkips says what an operator's skips have left unfinished, or returns "" if there is nothing.
+func (out Outcome) describeSkips() string {
+	var parts []string
+	if out.GivenUp != "" {
+		parts = append(parts, "an operator gave up on "+out.GivenUp)
+	}
+	if out.RemainingEffects != "" {
+		parts = append(parts, "an effect remains at "+out.RemainingEffects)
+	}
+	return strings.Join(parts, "; ")
 }
 
 // Effect is the result of applying an outcome to an order.
@@ -40,9 +54,7 @@ func (e *UnstorableError) Unwrap() error { return e.Err }
 // Apply returns the order with the outcome applied. The order is unchanged unless the effect is
 // Applied. Apply returns an *UnstorableError if out.Kind is not a saga outcome.
 func (o Order) Apply(out Outcome) (Order, Effect, error) {
-	switch out.Kind {
-	case SagaCompleted, SagaCompensated, SagaParked, SagaResumed, SagaKept:
-	default:
+	if !out.Kind.IsOutcome() {
 		return o, "", &UnstorableError{Err: fmt.Errorf("order %d: %q is not a saga outcome", o.ID, out.Kind)}
 	}
 	if out.SagaID != o.CreatedEvent {
@@ -52,9 +64,9 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 		return o, Stale, nil
 	}
 	o.SagaRevision = out.Revision
-	if o.EffectRemains { // each outcome lists the effects that still remain
+	if o.StepSkipped { // each outcome lists the skips that are still unresolved
 		o.Attention = ""
-		o.EffectRemains = false
+		o.StepSkipped = false
 	}
 	switch out.Kind {
 	case SagaParked:
@@ -64,9 +76,10 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 	default:
 		o = o.applyTerminal(out)
 	}
-	if o.Attention == "" && out.RemainingEffects != "" {
-		o.Attention = sanitizeReason("an effect remains at " + out.RemainingEffects)
-		o.EffectRemains = true
+	skips := out.describeSkips()
+	if o.Attention == "" && skips != "" {
+		o.Attention = sanitizeReason(skips)
+		o.StepSkipped = true
 	}
 	return o, Applied, nil
 }

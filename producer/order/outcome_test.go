@@ -12,7 +12,9 @@ import (
 // Replaying any prefix of a random history that was already applied must not change the order.
 func TestApply_Idempotent(t *testing.T) {
 	t.Parallel()
-	kind := rapid.SampledFrom([]order.Trigger{order.SagaCompleted, order.SagaCompensated, order.SagaParked, order.SagaResumed, order.SagaKept})
+	kind := rapid.SampledFrom([]order.Trigger{
+		order.SagaCompleted, order.SagaPartiallyCompleted, order.SagaCompensated, order.SagaParked, order.SagaResumed, order.SagaKept,
+	})
 	rapid.Check(t, func(t *rapid.T) {
 		o := orderIn(rapid.SampledFrom(order.Statuses()).Draw(t, "status"))
 		o.SagaRevision = 0
@@ -51,6 +53,25 @@ func TestApply_FlagsRemainingEffects(t *testing.T) {
 		require.Equal(t, c.want, o.Attention, c.kind)
 	}
 	require.Equal(t, order.StatusCanceled, o.Status)
+}
+
+func TestApply_ConfirmsOnlyOnceGivenUpCallIsResolved(t *testing.T) {
+	t.Parallel()
+	o := orderIn(order.StatusPending)
+	apply := func(kind order.Trigger, givenUp string) {
+		var err error
+		o, _, err = o.Apply(order.Outcome{SagaID: saga, Kind: kind, Revision: o.SagaRevision + 1, GivenUp: givenUp})
+		require.NoError(t, err)
+	}
+	apply(order.SagaParked, "")
+	apply(order.SagaPartiallyCompleted, "billing")
+	apply(order.SagaResumed, "billing")
+	require.Equal(t, order.StatusPending, o.Status)
+	require.Equal(t, "an operator gave up on billing", o.Attention)
+
+	apply(order.SagaCompleted, "")
+	require.Equal(t, order.StatusConfirmed, o.Status)
+	require.Empty(t, o.Attention)
 }
 
 func TestApply_KeepsReasonThatResemblesRemainingEffect(t *testing.T) {

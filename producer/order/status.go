@@ -12,7 +12,7 @@ type Status string
 
 // Order statuses.
 const (
-	StatusPending   Status = "PENDING"   // created; saga in progress
+	StatusPending   Status = "PENDING"   // created; saga in progress, or finished without a required call
 	StatusConfirmed Status = "CONFIRMED" // saga completed
 	StatusShipped   Status = "SHIPPED"   // goods dispatched
 	StatusDelivered Status = "DELIVERED" // goods received; final
@@ -48,12 +48,22 @@ const (
 	Deliver Trigger = "Deliver"
 	Cancel  Trigger = "Cancel"
 
-	SagaCompleted   Trigger = "SagaCompleted"
-	SagaCompensated Trigger = "SagaCompensated"
-	SagaParked      Trigger = "SagaParked"
-	SagaResumed     Trigger = "SagaResumed"
-	SagaKept        Trigger = "SagaKept"
+	SagaCompleted          Trigger = "SagaCompleted"
+	SagaPartiallyCompleted Trigger = "SagaPartiallyCompleted"
+	SagaCompensated        Trigger = "SagaCompensated"
+	SagaParked             Trigger = "SagaParked"
+	SagaResumed            Trigger = "SagaResumed"
+	SagaKept               Trigger = "SagaKept"
 )
+
+// IsOutcome reports whether t is a saga outcome that affects an order.
+func (t Trigger) IsOutcome() bool {
+	switch t {
+	case SagaCompleted, SagaPartiallyCompleted, SagaCompensated, SagaParked, SagaResumed, SagaKept:
+		return true
+	}
+	return false
+}
 
 type ruleKind uint8
 
@@ -73,47 +83,54 @@ type rule struct {
 // documentation for the full table.
 var transitions = map[Status]map[Trigger]rule{
 	StatusPending: {
-		Cancel:          {transition, StatusCanceling},
-		SagaCompleted:   {transition, StatusConfirmed},
-		SagaCompensated: {transition, StatusRejected},
-		SagaKept:        {keep, StatusPending},
+		Cancel:                 {transition, StatusCanceling},
+		SagaCompleted:          {transition, StatusConfirmed},
+		SagaPartiallyCompleted: {keep, StatusPending},
+		SagaCompensated:        {transition, StatusRejected},
+		SagaKept:               {keep, StatusPending},
 	},
 	StatusConfirmed: {
-		Ship:            {transition, StatusShipped},
-		Cancel:          {transition, StatusCanceling},
-		SagaCompleted:   {keep, StatusConfirmed},
-		SagaCompensated: {transition, StatusRejected},
-		SagaKept:        {keep, StatusConfirmed},
+		Ship:                   {transition, StatusShipped},
+		Cancel:                 {transition, StatusCanceling},
+		SagaCompleted:          {keep, StatusConfirmed},
+		SagaPartiallyCompleted: {transition, StatusPending},
+		SagaCompensated:        {transition, StatusRejected},
+		SagaKept:               {keep, StatusConfirmed},
 	},
 	StatusShipped: {
-		Ship:            {keep, StatusShipped},
-		Deliver:         {transition, StatusDelivered},
-		SagaCompleted:   {keep, StatusShipped},
-		SagaCompensated: {attention, StatusShipped},
-		SagaKept:        {keep, StatusShipped},
+		Ship:                   {keep, StatusShipped},
+		Deliver:                {transition, StatusDelivered},
+		SagaCompleted:          {keep, StatusShipped},
+		SagaPartiallyCompleted: {keep, StatusShipped},
+		SagaCompensated:        {attention, StatusShipped},
+		SagaKept:               {keep, StatusShipped},
 	},
 	StatusDelivered: {
-		Deliver:         {keep, StatusDelivered},
-		SagaCompleted:   {keep, StatusDelivered},
-		SagaCompensated: {attention, StatusDelivered},
-		SagaKept:        {keep, StatusDelivered},
+		Deliver:                {keep, StatusDelivered},
+		SagaCompleted:          {keep, StatusDelivered},
+		SagaPartiallyCompleted: {keep, StatusDelivered},
+		SagaCompensated:        {attention, StatusDelivered},
+		SagaKept:               {keep, StatusDelivered},
 	},
 	StatusCanceling: {
-		Cancel:          {keep, StatusCanceling},
-		SagaCompleted:   {keep, StatusCanceling},
-		SagaKept:        {transition, StatusPending},
-		SagaCompensated: {transition, StatusCanceled},
+		Cancel:                 {keep, StatusCanceling},
+		SagaCompleted:          {keep, StatusCanceling},
+		SagaPartiallyCompleted: {keep, StatusCanceling},
+		SagaKept:               {transition, StatusPending},
+		SagaCompensated:        {transition, StatusCanceled},
 	},
 	StatusCanceled: {
-		Cancel:          {keep, StatusCanceled},
-		SagaCompleted:   {attention, StatusCanceled},
-		SagaCompensated: {keep, StatusCanceled},
-		SagaKept:        {attention, StatusCanceled},
+		Cancel:                 {keep, StatusCanceled},
+		SagaCompleted:          {attention, StatusCanceled},
+		SagaPartiallyCompleted: {attention, StatusCanceled},
+		SagaCompensated:        {keep, StatusCanceled},
+		SagaKept:               {attention, StatusCanceled},
 	},
 	StatusRejected: {
-		SagaCompleted:   {attention, StatusRejected},
-		SagaCompensated: {keep, StatusRejected},
-		SagaKept:        {attention, StatusRejected},
+		SagaCompleted:          {attention, StatusRejected},
+		SagaPartiallyCompleted: {attention, StatusRejected},
+		SagaCompensated:        {keep, StatusRejected},
+		SagaKept:               {attention, StatusRejected},
 	},
 }
 

@@ -35,7 +35,7 @@ func docTable(t *testing.T) map[order.Status]map[order.Trigger]string {
 	table := map[order.Status]map[order.Trigger]string{}
 	for line := range strings.SplitSeq(string(text), "\n") {
 		cells := strings.Fields(strings.TrimPrefix(line, "//"))
-		if len(cells) != 7 {
+		if len(cells) != 8 {
 			continue
 		}
 		if cells[0] == "status" && cells[1] == "Ship" {
@@ -56,7 +56,7 @@ func docTable(t *testing.T) map[order.Status]map[order.Trigger]string {
 func TestTransitions_MatchDocumentation(t *testing.T) {
 	t.Parallel()
 	for status, row := range docTable(t) {
-		require.Len(t, row, 6)
+		require.Len(t, row, 7)
 		for trigger, want := range row {
 			t.Run(string(status)+"/"+string(trigger), func(t *testing.T) {
 				t.Parallel()
@@ -150,7 +150,9 @@ func TestApply_SanitizesParkReason(t *testing.T) {
 
 func TestApply_IgnoresStaleAndUnrelatedOutcomes(t *testing.T) {
 	t.Parallel()
-	kinds := []order.Trigger{order.SagaCompleted, order.SagaCompensated, order.SagaParked, order.SagaResumed, order.SagaKept}
+	kinds := []order.Trigger{
+		order.SagaCompleted, order.SagaPartiallyCompleted, order.SagaCompensated, order.SagaParked, order.SagaResumed, order.SagaKept,
+	}
 	for _, status := range order.Statuses() {
 		for _, kind := range kinds {
 			before := orderIn(status)

@@ -6,7 +6,7 @@ import "github.com/ebbline/ebb/producer/order"
 type look struct{ Title, Tone, Icon, Meaning string }
 
 var looks = map[order.Status]look{
-	order.StatusPending:   {"Pending", "busy", "progress", "Ebb is delivering the order to its destinations."},
+	order.StatusPending:   {"Pending", "busy", "progress", "Ebb has not yet delivered the order to all of its destinations."},
 	order.StatusConfirmed: {"Confirmed", "good", "done", "Every required destination has accepted the order. It is ready to ship."},
 	order.StatusShipped:   {"Shipped", "good", "send", "The goods are on their way."},
 	order.StatusDelivered: {"Delivered", "good", "done", "The customer has received the goods."},

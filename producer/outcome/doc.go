@@ -1,7 +1,7 @@
 // Package outcome consumes the saga topic and applies saga outcomes to orders.
 //
-// It handles SagaCompleted, SagaCompensated, SagaParked, SagaResumed and SagaKept. Tombstones and
-// other event types are skipped.
+// It handles SagaCompleted, SagaPartiallyCompleted, SagaCompensated, SagaParked, SagaResumed and
+// SagaKept. Tombstones and other event types are skipped.
 //
 // Numbers such as G2 refer to the guarantees in docs/guarantees.md.
 //

@@ -204,11 +204,8 @@ func irrelevant(r *kgo.Record) bool {
 	if r.Value == nil {
 		return true
 	}
-	switch order.Trigger(topicread.Header(r, schemas.HeaderEventType)) {
-	case "", order.SagaCompleted, order.SagaCompensated, order.SagaParked, order.SagaResumed, order.SagaKept:
-		return false
-	}
-	return true
+	kind := order.Trigger(topicread.Header(r, schemas.HeaderEventType))
+	return kind != "" && !kind.IsOutcome()
 }
 
 // Read decodes the outcome from a saga topic record.
@@ -235,7 +232,7 @@ func FromMessage(message schemas.Event) (order.Outcome, error) {
 	return order.Outcome{
 		OrderID: orderID(event), SagaID: event.SagaID.String(), Kind: order.Trigger(event.Type),
 		Revision: event.Revision, Reason: event.Reason, Canceled: event.Canceled,
-		RemainingEffects: strings.Join(event.RemainingEffects, ", "),
+		RemainingEffects: strings.Join(event.RemainingEffects, ", "), GivenUp: strings.Join(event.GivenUp, ", "),
 	}, nil
 }
 

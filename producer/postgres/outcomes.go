@@ -157,18 +157,18 @@ func queueOutcomes(b *pgx.Batch, orders map[int64]order.Order, changed []int64) 
 	}
 	statuses := make([]string, len(changed))
 	attentions := make([]string, len(changed))
-	effectsRemain := make([]bool, len(changed))
+	stepsSkipped := make([]bool, len(changed))
 	revisions := make([]int64, len(changed))
 	for i, id := range changed {
 		o := orders[id]
 		statuses[i] = string(o.Status)
 		attentions[i] = o.Attention
-		effectsRemain[i] = o.EffectRemains
+		stepsSkipped[i] = o.StepSkipped
 		revisions[i] = o.SagaRevision
 	}
 	b.Queue(`UPDATE orders.orders AS o
-		SET status = n.status, attention = nullif(n.attention, ''), effect_remains = n.effect_remains, saga_revision = n.revision,
+		SET status = n.status, attention = nullif(n.attention, ''), step_skipped = n.step_skipped, saga_revision = n.revision,
 			updated_at = greatest(clock_timestamp(), o.updated_at)
-		FROM unnest($1::bigint[], $2::text[], $3::text[], $4::boolean[], $5::bigint[]) AS n (id, status, attention, effect_remains, revision)
-		WHERE o.id = n.id`, changed, statuses, attentions, effectsRemain, revisions)
+		FROM unnest($1::bigint[], $2::text[], $3::text[], $4::boolean[], $5::bigint[]) AS n (id, status, attention, step_skipped, revision)
+		WHERE o.id = n.id`, changed, statuses, attentions, stepsSkipped, revisions)
 }

@@ -15,7 +15,7 @@ import (
 // columns is the select list of an orderRow. The amount is read as text, never as a float.
 const columns = `id, customer_id, round(total_amount, amount_scale)::text AS amount_text, amount_scale, currency, shipping_type, status,
 	coalesce(attention, '') AS attention, version, created_event::text, saga_revision, created_at, updated_at, deleted_at,
-	lines AS stored_lines, metadata, effect_remains`
+	lines AS stored_lines, metadata, step_skipped`
 
 // orderRow is a row of orders.orders, whose amount and lines are not parsed yet.
 type orderRow struct {

@@ -80,10 +80,11 @@ func EmittedAt(id uuid.UUID) time.Time {
 
 func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 	out := schemas.SagaEvent{
-		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, BegunBy: e.Saga.EventType, EventRole: e.Saga.Kind.String(),
+		Type: sagaEventType(e), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, BegunBy: e.Saga.EventType, EventRole: e.Saga.Kind.String(),
 		Revision: e.Saga.Revision, Reason: sanitize(reasonOf(e)), Destinations: []schemas.DestinationState{},
 		AggregateType: k.Type, Attention: sanitize(e.Saga.Attention), Canceled: e.Saga.Canceled(),
 		State: e.Saga.ReportedState(), RemainingEffects: e.Saga.RemainingEffects(), TimedOut: e.Saga.TimedOut, Kept: e.Saga.Kept(),
+		GivenUp: e.Saga.GivenUp(),
 	}
 	if !e.Saga.TimedOut {
 		out.RejectedBy = e.Saga.Cause
@@ -103,6 +104,15 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 			schemas.DestinationState{Name: t.Dest, State: state, Reason: sanitize(t.Reason), Undone: e.Saga.Undone(t)})
 	}
 	return out
+}
+
+// sagaEventType returns the event type of a saga's emission. A partial completion has its own, because readers
+// switch on the type, and would take SagaCompleted for a paid order.
+func sagaEventType(e saga.Emission) string {
+	if e.Kind == saga.SagaCompleted && e.Saga.ReportedState() == saga.PartiallyCompleted {
+		return schemas.EventSagaPartiallyCompleted
+	}
+	return e.Kind.String()
 }
 
 func reasonOf(e saga.Emission) string {

@@ -97,8 +97,7 @@ func (s *sample) watch(ctx context.Context) {
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			for _, h := range r.Headers {
-				if h.Key != schemas.HeaderEventType || string(h.Value) != schemas.EventSagaCompleted &&
-					string(h.Value) != schemas.EventSagaCompensated {
+				if h.Key != schemas.HeaderEventType || !schemas.EndsSaga(string(h.Value)) {
 					continue
 				}
 				select {

@@ -98,8 +98,9 @@ func (j *checker) stepsOf(order string) string {
 
 const (
 	oracleOrders = `SELECT id::text, status, trim_scale(total_amount)::text, coalesce(attention, ''), created_event::text FROM orders.orders`
-	oracleSagas  = `SELECT id::text, state, attention FROM ebb.sagas WHERE aggregate_type = 'order'`
-	oracleSteps  = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
+	oracleSagas  = `SELECT id::text, state, CASE WHEN attention = '' AND lacks_call THEN 'a call was given up' ELSE attention END
+FROM ebb.sagas WHERE aggregate_type = 'order'`
+	oracleSteps = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
 	s.state, s.attention, t.seq, t.epoch, t.doubt <> ''
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id WHERE s.aggregate_type = 'order'`
 )

@@ -49,7 +49,7 @@ CREATE TABLE orders.orders (
 	created_at    timestamptz   NOT NULL DEFAULT clock_timestamp(),
 	updated_at    timestamptz   NOT NULL DEFAULT clock_timestamp(),
 	deleted_at    timestamptz,
-	effect_remains boolean      NOT NULL DEFAULT false, -- attention is about an effect that was not undone
+	step_skipped  boolean       NOT NULL DEFAULT false, -- attention is about a call or an undo that an operator skipped
 	CONSTRAINT orders_is_valid CHECK (
 		orders.orders_is_valid(customer_id, total_amount, amount_scale, currency, shipping_type, status, attention, version, deleted_at)
 	)
