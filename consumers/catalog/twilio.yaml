@@ -8,6 +8,7 @@ base_url: "${env:TWILIO_URL}/2010-04-01/Accounts/${env:TWILIO_ACCOUNT_SID}"
 auth: { basic: { user: "${env:TWILIO_ACCOUNT_SID}", password: "${env:TWILIO_AUTH_TOKEN}" } }
 idempotent: false # after a lost response, the order continues and the message is not sent again
 on_rejected: ignore # an unreachable phone does not cancel the order
+retry: { max_elapsed: 15m } # the order's outcome waits for the message until then
 redact: { body: [$.To, $.to] }
 when: event.?metadata.?phone.hasValue()
 request:

@@ -65,10 +65,10 @@ func CheckSource(s *config.Spec, known sources.Set) error {
 	return &yamlfile.Problems{List: []yamlfile.Problem{problem}}
 }
 
-// Warnings returns the parser's warnings for s, plus one for each event type that looks misspelled.
-// That is not an error, because a source file lists only its create and cancel events.
-func Warnings(s *config.Spec, known sources.Set) []yamlfile.Problem {
-	warnings := slices.Clone(s.Warnings)
+// Warnings returns the settings of s that are valid but should be reviewed. set holds the project's destinations.
+// An event type that looks misspelled is not an error, because a source file lists only its create and cancel events.
+func Warnings(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
+	warnings := slices.Concat(s.Warnings, slowNoticeWarnings(s, set))
 	source := known.Get(s.Aggregate)
 	declared := slices.Concat(source.CreatedBy, source.CanceledBy)
 	for _, eventType := range s.EventTypes {

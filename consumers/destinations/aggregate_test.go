@@ -83,7 +83,7 @@ func TestWarnings_MisspelledEventType(t *testing.T) {
 	known[0].CreatedBy = []string{"OrderCreated"}
 	file := &config.Spec{File: "billing.yaml", Aggregate: "order", EventTypes: []string{"OrderCreated", "OrderUpdated", "OrderCreate"}}
 
-	warnings := Warnings(file, known)
+	warnings := Warnings(file, nil, known)
 	require.Len(t, warnings, 1, "a source does not list its change events")
 	require.Equal(t, `billing.yaml:1:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`, warnings[0].String())
 }

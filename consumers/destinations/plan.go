@@ -383,11 +383,12 @@ func (p *planner) versions(changes changeSet) []*sagastore.Version {
 
 func (p *planner) entries(next []*sagastore.Version) []Entry {
 	entries := slices.Clone(p.invalid)
-	for _, s := range append(p.orphans(), slices.Collect(maps.Values(p.files))...) {
+	files := slices.Collect(maps.Values(p.files))
+	for _, s := range append(p.orphans(), files...) {
 		e := Entry{Name: s.Name, Action: sagastore.Unchanged, Version: p.version(s.Name)}
 		if p.files[s.Name] != nil {
 			e.File = s.File
-			e.Warnings = Warnings(s, p.Sources)
+			e.Warnings = Warnings(s, files, p.Sources)
 			if p.hasNoSources() {
 				e.Warnings = append(e.Warnings, yamlfile.ProblemsOf(s.File, CheckSource(s, p.Sources))...)
 			}
@@ -402,7 +403,7 @@ func (p *planner) entries(next []*sagastore.Version) []Entry {
 		default:
 			e.Err = p.refused[s.Name]
 			if e.Err == nil && p.files[s.Name] != nil {
-				e.Warnings = append(e.Warnings, CheckRelations(s, slices.Collect(maps.Values(p.files)), p.Sources)...)
+				e.Warnings = append(e.Warnings, CheckRelations(s, files, p.Sources)...)
 			}
 		}
 		entries = append(entries, e)

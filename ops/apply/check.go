@@ -179,7 +179,7 @@ func (c *checker) test(spec *config.Spec, canEncrypt bool) {
 	}
 	if !c.sourcesIncomplete {
 		unknownSource := yamlfile.ProblemsOf(spec.File, destinations.CheckSource(spec, c.known)) // an error if seesSources
-		file.Warnings = slices.Concat(destinations.Warnings(spec, c.known), unknownSource)
+		file.Warnings = slices.Concat(destinations.Warnings(spec, c.allDestinations, c.known), unknownSource)
 	}
 	if !canEncrypt { // only a warning, because a check needs no secrets
 		file.Warnings = slices.Concat(file.Warnings, yamlfile.ProblemsOf(spec.File, config.CheckEncrypted([]*config.Spec{spec})))

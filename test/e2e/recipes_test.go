@@ -45,7 +45,7 @@ func followRecipe(t *testing.T, page string) {
 	sh := newReader(t)
 	sh.Env = append(sh.Env, "EBB_SCRATCH_POSTGRES="+testkit.DB(t)) // saves starting a server for each page
 	require.NoError(t, recipe.WriteProject(sh.Dir, "../../examples/checkout"))
-	sh.Run("ebb check")
+	require.NotContains(t, sh.Output("ebb check 2>&1"), "retry.max_elapsed")
 	for _, command := range recipe.Commands {
 		output := sh.Output(command.Script)
 		for _, quote := range command.MissingQuotes(output) {
