@@ -81,6 +81,10 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 		INSERT INTO pickled VALUES (1, 'a', 'saved', '\x80047d942e');
 		CREATE TABLE busy (LIKE shared);
 		INSERT INTO busy SELECT n, CASE WHEN n <= 1500 THEN 'other' ELSE 'trip' END, 'k', 'placed', '{}' FROM generate_series(1, 1502) n;
+		CREATE TABLE retried (id serial, aggregateid text, type text, payload jsonb);
+		INSERT INTO retried (aggregateid, type, payload)
+			SELECT 'k', type, jsonb_build_object(member, 'x', 'written', now() + n * interval '1 second')
+			FROM (VALUES ('placed', 'card'), ('shipped', 'parcelId'), ('returned', 'returnId')) v (type, member), generate_series(1, 2) n;
 		CREATE TABLE unusable (id point, aggregateid text, type text, payload jsonb)`)
 	for _, tc := range []struct {
 		args   string
@@ -110,6 +114,10 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 			"\nunique_by:\n  placed: $.try\n", "2 of 2 recent rows of placed have no value at $.try",
 		}},
 		{"busy --aggregate trip --created-by placed --unique-by placed=try", exitUsage, []string{"expected once, id or a path"}},
+		{"retried --aggregate trip --created-by placed", exitOK, []string{
+			"\n  placed: once #", "# returned: $.returnId #", "# shipped: RULE # no proposal", "candidates: $.parcelId",
+			"rows of shipped differ at most in a timestamp", "rows of returned differ at most in a timestamp",
+		}},
 		{"ambiguous --aggregate trip", exitUsage, []string{"payload could be body or data: pass --field payload=COLUMN"}},
 		{"ambiguous --aggregate trip --field payload=body", exitOK, []string{"payload: body", "no time column"}},
 		{"shared", exitUsage, []string{"--aggregate NAME", "a, b"}},

@@ -2,7 +2,7 @@
 // records of its topic. "Row" stands for both.
 //
 // The relay converts the rows to records, and the consumers' mapping reads those, so a preview cannot
-// disagree with a delivery. A [Report] holds IDs and event types, but nothing else from a payload.
+// disagree with a delivery. A [Report] holds IDs, event types and the paths of IDs, but nothing else from a payload.
 //
 // Only a row that would become a dead letter or an undecodable event counts against a mapping. The
 // rows of other aggregates and of ignored types do not, because a source must be added before its

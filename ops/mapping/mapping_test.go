@@ -101,9 +101,11 @@ func TestPreview_JudgesRows(t *testing.T) {
 		"shared ID":      {keys: "fields: {id: aggregateid}", rows: placed + "," + empty, warning: "different events have the ID a"},
 		"wrong customer": {keys: roles + "customer: $.none", rows: placed, warning: "customer ($.none) has no valid value"},
 		"second create": {
-			keys: roles + "unique_by: {placed: id}", rows: placed + "," + again, warning: "second create without a cancel (key a)",
+			keys: roles + "unique_by: {placed: id}", rows: placed + `, (3, 'a', 'placed', '{}', NULL)`,
+			warning: "second create without a cancel (key a)",
 		},
-		"repeat": {keys: roles + "unique_by: {placed: $.ref}", rows: placed + "," + again, warning: "repeat an earlier payload (key a)"},
+		"missed repeat": {keys: roles + "unique_by: {placed: id}", rows: placed + "," + again, warning: "(id) takes them for separate events"},
+		"repeat":        {keys: roles + "unique_by: {placed: $.ref}", rows: placed + "," + again, warning: "repeat an earlier payload (key a)"},
 		"repeat with another payload": {
 			keys: roles + "unique_by: {placed: once}", rows: placed + `, (3, 'a', 'placed', '{}', NULL)`, warning: "payloads differ (key a)",
 		},
@@ -163,8 +165,8 @@ func TestPreview_ReadsLatestRows(t *testing.T) {
 	t.Parallel()
 	cfg := newDatabase(t)
 	const (
-		columns = "aggregateid text DEFAULT 'a', type text DEFAULT 't', payload text DEFAULT '{}' || repeat(' ', 1000), at timestamptz"
-		fill    = "INSERT INTO %s (id, at) SELECT n, to_timestamp(n) FROM generate_series(%s) n"
+		columns = "aggregateid text, type text DEFAULT 't', payload text DEFAULT '{}' || repeat(' ', 1000), at timestamptz"
+		fill    = "INSERT INTO %s (id, aggregateid, at) SELECT n, n, to_timestamp(n) FROM generate_series(%s) n"
 	)
 	for table, c := range map[string]struct{ ddl, fields, series string }{
 		"unindexed":  {"(id int, " + columns + ")", "", "1, 3000"},

@@ -2,7 +2,6 @@ package mapping
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -23,7 +22,7 @@ const maxProposedTypes = 20
 // service must verify it.
 type Proposal struct {
 	EventType string `json:"eventType"`
-	// Rule is a JSONPath, "once" or "id".
+	// Rule is a JSONPath, "once" or "id". It is empty if the rows support no rule, which is never so for a create or a cancel.
 	Rule string `json:"rule"`
 	// Reason says what the rows show and what the rule does.
 	Reason string `json:"reason"`
@@ -32,7 +31,7 @@ type Proposal struct {
 // ProposeUniqueBy proposes a rule for each event type that has none: first the creates, then the cancels, and
 // then the other types in recent rows. It needs no rows, and treats an unreadable table or topic as empty.
 //
-// No proposal makes a repeat of a recent row whose payload differs from the first, or lacks a value in one.
+// No proposal makes a repeat of a recent row whose [content] differs from the first, or lacks a value in one.
 func ProposeUniqueBy(ctx context.Context, cfg Config, spec *sources.Spec) []Proposal {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
@@ -59,45 +58,102 @@ func propose(spec *sources.Spec, events []row) []Proposal {
 		}
 		var rule sources.UniqueRule
 		var reason string
+		found := true
 		rows := ofType(events, eventType)
 		switch {
 		case slices.Contains(spec.CanceledBy, eventType):
 			rule, reason = proposeForCancel(&proposed, rows)
 		case slices.Contains(spec.CreatedBy, eventType):
-			// The verb of a create matches names that identify no attempt: placeId in order.placed, for example.
-			rule, reason = proposeForEvent(idRules("", rows), rows)
+			rule, reason = proposeForCreate(eventType, events)
 		default:
-			rule, reason = proposeForEvent(idRules(verbOf(eventType), rows), rows)
+			rule, reason, found = proposeForChange(rows)
 		}
 		proposed.UniqueBy[eventType] = rule
-		proposals = append(proposals, Proposal{EventType: eventType, Rule: rule.String(), Reason: reason})
+		proposal := Proposal{EventType: eventType, Reason: reason}
+		if found {
+			proposal.Rule = rule.String()
+		}
+		proposals = append(proposals, proposal)
 	}
 	return proposals
 }
 
-// proposeForEvent proposes the rule for a create or a change, given its rows. It prefers the first of ids that fits.
-func proposeForEvent(ids []sources.UniqueRule, rows []row) (rule sources.UniqueRule, reason string) {
-	for _, rule := range ids {
-		if fits(rule, rows) {
-			return rule, "all recent rows have this ID; a retry must keep it"
-		}
-	}
-	once := sources.UniqueRule{Once: true}
-	aggregates := len(distinct(rows, func(r row) string { return r.Key }))
-	if aggregates >= minAggregatesForOnce && fits(once, rows) {
-		return once, fmt.Sprintf("none of %d recent aggregates has two that differ; a second one would be ignored", aggregates)
-	}
-	const effect = "equal payloads are one event, so a retry must not change a timestamp"
+const (
+	reasonForID          = "all recent rows have this ID; a retry must keep it"
+	effectOfWholePayload = "equal payloads are one event, so a retry must not change a timestamp"
+)
+
+func reasonForOnce(rows []row) string {
+	return fmt.Sprintf("none of %d recent aggregates has two that differ; a second one would be ignored", countAggregates(rows))
+}
+
+func countAggregates(rows []row) int {
+	return len(distinct(rows, func(r row) string { return r.Key }))
+}
+
+// proposeForCreate proposes the rule for a type of create, given the rows of all types. A create must have a rule. The last
+// resort is the whole payload, because a repeat that it misses parks while the first create is in effect.
+func proposeForCreate(eventType string, events []row) (rule sources.UniqueRule, reason string) {
+	rows := ofType(events, eventType)
 	if len(rows) == 0 {
-		return wholePayload, "found no rows; " + effect
+		return wholePayload, "found no rows; " + effectOfWholePayload
 	}
-	return wholePayload, "found no ID in recent rows; " + effect
+	if own, _ := fittingIDs(rows); len(own) > 0 {
+		return own[0], reasonForID
+	}
+	missesRepeats := len(missedRepeats(wholePayload, eventType, events)) > 0
+	happensOnce := fits(once, rows) && len(createsAfterCancel(events)) == 0
+	switch {
+	case happensOnce && missesRepeats:
+		return once, "recent rows repeat it with a new timestamp or message ID; a second attempt would be ignored too"
+	case happensOnce && countAggregates(rows) >= minAggregatesForOnce:
+		return once, reasonForOnce(rows)
+	case missesRepeats:
+		return wholePayload, "a create needs a rule, but this one misses recent repeats; " + adviseRule(rows)
+	}
+	return wholePayload, "found no ID in recent rows; " + effectOfWholePayload
+}
+
+// proposeForChange proposes the rule for a change, given its rows. Nothing else stops a repeated capture or refund, so it
+// reports false rather than propose a rule that compares a volatile member.
+func proposeForChange(rows []row) (rule sources.UniqueRule, reason string, found bool) {
+	if own, _ := fittingIDs(rows); len(own) > 0 {
+		return own[0], reasonForID, true
+	}
+	// Here, a timestamp counts as a difference. It may be all that tells the charges of two months apart.
+	happensOnce := len(compare(once, rows).repeats) == len(compare(wholePayload, rows).repeats)
+	if happensOnce && countAggregates(rows) >= minAggregatesForOnce {
+		return once, reasonForOnce(rows), true
+	}
+	if slices.ContainsFunc(rows, func(r row) bool { return contentOf(r).hasVolatile }) {
+		return sources.UniqueRule{}, "$ would miss a repeat with a new timestamp or message ID; " + adviseRule(rows), false
+	}
+	return wholePayload, "found no ID in recent rows; " + effectOfWholePayload, true
+}
+
+// adviseRule says how to recognize repeats whose volatile members differ, given the rows of their event type.
+func adviseRule(rows []row) string {
+	own, others := fittingIDs(rows)
+	if len(own) > 0 {
+		return "use the rule " + own[0].String()
+	}
+	advice := "use the path of an ID that a retry keeps"
+	if len(others) > 0 {
+		var paths []string
+		for _, rule := range others {
+			paths = append(paths, rule.String())
+		}
+		advice += " (candidates: " + abridge(paths, ", ") + ")"
+	}
+	if fits(once, rows) {
+		return advice + ", or once if it happens once per aggregate"
+	}
+	return advice + ", or have the service add one"
 }
 
 // proposeForCancel proposes a rule that never ignores the cancel of a second attempt. Whole payloads do not
 // qualify, because the cancels of two attempts often have the same one.
 func proposeForCancel(spec *sources.Spec, rows []row) (rule sources.UniqueRule, reason string) {
-	once := sources.UniqueRule{Once: true}
 	if !spec.AllowsSecondAttempts() && fits(once, rows) {
 		return once, "there is only one create to cancel"
 	}
@@ -110,47 +166,74 @@ func proposeForCancel(spec *sources.Spec, rows []row) (rule sources.UniqueRule, 
 	return sources.UniqueRule{}, "compared by event ID only, so a repeated row would cancel the next attempt"
 }
 
-// fits reports whether every row has a value under the rule, and every repeat has the payload of the first row.
+// fits reports whether every row has a value under the rule, and every repeat has the [content] of the first row.
 func fits(rule sources.UniqueRule, rows []row) bool {
 	c := compare(rule, rows)
 	return len(c.withoutValue) == 0 && len(c.differing) == 0
 }
 
 var (
-	// idMember matches a name such as returnId or return_id, and captures what it identifies.
-	idMember = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*?)(?:Id|ID|_id|Key|_key)$`)
-	// lastWord matches the verb of an event type such as item.returned, ItemReturned or ITEM_RETURNED.
+	// idPath matches a path such as $.returnId, $.data.return_id or $.return.id, and captures the part before "id".
+	idPath = regexp.MustCompile(`^(.*[A-Za-z0-9])(?:Id|ID|[_.]id|Key|_key)$`)
+	// plainName matches the name of a member that needs no quotes in a path.
+	plainName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	// lastWord matches the last word of a name such as item.returned, ItemReturned or ITEM_RETURNED.
 	lastWord = regexp.MustCompile(`(?:[A-Z]?[a-z]+|[A-Z]+)$`)
 )
 
-// verbOf returns the last word of an event type in lowercase.
-func verbOf(eventType string) string { return strings.ToLower(lastWord.FindString(eventType)) }
+// lastWordOf returns the last word of a name in lowercase. For an event type, that is its verb.
+func lastWordOf(name string) string { return strings.ToLower(lastWord.FindString(name)) }
 
-// idRules returns rules for the top-level members whose names say that they identify the event: attemptId,
-// idempotencyKey, or returnId if verb is "returned". Any other ID is too likely to be that of a customer or
-// product, which two events can share, or of a message, which a retry replaces.
-func idRules(verb string, rows []row) []sources.UniqueRule {
-	if len(rows) == 0 {
-		return nil
+// fittingIDs returns a rule for each ID that fits the rows of an event type, of which there must be at least one.
+//
+// own holds the IDs whose names say that they identify the event. The others are too likely to be those of a
+// customer or a product, which two events can share, so only a person can choose among them.
+func fittingIDs(rows []row) (own, others []sources.UniqueRule) {
+	payload := decode(rows[0].body)
+	removeVolatile(payload, rows[0].EventID)
+	for _, path := range memberPaths("$", payload) {
+		if !slices.Contains(idWords, lastWordOf(path)) {
+			continue
+		}
+		rule := pathRule(path)
+		if repeatsEnvelope(rule.Path, rows) || !fits(rule, rows) {
+			continue
+		}
+		if identifiesEvent(path, rows[0]) {
+			own = append(own, rule)
+		} else {
+			others = append(others, rule)
+		}
 	}
-	var members map[string]json.RawMessage
-	_ = json.Unmarshal(rows[0].body, &members) // no members unless it is an object
-	var rules []sources.UniqueRule
+	return own, others
+}
+
+// memberPaths returns the paths of an object's members, followed by those of the objects within it.
+func memberPaths(path string, value any) []string {
+	members, _ := value.(map[string]any)
+	var paths, nested []string
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		match := idMember.FindStringSubmatch(name)
-		if match == nil {
-			continue
-		}
-		subject := strings.ToLower(lastWord.FindString(match[1]))
-		if subject != "attempt" && subject != "idempotency" && !shareStem(subject, verb) {
-			continue
-		}
-		rule := pathRule("$." + name)
-		if !repeatsEnvelope(rule.Path, rows) {
-			rules = append(rules, rule)
+		if plainName.MatchString(name) {
+			paths = append(paths, path+"."+name)
+			nested = append(nested, memberPaths(path+"."+name, members[name])...)
 		}
 	}
-	return rules
+	return slices.Concat(paths, nested)
+}
+
+// identifiesEvent reports whether a path is named like the ID of a row's event: attemptId, idempotencyKey, or
+// returnId in item.returned.
+func identifiesEvent(path string, r row) bool {
+	match := idPath.FindStringSubmatch(path)
+	if match == nil {
+		return false
+	}
+	subject := lastWordOf(match[1])
+	if subject == "attempt" || subject == "idempotency" {
+		return true
+	}
+	// The verb of a create matches names that identify no attempt: placeId in order.placed, for example.
+	return r.Result != Create && shareStem(subject, lastWordOf(r.EventType))
 }
 
 // shareStem reports whether two words start with the same four letters, as shipment and shipped do.

@@ -40,6 +40,28 @@ func TestProposeUniqueBy(t *testing.T) {
 		"a row without the ID": {
 			rows: `VALUES ('a', 'returned', '{"returnId": 7}'), ('b', 'returned', '{}')`, want: "placed=$ canceled=id returned=$",
 		},
+		"a repeat with a new timestamp": {
+			rows: `VALUES ('a', 'returned', '{"returnId": 7, "sentAt": 1}'), ('a', 'returned', '{"returnId": 7, "sentAt": 2}')`,
+			want: "placed=$ canceled=id returned=$.returnId",
+		},
+		"an ID in an envelope": {
+			rows: `SELECT 'a', 'shipped', '{"data": {"shipment": {"id": 7}}, "ts": ' || n || '}' FROM generate_series(1, 2) n`,
+			want: "placed=$ canceled=id shipped=$.data.shipment.id",
+		},
+		"a timestamp and no ID": {rows: `VALUES ('a', 'returned', '{"itemId": 1, "ts": 1}')`, want: "placed=$ canceled=id returned="},
+		"monthly charges": {
+			rows: `SELECT n::text, 'renewed', '{"dueAt": ' || m || '}' FROM generate_series(1, 20) n, generate_series(1, 2) m`,
+			want: "placed=$ canceled=id renewed=",
+		},
+		"a create and a cancel with new timestamps": {
+			rows: `VALUES ('a', 'placed', '{"ts": 1}'), ('a', 'placed', '{"ts": 2}'),
+				('a', 'canceled', '{"ts": 3}'), ('a', 'canceled', '{"ts": 4}')`,
+			want: "placed=once canceled=once",
+		},
+		"the same create after a cancel": {
+			rows: manyOrders + ` UNION ALL VALUES ('1', 'canceled', '{}'), ('1', 'placed', '{"customerId": 1, "ts": 2}')`,
+			want: "placed=$ canceled=id",
+		},
 		"the aggregate's ID": {rows: `VALUES ('a', 'booked', '{"bookingId": "a"}')`, want: "placed=$ canceled=id booked=$"},
 	} {
 		exec(t, cfg, "DELETE FROM outbox")

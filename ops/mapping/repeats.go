@@ -9,6 +9,9 @@ import (
 // wholePayload is the rule "$".
 var wholePayload = pathRule("$")
 
+// once is the rule "once".
+var once = sources.UniqueRule{Once: true}
+
 // pathRule returns the rule for a path that is known to be valid.
 func pathRule(path string) sources.UniqueRule {
 	field, _ := sources.ParseField(path)
@@ -36,7 +39,7 @@ func ofType(events []row, eventType string) []row {
 type comparison struct {
 	withoutValue []row
 	repeats      []row
-	// differing holds the repeats whose payload is not that of the first row.
+	// differing holds the repeats whose [content] is not that of the first row.
 	differing []row
 }
 
@@ -60,25 +63,68 @@ func compare(rule sources.UniqueRule, rows []row) comparison {
 			continue
 		}
 		c.repeats = append(c.repeats, r)
-		if !samePayload(first, r) {
+		if contentOf(first).text != contentOf(r).text {
 			c.differing = append(c.differing, r)
 		}
 	}
 	return c
 }
 
-func samePayload(a, b row) bool {
-	first, _ := wholePayload.Value(a.body) // empty for a cancel without a payload
-	second, _ := wholePayload.Value(b.body)
-	return first == second
+// missedRepeats returns the rows of an event type that have the [content] of an earlier row of their aggregate, but
+// that a rule takes for new events. events holds the rows of all types, oldest first.
+//
+// A create that follows a cancel starts afresh, because a second attempt may well look like the first.
+func missedRepeats(rule sources.UniqueRule, eventType string, events []row) []row {
+	c := compare(rule, ofType(events, eventType))
+	stopped := eventIDs(slices.Concat(c.repeats, c.withoutValue))
+	reopening := eventIDs(createsAfterCancel(events))
+	contents := map[string][]string{} // by aggregate ID
+	var missed []row
+	for _, e := range events {
+		if reopening[e.EventID] {
+			delete(contents, e.Key)
+		}
+		if e.EventType != eventType {
+			continue
+		}
+		text := contentOf(e).text
+		if slices.Contains(contents[e.Key], text) && !stopped[e.EventID] {
+			missed = append(missed, e)
+		}
+		contents[e.Key] = append(contents[e.Key], text)
+	}
+	return missed
 }
 
-// warnOfUniqueBy warns of the rows that unique_by would park or ignore, and of creates that it may fail to
+// createsAfterCancel returns each create that is the first of its aggregate since a cancel.
+func createsAfterCancel(events []row) []row {
+	canceled := map[string]bool{}
+	var creates []row
+	for _, e := range events {
+		if e.Result == Create && canceled[e.Key] {
+			creates = append(creates, e)
+		}
+		if e.Result != Change {
+			canceled[e.Key] = e.Result == Cancel
+		}
+	}
+	return creates
+}
+
+func eventIDs(rows []row) map[string]bool {
+	ids := map[string]bool{}
+	for _, r := range rows {
+		ids[r.EventID] = true
+	}
+	return ids
+}
+
+// warnOfUniqueBy warns of the rows that unique_by would park or ignore, and of those that it may fail to
 // recognize as repeats.
 func (p *Report) warnOfUniqueBy(spec *sources.Spec, events []row) {
 	events = distinctEvents(events)
-	isRepeat := map[string]bool{}
-	for _, eventType := range spec.UniqueTypes() {
+	var repeats []row
+	for _, eventType := range distinct(events, func(r row) string { return r.EventType }) {
 		rule := spec.UniqueBy[eventType]
 		rows := ofType(events, eventType)
 		c := compare(rule, rows)
@@ -95,11 +141,25 @@ func (p *Report) warnOfUniqueBy(spec *sources.Spec, events []row) {
 			p.warnf("unique_by (%s) ignores recent rows of %s that repeat an earlier payload (key %s); "+
 				"if they are separate events, have the service add an ID that tells them apart", rule, eventType, keysOf(c.repeats))
 		}
-		for _, r := range c.repeats {
-			isRepeat[r.EventID] = true
+		missed := missedRepeats(rule, eventType, events)
+		if len(missed) > 0 {
+			p.warnf("recent rows of %s differ at most in a timestamp or a message ID (key %s), and %s; "+
+				"if they are one event, its calls can be made twice, so %s",
+				eventType, keysOf(missed), describeMiss(spec, eventType), adviseRule(rows))
 		}
+		repeats = slices.Concat(repeats, c.repeats, missed)
 	}
+	isRepeat := eventIDs(repeats)
 	p.warnOfSecondAttempts(slices.DeleteFunc(events, func(r row) bool { return isRepeat[r.EventID] }))
+}
+
+// describeMiss says why the source takes rows of an event type for separate events.
+func describeMiss(spec *sources.Spec, eventType string) string {
+	rule, declared := spec.UniqueBy[eventType]
+	if !declared {
+		return "unique_by has no rule for them"
+	}
+	return "unique_by (" + rule.String() + ") takes them for separate events"
 }
 
 // warnOfSecondAttempts warns of creates that follow another of their aggregate without a cancel between them.

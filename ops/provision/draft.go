@@ -117,6 +117,10 @@ func (d *Draft) writeUniqueBy(b *strings.Builder) {
 		fmt.Fprintf(b, "  %s: %s\n", quote(eventType), quote(d.UniqueBy[eventType]))
 	}
 	for _, p := range d.Proposals {
+		if p.Rule == "" {
+			fmt.Fprintf(b, "  # %s: RULE # no proposal: %s\n", quote(p.EventType), p.Reason)
+			continue
+		}
 		prefix := "  # "
 		if d.Adopts(p) {
 			prefix = "  "
