@@ -19,7 +19,7 @@ import (
 type testCmd struct {
 	Paths []string `arg:"" optional:"" name:"path" help:"Flow files, a directory of flows, or a project. Defaults to the flows directory beside --destinations."`
 	dirFlags
-	WhatIf          bool   `help:"Also list each flow's requests, and how it ends if a call is rejected or stays pending, a cancel arrives or an event is repeated."`
+	WhatIf          bool   `help:"Also list each flow's requests, and how it ends if a call is rejected, blocked or pending, an undo is rejected, a cancel arrives or an event is repeated."`
 	ScratchPostgres string `help:"PostgreSQL server on which to create temporary databases, instead of starting one. Its role must be allowed to create databases." env:"EBB_SCRATCH_POSTGRES" placeholder:"URL" nonempty:""`
 }
 

@@ -12,12 +12,13 @@ import (
 )
 
 func printFlows(w io.Writer, results []flow.Result, whatIf bool) {
+	list := newWhatIfList(w)
 	for _, r := range results {
 		switch {
 		case r.Failure != nil:
 			printFailedFlow(w, r)
 		case whatIf:
-			printWhatIf(w, r)
+			list.printFlow(r)
 		default:
 			fmt.Fprintf(w, "%s: ok, %s\n", escape(r.File), r.Ending.Title())
 		}
@@ -38,24 +39,6 @@ func printFailedFlow(w io.Writer, r flow.Result) {
 		printSection(w, "  status: "+r.Ending.Title(), endingLines(r.Ending))
 	}
 	fmt.Fprintln(w)
-}
-
-func printWhatIf(w io.Writer, r flow.Result) {
-	printParagraph(w, r.File+": "+r.Ending.Title(), slices.Concat(callLines(notableCalls(r.Calls)), endingLines(r.Ending)))
-	for _, cancel := range r.Cancels {
-		payload := string(cancel.Payload)
-		if cancel.Attempt != "" {
-			payload += ", with the " + cancel.Attempt + " of the latest attempt"
-		}
-		printParagraph(w, fmt.Sprintf("Below, an added %s has the payload %s.", cancel.Event, payload), nil)
-	}
-	for _, v := range r.Variations {
-		if v.NotRun != "" {
-			printParagraph(w, "If "+v.If+": not run", []string{v.NotRun})
-			continue
-		}
-		printParagraph(w, "If "+v.If+": "+v.Ending.Title(), slices.Concat(callLines(notableCalls(v.Calls)), endingLines(v.Ending)))
-	}
 }
 
 func printParagraph(w io.Writer, title string, lines []string) {
@@ -120,6 +103,9 @@ func endingLines(e *flow.Ending) []string {
 	for _, reason := range e.DeadLetters {
 		lines = append(lines, "dead letter: "+reason)
 	}
+	if len(e.Waiting) > 0 {
+		lines = append(lines, "waiting: "+strings.Join(e.Waiting, ", "))
+	}
 	if certain := describeEffects(e.Effects, false); certain != "" {
 		lines = append(lines, "in effect: "+certain)
 	}
@@ -129,30 +115,18 @@ func endingLines(e *flow.Ending) []string {
 	return lines
 }
 
-// describeEffects lists the effects that are uncertain, or those that are not. It counts those that have the same
-// record. Without a record, they may well be different, so each is listed.
+// describeEffects lists the effects that are uncertain, or those that are not.
 func describeEffects(effects []flow.Effect, uncertain bool) string {
 	var names []string
-	counts := map[string]int{}
 	for _, e := range effects {
 		if e.Uncertain != uncertain {
 			continue
 		}
 		name := strings.TrimSpace(e.Destination + " " + e.Record)
-		if counts[name] == 0 {
-			names = append(names, name)
+		if e.Twice {
+			name += " (twice)"
 		}
-		if e.Record != "" {
-			counts[name]++
-		}
-	}
-	for i, name := range names {
-		switch n := counts[name]; {
-		case n == 2:
-			names[i] += " (twice)"
-		case n > 2:
-			names[i] += fmt.Sprintf(" (%d times)", n)
-		}
+		names = append(names, name)
 	}
 	return strings.Join(names, ", ")
 }

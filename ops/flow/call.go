@@ -53,6 +53,10 @@ func (p *player) claimDueStep(ctx context.Context, d *Destination, dir saga.Dire
 		Destination: d.Name, Direction: dir, Worker: worker, Limit: 1, OldestFirst: true, Lease: d.Timeout,
 		Prepare: func(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
 			prepared = p.endpoints[d.Name].Prepare(ctx, withTestKeys(c), responses)
+			if p.script.blocked == (stepID{c.Saga, d.Name}) && dir == saga.Do {
+				p.script.improvising = true
+				prepared = sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "this variation blocks the call"}
+			}
 			return prepared
 		},
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -19,6 +20,8 @@ type Ending struct {
 	Headline *wording.Headline `json:"headline,omitempty"`
 	// Effects lists the calls that are still in effect, or may be, oldest first.
 	Effects []Effect `json:"effects,omitempty"`
+	// Waiting names the calls that wait for another one, such as "capture" or "undo stock".
+	Waiting []string `json:"waiting,omitempty"`
 	// DeadLetters holds the reason for each event that was not accepted. Any of them makes Status wording.NeedsAction.
 	DeadLetters []string `json:"deadLetters,omitempty"`
 }
@@ -33,6 +36,27 @@ type Effect struct {
 	Record string `json:"record,omitempty"`
 	// Uncertain is set if the call or its undo is pending or in doubt.
 	Uncertain bool `json:"uncertain,omitempty"`
+	// Twice is set if a variation wrote the call's event again, and that had the same effect a second time.
+	Twice bool `json:"twice,omitempty"`
+
+	saga saga.ID
+}
+
+// mergeDuplicates replaces each effect that both a saga and its repeat have with one that is marked Twice. Equal records or
+// requests would prove nothing: two returns can have the same amount, and take the same sample.
+func (e *Ending) mergeDuplicates(original, repeat saga.ID) {
+	var merged []Effect
+	for _, effect := range e.Effects {
+		first := slices.IndexFunc(merged, func(other Effect) bool {
+			return other.saga == original && other.Destination == effect.Destination && other.Uncertain == effect.Uncertain
+		})
+		if effect.saga == repeat && first >= 0 {
+			merged[first].Twice = true
+			continue
+		}
+		merged = append(merged, effect)
+	}
+	e.Effects = merged
 }
 
 // maxDeadLetters exceeds the number of events in a flow.
@@ -79,7 +103,7 @@ func (e *Engine) readSagas(ctx context.Context, key sagastore.Key) (Ending, erro
 	if err := inspect.Details(ctx, e.Pool, e.Store, false, sagas); err != nil {
 		return Ending{}, err
 	}
-	ending := Ending{Status: summaries[0].Status, Effects: e.project.effectsOf(sagas)}
+	ending := Ending{Status: summaries[0].Status, Effects: e.project.effectsOf(sagas), Waiting: waitingCalls(sagas)}
 	kept := slices.ContainsFunc(sagas, func(v sagastore.SagaView) bool { return v.Kept() })
 	isPlain := ending.Status == wording.Undone || ending.Status == wording.Completed && !kept
 	if !isPlain {
@@ -88,14 +112,37 @@ func (e *Engine) readSagas(ctx context.Context, key sagastore.Key) (Ending, erro
 	return ending, nil
 }
 
+func waitingCalls(sagas []sagastore.SagaView) []string {
+	var names []string
+	for _, s := range sagas {
+		for _, step := range s.Steps {
+			if step.State != saga.Waiting {
+				continue
+			}
+			name := step.Dest
+			if step.Dir == saga.Undo {
+				name = "undo " + name
+			}
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // effectsOf returns what is left of the sagas' calls, in the order in which they succeeded. Uncertain effects come last.
 func (p Project) effectsOf(sagas []sagastore.SagaView) []Effect {
+	sagaOf := map[*saga.Step]saga.ID{}
+	for _, s := range sagas {
+		for _, step := range s.Steps {
+			sagaOf[step.Step] = s.ID
+		}
+	}
 	all := inspect.EffectsOf(sagas)
 	left := slices.Concat(all.Standing, all.Final)
 	slices.SortStableFunc(left, func(a, b inspect.Effect) int { return cmp.Compare(a.Do.Seq, b.Do.Seq) })
 	var certain, uncertain []Effect
 	for _, e := range left {
-		effect := Effect{Destination: e.Do.Dest, Record: p.recordOf(e.Do), Uncertain: e.Uncertain}
+		effect := Effect{Destination: e.Do.Dest, Record: p.recordOf(e.Do), Uncertain: e.Uncertain, saga: sagaOf[e.Do.Step]}
 		if e.Uncertain {
 			uncertain = append(uncertain, effect)
 		} else {

@@ -12,7 +12,9 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -110,6 +112,10 @@ type player struct {
 	// step is the index of the current step, and calls lists the calls of all steps so far.
 	step  int
 	calls []Call
+	// sagas holds the saga of each step that is an event, by the step's index.
+	sagas map[int]saga.ID
+	// idle is the sum of the waits since the order's last activity.
+	idle time.Duration
 	// attempt is the latest attempt of an endpoint.
 	attempt *attempt
 	// dueIn holds the time until the next step of a queue is due, as of the last turn. It is negative if there is none.
@@ -125,6 +131,7 @@ type queue struct {
 func (e *Engine) newPlayer(f *config.Flow) (*player, error) {
 	key := sagastore.Key{Type: e.project.sourceOf(f).Aggregate, ID: cmp.Or(f.AggregateID, dryrun.AggregateID)}
 	p := &player{Engine: e, key: key, endpoints: map[string]*endpoint.HTTP{}, dueIn: map[queue]time.Duration{}}
+	p.sagas = map[int]saga.ID{}
 	p.script.ownIDs = map[stepID]*strings.Replacer{}
 	for _, d := range e.project.Destinations {
 		h, err := p.newEndpoint(d)
@@ -148,11 +155,14 @@ func (p *player) playSteps(ctx context.Context, steps []config.FlowStep) error {
 
 // playStep makes a step happen, and then makes the calls that it causes.
 func (p *player) playStep(ctx context.Context, step config.FlowStep) error {
+	if err := p.countIdleTime(step); err != nil {
+		return err
+	}
 	p.script.start(step)
 	var err error
 	switch {
 	case step.Event != "":
-		err = p.Ingest(ctx, p.key, step.Event, step.Payload)
+		err = p.writeEvent(ctx, step)
 	case step.Callback != nil:
 		err = p.deliver(ctx, *step.Callback)
 	default:
@@ -165,6 +175,38 @@ func (p *player) playStep(ctx context.Context, step config.FlowStep) error {
 		return err
 	}
 	return p.script.finish()
+}
+
+func (p *player) writeEvent(ctx context.Context, step config.FlowStep) error {
+	if err := p.Ingest(ctx, p.key, step.Event, step.Payload); err != nil {
+		return err
+	}
+	id, err := saga.ParseID(dryrun.EventID(p.events)) // a saga has the ID of its event
+	if err != nil {
+		return err
+	}
+	p.sagas[p.step] = id
+	return nil
+}
+
+// countIdleTime adds a step's wait to the idle time, and returns a failure if that exceeds the source's retention. The
+// engine deletes nothing, so the flow would go on with an order that production no longer has.
+//
+// An installation may keep orders for longer, but a flow knows only the files.
+func (p *player) countIdleTime(step config.FlowStep) error {
+	source := p.project.Sources.Get(p.key.Type)
+	keep := cmp.Or(source.Retention, retention.DefaultKeep)
+	p.idle += step.Wait
+	if p.idle > keep && !p.script.improvising {
+		note := fmt.Sprintf("the %s is idle for %s, but Ebb may delete it after %s; set a longer retention in %s",
+			wording.Noun(source.Aggregate), wording.Duration(p.idle), wording.Duration(keep), source.File)
+		return &Failure{Line: step.Pos.Line, Subject: "wait", Note: note}
+	}
+	storesEvent := step.Event != "" && !source.Ignores(step.Event)
+	if storesEvent || step.Callback != nil || len(step.Calls) > 0 {
+		p.idle = 0
+	}
+	return nil
 }
 
 // makeExpectedCalls makes the calls that are due. While the script expects a retry, a poll or a callback, it then

@@ -87,13 +87,36 @@ func (r runner) forEach(ctx context.Context, n int, play func(ctx context.Contex
 // addVariations plays the variations of a flow that has passed, and adds them to its result.
 func (r runner) addVariations(ctx context.Context, f *config.Flow, result *Result) error {
 	result.Cancels = r.project.cancelsFor(f)
-	plans := r.project.planVariations(f, *result)
-	result.Variations = make([]Variation, len(plans))
-	return r.forEach(ctx, len(plans), func(ctx context.Context, e *Engine, i int) (err error) {
-		result.Variations[i], err = e.playVariation(ctx, f, plans[i])
+	pl := planner{project: r.project, source: r.project.sourceOf(f), steps: f.Steps, result: *result}
+	plans := pl.variations()
+	played, err := r.playVariations(ctx, f, plans)
+	if err != nil {
+		return err
+	}
+	ofFlow, after := pl.sequels(plans, played)
+	result.Variations, err = r.playVariations(ctx, f, ofFlow)
+	if err != nil {
+		return err
+	}
+	for i, variation := range played {
+		sequels, err := r.playVariations(ctx, f, after[i])
+		if err != nil {
+			return err
+		}
+		result.Variations = append(result.Variations, variation)
+		result.Variations = append(result.Variations, sequels...)
+	}
+	return nil
+}
+
+func (r runner) playVariations(ctx context.Context, f *config.Flow, plans []plan) ([]Variation, error) {
+	variations := make([]Variation, len(plans))
+	err := r.forEach(ctx, len(plans), func(ctx context.Context, e *Engine, i int) (err error) {
+		variations[i], err = e.playVariation(ctx, f, plans[i])
 		if err != nil {
 			return fmt.Errorf("if %s: %w", plans[i].title, err)
 		}
 		return nil
 	})
+	return variations, err
 }

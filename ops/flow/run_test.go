@@ -116,6 +116,8 @@ func TestRun_VariesAPolledRequest(t *testing.T) {
 		"canceled follows placed":               "Undone, undo pay succeeded",
 		"placed is written again":               "Completed",
 		"canceled arrives for an unknown order": "Needs action",
+
+		"canceled follows placed, and the undo of pay is rejected": "Needs action",
 	}, endings)
 }
 
@@ -163,6 +165,8 @@ status: Completed`,
 		"book is rejected":                      "Undone, undo pay pending, undo.callback pay succeeded",
 		"placed is written again":               "Completed",
 		"canceled arrives for an unknown order": "Needs action",
+
+		"book is rejected, and the undo of pay is rejected": "Needs action",
 	}, endings)
 }
 
@@ -235,7 +239,7 @@ status: Completed`,
 	cfg.WhatIf = true
 	results, err := flow.Run(t.Context(), cfg)
 	require.NoError(t, err)
-	require.Equal(t, []flow.Effect{{Destination: "hold", Record: "102"}}, results[0].Ending.Effects)
+	require.EqualExportedValues(t, []flow.Effect{{Destination: "hold", Record: "102"}}, results[0].Ending.Effects)
 	late := results[0].Variations[2]
 	require.Equal(t, "hold is still pending after 60 min, and 24 h later", late.If)
 	require.Equal(t, "Needs action", late.Ending.Title())

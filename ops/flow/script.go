@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -23,8 +24,10 @@ type script struct {
 	expected map[string][]config.FlowCall
 	// taken counts the calls that were removed from expected.
 	taken int
-	// change is the request whose result a variation changes, or nil.
-	change *change
+	// changes holds the calls whose results a variation changes.
+	changes []change
+	// blocked, if not zero, is the request that a variation parks instead of sending it.
+	blocked stepID
 	// improvising is set once a variation has begun.
 	improvising bool
 	// ownIDs holds a replacer for each step whose request has a response in the flow. See [Destination.idReplacer].
@@ -37,9 +40,9 @@ type stepID struct {
 	destination string
 }
 
-// change gives one request of a flow another result.
+// change gives one request or undo another result.
 type change struct {
-	// index is the number of calls that precede the request.
+	// index is the number of calls that precede it.
 	index int
 	// result is "rejected" or "pending".
 	result string
@@ -122,10 +125,11 @@ func (s *script) takeAnswer(q question) (config.FlowCall, error) {
 	if listed := s.next(name); q.kind == "request" && listed.Kind == q.kind && listed.Response != nil {
 		s.ownIDs[stepID{q.claim.Saga, name}] = q.destination.idReplacer(*listed.Response, q.claim.Route)
 	}
+	changed := slices.IndexFunc(s.changes, func(c change) bool { return c.index == q.index })
 	switch {
-	case s.change != nil && s.change.index == q.index:
+	case changed >= 0:
 		s.improvising = true
-		s.expectResult(q, s.change.result)
+		s.expectResult(q, s.changes[changed].result)
 	case s.next(name).Kind == q.kind: // the call is the listed one
 	case q.claim.Polling() && q.kind != "abort":
 		// How often Ebb polls depends on its schedule, so a flow lists only the polls that matter.
@@ -165,11 +169,22 @@ func (s *script) expectResult(q question, result string) {
 	switch {
 	case result == "pending":
 		s.expected[d.Name] = []config.FlowCall{accepted}
+	case q.kind == "undo" && result == "rejected" && !q.hasSampleFor(result):
+		// Few test files have this sample. The file's rules decide what a bare refusal means, so any result is expected.
+		refused := q.call(q.kind, "")
+		refused.Response = &config.SampleResponse{Status: http.StatusUnprocessableEntity, Body: []byte("{}")}
+		s.expected[d.Name] = []config.FlowCall{refused}
 	case canAccept && !d.hasSample(q.kind, result, q.claim.Route):
 		s.expected[d.Name] = []config.FlowCall{accepted, q.call(q.resultKind(), result)}
 	default:
 		s.expected[d.Name] = []config.FlowCall{q.call(q.kind, result)}
 	}
+}
+
+// hasSampleFor reports whether the question's call can be given a result, at once or after it was pending.
+func (q question) hasSampleFor(result string) bool {
+	d := q.destination
+	return d.Handler || d.hasSample(q.kind, result, q.claim.Route) || d.hasSample(q.resultKind(), result, q.claim.Route)
 }
 
 // resultKind returns the kind of the call that reports the result of the question's step once it is pending.

@@ -18,11 +18,18 @@ import (
 type Variation struct {
 	// If is what goes differently, such as "capture is rejected".
 	If string `json:"if"`
+	// Repeated names the event that the variation writes again, such as "item.returned #2". It is empty for other variations.
+	Repeated string `json:"repeated,omitempty"`
+	// RejectedUndo likewise names the request whose undo the variation rejects, such as "label".
+	RejectedUndo string `json:"rejectedUndo,omitempty"`
 	// Calls lists the calls from then on.
 	Calls  []Call  `json:"calls,omitempty"`
 	Ending *Ending `json:"ending,omitempty"`
 	// NotRun, if not empty, says which sample the variation lacks, or which one does not fit it. It then has no calls and no ending.
 	NotRun string `json:"notRun,omitempty"`
+
+	// departure is the number of calls that precede Calls.
+	departure int
 }
 
 // plan describes a variation.
@@ -30,10 +37,26 @@ type plan struct {
 	title string
 	// steps is the part of the flow that is played.
 	steps []config.FlowStep
-	// change, if not nil, changes a request of the last of those steps.
-	change *change
 	// then happens after them. The calls of its steps need not be made, and only supply their responses.
 	then []config.FlowStep
+	// later holds events of the flow that follow then. If there are any, the variation lists only their calls.
+	later []config.FlowStep
+	// changes holds the calls that get another result, in order. The variation lists the calls after the last.
+	changes []change
+	// blocked, if not zero, is a request of the last of steps that parks instead of being sent.
+	blocked stepID
+	// addsCancel is set if then is a cancel.
+	addsCancel bool
+	// repeated, if not nil, is the event that then writes again.
+	repeated *repeatedEvent
+	// rejectedUndo, if not empty, names the request whose undo the last of changes rejects.
+	rejectedUndo string
+}
+
+// repeatedEvent is an event of a flow, with the index of its step.
+type repeatedEvent struct {
+	name string
+	step int
 }
 
 // planner lists the variations of a flow that has passed.
@@ -44,23 +67,41 @@ type planner struct {
 	result  Result
 }
 
-// planVariations returns the variations of a flow in the order of its steps, followed by the repeated events and by the
+// variations returns the variations of a flow in the order of its steps, followed by the repeated events and by the
 // events for an unknown aggregate.
-func (p Project) planVariations(f *config.Flow, result Result) []plan {
-	pl := planner{project: p, source: p.sourceOf(f), steps: f.Steps, result: result}
+func (pl planner) variations() []plan {
 	var plans, repeats []plan
-	for i, step := range f.Steps {
-		for index, call := range result.Calls {
+	for i, step := range pl.steps {
+		for index, call := range pl.result.Calls {
 			if call.step == i && call.first {
 				plans = append(plans, pl.varyRequest(index)...)
+				plans = append(plans, pl.blockRequest(index)...)
 			}
 		}
 		if step.Event != "" {
 			plans = append(plans, pl.cancelAfter(i)...)
-			repeats = append(repeats, plan{title: pl.eventName(i) + " is written again", steps: f.Steps, then: []config.FlowStep{replayed(step)}})
+			repeats = append(repeats, pl.repeat(i))
 		}
 	}
 	return slices.Concat(plans, repeats, pl.withoutCreate())
+}
+
+// repeat returns the variation in which the event of a step is written again after the last step.
+func (pl planner) repeat(step int) plan {
+	name := pl.eventName(step)
+	again := []config.FlowStep{replayed(pl.steps[step])}
+	return plan{title: name + " is written again", steps: pl.steps, then: again, repeated: &repeatedEvent{name, step}}
+}
+
+// eventsFrom returns the events of the steps from an index on, for use in another place, and their names.
+func (pl planner) eventsFrom(step int) (events []config.FlowStep, names []string) {
+	for i := step; i < len(pl.steps); i++ {
+		if pl.steps[i].Event != "" {
+			events = append(events, replayed(pl.steps[i]))
+			names = append(names, pl.eventName(i))
+		}
+	}
+	return events, names
 }
 
 // replayed returns the event of a step for use in another place. Its requests keep the successful responses that the flow
@@ -79,32 +120,45 @@ func replayed(step config.FlowStep) config.FlowStep {
 func (pl planner) varyRequest(index int) []plan {
 	call := pl.result.Calls[index]
 	d := pl.project.destination(call.Destination)
-	name := nameAmong(d.Name, pl.result.Calls, index, func(c Call) bool { return c.first && c.Destination == d.Name })
+	name := pl.requestName(index)
 	steps := pl.steps[:call.step+1]
 	var plans []plan
 	if call.Result != "rejected" {
-		plans = append(plans, plan{title: name + " is rejected", steps: steps, change: &change{index, "rejected"}})
+		plans = append(plans, plan{title: name + " is rejected", steps: steps, changes: []change{{index, "rejected"}}})
 	}
 	if call.Result != "pending" && !d.hasSample("request", "pending", call.route) {
 		return plans
 	}
-	pending := &change{index, "pending"}
+	pending := []change{{index, "pending"}}
 	if timeout := cmp.Or(d.Rules.PendingTimeout, d.Rules.MaxElapsed); timeout > 0 {
 		title := fmt.Sprintf("%s is still pending after %s", name, wording.Duration(timeout))
 		timedOut := config.FlowStep{Wait: timeout + time.Second}
-		plans = append(plans, plan{title: title, steps: steps, change: pending, then: []config.FlowStep{timedOut}})
+		plans = append(plans, plan{title: title, steps: steps, changes: pending, then: []config.FlowStep{timedOut}})
 		// Without an abort, compensation waits for the result, and the order's ending comes later.
 		if d.Rules.CompensateOnTimeout && d.Call(saga.Do, call.route).Abort == nil {
 			title += fmt.Sprintf(", and %s later", wording.Duration(d.Rules.MaxElapsed))
 			gaveUp := config.FlowStep{Wait: d.Rules.MaxElapsed + time.Second}
-			plans = append(plans, plan{title: title, steps: steps, change: pending, then: []config.FlowStep{timedOut, gaveUp}})
+			plans = append(plans, plan{title: title, steps: steps, changes: pending, then: []config.FlowStep{timedOut, gaveUp}})
 		}
 	}
 	for _, cancel := range pl.result.Cancels {
 		title := fmt.Sprintf("%s arrives while %s is pending", cancel.Event, name)
-		plans = append(plans, plan{title: title, steps: steps, change: pending, then: []config.FlowStep{cancel.stepAfter(pl.source, steps)}})
+		then := []config.FlowStep{cancel.stepAfter(pl.source, steps)}
+		plans = append(plans, plan{title: title, steps: steps, changes: pending, then: then, addsCancel: true})
 	}
 	return plans
+}
+
+// blockRequest returns the variation in which the flow's next event, if there is one, arrives while the request with an
+// index in the flow's calls waits for an operator.
+func (pl planner) blockRequest(index int) []plan {
+	call := pl.result.Calls[index]
+	events, names := pl.eventsFrom(call.step + 1)
+	if len(events) == 0 {
+		return nil
+	}
+	title := fmt.Sprintf("%s arrives while %s is blocked", names[0], pl.requestName(index))
+	return []plan{{title: title, steps: pl.steps[:call.step+1], blocked: stepID{call.saga, call.Destination}, later: events[:1]}}
 }
 
 // cancelAfter returns the variations in which a cancel follows the event of a step, unless that is a cancel itself.
@@ -116,7 +170,7 @@ func (pl planner) cancelAfter(step int) []plan {
 	var plans []plan
 	for _, cancel := range pl.result.Cancels {
 		title := cancel.Event + " follows " + pl.eventName(step)
-		plans = append(plans, plan{title: title, steps: steps, then: []config.FlowStep{cancel.stepAfter(pl.source, steps)}})
+		plans = append(plans, plan{title: title, steps: steps, then: []config.FlowStep{cancel.stepAfter(pl.source, steps)}, addsCancel: true})
 	}
 	return plans
 }
@@ -138,6 +192,11 @@ func (pl planner) withoutCreate() []plan {
 		plans = append(plans, plan{title: title, then: []config.FlowStep{replayed(step)}})
 	}
 	return plans
+}
+
+func (pl planner) requestName(index int) string {
+	destination := pl.result.Calls[index].Destination
+	return nameAmong(destination, pl.result.Calls, index, func(c Call) bool { return c.first && c.Destination == destination })
 }
 
 func (pl planner) eventName(step int) string {
@@ -162,7 +221,7 @@ func (e *Engine) playVariation(ctx context.Context, f *config.Flow, v plan) (Var
 	if err != nil {
 		return Variation{}, err
 	}
-	later, err := p.vary(ctx, v)
+	departure, err := p.vary(ctx, v)
 	if failure, failed := errors.AsType[*Failure](err); failed {
 		return Variation{If: v.title, NotRun: failure.Error()}, nil
 	}
@@ -170,22 +229,34 @@ func (e *Engine) playVariation(ctx context.Context, f *config.Flow, v plan) (Var
 		return Variation{}, err
 	}
 	ending, err := e.finish(ctx, p.key)
-	return Variation{If: v.title, Calls: later, Ending: &ending}, err
+	if err != nil {
+		return Variation{}, err
+	}
+	variation := Variation{If: v.title, RejectedUndo: v.rejectedUndo, Calls: p.calls[departure:], Ending: &ending, departure: departure}
+	if v.repeated != nil {
+		variation.Repeated = v.repeated.name
+		ending.mergeDuplicates(p.sagas[v.repeated.step], p.sagas[len(v.steps)])
+	}
+	return variation, nil
 }
 
-// vary plays a plan, and returns the calls that follow its departure from the flow.
-func (p *player) vary(ctx context.Context, v plan) ([]Call, error) {
-	p.script.change = v.change
+// vary plays a plan, and returns the number of calls that precede those which the variation lists.
+func (p *player) vary(ctx context.Context, v plan) (departure int, err error) {
+	p.script.changes = v.changes
+	p.script.blocked = v.blocked
 	if err := p.playSteps(ctx, v.steps); err != nil {
-		return nil, err
+		return 0, err
 	}
-	departure := len(p.calls)
-	if v.change != nil {
-		departure = v.change.index + 1
-	}
+	departure = len(p.calls)
 	p.script.improvising = true
 	if err := p.playSteps(ctx, v.then); err != nil {
-		return nil, err
+		return 0, err
 	}
-	return p.calls[departure:], nil
+	switch {
+	case len(v.later) > 0:
+		departure = len(p.calls)
+	case len(v.changes) > 0:
+		departure = v.changes[len(v.changes)-1].index + 1
+	}
+	return departure, p.playSteps(ctx, v.later)
 }

@@ -56,6 +56,76 @@ status: Completed`,
 
 	repeated := variations["returned is written again"]
 	require.Empty(t, repeated.NotRun)
-	refund := flow.Effect{Destination: "refund", Record: "r1"}
-	require.Equal(t, []flow.Effect{{Destination: "pay", Record: "second"}, refund, refund}, repeated.Ending.Effects)
+	require.EqualExportedValues(t,
+		[]flow.Effect{{Destination: "pay", Record: "second"}, {Destination: "refund", Record: "r1", Twice: true}}, repeated.Ending.Effects)
+}
+
+// renewals is a project that charges for every renewal.
+var renewals = flowtest.Files{
+	"sources/order.yaml":    "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once } }",
+	"consumers/open.yaml":   "{ destination: open, on: placed, handler: go, idempotent: true }",
+	"consumers/charge.yaml": "{ destination: charge, on: renewed, handler: go, idempotent: true }",
+}
+
+func TestRun_MarksOnlyTheEffectOfARepeatedEvent(t *testing.T) {
+	t.Parallel()
+	const renewed = "{ event: renewed, calls: [{ destination: charge, response: { status: 200, body: { id: c1 } } }] }"
+	cfg := configFor(t, testkit.DB(t), renewals,
+		flowtest.Files{"flows/a.yaml": "{ steps: [{ event: placed, calls: [open] }, " + renewed + ", " + renewed + "], status: Completed }"})
+	cfg.WhatIf = true
+	results, err := flow.Run(t.Context(), cfg)
+	require.NoError(t, err)
+	twice := map[string][]bool{}
+	for _, v := range results[0].Variations {
+		for _, effect := range v.Ending.Effects {
+			twice[v.If] = append(twice[v.If], effect.Twice)
+		}
+	}
+	require.Equal(t, []bool{false, false, false}, twice["placed is written again"])
+	require.Equal(t, []bool{false, false, true}, twice["renewed #2 is written again"])
+}
+
+func TestRun_PlaysLaterEventsAfterACancelOrABlockedCall(t *testing.T) {
+	t.Parallel()
+	endings := whatIf(t, renewals, flowtest.Files{
+		"sources/order.yaml":  orderSource,
+		"consumers/mail.yaml": "{ destination: mail, on: noted, handler: go, idempotent: true, on_rejected: ignore, undo: none }",
+		"flows/a.yaml":        "{ steps: [{ event: placed, calls: [open] }, { wait: 1d }, { event: noted, calls: [mail] }], status: Completed }",
+	})
+	require.Equal(t, "Undone, undo open succeeded", endings["canceled follows placed"])
+	require.Equal(t, "Undone, request mail succeeded", endings["canceled follows placed, and the service still writes noted"])
+	require.Equal(t, "Needs action, request mail succeeded", endings["noted arrives while open is blocked"], "mail does not depend on open")
+	require.Equal(t, "Needs action", endings["canceled follows placed, and the undo of open is rejected"])
+	require.NotContains(t, endings, "canceled follows noted, and the undo of open is rejected")
+}
+
+func TestPlay_FailsAWaitBeyondRetention(t *testing.T) {
+	t.Parallel()
+	const renewed = "{ event: renewed, calls: [charge] }"
+	for name, c := range map[string]struct{ keys, steps, want string }{
+		"a year":             {steps: "{ wait: 365d }", want: "idle for 365 days, but Ebb may delete it after 90 days"},
+		"two waits":          {steps: "{ wait: 60d }, { event: viewed }, { wait: 60d }", want: "idle for 120 days"},
+		"activity between":   {steps: "{ wait: 60d }, " + renewed + ", { wait: 60d }"},
+		"a longer retention": {keys: "retention: 400d", steps: "{ wait: 365d }"},
+		"beyond that":        {keys: "retention: 100d", steps: "{ wait: 101d }", want: "after 100 days"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cfg := configFor(t, testkit.DB(t, flow.Migrate), renewals, flowtest.Files{
+				"sources/order.yaml": orderSource + "\nignore: viewed\n" + c.keys,
+				"flows/a.yaml":       "{ steps: [{ event: placed, calls: [open] }, " + c.steps + ", " + renewed + "], status: Completed }",
+			})
+			engine, err := flow.Open(t.Context(), cfg.DSN, cfg.Project)
+			require.NoError(t, err)
+			defer engine.Close()
+			result, err := engine.Play(t.Context(), cfg.Flows[0])
+			require.NoError(t, err)
+			if c.want == "" {
+				require.Nil(t, result.Failure)
+				return
+			}
+			require.NotNil(t, result.Failure)
+			require.Contains(t, result.Failure.Note, c.want)
+		})
+	}
 }
