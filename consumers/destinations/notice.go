@@ -8,13 +8,15 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/saga"
 )
 
 // maxNoticeDelay is the longest that a notice can delay the outcome of required calls without a warning.
 const maxNoticeDelay = time.Hour
 
 func isNotice(s *config.Spec) bool {
-	return s.Rules.IgnoreRejections && s.Rules.UndoNone && !s.Rules.Pivot
+	step := saga.Step{Dir: saga.Do, Rules: &s.Rules}
+	return step.IsNotice()
 }
 
 // slowNoticeWarnings returns a warning if s is a notice that is retried for long, and shares an event with a required
