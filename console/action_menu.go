@@ -92,7 +92,7 @@ func (c *Console) newActionMenu(ctx context.Context, order inspect.Summary, saga
 	recommended := inspect.Recommend(deciding, actions)
 	for i, v := range sagas {
 		// The first saga can be compensated even after it finishes.
-		if v.ID == deciding.ID || i > 0 && v.Waits == "" && len(v.RemainingEffects()) == 0 {
+		if v.ID == deciding.ID || i > 0 && !hasLooseEnd(v) {
 			continue
 		}
 		more, err := c.actionsOn(ctx, v, m.Cancelable)
@@ -112,6 +112,11 @@ func (c *Console) newActionMenu(ctx context.Context, order inspect.Summary, saga
 	}
 	m.addHeadings(deciding, sagas)
 	return m, nil
+}
+
+// hasLooseEnd reports whether a saga is unfinished, or has left something that an operator can still settle.
+func hasLooseEnd(v sagastore.SagaView) bool {
+	return v.Unfinished() || v.LacksCall() || len(v.RemainingEffects()) > 0 || v.HasEffectWithoutCreate()
 }
 
 // actionsOn returns the actions on a saga, except for those that a cancel of its aggregate covers.

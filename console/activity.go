@@ -110,7 +110,7 @@ func (v *activityView) completedChart() chart { return v.countChart(completedSer
 func (v *activityView) undoneChart() chart {
 	c := v.countChart(undoneSeries, mutedSeries)
 	if undone := v.Total.Compensated; undone > 0 {
-		c.Caption += fmt.Sprintf(", %.1f%% of those finished", 100*float64(undone)/float64(undone+v.Total.Completed+v.Total.ChangeRejected))
+		c.Caption += fmt.Sprintf(", %.1f%% of those finished", 100*float64(undone)/float64(v.Total.Finished()))
 	}
 	return c
 }

@@ -141,12 +141,13 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	return v, err
 }
 
-// shownSagas returns the latest sagas, along with the first one and the one that the headline is about.
+// shownSagas returns the latest sagas, along with the first one, the one that the headline is about, and those that lack
+// a call.
 func shownSagas(all []sagastore.SagaView) []sagastore.SagaView {
 	deciding := inspect.DecidingSaga(all).ID
 	var shown []sagastore.SagaView
 	for i, v := range all {
-		if i == 0 || v.ID == deciding || i >= len(all)-maxSagas {
+		if i == 0 || v.ID == deciding || v.LacksCall() || i >= len(all)-maxSagas {
 			shown = append(shown, v)
 		}
 	}

@@ -172,15 +172,24 @@ undo: none`
 
 	page := b.get(firstBooking).text
 	require.Contains(t, between(t, page, "<h1", "</h1>"), "Needs action")
-	require.Regexp(t, `^Charge rejected and still open pay returned 402 expired .* Retry charge… Give up on the charge…$`,
+	require.Regexp(t, `^Charge rejected and still open pay returned 402 expired .* Retry charge… Record a manual charge…$`,
 		between(t, page, `id="why"`, "<details"))
-	require.Contains(t, page, "Record a manual charge")
-	require.NotContains(t, page, `value="skip"`)
+	require.Contains(t, page, "Give up on the charge")
 	require.Contains(t, b.get("/").text, "Charge rejected and still open")
 
-	giveUp := actionFields(t, page, "compensate")
+	giveUp := actionFields(t, page, "skip")
 	giveUp.Del("reason")
 	require.Contains(t, b.post("/api/actions/preview", giveUp).text, "The call is given up")
+
+	require.Equal(t, 303, b.act(actionFields(t, page, "skip")).status)
+	page = b.get(firstBooking).text
+	require.Regexp(t, `^Partly completed An operator gave up on the charge.* Record a manual charge… Record the charge as no longer needed…$`,
+		between(t, page, `id="why"`, "<details"))
+	require.Equal(t, "1", b.ids("/aggregates?status=partly-completed"))
+	require.Empty(t, b.ids("/aggregates?state=COMPLETED"))
+
+	require.Equal(t, 303, b.act(actionFields(t, page, "not-needed")).status)
+	require.Equal(t, "1", b.ids("/aggregates?status=completed"))
 }
 
 func TestAggregatePage_DecidesWholeExtraCreate(t *testing.T) {

@@ -27,6 +27,8 @@ var markLooks = []look{
 	{string(wording.MarkWaiting), "warn", "clock"},
 	{string(wording.MarkInProgress), "busy", "progress"},
 	{string(wording.MarkRemains), "part", "partly"},
+	{string(wording.MarkGivenUp), "part", "partly-done"},
+	{string(wording.MarkNotSent), "idle", "cross"},
 	{string(wording.MarkRejected), "idle", "cross"},
 	{string(wording.MarkDone), "good", "dot"},
 	{string(wording.MarkUndone), "idle", "undo"},

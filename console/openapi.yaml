@@ -300,7 +300,7 @@ paths:
         - name: status
           in: query
           description: The status of an aggregate
-          schema: { enum: [needs-action, waiting, in-progress, partly-undone, undone, change-rejected, completed] }
+          schema: { enum: [needs-action, waiting, in-progress, partly-undone, partly-completed, change-rejected, undone, completed] }
         - { name: effectRemains, in: query, description: Only sagas with an effect that was not undone, schema: { type: boolean } }
         - name: since
           in: query
@@ -665,7 +665,7 @@ components:
                 reason: { type: string }
                 undone: { type: integer, description: The number of aggregates that were undone before the hold began }
                 listUndoneArgs: { type: array, items: { type: string }, description: "The ebb command that lists them, without the program name" }
-    ActionType: { enum: [retry, happened, not-happened, rejected, manual, skip, accept-conflict, dismiss-conflict, keep, compensate, cancel] }
+    ActionType: { enum: [retry, happened, not-happened, rejected, manual, skip, not-needed, accept-conflict, dismiss-conflict, keep, compensate, cancel] }
     Decision:
       type: object
       required: [action, sagaId]
@@ -764,15 +764,17 @@ components:
       properties: { medianSeconds: { type: number }, p99Seconds: { type: number } }
     Bucket:
       type: object
-      description: The current state of the sagas that created an aggregate in a period. Latency ends when a saga first completes or is compensated after a rejection.
-      required: [since, until, completed, compensated, changeRejected, open]
+      description: The aggregates that were last created in a period, by their current status. Latency ends when a saga first completes or is compensated after a rejection.
+      required: [since, until, completed, compensated, changeRejected, partlyCompleted, partlyUndone, open]
       properties:
         since: { type: string, format: date-time }
         until: { type: string, format: date-time }
         completed: { type: integer }
         compensated: { type: integer }
+        partlyCompleted: { type: integer, description: "Finished, but an operator gave up on a required call" }
+        partlyUndone: { type: integer, description: "Undone, but an effect remains" }
         changeRejected: { type: integer, description: "Completed, but a later event of the aggregate was rejected and compensated" }
-        open: { type: integer, description: "Unfinished, or a later event of the aggregate needs action" }
+        open: { type: integer, description: "In progress, waiting or in need of action" }
         latency: { $ref: "#/components/schemas/Latency" }
     Call:
       type: object

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/internal/wording"
@@ -104,7 +105,7 @@ func whyLeftOut(action bulk.Action, order inspect.Summary) string {
 	case action != bulk.Cancel:
 		return "nothing to " + string(action) + " with these filters"
 	case order.Status == wording.Undone, order.Status == wording.PartlyUndone:
-		return "already " + wording.ForCode(order.State)
+		return "already " + strings.ToLower(order.Status.Title())
 	case order.State == saga.Failing.String(), order.State == saga.Compensating.String():
 		return "already being undone"
 	}

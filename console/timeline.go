@@ -144,6 +144,10 @@ func (v *eventView) addSaga(s sagastore.SagaView, withUndos bool) {
 		v.Remark = s.Headline.String()
 		return
 	}
+	if s.ArrivedTooLate() {
+		v.Remark = inspect.TooLateNote(s) + "."
+		return
+	}
 	v.addPhase(saga.Do, s.CreatedAt, lanesOf(s, saga.Do))
 	if withUndos {
 		v.addPhase(saga.Undo, time.Time{}, lanesOf(s, saga.Undo))

@@ -12,9 +12,12 @@ type Impact struct {
 	// Work lists what the aggregate will do because of the transition, with undos in the order in
 	// which they run. It includes the undos that the transition unblocks.
 	Work []Work
-	// Fingerprint is equal for two transitions if they add the same work and settle the same
-	// attempts. It is empty if there are neither. Unblocked undos do not count, because they were
-	// already decided and depend on the progress of other steps. Neither do blockers.
+	// Consequences lists what becomes of the calls that were already planned, in the order of their events. It
+	// assumes that the calls which are sent succeed.
+	Consequences []Consequence
+	// Fingerprint is equal for two transitions if they add the same work, settle the same attempts, and give up
+	// or force the same calls. It is empty if there are none of those. Unblocked undos do not count, because they
+	// were already decided and depend on the progress of other steps. Neither do blockers.
 	Fingerprint string
 }
 
@@ -67,7 +70,7 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 		known[w] = true
 	}
 	after, blockers := a.outlook(env)
-	var impact Impact
+	impact := Impact{Consequences: a.consequencesSince(env, old)}
 	var added []Work
 	for _, w := range after {
 		if !known[w] {
@@ -80,6 +83,11 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 		}
 	}
 	settled := a.settledSince(old)
+	for _, c := range impact.Consequences {
+		if c.isDecided() {
+			settled = append(settled, fmt.Sprint(c))
+		}
+	}
 	if len(added) > 0 || len(settled) > 0 {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%v %q", added, settled))
 		impact.Fingerprint = fmt.Sprintf("%x", sum[:12])

@@ -26,7 +26,8 @@ type sagaResolveCmd struct {
 	NotHappened bool   `help:"Confirm that the call had no effect and is not still in flight. The step is retried, or abandoned if the saga is being undone." xor:"verdict" required:""`
 	Rejected    bool   `help:"Confirm that the destination declined a call that is pending or in doubt. The saga is undone. A declined undo needs action until you retry it." xor:"verdict" required:""`
 	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"WHERE"`
-	Skip        bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
+	Skip        bool   `help:"End the step without a call. Skipping a required call gives it up, and leaves its saga partly completed." xor:"verdict" required:""`
+	NotNeeded   bool   `help:"Record that a call which was given up is no longer needed. The steps that depend on it are sent." xor:"verdict" required:""`
 
 	AcceptConflict  bool `help:"Replace the recorded result with the delivered one that contradicts it. A late success is undone if its saga was, and a failed undo is sent again." xor:"verdict" required:""`
 	DismissConflict bool `help:"Clear the alert for a delivered result that contradicts the recorded one. The step is unchanged." xor:"verdict" required:""`
@@ -52,8 +53,9 @@ If several sagas of the aggregate have a step at the destination, pass a saga ID
 source has operators_cancel: false, only a saga that a destination rejected, or whose service canceled it after the
 pivot, can be undone.
 
-A step that was rejected under on_rejected: park is still owed, so it cannot be skipped. Retry it, settle it yourself and
-use --manual, or give it up with --compensate on its saga.
+A step that was rejected under on_rejected: park is still owed. Retry it, settle it yourself and use --manual, or give it
+up with --skip. Later events then continue, but a step that depends on the given-up call needs action. You can record that
+call later with --manual or --not-needed. With filters, --not-needed selects given-up calls instead of blocked steps.
 
 --compensate with --destination NAME --step HELD releases the destination's compensation hold. First investigate the
 failures, and pause the destination if it is still failing. Sagas that fail after the preview stay on hold. If the
@@ -67,6 +69,7 @@ Examples:
   ebb saga resolve 21 billing --not-happened --reason "not in the daily gateway report"
   ebb saga resolve 21 billing undo --manual "refund 4711" --reason "gateway decommissioned"
   ebb saga resolve 21 shipping undo --skip --reason "package delivered and paid for"
+  ebb saga resolve 21 shipping --not-needed --reason "the customer collected it"
   ebb saga resolve 21 billing --rejected --reason "the gateway dashboard shows it as declined"
   ebb saga resolve 21 billing undo --accept-conflict --reason "the bank returned the refund"
   ebb saga resolve 21 billing --dismiss-conflict --reason "charged again manually"
@@ -118,6 +121,8 @@ func (c *sagaResolveCmd) action() inspect.Action {
 		return inspect.Keep
 	case c.Compensate:
 		return inspect.Compensate
+	case c.NotNeeded:
+		return inspect.NotNeeded
 	case c.Skip:
 		return inspect.Skip
 	}

@@ -56,6 +56,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"Rejected":           resolve(suggest.Rejected),
 		"Manual":             resolve(suggest.Manual),
 		"Skip":               resolve(suggest.Skip),
+		"NotNeeded":          resolve(suggest.NotNeeded),
 		"AcceptConflict":     resolve(suggest.AcceptConflict),
 		"DismissConflict":    resolve(suggest.DismissConflict),
 		"PauseDestination":   {suggest.PauseDestination("billing")},

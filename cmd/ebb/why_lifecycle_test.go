@@ -66,7 +66,7 @@ func TestWhy_ShipmentOfFailedCreate(t *testing.T) {
 	c.ingest("crm", schemas.EventOrderCreated, "1", 1)
 	c.ingest("capture", "OrderShipped", "1", 2)
 	c.call("crm", saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"})
-	const blocked = "Call blocked. The event cannot be taken back, but the steps that capture builds on have failed"
+	const blocked = "Call may still be owed. The event that capture builds on was undone"
 	c.requireWhy("order/1", blocked, "ebb saga show order/1")
 	c.sweep()
 	c.requireWhy("order/1", blocked, "ebb saga resolve order/1 capture --manual")
@@ -163,7 +163,7 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 	why, err := inspect.Why(t.Context(), cfg, "order/1")
 	require.NoError(t, err)
 	require.Regexp(t, `^order 1: Capture rejected and still open\. capture returned 422.* ItemReturned event is blocked`, why.Why)
-	require.Regexp(t, `^ebb saga retry .* --compensate .* --manual `, why.Next.String())
+	require.Regexp(t, `^ebb saga retry .* --manual .* --skip `, why.Next.String())
 	actions, err := inspect.AvailableActions(t.Context(), cfg, shipped)
 	require.NoError(t, err)
 	var titles []string
@@ -172,14 +172,17 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 	}
 	require.Equal(t, []string{"Retry capture", "Record a manual capture", "Give up on the capture"}, titles)
 
-	status, _, stderr := ebb(t, "saga", "resolve", "order/1", "capture", "--skip", "--dry-run",
+	status, _, stderr := ebb(t, "saga", "resolve", shipped.String(), "--compensate", "--dry-run",
 		"--dsn", c.dsn, "--registry", c.kafka.Registry())
 	require.Equal(t, exitRejected, status, stderr)
 	skipAll := bulk.Selection{Action: bulk.Resolve, Filter: inspect.Filter{Destination: "capture"}}
 	skipAll.Resolution.Action = inspect.Skip
 	plan, err := bulk.Preview(t.Context(), cfg, skipAll, 0, nil)
 	require.NoError(t, err)
-	require.Zero(t, plan.Items)
+	require.Equal(t, 1, plan.Items)
+	require.Len(t, plan.Steps, 2)
+	require.Contains(t, plan.Steps[0].Reason, "the call is given up")
+	require.Contains(t, plan.Steps[1].Reason, "it will need action")
 }
 
 func TestResolve_GivesUpRejectedCapture(t *testing.T) {
@@ -190,20 +193,42 @@ func TestResolve_GivesUpRejectedCapture(t *testing.T) {
 	c.exec("UPDATE ebb.sources SET spec = $1", spec.Text)
 	c.ingest("refund", "ItemReturned", "1", 3)
 
-	giveUp := []string{"saga", "resolve", shipped.String(), "--compensate", "--dsn", c.dsn, "--registry", c.kafka.Registry()}
+	giveUp := []string{"saga", "resolve", shipped.String(), "capture", "--skip", "--dsn", c.dsn, "--registry", c.kafka.Registry()}
 	status, stdout, stderr := ebb(t, append(giveUp, "--dry-run")...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Regexp(t, `capture +record +1 +the call is given up`, stdout)
-	require.Regexp(t, `refund +call +1 +it stops waiting behind`, stdout)
+	require.Regexp(t, `refund +manual +1 +it will need action`, stdout)
 	require.NotContains(t, stdout, "crm", "the create stays in effect")
 
 	status, _, stderr = ebb(t, append(giveUp, "--reason", "written off", "--yes")...)
 	require.Equal(t, exitOK, status, stderr)
-	c.sweep()
-	c.claim("refund", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped})
-	c.requireWhy("order/1", "^order 1: Change rejected. capture returned 422", "")
+	c.requireWhy("order/1", "^order 1: Call depends on a given-up call. refund runs after capture", "ebb saga show order/1")
+
+	cfg := inspectConfig(testkit.Env(c.pool), c.store)
+	retry := bulk.Selection{Action: bulk.Retry, Filter: inspect.Filter{Destination: "refund"}}
+	plan, err := bulk.NewPlan(t.Context(), cfg, retry, 0)
+	require.NoError(t, err)
+	require.Zero(t, plan.Items, "a broad retry refunds what was never captured")
+	retry.Code = saga.ReasonDependencyGivenUp
+	plan, err = bulk.NewPlan(t.Context(), cfg, retry, 0)
+	require.NoError(t, err)
+	require.Contains(t, plan.Steps[0].Reason, "it is sent anyway, although it depends on capture")
+
+	run := func(args ...string) string {
+		t.Helper()
+		status, stdout, stderr := ebb(t, append(args, "--dsn", c.dsn, "--registry", c.kafka.Registry())...)
+		require.Equal(t, exitOK, status, stderr)
+		return stdout
+	}
+	require.Regexp(t, `(?s)no longer needed.*refund +call`, run("saga", "resolve", "--destination", "capture", "--not-needed", "--dry-run"))
+	run("saga", "resolve", "order/1", "refund", "--skip", "--reason", "nothing was paid", "--yes")
+	c.requireWhy("order/1", "^order 1: Partly completed. An operator gave up on the capture", "ebb saga show order/1")
 	_, stdout, _ = ebb(t, "saga", "list", "--status", "completed", "--dsn", c.dsn)
 	require.NotContains(t, stdout, "order/1")
-	_, stdout, _ = ebb(t, "saga", "list", "--status", "change-rejected", "--dsn", c.dsn)
-	require.Contains(t, stdout, "Change rejected")
+	_, stdout, _ = ebb(t, "saga", "list", "--status", "partly-completed", "--dsn", c.dsn, "--json")
+	require.Regexp(t, `"givenUp":\s*\[\s*"capture"`, stdout)
+
+	run("saga", "resolve", "order/1", "capture", "--manual", "invoice 7", "--without-response", "--reason", "paid", "--yes")
+	run("saga", "resolve", "order/1", "refund", "--not-needed", "--reason", "deducted from the invoice", "--yes")
+	c.requireWhy("order/1", "^order 1: Completed", "")
 }

@@ -19,13 +19,14 @@ var files embed.FS
 // looks holds the tone class and the icon of each wording.Status and wording.Health. Color is never the
 // only difference.
 var looks = map[any]struct{ tone, symbol string }{
-	wording.NeedsAction:    {"bad", "alert"},
-	wording.Waiting:        {"warn", "clock"},
-	wording.InProgress:     {"busy", "progress"},
-	wording.PartlyUndone:   {"part", "partly"},
-	wording.Undone:         {"idle", "undo"},
-	wording.ChangeRejected: {"part", "cross"},
-	wording.Completed:      {"good", "done"},
+	wording.NeedsAction:     {"bad", "alert"},
+	wording.Waiting:         {"warn", "clock"},
+	wording.InProgress:      {"busy", "progress"},
+	wording.PartlyUndone:    {"part", "partly"},
+	wording.PartlyCompleted: {"part", "partly-done"},
+	wording.Undone:          {"idle", "undo"},
+	wording.ChangeRejected:  {"part", "cross"},
+	wording.Completed:       {"good", "done"},
 
 	wording.Up:     {"good", "done"},
 	wording.Slow:   {"warn", "clock"},

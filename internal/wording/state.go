@@ -17,6 +17,8 @@ const (
 	MarkDone        Mark = "done"
 	MarkRejected    Mark = "rejected"
 	MarkSkipped     Mark = "skipped"
+	MarkGivenUp     Mark = "given up"
+	MarkNotSent     Mark = "not sent"
 	MarkUndone      Mark = "undone"
 	MarkRemains     Mark = "effect remains"
 )

@@ -17,8 +17,8 @@ const (
 	InProgress      Status = "in-progress"      // calling or undoing
 	PartlyUndone    Status = "partly-undone"    // finished, but an effect remains
 	PartlyCompleted Status = "partly-completed" // finished, but an operator gave up on a required call
-	Undone          Status = "undone"           // nothing remains in effect
 	ChangeRejected  Status = "change-rejected"  // the create is in effect, but a later event was rejected and undone
+	Undone          Status = "undone"           // nothing remains in effect
 	Completed       Status = "completed"        // every required step is done
 )
 

@@ -67,13 +67,6 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 	}
 	p := newPlanner(cfg, Selection{Action: Decide, Resolution: d.Request})
 	p.aggregates = map[saga.ID]sagastore.Key{d.Saga: v.Key()}
-	debts, err := d.describeDebts(ctx, cfg.Store)
-	if err != nil {
-		return Plan{}, err
-	}
-	for _, planned := range debts {
-		p.addStep(v.Key(), planned)
-	}
 	if err := p.add(ctx, []sagastore.Released{result}); err != nil {
 		return Plan{}, err
 	}

@@ -157,7 +157,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 		return err
 	}
 	p.latest = sagastore.Latest(versions)
-	rows, _ := p.cfg.Pool.Query(ctx, selections[p.action](p.predicate)+" ORDER BY number", args) // collectSteps returns the error
+	rows, _ := p.cfg.Pool.Query(ctx, p.query()+" ORDER BY number", args) // collectSteps returns the error
 	steps, _, err := collectSteps(rows)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func (p *planner) countRenamed(ctx context.Context, args pgx.NamedArgs) error {
 		}
 		args["destination"] = name
 		var n int
-		if err := p.cfg.Pool.QueryRow(ctx, "SELECT count(*) FROM ("+selections[p.action](p.predicate)+") AS calls", args).Scan(&n); err != nil {
+		if err := p.cfg.Pool.QueryRow(ctx, "SELECT count(*) FROM ("+p.query()+") AS calls", args).Scan(&n); err != nil {
 			return err
 		}
 		p.count(PlannedSteps{Destination: name, Effect: Skip, Reason: "the call was made before the rename to " + p.plan.target}, n)

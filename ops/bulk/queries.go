@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -17,6 +18,14 @@ import (
 var selections = map[Action]func(inspect.Predicate) string{
 	Retry: retryQuery, Resolve: resolveQuery, Cancel: cancelQuery, Compensate: compensateQuery,
 	Replay: replayQuery, Resend: resendQuery, Redo: redoQuery,
+}
+
+// query returns the query for the plan's items.
+func (p *planner) query() string {
+	if p.resolution.Action == inspect.NotNeeded {
+		return givenUpQuery(p.predicate)
+	}
+	return selections[p.action](p.predicate)
 }
 
 // queryArgs returns the arguments of the queries in selections.
@@ -38,15 +47,26 @@ func timeBound(t time.Time, unbounded pgtype.InfinityModifier) pgtype.Timestampt
 // sagaSteps joins the tables that a predicate refers to.
 const sagaSteps = "ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.events e ON e.id = o.id"
 
+// retriedOnlyByName lists the codes of the steps that a retry selects only by their saga ID or their code. Otherwise,
+// a retry after an outage would charge an order twice, or ship one that is unpaid.
+var retriedOnlyByName = []saga.ReasonCode{
+	saga.ReasonUncompared, saga.ReasonExtraCreate, saga.ReasonDependencyGivenUp, saga.ReasonCreateCompensated,
+}
+
 // retryQuery also selects a step whose unmatched response is being looked up, which can take hours.
-// It selects an extra create or an uncompared event only by its saga ID or its code. Otherwise a retry after
-// an outage would charge those orders again.
 func retryQuery(p inspect.Predicate) string {
-	condition := `(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')`
-	if p.Target.Saga == (saga.ID{}) && !p.Code.ParksWholeEvent() {
-		condition += ` AND NOT ` + inspect.WholeEventSQL
+	conditions := []string{`(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')`}
+	for _, code := range retriedOnlyByName {
+		if p.Target.Saga == (saga.ID{}) && p.Code != code {
+			conditions = append(conditions, "t.reason_code <> '"+string(code)+"'")
+		}
 	}
-	return stepsQuery(condition + p.Steps())
+	return stepsQuery(strings.Join(conditions, " AND ") + p.Steps())
+}
+
+// givenUpQuery selects the calls that their sagas lack.
+func givenUpQuery(p inspect.Predicate) string {
+	return stepsQuery(inspect.LackingStepSQL + p.Steps())
 }
 
 // resolveQuery omits a dismissed conflict, which can be accepted only on its own.

@@ -31,7 +31,8 @@ const (
 	Redo Action = "redo"
 	// Cancel cancels aggregates.
 	Cancel Action = "cancel"
-	// Resolve records the same resolution for steps that are parked or have a conflict.
+	// Resolve records the same resolution for steps that are parked or have a conflict. With inspect.NotNeeded,
+	// it applies to given-up calls instead.
 	Resolve Action = "resolve"
 	// Decide applies a Decision.
 	Decide Action = "decide"
@@ -210,6 +211,9 @@ func (s Selection) describe(aggregates string) string {
 		Retry: "blocked steps", Replay: "events missed by " + s.Destination, Resend: "successful calls", Redo: "completed " + aggregates,
 		Cancel: aggregates, Compensate: aggregates + " on hold", Resolve: "blocked steps",
 	}[s.Action]
+	if s.Resolution.Action == inspect.NotNeeded {
+		desc = "given-up calls"
+	}
 	f := s.Filter
 	if s.Action == Replay { // its destination is the target, not a filter
 		f.Destination = ""

@@ -83,7 +83,7 @@ func (p *planner) describeResult(r sagastore.Released) []PlannedStep {
 			steps = append(steps, describeWork(w))
 		}
 	}
-	return steps
+	return withConsequences(steps, r.Impact.Consequences)
 }
 
 // resolves reports whether the plan records an operator's resolution.

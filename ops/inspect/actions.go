@@ -24,6 +24,7 @@ const (
 	Rejected        Action = "rejected"
 	Manual          Action = "manual"
 	Skip            Action = "skip"
+	NotNeeded       Action = "not-needed"
 	AcceptConflict  Action = "accept-conflict"
 	DismissConflict Action = "dismiss-conflict"
 	Keep            Action = "keep"
@@ -41,8 +42,8 @@ type AvailableAction struct {
 	// Title is a short label, and Description says what the action does. Both use the destination's labels.
 	Title       string `json:"title"`
 	Description string `json:"description"`
-	// Resends is the noun for the call that a retry of one step sends, such as "refund". Title ends with it. It is empty
-	// for any other action, including a retry that only keeps waiting.
+	// Resends is the noun for the call that a retry of one step sends, such as "refund". It is empty unless Title ends
+	// with it, which is not so for a retry that only keeps waiting or that sends a call anyway.
 	Resends string `json:"-"`
 	// Command performs the action. Package suggest describes its placeholders.
 	Command suggest.Command `json:"command"`
@@ -121,7 +122,7 @@ func allowedActions(v sagastore.SagaView, labels map[string]wording.Labels, conf
 	for _, t := range s.Steps {
 		if t.State == saga.Parked {
 			parked = append(parked, stepActions(a, v.Env, s, t, labels[t.Dest])...)
-		} else if !t.State.Terminal() || t.EffectRemains() {
+		} else if !t.State.Terminal() || t.EffectRemains() || s.Lacks(t) {
 			others = append(others, stepActions(a, v.Env, s, t, labels[t.Dest])...)
 		}
 	}
@@ -129,14 +130,24 @@ func allowedActions(v sagastore.SagaView, labels map[string]wording.Labels, conf
 	if a.Clone().Keep(v.Env, s.ID) == nil {
 		keep = append(keep, keepAction(a, s))
 	}
-	if a.Clone().Compensate(v.Env, s.ID, "") == nil {
-		undo = append(undo, compensateAction(a, s, labels))
+	if !isStoppedOnlyByNotices(s) && a.Clone().Compensate(v.Env, s.ID, "") == nil {
+		undo = append(undo, compensateAction(a, s))
 	}
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, conflicts, parked, others)
 	}
 	return slices.Concat(conflicts, wholeEventActions(a, s), parked, others, undo)
 }
+
+// isStoppedOnlyByNotices reports whether the saga has parked steps, none of which is a reason to undo it (T6).
+func isStoppedOnlyByNotices(s *saga.Saga) bool {
+	parked := slices.DeleteFunc(slices.Clone(s.Steps), func(t *saga.Step) bool { return t.State != saga.Parked })
+	return s.PendingDecision == "" && len(parked) > 0 && !slices.ContainsFunc(parked, mayJustifyUndo)
+}
+
+// mayJustifyUndo reports whether a parked step can be a reason to undo its saga. A notice is none, unless a cancel
+// has parked it.
+func mayJustifyUndo(t *saga.Step) bool { return !t.IsNotice() || t.Code == saga.ReasonCanceledFirst }
 
 // wholeEventActions returns the actions on all parked steps of an event that may have to make no calls, most useful first.
 func wholeEventActions(a *saga.Aggregate, s *saga.Saga) []AvailableAction {
@@ -183,7 +194,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 		err = nil
 	}
 	add(Retry, retryCommand(a, s, t), err)
-	if err == nil && !t.Pending() {
+	if err == nil && !t.Pending() && !lacksBasis(t.Code) {
 		out[0].Resends = words.noun()
 	}
 	if t.InDoubt() || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
@@ -193,23 +204,44 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	add(Rejected, resolve(suggest.Rejected), a.Clone().ResolveRejected(env, s.ID, t.Dest, t.Dir, ""))
 	add(Manual, resolve(suggest.Manual), a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
 	add(Skip, resolve(suggest.Skip), a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))
-	if t.HasRejectedResend() && len(out) > 0 && out[0].Action == Retry {
-		out = append(out[1:], out[0]) // it would probably be rejected again
+	add(NotNeeded, resolve(suggest.NotNeeded), a.Clone().ResolveNotNeeded(env, s.ID, t.Dest, t.Dir))
+	return mostUsefulFirst(out, s, t)
+}
+
+// mostUsefulFirst reorders the actions on a step, which start with Retry and end with Skip.
+func mostUsefulFirst(actions []AvailableAction, s *saga.Saga, t *saga.Step) []AvailableAction {
+	if t.HasRejectedResend() { // it would probably be rejected again
+		actions = withLast(actions, Retry)
 	}
 	// A superseded change is probably obsolete, whereas a create still needs its charge. A step can never be
 	// sent if its event is oversized or a response that it reads is missing.
 	obsolete := t.Superseded && s.Kind != saga.Create
-	if (obsolete || t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse) && !t.InDoubt() {
-		slices.Reverse(out)
+	unsendable := t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse
+	if (obsolete || unsendable || t.Code == saga.ReasonDependencyGivenUp) && !t.InDoubt() {
+		slices.Reverse(actions)
 	}
-	if t.Rules.ParkRejections && t.Dir == saga.Do && !obsolete {
-		return withSkipLast(out) // a call that is owed, such as a capture, would be reported as completed
+	if t.Rules.ParkRejections && t.Dir == saga.Do && !obsolete { // the call is owed, like a capture
+		actions = withLast(actions, Skip)
 	}
-	return out
+	if lacksBasis(t.Code) || t.Code == saga.ReasonConditionFalse {
+		actions = withLast(actions, Retry)
+	}
+	return actions
 }
 
-func withSkipLast(actions []AvailableAction) []AvailableAction {
-	i := slices.IndexFunc(actions, func(a AvailableAction) bool { return a.Action == Skip })
+// lacksBasis reports whether a code parks a step because what it builds on was given up or undone.
+func lacksBasis(code saga.ReasonCode) bool {
+	return code == saga.ReasonDependencyGivenUp || code == saga.ReasonCreateCompensated
+}
+
+// mayBeUnwanted reports whether a code parks a step before its first request, because its order may not want the call.
+func mayBeUnwanted(code saga.ReasonCode) bool {
+	return code == saga.ReasonCanceledFirst || lacksBasis(code) || code.ParksWholeEvent()
+}
+
+// withLast moves an action to the end, if it is present.
+func withLast(actions []AvailableAction, last Action) []AvailableAction {
+	i := slices.IndexFunc(actions, func(a AvailableAction) bool { return a.Action == last })
 	if i < 0 {
 		return actions
 	}

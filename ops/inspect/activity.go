@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/saga"
 )
 
 // Range is a period that ends now, divided into buckets.
@@ -58,20 +57,44 @@ type Activity struct {
 	Buckets []Bucket `json:"buckets"`
 }
 
-// Bucket describes the current state of the sagas that created an aggregate in [From, Until). Unless it is a create that has not
-// completed, a saga counts as Open while its aggregate needs action, and as ChangeRejected if the aggregate has that status.
+// Bucket counts the aggregates that were last created in [From, Until) by their current status. Compensated counts the
+// undone ones, and Open those that have not finished.
 type Bucket struct {
-	From           time.Time `json:"since"`
-	Until          time.Time `json:"until"`
-	Completed      int64     `json:"completed"`
-	Compensated    int64     `json:"compensated"`
-	Open           int64     `json:"open"`
-	ChangeRejected int64     `json:"changeRejected"`
+	From            time.Time `json:"since"`
+	Until           time.Time `json:"until"`
+	Completed       int64     `json:"completed"`
+	Compensated     int64     `json:"compensated"`
+	Open            int64     `json:"open"`
+	ChangeRejected  int64     `json:"changeRejected"`
+	PartlyCompleted int64     `json:"partlyCompleted"`
+	PartlyUndone    int64     `json:"partlyUndone"`
 	// Latency is the time from an event until its saga first completed or was compensated after a
 	// rejection. It is nil if no saga has.
 	Latency *Latency `json:"latency,omitempty"`
 
 	seconds []float64
+}
+
+// Finished returns the number of aggregates that are not open.
+func (b Bucket) Finished() int64 {
+	return b.Completed + b.PartlyCompleted + b.ChangeRejected + b.Compensated + b.PartlyUndone
+}
+
+func (b *Bucket) add(status wording.Status, n int64) {
+	switch status {
+	case wording.Completed:
+		b.Completed += n
+	case wording.PartlyCompleted:
+		b.PartlyCompleted += n
+	case wording.ChangeRejected:
+		b.ChangeRejected += n
+	case wording.Undone:
+		b.Compensated += n
+	case wording.PartlyUndone:
+		b.PartlyUndone += n
+	case wording.NeedsAction, wording.Waiting, wording.InProgress:
+		b.Open += n
+	}
 }
 
 // Latency holds nearest-rank percentiles in seconds.
@@ -109,11 +132,9 @@ const createsAggregate = `(s.kind = 'create' OR s.kind = 'change' AND NOT EXISTS
 	SELECT FROM ebb.sagas o WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id
 		AND o.aggregate_version < s.aggregate_version OFFSET 0))`
 
-// activityStateSQL is the state by which the saga s is counted in a Bucket.
-var activityStateSQL = `(SELECT CASE WHEN created.state <> 'COMPLETED' AND created.kind = 'create' THEN created.state
-	WHEN EXISTS (SELECT FROM ebb.sagas o WHERE ` + sameAggregate + ` AND o.attention <> '' OFFSET 0) THEN 'RUNNING'
-	WHEN ` + hasRejectedChangeSQL("created") + ` THEN '` + string(wording.ChangeRejected) + `' ELSE created.state END
-FROM (SELECT s.state, s.kind, s.aggregate_type, s.aggregate_id) AS created)`
+// isLatestCreate is the condition that the aggregate of saga s has not been created again since.
+const isLatestCreate = `NOT EXISTS (SELECT FROM ebb.sagas o WHERE ` + sameAggregate + `
+	AND o.kind = 'create' AND o.aggregate_version > s.aggregate_version OFFSET 0)`
 
 // ReadActivity returns the activity in r. It reads a bounded number of rows, regardless of history and
 // traffic.
@@ -186,24 +207,15 @@ func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
 		args = append(args, a.SampledOneIn)
 	}
 	// OFFSET forces one lookup per event. ForEachRow returns the error.
-	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.state, coalesce("+latencySQL+", -1) FROM "+events+
-		", LATERAL (SELECT "+activityStateSQL+" AS state, outcome_at FROM ebb.sagas s WHERE id = e.id AND "+createsAggregate+" OFFSET 0) s",
-		args...)
+	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.status, coalesce("+latencySQL+", -1) FROM "+events+
+		", LATERAL (SELECT "+statusSQL("s")+" AS status, outcome_at FROM ebb.sagas s "+
+		"WHERE id = e.id AND "+createsAggregate+" AND "+isLatestCreate+" OFFSET 0) s", args...)
 	var at time.Time
-	var state string
+	var status wording.Status
 	var seconds float64
-	_, err = pgx.ForEachRow(rows, []any{&at, &state, &seconds}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&at, &status, &seconds}, func() error {
 		for _, b := range a.bucketsAt(at) {
-			switch state {
-			case saga.Completed.String():
-				b.Completed += a.SampledOneIn
-			case saga.Compensated.String():
-				b.Compensated += a.SampledOneIn
-			case string(wording.ChangeRejected):
-				b.ChangeRejected += a.SampledOneIn
-			default:
-				b.Open += a.SampledOneIn
-			}
+			b.add(status, a.SampledOneIn)
 			if seconds >= 0 {
 				b.seconds = append(b.seconds, seconds)
 			}

@@ -75,6 +75,16 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	return x.evidence().WithChoice(choice)
 }
 
+// givenUpAdvice returns the advice for a call that its saga lacks.
+func (x *explainer) givenUpAdvice(t sagastore.StepView) suggest.Fix {
+	var others []suggest.Answer
+	if x.allows(t, Happened) {
+		others = append(others, x.command(t, Happened).If(t.Dest+" processed it after all"))
+	}
+	return x.evidence().WithChoice(suggest.Ask("Has the "+x.callNoun(t)+" been settled since?",
+		x.command(t, Manual).If(x.condition(t, Manual)), x.command(t, NotNeeded).If(x.condition(t, NotNeeded)), others...))
+}
+
 // isBeforeItsTurn reports whether a step has to be made manually, but must wait for other steps. An example is the
 // refund of an erased order, behind the return of its goods. The only thing that it allows yet is to give up.
 func (x *explainer) isBeforeItsTurn(t sagastore.StepView) bool {
@@ -84,9 +94,8 @@ func (x *explainer) isBeforeItsTurn(t sagastore.StepView) bool {
 
 // leadsWithRetry reports whether a retry of a parked step is the likeliest remedy, and sends only what the order asks for.
 func (x *explainer) leadsWithRetry(t sagastore.StepView) bool {
-	mayBeUnwanted := t.Code == saga.ReasonCanceledFirst || t.Code == saga.ReasonCreateCompensated || t.Code.ParksWholeEvent()
 	best := x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) })
-	return best.Action == Retry && !mayBeUnwanted
+	return best.Action == Retry && !mayBeUnwanted(t.Code)
 }
 
 // options returns the allowed actions that decide a parked step, likeliest first.
@@ -102,14 +111,13 @@ func (x *explainer) options(t sagastore.StepView) []AvailableAction {
 	if t.Code == saga.ReasonCanceledFirst && x.allows(t, Retry) && compensate.Action == Compensate {
 		return []AvailableAction{compensate, retry}
 	}
-	if t.Code == saga.ReasonCreateCompensated && x.allows(t, Retry) { // what the call builds on has been undone
-		options = slices.DeleteFunc(options, func(m AvailableAction) bool { return m.Action == Retry })
-		options = append(options, retry)
+	switch {
+	case t.Dir == saga.Undo, compensate.Action != Compensate, !mayJustifyUndo(t.Step):
+		return options
+	case t.Debt: // its file says that a rejection should undo nothing
+		return append(options, compensate)
 	}
-	if t.Dir == saga.Do && compensate.Action == Compensate {
-		options = slices.Insert(options, min(1, len(options)), compensate)
-	}
-	return options
+	return slices.Insert(options, min(1, len(options)), compensate)
 }
 
 // compensation returns the action that undoes the saga, or the zero AvailableAction if operators may not do that.
@@ -146,11 +154,16 @@ func (x *explainer) condition(t sagastore.StepView, action Action) string {
 		return t.Dest + " declined it"
 	case Manual:
 		return "you have made the " + x.callNoun(t) + " yourself"
+	case NotNeeded:
+		return "the " + x.noun() + " no longer needs it"
 	case Compensate:
 		if t.Code == saga.ReasonCanceledFirst {
 			return "it was"
 		}
-		return "you give up on it, and the completed steps must be undone"
+		if x.saga.OutlivesCreate {
+			return "nothing is owed, and the " + x.saga.EventType + " event must be undone too"
+		}
+		return "the completed steps must be undone instead"
 	default:
 		return x.skipCondition(t)
 	}
@@ -166,6 +179,8 @@ func (x *explainer) retryCondition(t sagastore.StepView) string {
 		return "the " + x.noun() + " is new"
 	case t.Code == saga.ReasonMissingResponse:
 		return "you have corrected the file, or the earlier step has succeeded since"
+	case t.Code == saga.ReasonConditionFalse:
+		return "you have corrected the condition in the file"
 	case x.leadsWithRetry(t):
 		return "it can"
 	}
@@ -178,6 +193,8 @@ func (x *explainer) skipCondition(t sagastore.StepView) string {
 		return "the result from before the resend should stand"
 	case t.Dir == saga.Undo:
 		return "you give up on it, and " + t.Dest + " may stay in effect"
+	case x.saga.SkipGivesUp(t.Step):
+		return "you give up on it, and the " + x.noun() + " may stay partly completed"
 	}
 	return "the " + x.noun() + " may stand without the " + x.callNoun(t)
 }

@@ -35,15 +35,25 @@ FROM (
 ) AS facts)`
 }
 
-// statusFactsSQL sums up the sagas u of an aggregate. OFFSET 0 forces one lookup of steps per saga.
+// Conditions on a saga u that depend on its steps. OFFSET 0 forces one lookup of steps per saga.
+const (
+	waitingSaga = sagastore.UnfinishedSQL + ` AND EXISTS (SELECT FROM ebb.steps w WHERE w.saga_id = u.id AND ` + waitingStep + ` OFFSET 0)`
+
+	sagaWithRemainingEffect = `EXISTS (SELECT FROM ` + remainingSteps + ` AND t.saga_id = u.id OFFSET 0)`
+
+	sagaWithEffectWithoutCreate = outlivingSaga + ` AND EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = u.id AND t.direction = 'do'
+		AND (t.state = 'SUCCEEDED' AND t.undo_mode <> 'none' OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `') OFFSET 0)`
+)
+
+// LackingStepSQL is [saga.Saga.Lacks] for the step t of the saga o.
+const LackingStepSQL = "o.lacks_call AND t.state = 'SKIPPED' AND '" + string(saga.ReasonGivenUp) + "' IN (t.reason_code, t.reason_arg)"
+
+// statusFactsSQL sums up the sagas u of an aggregate.
 const statusFactsSQL = `bool_or(attention <> '') AS needs_action,
-	bool_or(` + sagastore.UnfinishedSQL + `
-		AND EXISTS (SELECT FROM ebb.steps w WHERE w.saga_id = u.id AND ` + waitingStep + ` OFFSET 0)) AS waiting,
+	bool_or(` + waitingSaga + `) AS waiting,
 	bool_or(` + sagastore.UnfinishedSQL + `) AS unfinished,
-	bool_or(state = 'COMPENSATED' AND EXISTS (SELECT FROM ` + remainingSteps + ` AND t.saga_id = u.id OFFSET 0)) AS partly_undone,
-	bool_or(` + outlivingSaga + ` AND EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = u.id AND t.direction = 'do'
-		AND (t.state = 'SUCCEEDED' AND t.undo_mode <> 'none' OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `') OFFSET 0)
-	) AS effect_without_create,
+	bool_or(state = 'COMPENSATED' AND ` + sagaWithRemainingEffect + `) AS partly_undone,
+	bool_or(` + sagaWithEffectWithoutCreate + `) AS effect_without_create,
 	bool_or(lacks_call) AS lacks_call,
 	bool_or(` + sagastore.FailedChangeSQL + `) AS failed_change,
 	coalesce(

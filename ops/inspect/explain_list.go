@@ -10,18 +10,17 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// headlineSagasSQL selects the few sagas on which the headlines of the given aggregates depend. The rest of a
-// long history is read only if one of them is unfinished.
-const headlineSagasSQL = `SELECT o.id FROM unnest($1::text[], $2::text[]) AS s (aggregate_type, aggregate_id) CROSS JOIN LATERAL (
-	(` + ownSagasSQL + ` AND ` + sagastore.UnfinishedSQL + `
-		ORDER BY o.attention = '', o.aggregate_version LIMIT 5)
-	UNION (` + ownSagasSQL + ` AND o.kind = 'create' ORDER BY o.aggregate_version DESC LIMIT 1)
-	UNION (` + ownSagasSQL + ` AND o.kind NOT IN ('repeat', 'extra_create') ORDER BY o.aggregate_version DESC LIMIT 1)
-	UNION (` + ownSagasSQL + ` AND ` + sagastore.FailedChangeSQL + ` ORDER BY o.aggregate_version DESC LIMIT 1)
-	UNION (` + ownSagasSQL + ` AND EXISTS (SELECT FROM ` + remainingSteps + ` AND t.saga_id = o.id) ORDER BY o.aggregate_version LIMIT 1)
-) AS o ORDER BY o.aggregate_version, o.id`
-
-const ownSagasSQL = "SELECT o.id, o.aggregate_version FROM ebb.sagas o WHERE " + sameAggregate
+// headlineSagasSQL selects a few sagas of each given aggregate that have the same status as all of them, so that a
+// list does not read long histories. It divides the sagas by everything on which the status and the headline depend,
+// and takes the first and the last of each class.
+const headlineSagasSQL = `SELECT id FROM unnest($1::text[], $2::text[]) AS s (aggregate_type, aggregate_id) CROSS JOIN LATERAL (
+	SELECT id, aggregate_version, kind, lag(id) OVER class IS NULL OR lead(id) OVER class IS NULL AS is_first_or_last
+	FROM ebb.sagas u WHERE u.aggregate_type = s.aggregate_type AND u.aggregate_id = s.aggregate_id
+	WINDOW class AS (
+		PARTITION BY kind, event_type, state, attention <> '', reopened, lacks_call, ` + sagastore.FailedChangeSQL + `,
+			` + waitingSaga + `, ` + sagaWithRemainingEffect + `, ` + sagaWithEffectWithoutCreate + `
+		ORDER BY ` + sagastore.SagaOrderSQL + `)
+) AS o WHERE is_first_or_last ORDER BY ` + sagastore.SagaOrderSQL
 
 // ExplainList sets the headlines and steps of aggregates that List returned.
 func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {

@@ -156,7 +156,7 @@ func TestExplain_RecommendsWhatAnswersTheHeadline(t *testing.T) {
 			func(o *order) {
 				o.call(saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Status: 402, CodeArg: "expired"})
 			},
-			`^Charge rejected and still open\. pay returned 402 expired\. Ebb undoes nothing, `, []Action{Retry, Compensate},
+			`^Charge rejected and still open\. pay returned 402 expired\. Ebb undoes nothing, `, []Action{Retry, Manual},
 		},
 		"an owed call cannot be rendered": {
 			saga.Rules{ParkRejections: true, UndoNone: true},

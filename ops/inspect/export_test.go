@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -30,10 +29,6 @@ func ofSaga(condition string) string {
 	return "(SELECT " + condition + " FROM ebb.sagas WHERE id = s.id)"
 }
 
-func anySaga(v sagaView, match func(*saga.Saga) bool) bool {
-	return slices.ContainsFunc(v.Aggregate.Sagas, match)
-}
-
 type (
 	sagaView = sagastore.SagaView
 	stepView = sagastore.StepView
@@ -50,31 +45,9 @@ var SagaTwins = map[string]Twin{
 		ofSaga(remainingSagas.parts[0]), func(v sagaView, _ stepView) any { return len(v.RemainingEffects()) > 0 },
 	},
 	"repeat": {ofSaga(sagastore.RepeatSQL), func(v sagaView, _ stepView) any { return v.Kind == saga.Repeat }},
-	"status needs action": {
-		statusSQL("s") + " = 'needs-action'",
-		func(v sagaView, _ stepView) any {
-			return anySaga(v, func(s *saga.Saga) bool { return s.Attention != "" })
-		},
-	},
-	"status of the only saga": {
-		"CASE WHEN (SELECT count(*) FROM ebb.sagas o WHERE " + sameAggregate + ") = 1 THEN " + statusSQL("s") + " ELSE '' END",
-		func(v sagaView, _ stepView) any {
-			if len(v.Aggregate.Sagas) > 1 {
-				return ""
-			}
-			return string(StatusOf(v))
-		},
-	},
-	"status is unfinished": {
-		statusSQL("s") + " IN ('needs-action', 'waiting', 'in-progress')",
-		func(v sagaView, _ stepView) any { return anySaga(v, (*saga.Saga).Unfinished) },
-	},
-	"status partly undone": {
-		statusSQL("s") + " = 'partly-undone'",
-		func(v sagaView, _ stepView) any {
-			isPartial := func(s *saga.Saga) bool { return s.ReportedState() == saga.PartiallyCompensated }
-			return anySaga(v, isPartial) && !anySaga(v, (*saga.Saga).Unfinished)
-		},
+	"status": {statusSQL("s"), func(v sagaView, _ stepView) any { return string(v.Aggregate.Status(v.Env)) }},
+	"lacking step": {
+		"(SELECT " + LackingStepSQL + " FROM ebb.sagas o WHERE o.id = s.id)", func(_ sagaView, t stepView) any { return t.Lacking },
 	},
 }
 

@@ -69,7 +69,7 @@ func TestFilter_ValidateListsChoices(t *testing.T) {
 func TestFilter_LeadsFromTheWordsToTheValue(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, wording.NeedsAction, Filter{Status: "Needs action"}.Normalize().Status)
-	require.ErrorContains(t, Filter{State: "undone"}.Validate(), "COMPLETED, COMPENSATED (undone), ")
+	require.ErrorContains(t, Filter{State: "undone"}.Validate(), "COMPLETED, PARTIALLY_COMPLETED (partly completed), COMPENSATED (undone), ")
 	require.ErrorContains(t, Filter{State: "needs action"}.Validate(), "or filter by the status needs-action")
 	require.ErrorContains(t, Filter{Step: "blocked"}.Validate(), "PARKED (blocked), HELD (on hold)")
 }

@@ -133,45 +133,6 @@ func whyTarget(ctx context.Context, cfg StatusConfig, t Target) (Explanation, er
 	return WhySagas(ctx, cfg, sagas)
 }
 
-// DecidingSaga returns the saga that determines an aggregate's state: the first that requires operator action,
-// or else the first waiting one, or else the latest rejected change, or else the latest create if it was compensated, or
-// else the latest saga.
-func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
-	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" && needsAttention(s) && !isSurplus(s) }); i >= 0 {
-		return &sagas[i]
-	}
-	if i := slices.IndexFunc(sagas, needsAttention); i >= 0 {
-		return &sagas[i]
-	}
-	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" }); i >= 0 {
-		return &sagas[i]
-	}
-	for i, s := range slices.Backward(sagas) {
-		if s.RejectedChange {
-			return &sagas[i]
-		}
-	}
-	end := len(sagas) - 1
-	for end > 0 && isSurplus(sagas[end]) {
-		end--
-	}
-	last := &sagas[end]
-	if create := createOf(*last, sagas); create != nil && create.State == saga.Compensated {
-		return create
-	}
-	return last
-}
-
-// createOf returns the latest create saga up to and including v, or nil.
-func createOf(v sagastore.SagaView, sagas []sagastore.SagaView) *sagastore.SagaView {
-	for i, s := range slices.Backward(sagas) {
-		if s.Kind == saga.Create && s.Version <= v.Version {
-			return &sagas[i]
-		}
-	}
-	return nil
-}
-
 // WhySagas explains the sagas of an aggregate. They must already have been passed to
 // Explain.
 func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a Explanation, err error) {

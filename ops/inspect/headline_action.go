@@ -1,8 +1,6 @@
 package inspect
 
 import (
-	"slices"
-
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
@@ -24,24 +22,18 @@ func keepAction(a *saga.Aggregate, s *saga.Saga) AvailableAction {
 	}
 }
 
-// compensateAction describes the compensation of a saga. If the saga has a debt, that amounts to giving it up.
-func compensateAction(a *saga.Aggregate, s *saga.Saga, labels map[string]wording.Labels) AvailableAction {
+func compensateAction(a *saga.Aggregate, s *saga.Saga) AvailableAction {
 	action := AvailableAction{
 		Action: Compensate, Saga: s.ID.String(), Title: "Undo completed steps", Command: suggest.Compensate(decisionReference(a, s)),
 		Description: "Ebb undoes the completed steps in reverse order. This cannot be reversed.",
 	}
-	debt := slices.IndexFunc(s.Steps, s.IsDebt)
-	if debt < 0 || s.PendingDecision != "" {
-		return action
+	if s.Kind != saga.Create && s.PendingDecision == "" {
+		action.Description = "Ebb makes no more calls for the " + s.EventType + " event, and undoes its completed steps and what " +
+			"builds on them. Earlier events are not affected. This cannot be reversed."
 	}
-	noun := labels[s.Steps[debt].Dest].DoNoun()
-	undone := "the other steps of the " + s.EventType + " event, and what builds on them. Earlier events stay in effect"
-	if s.Kind == saga.Create {
-		undone = "the completed steps in reverse order"
+	if s.OutlivesCreate && s.PendingDecision == "" { // it usually has no completed steps
+		action.Title = "Undo this event too"
 	}
-	action.Title = "Give up on the " + noun
-	action.Description = "The " + noun + " is never made, and your service is told that it was rejected. Ebb undoes " + undone +
-		". This cannot be reversed."
 	return action
 }
 
@@ -102,9 +94,19 @@ func (w stepWords) describe(action Action) (title, description string) {
 		return "Record the " + noun + " as rejected", w.afterRejected() + " First confirm that " + name + " declined it."
 	case Manual:
 		return "Record a manual " + noun, "You did it at " + name + " yourself. Ebb continues without sending it."
+	case NotNeeded:
+		return "Record the " + noun + " as no longer needed", "Ebb stops reporting it as missing, and sends the steps that depend on it."
 	default:
-		return "Skip the " + noun, w.afterSkip()
+		return w.skip()
 	}
+}
+
+func (w stepWords) skip() (title, description string) {
+	if !w.saga.SkipGivesUp(w.step) {
+		return "Skip the " + w.noun(), w.afterSkip()
+	}
+	return "Give up on the " + w.noun(),
+		w.afterSkip() + " Your service is told that the event is only partly completed. Any step that depends on this one will need action."
 }
 
 func (w stepWords) retry() (title, description string) {
@@ -119,7 +121,13 @@ func (w stepWords) retry() (title, description string) {
 	case t.Code == saga.ReasonCanceledFirst:
 		return "Send the " + w.noun(), "Ebb treats the event as new, and ignores the earlier cancel."
 	case t.Code == saga.ReasonCreateCompensated:
-		return "Send the " + w.noun(), "Ebb sends it although the earlier steps are undone. It stops again if it needs one of their responses."
+		return "Send the " + w.noun() + " anyway",
+			"Ebb sends it although the earlier steps are undone. It stops again if it needs one of their responses."
+	case t.Code == saga.ReasonDependencyGivenUp:
+		return "Send the " + w.noun() + " anyway",
+			"Ebb sends it although the call to " + t.CodeArg + " was given up. It stops again if it needs that call's response."
+	case t.Code == saga.ReasonConditionFalse:
+		return title, "Correct the condition in the destination file, then retry. Ebb stops again if it is still false."
 	case t.Code == saga.ReasonMissingResponse:
 		return title, "Ebb uses the latest destination file and earlier responses. It stops again if the response is still missing."
 	case t.NeedsNewKey() && !t.Unmatched():
@@ -136,6 +144,8 @@ func (w stepWords) retry() (title, description string) {
 
 func (w stepWords) afterNotHappened() string {
 	switch t := w.step; {
+	case t.EffectRemains():
+		return "Ebb stops reporting that it may be in effect, and does not send it again."
 	case t.HasPriorSuccess():
 		return "This applies only to the resend, and the earlier success stays recorded."
 	case t.Dir == saga.Undo && t.Response.Kind != 0:
@@ -150,6 +160,9 @@ func (w stepWords) afterRejected() string {
 	}
 	if w.step.Rules.ParkRejections && w.saga.State == saga.Running {
 		return "It then stays open until you retry it, settle it manually or give up."
+	}
+	if w.step.Rules.IgnoreRejections {
+		return "Ebb continues without it."
 	}
 	return "As after any rejection, Ebb normally undoes the completed steps."
 }

@@ -33,8 +33,41 @@ func Notes(sagas ...sagastore.SagaView) []string {
 			notes = append(notes, "The later "+t.Blocks+" event is blocked behind "+t.Dest)
 		}
 	}
+	notes = append(notes, missingCallNotes(sagas, v)...)
 	notes = append(notes, repeatsNote(sagas, v))
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}
+
+// missingCallNotes says which calls were never made, unless the headline of the deciding saga does. Events of the same
+// type share a note.
+func missingCallNotes(sagas []sagastore.SagaView, deciding sagastore.SagaView) []string {
+	var notes []string
+	add := func(note string) {
+		if !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	for _, v := range sagas {
+		add(TooLateNote(v))
+		headlineSaysSo := v.ID == deciding.ID && !v.Unfinished()
+		for _, t := range v.Steps {
+			switch {
+			case t.IsUnsentNotice() && !isUndoing(v):
+				add("The notice to " + t.Dest + " for " + v.EventType + " was not sent, because it ran out of retries")
+			case t.Lacking && !headlineSaysSo:
+				add("The given-up call to " + t.Dest + " for " + v.EventType + " can still be recorded as done or as no longer needed")
+			}
+		}
+	}
+	return notes
+}
+
+// TooLateNote says why an event caused no call if it arrived too late, and otherwise returns "". It has no period.
+func TooLateNote(v sagastore.SagaView) string {
+	if !v.ArrivedTooLate() {
+		return ""
+	}
+	return "The " + v.EventType + " event caused no call, because the " + Noun([]string{v.Aggregate.Type}) + " had already been undone"
 }
 
 // withheldUndoNote says why a cancel, or the failure of the deciding step, has undone nothing. It may return "".

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
@@ -19,12 +20,15 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 	v := DecidingSaga(sagas)
 	h := headlineAmong(*v, sagas)
 	create := createOf(*v, sagas)
-	remaining := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return len(s.RemainingEffects()) > 0 })
+	status := orderStatus(sagas)
+	orderStands := status == wording.Completed || create != nil && create.State == saga.Completed
 	kept := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Kept() })
 	switch {
-	case v.Waits == "" && remaining >= 0:
-		return headlineAmong(sagas[remaining], sagas)
-	case v.RejectedChange, isUndoing(*v) && create != nil && create.State == saga.Completed:
+	case status == wording.PartlyUndone && !isUndoing(*v):
+		return effectWithoutCreateHeadline(*v)
+	case v.Waits == "" && (hasRemainingEffect(*v) || v.LacksCall()):
+		return h
+	case v.RejectedChange, isUndoing(*v) && orderStands:
 		if v.Waits == "" && !v.RejectedChange {
 			h.Title = "Change undone"
 		}
@@ -36,6 +40,24 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
 	}
 	return h
+}
+
+// effectWithoutCreateHeadline describes an undone aggregate whose saga v has completed nevertheless.
+func effectWithoutCreateHeadline(v sagastore.SagaView) wording.Headline {
+	var effects []string
+	for _, t := range v.Steps {
+		switch {
+		case isInEffect(t, v):
+			effects = append(effects, t.Dest+" is still in effect")
+		case t.EffectRemains():
+			effects = append(effects, t.Headline.Effect)
+		}
+	}
+	return wording.Headline{
+		Title:  wording.PartlyUndone.Title(),
+		Detail: "The " + Noun([]string{v.Aggregate.Type}) + " was undone, but its " + v.EventType + " event stands",
+		Effect: strings.Join(effects, ", and "),
+	}
 }
 
 // headlineAmong returns the headline of v, and says whose effect it names if the aggregate has been created again
@@ -162,7 +184,9 @@ func withholdsUndo(t sagastore.StepView) bool {
 
 func (f sagaFacts) finished() wording.Headline {
 	switch {
-	case len(f.RemainingEffects()) > 0:
+	case f.LacksCall():
+		return f.partlyCompleted()
+	case hasRemainingEffect(f.SagaView):
 		return f.partlyUndone()
 	case f.Kind == saga.Repeat:
 		return RepeatHeadline(f.EventType)
@@ -200,6 +224,26 @@ func (f sagaFacts) finished() wording.Headline {
 		h.Detail += " for " + f.EventType
 	}
 	return h
+}
+
+func (f sagaFacts) partlyCompleted() wording.Headline {
+	var calls, effects []string
+	for _, t := range f.Steps {
+		if t.Lacking {
+			calls = append(calls, callName(f.labels[t.Dest], t.Dest))
+		}
+		if t.EffectRemains() {
+			effects = append(effects, t.Headline.Effect)
+		}
+	}
+	return wording.Headline{
+		Title: wording.PartlyCompleted.Title(), Detail: "An operator gave up on " + wording.List(calls), Effect: strings.Join(effects, ", and "),
+	}
+}
+
+// callName names a destination's call among others, as in "the capture" or "the call to billing".
+func callName(labels wording.Labels, destination string) string {
+	return "the " + cmp.Or(labels.Do, "call to "+destination)
 }
 
 func (f sagaFacts) partlyUndone() wording.Headline {

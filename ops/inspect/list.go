@@ -30,8 +30,8 @@ type ListFilter struct {
 type Summary struct {
 	Aggregate, ID string
 	Status        wording.Status
-	// State is that of the first open saga, or else of the latest create saga, or else of the latest
-	// saga. It accounts for the remaining effects of all sagas; see saga.State.Report.
+	// State tells whether there is anything left to cancel. It is that of the first open saga, or else of a create that
+	// stands, or else of the latest create or saga. Show Status instead.
 	State  string
 	Erased bool // the data of some events was erased
 	// RemainingEffects lists the destinations at which an effect remains.
@@ -55,7 +55,7 @@ var (
 // stateSQL is the state of the aggregate of a saga s; see Summary.State.
 const stateSQL = `(SELECT o.state FROM ebb.sagas o WHERE ` + sameAggregate + `
 	ORDER BY CASE WHEN o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') THEN o.aggregate_version END,
-		o.kind = 'create' DESC, o.aggregate_version DESC LIMIT 1)`
+		o.kind = 'create' DESC, o.kind = 'create' AND o.state = 'COMPLETED' DESC, o.aggregate_version DESC LIMIT 1)`
 
 // listSQL describes the aggregates of a page of sagas s. Its arguments are the status of s, the query
 // for the page, and the sort direction.
@@ -106,7 +106,7 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 			return s, err
 		}
 		state, err := saga.ParseState(s.State)
-		s.State = state.Report(s.Status == wording.PartlyCompleted, len(s.RemainingEffects) > 0)
+		s.State = state.Report(s.Status == wording.PartlyCompleted, s.Status == wording.PartlyUndone)
 		create.source = s.Aggregate
 		s.Customer = masks.customer(create, s.Customer)
 		s.CustomerMasked = s.Customer == render.Mask
@@ -171,6 +171,7 @@ func (p Predicate) listConditions() string {
 	return p.sourceCondition("s") + p.aggregateConditions("s") +
 		when(p.State != "", stateSQL+" IN "+p.states()) +
 		when(p.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
+		when(p.State == saga.Completed.String(), "NOT EXISTS (SELECT FROM ebb.sagas o WHERE "+sameAggregate+" AND o.lacks_call)") +
 		when(matches != "", "EXISTS (SELECT FROM "+sagas+" WHERE "+sameAggregate+matches+")")
 }
 

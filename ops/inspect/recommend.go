@@ -13,6 +13,10 @@ func DecidingStep(v sagastore.SagaView) *sagastore.StepView {
 	if v.AwaitsDecision() {
 		return nil
 	}
+	givenUp := slices.IndexFunc(v.Steps, func(t sagastore.StepView) bool { return t.Lacking })
+	if givenUp >= 0 && !v.Unfinished() {
+		return &v.Steps[givenUp]
+	}
 	return decidingStep(v.Steps)
 }
 
@@ -34,8 +38,8 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 	if v.AwaitsDecision() {
 		return onSaga(Keep)
 	}
-	t := decidingStep(v.Steps)
-	if t == nil || !isParked(*t) && !t.HasConflict() {
+	t := DecidingStep(v)
+	if t == nil || !isParked(*t) && !t.HasConflict() && !t.Lacking {
 		return -1
 	}
 	onStep := func(action Action) int {
@@ -52,7 +56,7 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return min(onSaga(Skip), onSaga(Retry))
 	case t.Next.Choice.IsZero(): // it is not its turn yet
 		return -1
-	case t.Code == saga.ReasonMissingResponse, t.Code == saga.ReasonCreateCompensated && onStep(Manual) >= 0:
+	case t.Code == saga.ReasonMissingResponse, t.Lacking && !t.HasConflict():
 		return onStep(Manual)
 	}
 	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) })

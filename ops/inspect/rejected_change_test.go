@@ -1,12 +1,14 @@
 package inspect_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
 )
 
 func TestStatus_ChangeRejected(t *testing.T) {
@@ -27,7 +29,7 @@ func TestStatus_ChangeRejected(t *testing.T) {
 		"plain":           {[]string{placed, changed}, wording.Completed},
 		"rejected":        {[]string{placed, rejected}, wording.ChangeRejected},
 		"timed out":       {[]string{placed, pending, "{ wait: 2m }", declinedLate}, wording.ChangeRejected},
-		"then changed":    {[]string{placed, rejected, changed}, wording.ChangeRejected},
+		"then changed":    {[]string{placed, rejected, changed}, wording.Completed},
 		"rejected twice":  {[]string{placed, rejected, rejected}, wording.ChangeRejected},
 		"from before Ebb": {[]string{rejected}, wording.ChangeRejected},
 		"then canceled":   {[]string{placed, rejected, canceled}, wording.Undone},
@@ -61,4 +63,24 @@ func TestStatus_ChangeRejected(t *testing.T) {
 
 	in.exec("UPDATE ebb.sources SET creates = false")
 	require.Equal(t, wording.Undone, in.list(inspect.Filter{ID: "from before Ebb"})[0].Status, "without create events, that was all")
+}
+
+func TestStatus_PartlyCompletedWithLongHistory(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	changes := slices.Repeat([]string{event("changed", charge)}, 8)
+	in.Play("1", wording.Completed, event("placed", charge), changes[0])
+	in.write("1", "changed")
+	givenUp := in.sagas("1")[2].ID
+	require.NoError(t, in.Store.Skip(t.Context(), givenUp, "pay", saga.Do, by))
+	in.Play("1", wording.PartlyCompleted, changes...)
+
+	listed := in.list(inspect.Filter{Status: wording.PartlyCompleted})
+	require.Equal(t, "Partly completed. An operator gave up on the charge.", listed[0].Headline.String())
+	why, err := inspect.Why(t.Context(), in.StatusConfig, givenUp.String())
+	require.NoError(t, err)
+	require.Contains(t, why.Next.String(), givenUp.String()+" pay --not-needed", "the order's ID would be ambiguous")
+	activity, err := inspect.ReadActivity(t.Context(), in.StatusConfig, inspect.Ranges[1])
+	require.NoError(t, err)
+	require.EqualValues(t, 1, activity.Total.PartlyCompleted)
 }

@@ -17,12 +17,13 @@ func StatusOf(v sagastore.SagaView) wording.Status {
 
 // statusMarks holds the marks of the steps that have a status.
 var statusMarks = map[wording.Status]wording.Mark{
-	wording.NeedsAction:  wording.MarkNeedsAction,
-	wording.Waiting:      wording.MarkWaiting,
-	wording.InProgress:   wording.MarkInProgress,
-	wording.PartlyUndone: wording.MarkRemains,
-	wording.Undone:       wording.MarkUndone,
-	wording.Completed:    wording.MarkDone,
+	wording.NeedsAction:     wording.MarkNeedsAction,
+	wording.Waiting:         wording.MarkWaiting,
+	wording.InProgress:      wording.MarkInProgress,
+	wording.PartlyUndone:    wording.MarkRemains,
+	wording.PartlyCompleted: wording.MarkGivenUp,
+	wording.Undone:          wording.MarkUndone,
+	wording.Completed:       wording.MarkDone,
 }
 
 // MarkOf returns the state of a step in words. Its saga must have been passed to Explain.
@@ -30,6 +31,8 @@ func MarkOf(t sagastore.StepView) wording.Mark {
 	switch {
 	case t.Status != "":
 		return statusMarks[t.Status]
+	case t.IsUnsentNotice():
+		return wording.MarkNotSent
 	case t.State == saga.Rejected:
 		return wording.MarkRejected
 	case t.State == saga.Skipped, t.InDoubt():

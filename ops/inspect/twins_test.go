@@ -34,6 +34,8 @@ func TestSQL_AgreesWithGo(t *testing.T) {
 			h.compareTwins(inspect.SagaTwins, seen)
 		}
 	}
+	h.giveUp()
+	h.order++
 	h.repeatCreate()
 	h.compareTwins(inspect.SagaTwins, seen)
 
@@ -70,6 +72,15 @@ func (h *history) leaveEffect() {
 	h.call("once", saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
 	h.cancel(2)
 	require.NoError(h, h.store.Skip(h.Context(), eventID(1), "once", saga.Undo, by))
+}
+
+// giveUp makes the current order partly completed.
+func (h *history) giveUp() {
+	h.Helper()
+	h.read(1, destinations...)
+	for _, name := range []string{"once", "twice", "pivot"} {
+		require.NoError(h, h.store.Skip(h.Context(), eventID(10*h.order+1), name, saga.Do, by))
+	}
 }
 
 // createTwice completes order 1, and gives it an extra create.

@@ -82,6 +82,7 @@ var verdicts = map[inspect.Action]string{
 	inspect.AcceptConflict:  "takes the conflicting result",
 	inspect.Manual:          "was completed manually",
 	inspect.Skip:            "is skipped",
+	inspect.NotNeeded:       "is no longer needed",
 	inspect.DismissConflict: "keeps its result despite the conflict",
 }
 
@@ -126,6 +127,8 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 		return store.AcceptConflict(ctx, id, r.Destination, dir, endpoint.NewReviser(store), by)
 	case inspect.Skip:
 		return store.Skip(ctx, id, r.Destination, dir, by)
+	case inspect.NotNeeded:
+		return store.ResolveNotNeeded(ctx, id, r.Destination, dir, by)
 	case inspect.DismissConflict:
 		return store.DismissConflict(ctx, id, r.Destination, dir, by)
 	case inspect.Happened, inspect.Manual:

@@ -14,8 +14,8 @@ import (
 // view are never stored.
 type SagaView struct {
 	*saga.Saga
-	// Aggregate contains the saga. It has all of its sagas unless this one has finished. Env is as of the same moment,
-	// so transitions can be tried on a clone.
+	// Aggregate contains the saga. It has all of its sagas if this one is unfinished or lacks a call. Env is as of the
+	// same moment, so transitions can be tried on a clone.
 	Aggregate *saga.Aggregate
 	Env       saga.Env
 	// Steps holds the steps of Saga in display order.
@@ -41,6 +41,8 @@ type StepView struct {
 	Deadline *time.Time
 	// Debt reports that the step is parked with a rejection that compensation would not settle; see saga.Saga.IsDebt.
 	Debt bool
+	// Lacking reports that the call was given up and is still missing; see saga.Saga.Lacks.
+	Lacking bool
 
 	// The store sets these fields. Key is the Idempotency-Key sent with every attempt. Reported is the outcome of the
 	// delivered result while a conflict is open, or zero if that result was erased.
@@ -92,6 +94,7 @@ func stepViewsOf(s *saga.Saga) []StepView {
 	views := make([]StepView, len(s.Steps))
 	for i, t := range s.Steps {
 		views[i].Step = t
+		views[i].Lacking = s.Lacks(t)
 		if t.State == saga.Parked {
 			views[i].Debt = s.IsDebt(t) && t.Code != saga.ReasonCreateCompensated
 		} else {

@@ -21,6 +21,7 @@ type SagaJSON struct {
 	Cause            string         `json:"rejectedBy,omitempty"`
 	TimedOut         bool           `json:"timedOut,omitempty"`
 	RemainingEffects []string       `json:"remainingEffects,omitempty"`
+	GivenUp          []string       `json:"givenUp,omitempty"`
 	Repeat           bool           `json:"repeat,omitempty"`
 	RejectedChange   bool           `json:"rejectedChange,omitempty"`
 	CancelWaits      bool           `json:"cancelWaits,omitempty"`
@@ -53,6 +54,7 @@ type StepJSON struct {
 	UpdatedAt     time.Time       `json:"updatedAt"`
 	Conflict      string          `json:"conflict,omitempty"`
 	Debt          bool            `json:"debt,omitempty"`
+	GivenUp       bool            `json:"givenUp,omitempty"`
 	EffectRemains bool            `json:"effectRemains,omitempty"`
 	Waits         string          `json:"waits,omitempty"`
 	Next          suggest.Inline  `json:"next,omitzero"`
@@ -68,7 +70,7 @@ func (v SagaView) JSON() SagaJSON {
 	return SagaJSON{
 		ID: v.ID.String(), EventType: v.EventType, Source: v.Aggregate.Type, AggregateID: v.Aggregate.Key, Version: v.Version,
 		State: v.ReportedState(), Attention: v.Attention, Reason: v.Reason, Cause: v.RejectedBy(), TimedOut: v.TimedOut,
-		RemainingEffects: v.RemainingEffects(), Repeat: v.Kind == saga.Repeat, RejectedChange: v.RejectedChange,
+		RemainingEffects: v.RemainingEffects(), GivenUp: v.GivenUp(), Repeat: v.Kind == saga.Repeat, RejectedChange: v.RejectedChange,
 		CancelWaits: v.CancelWaits, Kept: v.Kept(), Waits: v.Waits, Next: v.Next,
 		CreatedAt: v.CreatedAt, UpdatedAt: v.UpdatedAt, Steps: steps,
 	}
@@ -80,7 +82,7 @@ func (t StepView) json() StepJSON {
 		Code: t.Code, Error: t.Error, InDoubt: t.InDoubt() && (!t.Pending() || t.State == saga.Parked),
 		Attempt: t.Attempt, SpecVersion: t.SpecVersion, Resolution: t.Resolution, Reason: t.Reason,
 		DueAt: timeOrNil(t.Due), Outage: t.Outage, UpdatedAt: t.UpdatedAt, Conflict: t.Conflict.String(),
-		Debt: t.Debt, EffectRemains: t.EffectRemains(), Waits: t.Waits, Next: t.Next, StepDetails: t.StepDetails,
+		Debt: t.Debt, GivenUp: t.Lacking, EffectRemains: t.EffectRemains(), Waits: t.Waits, Next: t.Next, StepDetails: t.StepDetails,
 	}
 	if t.Pending() {
 		out.Pending = t.Response.Kind.String()

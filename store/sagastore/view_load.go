@@ -56,7 +56,7 @@ func (s *Store) SagasByID(ctx context.Context, ids []saga.ID) ([]SagaView, error
 // views returns the sagas that a clause selects from ebb.sagas, in its order.
 func (s *Store) views(ctx context.Context, clause string, args ...any) ([]SagaView, error) {
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id, "+UnfinishedSQL+" FROM ebb.sagas "+clause, args...)
+	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id, "+UnfinishedSQL+" OR lacks_call FROM ebb.sagas "+clause, args...)
 	scopes, err := pgx.CollectRows(rows, scanViewScope)
 	if err != nil {
 		return nil, fmt.Errorf("select sagas: %w", err)
@@ -71,13 +71,13 @@ func (s *Store) views(ctx context.Context, clause string, args ...any) ([]SagaVi
 	return views, nil
 }
 
-// scanViewScope returns what the view of a saga requires. Only an unfinished one requires its whole history, because
-// operator actions are tried on it.
+// scanViewScope returns what the view of a saga requires. Only one that is unfinished or lacks a call requires its whole
+// history, because operator actions are tried on it.
 func scanViewScope(row pgx.CollectableRow) (loadScope, error) {
 	scope := loadScope{from: noHistory}
-	var unfinished bool
-	err := row.Scan((*[16]byte)(&scope.saga), &scope.key.Type, &scope.key.ID, &unfinished)
-	if unfinished {
+	var hasActions bool
+	err := row.Scan((*[16]byte)(&scope.saga), &scope.key.Type, &scope.key.ID, &hasActions)
+	if hasActions {
 		scope.from = wholeHistory
 	}
 	return scope, err
