@@ -80,7 +80,7 @@ func TestG09_CancelBeforeIngest(t *testing.T) {
 	b.start(longInterval)
 	b.kafka.Canceled(stream.EventID(101), 1, 2)
 	b.awaitConsumed()
-	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.cancel_markers WHERE aggregate_id = '1' AND version = 2"))
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.cancel_markers WHERE aggregate_id = '1' AND version = 3"))
 	b.read("stock", 1)
 	b.read("billing", 1)
 	require.Equal(t, "COMPENSATED", b.state(1))
@@ -172,7 +172,7 @@ func TestCompensator_PoisonRecordsDoNotBlock(t *testing.T) {
 	b.await(1, "COMPENSATING")
 	b.awaitConsumed()
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters"))
-	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.cancel_markers WHERE aggregate_id = '8' AND version = 3"))
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.cancel_markers WHERE aggregate_id = '8' AND version = 4"))
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.cancel_markers"))
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.sagas"))
 }

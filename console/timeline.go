@@ -119,13 +119,15 @@ const (
 func timelineOf(events []inspect.Event, sagas []sagastore.SagaView) []eventView {
 	cancels := map[int64]bool{}
 	for _, e := range events {
-		cancels[e.Version] = cancels[e.Version] || e.Cancels
+		if e.Cancels {
+			cancels[saga.CancelLimit(e.Version)] = true
+		}
 	}
 	var out []eventView
 	for _, e := range events {
 		v := eventView{Event: e}
 		if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.ID.String() == e.ID }); i >= 0 {
-			v.addSaga(sagas[i], !cancels[sagas[i].CancelVersion] || sagas[i].CancelVersion == 0)
+			v.addSaga(sagas[i], !cancels[sagas[i].CancelVersion])
 		}
 		if e.Cancels {
 			v.addCanceled(sagas)
@@ -156,7 +158,7 @@ func (v *eventView) addSaga(s sagastore.SagaView, withUndos bool) {
 
 // addCanceled adds the undo steps of the sagas that the event has canceled.
 func (v *eventView) addCanceled(sagas []sagastore.SagaView) {
-	canceled := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return s.CancelVersion != v.Version })
+	canceled := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return s.CancelVersion != saga.CancelLimit(v.Version) })
 	var lanes []lane
 	for _, s := range slices.Backward(canceled) {
 		for _, l := range lanesOf(s, saga.Undo) {

@@ -11,7 +11,7 @@ import (
 type Aggregate struct {
 	Type string
 	Key  string
-	// Sagas is sorted by Version. At equal versions, creates come first, and then the ID decides.
+	// Sagas is sorted by Version. At equal versions, creates come first and cancels last, and then the ID decides.
 	//
 	// To avoid loading a long history or queue, the caller may omit sagas that the transition neither reads
 	// nor changes. It must include:
@@ -30,7 +30,7 @@ type Aggregate struct {
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
 	// the lock, and is zero if all sagas are loaded.
 	SeqBase int64
-	// CancelMarker is the version of the latest cancel, or zero. Events with a lower version are
+	// CancelMarker is the [CancelLimit] of the latest cancel, or zero. Events with a lower version are
 	// canceled. CancelReason is its reason, which is never empty.
 	CancelMarker int64
 	CancelReason string
@@ -60,7 +60,7 @@ type Saga struct {
 	Attention string
 	// Reason is the reason for compensation.
 	Reason string
-	// CancelVersion is the version of the cancel that compensated the saga, OperatorCancel, or zero.
+	// CancelVersion is the [CancelLimit] of the cancel that compensated the saga, OperatorCancel, or zero.
 	CancelVersion int64
 	// FailingSince is when the saga became FAILING, or zero if it has not.
 	FailingSince Instant
@@ -78,7 +78,7 @@ type Saga struct {
 	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
 	// Only the first saga of a lifecycle has one.
 	PendingDecision string
-	// PendingCancelVersion is the version of the latest cancel that followed a pivot, or zero. It
+	// PendingCancelVersion is the [CancelLimit] of the latest cancel that followed a pivot, or zero. It
 	// remains set after the decision.
 	PendingCancelVersion int64
 	// LostFrom and LostUntil bound a period for which the saga store lost data, or are zero. An
@@ -251,7 +251,7 @@ func (r *Rules) KeyPolicy(dir Direction) KeyPolicy {
 
 // canResend reports whether a request can be resent without duplicating its effect.
 func (r *Rules) canResend(dir Direction) bool {
-	return r.KeyPolicy(dir).Idempotency != NotIdempotent || dir == Undo && r.UndoByKey
+	return r.KeyPolicy(dir).Idempotency != NotIdempotent
 }
 
 // resolvable reports whether Ebb can determine the outcome of an in-doubt step in direction dir.
@@ -356,15 +356,21 @@ func (a *Aggregate) insert(s *Saga) {
 }
 
 func compareSagas(x, y *Saga) int {
-	switch {
-	case x.Version != y.Version:
+	if x.Version != y.Version {
 		return cmp.Compare(x.Version, y.Version)
-	case x.isAttempt() && !y.isAttempt():
-		return -1
-	case y.isAttempt() && !x.isAttempt():
-		return 1
 	}
-	return slices.Compare(x.ID[:], y.ID[:])
+	return cmp.Or(cmp.Compare(x.rankInVersion(), y.rankInVersion()), slices.Compare(x.ID[:], y.ID[:]))
+}
+
+// rankInVersion orders the events that share a version, as when one transaction places an order and edits it.
+func (s *Saga) rankInVersion() int {
+	switch {
+	case s.isAttempt():
+		return 0
+	case s.Kind == Canceling:
+		return 2
+	}
+	return 1
 }
 
 // isAttempt reports whether the saga's event is a create that is not a repeat.

@@ -2,14 +2,30 @@ package saga
 
 import (
 	"errors"
+	"math"
 	"slices"
 )
 
 // ErrNoPendingDecision is returned by Keep for a saga without a pending decision.
 var ErrNoPendingDecision = errors.New("no cancel is waiting for a decision")
 
+// CancelLimit returns the lowest version that a cancel event with the given version does not cover. A cancel comes
+// last among the events of its version, so it covers them too.
+func CancelLimit(eventVersion int64) int64 { return min(eventVersion, math.MaxInt64-1) + 1 }
+
+// isCancelWithLimit reports whether s is the saga of the cancel event that has the given limit.
+func (s *Saga) isCancelWithLimit(limit int64) bool {
+	return s.Kind == Canceling && CancelLimit(s.Version) == limit
+}
+
+// precedesCancel reports whether s comes before the cancel that has the given limit.
+func (s *Saga) precedesCancel(limit int64) bool {
+	return s.Version < limit && !s.isCancelWithLimit(limit)
+}
+
 // Cancel cancels every event of the aggregate below version, including those that have not been
-// consumed yet. It is idempotent.
+// consumed yet. Pass the [CancelLimit] of the cancel event, or the version of the first create that it
+// spares. Cancel is idempotent.
 //
 // The cancel gets one decision for each lifecycle. If a pivot has succeeded, or the lifecycle has a pivot
 // event, the decision is Policy.KeepAfterPivot or an operator's. If a pivot may still succeed, the cancel
@@ -61,7 +77,7 @@ func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PendingCancelVersion 
 // those that are meant to follow an earlier cancel, so that canceling twice does not undo a cancellation fee.
 func (a *Aggregate) coveredBy(sagas []*Saga, version int64) []*Saga {
 	return slices.DeleteFunc(forward(sagas), func(s *Saga) bool {
-		return s.Version >= version || s.isMeantToFollowCancelOf(a.createOf(s))
+		return !s.precedesCancel(version) || s.isMeantToFollowCancelOf(a.createOf(s))
 	})
 }
 
@@ -118,7 +134,7 @@ func (a *Aggregate) meetsPivot(covered []*Saga) bool {
 // rejected or undone.
 func (a *Aggregate) hasTimedOutPivot() bool {
 	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool {
-		return s.TimedOut && s.State.BeingCompensated() && s.Version < a.CancelMarker && s.mayBePastPivot()
+		return s.TimedOut && s.State.BeingCompensated() && s.precedesCancel(a.CancelMarker) && s.mayBePastPivot()
 	})
 }
 
@@ -177,7 +193,7 @@ func (a *Aggregate) Keep(env Env, id ID) error {
 	case s.PendingDecision == "":
 		return ErrNoPendingDecision
 	}
-	if s.hasPendingOperatorCancel() && s.Version < a.CancelMarker && a.isLifecyclePastPivot(s) {
+	if s.hasPendingOperatorCancel() && s.precedesCancel(a.CancelMarker) && a.isLifecyclePastPivot(s) {
 		s.PendingCancelVersion = a.CancelMarker
 	}
 	s.PendingDecision = ""
@@ -206,7 +222,7 @@ func (a *Aggregate) applyPendingCancel(env Env, s *Saga, reason string) {
 	version := s.PendingCancelVersion
 	covered := forward(a.cancelScopeOf(s))
 	if version != OperatorCancel {
-		covered = slices.DeleteFunc(covered, func(x *Saga) bool { return x.Version >= version && !x.hasRunPivot() })
+		covered = slices.DeleteFunc(covered, func(x *Saga) bool { return !x.precedesCancel(version) && !x.hasRunPivot() })
 	}
 	a.cancelAll(env, slices.Concat(covered, a.dependentsOf(covered)), version, reason)
 }

@@ -106,7 +106,7 @@ func (a *Aggregate) dropOnArrival(env Env, s *Saga, code ReasonCode, reason stri
 
 // isCanceledOnArrival reports whether a cancel has overtaken the new saga s, and has been applied.
 func (a *Aggregate) isCanceledOnArrival(s *Saga) bool {
-	return s.Version < a.CancelMarker && !s.isMeantToFollowCancelOf(a.createOf(s)) && !a.joinsProtectedLifecycle(s)
+	return s.precedesCancel(a.CancelMarker) && !s.isMeantToFollowCancelOf(a.createOf(s)) && !a.joinsProtectedLifecycle(s)
 }
 
 // joinsProtectedLifecycle reports whether a pivot has kept the cancel from compensating the lifecycle of

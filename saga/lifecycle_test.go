@@ -224,10 +224,10 @@ func TestT01_UndoneCreateUndoesItsLifecycle(t *testing.T) {
 	events := func(plans ...[]int) func(*bounds) { return func(b *bounds) { b.plans = plans } }
 	checkAll(t, map[string]bounds{
 		"edited after the cancel":     edited(faults(1), cancelAt(15)),
-		"with the cancel's version":   edited(faults(1), cancelAt(20)),
+		"with the cancel's version":   edited(faults(1), cancelAt(saga.CancelLimit(20))),
 		"the cancel arrives late":     edited(faults(1), cancelAt(15), lateCancel),
 		"while the cancel waits":      edited(events([]int{authorize, capture}, []int{authorize}), faults(1), cancelAt(15)),
-		"the cancel has a call":       edited(isCancel, faults(1), cancelAt(20)),
+		"the cancel has a call":       edited(isCancel, faults(1), cancelAt(saga.CancelLimit(20))),
 		"a notice follows the cancel": edited(events([]int{authorize}, []int{label}), notice(label), faults(1), cancelAt(15)),
 		"a debt follows the cancel":   edited(parksRejections, cancelAt(15), retries(1), resolutions(1), compensations(1)),
 		"data loss":                   edited(loss, cancelAt(15)),

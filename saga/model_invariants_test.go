@@ -212,7 +212,7 @@ func (w *world) checkCreate(e, d int) {
 func (w *world) deliverUndo(e, d int) {
 	me := undoUnit{e, d}
 	if w.undid[e][d] > 0 {
-		if !w.retainsKey(e, d, undo) && !w.rules[d].UndoByKey {
+		if !w.retainsKey(e, d, undo) {
 			w.violate("%s was undone twice", me)
 		}
 		return
@@ -369,7 +369,9 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 	}
 }
 
-func (w *world) cancels(s *saga.Saga) bool { return w.canceled && s.Version < w.b.cancel }
+func (w *world) cancels(s *saga.Saga) bool {
+	return w.canceled && s.Version < w.b.cancel && s.Kind != saga.Canceling
+}
 
 // rejected reports whether s has a rejection or timeout that triggers compensation.
 func (w *world) rejected(s *saga.Saga) bool {

@@ -99,7 +99,7 @@ func (w *world) isApproved(e int) bool {
 // isMeantForCanceledOrder reports whether s is the cancel, or has only notices and does not precede the cancel.
 func (w *world) isMeantForCanceledOrder(s *saga.Saga) bool {
 	onlyNotices := !slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return !isNotice(t) })
-	return w.canceled && s.Version >= w.b.cancel && (s.Kind == saga.Canceling || onlyNotices)
+	return w.canceled && !w.cancels(s) && (s.Kind == saga.Canceling || onlyNotices)
 }
 
 // mayFollowUndoneCreate reports whether s may stand after its create was undone, without a pivot event before it.

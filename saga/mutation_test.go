@@ -99,7 +99,7 @@ func mutations() []mutation {
 			{"claim.go", "if t.State == Ready && (!a.mayStart(s, t)", "$0 && !MUTATED"},
 		}},
 		{"a cancel ignores events consumed later", faulty, []edit{
-			{"ingest.go", "return s.Version < a.CancelMarker", "$0 && !MUTATED"},
+			{"ingest.go", "return s.precedesCancel(a.CancelMarker)", "$0 && !MUTATED"},
 			{"ingest.go", "expectBy Instant) {\n\ts := a.Find(ev.ID)", "$0\n if MUTATED { a.CancelMarker = 0 }"},
 		}},
 		{"a rejected create compensates only its own saga", faulty, []edit{

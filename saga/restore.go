@@ -302,7 +302,7 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 	if !s.isForward() {
 		return
 	}
-	if cause == "" && s.Version < a.CancelMarker { // restoreCancel has left it to a pivot
+	if cause == "" && s.precedesCancel(a.CancelMarker) { // restoreCancel has left it to a pivot
 		s.CancelVersion = a.CancelMarker
 		s.abandonPivots()
 	}

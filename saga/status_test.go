@@ -30,7 +30,7 @@ func newShopOrder(t *testing.T) *shopOrder { return &shopOrder{t: t, env: Env{No
 func (o *shopOrder) write(kind EventKind, version int64, dests ...string) *Saga {
 	ev := Event{ID: ID{byte(100 - len(o.Sagas))}, Type: kind.String(), Kind: kind, Version: version}
 	if kind == Canceling {
-		o.Cancel(o.env, version, "canceled")
+		o.Cancel(o.env, CancelLimit(version), "canceled")
 	}
 	var plan []Planned
 	for _, dest := range dests {
@@ -99,6 +99,15 @@ func TestStatus_EventsAroundCancel(t *testing.T) {
 	o.run(wording.NeedsAction)
 	require.NoError(t, o.RetryAndPark(o.env, owed.ID, "label", Do))
 	o.run(wording.PartlyUndone, "do label", "do email")
+}
+
+func TestStatus_CancelWithVersionOfItsCreate(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 0, "pay")
+	o.run(wording.Completed, "do pay")
+	o.write(Canceling, 0, "fee")
+	o.run(wording.Undone, "undo pay", "do fee")
 }
 
 func TestStatus_ChangeWithVersionOfRejectedCreate(t *testing.T) {

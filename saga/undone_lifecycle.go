@@ -82,7 +82,7 @@ func (s *Saga) isUndoneCreate() bool { return s.Kind == Create && !s.isForward()
 
 // followsCancelOf reports whether the service has canceled create, and wrote s no earlier than that cancel.
 func (s *Saga) followsCancelOf(create *Saga) bool {
-	return create.CancelVersion > 0 && s.Version >= create.CancelVersion
+	return create.CancelVersion > 0 && !s.precedesCancel(create.CancelVersion)
 }
 
 // isMeantToFollowCancelOf reports whether s is the service's cancel of create, or only sends notices after it.
@@ -90,7 +90,7 @@ func (s *Saga) isMeantToFollowCancelOf(create *Saga) bool {
 	if create == nil || !s.followsCancelOf(create) {
 		return false
 	}
-	isTheCancel := s.Kind == Canceling && s.Version == create.CancelVersion
+	isTheCancel := s.isCancelWithLimit(create.CancelVersion)
 	return isTheCancel || !slices.ContainsFunc(s.Steps, (*Step).isRequired)
 }
 

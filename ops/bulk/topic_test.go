@@ -147,5 +147,5 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	require.Equal(t, "cancels its order", plan.Results[1].Result)
 	_, err = r.Execute(t.Context(), Redrive, plan.ID, by)
 	require.NoError(t, err)
-	require.Equal(t, 5, b.count("SELECT sum(version) FROM ebb.cancel_markers"))
+	require.Equal(t, 6, b.count("SELECT sum(version) FROM ebb.cancel_markers"))
 }

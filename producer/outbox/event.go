@@ -43,9 +43,8 @@ type Event struct {
 	// Version is the aggregate's version after this event. It must not be negative.
 	//
 	// If the source file maps fields.version, Ebb orders the aggregate's events by Version, so give
-	// each event a higher one than the event before it. That includes a cancel, which undoes only
-	// the events with a lower version. Zero has no special meaning: a cancel with version zero
-	// undoes nothing, and `ebb status` reports its order as "Canceled, but not undone".
+	// each event a higher one than the event before it. Among events with the same version, a create
+	// comes first and a cancel last. Zero has no special meaning.
 	//
 	// If the source file does not map it, Ebb orders events by Kafka offset, and Version can be zero.
 	Version int64

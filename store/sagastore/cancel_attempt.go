@@ -53,7 +53,7 @@ func (u *unitOfWork) limitToAttempt(ctx context.Context, c *Cancel) error {
 	if err != nil {
 		return err
 	}
-	if next != nil && next.Version < c.stored.version {
+	if next != nil && next.Version < c.stored.coversBelow {
 		_, err = u.tx.Exec(ctx, `UPDATE ebb.cancels SET covers_below = $5
 WHERE (aggregate_type, aggregate_id, version, event_id) = ($1, $2, $3, $4)`,
 			c.Aggregate.Type, c.Aggregate.ID, c.stored.version, [16]byte(c.Event), next.Version)
@@ -92,5 +92,5 @@ func (u *unitOfWork) findNextAttempt(ctx context.Context, c *Cancel) (*saga.Saga
 	if named == nil {
 		return nil, nil
 	}
-	return l.agg.NextAttempt(named, c.stored.version, slices.Collect(maps.Keys(c.attempts))), nil
+	return l.agg.NextAttempt(named, c.stored.coversBelow, slices.Collect(maps.Keys(c.attempts))), nil
 }

@@ -50,7 +50,7 @@ type knownCancel struct {
 	// uniqueHash and repeats are the result of comparing it with the earlier cancels.
 	uniqueHash []byte
 	repeats    bool
-	// coversBelow is version, unless limitToAttempt has lowered it.
+	// coversBelow is the saga.CancelLimit of version, unless limitToAttempt has lowered it.
 	coversBelow int64
 }
 
@@ -182,16 +182,16 @@ func (c *catalog) isOldCancel(e *Event) bool {
 func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, compared comparison, prior priorEvents) error {
 	at := u.createdAt(e)
 	prior.cancels[e.Aggregate] = append(prior.cancels[e.Aggregate], &knownCancel{
-		event: e.ID, eventType: e.Type, digest: e.digest(), version: e.Version, coversBelow: e.Version,
+		event: e.ID, eventType: e.Type, digest: e.digest(), version: e.Version, coversBelow: saga.CancelLimit(e.Version),
 		uniqueHash: compared.hash, repeats: compared.repeats,
 	})
 	prior.timelines.add(e, at)
 	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
 	partition, created_at, published_id, type, unique_hash, repeats, reason, covers_below)
-VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $3) ON CONFLICT DO NOTHING`,
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, e.Version, [16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID),
 		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type), compared.hash, compared.repeats,
-		sanitize(u.cancelReason(e)))
+		sanitize(u.cancelReason(e)), saga.CancelLimit(e.Version))
 	if err != nil {
 		return fmt.Errorf("save cancel: %w", err)
 	}
@@ -202,7 +202,7 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $3) ON CONF
 // that every consumer applies the limit that the first one has stored.
 func (u *unitOfWork) cancelOf(e *Event, stored *knownCancel, isNew bool) *Cancel {
 	out := &Cancel{
-		Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: u.cancelReason(e),
+		Event: e.ID, Aggregate: e.Aggregate, Version: stored.coversBelow, Reason: u.cancelReason(e),
 		stored: stored, lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
 	}
 	if isNew {

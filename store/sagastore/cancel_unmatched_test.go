@@ -101,14 +101,14 @@ func TestUnmatchedCancel_StillUndoesKnownEvents(t *testing.T) {
 	require.Equal(t, []string{"booking/bk open"}, h.unmatched())
 }
 
-// A service that maps a version but never sets it writes zero for both events.
-func TestUnmatchedCancel_VersionIsNotAboveTheCreate(t *testing.T) {
+// A cancel with the version of its create covers it, even if the service never sets a version.
+func TestUnmatchedCancel_VersionIsBelowTheCreate(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("pay"))
 	b.read("pay", event(1, "OrderCreated", "1", 0), event(2, "OrderCanceled", "1", 0))
 	b.read("pay", event(3, "OrderCreated", "2", 1), event(4, "OrderCanceled", "2", 0))
 	b.read("pay", event(5, "OrderCreated", "3", 1), event(6, "OrderCanceled", "3", 1))
-	require.Equal(t, []string{"order/1 open", "order/2 open", "order/3 open"}, b.unmatched())
+	require.Equal(t, []string{"order/2 open"}, b.unmatched())
 }
 
 func TestUnmatchedCancel_EarlierCreateClosesIt(t *testing.T) {

@@ -19,8 +19,8 @@ type Signal struct {
 	Begin *Begin
 }
 
-// Cancel is a cancel event. The aggregate's events with lower versions are compensated or never
-// executed.
+// Cancel is a cancel event. The aggregate's events below Version are compensated or never executed.
+// Version is the event's [saga.CancelLimit], or lower if the event names an earlier attempt.
 type Cancel struct {
 	Event     saga.ID
 	Aggregate Key

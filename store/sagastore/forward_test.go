@@ -21,7 +21,7 @@ func isPivot(r *saga.Rules) { r.Pivot = true }
 // cancelBelow cancels the order's events below version, as the compensator does.
 func (b *testBundle) cancelBelow(order string, version int64) {
 	b.t.Helper()
-	cancel := event(900+int(version), "OrderCanceled", order, version)
+	cancel := event(900+int(version), "OrderCanceled", order, version-1)
 	cancel.Body = []byte(`{"reason":"changed their mind"}`)
 	records := []Record{{Position: Position{"orders", 0, b.offset.Add(1)}, Event: cancel}}
 	_, err := b.Ingest(b.t.Context(), Poll{Reader: Reader{Name: "ebb.compensator.order"}, Records: records})

@@ -25,7 +25,7 @@ const RejectedChangeSQL = `(` + FailedChangeSQL + ` AND NOT EXISTS (SELECT FROM 
 		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0)))`
 
 // SagaOrderSQL sorts the rows of ebb.sagas that belong to one aggregate like saga.Aggregate.Sagas.
-const SagaOrderSQL = "aggregate_version, kind NOT IN ('create', 'extra_create'), id"
+const SagaOrderSQL = "aggregate_version, kind NOT IN ('create', 'extra_create'), kind = 'cancel', id"
 
 // UnfinishedSQL is saga.Saga.Unfinished for a row of ebb.sagas.
 const UnfinishedSQL = "(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened)"

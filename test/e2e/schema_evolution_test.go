@@ -112,7 +112,7 @@ func TestSchemaEvolution(t *testing.T) {
 	require.Equal(t, `{"orderId":4602,"totalAmount":12.340,"state":"REFUNDED"}`, string(s.calls("4602", simulator.FraudCheck, "")[0].Body),
 		"no precision is lost")
 
-	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 1`, id),
+	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 2`, id),
 		"a cancel needs only its headers, and version 1 has no predecessor")
 	s.until(func() (bool, string) {
 		got := s.ordersText(`SELECT coalesce(string_agg(reason, ', '), '') FROM orders.dead_letters WHERE key = $1`, []byte(id))

@@ -27,9 +27,9 @@ CREATE TABLE ebb.sagas (
 	failed_with_create     boolean     NOT NULL DEFAULT false, -- compensated because its create failed, and not by a cancel
 	outlives_create        boolean     NOT NULL DEFAULT false, -- its create was undone, and it was not compensated with it
 	failing_since          timestamptz,
-	cancel_version         bigint      NOT NULL DEFAULT 0, -- version of the cancel that triggered compensation; -1 for an operator
+	cancel_version         bigint      NOT NULL DEFAULT 0, -- covers_below of the cancel that triggered compensation; -1 for an operator
 	pending_decision       text        NOT NULL DEFAULT '', -- reason for a cancel that followed a pivot; set on the lifecycle's first saga
-	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- version of the latest such cancel
+	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- covers_below of the latest such cancel
 	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
 	lacks_call             boolean     NOT NULL DEFAULT false, -- RUNNING or COMPLETED, and an operator has given up on a required call
 	lost_from              timestamptz, -- start of the period lost in a restore
@@ -397,7 +397,7 @@ CREATE TABLE ebb.dead_letters (
 	webhook         text        NOT NULL DEFAULT '', -- for a delayed outcome, the source whose webhook retries it
 	retry_at        timestamptz NOT NULL DEFAULT clock_timestamp(), -- when a delayed outcome is due, or its lease expires
 	cancel_source   text        NOT NULL DEFAULT '', -- for an unmatched cancel, its aggregate type; key is then the aggregate ID
-	cancel_version  bigint      NOT NULL DEFAULT 0, -- version of that cancel
+	cancel_version  bigint      NOT NULL DEFAULT 0, -- covers_below of that cancel
 	source          text        NOT NULL DEFAULT '', -- for an unmentioned event, the source that read it
 	aggregate_value text        NOT NULL DEFAULT '', -- its value of fields.aggregate, if that is mapped
 	event_type      text        NOT NULL DEFAULT '', -- and its type
@@ -472,7 +472,7 @@ CREATE TABLE ebb.cancels (
 	created_at     timestamptz NOT NULL,
 	unique_hash    bytea, -- as in ebb.events
 	repeats        boolean     NOT NULL DEFAULT false, -- it is the same event as an earlier cancel, and was not applied
-	covers_below   bigint      NOT NULL, -- version, or that of the create after the attempt that it names
+	covers_below   bigint      NOT NULL, -- version + 1, or the version of the create after the attempt that it names
 	reason         text        NOT NULL DEFAULT '', -- for a recovery, which applies the cancel later; empty once erased
 	PRIMARY KEY (aggregate_type, aggregate_id, version, event_id)
 );
