@@ -44,6 +44,8 @@ func TestEndings(t *testing.T) {
 		{"second-card-while-pending", testSecondCardWhilePending},
 		{"first-card-canceled-late", testFirstCardCanceledLate},
 		{"shipped-before-payment-fails", testShippedBeforePaymentFails},
+		{"shipped-after-cancel", testShippedAfterCancel},
+		{"return-after-write-off", testReturnAfterWriteOff},
 		{"order-from-before-ebb", testOrderFromBeforeEbb},
 		{"cancel-after-retention", testCancelAfterRetention},
 	} {
@@ -264,6 +266,33 @@ func testShippedBeforePaymentFails(t *testing.T, in *installation, orderID strin
 	require.NoError(t, resolve(orderID, "capture", "--skip")(t.Context(), in.stack, orderID))
 	require.Empty(t, in.awaitIdle(t))
 	require.Contains(t, orderIDs(in.sagas(t, "--status", "partly-completed")), orderID)
+}
+
+func testShippedAfterCancel(t *testing.T, in *installation, orderID string) {
+	in.playSteps(t, orderID,
+		step{"place", place(fakeapi.CardValid, "DE"), "confirmed"},
+		step{"cancel", cancel, "canceled"},
+	)
+	in.writeEvent(t, orderID, "order.shipped", fmt.Sprintf(`{"orderId": %q, "total": 5450}`, orderID))
+	require.Contains(t, in.awaitIdle(t), orderID)
+
+	require.NoError(t, resolve(orderID, "capture", "--skip")(t.Context(), in.stack, orderID))
+	require.Empty(t, in.awaitIdle(t))
+	require.Equal(t, undone, in.ledger(orderID))
+}
+
+func testReturnAfterWriteOff(t *testing.T, in *installation, orderID string) {
+	expiredAuthorization.incur(t, in, orderID)
+	in.playSteps(t, orderID, step{"give up", resolve(orderID, "capture", "--skip"), "written_off"})
+
+	// Unlike the shop, this service accepts a return for an unpaid order.
+	in.writeEvent(t, orderID, "item.returned", fmt.Sprintf(`{"orderId": %q, "returnId": "r-1", "amount": 1250}`, orderID))
+	require.Contains(t, in.awaitIdle(t), orderID)
+	require.NoError(t, resolve(orderID, "refund", "--skip")(t.Context(), in.stack, orderID))
+
+	settle := resolve(orderID, "capture", "--manual", "bank transfer 4711", "--without-response")
+	in.playSteps(t, orderID, step{"pay after all", settle, "paid"})
+	require.Equal(t, expiredAuthorization.ledger, in.ledger(orderID))
 }
 
 func testOrderFromBeforeEbb(t *testing.T, in *installation, orderID string) {
