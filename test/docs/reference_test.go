@@ -93,7 +93,7 @@ func TestStates_AreDrawnAndListed(t *testing.T) {
 	diagrams := mermaidBlock.FindAllStringSubmatch(page, 2)
 	require.Len(t, diagrams, 2)
 	node := regexp.MustCompile(`\b([A-Z_]+)\(\[?([^\])]+)`)
-	sagaStates := append(stateNames(saga.ParseState), saga.PartiallyCompensated)
+	sagaStates := append(stateNames(saga.ParseState), saga.PartiallyCompleted, saga.PartiallyCompensated)
 	for i, states := range [][]string{sagaStates, stateNames(saga.ParseStepState)} {
 		var drawn []string
 		for _, m := range node.FindAllStringSubmatch(diagrams[i][1], -1) {
