@@ -142,43 +142,36 @@ func (b *breaker) recordResponse() {
 	}
 }
 
-// health distinguishes step-specific failures from destination-wide ones.
+// health distinguishes step-specific failures from those of all calls in a direction.
 type health struct {
 	mu       sync.Mutex
-	latest   [2]healthyResponse // normal responses for two distinct sagas, latest first
-	failures map[stepID]time.Time
-}
-
-type healthyResponse struct {
-	id saga.ID
-	at time.Time
-}
-
-type stepID struct {
-	saga saga.ID
-	dir  saga.Direction
+	latest   time.Time // of a normal response
+	failures map[saga.ID]time.Time
 }
 
 // maxFailures limits the number of tracked failures. An evicted step gets another attempt before a
 // failure is attributed to it.
 const maxFailures = 10_000
 
-func newHealth() *health { return &health{failures: map[stepID]time.Time{}} }
+func newHealth() *health { return &health{failures: map[saga.ID]time.Time{}} }
 
-func (h *health) recordResponse(id stepID, now time.Time) {
+func (h *health) recordResponse(id saga.ID, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.failures, id)
-	if h.latest[0].id != id.saga {
-		h.latest[1] = h.latest[0]
-	}
-	h.latest[0] = healthyResponse{id.saga, now}
+	h.latest = now
+}
+
+func (h *health) forgetFailure(id saga.ID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.failures, id)
 }
 
 // recordFailure records a failure and reports whether it is specific to the step, meaning that
 // another saga has received a normal response since the step first failed. Earlier responses do not
 // count because the destination may have gone down since.
-func (h *health) recordFailure(id stepID, now time.Time) bool {
+func (h *health) recordFailure(id saga.ID, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	since, known := h.failures[id]
@@ -189,12 +182,7 @@ func (h *health) recordFailure(id stepID, now time.Time) bool {
 		h.failures[id] = now
 		return false
 	}
-	for _, a := range h.latest {
-		if a.id != id.saga && a.at.After(since) {
-			return true
-		}
-	}
-	return false
+	return h.latest.After(since)
 }
 
 // dbConnectivity tracks how long the database has been continuously reachable from this process.

@@ -137,17 +137,13 @@ func TestHealth_CountsResponsesAfterFirstFailure(t *testing.T) {
 		return at
 	}
 	h := newHealth()
-	a := stepID{id(1), saga.Do}
-	b := stepID{id(2), saga.Do}
+	a := id(1)
+	b := id(2)
 	h.recordResponse(b, tick())
 	require.False(t, h.recordFailure(a, tick()), "the response predates the failure")
 	require.False(t, h.recordFailure(a, tick()))
-	h.recordResponse(stepID{id(1), saga.Undo}, tick())
-	require.False(t, h.recordFailure(a, tick()), "a response for the same saga does not count")
 	h.recordResponse(b, tick())
 	require.True(t, h.recordFailure(a, tick()))
-	h.recordResponse(stepID{id(1), saga.Undo}, tick())
-	require.True(t, h.recordFailure(a, tick()), "the second-latest response was for another saga")
 	h.recordResponse(a, tick())
 	require.False(t, h.recordFailure(a, tick()), "a response clears the step's failures")
 }
@@ -157,7 +153,7 @@ func TestHealth_BoundsMemory(t *testing.T) {
 	h := newHealth()
 	now := time.Now()
 	for n := range 3 * maxFailures {
-		h.recordFailure(stepID{saga.ID{byte(n), byte(n >> 8), byte(n >> 16)}, saga.Do}, now)
+		h.recordFailure(saga.ID{byte(n), byte(n >> 8), byte(n >> 16)}, now)
 	}
 	require.LessOrEqual(t, len(h.failures), maxFailures)
 }

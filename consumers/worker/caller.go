@@ -20,6 +20,7 @@ import (
 // caller makes the calls to one destination in one direction.
 type caller struct {
 	*shared
+	*circuit
 	cfg    ProcessConfig
 	dest   Destination
 	dir    saga.Direction
@@ -68,6 +69,7 @@ func (p *Process) caller(d Destination, dir saga.Direction) *caller {
 		expired:  make(chan struct{}),
 		attempts: make(goroutines),
 	}
+	c.circuit = c.circuits[dir]
 	if dir == saga.Undo {
 		c.queue = fromUndo
 	}

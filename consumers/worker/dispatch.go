@@ -123,7 +123,11 @@ func (c *caller) untilDue(b sagastore.ClaimBatch) time.Duration {
 // freeSlots returns the number of claims permitted now, and how long to wait if that is zero.
 func (c *caller) freeSlots(by claimSource, limit int) (int, time.Duration) {
 	now := time.Now()
-	allowed, wait := c.breaker.allow(now, c.inFlight.count())
+	allowed, wait := c.breaker.allow(now, c.inFlight.count(c.dir))
+	if allowed == 0 {
+		c.inFlight.leave(by) // the other direction need not leave it a share
+		return 0, wait
+	}
 	if c.limiter != nil {
 		if tokens := max(int(c.limiter.Tokens()), 0); tokens < allowed {
 			allowed = tokens
@@ -286,13 +290,15 @@ func processed(c saga.Outcome) bool {
 // step-specific or part of an outage.
 func (c *caller) reportHealth(ctx context.Context, result *sagastore.AttemptResult) {
 	now := time.Now()
-	id := stepID{result.Saga, result.Dir}
 	healthy := false
 	abortAccepted := result.Result.Outcome == saga.OutcomeAbort && result.Exchange.Status/100 == 2
-	if processed(result.Result.Outcome) || abortAccepted {
-		c.health.recordResponse(id, now)
-	} else {
-		healthy = c.health.recordFailure(id, now)
+	switch {
+	case !processed(result.Result.Outcome) && !abortAccepted:
+		healthy = c.health.recordFailure(result.Saga, now)
+	case result.LookingUp: // a poll or lookup that works does not show that requests do
+		c.health.forgetFailure(result.Saga)
+	default:
+		c.health.recordResponse(result.Saga, now)
 	}
 	signal := healthSignalOf(result)
 	after := c.breaker.result(now, result.Saga, signal)

@@ -37,6 +37,7 @@
 // instead of being cut off after every failure. An attempt with no response neither opens a closed
 // breaker nor counts as recovery for an open one. Until the breaker closes, attempts are probes.
 // They do not count toward the retry limit, and their failures are never attributed to the step.
+// Calls and undos have separate breakers.
 //
 // # Invariants
 //

@@ -3,6 +3,8 @@ package worker
 import (
 	"sync"
 	"time"
+
+	"github.com/ebbline/ebb/saga"
 )
 
 // claimSource identifies what triggered a claim.
@@ -133,11 +135,14 @@ func (f *inFlight) total() int {
 	return f.calling[fromQueue] + f.calling[fromResult] + f.calling[fromUndo]
 }
 
-// count returns the number of calls in flight.
-func (f *inFlight) count() int {
+// count returns the number of calls in flight in a direction.
+func (f *inFlight) count(dir saga.Direction) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.total()
+	if dir == saga.Undo {
+		return f.calling[fromUndo]
+	}
+	return f.calling[fromQueue] + f.calling[fromResult]
 }
 
 // leave records that the cause is no longer waiting for a slot.

@@ -41,7 +41,7 @@ type ProcessConfig struct {
 func (c ProcessConfig) storeGrace() time.Duration { return cmp.Or(c.Grace, 10*time.Second) }
 
 // Process holds the state shared by all destinations in a process. It stores their results in
-// shared batches, and shares each destination's limits and health between forward and undo calls.
+// shared batches, and shares each destination's limits between forward and undo calls.
 type Process struct {
 	cfg     ProcessConfig
 	record  *recorder

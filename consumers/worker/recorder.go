@@ -63,9 +63,10 @@ func newRecorder(cfg ProcessConfig, callers *callerSet, calling *atomic.Int64) *
 // stepOf returns a step's batch key. A transaction may contain at most one result per step.
 func stepOf(m sagastore.Claimed) any {
 	return struct {
-		stepID
+		saga saga.ID
+		dir  saga.Direction
 		dest string
-	}{stepID{m.Saga, m.Dir}, m.Dest}
+	}{m.Saga, m.Dir, m.Dest}
 }
 
 // recordResults stores attempt results and starts the steps that they unblock.

@@ -31,11 +31,9 @@ type shared struct {
 	grace  time.Duration
 	log    *slog.Logger
 
-	breaker *breaker
-	outages loop.Failure // while the breaker is open
-	health  *health
-	limiter *rate.Limiter // nil for no limit
-	latency latencyEstimate
+	circuits map[saga.Direction]*circuit
+	limiter  *rate.Limiter // nil for no limit
+	latency  latencyEstimate
 	// claiming makes counting and reserving free slots atomic. Each call then waits on the slots
 	// semaphore.
 	claiming sync.Mutex
@@ -49,11 +47,23 @@ type shared struct {
 	share   int
 }
 
+// circuit tracks whether the calls in one direction work. That says nothing about the other direction:
+// a credential may be allowed to charge, but not to refund.
+type circuit struct {
+	breaker *breaker
+	outages loop.Failure // while the breaker is open
+	health  *health
+}
+
+func newCircuit(d Destination) *circuit {
+	return &circuit{breaker: newBreaker(d.BreakerThreshold, d.ProbeInterval, d.ProbeMax, d.Concurrency), health: newHealth()}
+}
+
 func newShared(cfg ProcessConfig, d Destination) *shared {
 	s := &shared{
 		name: d.Name, limits: d.Limits, worker: cfg.Worker, store: cfg.Store, grace: cfg.storeGrace(),
-		log:     cfg.Logger.With("destination", d.Name),
-		breaker: newBreaker(d.BreakerThreshold, d.ProbeInterval, d.ProbeMax, d.Concurrency), health: newHealth(),
+		log:      cfg.Logger.With("destination", d.Name),
+		circuits: map[saga.Direction]*circuit{saga.Do: newCircuit(d), saga.Undo: newCircuit(d)},
 		inFlight: newInFlight(d.Concurrency), slots: newSemaphore(d.Concurrency), share: d.Concurrency,
 	}
 	if d.RateInterval > 0 {
