@@ -116,7 +116,7 @@ func remediesOf(f inspect.Finding, operator bool) []remedy {
 	switch f.Code {
 	case inspect.DeadLettersOpen, inspect.CancelUnmatched:
 		return []remedy{{"Review…", "/deadletters"}}
-	case inspect.SagaParked, inspect.SagaInDoubt, inspect.CancelSkipped:
+	case inspect.SagaParked, inspect.SagaRetrying, inspect.CancelSkipped:
 		return []remedy{{"Review…", aggregatePath(f.Impact.OldestSource, f.Impact.OldestID)}}
 	case inspect.DestinationPaused, inspect.DestinationHeld, inspect.DestinationFailing, inspect.DestinationBehind:
 		return []remedy{{"View calls", destination}}

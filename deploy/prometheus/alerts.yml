@@ -24,7 +24,7 @@ groups:
       - alert: EbbPipelineFailing
         expr: >-
           max by (code, subject) (ebb_findings{severity="error",
-          code!~"destination.(paused|misconfigured|failing|behind)|saga.(parked|in-doubt)|(cancel|dlq|file).+|source.unused|recovery.running"})
+          code!~"destination.(paused|misconfigured|failing|behind)|saga.(parked|retrying)|(cancel|dlq|file).+|source.unused|recovery.running"})
         for: 2m
         labels: { severity: page }
         annotations:
@@ -41,7 +41,7 @@ groups:
       - alert: EbbActionNeeded
         expr: >-
           max by (code, subject) (ebb_findings{severity="error",
-          code=~"destination.(misconfigured|failing|behind)|saga.(parked|in-doubt)|(cancel|dlq|file).+|source.unused"})
+          code=~"destination.(misconfigured|failing|behind)|saga.(parked|retrying)|(cancel|dlq|file).+|source.unused"})
         for: 5m
         labels: { severity: ticket }
         annotations:

@@ -27,7 +27,7 @@ func TestHeadline_IsPlainForEveryCode(t *testing.T) {
 	}
 	fromCauses := []inspect.Code{ // package inspect writes their headlines
 		inspect.DestinationPaused, inspect.DestinationMisconfigured, inspect.DestinationFailing, inspect.DestinationBlocked,
-		inspect.DestinationBehind, inspect.DestinationHeld, inspect.SagaUnattended, inspect.SagaInDoubt, inspect.SagaParked,
+		inspect.DestinationBehind, inspect.DestinationHeld, inspect.SagaUnattended, inspect.SagaRetrying, inspect.SagaParked,
 		inspect.CancelSkipped, inspect.CancelUnmatched, inspect.DeadLettersOpen,
 	}
 	require.ElementsMatch(t, codes, slices.AppendSeq(fromCauses, maps.Keys(headlines)))

@@ -48,7 +48,7 @@ func TestSummary(t *testing.T) {
 			Status{Findings: []inspect.Finding{failing}, Destinations: down, Backlog: inspect.Backlog{Retrying: one}}, Warn,
 			"rooms is down", "1 booking is retrying automatically.",
 		},
-		"a call in doubt": {Status{Findings: []inspect.Finding{blocked(inspect.SagaInDoubt, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
+		"a call in doubt": {Status{Findings: []inspect.Finding{blocked(inspect.SagaRetrying, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
 		"no known amount": {
 			Status{Findings: []inspect.Finding{parked}, Backlog: inspect.Backlog{NeedsAction: one, Totals: []inspect.Total{{}}}}, Bad,
 			"1 booking needs action", "",

@@ -44,7 +44,7 @@ func (p Population) String() string {
 
 // Retrying reports whether Ebb keeps trying, so that the cause can end without an operator.
 func (f Finding) Retrying() bool {
-	return f.Code == DestinationFailing || f.Code == DestinationBehind || f.Code == SagaInDoubt || f.Impact != nil && f.Impact.delayed
+	return f.Code == DestinationFailing || f.Code == DestinationBehind || f.Code == SagaRetrying || f.Impact != nil && f.Impact.delayed
 }
 
 // resumes reports whether the aggregates of a cause that needs action continue by themselves once it is fixed.

@@ -3,7 +3,6 @@ package inspect
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -25,8 +24,18 @@ type Database interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// awaitsEbb excludes the steps that wait for the destination to finish a pending request.
-const awaitsEbb = "(response_kind NOT IN ('polled', 'awaited') OR next_attempt_at <= statement_timestamp())"
+// hasFailed is the condition that the latest attempt of an unfinished step has failed.
+const hasFailed = "(outage OR failure_code <> '' OR failure_status <> 0)"
+
+// awaitsEbb excludes the steps that wait for the destination to finish a pending request, unless its poll fails.
+const awaitsEbb = "(response_kind NOT IN ('polled', 'awaited') OR next_attempt_at <= statement_timestamp() OR " +
+	"response_kind = 'polled' AND " + hasFailed + ")"
+
+// callsOfStep is the table and the condition for the calls c of a step t.
+const callsOfStep = "ebb.calls c WHERE c.saga_id = t.saga_id AND c.destination = t.destination AND c.direction = t.direction"
+
+// latestSuccessSQL selects the time of the latest success at a destination n. To use an index, add a constant direction.
+const latestSuccessSQL = "SELECT max(recorded_at) FROM ebb.calls WHERE destination = n.name AND outcome = 'SUCCEEDED' AND settled"
 
 // causesSQL returns a row for each destination that is paused, has a compensation hold or has
 // waiting steps. $1 is how long a step may be due before it is late, $2 is the heartbeat timeout,
@@ -36,9 +45,13 @@ const causesSQL = `WITH waiting AS NOT MATERIALIZED ( -- one branch per partial 
 	UNION ALL SELECT *, lease_until FROM ebb.steps WHERE state = 'CALLING'
 	UNION ALL SELECT *, created_at FROM ebb.steps WHERE state = 'EXPECTED'
 ), queues AS MATERIALIZED (
-	SELECT destination, direction, state, outage, failure_status = 429 AS limited, count(*) AS steps, min(created_at) AS since,
+	SELECT destination, direction, state, outage, failure_status = 429 AS limited, ` + hasFailed + ` AS failed,
+		count(*) AS steps, min(created_at) AS since,
 		min(due) AS due, min(coalesce(first_attempt_at, created_at)) AS began, max(updated_at) AS updated
-	FROM waiting GROUP BY 1, 2, 3, 4, 5
+	FROM waiting GROUP BY 1, 2, 3, 4, 5, 6
+), outages AS MATERIALIZED (
+	SELECT destination, direction, min(began) AS began, max(updated) AS failure, bool_and(limited) AS limited
+	FROM queues WHERE outage GROUP BY 1, 2
 )
 SELECT n.name, n.spec AS file, n.aggregate, statement_timestamp() AS now,
 	p.paused_at AS paused, coalesce(p.who, '') AS paused_by, p.until AS paused_until, coalesce(p.reason, '') AS pause_reason,
@@ -47,12 +60,13 @@ SELECT n.name, n.spec AS file, n.aggregate, statement_timestamp() AS now,
 	coalesce(held.steps, 0) AS held_aggregates, coalesce(held.failure_code, '') AS held_failure_code,
 	coalesce(held.failure_status, 0) AS held_failure_status, coalesce(held.failure_name, '') AS held_failure_name,
 	coalesce(held.spec_version, 0) AS held_version, coalesce(held.latest_version, 0) AS latest_held_version,
-	w.steps AS aggregates, w.calling, w.since, w.late, w.idle AS unattended, w.due,
+	w.steps AS aggregates, w.calling, w.since, w.late, w.backlogged, w.failing_long, w.idle AS unattended, w.due,
 	failed.since AS failing, coalesce(failed.reason, '') AS reason, coalesce(failed.reason_code, '') AS code,
 	coalesce(failed.failure_code, '') AS failure_code, coalesce(failed.failure_status, 0) AS failure_status,
 	coalesce(failed.failure_name, '') AS failure_name, coalesce(failed.spec_version, 0) AS version,
 	coalesce(failed.outcome = 'MISCONFIGURED', false) AS is_misconfigured, coalesce(failed.throttled, false) AS throttled,
-	failed.since IS NOT NULL AND w.began < statement_timestamp() - $1::interval AS failing_long
+	CASE WHEN failed.is_alone THEN failed.direction ELSE '' END AS only_direction,
+	(SELECT coalesce(sum(steps), 0)::bigint FROM queues WHERE destination = n.name AND direction = failed.direction) AS direction_steps
 FROM (SELECT DISTINCT ON (name) name, spec, aggregate FROM ebb.destinations ORDER BY name, version DESC) n
 LEFT JOIN ebb.paused_destinations p ON p.name = n.name
 LEFT JOIN ebb.compensation_holds h ON h.destination = n.name AND h.active
@@ -65,27 +79,34 @@ CROSS JOIN LATERAL (
 	SELECT coalesce(sum(steps), 0)::bigint AS steps, coalesce(sum(steps) FILTER (WHERE state = 'CALLING'), 0)::bigint AS calling,
 		min(since) AS since, min(due) FILTER (WHERE state IN ('READY', 'RESOLVING')) AS due,
 		coalesce(min(due) < statement_timestamp() - $1::interval, false) AS late,
-		min(began) FILTER (WHERE outage) AS began, max(updated) FILTER (WHERE outage) AS failure,
-		bool_and(limited) FILTER (WHERE outage) AS limited,
+		coalesce(min(due) FILTER (WHERE NOT failed) < statement_timestamp() - $1::interval, false) AS backlogged,
+		coalesce(min(began) FILTER (WHERE failed) <= statement_timestamp() - $1::interval, false) AS failing_long,
 		coalesce(min(direction) FILTER (WHERE NOT EXISTS (
 			SELECT FROM ebb.workers WHERE worker_group = direction || ' ' || n.name
 				AND seen_at > statement_timestamp() - $2::interval)), '') AS idle
 	FROM queues WHERE destination = n.name
 ) w
-CROSS JOIN LATERAL (
-	SELECT max(recorded_at) AS success FROM ebb.calls
-	WHERE w.failure IS NOT NULL AND destination = n.name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
-) latest
-LEFT JOIN LATERAL ( -- the step that has been failing for the longest time, unless a call has succeeded since the latest failure
-	SELECT greatest(w.began, latest.success) AS since, t.*,
-		(SELECT outcome FROM ebb.calls c WHERE c.saga_id = t.saga_id AND c.destination = t.destination AND c.direction = t.direction
-			ORDER BY epoch DESC, recorded_at DESC LIMIT 1) AS outcome,
-		w.limited AND NOT EXISTS (
-			SELECT FROM waiting WHERE destination = n.name AND outage
-				AND (latest.success IS NULL OR latest.success < statement_timestamp() - $1::interval OR created_at > latest.success)
+LEFT JOIN LATERAL (
+	SELECT (` + latestSuccessSQL + ` AND direction = 'do') AS done, (` + latestSuccessSQL + ` AND direction = 'undo') AS undone
+	WHERE n.name IN (SELECT destination FROM outages) OFFSET 0
+) latest ON true
+LEFT JOIN LATERAL ( -- the step that has been failing for the longest time, unless its direction has succeeded since the latest failure
+	SELECT greatest(o.began, success.own) AS since, t.*, c.outcome,
+		count(*) OVER () = 1 AND success.other > greatest(o.began, success.own) AS is_alone,
+		o.limited AND NOT EXISTS (
+			SELECT FROM waiting WHERE destination = n.name AND direction = o.direction AND outage
+				AND (success.own IS NULL OR success.own < statement_timestamp() - $1::interval OR created_at > success.own)
 			OFFSET $3::int - 1) AS throttled
-	FROM waiting t WHERE w.failure > coalesce(latest.success, '-infinity')
-		AND t.destination = n.name AND t.outage AND coalesce(t.first_attempt_at, t.created_at) = w.began LIMIT 1
+	FROM outages o
+	JOIN LATERAL (VALUES ('do', latest.done, latest.undone), ('undo', latest.undone, latest.done)) success (direction, own, other)
+		ON success.direction = o.direction
+	CROSS JOIN LATERAL (
+		SELECT * FROM waiting WHERE o.failure > coalesce(success.own, '-infinity')
+			AND destination = n.name AND direction = o.direction AND outage AND coalesce(first_attempt_at, created_at) = o.began LIMIT 1
+	) t
+	LEFT JOIN LATERAL (SELECT outcome FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1) c ON true
+	WHERE o.destination = n.name
+	ORDER BY c.outcome IS DISTINCT FROM 'MISCONFIGURED', throttled, o.began, o.direction LIMIT 1 -- the most urgent
 ) failed ON true
 WHERE p.name IS NOT NULL OR h.active OR w.steps > 0 ORDER BY n.name`
 
@@ -130,6 +151,7 @@ type waitRow struct {
 	Calling               int64
 	Since                 *time.Time
 	Late                  bool
+	Backlogged            bool   // a step that has not failed is late
 	Unattended            string // a direction that no process serves
 	File                  []byte // latest destination file
 	Failing               *time.Time
@@ -145,6 +167,8 @@ type waitRow struct {
 	Aggregate             string // the type that the destination subscribes to
 	Throttled             bool   // all failures are 429s, and few are for sagas that started after the last success
 	FailingLong           bool   // the oldest failure began more than lateThreshold ago
+	OnlyDirection         string // the direction that fails, if the other one is known to work
+	DirectionSteps        int64  // the steps that wait in the direction that fails
 
 	// The failures above, with their names masked.
 	failure, heldFailure saga.Failure
@@ -178,12 +202,12 @@ func Causes(ctx context.Context, db Database, versions Versions) ([]Finding, err
 }
 
 // cause returns the primary reason why the destination's steps are waiting. It counts all of them, whatever their
-// errors, because they have one remedy and most have not been tried.
+// errors, because they have one remedy and most have not been tried. It omits only a direction that is known to work.
 func (w *waitRow) cause() Finding {
 	code, since, fix := w.classify()
 	c := Finding{Code: code, Headline: w.headline(code), Fix: fix, Since: since.UTC()}
 	c.Impact = &Impact{
-		Source: w.Aggregate, Destination: w.Name, Aggregates: w.Aggregates, Approximate: w.Aggregates > maxMeasured, Late: w.Late,
+		Source: w.Aggregate, Destination: w.Name, Aggregates: w.Aggregates, waiting: w.Aggregates, Late: w.Late,
 		Filter: Filter{Source: w.Aggregate, Destination: w.Name, Step: StepActive},
 	}
 	switch {
@@ -191,13 +215,21 @@ func (w *waitRow) cause() Finding {
 		c.Impact.direction = w.Unattended
 	case code != DestinationPaused && w.Failing != nil:
 		c.Impact.Late = c.Impact.Late || code == DestinationBehind && w.FailingLong
-		c.Impact.rateLimited = w.failure.Status == http.StatusTooManyRequests
+		c.Impact.failure = w.failure
 		c.Impact.Reason = w.Reason
 		c.Impact.Diagnosis = diagnosis(w.failure, w.Reason)
 		if w.Due != nil {
 			c.Impact.NextTry = w.Due.UTC()
 		}
+		if w.OnlyDirection != "" {
+			c.Impact.direction = w.OnlyDirection
+			c.Impact.Filter.Direction = w.OnlyDirection
+			c.Impact.Aggregates = w.DirectionSteps
+		}
+	case code == DestinationBehind:
+		c.Impact.Late = w.Backlogged // stepGroups reports the steps that have failed
 	}
+	c.Impact.Approximate = c.Impact.Aggregates > maxMeasured
 	c.describe()
 	return c
 }
@@ -223,6 +255,8 @@ func (w *waitRow) classify() (code Code, since *time.Time, fix suggest.Fix) {
 		return SagaUnattended, w.Since, startHint(heartbeat.Consumer(""))
 	case w.Failing != nil:
 		return DestinationBehind, w.Failing, suggest.Fix{Note: "wait for the calls to be retried, or check the limits of the destination's API"}
+	case w.FailingLong: // failures hold slots and open the circuit breaker, so a higher limit may not help
+		return DestinationBehind, w.Since, suggest.Fix{Note: "wait for the backlog to drain, and first fix the calls that keep failing"}
 	}
 	key, _ := w.limit()
 	return DestinationBehind, w.Since, suggest.Fix{Note: "wait for the backlog to drain, or raise " + key + " in the destination file"}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"time"
 
@@ -121,12 +122,13 @@ type DestinationState struct {
 // health returns what a cause says about its destination's API. Most causes say nothing, because an
 // API that rejects a request or is not being called may be working well.
 func (f Finding) health() wording.Health {
+	rateLimited := f.Impact.failure.Status == http.StatusTooManyRequests
 	switch {
 	case f.Code == DestinationPaused:
 		return wording.Paused
-	case f.Code == DestinationMisconfigured, f.Code == DestinationFailing && !f.Impact.rateLimited:
+	case f.Code == DestinationMisconfigured, f.Code == DestinationFailing && !rateLimited:
 		return wording.Down
-	case f.Code == DestinationFailing, f.Code == DestinationBehind && (f.Impact.rateLimited || f.Impact.Late):
+	case f.Code == DestinationFailing, f.Code == DestinationBehind && (rateLimited || f.Impact.Late):
 		return wording.Slow
 	}
 	return wording.Up

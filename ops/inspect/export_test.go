@@ -61,7 +61,10 @@ var StepTwins = map[string]Twin{
 	},
 	"awaits Ebb": {
 		"coalesce(" + awaitsEbb + ", false)",
-		func(v sagaView, t stepView) any { return !t.Pending() || t.Due != 0 && t.Due <= v.Env.Now },
+		func(v sagaView, t stepView) any {
+			failed := t.Outage || t.Failure.Code != "" || t.Failure.Status != 0
+			return !t.Pending() || t.Due != 0 && t.Due <= v.Env.Now || t.Response.Kind == saga.Polled && failed
+		},
 	},
 	"failure name": {failureNameSQL, func(_ sagaView, t stepView) any { return redacting.mask(t.Failure, t.Dest, t.SpecVersion).Name }},
 	"error": {

@@ -21,7 +21,7 @@ const (
 	SagaUnattended           Code = "saga.unattended"           // no process serves the destination
 	DestinationBehind        Code = "destination.behind"        // calls are queued behind others
 	DestinationHeld          Code = "destination.held"          // compensation is on hold after too many failures
-	SagaInDoubt              Code = "saga.in-doubt"             // resends and lookups have not resolved some calls
+	SagaRetrying             Code = "saga.retrying"             // some calls keep failing, or stay in doubt
 	SagaParked               Code = "saga.parked"               // an operator must decide
 	CancelSkipped            Code = "cancel.skipped"            // a bulk cancel has left some of its aggregates in effect
 	CancelUnmatched          Code = "cancel.unmatched"          // aggregates were canceled whose create event is unknown
@@ -131,10 +131,11 @@ type Impact struct {
 	// BulkRetry reports whether the finding's fix retries all of these aggregates.
 	BulkRetry bool `json:"-"`
 
-	direction   string  // the one that no process serves
-	delayed     bool    // outcomes wait for a retry of their webhook
-	rateLimited bool    // the oldest failure is a 429
-	example     saga.ID // of a group of steps
+	direction string       // the only one that a cause applies to, or "" for both
+	waiting   int64        // the steps that wait for the destination, in both directions
+	delayed   bool         // outcomes wait for a retry of their webhook
+	failure   saga.Failure // the one that the headline of a cause names, masked
+	example   saga.ID      // of a group of steps
 	// members holds the aggregates that Aggregates counts, each with its affected sagas. ReadWork sets it
 	// unless the impact is Approximate.
 	members []member

@@ -10,25 +10,15 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// doubtThreshold is how long after its first attempt a call in doubt is reported. A resend or
-// lookup normally resolves it within seconds.
-const doubtThreshold = "1 min"
-
-// doubtStepsSQL selects the steps that Ebb has been trying to resolve for longer than doubtThreshold. It has
-// one branch per partial index.
-const doubtStepsSQL = `SELECT * FROM (
-	SELECT * FROM ebb.steps WHERE state IN ('READY', 'RESOLVING') UNION ALL SELECT * FROM ebb.steps WHERE state = 'CALLING'
-) t WHERE doubt <> '' AND response_kind NOT IN ('polled', 'awaited')
-	AND first_attempt_at < statement_timestamp() - interval '` + doubtThreshold + `'`
-
 // WholeEventSQL is saga.ReasonCode.ParksWholeEvent for the step t.
 const WholeEventSQL = `t.reason_code IN ('` + string(saga.ReasonUncompared) + `', '` + string(saga.ReasonExtraCreate) + `')`
 
-// groupsSQL groups the steps that require operator action or stay in doubt, and the cancels that await a
+// groupsSQL groups the steps that require operator action or keep failing, and the cancels that await a
 // decision. Each group has an example: its oldest saga, preferring one in doubt, whose advice is more cautious.
 // An extra create or an uncompared event stops at all destinations for one reason, so its group has no destination.
 const groupsSQL = `WITH problems AS ( -- one branch per partial index
@@ -37,26 +27,27 @@ const groupsSQL = `WITH problems AS ( -- one branch per partial index
 	SELECT '` + string(SagaParked) + `', t.updated_at, t.* FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
 	WHERE s.attention <> '' AND t.state <> 'PARKED' AND (t.conflict = 'open' OR t.state = 'EXPECTED' AND t.expect_by <= statement_timestamp())
 	UNION ALL
-	SELECT '` + string(SagaInDoubt) + `', t.first_attempt_at, t.* FROM (` + doubtStepsSQL + `) t
+	SELECT '` + string(SagaRetrying) + `', t.* FROM (` + retryingStepsSQL + `) t
 )
 SELECT t.kind, s.aggregate_type, CASE WHEN ` + WholeEventSQL + ` THEN '' ELSE t.destination END,
 	t.direction, ` + codeSQL + `, ` + errorSQL + `, min(t.since),
-	(array_agg(t.saga_id ORDER BY t.doubt <> '' DESC, t.since))[1], min(t.next_attempt_at) FILTER (WHERE t.state IN ('READY', 'RESOLVING'))
+	(array_agg(t.saga_id ORDER BY t.doubt <> '' DESC, t.since))[1], min(t.next_attempt_at) FILTER (WHERE t.state IN ('READY', 'RESOLVING')),
+	count(*), array_remove(array_agg(DISTINCT ` + lookupErrorSQL + `), NULL)
 FROM problems t JOIN ebb.sagas s ON s.id = t.saga_id GROUP BY 1, 2, 3, 4, 5, 6
 UNION ALL
 SELECT '` + string(SagaParked) + `', aggregate_type, '', '', '` + string(CodeAfterPivot) + `', '', min(updated_at),
-	(array_agg(id ORDER BY updated_at))[1], NULL
+	(array_agg(id ORDER BY updated_at))[1], NULL, count(*), NULL
 FROM ebb.sagas WHERE attention <> '' AND pending_decision <> '' GROUP BY 2
 ORDER BY 2, 3, 4, 5, 6, 1 DESC`
 
-// stepGroups reports the aggregates that require operator action, and those whose calls stay in doubt although
-// their destination is working. It omits those that one of the destinations' causes counts.
+// stepGroups reports the aggregates that require operator action, and those whose calls keep failing or
+// stay in doubt. It omits those that one of the destinations' causes covers.
 func stepGroups(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Finding, error) {
 	words, err := loadVocabulary(ctx, cfg.Store)
 	if err != nil {
 		return nil, err
 	}
-	args := pgx.NamedArgs{"redacts_since": words.redactsSinceArg()}
+	args := pgx.NamedArgs{"redacts_since": words.redactsSinceArg(), "late": lateThreshold}
 	rows, _ := cfg.Pool.Query(ctx, groupsSQL, args) // CollectRows returns the error
 	groups, err := pgx.CollectRows(rows, scanGroup)
 	if err != nil {
@@ -92,7 +83,7 @@ func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	stopped := slices.DeleteFunc(append(holds, groups...), func(c Finding) bool { return c.Code == SagaInDoubt || c.Impact.Aggregates == 0 })
+	stopped := slices.DeleteFunc(append(holds, groups...), func(c Finding) bool { return c.Code == SagaRetrying || c.Impact.Aggregates == 0 })
 	slices.SortStableFunc(stopped, func(x, y Finding) int { return cmp.Compare(y.Impact.Aggregates, x.Impact.Aggregates) })
 	return stopped, nil
 }
@@ -101,8 +92,10 @@ func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Finding, error) {
 func scanGroup(row pgx.CollectableRow) (Finding, error) {
 	c := Finding{Impact: &Impact{}}
 	var due *time.Time
+	var lookupErrors []string
 	f := &c.Impact.Filter
-	err := row.Scan(&c.Code, &f.Source, &f.Destination, &f.Direction, &f.Code, &f.Error, &c.Since, (*[16]byte)(&c.Impact.example), &due)
+	err := row.Scan(&c.Code, &f.Source, &f.Destination, &f.Direction, &f.Code, &f.Error, &c.Since, (*[16]byte)(&c.Impact.example), &due,
+		&c.Impact.Aggregates, &lookupErrors)
 	if err != nil {
 		return Finding{}, err
 	}
@@ -113,23 +106,34 @@ func scanGroup(row pgx.CollectableRow) (Finding, error) {
 		c.Impact.NextTry = due.UTC()
 	}
 	switch {
-	case c.Code == SagaInDoubt:
+	case c.Code == SagaRetrying:
 		f.Step = StepActive
+		c.Impact.Approximate = c.Impact.Aggregates > maxMeasured
+		if len(lookupErrors) > 0 {
+			c.Impact.Diagnosis = "the lookup fails with " + wording.List(lookupErrors)
+		}
 	case f.Code != CodeConflict && f.Code != CodeNotConsumed && f.Code != CodeAfterPivot:
 		f.Step = StepParked
 	}
 	return c, nil
 }
 
-// covers reports whether the cause of a destination counts the steps of a group.
+// covers reports whether the cause of a destination counts the steps of a group, and names their error if they have one.
 func (f Finding) covers(group Finding) bool {
 	switch {
 	case f.Impact.Destination != group.Impact.Destination:
 		return false
 	case f.Code == DestinationHeld:
 		return group.Impact.Filter.Code == saga.ReasonHeld
+	case f.Impact.Filter.Direction != "" && f.Impact.Filter.Direction != group.Impact.Filter.Direction:
+		return false
+	case group.Code != SagaRetrying:
+		return group.Impact.Filter.Code == CodeNotConsumed
+	case f.Code == DestinationPaused: // see addErrorsBeforePause
+		return true
 	}
-	return f.Impact.Filter.Step == StepActive && (group.Code == SagaInDoubt || group.Impact.Filter.Code == CodeNotConsumed)
+	hasFailingLookup := group.Impact.Diagnosis != ""
+	return !hasFailingLookup && group.Impact.Filter.Error == cmp.Or(errorOf(f.Impact.failure), NoError)
 }
 
 // describeGroups gives each group the headline and the advice of its example.
@@ -177,16 +181,19 @@ func (f *Finding) describeLike(v sagastore.SagaView) {
 		return
 	}
 	f.Headline = t.Headline
+	if f.Code == SagaRetrying {
+		f.Headline = retryingHeadline(*t)
+	}
 	f.Headline.Effect = "" // it differs between aggregates
 	f.Impact.Reason = t.Reason
-	f.Impact.Diagnosis = diagnosis(t.Failure, t.Reason)
+	f.Impact.Diagnosis = cmp.Or(f.Impact.Diagnosis, diagnosis(t.Failure, t.Reason))
 	switch {
-	case f.Code == SagaInDoubt && t.Code == saga.ReasonUnmatched:
+	case f.Code == SagaRetrying && t.Code == saga.ReasonUnmatched:
 		retry := retryCommand(v.Aggregate, v.Saga, t.Step)
 		wait := suggest.Answer{If: "it does not", Note: "wait; " + keepsTrying}
 		choice := suggest.Ask("Does the response tell what became of the call?", retry.If("it does"), wait)
 		f.Fix = retry.WithChoice(choice).AddNote(afterRuleHint)
-	case f.Code == SagaInDoubt:
+	case f.Code == SagaRetrying:
 		f.Fix = suggest.Why(sagaReference(v.Aggregate, v.Saga)).WithNote(keepsTrying)
 	case f.Impact.Filter.Step == StepParked && f.Impact.Aggregates > 1:
 		f.Fix = t.NextForAll
@@ -197,8 +204,12 @@ func (f *Finding) describeLike(v sagastore.SagaView) {
 	f.describe()
 }
 
-// measure sets the aggregates that the filter selects, their amounts and the oldest of them.
+// measure sets the aggregates that the filter selects, their amounts and the oldest of them. It does nothing if
+// there are too many.
 func (im *Impact) measure(ctx context.Context, cfg StatusConfig, words vocabulary) error {
+	if im.Approximate {
+		return nil
+	}
 	members, err := readMembers(ctx, cfg, Predicate{Filter: im.Filter, words: words})
 	if err != nil {
 		return err

@@ -148,10 +148,10 @@ func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Finding) 
 	causes = slices.DeleteFunc(slices.Clone(causes), func(c Finding) bool { return !c.isProblem() })
 	for i := range causes {
 		c := &causes[i]
-		if c.Impact.Approximate {
-			continue
-		}
 		c.Impact = new(*c.Impact) // the caller's causes keep counting steps
+		if err := c.addErrorsBeforePause(ctx, cfg); err != nil {
+			return nil, err
+		}
 		if err := c.Impact.measure(ctx, cfg, vocabulary{}); err != nil {
 			return nil, err
 		}
@@ -199,7 +199,7 @@ func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Findi
 		for _, c := range causes {
 			if c.Impact.Destination == name && c.Code != DestinationHeld { // held steps are not waiting for the API
 				state.Health = c.health()
-				state.Waiting = c.Impact.Aggregates
+				state.Waiting = c.Impact.waiting
 			}
 		}
 		if !latest[name].Removed || state.Waiting+state.Parked > 0 {

@@ -50,7 +50,7 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 	in.Wait(2 * time.Minute)
 	got := in.findings()
 	require.Len(t, got, 1, "a pending request may take days")
-	require.Equal(t, inspect.SagaInDoubt, got[0].Code)
+	require.Equal(t, inspect.SagaRetrying, got[0].Code)
 	require.Regexp(t, `^Retrying. pay returned 503 Service Unavailable. 1 order affected`, got[0].Message)
 	require.Contains(t, got[0].Fix.String(), "ebb why order/doubtful")
 }
