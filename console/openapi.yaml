@@ -659,12 +659,13 @@ components:
             hold:
               type: object
               description: What started a compensation hold
-              required: [version, reason, undone]
+              required: [version, reason, rejected, undone]
               properties:
                 version: { type: integer, description: The version of the destination's file }
                 reason: { type: string }
-                undone: { type: integer, description: The number of aggregates that were undone before the hold began }
-                listUndoneArgs: { type: array, items: { type: string }, description: "The ebb command that lists them, without the program name" }
+                rejected: { type: integer, description: The number of aggregates that were rejected before the hold began }
+                undone: { type: integer, description: The number of those for which Ebb has sent an undo that succeeded }
+                listRejectedArgs: { type: array, items: { type: string }, description: "The ebb command that lists the rejected ones, without the program name" }
     ActionType: { enum: [retry, happened, not-happened, rejected, manual, skip, not-needed, accept-conflict, dismiss-conflict, keep, compensate, cancel] }
     Decision:
       type: object

@@ -35,8 +35,8 @@ type problemRow struct {
 	// Affected counts the orders. It is zero if there are none.
 	Affected figure
 	Age      string // "" if unknown
-	// Undone links to the orders that were undone before a compensation hold began. It is zero if there are none.
-	Undone figure
+	// Rejected links to the orders that were rejected before a compensation hold began. It is zero if there are none.
+	Rejected figure
 	// Remedies is empty if the problem is solved outside the console. The safest comes first.
 	Remedies []remedy
 }
@@ -64,7 +64,7 @@ func problemGroups(s health.Status, operator bool) []problemGroup {
 func problemRowOf(f inspect.Finding, now time.Time, operator bool) problemRow {
 	row := problemRow{Finding: f, Age: problemAge(now, f.Since)}
 	if f.Impact != nil {
-		row.Affected, row.Undone = figuresOf(f.Impact)
+		row.Affected, row.Rejected = figuresOf(f.Impact)
 		row.Remedies = remediesOf(f, operator)
 	}
 	if f.Code == health.EventsHeld {
@@ -76,15 +76,15 @@ func problemRowOf(f inspect.Finding, now time.Time, operator bool) problemRow {
 	return row
 }
 
-// figuresOf returns the Affected and Undone of a problemRow.
-func figuresOf(impact *inspect.Impact) (affected, undone figure) {
+// figuresOf returns the Affected and Rejected of a problemRow.
+func figuresOf(impact *inspect.Impact) (affected, rejected figure) {
 	if impact.Aggregates > 0 {
 		affected = figure{Text: impact.Affected(), Path: affectedPath(impact.Filter)}
 	}
-	if hold := impact.Hold; hold != nil && hold.Undone > 0 {
-		undone = figure{Text: hold.DescribeUndone(), Path: affectedPath(hold.UndoneFilter)}
+	if hold := impact.Hold; hold != nil && hold.Rejected > 0 {
+		rejected = figure{Text: hold.DescribeRejected(), Path: affectedPath(hold.RejectedFilter)}
 	}
-	return affected, undone
+	return affected, rejected
 }
 
 // problemAge has no unit below a minute, so that a live page rarely changes.

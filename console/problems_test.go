@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-func TestHold_LinksToUndoneOrdersAndOffersRetryFirst(t *testing.T) {
+func TestHold_LinksToRejectedOrdersAndOffersRetryFirst(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t) // includes an earlier, ordinary decline
 	b.consume("booking/accepted", 1, `{}`, saga.OutcomeSucceeded)
@@ -24,9 +24,9 @@ func TestHold_LinksToUndoneOrdersAndOffersRetryFirst(t *testing.T) {
 
 	page := b.get("/").text
 	require.Contains(t, page, "Version 1 of to-booking used to succeed, but failed 16 times in a row.")
-	undone := regexp.MustCompile(`href="([^"]+)">15 bookings were already undone<`).FindStringSubmatch(page)
-	require.NotNil(t, undone, page)
-	require.Equal(t, "14 13 12 11 10 9 8 7 6 5 4 3 2 1 0", b.ids(html.UnescapeString(undone[1])))
+	rejected := regexp.MustCompile(`href="([^"]+)">15 bookings were already rejected<`).FindStringSubmatch(page)
+	require.NotNil(t, rejected, page)
+	require.Equal(t, "14 13 12 11 10 9 8 7 6 5 4 3 2 1 0", b.ids(html.UnescapeString(rejected[1])))
 
 	buttons := regexp.MustCompile(`href="([^"]+)">Retry 3…</a><a class="button small" href="([^"]+)">Undo 3…<`).FindStringSubmatch(page)
 	require.NotNil(t, buttons, page)

@@ -81,10 +81,10 @@ func findingLines(f inspect.Finding, now time.Time) []string {
 
 // holdLines says what started a compensation hold, and how to list the orders that it came too late for.
 func holdLines(hold *inspect.Hold) []string {
-	if hold.Undone == 0 {
+	if hold.Rejected == 0 {
 		return []string{hold.Reason}
 	}
-	return []string{hold.Reason, hold.DescribeUndone() + ": " + suggest.Line(hold.ListUndone)}
+	return []string{hold.Reason, hold.DescribeRejected() + ": " + suggest.Line(hold.ListRejected)}
 }
 
 // describeImpact returns phrases such as "5 bookings" and "order total 612.50 EUR".
@@ -190,8 +190,8 @@ func pipelineLines(s health.Status) []string {
 	}
 	finished := "Finished in the last hour: 0"
 	if stats.Finished > 0 {
-		finished = fmt.Sprintf("Finished in the last %s: %s (%s undone), %.3g per second", wording.Duration(s.CheckedAt.Sub(stats.Since)),
-			wording.Number(stats.Finished), wording.Number(stats.Compensated), stats.PerSecond)
+		finished = fmt.Sprintf("Finished in the last %s: %s (%s rejected or canceled), %.3g per second",
+			wording.Duration(s.CheckedAt.Sub(stats.Since)), wording.Number(stats.Finished), wording.Number(stats.Compensated), stats.PerSecond)
 	}
 	if stats.P99 > 0 {
 		finished += fmt.Sprintf(", p50 %s, p99 %s", seconds(stats.Median), seconds(stats.P99))

@@ -28,7 +28,7 @@ func TestHeadline_IsPlainForEveryCode(t *testing.T) {
 	fromCauses := []inspect.Code{ // package inspect writes their headlines
 		inspect.DestinationPaused, inspect.DestinationMisconfigured, inspect.DestinationFailing, inspect.DestinationBlocked,
 		inspect.DestinationBehind, inspect.DestinationHeld, inspect.SagaUnattended, inspect.SagaRetrying, inspect.SagaParked,
-		inspect.CancelSkipped, inspect.CancelUnmatched, inspect.DeadLettersOpen,
+		inspect.CancelSkipped, inspect.CancelUnmatched, inspect.DeadLettersOpen, inspect.DestinationUndoBroken,
 	}
 	require.ElementsMatch(t, codes, slices.AppendSeq(fromCauses, maps.Keys(headlines)))
 

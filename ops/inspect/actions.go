@@ -66,11 +66,11 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 		return nil, err
 	}
 	v := sagastore.SagaView{Saga: a.Find(id), Aggregate: a, Env: env}
-	conflicts, err := conflictActions(ctx, cfg.Store, v)
+	stored, err := actionsFromStore(ctx, cfg.Store, v, labels)
 	if err != nil {
 		return nil, err
 	}
-	actions := allowedActions(v, labels, conflicts)
+	actions := allowedActions(v, labels, stored)
 	s := v.Saga
 	set, err := cfg.Store.Sources(ctx)
 	if err != nil {
@@ -114,8 +114,8 @@ func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (
 	return reason, nil
 }
 
-// allowedActions finds the allowed actions by trying each on a copy of the aggregate. conflicts are the saga's conflictActions.
-func allowedActions(v sagastore.SagaView, labels map[string]wording.Labels, conflicts []AvailableAction) []AvailableAction {
+// allowedActions finds the allowed actions by trying each on a copy of the aggregate. stored are the saga's actionsFromStore.
+func allowedActions(v sagastore.SagaView, labels map[string]wording.Labels, stored []AvailableAction) []AvailableAction {
 	a := v.Aggregate
 	s := v.Saga
 	var parked, others []AvailableAction
@@ -134,9 +134,9 @@ func allowedActions(v sagastore.SagaView, labels map[string]wording.Labels, conf
 		undo = append(undo, compensateAction(a, s))
 	}
 	if s.PendingDecision != "" {
-		return slices.Concat(keep, undo, conflicts, parked, others)
+		return slices.Concat(keep, undo, stored, parked, others)
 	}
-	return slices.Concat(conflicts, wholeEventActions(a, s), parked, others, undo)
+	return slices.Concat(stored, wholeEventActions(a, s), parked, others, undo)
 }
 
 // isStoppedOnlyByNotices reports whether the saga has parked steps, none of which is a reason to undo it (T6).
@@ -250,6 +250,20 @@ func withLast(actions []AvailableAction, last Action) []AvailableAction {
 
 // isReclassifiable reports whether a retry applies the latest result rules to the step's stored response.
 func isReclassifiable(t *saga.Step) bool { return t.Reclassifiable() && t.Unmatched() }
+
+// actionsFromStore returns the actions that depend on stored responses, which the aggregate does not have.
+func actionsFromStore(ctx context.Context, store *sagastore.Store, v sagastore.SagaView, labels map[string]wording.Labels,
+) ([]AvailableAction, error) {
+	conflicts, err := conflictActions(ctx, store, v)
+	if err != nil {
+		return nil, err
+	}
+	retries, err := correctedUndoActions(ctx, store, v, labels)
+	if err != nil {
+		return nil, err
+	}
+	return append(conflicts, retries...), nil
+}
 
 // conflictActions returns the actions for the open conflicts of a saga's steps. Accepting comes
 // before dismissing, if it is possible.

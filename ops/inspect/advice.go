@@ -72,6 +72,9 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	if x.leadsWithRetry(t) {
 		return x.command(t, Retry).WithChoice(choice).AddNote(retryHint(t.Step))
 	}
+	if t.Code == saga.ReasonNoRequest && isUndo(t) {
+		return x.evidence().WithChoice(choice).AddNote("if you can correct the undo in the destination file, Ebb then offers a retry")
+	}
 	return x.evidence().WithChoice(choice)
 }
 
@@ -256,6 +259,8 @@ func retryHint(t *saga.Step) string {
 		return afterRuleHint
 	case t.Pending():
 		return "to keep waiting"
+	case t.Code == saga.ReasonNoRequest:
+		return "to send the request of the latest destination file"
 	}
 	return afterFixHint
 }

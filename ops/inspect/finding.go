@@ -21,6 +21,7 @@ const (
 	SagaUnattended           Code = "saga.unattended"           // no process serves the destination
 	DestinationBehind        Code = "destination.behind"        // calls are queued behind others
 	DestinationHeld          Code = "destination.held"          // compensation is on hold after too many failures
+	DestinationUndoBroken    Code = "destination.undo-broken"   // calls succeed, but their undos cannot be built
 	SagaRetrying             Code = "saga.retrying"             // some calls keep failing, or stay in doubt
 	SagaParked               Code = "saga.parked"               // an operator must decide
 	CancelSkipped            Code = "cancel.skipped"            // a bulk cancel has left some of its aggregates in effect
@@ -67,7 +68,7 @@ func (g Group) Title() string { return groupTexts[g].title }
 func (g Group) Meaning() string { return groupTexts[g].meaning }
 
 // Finding is a problem, with the action that solves it. Those from this package always have an Impact. Package
-// health sets their Subject, Severity, Group and CheckedAt when it reports them.
+// health sets their Subject, Group and CheckedAt when it reports them, and their Severity unless it is Warning.
 type Finding struct {
 	Code Code `json:"code"`
 	// Subject is what has the problem, such as "source booking". It is a metric label, so it names

@@ -130,6 +130,8 @@ func (w stepWords) retry() (title, description string) {
 		return title, "Correct the condition in the destination file, then retry. Ebb stops again if it is still false."
 	case t.Code == saga.ReasonMissingResponse:
 		return title, "Ebb uses the latest destination file and earlier responses. It stops again if the response is still missing."
+	case t.Code == saga.ReasonNoRequest:
+		return title, "Ebb builds the " + w.noun() + " from the latest destination file, and sends it."
 	case t.NeedsNewKey() && !t.Unmatched():
 		return title, fix + " The retry has a new idempotency key."
 	case t.Pending():

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
 )
 
 // Hold says what started a compensation hold.
@@ -14,30 +15,53 @@ type Hold struct {
 	Version int `json:"version"`
 	// Reason describes those rejections in a sentence that names the version.
 	Reason string `json:"reason"`
-	// Undone is the number of aggregates that they had failed before the hold began. ReadWork sets it.
-	Undone int64 `json:"undone"`
-	// UndoneFilter selects those aggregates, and ListUndone is the ebb command that lists them, without the
+	// Rejected is the number of aggregates that they had failed before the hold began. Undone counts those among them
+	// for which Ebb has sent an undo that succeeded. ReadWork sets both.
+	Rejected int64 `json:"rejected"`
+	Undone   int64 `json:"undone"`
+	// RejectedFilter selects the rejected aggregates, and ListRejected is the ebb command that lists them, without the
 	// program name. Both are zero if the hold began under a former name of the destination.
-	UndoneFilter Filter   `json:"-"`
-	ListUndone   []string `json:"listUndoneArgs,omitempty"`
+	RejectedFilter Filter   `json:"-"`
+	ListRejected   []string `json:"listRejectedArgs,omitempty"`
 }
 
-// DescribeUndone returns a clause such as "5 bookings were already undone", or "" if none were.
-func (h *Hold) DescribeUndone() string {
-	if h.Undone == 0 {
+// DescribeRejected returns a clause such as "5 bookings were already rejected, and 2 of them undone", or "" if none were.
+func (h *Hold) DescribeRejected() string {
+	if h.Rejected == 0 {
 		return ""
 	}
-	return Count(int(h.Undone), []string{h.UndoneFilter.Source}) + wording.Agree(h.Undone, " was", " were") + " already undone"
+	subject := Count(int(h.Rejected), []string{h.RejectedFilter.Source}) + wording.Agree(h.Rejected, " was", " were")
+	switch h.Undone {
+	case 0:
+		return subject + " already rejected"
+	case h.Rejected:
+		return subject + " already undone"
+	}
+	return subject + " already rejected, and " + wording.Number(h.Undone) + " of them undone"
 }
 
-// countUndone sets Undone. It does nothing if h is nil.
-func (h *Hold) countUndone(ctx context.Context, cfg StatusConfig) error {
-	if h == nil || h.UndoneFilter == (Filter{}) {
+// undoneSQL counts the aggregates for which Ebb has sent a successful undo in one of the sagas $1.
+const undoneSQL = `SELECT count(DISTINCT s.aggregate_id) FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
+WHERE s.id = ANY ($1::uuid[]) AND t.direction = 'undo' AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL`
+
+// countRejected sets Rejected and Undone. It does nothing if h is nil.
+func (h *Hold) countRejected(ctx context.Context, cfg StatusConfig) error {
+	if h == nil || h.RejectedFilter == (Filter{}) {
 		return nil
 	}
-	undone, err := readMembers(ctx, cfg, Predicate{Filter: h.UndoneFilter})
-	h.Undone = int64(len(undone))
-	return err
+	rejected, err := readMembers(ctx, cfg, Predicate{Filter: h.RejectedFilter})
+	if err != nil {
+		return err
+	}
+	h.Rejected = int64(len(rejected))
+	var sagas []saga.ID
+	for _, m := range rejected {
+		sagas = append(sagas, m.sagas...)
+	}
+	if err := cfg.Pool.QueryRow(ctx, undoneSQL, sagas).Scan(&h.Undone); err != nil {
+		return fmt.Errorf("count undone aggregates: %w", err)
+	}
+	return nil
 }
 
 // hold returns the cause for the destination's active compensation hold. It suggests a retry first, because
@@ -70,8 +94,8 @@ func (w *waitRow) holdOrigin() *Hold {
 	if w.HoldFailingSince != nil {
 		since := w.HoldFailingSince.UTC()
 		until := w.Held.UTC()
-		h.UndoneFilter = Filter{Source: w.Aggregate, Destination: w.Name, Step: StepRejected, RejectedSince: since, RejectedUntil: until}
-		h.ListUndone = suggest.ListRejected(w.Name, since, until).Args()
+		h.RejectedFilter = Filter{Source: w.Aggregate, Destination: w.Name, Step: StepRejected, RejectedSince: since, RejectedUntil: until}
+		h.ListRejected = suggest.ListRejected(w.Name, since, until).Args()
 	}
 	return h
 }

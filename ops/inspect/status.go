@@ -65,6 +65,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Finding) ([]Finding, error){
 		deadLetters, unmentionedEvents, unmatchedCancels, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
+		brokenUndos,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -155,7 +156,7 @@ func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Finding) 
 		if err := c.Impact.measure(ctx, cfg, vocabulary{}); err != nil {
 			return nil, err
 		}
-		if err := c.Impact.Hold.countUndone(ctx, cfg); err != nil {
+		if err := c.Impact.Hold.countRejected(ctx, cfg); err != nil {
 			return nil, err
 		}
 		c.describe()

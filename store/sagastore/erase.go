@@ -178,9 +178,11 @@ var eraseCopiesSQL = erasedEventsSQL + `, requests AS (DELETE FROM ebb.requests 
 		AND position(convert_to(gone.id::text, 'UTF8') in o.payload) > 0 RETURNING o.id
 )` + recordErasedSQL
 
+const isErasedSQL = "SELECT EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)"
+
 // isErased reports whether the event's payload was erased.
 func (u *unitOfWork) isErased(ctx context.Context, event [16]byte) (erased bool, err error) {
-	if err := u.tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)", event).Scan(&erased); err != nil {
+	if err := u.tx.QueryRow(ctx, isErasedSQL, event).Scan(&erased); err != nil {
 		return false, fmt.Errorf("check whether event was erased: %w", err)
 	}
 	return erased, nil

@@ -174,17 +174,55 @@ func (s *Store) renderUndo(ctx context.Context, p SelectedStep, render renderUnd
 	if err != nil {
 		return nil, err
 	}
-	var x Exchange
-	err = s.pool.QueryRow(ctx, `SELECT status, response_header, response_body FROM ebb.calls WHERE `+ofStep+` AND settled
-ORDER BY epoch DESC, recorded_at DESC LIMIT 1`, [16]byte(p.Saga), p.Dest, saga.Do.String()).Scan(&x.Status, &x.Header, &x.Body)
-	if err != nil && !errors.Is(err, pgx.ErrNoRows) { // the undo may not need a response
-		return nil, fmt.Errorf("load response: %w", err)
-	}
-	x, err = s.decryptExchange(x, p.Saga)
+	response, err := s.finalResponse(ctx, p.Saga, p.Dest)
 	if err != nil {
 		return nil, err
 	}
-	return render(ctx, undo, do, x)
+	return render(ctx, undo, do, response)
+}
+
+// finalResponse returns the response that finished a do step, or the zero Exchange if there is none.
+func (s *Store) finalResponse(ctx context.Context, id saga.ID, dest string) (Exchange, error) {
+	var x Exchange
+	err := s.pool.QueryRow(ctx, `SELECT status, response_header, response_body FROM ebb.calls WHERE `+ofStep+` AND settled
+ORDER BY epoch DESC, recorded_at DESC LIMIT 1`, [16]byte(id), dest, saga.Do.String()).Scan(&x.Status, &x.Header, &x.Body)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) { // the undo may not need a response
+		return Exchange{}, fmt.Errorf("load response: %w", err)
+	}
+	return s.decryptExchange(x, id)
+}
+
+// CanRenderUndo reports whether the latest destination file renders an undo for a do step that has saga.UndoBroken.
+// If so, RetryAll sends that undo once it has parked. The result is false if the step's data is erased or unreadable.
+func (s *Store) CanRenderUndo(ctx context.Context, id saga.ID, dest string, reviser Reviser) (bool, error) {
+	undo, err := s.renderMissingUndo(ctx, id, dest, reviser)
+	if IsTransient(err) || ctx.Err() != nil {
+		return false, fmt.Errorf("render undo: %w", cmp.Or(ctx.Err(), err))
+	}
+	return undo != nil, nil
+}
+
+// renderMissingUndo is like renderUndo for an undo step that has no request, and need not exist yet.
+func (s *Store) renderMissingUndo(ctx context.Context, id saga.ID, dest string, reviser Reviser) (*CorrectedUndo, error) {
+	var erased bool
+	if err := s.pool.QueryRow(ctx, isErasedSQL, [16]byte(id)).Scan(&erased); err != nil {
+		return nil, err
+	}
+	if erased {
+		return nil, ErrErased
+	}
+	do, err := s.OpenStep(ctx, id, dest, saga.Do)
+	if err != nil {
+		return nil, err
+	}
+	response, err := s.finalResponse(ctx, id, dest)
+	if err != nil {
+		return nil, err
+	}
+	undo := OpenStep{Claimed: do.Claimed}
+	undo.Dir = saga.Undo
+	undo.Content = nil
+	return reviser.CorrectUndo(ctx, undo, do, response)
 }
 
 // correctUndo stores a new undo request, which gives the step a new key, and retries the step.

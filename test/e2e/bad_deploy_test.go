@@ -70,7 +70,7 @@ func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	require.NoError(t, json.NewDecoder(strings.NewReader(out)).Decode(&parsed))
 	i := slices.IndexFunc(parsed.Findings, func(f inspect.Finding) bool { return f.Code == inspect.DestinationHeld })
 	require.Equal(t, 2, parsed.Findings[i].Impact.Hold.Version)
-	require.Equal(t, strings.Fields(list[1]), parsed.Findings[i].Impact.Hold.ListUndone)
+	require.Equal(t, strings.Fields(list[1]), parsed.Findings[i].Impact.Hold.ListRejected)
 	require.Contains(t, parsed.Findings[i].Fix.Choice.Answers[1].Args, "--compensate")
 
 	deploy("EUR", "3")

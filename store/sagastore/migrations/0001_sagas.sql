@@ -129,6 +129,8 @@ CREATE INDEX steps_succeeded ON ebb.steps (queue_id, destination, queue_type, qu
 CREATE INDEX steps_failed ON ebb.steps (destination) INCLUDE (saga_id, spec_version, failure_code, failure_status, failure_name)
 	WHERE failure_code <> '' OR failure_status <> 0;
 CREATE INDEX steps_remaining ON ebb.steps (saga_id) WHERE reason_code = 'effect_remains';
+-- Finds the latest calls whose undo could not be rendered.
+CREATE INDEX steps_undo_broken ON ebb.steps (destination, updated_at) WHERE undo_mode = 'broken' AND state = 'SUCCEEDED';
 CREATE INDEX steps_parked ON ebb.steps (destination, updated_at) WHERE state = 'PARKED';
 
 -- Source of steps.seq, read under the aggregate lock. The increment leaves room for several
