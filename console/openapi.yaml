@@ -31,6 +31,22 @@ paths:
                   checkedAt: { type: string, format: date-time, description: Database time of the check }
                   pipeline: { type: array, items: { type: object, required: [name, state], properties: { name: { type: string }, state: { type: string }, unhealthy: { type: boolean } } } }
                   findings: { type: array, description: "Errors, then warnings", items: { $ref: "#/components/schemas/Finding" } }
+                  notes:
+                    type: array
+                    description: Calls that were not made, although nothing is wrong
+                    items:
+                      type: object
+                      required: [code, source, count, latestAt, message]
+                      properties:
+                        code: { enum: [notices.unsent, events.after-undo] }
+                        source: { type: string }
+                        destination: { type: string, description: The destination of the notices }
+                        eventType: { type: string, description: The type of the events }
+                        count: { type: integer }
+                        atLeast: { type: boolean, description: True if counting stopped early }
+                        latestAt: { type: string, format: date-time }
+                        message: { type: string }
+                        fix: { $ref: "#/components/schemas/Finding/properties/fix" }
                   coverage:
                     type: array
                     description: How far Ebb's own outbox, whose `source` is empty, and each source have been compared with Kafka

@@ -55,3 +55,16 @@ func TestSummary_CountsTheOrdersOfItsRows(t *testing.T) {
 	require.Contains(t, summary(), "3 bookings need action , with an order total of 123.00 CHF")
 	require.Contains(t, summary(), "1 booking appears in more than one row.")
 }
+
+func TestStatus_ShowsNotes(t *testing.T) {
+	t.Parallel()
+	b := withoutSources(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	b.consume("booking/1", 1, `{}`, saga.OutcomeSucceeded)
+	b.exec("UPDATE ebb.steps SET state = 'REJECTED', reason_code = 'retries_exhausted'")
+
+	page := b.get("/").text
+	require.Contains(t, page, "1 notice to to-booking ran out of retries and was not sent.")
+	require.Contains(t, page, "ebb replay to-booking --since")
+	require.Contains(t, b.get("/api/status").text, "notices.unsent")
+}

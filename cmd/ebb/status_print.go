@@ -40,6 +40,7 @@ func (p statusPrinter) print(w io.Writer, s health.Status) {
 	if len(s.Pipeline) == 0 { // no check could run
 		return
 	}
+	printStatusSection(w, "Notes", noteLines(s.Notes, s.CheckedAt))
 	printStatusSection(w, "Destinations", destinationLines(s.Destinations))
 	printStatusSection(w, "Sources", sourceLines(s.Sources, s.CheckedAt))
 	printStatusSection(w, "Pipeline", pipelineLines(s))
@@ -110,6 +111,17 @@ func checkedAgo(at, now time.Time) string {
 		return ""
 	}
 	return fmt.Sprintf(" (checked %s ago)", wording.Duration(age))
+}
+
+func noteLines(notes []inspect.Note, now time.Time) []string {
+	var lines []string
+	for _, n := range notes {
+		lines = append(lines, n.Message+" The latest was "+wording.Relative(now, n.Latest)+".")
+		for _, text := range n.Fix.Lines() {
+			lines = append(lines, "  "+text)
+		}
+	}
+	return lines
 }
 
 func destinationLines(destinations []inspect.DestinationState) []string {

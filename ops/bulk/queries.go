@@ -109,7 +109,8 @@ WHERE s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND created.crea
 }
 
 func replayQuery(p inspect.Predicate) string {
-	return `SELECT row_number() OVER (ORDER BY e.aggregate_version, e.created_at, e.id) AS number, e.id AS saga_id, @destination, 'do', 0 ` +
+	return `SELECT row_number() OVER (ORDER BY e.aggregate_version, e.created_at, e.id) AS number, e.id AS saga_id, @destination, 'do',
+	coalesce((SELECT epoch FROM ebb.steps WHERE saga_id = e.id AND destination = @destination AND direction = 'do'), 0) ` +
 		subscribedEvents(p) + " AND NOT " + hasReceived
 }
 
@@ -123,9 +124,10 @@ JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version 
 WHERE coalesce(o.state, 'RUNNING') IN ('RUNNING', 'COMPLETED') AND coalesce(o.kind, '') NOT IN ('repeat', 'extra_create')` + p.Events()
 }
 
-// hasReceived is the condition that the destination has a step for one of subscribedEvents.
+// hasReceived is the condition that the destination has a step for one of subscribedEvents, other than an unsent notice.
 const hasReceived = `EXISTS (SELECT FROM ebb.steps t
-	WHERE t.saga_id = e.id AND t.destination = ANY (d.former_names || d.name) AND t.direction = 'do')`
+	WHERE t.saga_id = e.id AND t.destination = ANY (d.former_names || d.name) AND t.direction = 'do'
+		AND NOT (t.destination = d.name AND ` + inspect.UnsentNoticeSQL + `))`
 
 // resendQuery omits a step that both succeeded and was undone within the period, which has no net
 // effect.

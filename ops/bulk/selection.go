@@ -20,8 +20,8 @@ type Action string
 const (
 	// Retry resumes parked steps.
 	Retry Action = "retry"
-	// Replay backfills subscribed events that a destination never received. It excludes compensated
-	// aggregates.
+	// Replay backfills subscribed events that a destination never received, including notices that ran out
+	// of retries. It excludes compensated aggregates.
 	Replay Action = "replay"
 	// Resend resends calls to a destination that lost its data for a period. It covers the calls
 	// that succeeded in that period and later events of the same aggregates.

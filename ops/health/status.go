@@ -18,6 +18,8 @@ type Status struct {
 	// Findings lists the errors and then the warnings, each with causes first. It is empty if the
 	// installation is healthy.
 	Findings []inspect.Finding `json:"findings"`
+	// Notes count the calls that were not made, although nothing is wrong.
+	Notes []inspect.Note `json:"notes,omitempty"`
 	// Pipeline summarizes the subjects that carry events: database, outbox, kafka, services, and
 	// "source NAME" for each source.
 	Pipeline     []Component                `json:"pipeline"`
@@ -97,6 +99,7 @@ func (r *round) status() Status {
 	if work, err := r.work(); err == nil { // checkSteps reports the error
 		s.Destinations = work.Destinations
 		s.Sagas = work.Sagas
+		s.Notes = work.Notes
 	}
 	s.Indicators = r.indicators(all)
 	s.Sources = r.sourceStates(s)

@@ -53,8 +53,9 @@ var SagaTwins = map[string]Twin{
 
 // StepTwins hold for any values of a step's columns.
 var StepTwins = map[string]Twin{
-	"held":        {heldStep, func(_ sagaView, t stepView) any { return t.Held() }},
-	"whole event": {WholeEventSQL, func(_ sagaView, t stepView) any { return t.Code.ParksWholeEvent() }},
+	"held":          {heldStep, func(_ sagaView, t stepView) any { return t.Held() }},
+	"unsent notice": {UnsentNoticeSQL, func(_ sagaView, t stepView) any { return t.IsUnsentNotice() }},
+	"whole event":   {WholeEventSQL, func(_ sagaView, t stepView) any { return t.Code.ParksWholeEvent() }},
 	"effect remains": {
 		"(t.saga_id, t.destination, t.direction) IN (SELECT saga_id, destination, direction FROM " + remainingSteps + ")",
 		func(_ sagaView, t stepView) any { return t.EffectRemains() },

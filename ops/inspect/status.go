@@ -26,6 +26,7 @@ type Work struct {
 	Blocked      []Finding
 	Destinations []DestinationState // sorted by name
 	Sagas        SagaStats
+	Notes        []Note
 }
 
 // SagaStats summarizes all open sagas and up to 2,000 of the latest sagas from the past hour.
@@ -75,6 +76,10 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	}
 	slices.SortStableFunc(w.Blocked, func(x, y Finding) int { return cmp.Compare(y.Impact.Aggregates, x.Impact.Aggregates) })
 	w.Destinations, err = readDestinationStates(ctx, cfg, causes)
+	if err != nil {
+		return w, err
+	}
+	w.Notes, err = readNotes(ctx, cfg.Pool)
 	if err != nil {
 		return w, err
 	}

@@ -46,6 +46,9 @@ func TestSQL_AgreesWithGo(t *testing.T) {
 		require.NoError(t, err)
 		h.compareTwins(inspect.StepTwins, seen)
 	}
+	_, err := h.pool.Exec(t.Context(), "UPDATE ebb.steps SET state = 'REJECTED'")
+	require.NoError(t, err)
+	h.compareTwins(inspect.StepTwins, seen)
 
 	for name, values := range seen {
 		assert.Greater(t, len(values), 1, "%s has the same value in every state", name)

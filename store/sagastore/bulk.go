@@ -51,7 +51,8 @@ type BeforeCommitFunc func(context.Context, pgx.Tx, []Released) error
 var ErrStaleSelection = errors.New("step has been attempted since it was selected")
 
 // JoinAll is like RetryAll but adds steps to sagas whose plans lack them, and starts sagas for
-// events stored by Learn. Errors from saga.Aggregate.Join are reported in the results.
+// events stored by Learn. It also restarts unsent notices. Errors from saga.Aggregate.Join and Resend are
+// reported in the results.
 func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
 	return s.releaseAll(ctx, "replay", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		ev := saga.Event{ID: p.Saga}
@@ -71,6 +72,9 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by
 		}
 		if slices.ContainsFunc(v.FormerNames, func(name string) bool { return found.Step(name, saga.Do) != nil }) {
 			return saga.ErrAlreadyPlanned
+		}
+		if t := found.Step(p.Dest, saga.Do); t != nil && t.IsUnsentNotice() {
+			return a.Resend(u.env, p.Saga, p.Dest, saga.Do)
 		}
 		return a.Join(u.env, p.Saga, joined)
 	})

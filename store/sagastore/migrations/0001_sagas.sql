@@ -131,6 +131,9 @@ CREATE INDEX steps_failed ON ebb.steps (destination) INCLUDE (saga_id, spec_vers
 CREATE INDEX steps_remaining ON ebb.steps (saga_id) WHERE reason_code = 'effect_remains';
 -- Finds the latest calls whose undo could not be rendered.
 CREATE INDEX steps_undo_broken ON ebb.steps (destination, updated_at) WHERE undo_mode = 'broken' AND state = 'SUCCEEDED';
+-- Count the notices that ran out of retries, and the events that arrived after their lifecycle was undone.
+CREATE INDEX steps_unsent ON ebb.steps (destination, updated_at) WHERE state = 'REJECTED' AND reason_code = 'retries_exhausted';
+CREATE INDEX steps_after_undo ON ebb.steps (destination, updated_at) WHERE state = 'ABANDONED' AND reason_code = 'create_compensated';
 CREATE INDEX steps_parked ON ebb.steps (destination, updated_at) WHERE state = 'PARKED';
 
 -- Source of steps.seq, read under the aggregate lock. The increment leaves room for several
