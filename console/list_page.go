@@ -105,13 +105,18 @@ type tab struct {
 	Current, Urgent bool
 }
 
-// Tabs returns a tab for each status, and one for all.
+// Tabs returns a tab for each status, and one for all. To fit on one line, it omits the empty tabs of the statuses
+// that only an operator can cause.
 func (v listView) Tabs() []tab {
 	var tabs []tab
 	for _, status := range append(slices.Clone(wording.Statuses), "") {
 		f := v.listFilter
 		f.Status = status
 		t := tab{Title: status.Title(), Path: f.path(), Count: v.counts[status], Current: status == v.Status}
+		isRare := status == wording.PartlyCompleted || status == wording.PartlyUndone
+		if isRare && !t.Current && t.Count == (inspect.Tally{}) {
+			continue
+		}
 		t.Urgent = status == wording.NeedsAction && t.Count.Number > 0
 		if status == "" {
 			t.Title = "All"

@@ -111,7 +111,7 @@ func TestList_GivesEachOrderOneStatus(t *testing.T) {
 	}
 	for _, query := range []string{"", "source=visit", "step=REJECTED", "destination=to-booking&since=1h"} {
 		tabs := b.tabs("/aggregates?" + query)
-		require.Len(t, tabs, 8)
+		require.Len(t, tabs, 7)
 		for _, tab := range tabs {
 			require.True(t, strings.HasSuffix(tab.text, " "+strconv.Itoa(len(b.rows(tab.path)))), tab)
 		}
@@ -149,9 +149,8 @@ func TestList_MarksLargeCounts(t *testing.T) {
 		record_offset) SELECT id, type, 'create', aggregate_type, aggregate_id, 1, 'COMPLETED', 1, 0, '', 0, 0 FROM added; ANALYZE`)
 	b.compensate()
 	tabs := strings.Join(linkTexts(b.tabs("/aggregates?source=booking")), ", ")
-	require.Regexp(t, `^Needs action 1, In progress 0, Waiting 1, Completed ~(3,[89]|4,[012])00, Partly completed 0, `+
-		`Change rejected 0, Undone 1, `+
-		`Partly undone 0, All ~[34],`, tabs)
+	require.Regexp(t, `^Needs action 1, In progress 0, Waiting 1, Completed ~(3,[89]|4,[012])00, Change rejected 0, Undone 1, `+
+		`All ~[34],`, tabs)
 	require.Contains(t, linkTexts(b.tabs("/aggregates?source=visit")), "All 1", "a small source stays exact")
 }
 

@@ -80,7 +80,7 @@ func TestOperationForm_ResolvesSteps(t *testing.T) {
 	require.NotContains(t, b.get("/operations/new?action=resolve&error=timeout").text, `class="notice bad"`, "nothing has been entered yet")
 	require.Contains(t, b.get("/operations/new?action=resolve&resolution=&error=timeout").text, "choose a resolution")
 	page := b.get("/operations/new?action=resolve&resolution=skip&withoutResponse=false&error=timeout").text
-	require.Contains(t, page, "The call is skipped")
+	require.Contains(t, page, "The call is given up")
 	require.Contains(t, page, ">Resolve 2 bookings worth 199.80 CHF</button>")
 	require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {planIn(t, page)}, "reason": {"obsolete"}}).status)
 	require.Equal(t, 400, b.get("/api/plan?action=retry&resolution=skip&error=timeout").status)

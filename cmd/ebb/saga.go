@@ -146,6 +146,9 @@ The compensator runs the operation in the background. It retries one step at a t
 the batch size. If the first three fail, or an entire later batch fails, the operation stops and skips the rest. A step
 that is rejected again needs action again, and its saga is not undone.
 
+A call that its order may not want is retried only if you pass its saga ID or its --code. Those codes are extra_create,
+uncompared, dependency_given_up and create_compensated.
+
 Examples:
 
   ebb saga retry 21 --reason "gateway recovered"

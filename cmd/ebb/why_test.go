@@ -124,7 +124,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	const onHold = `Undo on hold. crm returned 4\d\d`
 	says(waiting[0], onHold)
 	says(waiting[1], onHold)
-	compensate := regexp.MustCompile(`must be undone: (.*)`)
+	compensate := regexp.MustCompile(`must be undone(?: instead)?: (.*)`)
 	does(compensate.FindStringSubmatch(show(waiting[1]))[1] + " --yes")
 	ends("Undone", waiting[1])
 	does(compensate.FindStringSubmatch(p.status())[1] + " --yes")

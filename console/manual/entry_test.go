@@ -71,11 +71,12 @@ func titlesInSource(t *testing.T) map[string]token.Position {
 
 // statusTitles holds the values of the expressions that use a status as a title.
 var statusTitles = map[string]string{
-	"wording.InProgress.Title()":     wording.InProgress.Title(),
-	"wording.Completed.Title()":      wording.Completed.Title(),
-	"wording.Undone.Title()":         wording.Undone.Title(),
-	"wording.PartlyUndone.Title()":   wording.PartlyUndone.Title(),
-	"wording.ChangeRejected.Title()": wording.ChangeRejected.Title(),
+	"wording.InProgress.Title()":      wording.InProgress.Title(),
+	"wording.Completed.Title()":       wording.Completed.Title(),
+	"wording.Undone.Title()":          wording.Undone.Title(),
+	"wording.PartlyUndone.Title()":    wording.PartlyUndone.Title(),
+	"wording.PartlyCompleted.Title()": wording.PartlyCompleted.Title(),
+	"wording.ChangeRejected.Title()":  wording.ChangeRejected.Title(),
 }
 
 // titleScanner finds the expressions that become titles. They are the Title of a Headline literal, an assignment to

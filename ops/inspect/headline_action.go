@@ -93,7 +93,7 @@ func (w stepWords) describe(action Action) (title, description string) {
 	case Rejected:
 		return "Record the " + noun + " as rejected", w.afterRejected() + " First confirm that " + name + " declined it."
 	case Manual:
-		return "Record a manual " + noun, "You did it at " + name + " yourself. Ebb continues without sending it."
+		return "Record a manual " + noun, "If you did it at " + name + " yourself, Ebb counts it as done and does not send it."
 	case NotNeeded:
 		return "Record the " + noun + " as no longer needed", "Ebb stops reporting it as missing, and sends the steps that depend on it."
 	default:
