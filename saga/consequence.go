@@ -91,10 +91,7 @@ func compareProspects(before, after prospect) (kind ConsequenceKind, dependency 
 	return 0, ""
 }
 
-// lacksBasis reports whether the step is parked because what it builds on was given up or undone.
-func (t *Step) lacksBasis() bool {
-	return t.isParkedWithoutCreate() || t.State == Parked && t.Code == ReasonDependencyGivenUp
-}
+func (t *Step) lacksBasis() bool { return t.State == Parked && t.Code.LacksBasis() }
 
 // forecast returns a copy of the aggregate in which every call that needs no operator has succeeded.
 func (a *Aggregate) forecast(env Env) *Aggregate {

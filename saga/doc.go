@@ -50,6 +50,7 @@
 //
 //   - The service's cancel runs its own steps. After it, so does an event that has only notices.
 //   - A pivot event parks, and so does an unsent event that may leave a debt, because money may be owed.
+//   - An extra create that follows the cancel stays parked, because it may be a new order.
 //   - The events that follow a parked pivot event wait for it. They run unless an operator gives it up.
 //
 // With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. It parks its

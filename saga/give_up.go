@@ -77,13 +77,19 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 }
 
 // SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call that it needs. It
-// does not need a notice, a superseded step, the steps of an extra create, or a replay.
+// does not need a notice, an obsolete step, the steps of an extra create, or a replay.
 func (s *Saga) SkipGivesUp(t *Step) bool {
-	if !t.isRequired() || t.Superseded || t.HasPriorSuccess() || s.Kind == ExtraCreate || s.skipDismissesRepeat(t) {
+	if !t.isRequired() || s.IsObsolete(t) || t.HasPriorSuccess() || s.Kind == ExtraCreate || s.skipDismissesRepeat(t) {
 		return false
 	}
 	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
 	return s.State == Running || wasUndoneForRedo
+}
+
+// IsObsolete reports whether a later event has replaced step t, as a newer address does. Nothing replaces the call
+// of a create, or one that leaves a debt: a second refund does not pay for the first.
+func (s *Saga) IsObsolete(t *Step) bool {
+	return t.Superseded && (s.Kind == ExtraCreate || s.Kind != Create && !t.Rules.ParkRejections)
 }
 
 func (t *Step) markGivenUp() {
@@ -150,8 +156,11 @@ func (a *Aggregate) GivenUpDependency(s *Saga, t *Step) *Step {
 	}
 	for _, name := range t.Rules.After {
 		dependency := s.Step(name, Do)
-		if dependency == nil {
+		switch {
+		case dependency == nil:
 			dependency = a.latestCallBefore(s, name)
+		case dependency.IsNotice() && dependency.State == Skipped: // skipping it says nothing about what it waited for
+			dependency = a.GivenUpDependency(s, dependency)
 		}
 		if dependency != nil && dependency.GivenUp() {
 			return dependency

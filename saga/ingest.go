@@ -81,6 +81,8 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 		a.dropOnArrival(env, s, "", "canceled before the event was consumed")
 	case isCanceled, fate == fateParked:
 		s.parkWithoutCreate()
+	case env.Restoring && slices.ContainsFunc(a.lifecycleOf(s), func(e *Saga) bool { return e.OutlivesCreate }):
+		// An operator's action that has yet to be restored may have protected s, so advance decides afterward.
 	case fate == fateUndone:
 		s.inheritCancel(a.createOf(s))
 		a.dropOnArrival(env, s, ReasonCreateCompensated, reasonFailedWithCreate)

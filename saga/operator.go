@@ -31,7 +31,7 @@ var (
 	ErrNotInDoubt = errors.New("step is not in doubt")
 	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would stand, and
 	// nothing would show that the call is missing.
-	ErrDebt = errors.New("a call of the event is still owed; retry it, complete it manually, or skip it to give it up")
+	ErrDebt = errors.New("a call is still owed, and undoing the event would hide that; retry it, complete it manually, or skip it")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
 	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")
@@ -228,7 +228,7 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 		return ErrRepeat
 	case !s.isForward():
 		return ErrAlreadyCompensated
-	case s.wouldHideDebt():
+	case a.wouldHideDebt(s):
 		return ErrDebt
 	}
 	if a.isSecondAttempt(s) { // the events that follow it belong to the first attempt from now on
@@ -274,11 +274,19 @@ func undoneByOperator(later []*Saga) []*Saga {
 }
 
 // wouldHideDebt reports whether compensating s would end a call that is owed, while the rest of the order stands.
-func (s *Saga) wouldHideDebt() bool {
+func (a *Aggregate) wouldHideDebt(s *Saga) bool {
 	if s.Kind == Create || s.OutlivesCreate || s.PendingDecision != "" || s.hasHeldStep() {
 		return false
 	}
-	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Rules.ParkRejections && s.SkipGivesUp(t) })
+	return s.owesCall() || slices.ContainsFunc(a.dependentsOf([]*Saga{s}), (*Saga).owesCall)
+}
+
+// owesCall reports whether a step with Rules.ParkRejections has had its turn, and its call is still missing.
+func (s *Saga) owesCall() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool {
+		isUnderway := t.State != Expected && t.State != Waiting && !t.State.Terminal()
+		return t.Rules.ParkRejections && (s.Lacks(t) || isUnderway && s.SkipGivesUp(t))
+	})
 }
 
 // Advance applies time-driven transitions: deadlines, and the compensator's check for sagas whose

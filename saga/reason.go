@@ -110,6 +110,11 @@ const (
 // have to make no calls at all.
 func (c ReasonCode) ParksWholeEvent() bool { return c == ReasonUncompared || c == ReasonExtraCreate }
 
+// LacksBasis reports whether the code parks a step because what it builds on was given up or undone.
+func (c ReasonCode) LacksBasis() bool {
+	return c == ReasonDependencyGivenUp || c == ReasonCreateCompensated
+}
+
 // ReasonCodes lists the codes that a step can have while it is unfinished.
 var ReasonCodes = []ReasonCode{
 	ReasonRejected, ReasonHeld, ReasonRejectedResend, ReasonCanceledFirst, ReasonUncompared, ReasonExtraCreate, ReasonMissingResponse,

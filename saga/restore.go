@@ -306,8 +306,8 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 		s.CancelVersion = a.CancelMarker
 		s.abandonPivots()
 	}
-	// A compensation with no cause of its own was requested by an operator, or follows an undone create.
-	// A checkpoint has already restored the first kind.
+	// A saga that is undone with its create publishes the create's cause, or none. An operator's request has
+	// no cause either, but a checkpoint has already restored it.
 	create := a.createOf(s)
 	if s.CancelVersion == 0 && create != nil && !create.isForward() && (cause == "" || cause == create.Cause) {
 		s.inheritCancel(create)

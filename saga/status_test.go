@@ -14,6 +14,8 @@ var shopRules = map[string]*Rules{
 	"fee":     {},
 	"label":   {ParkRejections: true},
 	"capture": {After: []string{"label"}, ParkRejections: true, Pivot: true, PivotEvent: true},
+	"receipt": {After: []string{"pay"}, IgnoreRejections: true, UndoNone: true},
+	"ship":    {After: []string{"receipt"}},
 	"email":   {IgnoreRejections: true, UndoNone: true, MaxElapsed: time.Minute},
 }
 
@@ -166,6 +168,41 @@ func TestStatus_DebtEndsOnlyByDecision(t *testing.T) {
 	require.NoError(t, o.SkipStep(o.env, shipped.ID, "capture", Do, "write-off"))
 	o.run(wording.PartlyCompleted)
 	require.Equal(t, []string{"capture"}, shipped.GivenUp())
+	require.ErrorIs(t, o.Compensate(o.env, shipped.ID, "write-off"), ErrDebt, "the order would read Completed")
+}
+
+func TestStatus_SkippedNoticePassesOnGivenUpCall(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "pay", "receipt", "ship")
+	require.NoError(t, o.SkipStep(o.env, placed.ID, "pay", Do, "write-off"))
+	require.NoError(t, o.SkipStep(o.env, placed.ID, "receipt", Do, "nothing was paid"))
+	o.run(wording.NeedsAction)
+}
+
+func TestStatus_SkipOfSupersededStep(t *testing.T) {
+	t.Parallel()
+	for dest, want := range map[string]wording.Status{"fee": wording.Completed, "label": wording.PartlyCompleted} {
+		o := newShopOrder(t)
+		o.write(Change, 2, dest)
+		o.run(wording.Completed, "do "+dest)
+		require.NoError(t, o.SkipStep(o.env, o.write(Change, 1, dest).ID, dest, Do, "too late"))
+		o.run(want)
+	}
+}
+
+// A recovery ingests events before it restores what operators did.
+func TestStatus_RestoredActionProtectsLaterEvent(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.answer(o.write(Create, 1, "pay"), "pay", Do, OutcomeRejected)
+	shipped := o.write(Change, 2, "capture")
+	require.NoError(t, o.SkipStep(o.env, shipped.ID, "capture", Do, "write-off"))
+	o.env.Restoring = true
+	o.write(Change, 3, "fee")
+	require.NoError(t, o.ResolveManually(o.env, shipped.ID, "capture", Do, UndoPinned, "bank transfer"))
+	o.env.Restoring = false
+	o.run(wording.PartlyUndone, "do fee")
 }
 
 func TestStatus_ChangeRejectedEnds(t *testing.T) {

@@ -58,7 +58,9 @@ func (a *Aggregate) fateOf(s *Saga) fate {
 		return fateProtected // it may belong to an earlier order, whose create Ebb has never seen
 	case create == nil, create.isForward(), s.isMeantToFollowCancelOf(create):
 		return fateUnaffected
-	case s.isPivotEvent(), s.pastPivot(), s.Kind == ExtraCreate && s.followsCancelOf(create):
+	case s.isPivotEvent(), s.pastPivot():
+		return fateParked
+	case s.Kind == ExtraCreate && s.followsCancelOf(create): // it has overtaken the cancel, and is probably a new order
 		return fateParked
 	case a.isProtected(s):
 		return fateProtected
@@ -134,7 +136,7 @@ func (a *Aggregate) failWithCreate(env Env, s *Saga) {
 	switch {
 	case create.CancelVersion != 0:
 		a.startFailing(env, s, Step{}, 0, create.Reason)
-	case create.Cause == "", create.TimedOut: // s has not timed out, so it would report the cause as a rejection
+	case create.Cause == "", create.TimedOut: // with the Cause of a timeout, s would report a rejection
 		a.startFailing(env, s, Step{}, 0, reasonFailedWithCreate)
 	default:
 		a.startFailing(env, s, Step{Dest: create.Cause}, OutcomeRejected, reasonFailedWithCreate)

@@ -194,7 +194,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 		err = nil
 	}
 	add(Retry, retryCommand(a, s, t), err)
-	if err == nil && !t.Pending() && !lacksBasis(t.Code) {
+	if err == nil && !t.Pending() && !t.Code.LacksBasis() {
 		out[0].Resends = words.noun()
 	}
 	if t.InDoubt() || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
@@ -208,14 +208,13 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	return mostUsefulFirst(out, s, t)
 }
 
-// mostUsefulFirst reorders the actions on a step, which start with Retry and end with Skip.
+// mostUsefulFirst reorders the actions on a step, which are in the order of stepActions.
 func mostUsefulFirst(actions []AvailableAction, s *saga.Saga, t *saga.Step) []AvailableAction {
 	if t.HasRejectedResend() { // it would probably be rejected again
 		actions = withLast(actions, Retry)
 	}
-	// A superseded change is probably obsolete, whereas a create still needs its charge. A step can never be
-	// sent if its event is oversized or a response that it reads is missing.
-	obsolete := t.Superseded && s.Kind != saga.Create
+	// A step can never be sent if its event is oversized or a response that it reads is missing.
+	obsolete := s.IsObsolete(t)
 	unsendable := t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse
 	if (obsolete || unsendable || t.Code == saga.ReasonDependencyGivenUp) && !t.InDoubt() {
 		slices.Reverse(actions)
@@ -223,20 +222,15 @@ func mostUsefulFirst(actions []AvailableAction, s *saga.Saga, t *saga.Step) []Av
 	if t.Rules.ParkRejections && t.Dir == saga.Do && !obsolete { // the call is owed, like a capture
 		actions = withLast(actions, Skip)
 	}
-	if lacksBasis(t.Code) || t.Code == saga.ReasonConditionFalse {
+	if t.Code.LacksBasis() || t.Code == saga.ReasonConditionFalse {
 		actions = withLast(actions, Retry)
 	}
 	return actions
 }
 
-// lacksBasis reports whether a code parks a step because what it builds on was given up or undone.
-func lacksBasis(code saga.ReasonCode) bool {
-	return code == saga.ReasonDependencyGivenUp || code == saga.ReasonCreateCompensated
-}
-
 // mayBeUnwanted reports whether a code parks a step before its first request, because its order may not want the call.
 func mayBeUnwanted(code saga.ReasonCode) bool {
-	return code == saga.ReasonCanceledFirst || lacksBasis(code) || code.ParksWholeEvent()
+	return code == saga.ReasonCanceledFirst || code.LacksBasis() || code.ParksWholeEvent()
 }
 
 // withLast moves an action to the end, if it is present.

@@ -64,7 +64,7 @@ func (c *catalog) deliversCreates(source string) bool {
 
 // queueMatchedCancels closes the dead letters of the cancels whose create this transaction has found.
 //
-// A create with a lower version is the cancel's own. One with a higher version may instead be a new order with
+// A create that the cancel covers is its own. One with a higher version may instead be a new order with
 // the ID of a deleted one, whose refund is still owed. Its steps park with saga.ReasonCanceledFirst, and it
 // matches the cancel only if an operator then decides not to send it.
 func (u *unitOfWork) queueMatchedCancels(b *pgx.Batch) {

@@ -283,7 +283,7 @@ func (u *unitOfWork) checkpoint(id saga.ID) {
 
 // needsCheckpoint reports whether a saga changed in a way that its events do not describe: by an
 // operator's action, by moving a step to another destination version, by abandoning it in doubt, or by
-// giving up on a notice.
+// ending the retries of a notice.
 func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	if u.byOperator {
 		return !mutableSagaColumns.equal(was.head, s) ||

@@ -73,18 +73,21 @@ FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.
 
 	wholeHistorySQL = `WITH chosen AS (SELECT id FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2) ` + selectChosenSQL
 
-	// earlierSuccessesSQL selects what saga.Aggregate.EarlierSuccess needs for the saga with version $3 and ID $4
-	// and the destinations $5. The creates that are not completed are always loaded.
+	// earlierSuccessesSQL selects what saga.Aggregate.EarlierSuccess needs for the saga with version $3 and the
+	// destinations $4. The creates that are not completed are always loaded. Package saga orders the events of one
+	// version, so the query takes all of them.
 	earlierSuccessesSQL = `WITH chosen AS MATERIALIZED (
 	SELECT id FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create' AND state = 'COMPLETED'
 	UNION
-	SELECT latest.saga_id FROM unnest($5::text[]) AS d (name) CROSS JOIN LATERAL (
+	SELECT latest.saga_id FROM unnest($4::text[]) AS d (name) CROSS JOIN LATERAL (
 		SELECT saga_id FROM ebb.steps t
 		WHERE queue_id = $2 AND destination = d.name AND queue_type = $1 AND queue_type <> '' AND state = 'SUCCEEDED'
-			AND (queue_version, saga_id) < ($3, $4) AND NOT EXISTS (SELECT FROM ebb.steps u
+			AND queue_version < $3 AND NOT EXISTS (SELECT FROM ebb.steps u
 				WHERE (u.saga_id, u.destination, u.direction, u.seq, u.state) = (t.saga_id, t.destination, 'undo', t.seq, 'SUCCEEDED'))
-		ORDER BY queue_version DESC, saga_id DESC LIMIT 1
+		ORDER BY queue_version DESC FETCH FIRST ROW WITH TIES
 	) AS latest
+	UNION
+	SELECT id FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND aggregate_version = $3
 ) ` + selectChosenSQL
 )
 
@@ -160,7 +163,7 @@ func (u *unitOfWork) loadEarlierSuccesses(ctx context.Context, k Key, s *saga.Sa
 	for _, name := range names {
 		all = append(all, u.store.catalog.allNames(name)...)
 	}
-	if err := u.loadMore(ctx, k, earlierSuccessesSQL, s.Version, [16]byte(s.ID), all); err != nil {
+	if err := u.loadMore(ctx, k, earlierSuccessesSQL, s.Version, all); err != nil {
 		return err
 	}
 	return u.aggs[k].err
