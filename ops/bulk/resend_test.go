@@ -193,7 +193,7 @@ func TestResend_WaitsForChangeStream(t *testing.T) {
 			id, err := b.start(Selection{Action: Resend, Filter: inspect.Filter{Destination: "billing", Since: time.Now().Add(-time.Hour)}}, 0)
 			require.NoError(t, err)
 
-			advanced, err := New(Config{Env: testkit.Env(b.pool), Store: b.store}).runOnce(t.Context())
+			advanced, err := New(Config{Env: testkit.Env(b.pool), Store: b.store}).RunOnce(t.Context())
 			require.NoError(t, err)
 			require.False(t, advanced)
 			progress, err := GetProgress(t.Context(), b.pool, b.store, id)

@@ -68,7 +68,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		Logger:   r.cfg.Logger,
 	}
 	passes.Run(ctx, func(ctx context.Context) error {
-		progressed, err := r.runOnce(ctx)
+		progressed, err := r.RunOnce(ctx)
 		if err != nil {
 			return err
 		}
@@ -102,8 +102,8 @@ const openSQL = `SELECT id, action, target, state, revision, batch, unreleased, 
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
 FROM ebb.operations o WHERE finished_at IS NULL AND action = ANY ($1) ORDER BY id`
 
-// runOnce advances every open operation once and reports whether any made progress.
-func (r *Runner) runOnce(ctx context.Context) (progressed bool, err error) {
+// RunOnce advances every open operation once and reports whether any made progress.
+func (r *Runner) RunOnce(ctx context.Context) (progressed bool, err error) {
 	rows, _ := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions))) // CollectRows returns the error
 	open, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o operation, err error) {
 		return o, row.Scan(&o.id, &o.action, &o.target, &o.state, &o.revision, &o.batch, &o.unreleased, &o.rate, &o.by.Who, &o.by.Reason,

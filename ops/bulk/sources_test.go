@@ -90,7 +90,7 @@ func (b *bundle) drive(s Selection, runners ...Config) Operation {
 		for _, cfg := range runners {
 			cfg.Pool = cmp.Or(cfg.Pool, b.pool)
 			cfg.Logger = slog.New(slog.DiscardHandler)
-			_, err := New(cfg).runOnce(ctx)
+			_, err := New(cfg).RunOnce(ctx)
 			require.NoError(b, err)
 		}
 		_, err := b.store.Sweep(ctx, 0, 100)
