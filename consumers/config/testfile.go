@@ -69,7 +69,19 @@ type SampleResponse struct {
 	Status int
 	Header http.Header
 	Body   []byte
+	// Failure, if set, takes the place of the response.
+	Failure NetworkFailure
 }
+
+// NetworkFailure is a way in which a simulated request gets no response.
+type NetworkFailure uint8
+
+// Network failures. Only after ConnectionRefused is it certain that nothing was sent.
+const (
+	ConnectionRefused NetworkFailure = iota + 1
+	ConnectionClosed
+	ResponseTimedOut
+)
 
 // ExpectedRequest holds the parts of a request that a test checks. Nil parts are not checked.
 type ExpectedRequest struct {

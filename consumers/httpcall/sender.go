@@ -136,10 +136,19 @@ type Exchange struct {
 	Ended   time.Time
 }
 
+var simulatedKinds = map[config.NetworkFailure]Kind{
+	config.ConnectionRefused: KindConnect, config.ConnectionClosed: KindConnClosed, config.ResponseTimedOut: KindTimeout,
+}
+
 // Simulate returns the exchange that Send would return if the destination gave the sample response. It
 // sends nothing, and resolves neither the address nor the credentials.
 func (s *Sender) Simulate(ctx context.Context, a Attempt, sample config.SampleResponse) Exchange {
-	x := Exchange{Sent: true}
+	x := Exchange{Sent: sample.Failure != config.ConnectionRefused}
+	if sample.Failure != 0 {
+		x.Err = &Error{Kind: simulatedKinds[sample.Failure], Destination: s.cfg.Destination}
+		x.Result = resultOf(a, x)
+		return x
+	}
 	response := &http.Response{StatusCode: sample.Status, Header: sample.Header, Body: io.NopCloser(bytes.NewReader(sample.Body))}
 	if failure := s.receive(ctx, response, newScrubber(nil), &x); failure != nil {
 		failure.Destination = s.cfg.Destination
