@@ -119,6 +119,17 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	return list, nil
 }
 
+// ListedStatus returns the status that List shows for an aggregate, or "" if it has no saga. Unlike List's query, its
+// own is planned only once for each connection.
+func ListedStatus(ctx context.Context, cfg StatusConfig, key sagastore.Key) (wording.Status, error) {
+	sql := "SELECT coalesce(" + statusSQL("listed") + ", '') FROM (SELECT $1::text, $2::text) AS listed (aggregate_type, aggregate_id)"
+	var status wording.Status
+	if err := cfg.Pool.QueryRow(ctx, sql, key.Type, key.ID).Scan(&status); err != nil {
+		return "", fmt.Errorf("read status of %s: %w", key, err)
+	}
+	return status, nil
+}
+
 // listQuery returns listSQL for the first page, or for the one after a cursor.
 func (p Predicate) listQuery(paged bool) string {
 	set := p.candidates()
