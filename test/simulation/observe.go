@@ -1,0 +1,122 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/simulation/oracle"
+)
+
+// workAndCheck lets Ebb do the work that is due, and shows the oracle each order that may have changed.
+func (w *world) workAndCheck(ctx context.Context) error {
+	if err := w.work(ctx); err != nil {
+		return err
+	}
+	for _, o := range w.orders {
+		if !o.changed {
+			continue
+		}
+		o.changed = false
+		if err := w.observe(ctx, o); err != nil {
+			return err
+		}
+		w.report(o.Check())
+	}
+	return nil
+}
+
+// observe updates an order with what Ebb shows of it.
+func (w *world) observe(ctx context.Context, o *order) error {
+	var ids []saga.ID
+	for _, e := range o.Events {
+		ids = append(ids, w.sagaID(o.Number, e.Number))
+	}
+	aggregates, _, err := w.Store.Snapshot(ctx, ids)
+	if err != nil {
+		return err
+	}
+	status, err := inspect.ListedStatus(ctx, w.StatusConfig, o.key())
+	if err != nil {
+		return err
+	}
+	o.Status = string(status)
+	w.run.Reached["status "+o.Status] = true
+	for i, e := range o.Events {
+		if a := aggregates[ids[i]]; a != nil {
+			w.observeEvent(e, a.Find(ids[i]))
+		}
+	}
+	if summary := summaryOf(o); summary != o.summary {
+		o.summary = summary
+		w.note(o.Number, "%s", summary)
+	}
+	return nil
+}
+
+func (w *world) observeEvent(e *oracle.Event, s *saga.Saga) {
+	e.Shown = oracle.Outcome{
+		Kind: s.Kind.String(), State: s.ReportedState(), RejectedBy: sagastore.SagaView{Saga: s}.RejectedBy(),
+		RequiresAction: s.Attention != "", Canceled: s.Canceled(), TimedOut: s.TimedOut, Kept: s.Kept(),
+	}
+	w.markProgress(e, e.Shown)
+	e.Steps = nil
+	for _, t := range s.Steps {
+		e.Steps = append(e.Steps, oracle.Step{Call: w.callOf(s.ID, t.Dest, t.Dir.String()), State: t.State.String(), Code: string(t.Code)})
+		w.run.Reached["code "+string(t.Code)] = true
+		w.run.Reached["code "+string(t.Failure.Code)] = true
+	}
+	slices.SortFunc(e.Steps, func(a, b oracle.Step) int { return strings.Compare(a.String(), b.String()) })
+}
+
+// summaryOf returns a line such as "needs-action; 1 create COMPLETED; 2 change RUNNING (beta parked: rejected)".
+func summaryOf(o *order) string {
+	parts := []string{o.Status}
+	for _, e := range o.Events {
+		if e.Shown.State == "" {
+			continue
+		}
+		part := fmt.Sprintf("%d %s %s", e.Number, e.Shown.Kind, e.Shown.State)
+		for _, step := range e.Steps {
+			if step.State == saga.Parked.String() {
+				part += fmt.Sprintf(" (%s parked: %s)", step.At, step.Code)
+			}
+		}
+		parts = append(parts, part)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// readStatus shows the oracle the findings of `ebb status` about orders. A pause is reported instead of any failure.
+func (w *world) readStatus(ctx context.Context) error {
+	if len(w.paused) > 0 {
+		return errImpossible
+	}
+	var callers []sagastore.Caller
+	for _, d := range w.project.Destinations {
+		callers = append(callers, sagastore.Caller{Destination: d.Name, Directions: []saga.Direction{saga.Do, saga.Undo}})
+	}
+	if _, err := w.Store.Heartbeat(ctx, workerName, 0, callers...); err != nil {
+		return err
+	}
+	work, err := inspect.ReadWork(ctx, w.StatusConfig)
+	if err != nil {
+		return err
+	}
+	var findings []oracle.Finding
+	for _, f := range work.Blocked {
+		findings = append(findings, oracle.Finding{Destination: f.Impact.Destination, Text: f.Headline.String() + " " + f.Detail()})
+	}
+	var all []*oracle.Order
+	for _, o := range w.orders {
+		all = append(all, o.Order)
+	}
+	for _, o := range all {
+		w.report(o.CheckFindings(findings, w.now, all))
+	}
+	return nil
+}

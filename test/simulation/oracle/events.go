@@ -1,0 +1,188 @@
+package oracle
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ebbline/ebb/test/simulation/story"
+)
+
+func (o *Order) checkEvent(e *Event) *Violation {
+	if e.Shown.Kind == "repeat" && !o.isRepeat(e) && !o.isUncompared(e) {
+		return o.Violation("T2/taken-for-repeat", "event %d is shown as a repeat, but is none", e.Number)
+	}
+	if e.Shown.State == "" || e.Shown.Kind == "repeat" {
+		return nil
+	}
+	return cmp.Or(
+		o.checkUndone(e), o.checkCompleted(e), o.checkPublished(e), o.checkNotices(e), o.checkCause(e), o.checkPivot(e), o.checkDebts(e),
+	)
+}
+
+// leftovers returns the calls with an undo that are in effect, or may yet take effect.
+func (o *Order) leftovers() []*Record {
+	pending := filter(o.Ledger, func(r *Record) bool { return !r.Undo && r.State == Pending })
+	return filter(append(o.effects(), pending...), func(r *Record) bool { return o.file(r.Call).HasUndo() })
+}
+
+// checkUndone checks T1 for an event.
+func (o *Order) checkUndone(e *Event) *Violation {
+	if !e.Shown.IsUndone() || e.Shown.RequiresAction || o.InFlight > 0 {
+		return nil
+	}
+	for _, r := range o.leftovers() {
+		wasSkipped := o.took(r.Call, "skip") || o.took(r.Opposite(), "skip")
+		if r.Event == e.Number && (e.Shown.State == "COMPENSATED" || !wasSkipped) {
+			return o.Violation("T1/undone-event-has-effect", "the event is %s, but the %s is %s", e.Shown.State, r.Call, r.State)
+		}
+	}
+	return nil
+}
+
+// checkCompleted checks T2 for an event. A Partly completed one must name each call that it lacks.
+func (o *Order) checkCompleted(e *Event) *Violation {
+	if !e.Shown.IsDone() || e.Shown.RequiresAction || e.Shown.Kind == "extra_create" {
+		return nil
+	}
+	for _, d := range o.Project.Receivers(e.Type) {
+		c := o.call(e, d.Name)
+		isNamed := e.Shown.State == "PARTIALLY_COMPLETED" && slices.Contains(e.Published.GivenUp, d.Name)
+		switch {
+		case isNamed && (d.IsNotice() || !o.took(c, "skip")):
+			return o.Violation("T2/wrongly-named-as-given-up", "the outcome says that the %s was given up", c)
+		case isNamed, o.isInEffect(c), o.isExcused(c):
+		case o.isGivenUp(c):
+			return o.Violation("T2/given-up-reads-completed", "the event is %s, but the %s was given up", e.Shown.State, c)
+		case o.took(c, "skip"):
+		case o.wasRejected(c):
+			return o.Violation("T2/rejected-reads-completed", "the event is %s, but the %s was rejected", e.Shown.State, c)
+		default:
+			return o.Violation("T2/missing-call-reads-completed", "the event is %s, but the %s is not in effect", e.Shown.State, c)
+		}
+	}
+	return nil
+}
+
+// isGivenUp reports whether the operator has skipped a call that the order needs.
+func (o *Order) isGivenUp(c story.Call) bool {
+	last := o.lastAction(c, "skip", "not-happened")
+	isNeeded := last.Code != "superseded" && o.Event(c.Event).Shown.Kind != "extra_create"
+	return last.Action == "skip" && isNeeded && !o.file(c).IsNotice()
+}
+
+// isExcused reports whether the files let an event complete without a call.
+func (o *Order) isExcused(c story.Call) bool {
+	d := o.file(c)
+	if d.IsNotice() || d.OnRejected == "ignore" && o.mayCountAsRejected(c) {
+		return true
+	}
+	return o.hasFalseCondition(c) && !o.wasRejected(c)
+}
+
+func (o *Order) hasFalseCondition(c story.Call) bool {
+	d := o.file(c)
+	e := o.Event(c.Event)
+	if (d.Unwanted == "when" || d.Unwanted == "skip") && e.Unwanted == d.Name {
+		return true
+	}
+	hadResponse := func(from story.Call) bool {
+		return o.isInEffect(from) && o.Confirmed[from].Before(e.Finished) && !o.took(from, "skip") && !o.file(from).IsNotice()
+	}
+	return d.AsksForResponse() && (o.hasReversal() || !slices.ContainsFunc(o.prerequisites(e, d.From), hadResponse))
+}
+
+// checkPublished checks that the service has heard what the operator sees.
+func (o *Order) checkPublished(e *Event) *Violation {
+	hasEnded := e.Shown.IsDone() || e.Shown.IsUndone()
+	switch {
+	case hasEnded && e.Published.State != e.Shown.State:
+		return o.Violation("G9/ending-not-published", "event %d is %s, but its outcome says %q", e.Number, e.Shown.State, e.Published.State)
+	case e.Published.RequiresAction != e.Shown.RequiresAction:
+		return o.Violation("G9/need-for-action-not-published", "the outcome of event %d has the wrong requiresAction", e.Number)
+	case e.Published.TopicEvent == "SagaCompleted" && e.Published.State != "COMPLETED":
+		return o.Violation("T2/wrong-topic-event", "event %d is %s, but the topic says SagaCompleted", e.Number, e.Published.State)
+	}
+	return nil
+}
+
+// outOfTime lists the reason codes of a step that Ebb has tried for as long as it may.
+var outOfTime = []string{"retries_exhausted", "pending_timeout", "unresolved", "unsafe_to_resend", "key_expired"}
+
+// checkNotices checks T6.
+func (o *Order) checkNotices(e *Event) *Violation {
+	for _, step := range e.Steps {
+		switch {
+		case !o.file(step.Call).IsNotice():
+		case e.Shown.RejectedBy == step.At:
+			return o.Violation("T6/notice-causes-undo", "the %s is a notice, but has undone its event", step.Call)
+		case step.State == "PARKED" && slices.Contains(outOfTime, step.Code):
+			return o.Violation("T6/notice-needs-action/"+step.Code, "the %s is a notice, but waits for an operator", step.Call)
+		}
+	}
+	return nil
+}
+
+// checkCause checks that an undo has a cause (T8), in the event itself or in a create that it may belong to.
+func (o *Order) checkCause(e *Event) *Violation {
+	if !e.Shown.IsUndoing() || o.tookAny("cancel") {
+		return nil
+	}
+	for _, x := range o.Events {
+		mayBeItsCreate := x.Type == story.Placed && e.Shown.Kind != "create" && !o.Project.Source.NoLifecycle
+		if x.Version <= e.Version && o.took(o.call(x, ""), "compensate") {
+			return nil
+		}
+		if (x == e || mayBeItsCreate && x.Version <= e.Version) && (o.hasFailed(x) || o.mayBeCanceled(x)) {
+			return nil
+		}
+	}
+	return o.Violation("T8/undo-without-cause", "event %d is %s without a cause", e.Number, e.Shown.State)
+}
+
+// hasFailed reports whether an event has had a rejection or a timeout that its files answer with compensation.
+func (o *Order) hasFailed(e *Event) bool {
+	return slices.ContainsFunc(o.Project.Receivers(e.Type), func(d story.Destination) bool {
+		c := o.call(e, d.Name)
+		wasPending := slices.ContainsFunc(o.Ledger, func(r *Record) bool { return r.Call == c && r.WasPending })
+		return d.OnRejected == "" && o.mayCountAsRejected(c) || d.OnTimeout == "compensate" && wasPending
+	})
+}
+
+func (o *Order) mayBeCanceled(e *Event) bool {
+	return slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c != e && c.Version >= e.Version })
+}
+
+// checkPivot checks that no cancel has passed a pivot of e without an operator's decision.
+func (o *Order) checkPivot(e *Event) *Violation {
+	create := o.createOf(e)
+	if create == nil || !create.Shown.Canceled || create.Undoing == 0 || o.tookAny("compensate") {
+		return nil
+	}
+	precedesCancels := !slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c.Written < e.Written })
+	if o.Project.IsPivotEvent(e.Type) && precedesCancels && create.Written < e.Written && !o.tookAny("cancel") {
+		return o.Violation("L/cancel-passes-pivot-event", "event %d was canceled despite event %d", create.Number, e.Number)
+	}
+	for _, d := range o.Project.Receivers(e.Type) {
+		c := o.call(e, d.Name)
+		if d.Pivot != "" && o.Confirmed[c].Before(create.Undoing) && !o.hasFailed(e) && !o.hasReversal() {
+			return o.Violation("L/cancel-passes-pivot", "event %d was canceled despite the %s", create.Number, c)
+		}
+	}
+	return nil
+}
+
+// checkDebts checks that only an operator, or the end of its whole lifecycle, has undone an event with a debt.
+func (o *Order) checkDebts(e *Event) *Violation {
+	create := o.createOf(e)
+	endedWithLifecycle := e.Shown.Canceled || create != nil && create.Undoing != 0
+	if !e.Shown.IsUndoing() || endedWithLifecycle || e.Type == story.Placed || o.tookAny("compensate") {
+		return nil
+	}
+	for _, r := range o.Ledger {
+		isDebt := r.Event == e.Number && !r.Undo && r.State == Declined && o.file(r.Call).OnRejected == "park"
+		if isDebt && r.Ended.Before(e.Undoing) && o.Latest(r.Call, Done) == nil && !o.took(r.Call, "skip") {
+			return o.Violation("L/debt-forgotten", "the %s was rejected, and nobody has decided about it", r.Call)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+package oracle
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ebbline/ebb/test/simulation/story"
+)
+
+func (o *Order) checkRequest(r Request) *Violation {
+	switch {
+	case o.firstSent(r.Call) != r.Sent:
+		return nil
+	case r.Undo && o.Event(r.Event).Undoing == 0:
+		return o.Violation("T8/undo-of-standing-event", "the %s was sent, but the event is not being undone", r.Call)
+	case r.Undo:
+		return o.checkUndoOrder(r)
+	case o.isRepeat(o.Event(r.Event)):
+		return o.Violation("L/repeat-causes-call", "the %s was sent for a repeat", r.Call)
+	}
+	return cmp.Or(o.checkNotTooLate(r), o.checkNotTooEarly(r), o.checkEventOrder(r))
+}
+
+func (o *Order) checkNotTooLate(r Request) *Violation {
+	e := o.Event(r.Event)
+	if e.Undoing.Before(r.Sent) {
+		return o.Violation("T4/call-of-undone-event", "the %s was sent after its event was undone", r.Call)
+	}
+	create := o.createOf(e)
+	if create == nil || !create.Undoing.Before(r.Sent) || o.isCancel(e) || o.actedOn(e) {
+		return nil
+	}
+	if len(o.cancels()) == 0 {
+		return o.Violation("T4/call-after-undone-create", "the %s was sent after event %d was undone", r.Call, create.Number)
+	}
+	if o.hasOnlyNotices(e) {
+		return nil
+	}
+	return o.Violation("T4/call-after-cancel", "the %s was sent after event %d was undone", r.Call, create.Number)
+}
+
+func (o *Order) hasOnlyNotices(e *Event) bool {
+	return !slices.ContainsFunc(o.Project.Receivers(e.Type), func(d story.Destination) bool { return !d.IsNotice() })
+}
+
+// prerequisites returns the calls that a call of e names by their destination: that of e itself, or else those of
+// earlier events.
+func (o *Order) prerequisites(e *Event, name string) []story.Call {
+	d := o.Project.Destination(name)
+	if d.Receives(e.Type) {
+		return []story.Call{o.call(e, name)}
+	}
+	var calls []story.Call
+	for _, earlier := range o.earlierInLifecycle(e) {
+		if d.Receives(earlier.Type) && earlier.Shown.Kind != "extra_create" && earlier.Undoing == 0 {
+			calls = append(calls, o.call(earlier, name))
+		}
+	}
+	return calls
+}
+
+func (o *Order) checkNotTooEarly(r Request) *Violation {
+	for _, name := range o.file(r.Call).Dependencies() {
+		calls := o.prerequisites(o.Event(r.Event), name)
+		hasSuccess := slices.ContainsFunc(calls, func(c story.Call) bool { return o.succeededBefore(c, r.Sent) })
+		for _, c := range calls {
+			switch {
+			case o.succeededBefore(c, r.Sent), o.isExcused(c), o.Step(c).Code == "superseded":
+			case !o.took(c, "skip"):
+				return o.Violation("T4/call-before-prerequisite", "the %s was sent before the %s was done", r.Call, c)
+			case o.isGivenUp(c) && !hasSuccess && !o.took(r.Call, "retry"):
+				return o.Violation("T4/call-after-given-up-call", "the %s was sent unasked, although the %s was given up", r.Call, c)
+			}
+		}
+	}
+	return nil
+}
+
+func (o *Order) succeededBefore(c story.Call, m Moment) bool {
+	return slices.ContainsFunc(o.Ledger, func(r *Record) bool {
+		return r.Call == c && (r.State == Done || r.Reversed) && r.Ended.Before(m)
+	})
+}
+
+// checkEventOrder checks G8. An extra create is exempt, because it is sent only when an operator says so.
+func (o *Order) checkEventOrder(r Request) *Violation {
+	e := o.Event(r.Event)
+	for _, other := range o.Events {
+		c := o.call(other, r.At)
+		if !o.firstSent(c).Before(r.Sent) || e.Shown.Kind == "extra_create" || other.Shown.Kind == "extra_create" {
+			continue
+		}
+		if other.Version > e.Version && o.succeededBefore(c, r.Sent) {
+			return o.Violation("G8/earlier-event-sent-later", "the %s was sent after the %s", r.Call, c)
+		}
+		isAwaited := other.Undoing == 0 && !o.took(c, "skip") && !o.file(c).IsNotice()
+		if other.Version < e.Version && isAwaited && o.Latest(c, Pending) != nil {
+			return o.Violation("G8/overtakes-pending-call", "the %s was sent while the %s was pending", r.Call, c)
+		}
+	}
+	return nil
+}
+
+// checkUndoOrder checks G7, and that a step which depends on an earlier event is undone first.
+func (o *Order) checkUndoOrder(r Request) *Violation {
+	undone := r.Opposite()
+	for _, later := range o.Ledger {
+		if later.Call == undone || !o.awaitedUndo(later, r.Sent) {
+			continue
+		}
+		sameEvent := later.Event == r.Event
+		completedLater := o.Confirmed[undone].Before(o.Confirmed[later.Call])
+		switch {
+		case !sameEvent && later.Parent != nil && later.Parent.Call == undone:
+			return o.Violation("L/undone-before-follow-up", "the %s was sent while the %s built on it", r.Call, later.Call)
+		case !sameEvent || !completedLater:
+		case slices.Contains(o.file(later.Call).Dependencies(), r.At):
+			return o.Violation("G7/undone-before-dependent", "the %s was sent while the %s was in effect", r.Call, later.Call)
+		case o.wasSmoothSince(0) && len(o.Actions) == 0:
+			return o.Violation("G7/not-in-reverse", "the %s was sent while the later %s was in effect", r.Call, later.Call)
+		}
+	}
+	return nil
+}
+
+// awaitedUndo reports whether a call was in effect at a moment, and other undos had to wait for its own.
+func (o *Order) awaitedUndo(r *Record, m Moment) bool {
+	d := o.file(r.Call)
+	switch {
+	case r.Undo, r.State != Done, r.Reversed, !r.Ended.Before(m), !d.HasUndo():
+		return false
+	case r.WasPending && d.Abort == "undo_later", o.took(r.Call, "skip"), o.took(r.Opposite(), "skip"):
+		return false
+	}
+	return !o.succeededBefore(r.Opposite(), m)
+}
+
+// checkOnce checks T3. Repeats need no attention here, because they must not cause any call.
+func (o *Order) checkOnce(r *Record) *Violation {
+	switch {
+	case r.Undo || r.State != Done:
+		return nil
+	case o.Latest(r.Call, Done) != r:
+		return o.Violation("T3/took-effect-twice", "the %s took effect twice", r.Call)
+	case len(o.undosOf(r)) > 1:
+		return o.Violation("T3/undone-twice", "the %s was undone twice", r.Call)
+	}
+	return nil
+}
+
+// checkOneCreate checks that at most one create is in effect, unless the operator has brought that about.
+func (o *Order) checkOneCreate() *Violation {
+	if o.Project.Source.NoLifecycle || o.hasReversal() {
+		return nil
+	}
+	effects := filter(o.effects(), func(r *Record) bool {
+		e := o.Event(r.Event)
+		isSecond := e.Shown.Kind == "extra_create" && o.actedOn(e)
+		return e.Type == story.Placed && !isSecond && o.awaitedUndo(r, r.Ended+1)
+	})
+	for _, r := range effects {
+		if r.Event != effects[0].Event {
+			return o.Violation("L/two-creates-in-effect", "the %s and the %s are both in effect", effects[0].Call, r.Call)
+		}
+	}
+	return nil
+}

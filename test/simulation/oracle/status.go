@@ -1,0 +1,168 @@
+package oracle
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ebbline/ebb/test/simulation/story"
+)
+
+// checkStatus checks that the order's status is true of its events and of the ledger.
+func (o *Order) checkStatus() *Violation {
+	for _, e := range o.Events {
+		isOpen := e.Shown.State != "" && !e.Shown.IsDone() && !e.Shown.IsUndone()
+		if e.Shown.RequiresAction && o.Status != "needs-action" || isOpen && o.HasEnded() {
+			return o.Violation("G9/status-hides-open-event", "the order is %s, but event %d has not ended", o.Status, e.Number)
+		}
+	}
+	switch o.Status {
+	case "undone":
+		return o.checkUndoneOrder()
+	case "completed":
+		return cmp.Or(o.checkNothingGivenUp(), o.checkCompletedOrder())
+	case "change-rejected":
+		return cmp.Or(o.checkNothingGivenUp(), o.checkChangeRejected())
+	case "partly-completed", "partly-undone":
+		if !o.tookAny("skip", "compensate") {
+			return o.Violation("T2/partly-without-operator", "the order is %s, but nobody has given up on anything", o.Status)
+		}
+	}
+	return nil
+}
+
+func (o *Order) checkUndoneOrder() *Violation {
+	for _, r := range o.leftovers() {
+		e := o.Event(r.Event)
+		if o.InFlight == 0 && !o.isCancel(e) {
+			return o.Violation("T1/undone-order-has-effect/"+o.circumstanceOf(e), "the order is undone, but the %s is %s", r.Call, r.State)
+		}
+	}
+	return nil
+}
+
+// circumstanceOf says where an event stands in its order, so that different faults get different signatures.
+func (o *Order) circumstanceOf(e *Event) string {
+	create := o.createOf(e)
+	switch {
+	case create == nil:
+		return "before-create"
+	case create.Undoing == 0:
+		return "other-lifecycle"
+	case slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c.Version == e.Version }):
+		return "version-of-cancel"
+	case o.actedOn(e):
+		return "after-action"
+	}
+	return "undone-lifecycle"
+}
+
+func (o *Order) checkNothingGivenUp() *Violation {
+	for _, e := range o.Events {
+		if e.Shown.State == "PARTIALLY_COMPLETED" || e.Shown.State == "PARTIALLY_COMPENSATED" {
+			return o.Violation("T2/status-hides-given-up-call", "the order is %s, but event %d is %s", o.Status, e.Number, e.Shown.State)
+		}
+	}
+	return nil
+}
+
+func (o *Order) checkCompletedOrder() *Violation {
+	for _, e := range o.rejectedChanges() {
+		create := o.createOf(e)
+		isCurrent := create != nil && create.Undoing == 0 && e.Shown.Kind == "change"
+		if isCurrent && !o.hasCompletedFrom(e.Type, e.Version) {
+			return o.Violation("T2/status-hides-rejected-change", "the order is completed, but event %d was rejected", e.Number)
+		}
+	}
+	return nil
+}
+
+func (o *Order) checkChangeRejected() *Violation {
+	rejected := o.rejectedChanges()
+	current := filter(rejected, func(e *Event) bool { return !o.hasCompletedFrom(e.Type, e.Version+1) })
+	switch {
+	case len(rejected) == 0:
+		return o.Violation("T2/change-rejected-without-rejection", "no change was rejected")
+	case len(current) == 0:
+		return o.Violation("T2/change-rejected-never-ends", "a later event has made up for event %d", rejected[0].Number)
+	}
+	for _, e := range current {
+		if d := o.Project.Destination(e.Shown.RejectedBy); d != nil && d.OnRejected == "park" {
+			return o.Violation("T2/write-off-reads-change-rejected", "the debt of event %d was written off", e.Number)
+		}
+	}
+	return nil
+}
+
+func (o *Order) rejectedChanges() []*Event {
+	return filter(o.Events, func(e *Event) bool {
+		return e.Shown.IsUndone() && e.Shown.Kind != "create" && (e.Shown.RejectedBy != "" || e.Shown.TimedOut)
+	})
+}
+
+// hasCompletedFrom reports whether an event of a type, with at least the given version, has completed.
+func (o *Order) hasCompletedFrom(eventType string, version int64) bool {
+	return slices.ContainsFunc(o.Events, func(e *Event) bool {
+		return e.Type == eventType && e.Version >= version && e.Shown.State == "COMPLETED" && o.counts(e)
+	})
+}
+
+// CheckCalm checks the promises that hold once the APIs have answered and all deadlines have passed.
+func (o *Order) CheckCalm() *Violation {
+	switch {
+	case o.IsBusy():
+		return o.Violation("T7/order-never-ends", "the order is still %s", o.Status)
+	case o.HasEnded():
+		return cmp.Or(first(o.cancels(), o.checkCancelEnded), first(o.Events, o.checkStored))
+	case o.wasSmoothSince(0) && len(o.Actions) == 0 && !o.hasReversal() && o.isCareful():
+		return o.Violation("T7/careful-order-needs-action", "the order needs action, although nothing went wrong")
+	}
+	return nil
+}
+
+func (o *Order) checkStored(e *Event) *Violation {
+	if e.Shown.State == "" && o.counts(e) && len(o.Project.Receivers(e.Type)) > 0 {
+		return o.Violation("G14/event-vanished", "event %d has neither a saga nor a dead letter", e.Number)
+	}
+	return nil
+}
+
+// checkCancelEnded checks that each create which a cancel covers was undone or kept (T8).
+func (o *Order) checkCancelEnded(cancel *Event) *Violation {
+	covered := cancel.Version
+	rules := o.Project.Source.UniqueBy
+	for _, e := range o.Events {
+		namesAttempt := rules[story.Placed] == story.ByRef && rules[story.Canceled] == story.ByRef
+		if namesAttempt && e.Type == story.Placed && e.Ref == cancel.Ref {
+			covered = min(covered, e.Version)
+		}
+	}
+	for _, e := range o.Events {
+		isCovered := e.Shown.Kind == "create" && e.Version <= covered && e.Written < cancel.Written
+		if isCovered && !e.Shown.IsUndone() && !e.Shown.Kept {
+			return o.Violation("T8/cancel-ignored", "event %d is neither undone nor kept after event %d", e.Number, cancel.Number)
+		}
+	}
+	return nil
+}
+
+// isCareful reports whether the service has written one create, and then only events that the files provide for.
+func (o *Order) isCareful() bool {
+	hasPivot := slices.ContainsFunc(o.Project.Destinations, func(d story.Destination) bool { return d.Pivot != "" })
+	events := filter(o.Events, func(e *Event) bool { return !o.isRepeat(e) })
+	for i, e := range events {
+		switch {
+		case e.Lacks != "", e.Unwanted != "", (e.Type == story.Placed) != (i == 0):
+			return false
+		case i > 0 && e.Version <= events[i-1].Version:
+			return false
+		case o.isCancel(e) && (i < len(events)-1 || hasPivot && !o.Project.Source.KeepAfterPivot):
+			return false
+		}
+		for _, d := range o.Project.Receivers(e.Type) {
+			if d.From != "" && len(o.prerequisites(e, d.From)) == 0 {
+				return false
+			}
+		}
+	}
+	return true
+}
