@@ -247,7 +247,7 @@ func (g *generator) recoveries() []story.Move {
 // operate may take any offer, most often for an event that requires action.
 func (g *generator) operate(ctx context.Context, o *order) error {
 	events := slices.DeleteFunc(slices.Clone(o.Events), func(e *oracle.Event) bool {
-		return !e.Shown.RequiresAction && e.Shown.State != "PARTIALLY_COMPLETED" && e.Shown.State != saga.PartiallyCompensated
+		return !e.Shown.RequiresAction && e.Shown.State != saga.PartiallyCompleted && e.Shown.State != saga.PartiallyCompensated
 	})
 	if g.percent(10) {
 		events = o.Events

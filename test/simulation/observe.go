@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -36,7 +37,7 @@ func (w *world) observe(ctx context.Context, o *order) error {
 	for _, e := range o.Events {
 		ids = append(ids, w.sagaID(o.Number, e.Number))
 	}
-	aggregates, _, err := w.Store.Snapshot(ctx, ids)
+	aggregates, env, err := w.Store.Snapshot(ctx, ids)
 	if err != nil {
 		return err
 	}
@@ -46,14 +47,19 @@ func (w *world) observe(ctx context.Context, o *order) error {
 	}
 	o.Status = string(status)
 	w.run.Reached["status "+o.Status] = true
+	var defined wording.Status
 	for i, e := range o.Events {
 		if a := aggregates[ids[i]]; a != nil {
+			defined = a.Status(env)
 			w.observeEvent(e, a.Find(ids[i]))
 		}
 	}
 	if summary := summaryOf(o); summary != o.summary {
 		o.summary = summary
 		w.note(o.Number, "%s", summary)
+	}
+	if status != defined {
+		w.report(o.Violation("SQL/status-differs", "lists show %s, but the status is %s", status, defined))
 	}
 	return nil
 }

@@ -131,7 +131,11 @@ func (w *world) act(ctx context.Context, m story.Move) error {
 	}
 	w.tick()
 	w.run.Reached["action "+m.What] = true
-	if err := w.take(ctx, o, offer); err != nil {
+	err = w.take(ctx, o, offer)
+	if errors.Is(err, bulk.ErrBlocked) && w.lacksRule(offer) {
+		return nil
+	}
+	if err != nil {
 		w.report(o.Violation("T5/offer-refused/"+m.What, "Ebb refuses what it has offered: %v", err))
 		return ctx.Err()
 	}
@@ -140,6 +144,12 @@ func (w *world) act(ctx context.Context, m story.Move) error {
 	}
 	w.report(o.CheckPreview())
 	return nil
+}
+
+// lacksRule reports whether the operator has ignored the first half of the offer "Add a result rule, then retry".
+func (w *world) lacksRule(offer oracle.Offer) bool {
+	isUnmatched := w.order(offer.Order).Step(offer.Call).Code == string(saga.ReasonUnmatched)
+	return offer.Action == string(inspect.Retry) && isUnmatched && !w.project.Destination(offer.At).Corrected
 }
 
 func (w *world) take(ctx context.Context, o *order, offer oracle.Offer) error {

@@ -32,20 +32,27 @@ type workers struct {
 	// mishaps holds the Delay and Crash moves for each call's next attempts.
 	mishaps map[story.Call][]story.Kind
 	paused  map[string]bool
-	// answered holds the latest normal response of each destination, and failing the first failure of each call since
-	// its own. streaks holds the sagas that have failed in a row at each destination.
-	answered map[string]oracle.Moment
+	// answered holds the latest normal response in each queue, and failing the first failure of each call since
+	// its own. streaks holds the sagas that have failed in a row in each queue.
+	answered map[queue]oracle.Moment
 	failing  map[story.Call]oracle.Moment
-	streaks  map[string][]saga.ID
+	streaks  map[queue][]saga.ID
 }
 
 func newWorkers() workers {
 	return workers{
-		mishaps: map[story.Call][]story.Kind{}, paused: map[string]bool{}, answered: map[string]oracle.Moment{},
-		failing: map[story.Call]oracle.Moment{}, streaks: map[string][]saga.ID{},
+		mishaps: map[story.Call][]story.Kind{}, paused: map[string]bool{}, answered: map[queue]oracle.Moment{},
+		failing: map[story.Call]oracle.Moment{}, streaks: map[queue][]saga.ID{},
 	}
 }
 
+// queue identifies the steps of a destination in one direction.
+type queue struct {
+	destination string
+	dir         saga.Direction
+}
+
+// attempt is a claim that an endpoint has turned into requests.
 type attempt struct {
 	call    story.Call
 	purpose string
@@ -208,7 +215,7 @@ const breakerThreshold = 3
 // judgeHealth marks a failure as the request's own or as part of an outage, as package worker does in real time.
 func (w *world) judgeHealth(a *attempt) {
 	result := &a.result.Result
-	at := a.call.At
+	at := queue{a.call.At, a.result.Dir}
 	switch {
 	case a.result.Fault && !slices.Contains(w.streaks[at], a.result.Saga):
 		w.streaks[at] = append(w.streaks[at], a.result.Saga)
@@ -217,7 +224,9 @@ func (w *world) judgeHealth(a *attempt) {
 	}
 	normal := []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending, saga.OutcomeNotFound}
 	if slices.Contains(normal, result.Outcome) {
-		w.answered[at] = w.nextMoment()
+		if !a.result.LookingUp {
+			w.answered[at] = w.nextMoment()
+		}
 		delete(w.failing, a.call)
 		return
 	}

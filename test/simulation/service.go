@@ -136,7 +136,7 @@ func (w *world) Encode(_ context.Context, published schemas.Event) ([]byte, erro
 	switch p := published.(type) {
 	case schemas.SagaEvent:
 		e := w.touch(saga.ID(p.SagaID))
-		e.Published = oracle.Outcome{State: p.State, RequiresAction: p.Attention != "", TopicEvent: p.Type}
+		e.Published = oracle.Outcome{State: p.State, RequiresAction: p.Attention != "", TopicEvent: p.Type, GivenUp: p.GivenUp}
 		w.markProgress(e, e.Published)
 	case schemas.CompensationRequested:
 		w.markProgress(w.touch(saga.ID(p.SagaID)), oracle.Outcome{State: saga.Failing.String()})

@@ -24,6 +24,7 @@ var (
 	seeds     = flag.Int("seeds", 1, "the number of seeds, each of which has 30 orders")
 	duration  = flag.Duration("for", 0, "search for this long, instead of a number of seeds")
 	shrunk    = flag.String("shrink", "", "shrink only the failures whose signatures match this regular expression")
+	reach     = flag.Bool("reach", false, "require the survey to reach every status, reason code and action")
 	saveDir   = flag.String("save", "", "write the shrunk stories to this directory")
 )
 
@@ -67,6 +68,9 @@ func TestSurvey(t *testing.T) {
 	t.Logf("%d seeds, %d orders in %s", s.seeds, s.orders, s.elapsed.Round(time.Second))
 	for _, signature := range slices.Sorted(maps.Keys(s.faults)) {
 		t.Errorf("%s: %d orders; %s", signature, s.faults[signature].count, s.faults[signature].first)
+	}
+	if *reach {
+		checkReach(t, s.reached)
 	}
 }
 

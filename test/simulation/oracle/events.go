@@ -65,7 +65,7 @@ func (o *Order) checkCompleted(e *Event) *Violation {
 
 // isGivenUp reports whether the operator has skipped a call that the order needs.
 func (o *Order) isGivenUp(c story.Call) bool {
-	last := o.lastAction(c, "skip", "not-happened")
+	last := o.lastAction(c, "skip", "not-needed")
 	isNeeded := last.Code != "superseded" && o.Event(c.Event).Shown.Kind != "extra_create"
 	return last.Action == "skip" && isNeeded && !o.file(c).IsNotice()
 }

@@ -155,7 +155,7 @@ func (o *Order) checkOneCreate() *Violation {
 	}
 	effects := filter(o.effects(), func(r *Record) bool {
 		e := o.Event(r.Event)
-		isSecond := e.Shown.Kind == "extra_create" && o.actedOn(e)
+		isSecond := e.Shown.Kind == "extra_create" && o.actedOn(e) || o.took(r.Call, "manual")
 		return e.Type == story.Placed && !isSecond && o.awaitedUndo(r, r.Ended+1)
 	})
 	for _, r := range effects {

@@ -22,9 +22,13 @@ func (o *Order) checkStatus() *Violation {
 		return cmp.Or(o.checkNothingGivenUp(), o.checkCompletedOrder())
 	case "change-rejected":
 		return cmp.Or(o.checkNothingGivenUp(), o.checkChangeRejected())
-	case "partly-completed", "partly-undone":
-		if !o.tookAny("skip", "compensate") {
-			return o.Violation("T2/partly-without-operator", "the order is %s, but nobody has given up on anything", o.Status)
+	case "partly-completed":
+		if !o.tookAny("skip") {
+			return o.Violation("T2/partly-completed-without-skip", "nobody has given up on a call")
+		}
+	case "partly-undone":
+		if !o.tookAny("skip") && len(o.leftovers()) == 0 {
+			return o.Violation("T1/partly-undone-without-effect", "nothing is in effect, and nobody has skipped a step")
 		}
 	}
 	return nil

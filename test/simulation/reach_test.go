@@ -1,0 +1,67 @@
+package simulation
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// unreached says why the simulation never shows a status, reason code or action.
+var unreached = map[string]string{
+	"code history_lost":       "needs a recovery",
+	"code undone_by_redo":     "needs a replay",
+	"code credential_changed": "needs a replay",
+	"code erased":             "needs an erasure",
+	"code unreadable_event":   "events are not decoded",
+	"code event_too_large":    "events are not decoded",
+	"code invalid_env":        "no address or credential is resolved",
+	"code misconfigured":      "no address or credential is resolved",
+	"code bad_response":       "needs a real connection; the step then goes on as after connection_closed",
+	"code handler_error":      "needs a Go handler",
+}
+
+// checkReach compares what a survey has reached with all that the product declares.
+func checkReach(t *testing.T, reached map[string]bool) {
+	all := []string{"action release"}
+	for _, status := range wording.Statuses {
+		all = append(all, "status "+string(status))
+	}
+	for _, code := range constantsOf(t, "../../saga", "ReasonCode") {
+		all = append(all, "code "+code)
+	}
+	for _, action := range constantsOf(t, "../../ops/inspect", "Action") {
+		all = append(all, "action "+action)
+	}
+	for _, name := range all {
+		if !reached[name] && unreached[name] == "" {
+			t.Errorf("%s was not reached; widen a generator, or list it with a reason", name)
+		}
+	}
+	for name := range unreached {
+		assert.Contains(t, all, name)
+		assert.False(t, reached[name], "%s is listed as unreached", name)
+	}
+}
+
+// constantsOf returns the values of a package's constants that have a string type.
+func constantsOf(t *testing.T, dir, typeName string) []string {
+	declaration := regexp.MustCompile(`\w +` + typeName + ` += "(.+?)"`)
+	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
+	require.NoError(t, err)
+	var values []string
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		for _, match := range declaration.FindAllStringSubmatch(string(text), -1) {
+			values = append(values, match[1])
+		}
+	}
+	require.NotEmpty(t, values)
+	return values
+}

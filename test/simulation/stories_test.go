@@ -1,0 +1,88 @@
+package simulation
+
+import (
+	"go/build"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/simulation/story"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// playFile plays the story in a file, and then ends its orders.
+func playFile(t *testing.T, s *Simulator, path string) Run {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	st, err := story.Parse(text)
+	require.NoError(t, err)
+	st.Moves = append(st.Moves, story.Move{Kind: story.Close})
+	run, err := s.Play(t.Context(), st)
+	require.NoError(t, err)
+	return run
+}
+
+// Each story has once broken a promise. Its comments say what Ebb did then.
+func TestStories(t *testing.T) {
+	paths, err := filepath.Glob("testdata/*.yaml")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	s := newSimulator(t)
+	for _, path := range paths {
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".yaml"), func(t *testing.T) {
+			if run := playFile(t, s, path); len(run.Failures) > 0 {
+				t.Errorf("%s\n%s", run.Failures[0].Signature, run)
+			}
+		})
+	}
+}
+
+// The second database sees the seeds in reverse, so that nothing can depend on what an earlier story has left behind.
+func TestSeedsRepeatIdentically(t *testing.T) {
+	testkit.Slow(t)
+	const seeds, orders = 20, 8
+	var runs []Run
+	first := newSimulator(t)
+	for seed := range uint64(seeds) {
+		run, err := first.Explore(t.Context(), seed, orders)
+		require.NoError(t, err)
+		runs = append(runs, run)
+	}
+	second := newSimulator(t)
+	for _, run := range slices.Backward(runs) {
+		again, err := second.Explore(t.Context(), run.Story.Seed, orders)
+		require.NoError(t, err)
+		require.Equal(t, run.String(), again.String())
+	}
+}
+
+func TestPrintedStoryReplaysIdentically(t *testing.T) {
+	testkit.Slow(t)
+	s := newSimulator(t)
+	run, err := s.Explore(t.Context(), 1, 10)
+	require.NoError(t, err)
+	printed, err := story.Parse([]byte(run.String()))
+	require.NoError(t, err)
+	replayed, err := s.Play(t.Context(), printed)
+	require.NoError(t, err)
+	require.Equal(t, run.Notes, replayed.Notes)
+}
+
+func TestOracleImportsNothingOfTheProduct(t *testing.T) {
+	const module = "github.com/ebbline/ebb/"
+	for _, dir := range []string{"oracle", "story"} {
+		pkg, err := build.ImportDir(dir, 0)
+		require.NoError(t, err)
+		for _, path := range pkg.Imports {
+			if strings.HasPrefix(path, module) {
+				assert.Equal(t, module+"test/simulation/story", path, "imported by %s", dir)
+			}
+		}
+	}
+}
