@@ -15,7 +15,7 @@ import (
 )
 
 // irrelevantKeys lists the keys that are not generated, by the reason. An entry covers the keys below it. One that starts
-// with a dot applies to every kind of request.
+// with a dot applies wherever that key occurs.
 var irrelevantKeys = map[string][]string{
 	"says how a request is written or sent": {
 		".body", ".content_type", ".form", ".form_lists", ".headers", ".method", ".query", ".read_only",
@@ -40,7 +40,7 @@ var irrelevantKeys = map[string][]string{
 		"source.amount", "source.amount_unit", "source.cancel_reason", "source.currency", "source.search",
 	},
 	"says how a row becomes an event": {
-		"source.aggregate_value", "source.format", "source.ignore", "source.topic",
+		".const", "source.aggregate_value", "source.format", "source.ignore", "source.topic",
 		"source.outbox.database", "source.outbox.failover", "source.outbox.rows",
 		"source.fields.aggregate", "source.fields.id", "source.fields.key", "source.fields.payload", "source.fields.time",
 		"source.fields.traceparent", "source.fields.type",

@@ -25,12 +25,17 @@ func (s *Simulator) Shrink(ctx context.Context, run Run, f Failure) (Run, error)
 	return s.Play(ctx, k.best)
 }
 
+// shrinkBudget limits the moves that shrinking plays to those of about 20 seeds.
+const shrinkBudget = 10_000
+
 // shrinker holds the shortest failing story so far. After an error, it tries no more stories.
 type shrinker struct {
 	play      func(story.Story) (Run, error)
 	signature string
 	best      story.Story
 	err       error
+	// played counts the moves of all stories that were tried.
+	played int
 }
 
 // try changes a copy of the best story, and keeps it if it still fails.
@@ -42,9 +47,10 @@ func (k *shrinker) try(change func(*story.Story)) (kept bool) {
 	if k.err != nil {
 		return false
 	}
-	if len(candidate.Destinations) == 0 || reflect.DeepEqual(candidate, k.best) {
+	if k.played > shrinkBudget || len(candidate.Destinations) == 0 || reflect.DeepEqual(candidate, k.best) {
 		return false
 	}
+	k.played += len(candidate.Moves)
 	run, err := k.play(candidate)
 	if errors.Is(err, errInvalidProject) {
 		return false
@@ -63,12 +69,15 @@ func (k *shrinker) tryWithout(remove func(story.Move) bool) (kept bool) {
 
 // removeOrders removes ever smaller ranges of the orders other than the failing one.
 func (k *shrinker) removeOrders(failing int) {
+	if k.tryWithout(func(m story.Move) bool { return m.Order != failing }) {
+		return
+	}
 	for size := MaxOrders; size > 0; size /= 2 {
 		for from := 1; from <= MaxOrders; from += size {
 			k.tryWithout(func(m story.Move) bool { return m.Order != failing && m.Order >= from && m.Order < from+size })
 		}
 	}
-	k.tryWithout(func(m story.Move) bool { return m.Order == 0 })
+	k.try(func(s *story.Story) { s.Moves = s.Moves[slices.IndexFunc(s.Moves, func(m story.Move) bool { return m.Order != 0 }):] })
 }
 
 // removeMoves removes ever smaller ranges of moves.
