@@ -135,9 +135,13 @@ func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastor
 	if slices.ContainsFunc(items, func(i planItem) bool { return i.AggregateType != key.Type || i.AggregateID != key.ID }) {
 		return fmt.Errorf("%w: the plan includes aggregates other than %s", ErrInvalid, key)
 	}
-	for _, item := range items {
+	for n, item := range items {
 		i := unsentCancel{Saga: item.Saga, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
-		if err := i.cancel(ctx, cfg.Pool, cfg.Store, by); err != nil {
+		err := i.cancel(ctx, cfg.Pool, cfg.Store, by)
+		if n > 0 && errors.Is(err, saga.ErrAlreadyCompensated) { // a second attempt is canceled with the first
+			continue
+		}
+		if err != nil {
 			return err
 		}
 	}
