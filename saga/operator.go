@@ -65,6 +65,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	if isSentAnyway {
 		t.Code = ReasonSentAnyway
 	}
+	s.giveUpDismissedSteps()
 	t.Superseded = false
 	if dir == Do && s.State.BeingCompensated() || t.InDoubt() && t.Rules.HasLookup(dir) {
 		t.State = Resolving
@@ -152,6 +153,7 @@ func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode
 	if !t.isIdle() && !t.EffectRemains() && !s.Lacks(t) {
 		return ErrInProgress
 	}
+	s.giveUpDismissedSteps()
 	a.succeed(env, s, t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
 	t.Resolution = outcome
 	return nil

@@ -95,3 +95,14 @@ func (a *Aggregate) dismissUncompared(s *Saga, t *Step) {
 		a.turnIntoRepeat(s)
 	}
 }
+
+// giveUpDismissedSteps is for an event that an operator takes for new after skipping some of its steps as a repeat.
+// The event then lacks those calls.
+func (s *Saga) giveUpDismissedSteps() {
+	for _, t := range s.Steps {
+		if t.Code == ReasonRepeated && s.SkipGivesUp(t) {
+			t.setReason("skipped as a repeat, but the event was then taken for new")
+			t.markGivenUp()
+		}
+	}
+}
