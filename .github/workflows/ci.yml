@@ -29,6 +29,7 @@ jobs:
           - quickstart
           - test TEST_FLAGS=-count=1
           - test-e2e
+          - simulate
           - race
           - examples chart-test
           - faults

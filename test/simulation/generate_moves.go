@@ -218,6 +218,9 @@ func (g *generator) progress(o *order) []story.Move {
 		pause := pick(g.dice, 5*time.Second, time.Minute, 6*time.Minute, 6*time.Minute, 35*time.Minute, 2*time.Hour, 25*time.Hour)
 		moves = append(moves, story.Move{Kind: story.Wait, For: pause})
 	}
+	if o.hasScheduledWork() && g.percent(3) { // enough to use up a step's attempts
+		moves = append(moves, slices.Repeat([]story.Move{{Kind: story.Wait, For: time.Minute}}, 10)...)
+	}
 	hasFailure := func(x *order) bool { return !x.failed && x.HasLastingFailure(g.w.now) }
 	if slices.ContainsFunc(g.w.orders, hasFailure) && g.percent(25) {
 		moves = slices.Insert(moves, 0, story.Move{Kind: story.Status})

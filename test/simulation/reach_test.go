@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,13 +22,16 @@ var unreached = map[string]string{
 	"code unreadable_event":   "events are not decoded",
 	"code event_too_large":    "events are not decoded",
 	"code invalid_env":        "no address or credential is resolved",
-	"code misconfigured":      "no address or credential is resolved",
 	"code bad_response":       "needs a real connection; the step then goes on as after connection_closed",
 	"code handler_error":      "needs a Go handler",
 }
 
-// checkReach compares what a survey has reached with all that the product declares.
-func checkReach(t *testing.T, reached map[string]bool) {
+// checkReach compares what a survey has reached with all that the product declares. It adds what the stored stories
+// reach, so that a rare code does not depend on the luck of a few seeds.
+func checkReach(t *testing.T, s *Simulator, reached map[string]bool) {
+	for _, path := range storyFiles(t) {
+		maps.Copy(reached, playFile(t, s, path).Reached)
+	}
 	all := []string{"action release"}
 	for _, status := range wording.Statuses {
 		all = append(all, "status "+string(status))

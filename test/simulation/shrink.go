@@ -77,7 +77,9 @@ func (k *shrinker) removeOrders(failing int) {
 			k.tryWithout(func(m story.Move) bool { return m.Order != failing && m.Order >= from && m.Order < from+size })
 		}
 	}
-	k.try(func(s *story.Story) { s.Moves = s.Moves[slices.IndexFunc(s.Moves, func(m story.Move) bool { return m.Order != 0 }):] })
+	k.try(func(s *story.Story) {
+		s.Moves = s.Moves[slices.IndexFunc(s.Moves, func(m story.Move) bool { return m.Order != 0 }):]
+	})
 }
 
 // removeMoves removes ever smaller ranges of moves.

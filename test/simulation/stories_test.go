@@ -28,13 +28,17 @@ func playFile(t *testing.T, s *Simulator, path string) Run {
 	return run
 }
 
-// Each story has once broken a promise. Its comments say what Ebb did then.
-func TestStories(t *testing.T) {
+func storyFiles(t *testing.T) []string {
 	paths, err := filepath.Glob("testdata/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
+	return paths
+}
+
+// A story that is named after a promise has once broken it, and its comments say what Ebb did then.
+func TestStories(t *testing.T) {
 	s := newSimulator(t)
-	for _, path := range paths {
+	for _, path := range storyFiles(t) {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".yaml"), func(t *testing.T) {
 			if run := playFile(t, s, path); len(run.Failures) > 0 {
 				t.Errorf("%s\n%s", run.Failures[0].Signature, run)

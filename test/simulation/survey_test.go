@@ -70,7 +70,7 @@ func TestSurvey(t *testing.T) {
 		t.Errorf("%s: %d orders; %s", signature, s.faults[signature].count, s.faults[signature].first)
 	}
 	if *reach {
-		checkReach(t, s.reached)
+		checkReach(t, s.Simulator, s.reached)
 	}
 }
 

@@ -1,0 +1,12 @@
+# Two calls fail after they have succeeded.
+seed: 1
+source: {}
+destinations:
+  - {name: alpha, events: [placed], pending: callback}
+moves:
+  - {move: write, what: placed, order: 1, event: 1}
+  - {move: reverse, order: 1, event: 1, at: alpha}
+  - {move: act, what: accept-conflict, order: 1, event: 1, at: alpha}
+  - {move: write, what: placed, order: 2, event: 1}
+  - {move: reverse, order: 2, event: 1, at: alpha}
+  - {move: act, what: dismiss-conflict, order: 2, event: 1, at: alpha}

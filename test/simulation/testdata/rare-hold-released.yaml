@@ -1,0 +1,11 @@
+# An operator undoes the orders in a compensation hold.
+seed: 1
+source: {}
+destinations:
+  - {name: alpha, events: [placed], early_hold: true}
+moves:
+  - {move: break, what: reject, at: alpha}
+  - {move: write, what: placed, order: 1, event: 1}
+  - {move: write, what: placed, order: 2, event: 1}
+  - {move: write, what: placed, order: 3, event: 1}
+  - {move: release, at: alpha}
