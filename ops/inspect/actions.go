@@ -136,7 +136,7 @@ func allowedActions(v sagastore.SagaView, labels map[string]wording.Labels, stor
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, stored, parked, others)
 	}
-	return slices.Concat(stored, wholeEventActions(a, s), parked, others, undo)
+	return slices.Concat(stored, wholeEventActions(a, s, parked), parked, others, undo)
 }
 
 // isStoppedOnlyByNotices reports whether the saga has parked steps, none of which is a reason to undo it (T6).
@@ -150,13 +150,17 @@ func isStoppedOnlyByNotices(s *saga.Saga) bool {
 func mayJustifyUndo(t *saga.Step) bool { return !t.IsNotice() || t.Code == saga.ReasonCanceledFirst }
 
 // wholeEventActions returns the actions on all parked steps of an event that may have to make no calls, most useful first.
-func wholeEventActions(a *saga.Aggregate, s *saga.Saga) []AvailableAction {
+// ofSteps holds the actions that those steps allow.
+func wholeEventActions(a *saga.Aggregate, s *saga.Saga, ofSteps []AvailableAction) []AvailableAction {
 	parked := slices.DeleteFunc(slices.Clone(s.Steps), func(t *saga.Step) bool { return t.State != saga.Parked })
 	if len(parked) == 0 || slices.ContainsFunc(parked, func(t *saga.Step) bool { return !t.Code.ParksWholeEvent() }) {
 		return nil
 	}
 	send := sendEventAction(s.ID.String(), parked[0].Code)
 	skip := skipEventAction(s.ID.String(), parked[0].Code)
+	if !slices.ContainsFunc(ofSteps, func(m AvailableAction) bool { return m.Action == Retry }) {
+		return []AvailableAction{skip}
+	}
 	if isProbablyNew(a, s, parked[0]) {
 		return []AvailableAction{send, skip}
 	}
