@@ -37,7 +37,6 @@ type record struct {
 	*oracle.Record
 	// key is empty if an operator has made the call.
 	key           string
-	created       time.Time
 	firstResponse config.SampleResponse
 	// owesCallback is set until Ebb has accepted the webhook with the result of a pending call.
 	owesCallback bool
@@ -131,7 +130,7 @@ func (w *world) process(c story.Call, sent httpcall.Attempt, answer string) conf
 	known := w.byKey[sent.Key]
 	switch {
 	case known == nil, d.Idempotent == "", c.Undo && d.UnsafeUndo:
-	case d.Idempotent == "window" && w.now.Sub(known.created) > story.KeyWindow:
+	case d.Idempotent == "window" && w.now.Sub(known.Created) > story.KeyWindow:
 	case d.Idempotent == "same_response":
 		return known.firstResponse
 	case answer == story.Reject: // as a duplicate
@@ -163,7 +162,7 @@ func (w *world) process(c story.Call, sent httpcall.Attempt, answer string) conf
 // addRecord adds a pending record to the ledger. An undo applies to all records of its call, until link narrows that.
 func (w *world) addRecord(c story.Call, key string) *record {
 	o := w.order(c.Order)
-	r := &record{Record: &oracle.Record{Call: c, ID: w.nextRecordID(), State: oracle.Pending}, key: key, created: w.now}
+	r := &record{Record: &oracle.Record{Call: c, ID: w.nextRecordID(), State: oracle.Pending, Created: w.now}, key: key}
 	for _, earlier := range o.Ledger {
 		if c.Undo && earlier.Call == c.Opposite() {
 			r.Undoes = append(r.Undoes, earlier)

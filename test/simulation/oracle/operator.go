@@ -89,6 +89,9 @@ type Finding struct{ Destination, Text string }
 // visibleAfter is how long a call may fail before `ebb status` has to name it.
 const visibleAfter = 5 * time.Minute
 
+// brokenUndoVisibleFor is how long `ebb status` has to report a call whose undo cannot be built.
+const brokenUndoVisibleFor = 24 * time.Hour
+
 // CheckFindings checks that a reading of `ebb status` names the trouble of an order (T9). all holds every order, because
 // a destination that fails in several ways at once may be reported with any of those errors.
 func (o *Order) CheckFindings(findings []Finding, now time.Time, all []*Order) *Violation {
@@ -105,7 +108,7 @@ func (o *Order) CheckFindings(findings []Finding, now time.Time, all []*Order) *
 		d := o.file(r.Call)
 		isBroken := r.Incomplete && d.Undo == "" && !d.Corrected && o.Confirmed[r.Call] != 0 && o.Event(r.Event).Undoing == 0
 		isNamed := slices.ContainsFunc(findings, func(f Finding) bool { return f.Destination == r.At })
-		if isBroken && !isNamed && !o.took(r.Call, "happened") {
+		if isBroken && now.Sub(r.Created) < brokenUndoVisibleFor && !isNamed && !o.took(r.Call, "happened") {
 			return o.Violation("T9/broken-undo-not-named", "the %s cannot be undone, but status does not say so", r.Call)
 		}
 	}

@@ -102,6 +102,7 @@ const (
 type Record struct {
 	story.Call
 	ID, State string
+	Created   time.Time
 	// Parent is the record whose ID the request had read from another response, or nil.
 	Parent *Record
 	// Undoes lists the records that an undo applies to.

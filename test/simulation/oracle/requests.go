@@ -27,7 +27,7 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 		return o.Violation("T4/call-of-undone-event", "the %s was sent after its event was undone", r.Call)
 	}
 	create := o.createOf(e)
-	if create == nil || !create.Undoing.Before(r.Sent) || o.isCancel(e) || o.actedOn(e) {
+	if create == nil || !create.Undoing.Before(r.Sent) || o.isCancel(e) || o.actedOn(e) || o.followsRevivedEvent(e) {
 		return nil
 	}
 	if len(o.cancels()) == 0 {
@@ -37,6 +37,16 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 		return nil
 	}
 	return o.Violation("T4/call-after-cancel", "the %s was sent after event %d was undone", r.Call, create.Number)
+}
+
+// followsRevivedEvent reports whether e follows a pivot event or an extra create that an operator has sent or recorded.
+func (o *Order) followsRevivedEvent(e *Event) bool {
+	return slices.ContainsFunc(o.Actions, func(a Action) bool {
+		x := o.Event(a.Event)
+		canBeBuiltOn := o.Project.IsPivotEvent(x.Type) || x.Shown.Kind == "extra_create"
+		precedes := x.Version <= e.Version && o.createOf(x) == o.createOf(e)
+		return canBeBuiltOn && precedes && (a.Action == "retry" || a.Action == "manual")
+	})
 }
 
 func (o *Order) hasOnlyNotices(e *Event) bool {

@@ -90,7 +90,7 @@ func (o *Order) checkChangeRejected() *Violation {
 		return o.Violation("T2/change-rejected-never-ends", "a later event has made up for event %d", rejected[0].Number)
 	}
 	for _, e := range current {
-		if d := o.Project.Destination(e.Shown.RejectedBy); d != nil && d.OnRejected == "park" {
+		if d := o.Project.Destination(e.Shown.RejectedBy); d != nil && d.OnRejected == "park" && e.Shown.Kind != "extra_create" {
 			return o.Violation("T2/write-off-reads-change-rejected", "the debt of event %d was written off", e.Number)
 		}
 	}
