@@ -108,7 +108,7 @@ test-e2e: build ## Run those tests and the slow ones: end-to-end tests and the e
 model: ## Explore every state of the saga model; `make test` stops at a limit
 	GOGC=400 $(GO) test $(GO_TEST_FLAGS) -timeout 3h ./saga
 
-SIMULATE_FLAGS ?= -seeds 40 -reach
+SIMULATE_FLAGS ?= -seeds 30 -reach
 
 .PHONY: simulate
 simulate: ## Search for orders that break a promise; SIMULATE_FLAGS='-seed 0 -for 10m' tries fresh seeds

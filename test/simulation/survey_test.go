@@ -98,6 +98,7 @@ func (s *survey) reportFirst(t *testing.T, run Run, f Failure) string {
 	if !regexp.MustCompile(*shrunk).MatchString(f.Signature) {
 		return found
 	}
+	t.Logf("shrinking %s of order %d in seed %d", f.Signature, f.Order, run.Story.Seed)
 	short, err := s.Shrink(t.Context(), run, f)
 	if err != nil {
 		t.Errorf("shrink %s: %v", f.Signature, err)
