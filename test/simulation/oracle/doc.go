@@ -1,0 +1,10 @@
+// Package oracle checks the promises of docs/guarantees.md from outside.
+//
+// It sees the project's files, the events that were written, the operator's actions, the APIs' ledgers, and what Ebb
+// shows and publishes. It imports no package of the product, so that it cannot confirm a wrong rule. It never predicts
+// what Ebb does next, and only judges what has happened.
+//
+// Numbers such as T1 and G7 refer to the guarantees in docs/guarantees.md.
+//
+// Every check returns its first violation, or nil.
+package oracle
