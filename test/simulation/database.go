@@ -32,7 +32,8 @@ BEGIN
 END $$;
 SET session_replication_role = replica -- turns off foreign keys for resetSQL`
 
-const usedTablesSQL = `SELECT relname FROM pg_class WHERE relnamespace = 'ebb'::regnamespace AND relkind = 'r' AND pg_relation_size(oid) > 0`
+const usedTablesSQL = `SELECT relname FROM pg_class
+	WHERE relnamespace = 'ebb'::regnamespace AND relkind = 'r' AND pg_relation_size(oid) > 0`
 
 // resetSQL deletes rather than truncates, so that the sessions keep their plans.
 const resetSQL = `DO $$
