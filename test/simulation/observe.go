@@ -97,11 +97,8 @@ func summaryOf(o *order) string {
 	return strings.Join(parts, "; ")
 }
 
-// readStatus shows the oracle the findings of `ebb status` about orders. A pause is reported instead of any failure.
+// readStatus shows the oracle the findings of `ebb status` about orders.
 func (w *world) readStatus(ctx context.Context) error {
-	if len(w.paused) > 0 {
-		return errImpossible
-	}
 	var callers []sagastore.Caller
 	for _, d := range w.project.Destinations {
 		callers = append(callers, sagastore.Caller{Destination: d.Name, Directions: []saga.Direction{saga.Do, saga.Undo}})

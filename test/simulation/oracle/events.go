@@ -16,6 +16,7 @@ func (o *Order) checkEvent(e *Event) *Violation {
 	}
 	return cmp.Or(
 		o.checkUndone(e), o.checkCompleted(e), o.checkPublished(e), o.checkNotices(e), o.checkCause(e), o.checkPivot(e), o.checkDebts(e),
+o.checkDropped(e),
 	)
 }
 
@@ -66,8 +67,9 @@ func (o *Order) checkCompleted(e *Event) *Violation {
 // isGivenUp reports whether the operator has skipped a call that the order needs.
 func (o *Order) isGivenUp(c story.Call) bool {
 	last := o.lastAction(c, "skip", "not-needed")
-	isNeeded := last.Code != "superseded" && o.Event(c.Event).Shown.Kind != "extra_create"
-	return last.Action == "skip" && isNeeded && !o.file(c).IsNotice()
+	kind := o.Event(c.Event).Shown.Kind
+	isObsolete := kind == "extra_create" || last.Code == "superseded" && kind != "create" && o.file(c).OnRejected != "park"
+	return last.Action == "skip" && !isObsolete && !o.file(c).IsNotice()
 }
 
 // isExcused reports whether the files let an event complete without a call.
@@ -183,6 +185,28 @@ func (o *Order) checkDebts(e *Event) *Violation {
 		if isDebt && r.Ended.Before(e.Undoing) && o.Latest(r.Call, Done) == nil && !o.took(r.Call, "skip") {
 			return o.Violation("L/debt-forgotten", "the %s was rejected, and nobody has decided about it", r.Call)
 		}
+	}
+	return nil
+}
+
+// checkDropped checks that Ebb has not dropped an event that must run or park although its create was undone. It
+// judges only a plain history, in which no operator, other attempt or later cancel can be the cause.
+func (o *Order) checkDropped(e *Event) *Violation {
+	create := o.createOf(e)
+	if create == nil || e.Type == story.Placed || !e.Shown.IsUndoing() || o.hasFailed(e) || o.mayBeCanceled(e) {
+		return nil
+	}
+	attempts := filter(o.Events, func(x *Event) bool { return x.Type == story.Placed })
+	if len(attempts) > 1 || o.tookAny("cancel", "compensate", "skip") {
+		return nil
+	}
+	isOnlyCancel := o.isCancel(e) && len(o.cancels()) == 1
+	leavesDebt := slices.ContainsFunc(o.Project.Receivers(e.Type), func(d story.Destination) bool { return d.OnRejected == "park" })
+	switch {
+	case create.Shown.Canceled && (isOnlyCancel || o.hasOnlyNotices(e)):
+		return o.Violation("T8/dropped-after-cancel", "event %d is meant to follow the cancel, but was undone", e.Number)
+	case create.Undoing.Before(e.Written) && (leavesDebt || o.Project.IsPivotEvent(e.Type)):
+		return o.Violation("L/owed-event-dropped", "event %d may leave a debt, but was dropped without asking", e.Number)
 	}
 	return nil
 }
