@@ -146,10 +146,13 @@ func (w *world) act(ctx context.Context, m story.Move) error {
 	return nil
 }
 
-// lacksRule reports whether the operator has ignored the first half of the offer "Add a result rule, then retry".
+// lacksRule reports whether the operator has ignored the first half of the offer "Add a result rule, then retry". A rule
+// does not count if the same edit has changed the request, as a correction does with an undo that reads the response.
 func (w *world) lacksRule(offer oracle.Offer) bool {
 	isUnmatched := w.order(offer.Order).Step(offer.Call).Code == string(saga.ReasonUnmatched)
-	return offer.Action == string(inspect.Retry) && isUnmatched && !w.project.Destination(offer.At).Corrected
+	d := w.project.Destination(offer.At)
+	changesRequest := offer.Undo && d.Undo == ""
+	return offer.Action == string(inspect.Retry) && isUnmatched && (!d.Corrected || changesRequest)
 }
 
 func (w *world) take(ctx context.Context, o *order, offer oracle.Offer) error {

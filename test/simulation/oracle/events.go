@@ -16,7 +16,7 @@ func (o *Order) checkEvent(e *Event) *Violation {
 	}
 	return cmp.Or(
 		o.checkUndone(e), o.checkCompleted(e), o.checkPublished(e), o.checkNotices(e), o.checkCause(e), o.checkPivot(e), o.checkDebts(e),
-o.checkDropped(e),
+		o.checkDropped(e),
 	)
 }
 
