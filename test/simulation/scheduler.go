@@ -130,7 +130,7 @@ func (w *world) start(ctx context.Context, j job) (progressed bool, err error) {
 	}
 	switch {
 	case j.Kind == "claim" && !w.paused[j.Destination]:
-		return w.claimAndSend(ctx, j.Destination, dir)
+		return true, w.claimAndSend(ctx, j.Destination, dir) // a step may park instead of being claimed
 	case j.Kind == "expire":
 		_, err := w.Store.Expire(ctx, j.Destination, dir, everything, time.Hour)
 		return true, err
@@ -148,19 +148,19 @@ func (w *world) start(ctx context.Context, j job) (progressed bool, err error) {
 }
 
 // claimAndSend claims the due steps of a queue, and lets their API answer.
-func (w *world) claimAndSend(ctx context.Context, destination string, dir saga.Direction) (progressed bool, err error) {
+func (w *world) claimAndSend(ctx context.Context, destination string, dir saga.Direction) error {
 	batch, err := w.Store.Claim(ctx, sagastore.ClaimRequest{
 		Destination: destination, Direction: dir, Worker: workerName, Limit: everything, OldestFirst: true, Lease: lease,
 		Prepare: w.endpoints[destination].Prepare,
 	})
 	if err != nil {
-		return false, err
+		return err
 	}
 	slices.SortFunc(batch.Claimed, func(a, b sagastore.Claimed) int { return slices.Compare(a.Saga[:], b.Saga[:]) })
 	for _, claim := range batch.Claimed {
 		w.send(ctx, claim)
 	}
-	return len(batch.Claimed)+batch.Settled+batch.Busy > 0, nil
+	return nil
 }
 
 func (w *world) send(ctx context.Context, claim sagastore.Claimed) {
