@@ -84,7 +84,13 @@ func (w *world) closeOrders(ctx context.Context) error {
 		if err := w.closeOrder(ctx, o); err != nil {
 			return err
 		}
+	}
+	// A violation belongs to the next move that is recorded, which only now is the Close itself.
+	for _, o := range w.orders {
 		w.report(o.CheckCalm())
+		if !o.HasEnded() {
+			w.report(o.Violation("T5/no-way-to-end", "no offered action ends the order"))
+		}
 	}
 	return nil
 }
@@ -100,7 +106,6 @@ func (w *world) closeOrder(ctx context.Context, o *order) error {
 			return err
 		}
 		if len(offers) == 0 {
-			w.report(o.Violation("T5/no-way-to-end", "no offered action ends the order"))
 			return nil
 		}
 		offer := slices.MinFunc(offers, func(a, b oracle.Offer) int {
