@@ -84,7 +84,7 @@ func TestReplay_SendsTheNoticesThatStatusCounts(t *testing.T) {
 func runUntilIdle(t *testing.T, runner *Runner) {
 	t.Helper()
 	for {
-		progressed, err := runner.runOnce(t.Context())
+		progressed, err := runner.RunOnce(t.Context())
 		require.NoError(t, err)
 		if !progressed {
 			return
