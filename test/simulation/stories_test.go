@@ -47,6 +47,15 @@ func TestStories(t *testing.T) {
 	}
 }
 
+// testdata/open is the list of known faults. A survey that meets one still fails.
+func TestOpenFaultsStillFail(t *testing.T) {
+	paths, err := filepath.Glob("testdata/open/*.yaml")
+	require.NoError(t, err)
+	for _, path := range paths {
+		assert.NotEmpty(t, playFile(t, newSimulator(t), path).Failures, "%s is fixed; move it to testdata", path)
+	}
+}
+
 // The second database sees the seeds in reverse, so that nothing can depend on what an earlier story has left behind.
 func TestSeedsRepeatIdentically(t *testing.T) {
 	testkit.Slow(t)

@@ -1,0 +1,13 @@
+# A cancel's own call runs while the cancel waits for a pivot. It reads the create's response, and the create is then undone.
+seed: 10
+source: {}
+destinations:
+  - {name: alpha, events: [placed]}
+  - {name: beta, events: [canceled], from: alpha, on_rejected: park}
+  - {name: delta, events: [returned], on_rejected: ignore, pivot: "true"}
+moves:
+  - {move: write, what: placed, order: 1, event: 1}
+  - {move: answer, what: reject, order: 1, event: 2, at: delta}
+  - {move: delay, order: 1, event: 2, at: delta}
+  - {move: write, what: returned, order: 1, event: 2}
+  - {move: write, what: canceled, order: 1, event: 3}
