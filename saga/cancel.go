@@ -74,10 +74,13 @@ func (a *Aggregate) undecided() [][]*Saga {
 func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PendingCancelVersion >= a.CancelMarker }
 
 // coveredBy returns the running and completed sagas that a cancel with the given version applies to. It spares
-// those that are meant to follow an earlier cancel, so that canceling twice does not undo a cancellation fee.
+// those that are meant to follow an earlier cancel, so that canceling twice does not undo a cancellation fee. It also
+// spares a pivot event that arrived after this cancel had undone its create, because nothing is left to keep.
 func (a *Aggregate) coveredBy(sagas []*Saga, version int64) []*Saga {
 	return slices.DeleteFunc(forward(sagas), func(s *Saga) bool {
-		return !s.precedesCancel(version) || s.isMeantToFollowCancelOf(a.createOf(s))
+		create := a.createOf(s)
+		missedDecision := s.OutlivesCreate && create != nil && create.CancelVersion == version
+		return !s.precedesCancel(version) || s.isMeantToFollowCancelOf(create) || missedDecision
 	})
 }
 

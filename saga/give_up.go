@@ -77,9 +77,9 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 }
 
 // SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call that it needs. It
-// does not need a notice, an obsolete step, the steps of an extra create, or a replay.
+// does not need a notice, an obsolete step, a replay, or a step of an extra create that no operator has sent.
 func (s *Saga) SkipGivesUp(t *Step) bool {
-	if !t.isRequired() || s.IsObsolete(t) || t.HasPriorSuccess() || s.Kind == ExtraCreate || s.skipDismissesRepeat(t) {
+	if !t.isRequired() || s.IsObsolete(t) || t.HasPriorSuccess() || t.Code == ReasonExtraCreate || s.skipDismissesRepeat(t) {
 		return false
 	}
 	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil

@@ -47,13 +47,23 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 		t.State = Waiting
 		t.ExpectBy = 0
 		if later := a.claimedAfter(s, t); later != nil {
-			t.park(ReasonSuperseded, "superseded: a later event for the aggregate was sent first")
-			t.Superseded = true
+			t.supersede()
 		} else if a.followsStrayCancel(s) {
 			t.park(ReasonCanceledFirst, "the aggregate's cancel arrived before this create, and may have been meant for it")
 		}
 	}
 	a.advance(env)
+}
+
+// supersede stops a step that a later event has overtaken. A notice is dropped, because it needs no decision (T6).
+func (t *Step) supersede() {
+	const reason = "superseded: a later event for the aggregate was sent first"
+	if t.IsNotice() && !t.InDoubt() {
+		t.finish(Skipped, reason)
+		return
+	}
+	t.park(ReasonSuperseded, reason)
+	t.Superseded = true
 }
 
 // createSaga creates the saga for a new event.

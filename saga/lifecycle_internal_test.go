@@ -51,4 +51,5 @@ func TestIngest_ParksPivotEventBelowCancel(t *testing.T) {
 	a.Ingest(env, Event{ID: ID{2}, Kind: Change, Version: 2}, []Planned{capture}, "capture", 0)
 	require.Equal(t, ReasonCreateCompensated, a.Sagas[1].Steps[0].Code)
 	require.NotEmpty(t, a.Sagas[1].Attention)
+	require.Empty(t, a.Sagas[1].PendingDecision, "nothing is left to keep")
 }

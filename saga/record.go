@@ -367,7 +367,7 @@ func (a *Aggregate) handleNotProcessed(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case t.InDoubt() && !t.Rules.canResend(t.Dir): // a reclassified response says nothing about other attempts
 		a.handleUnknown(env, s, t, r)
-	case r.Outcome == OutcomeMisconfigured && r.Healthy:
+	case r.Outcome == OutcomeMisconfigured && r.Healthy && !t.IsNotice():
 		a.parkOrAbandon(s, t, Result{Code: ReasonMisconfigured, Reason: "misconfigured, although other sagas succeed: " + r.Reason})
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt():
 		t.finish(Abandoned, "not processed: "+r.Reason)

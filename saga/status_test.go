@@ -227,3 +227,27 @@ func TestStatus_NoticeRunsOutOfTime(t *testing.T) {
 	require.NoError(t, o.Resend(o.env, placed.ID, "email", Do))
 	o.run(wording.Completed, "do email")
 }
+
+func TestStatus_NoticeNeedsNoOperator(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	noted := o.write(Change, 2, "email")
+	epoch, err := o.Claim(o.env, noted.ID, "email", Do, "worker", o.env.Now)
+	require.NoError(t, err)
+	require.NoError(t, o.Record(o.env, noted.ID, "email", Do, epoch, Result{Outcome: OutcomeMisconfigured, Healthy: true}))
+	o.write(Change, 1, "email")
+	o.run(wording.Completed, "do email")
+}
+
+func TestStatus_SentExtraCreateNeedsItsCalls(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	o.run(wording.Completed, "do pay")
+	second := o.write(Create, 2, "pay", "receipt")
+	require.NoError(t, o.RetryAndPark(o.env, second.ID, "pay", Do))
+	require.NoError(t, o.RetryAndPark(o.env, second.ID, "receipt", Do))
+	o.answer(second, "pay", Do, OutcomeRejected)
+	require.NoError(t, o.SkipStep(o.env, second.ID, "pay", Do, "declined"))
+	o.run(wording.NeedsAction)
+}
