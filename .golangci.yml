@@ -111,7 +111,7 @@ linters:
         pure:
           files: ["${base-path}/saga/**", "${base-path}/producer/order/*.go", "!$test"]
           list-mode: strict
-          allow: [$gostd]
+          allow: [$gostd, github.com/ebbline/ebb/internal/wording] # wording names the statuses, and is pure too
         outbox-is-a-leaf:
           files: ["${base-path}/producer/outbox/*.go", "!$test"]
           list-mode: strict

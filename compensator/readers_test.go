@@ -60,7 +60,7 @@ cancel_reason: $.why`))
 	write("hotel", "invoice", "Canceled")
 	b.relay(1)
 	b.await(1, "COMPENSATING")
-	awaitMarkers("booking 2 canceled: sick, invoice 3 canceled: sick")
+	awaitMarkers("booking 3 canceled: sick, invoice 4 canceled: sick")
 	testkit.Eventually(t, func() (bool, string) {
 		problem := fmt.Sprint(run.SourcesErr())
 		return strings.Contains(problem, "source ride: topic taxi does not exist"), problem

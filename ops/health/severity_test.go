@@ -24,6 +24,8 @@ var mayWarn = map[string]string{
 	"database.go storeFindings":       "the server has not failed",
 	"slot.go slotFindings":            "a slot that is behind still delivers every row",
 	"horizon.go finding":              "a slow vacuum only delays",
+
+	"../inspect/broken_undos.go brokenUndoFinding": "every call was made, and an undo that is needed parks with a finding of its own",
 }
 
 // Anything that leaves an order short of its plan is an error, so each warning needs a justification.
