@@ -149,17 +149,23 @@ func (s *Saga) inheritCancel(create *Saga) {
 	s.FailedWithCreate = create.CancelVersion == 0
 }
 
-// parkWithoutCreate leaves the saga's unsent required calls to an operator. Its notices wait for them.
+// parkWithoutCreate leaves the saga's unsent required calls to an operator, along with the notices that they
+// run after. The other notices wait for them.
 func (s *Saga) parkWithoutCreate() {
 	s.OutlivesCreate = true
 	for _, t := range s.Steps {
 		isUnsent := t.Epoch == 0 && !t.State.Terminal()
 		staysParked := t.State == Parked && t.Code != ReasonDependencyGivenUp
-		if t.isRequired() && isUnsent && !staysParked {
+		if s.isNeededForRequiredCall(t) && isUnsent && !staysParked {
 			t.park(ReasonCreateCompensated, "the call may be owed, but the aggregate's create has been undone")
 			t.ExpectBy = 0
 		}
 	}
+}
+
+// isNeededForRequiredCall reports whether t is a required call, or one runs after it.
+func (s *Saga) isNeededForRequiredCall(t *Step) bool {
+	return slices.ContainsFunc(s.Steps, func(other *Step) bool { return other.isRequired() && (other == t || s.runsAfter(other, t)) })
 }
 
 func (t *Step) isParkedWithoutCreate() bool {

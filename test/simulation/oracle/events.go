@@ -157,7 +157,7 @@ func (o *Order) mayBeCanceled(e *Event) bool {
 // checkPivot checks that no cancel has passed a pivot of e without an operator's decision.
 func (o *Order) checkPivot(e *Event) *Violation {
 	create := o.createOf(e)
-	if create == nil || !create.Shown.Canceled || create.Undoing == 0 || o.tookAny("compensate") {
+	if create == nil || o.isCancel(e) || !create.Shown.Canceled || create.Undoing == 0 || o.tookAny("compensate") {
 		return nil
 	}
 	precedesCancels := !slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c.Written < e.Written })

@@ -140,7 +140,9 @@ func (f failure) isIn(findings []Finding) bool {
 	if !ok {
 		word = f.Answer
 	}
-	return slices.ContainsFunc(findings, func(x Finding) bool { return x.Destination == f.At && strings.Contains(x.Text, word) })
+	return slices.ContainsFunc(findings, func(x Finding) bool {
+		return x.Destination == f.At && (strings.Contains(x.Text, word) || strings.Contains(x.Text, f.Answer))
+	})
 }
 
 func (o *Order) failures() []failure {

@@ -62,7 +62,8 @@ func (o *Order) prerequisites(e *Event, name string) []story.Call {
 	}
 	var calls []story.Call
 	for _, earlier := range o.earlierInLifecycle(e) {
-		if d.Receives(earlier.Type) && earlier.Shown.Kind != "extra_create" && earlier.Undoing == 0 {
+		isSetAside := earlier.Shown.Kind == "extra_create" && !o.isInEffect(o.call(earlier, name))
+		if d.Receives(earlier.Type) && !isSetAside && earlier.Undoing == 0 {
 			calls = append(calls, o.call(earlier, name))
 		}
 	}
