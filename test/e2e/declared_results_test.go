@@ -51,6 +51,13 @@ func (b *bookingAPI) isBooked(id string) bool {
 	return ok
 }
 
+// undoAnotherOrder shows Ebb that undos work, so that it parks one which keeps failing.
+func (b *bookingAPI) undoAnotherOrder() {
+	id := b.completeOrder("healthy")
+	b.confirm("saga", "resolve", "--compensate", id)
+	b.awaitSagaState(id, "COMPENSATED")
+}
+
 // deleteAt returns an undo that deletes the booking in a collection.
 func deleteAt(collection, succeeded string) string {
 	return "undo:\n  method: DELETE\n  url: /" + collection + "/{{ response.id }}\n  result:\n    - succeeded: " + succeeded + "\n"
@@ -67,7 +74,7 @@ func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
 	b.confirm("saga", "resolve", "--compensate", expired)
 	b.awaitFirstRequest("unrouted", "DELETE /bookings/unrouted")
 	b.awaitFirstRequest("expired", "DELETE /bookings/expired")
-	b.completeOrder("healthy")
+	b.undoAnotherOrder()
 	b.awaitSagaState(unrouted, "COMPENSATING", "pay undo needs action", "add `succeeded: status == 410 && ")
 	b.awaitSagaState(expired, "COMPENSATING", "pay undo needs action", "add `succeeded: status == 404 && ")
 
@@ -85,7 +92,8 @@ func TestUndoDelete_RuleDoesNotApplyToReplacedRequest(t *testing.T) {
 	id := b.completeOrder("a")
 	b.confirm("saga", "resolve", "--compensate", id)
 	b.awaitFirstRequest("a", "DELETE /bokings/a")
-	b.completeOrder("healthy")
+	b.on("healthy", "DELETE /bokings/*", respondWith(200, `{}`))
+	b.undoAnotherOrder()
 	b.awaitSagaState(id, "COMPENSATING", "pay undo needs action")
 	require.True(t, b.isBooked("a"))
 

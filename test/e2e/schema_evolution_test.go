@@ -91,12 +91,12 @@ func TestSchemaEvolution(t *testing.T) {
 	v2, _ := s.encodeAvro("other-prices", pricedV2, 4602, "\x30\x34", 2)     // 12340 at scale 3, REFUNDED
 	cancel, _ := s.encodeAvro("other-cancels", canceledInMillis, 1, 2, 0, 1) // no reason
 	parked, parkedID := s.encodeAvro("other-sagas", parkedWithText, s.sagaID(id), "9")
+	cancelHeaders := cdcHeaders(stream.EventID(4603), schemas.EventOrderCanceled)
+	cancelHeaders[2].Value = []byte("0") // a version before that of the create
 	s.write(
 		&kgo.Record{Topic: testkit.TopicOrder, Key: []byte("4601"), Value: v1, Headers: cdcHeaders(stream.EventID(4601), "Priced")},
 		&kgo.Record{Topic: testkit.TopicOrder, Key: []byte("4602"), Value: v2, Headers: cdcHeaders(stream.EventID(4602), "Priced")},
-		&kgo.Record{
-			Topic: testkit.TopicOrder, Key: []byte(id), Value: cancel, Headers: cdcHeaders(stream.EventID(4603), schemas.EventOrderCanceled),
-		},
+		&kgo.Record{Topic: testkit.TopicOrder, Key: []byte(id), Value: cancel, Headers: cancelHeaders},
 		&kgo.Record{Topic: testkit.TopicSaga, Key: []byte(id), Value: parked, Headers: cdcHeaders(stream.EventID(4604), schemas.EventSagaParked)},
 	)
 	s.awaitCompleted(s.create(), 1)
@@ -112,8 +112,8 @@ func TestSchemaEvolution(t *testing.T) {
 	require.Equal(t, `{"orderId":4602,"totalAmount":12.340,"state":"REFUNDED"}`, string(s.calls("4602", simulator.FraudCheck, "")[0].Body),
 		"no precision is lost")
 
-	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 2`, id),
-		"a cancel needs only its headers, and version 1 has no predecessor")
+	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 1`, id),
+		"a cancel needs only its headers, and version 0 has no predecessor")
 	s.until(func() (bool, string) {
 		got := s.ordersText(`SELECT coalesce(string_agg(reason, ', '), '') FROM orders.dead_letters WHERE key = $1`, []byte(id))
 		return strings.Contains(got, fmt.Sprintf("schema ID %d", parkedID)), got
