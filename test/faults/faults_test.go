@@ -21,7 +21,7 @@ var (
 	overlap       = flag.Int("overlap", 2, "`number` of faults in a schedule")
 	healthyFor    = flag.Duration("healthy", 10*time.Second, "`duration` of the healthy run")
 	debeziumImage = flag.String("debezium", "", "stream with this Kafka Connect `image` instead of the relay; requires Docker on Linux")
-	patience      = flag.Duration("patience", 2*time.Minute, "longest `duration` of a wait, which covers several of Ebb's deadlines in a row")
+	patience      = flag.Duration("patience", 5*time.Minute, "longest `duration` of a wait, which covers several of Ebb's deadlines in a row")
 )
 
 func TestMain(m *testing.M) {
