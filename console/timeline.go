@@ -158,7 +158,8 @@ func (v *eventView) addSaga(s sagastore.SagaView, withUndos bool) {
 
 // addCanceled adds the undo steps of the sagas that the event has canceled.
 func (v *eventView) addCanceled(sagas []sagastore.SagaView) {
-	canceled := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return s.CancelVersion != saga.CancelLimit(v.Version) })
+	limit := saga.CancelLimit(v.Version)
+	canceled := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return s.CancelVersion != limit })
 	var lanes []lane
 	for _, s := range slices.Backward(canceled) {
 		for _, l := range lanesOf(s, saga.Undo) {
