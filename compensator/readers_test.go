@@ -68,7 +68,7 @@ cancel_reason: $.why`))
 
 	create("taxi")
 	write("taxi", "ride", "Canceled")
-	awaitMarkers("booking 2 canceled: sick, invoice 3 canceled: sick, ride 1 canceled: sick")
+	awaitMarkers("booking 3 canceled: sick, invoice 4 canceled: sick, ride 2 canceled: sick")
 	require.NoError(t, run.SourcesErr())
 }
 

@@ -80,7 +80,7 @@ func (w *world) whyUntimely(e, d, dir int) string {
 // lacksDependency reports whether an operator has skipped the required call at d that event e would build on.
 func (w *world) lacksDependency(e, d int) bool {
 	first, _ := w.lifecycleOf(e)
-	for x := e; x >= first && !w.b.repartitioned; x-- {
+	for x := e; x >= first && !w.b.repartitioned && !w.b.late[d]; x-- {
 		t := w.step(x, d, do)
 		if t != nil && isForward(w.saga(x)) && (w.saga(x).Kind != saga.ExtraCreate || t.State == saga.Succeeded) {
 			return t.State == saga.Skipped && w.skipped[x][d][do] && !isNotice(t)
@@ -104,7 +104,8 @@ func (w *world) isMeantForCanceledOrder(s *saga.Saga) bool {
 
 // mayFollowUndoneCreate reports whether s may stand after its create was undone, without a pivot event before it.
 func (w *world) mayFollowUndoneCreate(s *saga.Saga) bool {
-	return w.isMeantForCanceledOrder(s) || slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Rules.ParkRejections })
+	mayLeaveDebt := slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Rules.ParkRejections })
+	return w.isMeantForCanceledOrder(s) || mayLeaveDebt || w.past(s)
 }
 
 // isOpenWithoutCreate reports whether s is unfinished in a lifecycle that has been undone.
