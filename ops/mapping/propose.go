@@ -175,6 +175,8 @@ func fits(rule sources.UniqueRule, rows []row) bool {
 var (
 	// idPath matches a path such as $.returnId, $.data.return_id or $.return.id, and captures the part before "id".
 	idPath = regexp.MustCompile(`^(.*[A-Za-z0-9])(?:Id|ID|[_.]id|Key|_key)$`)
+	// eventMember matches the path of a member of the event itself, unlike $.payment.idempotencyKey.
+	eventMember = regexp.MustCompile(`^\$(\.(data|payload|meta|metadata))*\.\w+$`)
 	// plainName matches the name of a member that needs no quotes in a path.
 	plainName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 	// lastWord matches the last word of a name such as item.returned, ItemReturned or ITEM_RETURNED.
@@ -199,7 +201,7 @@ func fittingIDs(rows []row) (own, others []sources.UniqueRule) {
 		if repeatsEnvelope(rule.Path, rows) || !fits(rule, rows) {
 			continue
 		}
-		if identifiesEvent(path, rows[0]) {
+		if identifiesEvent(path, rows[0]) && !namesSharedObject(rule, rows) {
 			own = append(own, rule)
 		} else {
 			others = append(others, rule)
@@ -229,11 +231,24 @@ func identifiesEvent(path string, r row) bool {
 		return false
 	}
 	subject := lastWordOf(match[1])
-	if subject == "attempt" || subject == "idempotency" {
-		return true
+	switch subject {
+	case "idempotency":
+		return eventMember.MatchString(path)
+	case "attempt": // in a change, it names the create, which two changes share
+		return r.Result != Change
 	}
 	// The verb of a create matches names that identify no attempt: placeId in order.placed, for example.
 	return r.Result != Create && shareStem(subject, lastWordOf(r.EventType))
+}
+
+// namesSharedObject reports whether a rule selects the ID of a nested object that several aggregates have in common,
+// such as the carrier at $.shipping.id.
+func namesSharedObject(rule sources.UniqueRule, rows []row) bool {
+	values := distinct(rows, func(r row) string {
+		value, _ := rule.Value(r.body) // the rule fits
+		return value
+	})
+	return !eventMember.MatchString(rule.String()) && len(values) < countAggregates(rows)
 }
 
 // shareStem reports whether two words start with the same four letters, as shipment and shipped do.

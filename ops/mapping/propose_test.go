@@ -48,6 +48,15 @@ func TestProposeUniqueBy(t *testing.T) {
 			rows: `SELECT 'a', 'shipped', '{"data": {"shipment": {"id": 7}}, "ts": ' || n || '}' FROM generate_series(1, 2) n`,
 			want: "placed=$ canceled=id shipped=$.data.shipment.id",
 		},
+		"the key of a payment": {
+			rows: `VALUES ('a', 'returned', '{"payment": {"idempotencyKey": "k"}}')`, want: "placed=$ canceled=id returned=$",
+		},
+		"the ID of a carrier": {
+			rows: `SELECT n::text, 'shipped', '{"shipping": {"id": "ups"}}' FROM generate_series(1, 2) n`, want: "placed=$ canceled=id shipped=$",
+		},
+		"a change that names its attempt": {
+			rows: `VALUES ('a', 'moved', '{"attemptId": 7, "startsAt": 1}')`, want: "placed=$ canceled=id moved=",
+		},
 		"a timestamp and no ID": {rows: `VALUES ('a', 'returned', '{"itemId": 1, "ts": 1}')`, want: "placed=$ canceled=id returned="},
 		"monthly charges": {
 			rows: `SELECT n::text, 'renewed', '{"dueAt": ' || m || '}' FROM generate_series(1, 20) n, generate_series(1, 2) m`,

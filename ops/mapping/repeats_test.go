@@ -44,7 +44,7 @@ func TestPreview_WarnsOfMissedRepeats(t *testing.T) {
 			}
 			warnings := strings.Join(mapping.Preview(t.Context(), cfg, parse(t, file)).Warnings, "\n")
 			if c.missed {
-				assert.Regexp(t, "rows of "+eventType+`.*\(key a\).*made twice, so use the rule \$\.attemptId`, warnings, name)
+				assert.Regexp(t, "rows of "+eventType+`.*\(key a\).*made twice, so use .*\$\.attemptId`, warnings, name)
 			} else {
 				assert.NotRegexp(t, "made twice|payloads differ", warnings, name)
 			}
