@@ -90,7 +90,7 @@ func TestHeldEvents_AreNotReleasedByAFilterAfterACancel(t *testing.T) {
 	require.Contains(t, b.get("/api/deadletters/redrive?cause=held").text, `"plan"`)
 	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.cancels
 			(aggregate_type, aggregate_id, version, event_id, published_id, type, digest, unversioned, topic_id, partition,
-				created_at, covers_below)
+				created_at, cancel_limit)
 		VALUES ('booking', '7', 1, gen_random_uuid(), '1', 'canceled', '', true, gen_random_uuid(), 0, now(), 1)`)
 	require.NoError(t, err)
 	require.NotContains(t, b.get("/api/deadletters/redrive?cause=held").text, `"plan"`)

@@ -120,14 +120,14 @@ func timelineOf(events []inspect.Event, sagas []sagastore.SagaView) []eventView 
 	cancels := map[int64]bool{}
 	for _, e := range events {
 		if e.Cancels {
-			cancels[saga.CancelLimit(e.Version)] = true
+			cancels[e.CancelLimit] = true
 		}
 	}
 	var out []eventView
 	for _, e := range events {
 		v := eventView{Event: e}
 		if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.ID.String() == e.ID }); i >= 0 {
-			v.addSaga(sagas[i], !cancels[sagas[i].CancelVersion])
+			v.addSaga(sagas[i], !cancels[sagas[i].CancelLimit])
 		}
 		if e.Cancels {
 			v.addCanceled(sagas)
@@ -158,8 +158,7 @@ func (v *eventView) addSaga(s sagastore.SagaView, withUndos bool) {
 
 // addCanceled adds the undo steps of the sagas that the event has canceled.
 func (v *eventView) addCanceled(sagas []sagastore.SagaView) {
-	limit := saga.CancelLimit(v.Version)
-	canceled := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return s.CancelVersion != limit })
+	canceled := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return s.CancelLimit != v.CancelLimit })
 	var lanes []lane
 	for _, s := range slices.Backward(canceled) {
 		for _, l := range lanesOf(s, saga.Undo) {

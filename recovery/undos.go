@@ -34,10 +34,10 @@ func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[saga
 		case !mayBeOfCopy:
 			request := saga.PublishedSaga{
 				ID: saga.ID(u.Saga), Kind: saga.CompensationRequested, Reason: "undone before the data loss",
-				Cause: u.Cause, TimedOut: u.TimedOut, CanceledByOperator: u.CancelVersion == saga.OperatorCancel,
+				Cause: u.Cause, TimedOut: u.TimedOut, CanceledByOperator: u.CancelLimit == saga.OperatorCancel,
 			}
 			lost.Sagas = append(lost.Sagas, sagastore.LostSaga{PublishedSaga: request})
-		case u.CancelVersion > 0: // a service's cancel is read from its topic again
+		case u.CancelLimit > 0: // a service's cancel is read from its topic again
 		default:
 			out.addLoss(fmt.Sprintf("the compensation of saga %s of %s %s is not restored, although its undos may have been sent: "+
 				"it may be another database's, so repeat it if it was yours", u.Saga, u.Aggregate.Type, u.Aggregate.ID))

@@ -19,7 +19,7 @@ type Aggregate struct {
 	//   - the sagas that the transition applies to
 	//   - sagas that are being compensated, and completed ones that need attention or are reopened
 	//   - for each destination, the first other saga whose step there is open and not superseded
-	//   - all creates, if one is open, compensated or being ingested, or CancelMarker is set
+	//   - all creates, if one is open, compensated or being ingested, or CancelLimit is set
 	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the lifecycle
 	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
 	//   - sagas that outlive their create
@@ -30,9 +30,9 @@ type Aggregate struct {
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
 	// the lock, and is zero if all sagas are loaded.
 	SeqBase int64
-	// CancelMarker is the [CancelLimit] of the latest cancel, or zero. Events with a lower version are
+	// CancelLimit is the limit of the latest cancel, or zero. Events with a lower version are
 	// canceled. CancelReason is its reason, which is never empty.
-	CancelMarker int64
+	CancelLimit  int64
 	CancelReason string
 	Policy       Policy
 
@@ -60,8 +60,8 @@ type Saga struct {
 	Attention string
 	// Reason is the reason for compensation.
 	Reason string
-	// CancelVersion is the [CancelLimit] of the cancel that compensated the saga, OperatorCancel, or zero.
-	CancelVersion int64
+	// CancelLimit is the limit of the cancel that compensated the saga, OperatorCancel, or zero.
+	CancelLimit int64
 	// FailingSince is when the saga became FAILING, or zero if it has not.
 	FailingSince Instant
 	// Cause is the destination whose rejection or missing callback triggered compensation. It is empty
@@ -78,9 +78,9 @@ type Saga struct {
 	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
 	// Only the first saga of a lifecycle has one.
 	PendingDecision string
-	// PendingCancelVersion is the [CancelLimit] of the latest cancel that followed a pivot, or zero. It
+	// PendingCancelLimit is the [CancelLimit] of the latest cancel that followed a pivot, or zero. It
 	// remains set after the decision.
-	PendingCancelVersion int64
+	PendingCancelLimit int64
 	// LostFrom and LostUntil bound a period for which the saga store lost data, or are zero. An
 	// undo created now may already have been sent in that period.
 	LostFrom, LostUntil Instant

@@ -49,7 +49,7 @@ func (a *Aggregate) isSecondAttempt(s *Saga) bool {
 }
 
 func (a *Aggregate) cancelLiesBetween(first, second *Saga) bool {
-	return first.Version < a.CancelMarker && a.CancelMarker <= second.Version
+	return first.Version < a.CancelLimit && a.CancelLimit <= second.Version
 }
 
 // parkCreatesAwaitingCancel parks the creates that wait for the decision on the latest cancel. Call it before
@@ -112,7 +112,7 @@ func (t *Step) parkAsExtraCreate(reason string) {
 // the cancel and was parked aside. It cannot just run, because later events may have built on the previous create.
 func (a *Aggregate) blockBehindOvertakingCreate() {
 	i := slices.IndexFunc(a.Sagas, func(s *Saga) bool {
-		return s.Version >= a.CancelMarker && s.isAttempt()
+		return s.Version >= a.CancelLimit && s.isAttempt()
 	})
 	if i < 0 || !a.Sagas[i].isForward() {
 		return
@@ -123,3 +123,46 @@ func (a *Aggregate) blockBehindOvertakingCreate() {
 		}
 	}
 }
+
+// promoteExtraCreate makes an extra create begin a lifecycle, if an operator has sent it and no other create stands.
+// For example, an order is canceled and placed again, and its second create overtakes the cancel.
+func (a *Aggregate) promoteExtraCreate(env Env) bool {
+	i := slices.IndexFunc(a.Sagas, a.mayBeginLifecycle)
+	if i < 0 {
+		return false
+	}
+	s := a.Sagas[i]
+	s.Kind = Create
+	for _, t := range s.Steps {
+		if t.Code == ReasonExtraCreate {
+			t.Superseded = false
+		}
+		if t.isRequired() && t.State == Skipped && t.Epoch == 0 { // the order now needs what was skipped as a duplicate
+			t.markGivenUp()
+		}
+	}
+	a.republish(env, s)
+	return true
+}
+
+// mayBeginLifecycle reports whether s is an extra create that an operator has sent, and that follows every cancel and
+// every other create. All of those creates must be undone.
+func (a *Aggregate) mayBeginLifecycle(s *Saga) bool {
+	if s.Kind != ExtraCreate || !s.protectsLaterEvents() || !s.isSentByOperator() || s.precedesCancel(a.CancelLimit) {
+		return false
+	}
+	return !slices.ContainsFunc(a.sagasOfKind(Create), func(c *Saga) bool { return c.isForward() || before(s, c) })
+}
+
+// isSentByOperator reports whether an operator has retried or recorded a step of the extra create s.
+func (s *Saga) isSentByOperator() bool {
+	return s.hasStarted() || slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.ParkRejection })
+}
+
+// isUnsentExtra reports whether t is a step of an extra create, and no operator has sent it.
+func (s *Saga) isUnsentExtra(t *Step) bool {
+	return s.Kind == ExtraCreate && t.Code == ReasonExtraCreate
+}
+
+// MayBeDuplicate reports whether step t is parked because its whole event may duplicate another one.
+func (s *Saga) MayBeDuplicate(t *Step) bool { return t.Code == ReasonUncompared || s.isUnsentExtra(t) }

@@ -23,27 +23,27 @@ func (s *Saga) precedesCancel(limit int64) bool {
 	return s.Version < limit && !s.isCancelWithLimit(limit)
 }
 
-// Cancel cancels every event of the aggregate below version, including those that have not been
+// Cancel cancels every event of the aggregate with a version below limit, including those that have not been
 // consumed yet. Pass the [CancelLimit] of the cancel event, or the version of the first create that it
 // spares. Cancel is idempotent.
 //
 // The cancel gets one decision for each lifecycle. If a pivot has succeeded, or the lifecycle has a pivot
 // event, the decision is Policy.KeepAfterPivot or an operator's. If a pivot may still succeed, the cancel
 // waits. Otherwise it compensates. Until then it stops no step.
-func (a *Aggregate) Cancel(env Env, version int64, reason string) {
-	if version > a.CancelMarker && !env.Restoring {
+func (a *Aggregate) Cancel(env Env, limit int64, reason string) {
+	if limit > a.CancelLimit && !env.Restoring {
 		a.parkCreatesAwaitingCancel()
 	}
-	a.admitCancel(version, reason)
+	a.admitCancel(limit, reason)
 	a.advance(env)
 }
 
 // admitCancel makes a cancel the aggregate's latest, unless it already has that one or a later one.
-func (a *Aggregate) admitCancel(version int64, reason string) {
-	if version <= a.CancelMarker {
+func (a *Aggregate) admitCancel(limit int64, reason string) {
+	if limit <= a.CancelLimit {
 		return
 	}
-	a.CancelMarker = version
+	a.CancelLimit = limit
 	a.CancelReason = reason
 	a.blockBehindOvertakingCreate()
 }
@@ -57,12 +57,12 @@ func (a *Aggregate) UndecidedSagas() []*Saga { return slices.Concat(a.undecided(
 
 // undecided returns the sagas that the latest cancel covers, for each cancel scope that has no decision.
 func (a *Aggregate) undecided() [][]*Saga {
-	if a.CancelMarker == 0 {
+	if a.CancelLimit == 0 {
 		return nil
 	}
 	var out [][]*Saga
 	for _, scope := range a.cancelScopes() {
-		covered := a.coveredBy(scope, a.CancelMarker)
+		covered := coveredBy(scope, a.CancelLimit)
 		if len(covered) > 0 && !slices.ContainsFunc(covered, a.holdsDecision) {
 			out = append(out, covered)
 		}
@@ -71,17 +71,22 @@ func (a *Aggregate) undecided() [][]*Saga {
 }
 
 // holdsDecision reports whether the latest cancel was kept, or left to an operator, at saga s.
-func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PendingCancelVersion >= a.CancelMarker }
+func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PendingCancelLimit >= a.CancelLimit }
 
-// coveredBy returns the running and completed sagas that a cancel with the given version applies to. It spares
+// coveredBy returns the running and completed sagas that a cancel with the given limit applies to. It spares
 // those that are meant to follow an earlier cancel, so that canceling twice does not undo a cancellation fee. It also
 // spares a pivot event that arrived after this cancel had undone its create, because nothing is left to keep.
-func (a *Aggregate) coveredBy(sagas []*Saga, version int64) []*Saga {
-	return slices.DeleteFunc(forward(sagas), func(s *Saga) bool {
-		create := a.createOf(s)
-		missedDecision := s.OutlivesCreate && create != nil && create.CancelVersion == version
-		return !s.precedesCancel(version) || s.isMeantToFollowCancelOf(create) || missedDecision
-	})
+//
+// sagas must be one or more whole lifecycles.
+func coveredBy(sagas []*Saga, limit int64) []*Saga {
+	var covered []*Saga
+	for s, create := range forwardWithCreates(sagas) {
+		missedDecision := s.OutlivesCreate && create != nil && create.CancelLimit == limit
+		if s.precedesCancel(limit) && !s.isMeantToFollowCancelOf(create) && !missedDecision {
+			covered = append(covered, s)
+		}
+	}
+	return covered
 }
 
 // decideCancel applies the latest cancel to the lifecycles whose pivots allow a decision.
@@ -96,7 +101,7 @@ func (a *Aggregate) decideCancel(env Env) bool {
 			a.keepOrAsk(env, first)
 			changed = true
 		case !a.awaitsPivot(covered):
-			a.cancelAll(env, covered, a.CancelMarker, a.CancelReason)
+			a.cancelAll(env, covered, a.CancelLimit, a.CancelReason)
 			changed = true
 		}
 	}
@@ -119,7 +124,7 @@ func (s *Saga) isPivotEvent() bool {
 // awaitsPivot reports whether the cancel of a lifecycle has to wait. A pivot that is in doubt counts in any
 // lifecycle, because after a restore the create that precedes it may yet prove to be an extra one.
 func (a *Aggregate) awaitsPivot(covered []*Saga) bool {
-	all := a.coveredBy(a.Sagas, a.CancelMarker)
+	all := coveredBy(a.Sagas, a.CancelLimit)
 	return a.meetsPivot(covered) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
 }
 
@@ -137,14 +142,14 @@ func (a *Aggregate) meetsPivot(covered []*Saga) bool {
 // rejected or undone.
 func (a *Aggregate) hasTimedOutPivot() bool {
 	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool {
-		return s.TimedOut && s.State.BeingCompensated() && s.precedesCancel(a.CancelMarker) && s.mayBePastPivot()
+		return s.TimedOut && s.State.BeingCompensated() && s.precedesCancel(a.CancelLimit) && s.mayBePastPivot()
 	})
 }
 
 // cancelAll requests compensation of running and completed sagas because of a cancel.
-func (a *Aggregate) cancelAll(env Env, sagas []*Saga, version int64, reason string) {
+func (a *Aggregate) cancelAll(env Env, sagas []*Saga, limit int64, reason string) {
 	for _, s := range sagas {
-		s.CancelVersion = version
+		s.CancelLimit = limit
 		a.startFailing(env, s, Step{}, 0, reason)
 	}
 }
@@ -179,7 +184,7 @@ func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }
 // keepOrAsk applies the policy for a cancel that follows a pivot. It records the decision on s, the
 // first saga of the lifecycle. A decision that an operator is already asked for stays theirs.
 func (a *Aggregate) keepOrAsk(env Env, s *Saga) {
-	s.PendingCancelVersion = a.CancelMarker
+	s.PendingCancelLimit = a.CancelLimit
 	if a.Policy.KeepAfterPivot && s.PendingDecision == "" {
 		a.emitKept(env, s)
 		return
@@ -196,8 +201,8 @@ func (a *Aggregate) Keep(env Env, id ID) error {
 	case s.PendingDecision == "":
 		return ErrNoPendingDecision
 	}
-	if s.hasPendingOperatorCancel() && s.precedesCancel(a.CancelMarker) && a.isLifecyclePastPivot(s) {
-		s.PendingCancelVersion = a.CancelMarker
+	if s.hasPendingOperatorCancel() && s.precedesCancel(a.CancelLimit) && a.isLifecyclePastPivot(s) {
+		s.PendingCancelLimit = a.CancelLimit
 	}
 	s.PendingDecision = ""
 	a.emitKept(env, s)
@@ -216,16 +221,16 @@ func (a *Aggregate) emitKept(env Env, s *Saga) {
 // Kept reports whether a cancel of the saga's lifecycle followed a pivot and was not applied. It is true
 // only for the first saga of the lifecycle.
 func (s *Saga) Kept() bool {
-	return s.isForward() && s.PendingCancelVersion != 0 && s.PendingDecision == ""
+	return s.isForward() && s.PendingCancelLimit != 0 && s.PendingDecision == ""
 }
 
 // applyPendingCancel compensates the sagas that the pending decision of s is about. The operator has decided against
 // the pivots, so that includes those which have run since the cancel.
 func (a *Aggregate) applyPendingCancel(env Env, s *Saga, reason string) {
-	version := s.PendingCancelVersion
+	limit := s.PendingCancelLimit
 	covered := forward(a.cancelScopeOf(s))
-	if version != OperatorCancel {
-		covered = slices.DeleteFunc(covered, func(x *Saga) bool { return !x.precedesCancel(version) && !x.hasRunPivot() })
+	if limit != OperatorCancel {
+		covered = slices.DeleteFunc(covered, func(x *Saga) bool { return !x.precedesCancel(limit) && !x.hasRunPivot() })
 	}
-	a.cancelAll(env, slices.Concat(covered, a.dependentsOf(covered)), version, reason)
+	a.cancelAll(env, slices.Concat(covered, a.dependentsOf(covered)), limit, reason)
 }

@@ -31,7 +31,7 @@ func (c Consequence) isDecided() bool { return c.Kind == CallGivenUp || c.Kind =
 // consequencesSince returns the consequences of the transition that has turned old into a.
 func (a *Aggregate) consequencesSince(env Env, old *Aggregate) []Consequence {
 	outlivesCreate := slices.ContainsFunc(old.Sagas, func(s *Saga) bool { return s.OutlivesCreate })
-	if !outlivesCreate && !old.HasGivenUpCall() && !a.HasGivenUpCall() {
+	if !outlivesCreate && !old.LacksCall() && !a.LacksCall() {
 		return nil
 	}
 	oldForecast := old.forecast(env)

@@ -32,7 +32,7 @@
 // A lifecycle is an aggregate's sagas from one create up to the next. At most one create makes calls at a
 // time. A create that arrives while another one is running is a second attempt, and waits. It runs if the
 // first one is compensated. If the first one completes, it becomes an [ExtraCreate], which makes no calls
-// unless an operator retries it.
+// unless an operator retries it. If it is retried and outlives the first one, it begins a lifecycle after all.
 //
 // The caller recognizes events that were written twice, and ingests the copy as a [Repeat]. Nothing can
 // make a repeat send a call.

@@ -171,15 +171,15 @@ const flagUndoByKey = 11
 // sequence numbers to ranks. Strings, attempts and times are omitted because they affect no
 // transition within the bounds of an exhaustive run.
 func (w *world) encodeStore(out []byte) []byte {
-	out = append(out, bit(w.agg.CancelMarker != 0, 0))
+	out = append(out, bit(w.agg.CancelLimit != 0, 0))
 	for e := range w.b.plans {
 		s := w.saga(e)
 		if s == nil {
 			s = &saga.Saga{}
 		}
 		out = append(out,
-			byte(s.State)|bit(s.CancelVersion != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
-				5)|bit(s.PendingCancelVersion != 0, 6)|bit(s.OutlivesCreate, 7),
+			byte(s.State)|bit(s.CancelLimit != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
+				5)|bit(s.PendingCancelLimit != 0, 6)|bit(s.OutlivesCreate, 7),
 			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4))
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
@@ -241,7 +241,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 	for e := range w.b.plans {
 		s := &saga.Saga{ID: eventID(e), Kind: w.b.kinds[e], Version: version(e), State: saga.State(in[0] & 7)}
 		if in[0]>>3&1 != 0 {
-			s.CancelVersion = w.b.cancelVersion()
+			s.CancelLimit = w.b.cancelVersion()
 		}
 		if in[0]>>4&1 != 0 {
 			s.Attention = "set"
@@ -250,7 +250,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 			s.PendingDecision = "set"
 		}
 		if in[0]>>6&1 != 0 {
-			s.PendingCancelVersion = w.b.cancelVersion()
+			s.PendingCancelLimit = w.b.cancelVersion()
 		}
 		if in[1]&1 != 0 {
 			s.Cause = "set"

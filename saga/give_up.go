@@ -79,7 +79,7 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 // SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call that it needs. It
 // does not need a notice, an obsolete step, a replay, or a step of an extra create that no operator has sent.
 func (s *Saga) SkipGivesUp(t *Step) bool {
-	if !t.isRequired() || s.IsObsolete(t) || t.HasPriorSuccess() || t.Code == ReasonExtraCreate || s.skipDismissesRepeat(t) {
+	if !t.isRequired() || s.IsObsolete(t) || t.HasPriorSuccess() || s.isUnsentExtra(t) || s.skipDismissesRepeat(t) {
 		return false
 	}
 	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
@@ -122,8 +122,8 @@ func (s *Saga) GivenUp() []string {
 // LacksCall reports whether the saga lacks any of its calls.
 func (s *Saga) LacksCall() bool { return slices.ContainsFunc(s.Steps, s.Lacks) }
 
-// HasGivenUpCall reports whether a saga of the aggregate lacks a call.
-func (a *Aggregate) HasGivenUpCall() bool { return slices.ContainsFunc(a.Sagas, (*Saga).LacksCall) }
+// LacksCall reports whether a saga of the aggregate lacks a call.
+func (a *Aggregate) LacksCall() bool { return slices.ContainsFunc(a.Sagas, (*Saga).LacksCall) }
 
 // ResolveNotNeeded records that the saga no longer needs a call that was given up, for example because a later
 // event has replaced it. The steps that depend on it run. ResolveNotNeeded may return ErrNoStep or ErrNotGivenUp.
@@ -154,6 +154,11 @@ func (a *Aggregate) GivenUpDependency(s *Saga, t *Step) *Step {
 	if t.Dir != Do || t.Epoch > 0 || t.Code == ReasonSentAnyway {
 		return nil
 	}
+	return a.findGivenUpDependency(s, t)
+}
+
+// findGivenUpDependency is like GivenUpDependency, even for a step that an operator has sent anyway.
+func (a *Aggregate) findGivenUpDependency(s *Saga, t *Step) *Step {
 	for _, name := range t.Rules.After {
 		dependency := s.Step(name, Do)
 		switch {
@@ -194,6 +199,18 @@ func (a *Aggregate) start(env Env, s *Saga, t *Step) {
 	}
 	t.park(ReasonDependencyGivenUp, "depends on "+dependency.Dest+", which an operator has given up on")
 	t.CodeArg = dependency.Dest
+}
+
+// awaitGivenUpResponse applies to a step that has parked for lack of a response. If that is the response to a given-up
+// call, the step returns to waiting for that call, so that recording the call releases it.
+func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
+	if t.Code != ReasonMissingResponse || t.Dir != Do {
+		return
+	}
+	if dependency := a.findGivenUpDependency(s, t); dependency != nil {
+		t.Code = ReasonDependencyGivenUp
+		t.CodeArg = dependency.Dest
+	}
 }
 
 // handleFalseCondition skips a do step that has nothing to send. If an operator has retried it after a rejection or

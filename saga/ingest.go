@@ -83,11 +83,11 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	if ev.Uncompared != "" {
 		s.parkUncompared(ev.Uncompared)
 	}
-	fate := a.fateOf(s)
+	fate := a.fateOf(s, a.createOf(s))
 	isCanceled := a.isCanceledOnArrival(s)
 	switch {
 	case isCanceled && !s.isPivotEvent():
-		s.CancelVersion = a.CancelMarker
+		s.CancelLimit = a.CancelLimit
 		a.dropOnArrival(env, s, "", "canceled before the event was consumed")
 	case isCanceled, fate == fateParked:
 		s.parkWithoutCreate()
@@ -118,21 +118,21 @@ func (a *Aggregate) dropOnArrival(env Env, s *Saga, code ReasonCode, reason stri
 
 // isCanceledOnArrival reports whether a cancel has overtaken the new saga s, and has been applied.
 func (a *Aggregate) isCanceledOnArrival(s *Saga) bool {
-	return s.precedesCancel(a.CancelMarker) && !s.isMeantToFollowCancelOf(a.createOf(s)) && !a.joinsProtectedLifecycle(s)
+	return s.precedesCancel(a.CancelLimit) && !s.isMeantToFollowCancelOf(a.createOf(s)) && !a.joinsProtectedLifecycle(s)
 }
 
 // joinsProtectedLifecycle reports whether a pivot has kept the cancel from compensating the lifecycle of
-// s, a new saga below CancelMarker.
+// s, a new saga below CancelLimit.
 func (a *Aggregate) joinsProtectedLifecycle(s *Saga) bool {
-	covered := a.coveredBy(a.lifecycleOf(s), a.CancelMarker)
+	covered := coveredBy(a.lifecycleOf(s), a.CancelLimit)
 	return len(covered) > 1 || a.liveCreateBeside(s) != nil
 }
 
 // followsStrayCancel reports whether s is a create that was written after a cancel which canceled no
 // create. The service may have written the two in the wrong order.
 func (a *Aggregate) followsStrayCancel(s *Saga) bool {
-	return s.Kind == Create && a.CancelMarker != 0 &&
-		!slices.ContainsFunc(a.Sagas, func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelMarker })
+	return s.Kind == Create && a.CancelLimit != 0 &&
+		!slices.ContainsFunc(a.Sagas, func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelLimit })
 }
 
 // ErrAlreadyPlanned is returned by Join if the destination is already in the saga's plan.
@@ -174,7 +174,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 // isTooLateToJoin reports whether the step that has just been added to s would follow the undo of its lifecycle.
 func (a *Aggregate) isTooLateToJoin(s *Saga) bool {
 	isNew := len(s.Steps) == 1
-	fate := a.fateOf(s)
+	fate := a.fateOf(s, a.createOf(s))
 	return fate == fateUndone || fate == fateParked || isNew && a.isCanceledOnArrival(s)
 }
 

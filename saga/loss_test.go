@@ -187,7 +187,7 @@ func (w *world) stopWorkers(e, d int) {
 func (w *world) known(level uint8) saga.PublishedHistory {
 	out := saga.PublishedHistory{Lost: lostPeriod}
 	if w.canceled {
-		out.Cancels = append(out.Cancels, saga.PublishedCancel{Version: w.b.cancel, Reason: "canceled"})
+		out.Cancels = append(out.Cancels, saga.PublishedCancel{Limit: w.b.cancel, Reason: "canceled"})
 	}
 	for _, s := range w.agg.Sagas {
 		for _, t := range s.Steps {

@@ -190,7 +190,12 @@ func (w *world) deliverDo(e, d int) {
 // checkCreate checks that a create takes effect only after the outcome and the undo of earlier
 // creates, and only at an operator's request if the cancel precedes all creates.
 func (w *world) checkCreate(e, d int) {
-	if !w.b.lifecycle || w.b.kinds[e] != saga.Create || w.saga(e).Kind == saga.ExtraCreate && w.retries > 0 {
+	if !w.b.lifecycle || w.b.kinds[e] != saga.Create {
+		return
+	}
+	// An extra create may begin a lifecycle while its request is in flight.
+	mayHaveBeenExtra := w.saga(e).Kind == saga.ExtraCreate || e > 0 && !isForward(w.saga(0)) && w.canceled
+	if mayHaveBeenExtra && w.retries > 0 {
 		return
 	}
 	w.checkOneLiveCreate(e)
@@ -359,7 +364,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
 			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s) && !w.followsOperatorCompensation(s) &&
-			!w.followsRejectedCreate(s) && s.CancelVersion != saga.OperatorCancel:
+			!w.followsRejectedCreate(s) && s.CancelLimit != saga.OperatorCancel:
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
 		w.checkPivotRan(s)

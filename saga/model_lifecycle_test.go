@@ -169,7 +169,7 @@ func (w *world) checkUndoAllowed(e, d int) {
 	if !w.b.spansEvents || w.loss == lossHappened && w.rejected(w.saga(e)) {
 		return // after a loss, a step of a rejected saga may be sent only to learn its result
 	}
-	if w.saga(e).CancelVersion != 0 && w.compensations == 0 && w.hasPivotEvent(e, w.b.cancel) && !w.followsRejectedCreate(w.saga(e)) {
+	if w.saga(e).CancelLimit != 0 && w.compensations == 0 && w.hasPivotEvent(e, w.b.cancel) && !w.followsRejectedCreate(w.saga(e)) {
 		w.violate("%s was undone by a cancel that follows a pivot event, without a decision", undoUnit{e, d})
 	}
 	_, end := w.lifecycleOf(e)
@@ -260,7 +260,7 @@ func (w *world) checkProtected(s *saga.Saga) {
 			continue
 		}
 		awaited = awaited || x.Kind != saga.Create && hasPivot(x, w.holds)
-		if x.PendingCancelVersion == w.b.cancel {
+		if x.PendingCancelLimit == w.b.cancel {
 			decisions++
 		}
 	}
@@ -279,7 +279,7 @@ func hasPivot(s *saga.Saga, matches func(*saga.Step) bool) bool {
 // checkPivotRan checks that the cancel does not stop the pivot of a change that precedes it, however slow
 // the pivot's consumer is.
 func (w *world) checkPivotRan(s *saga.Saga) {
-	if !w.b.spansEvents || s.Kind != saga.Change || s.CancelVersion == 0 || !w.cancels(s) || w.compensations > 0 || w.loss == lossHappened {
+	if !w.b.spansEvents || s.Kind != saga.Change || s.CancelLimit == 0 || !w.cancels(s) || w.compensations > 0 || w.loss == lossHappened {
 		return
 	}
 	first, _ := w.lifecycleOf(eventIndex(s))
@@ -316,7 +316,7 @@ func (w *world) checkPivotEvent(m action, s *saga.Saga) {
 // checkShipmentNotDropped checks that a pivot event is compensated only by a cancel, an operator or its own rejection,
 // and never merely along with its create.
 func (w *world) checkShipmentNotDropped(s *saga.Saga) {
-	if isPivotEvent(s) && !isForward(s) && w.compensations == 0 && s.CancelVersion == 0 && !w.rejected(s) {
+	if isPivotEvent(s) && !isForward(s) && w.compensations == 0 && s.CancelLimit == 0 && !w.rejected(s) {
 		w.violate("pivot event e%d was compensated without a decision", eventIndex(s)+1)
 	}
 }

@@ -36,7 +36,7 @@ func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
 		}
 		return omit
 	})
-	if w.agg.HasUndecidedCancel() || w.b.spansEvents && w.agg.HasGivenUpCall() {
+	if w.agg.HasUndecidedCancel() || w.b.spansEvents && w.agg.LacksCall() {
 		w.agg.Sagas = append(w.agg.Sagas, omitted...)
 		w.agg.Sort()
 		return nil

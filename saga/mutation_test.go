@@ -99,8 +99,8 @@ func mutations() []mutation {
 			{"claim.go", "if t.State == Ready && (!a.mayStart(s, t)", "$0 && !MUTATED"},
 		}},
 		{"a cancel ignores events consumed later", faulty, []edit{
-			{"ingest.go", "return s.precedesCancel(a.CancelMarker)", "$0 && !MUTATED"},
-			{"ingest.go", "expectBy Instant) {\n\ts := a.Find(ev.ID)", "$0\n if MUTATED { a.CancelMarker = 0 }"},
+			{"ingest.go", "return s.precedesCancel(a.CancelLimit)", "$0 && !MUTATED"},
+			{"ingest.go", "expectBy Instant) {\n\ts := a.Find(ev.ID)", "$0\n if MUTATED { a.CancelLimit = 0 }"},
 		}},
 		{"a rejected create compensates only its own saga", faulty, []edit{
 			{"undone_lifecycle.go", "case create == nil, create.isForward()", "$0, MUTATED"},
@@ -175,7 +175,7 @@ func mutations() []mutation {
 			{"lifecycle.go", "a.buildsOn(s, all)", "$0 && !MUTATED"},
 		}},
 		{"a create runs after a cancel of no create", orders(strayCancel), []edit{
-			{"ingest.go", "return s.Kind == Create && a.CancelMarker != 0", "$0 && !MUTATED"},
+			{"ingest.go", "return s.Kind == Create && a.CancelLimit != 0", "$0 && !MUTATED"},
 		}},
 		{"a saga completes despite expected steps", faulty, []edit{
 			{"advance.go", "if t.Dir == Do && !t.unblocksDependents()", "$0 && !(MUTATED && t.State == Expected)"},

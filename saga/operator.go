@@ -145,7 +145,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 
 // mayBeOutOfOrder reports whether an operator can resolve step t although it is not known to be next.
 func (s *Saga) mayBeOutOfOrder(t *Step) bool {
-	parkedBeforeItsTurn := s.Kind == ExtraCreate || t.Code == ReasonUncompared || t.Code.LacksBasis()
+	parkedBeforeItsTurn := s.Kind == ExtraCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis()
 	return t.State == Ready || parkedBeforeItsTurn || t.Dir == Undo && !t.EffectRemains()
 }
 

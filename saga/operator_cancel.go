@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// OperatorCancel is the CancelVersion and PendingCancelVersion of an operator's cancel, which has no
+// OperatorCancel is the CancelLimit and PendingCancelLimit of an operator's cancel, which has no
 // event and therefore no version.
 const OperatorCancel = -1
 
@@ -32,7 +32,7 @@ func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	if a.isLifecyclePastPivot(create) || slices.ContainsFunc(covered, (*Saga).hasPivotInDoubt) {
 		first := covered[0]
 		first.PendingDecision = cmp.Or(first.PendingDecision, reason)
-		first.PendingCancelVersion = OperatorCancel // it covers more than any cancel event
+		first.PendingCancelLimit = OperatorCancel // it covers more than any cancel event
 	} else {
 		a.cancelAll(env, covered, OperatorCancel, reason)
 	}
@@ -41,7 +41,7 @@ func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 }
 
 func (s *Saga) hasPendingOperatorCancel() bool {
-	return s.PendingDecision != "" && s.PendingCancelVersion == OperatorCancel
+	return s.PendingDecision != "" && s.PendingCancelLimit == OperatorCancel
 }
 
 // passOnOperatorCancel moves the undecided operator's cancel of s, which is about to fail, to the second attempt
@@ -53,7 +53,7 @@ func (a *Aggregate) passOnOperatorCancel(s *Saga) {
 	scope := a.cancelScopeOf(s)
 	if i := slices.IndexFunc(scope, a.isSecondAttempt); i >= 0 {
 		scope[i].PendingDecision = s.PendingDecision
-		scope[i].PendingCancelVersion = OperatorCancel
+		scope[i].PendingCancelLimit = OperatorCancel
 	}
 }
 

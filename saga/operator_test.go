@@ -139,7 +139,7 @@ func TestG11_CancelIsIdempotent(t *testing.T) {
 	first := w.saga(0)
 	second := w.saga(1)
 	require.Equal(t, saga.Failing, first.State)
-	require.Equal(t, int64(15), first.CancelVersion)
+	require.Equal(t, int64(15), first.CancelLimit)
 	require.Equal(t, "the customer changed their mind", first.Reason)
 	require.Equal(t, saga.Running, second.State, "its version is higher than the cancel's")
 	require.Equal(t, saga.Waiting, w.step(1, 0, do).State, "and waits until the earlier one is compensated")
@@ -147,7 +147,7 @@ func TestG11_CancelIsIdempotent(t *testing.T) {
 	w.agg.Cancel(w.env(), 15, "again")
 	w.agg.Cancel(w.env(), 5, "an older one")
 	require.Empty(t, w.agg.TakeEmissions())
-	require.Equal(t, int64(15), w.agg.CancelMarker)
+	require.Equal(t, int64(15), w.agg.CancelLimit)
 	require.Equal(t, "the customer changed their mind", first.Reason)
 
 	w.agg.StartCompensation(w.env(), eventID(0))
@@ -156,8 +156,8 @@ func TestG11_CancelIsIdempotent(t *testing.T) {
 
 	w.agg.Cancel(w.env(), 99, "all of it")
 	require.Equal(t, []saga.EmissionKind{saga.CompensationRequested}, kinds(w.agg.TakeEmissions()), "of the saga that still ran")
-	require.Equal(t, int64(15), first.CancelVersion)
-	require.Equal(t, int64(99), second.CancelVersion)
+	require.Equal(t, int64(15), first.CancelLimit)
+	require.Equal(t, int64(99), second.CancelLimit)
 }
 
 // An event that is read after its cancel starts as COMPENSATED and is published once.

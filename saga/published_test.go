@@ -88,7 +88,7 @@ func (w *world) checkAction(m action) (requested uint8) {
 				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}
-		if (m.isInconclusive() || m.kind == actUnmatched) && was.state != saga.Failing && s.State == saga.Failing && s.CancelVersion == 0 {
+		if (m.isInconclusive() || m.kind == actUnmatched) && was.state != saga.Failing && s.State == saga.Failing && s.CancelLimit == 0 {
 			w.violate("G10: %q started a compensation", m)
 		}
 	}
@@ -156,7 +156,8 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	}
 	completed := turned(saga.Completed)
 	hasNewResult := !s.Reopened() && sent[saga.StepSucceeded] > 0 || s.LacksCall() != was.lacksCall
-	if was.state == saga.Completed && s.State == saga.Completed && hasNewResult {
+	becameCreate := was.extra && s.Kind == saga.Create
+	if was.state == saga.Completed && s.State == saga.Completed && (hasNewResult || becameCreate) {
 		completed++ // republished
 	}
 	if sent[saga.SagaKept] > 0 && sent[saga.SagaCompleted] > completed && s.State == saga.Completed {
@@ -198,8 +199,8 @@ func (w *world) repeats() {
 			w.agg.StartCompensation(w.env(), s.ID)
 		}
 	}
-	if w.agg.CancelMarker != 0 {
-		w.agg.Cancel(w.env(), w.agg.CancelMarker, "canceled")
+	if w.agg.CancelLimit != 0 {
+		w.agg.Cancel(w.env(), w.agg.CancelLimit, "canceled")
 	}
 	w.agg.Advance(w.env())
 	if n := len(w.agg.Emissions()); n > 0 {

@@ -31,7 +31,7 @@ const (
 	ReasonRepeated ReasonCode = "repeated"
 	// ReasonUncompared marks a parked step of an event that may or may not be a [Repeat].
 	ReasonUncompared ReasonCode = "uncompared"
-	// ReasonExtraCreate marks a parked step of an [ExtraCreate].
+	// ReasonExtraCreate marks a parked step of a saga that is or was an [ExtraCreate].
 	ReasonExtraCreate ReasonCode = "extra_create"
 	// ReasonMissingResponse marks a parked step that reads a response which never existed or is no longer stored.
 	ReasonMissingResponse ReasonCode = "missing_response"

@@ -175,6 +175,7 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	case OutcomeParked:
 		t.Attempt--
 		a.parkOrAbandon(s, t, r)
+		a.awaitGivenUpResponse(s, t)
 	case OutcomeNotSent, OutcomeMisconfigured, OutcomeRetry:
 		t.Attempt--
 		a.handleNotProcessed(env, s, t, r)

@@ -44,7 +44,7 @@ func (s *Saga) skipAsRepeat() {
 	s.Kind = Repeat
 	s.State = Completed
 	s.PendingDecision = ""
-	s.PendingCancelVersion = 0
+	s.PendingCancelLimit = 0
 	for _, t := range s.Steps {
 		t.skipAsRepeated()
 	}

@@ -74,10 +74,10 @@ type PublishedSaga struct {
 	GivenUp []string
 }
 
-// PublishedCancel is a published cancellation of all events below Version.
+// PublishedCancel is a published cancellation of all events with a version below Limit.
 type PublishedCancel struct {
-	Version int64
-	Reason  string
+	Limit  int64
+	Reason string
 }
 
 // Restore repairs an aggregate whose saga store has lost data. It reapplies the published results.
@@ -122,20 +122,20 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 // restoreCancel applies a published cancel, unless a pivot may decide it. That decision waits until the
 // rejections are restored, because only they show where each lifecycle begins.
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
-	a.admitCancel(p.Version, p.Reason)
-	covered := a.coveredBy(a.Sagas, p.Version)
-	isProtected := slices.ContainsFunc(covered, func(s *Saga) bool { return a.wasProtected(s, p.Version) })
+	a.admitCancel(p.Limit, p.Reason)
+	covered := coveredBy(a.Sagas, p.Limit)
+	isProtected := slices.ContainsFunc(covered, func(s *Saga) bool { return a.wasProtected(s, p.Limit) })
 	if !isProtected && !a.meetsPivot(covered) {
-		a.cancelAll(env, covered, p.Version, p.Reason)
+		a.cancelAll(env, covered, p.Limit, p.Reason)
 	}
 }
 
-// wasProtected reports whether a pivot event is known to have protected s from the cancel with the given version.
+// wasProtected reports whether a pivot event is known to have protected s from the cancel with the given limit.
 // A recovery reads all events before it applies any cancel, so an event that follows the cancel counts only if a
 // checkpoint shows that the cancel met it.
 func (a *Aggregate) wasProtected(s *Saga, cancel int64) bool {
 	return slices.ContainsFunc(a.cancelScopeOf(s), func(e *Saga) bool {
-		return e.isPivotEvent() && (e.Version < cancel || s.PendingCancelVersion >= cancel)
+		return e.isPivotEvent() && (e.Version < cancel || s.PendingCancelLimit >= cancel)
 	})
 }
 
@@ -302,14 +302,17 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 	if !s.isForward() {
 		return
 	}
-	if cause == "" && s.precedesCancel(a.CancelMarker) { // restoreCancel has left it to a pivot
-		s.CancelVersion = a.CancelMarker
+	if cause == "" && s.precedesCancel(a.CancelLimit) { // restoreCancel has left it to a pivot
+		s.CancelLimit = a.CancelLimit
 		s.abandonPivots()
 	}
 	// A saga that is undone with its create publishes the create's cause, or none. An operator's request has
 	// no cause either, but a checkpoint has already restored it.
 	create := a.createOf(s)
-	if s.CancelVersion == 0 && create != nil && !create.isForward() && (cause == "" || cause == create.Cause) {
+	if s.Kind == Change && cause == "" { // it may have arrived before its own create
+		create = a.latestUndoneCreateBefore(s)
+	}
+	if s.CancelLimit == 0 && create != nil && !create.isForward() && (cause == "" || cause == create.Cause) {
 		s.inheritCancel(create)
 	}
 	a.startFailing(env, s, Step{Dest: cause}, 0, reason)
@@ -353,13 +356,13 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 
 // CancelInDoubt is like Cancel, for a cancel that may have been processed in a period of which no
 // record remains. Its undo steps start in doubt (G3).
-func (a *Aggregate) CancelInDoubt(env Env, version int64, reason string, lost LostPeriod) {
-	for _, s := range a.coveredBy(a.Sagas, version) {
+func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost LostPeriod) {
+	for _, s := range coveredBy(a.Sagas, limit) {
 		if s.LostUntil < lost.Until {
 			s.markInDoubt(env, lost)
 		}
 	}
-	a.admitCancel(version, reason)
+	a.admitCancel(limit, reason)
 	a.advanceAfterLoss(env)
 }
 

@@ -93,8 +93,11 @@ func (s *Saga) HasEffectWithoutCreate() bool {
 
 // isRejectedChange reports whether s is a later event that has failed while the rest of the order stands. That ends
 // when a later event of its type completes, as when next month's charge succeeds.
+//
+// An event has also failed if it arrived before its own create, and was undone with the previous one.
 func (a *Aggregate) isRejectedChange(s *Saga) bool {
-	hasFailed := s.State == Compensated && s.Kind != Create && (s.Cause != "" || s.TimedOut)
+	wasRejected := s.Cause != "" || s.TimedOut
+	hasFailed := s.State == Compensated && s.Kind != Create && (wasRejected || s.UndoneWithCreate())
 	isCompleted := func(e *Saga) bool { return e.State == Completed && e.Kind != Repeat }
 	replacesIt := func(e *Saga) bool { return isCompleted(e) && e.EventType == s.EventType && before(s, e) }
 	if !hasFailed || slices.ContainsFunc(a.Sagas, replacesIt) {
@@ -102,7 +105,7 @@ func (a *Aggregate) isRejectedChange(s *Saga) bool {
 	}
 	creates := a.sagasOfKind(Create)
 	if len(creates) == 0 { // Ebb cannot have undone a create that it has never seen
-		return a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted)
+		return wasRejected && (a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted))
 	}
 	return slices.ContainsFunc(creates, func(c *Saga) bool { return c.isForward() && c.Version <= s.Version })
 }

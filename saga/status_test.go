@@ -251,3 +251,77 @@ func TestStatus_SentExtraCreateNeedsItsCalls(t *testing.T) {
 	require.NoError(t, o.SkipStep(o.env, second.ID, "pay", Do, "declined"))
 	o.run(wording.NeedsAction)
 }
+
+func TestStatus_EventsOvertakeTheirCreate(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	o.write(Canceling, 2)
+	o.write(Change, 4, "fee").EventType = "accepted"
+	o.write(Change, 5, "label")
+	o.run(wording.NeedsAction)
+	o.write(Create, 3, "pay")
+	o.run(wording.ChangeRejected, "do pay", "do label")
+	o.write(Change, 6, "fee").EventType = "accepted"
+	o.run(wording.Completed, "do fee")
+}
+
+func TestStatus_CreateOvertakesCancel(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	o.run(wording.Completed, "do pay")
+	second := o.write(Create, 3, "pay", "label")
+	o.write(Canceling, 2)
+	o.run(wording.NeedsAction, "undo pay")
+	require.NoError(t, o.SkipStep(o.env, second.ID, "label", Do, "duplicate"))
+	require.NoError(t, o.RetryAndPark(o.env, second.ID, "pay", Do))
+	o.run(wording.PartlyCompleted, "do pay")
+	require.NoError(t, o.ResolveNotNeeded(o.env, second.ID, "label", Do))
+	o.run(wording.Completed)
+	o.write(Canceling, 4, "fee")
+	o.run(wording.Undone, "undo pay", "do fee")
+}
+
+func TestStatus_StepThatCannotBeSentAnywayKeepsWaiting(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "pay", "receipt")
+	require.NoError(t, o.SkipStep(o.env, placed.ID, "pay", Do, "write-off"))
+	require.NoError(t, o.RetryAndPark(o.env, placed.ID, "receipt", Do))
+	epoch, err := o.Claim(o.env, placed.ID, "receipt", Do, "worker", o.env.Now)
+	require.NoError(t, err)
+	require.NoError(t, o.Record(o.env, placed.ID, "receipt", Do, epoch, Result{Outcome: OutcomeParked, Code: ReasonMissingResponse}))
+	o.run(wording.NeedsAction)
+	require.NoError(t, o.ResolveManually(o.env, placed.ID, "pay", Do, UndoPinned, "bank transfer"))
+	o.run(wording.Completed, "do receipt")
+}
+
+func TestStatus_LateCreateDoesNotReleaseSupersededCall(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	o.write(Canceling, 2)
+	require.NoError(t, o.RetryAndPark(o.env, o.write(Change, 5, "label").ID, "label", Do))
+	o.run(wording.PartlyUndone, "do label")
+	o.write(Change, 4, "label")
+	o.write(Create, 3, "pay")
+	o.run(wording.NeedsAction, "do pay")
+}
+
+func TestStatus_RestoresEventThatOvertookItsCreate(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	o.run(wording.Completed, "do pay")
+	o.env.Restoring = true
+	edit := o.write(Change, 4, "fee")
+	second := o.write(Create, 3, "pay")
+	o.env.Restoring = false
+	o.Restore(o.env, PublishedHistory{
+		Cancels: []PublishedCancel{{Limit: CancelLimit(2)}},
+		Sagas:   []PublishedSaga{{ID: edit.ID, Kind: SagaCompensated}},
+		Steps:   []PublishedStep{{Saga: second.ID, Dest: "pay", Kind: StepSucceeded}},
+	})
+	o.run(wording.ChangeRejected, "undo pay")
+}

@@ -30,14 +30,14 @@ type stores struct {
 func (w *world) enter(j *store) {
 	w.at = j
 	w.agg.Sagas = j.sagas
-	w.agg.CancelMarker = j.cancelMarker
+	w.agg.CancelLimit = j.cancelMarker
 }
 
 // copyOf loads a mutable copy of j into the world's aggregate. The copy is valid until the next
 // call.
 func (w *world) copyOf(j *store) {
 	w.agg.Sagas = w.order[:0]
-	w.agg.CancelMarker = j.cancelMarker
+	w.agg.CancelLimit = j.cancelMarker
 	for i, from := range j.sagas {
 		s := &w.sagas[i]
 		steps := &w.steps[i]

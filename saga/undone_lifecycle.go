@@ -31,11 +31,11 @@ func (a *Aggregate) undoLifecycles(env Env) bool {
 		return false
 	}
 	changed := false
-	for _, s := range forward(a.Sagas) {
+	for s, create := range forwardWithCreates(a.Sagas) {
 		if s.OutlivesCreate {
 			continue
 		}
-		switch a.fateOf(s) {
+		switch a.fateOf(s, create) {
 		case fateUnaffected:
 			continue
 		case fateUndone:
@@ -50,11 +50,10 @@ func (a *Aggregate) undoLifecycles(env Env) bool {
 	return changed
 }
 
-// fateOf decides the fate of a running or completed saga.
-func (a *Aggregate) fateOf(s *Saga) fate {
-	create := a.createOf(s)
+// fateOf decides the fate of a running or completed saga, whose create may be nil.
+func (a *Aggregate) fateOf(s, create *Saga) fate {
 	switch {
-	case create == nil && s.Kind == Change && a.isLatestCreateUndone():
+	case create == nil && s.Kind != Canceling && a.isLatestCreateUndone():
 		return fateProtected // it may belong to an earlier order, whose create Ebb has never seen
 	case create == nil, create.isForward(), s.isMeantToFollowCancelOf(create):
 		return fateUnaffected
@@ -72,19 +71,15 @@ func (a *Aggregate) fateOf(s *Saga) fate {
 
 // isLatestCreateUndone reports whether the aggregate's latest create is being compensated or has been.
 func (a *Aggregate) isLatestCreateUndone() bool {
-	for _, s := range slices.Backward(a.Sagas) {
-		if s.Kind == Create {
-			return !s.isForward()
-		}
-	}
-	return false
+	latest := a.createOf(a.Sagas[len(a.Sagas)-1])
+	return latest != nil && !latest.isForward()
 }
 
 func (s *Saga) isUndoneCreate() bool { return s.Kind == Create && !s.isForward() }
 
 // followsCancelOf reports whether the service has canceled create, and wrote s no earlier than that cancel.
 func (s *Saga) followsCancelOf(create *Saga) bool {
-	return create.CancelVersion > 0 && !s.precedesCancel(create.CancelVersion)
+	return create.CancelLimit > 0 && !s.precedesCancel(create.CancelLimit)
 }
 
 // isMeantToFollowCancelOf reports whether s is the service's cancel of create, or only sends notices after it.
@@ -92,7 +87,7 @@ func (s *Saga) isMeantToFollowCancelOf(create *Saga) bool {
 	if create == nil || !s.followsCancelOf(create) {
 		return false
 	}
-	isTheCancel := s.isCancelWithLimit(create.CancelVersion)
+	isTheCancel := s.isCancelWithLimit(create.CancelLimit)
 	return isTheCancel || !slices.ContainsFunc(s.Steps, (*Step).isRequired)
 }
 
@@ -129,12 +124,57 @@ func (a *Aggregate) withdrawProtection(s *Saga) {
 	}
 }
 
+// joinNewLifecycles returns the sagas that have outlived a create to the ordinary rules, once a new create precedes them.
+// For example, the shipment of an order that was placed again may arrive before its create.
+func (a *Aggregate) joinNewLifecycles(env Env) bool {
+	changed := false
+	for s, create := range forwardWithCreates(a.Sagas) {
+		if !s.OutlivesCreate || create == nil || !a.beginsLiveLifecycle(create) {
+			continue
+		}
+		s.OutlivesCreate = false
+		for _, t := range s.Steps {
+			switch {
+			case !t.isParkedWithoutCreate():
+			case a.claimedAfter(s, t) != nil:
+				t.supersede()
+			default:
+				t.restart(env)
+			}
+		}
+		changed = true
+	}
+	return changed
+}
+
+// beginsLiveLifecycle reports whether a create stands, follows every cancel, and cannot become an extra one.
+func (a *Aggregate) beginsLiveLifecycle(create *Saga) bool {
+	return create.isForward() && !create.precedesCancel(a.CancelLimit) && a.liveCreateBeside(create) == nil
+}
+
+// UndoneWithCreate reports whether s is a change that is compensated only because a create was. That is not so if
+// the service has written a cancel after it.
+func (s *Saga) UndoneWithCreate() bool {
+	followsCancel := s.CancelLimit > 0 && s.CancelLimit <= s.Version
+	return s.Kind == Change && (s.FailedWithCreate || s.CancelLimit == OperatorCancel || followsCancel)
+}
+
+// latestUndoneCreateBefore returns the latest create before s that is being compensated or has been, or nil.
+func (a *Aggregate) latestUndoneCreateBefore(s *Saga) *Saga {
+	for _, c := range slices.Backward(a.Sagas) {
+		if c.isUndoneCreate() && before(c, s) {
+			return c
+		}
+	}
+	return nil
+}
+
 // failWithCreate requests compensation of s, for the same cause as that of its create.
 func (a *Aggregate) failWithCreate(env Env, s *Saga) {
 	create := a.createOf(s)
 	s.inheritCancel(create)
 	switch {
-	case create.CancelVersion != 0:
+	case create.CancelLimit != 0:
 		a.startFailing(env, s, Step{}, 0, create.Reason)
 	case create.Cause == "", create.TimedOut: // with the Cause of a timeout, s would report a rejection
 		a.startFailing(env, s, Step{}, 0, reasonFailedWithCreate)
@@ -145,8 +185,8 @@ func (a *Aggregate) failWithCreate(env Env, s *Saga) {
 
 // inheritCancel records that s is compensated because create is.
 func (s *Saga) inheritCancel(create *Saga) {
-	s.CancelVersion = create.CancelVersion
-	s.FailedWithCreate = create.CancelVersion == 0
+	s.CancelLimit = create.CancelLimit
+	s.FailedWithCreate = create.CancelLimit == 0
 }
 
 // parkWithoutCreate leaves the saga's unsent required calls to an operator, along with the notices that they

@@ -153,7 +153,7 @@ func mayJustifyUndo(t *saga.Step) bool { return !t.IsNotice() || t.Code == saga.
 // ofSteps holds the actions that those steps allow.
 func wholeEventActions(a *saga.Aggregate, s *saga.Saga, ofSteps []AvailableAction) []AvailableAction {
 	parked := slices.DeleteFunc(slices.Clone(s.Steps), func(t *saga.Step) bool { return t.State != saga.Parked })
-	if len(parked) == 0 || slices.ContainsFunc(parked, func(t *saga.Step) bool { return !t.Code.ParksWholeEvent() }) {
+	if len(parked) == 0 || slices.ContainsFunc(parked, func(t *saga.Step) bool { return !s.MayBeDuplicate(t) }) {
 		return nil
 	}
 	send := sendEventAction(s.ID.String(), parked[0].Code)

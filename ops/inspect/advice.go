@@ -57,7 +57,7 @@ func (x *explainer) conflictAdvice(t sagastore.StepView) suggest.Fix {
 // parkedAdvice returns the advice for a parked step. It offers the step's options together, and leads with a
 // retry only if that cannot be wrong.
 func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
-	if t.Code.ParksWholeEvent() && x.allows(t, Retry) {
+	if x.saga.MayBeDuplicate(t.Step) && x.allows(t, Retry) {
 		return x.wholeEventAdvice(t)
 	}
 	options := x.options(t)

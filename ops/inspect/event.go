@@ -24,6 +24,8 @@ type Event struct {
 	CreatedAt       time.Time
 	// Cancels reports whether the event cancels its aggregate.
 	Cancels bool
+	// CancelLimit is the lowest version that a cancel does not cover.
+	CancelLimit int64
 	// RepeatsCancel reports whether the event is the same as an earlier cancel, and was therefore not applied.
 	RepeatsCancel bool
 	Body          string // masked JSON with exact numbers, or ""
@@ -34,7 +36,7 @@ type Event struct {
 // saga, and a body, only if a destination subscribes to it.
 const eventsSQL = `SELECT coalesce(e.id, c.event_id), coalesce(e.published_id, c.published_id), coalesce(e.type, c.type),
 	coalesce(c.version, e.aggregate_version), coalesce(e.created_at, c.created_at),
-	coalesce(NOT c.repeats, false), coalesce(c.repeats, false),
+	coalesce(NOT c.repeats, false), coalesce(c.cancel_limit, 0), coalesce(c.repeats, false),
 	e.id IS NOT NULL, coalesce(e.encrypted, false), CASE WHEN length(e.body) <= $4 THEN e.body END
 FROM (SELECT * FROM ebb.events WHERE id = ANY ($3::text[]::uuid[])) e
 FULL JOIN (SELECT * FROM ebb.cancels WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY version DESC LIMIT 50) c
@@ -68,7 +70,8 @@ func (m eventMasks) scanEvent(row pgx.CollectableRow, source string, decrypt boo
 	var id saga.ID
 	var stored, encrypted bool
 	var content []byte
-	err := row.Scan((*[16]byte)(&id), &e.PublishedID, &e.Type, &e.Version, &e.CreatedAt, &e.Cancels, &e.RepeatsCancel,
+	err := row.Scan((*[16]byte)(&id), &e.PublishedID, &e.Type, &e.Version, &e.CreatedAt, &e.Cancels, &e.CancelLimit,
+		&e.RepeatsCancel,
 		&stored, &encrypted, &content)
 	if err != nil {
 		return Event{}, err

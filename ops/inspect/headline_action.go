@@ -114,6 +114,8 @@ func (w stepWords) retry() (title, description string) {
 	title = "Retry " + w.noun()
 	fix := "Ebb will not send the " + w.noun() + " again on its own. Fix the cause, then retry."
 	switch {
+	case t.Code == saga.ReasonExtraCreate && (w.saga.Kind == saga.Create || w.saga.OutlivesCreate):
+		return "Send the " + w.noun(), "Ebb sends it for the second event, which takes the place of the undone one."
 	case t.Code == saga.ReasonExtraCreate:
 		return "Send the second " + w.noun(), "Ebb sends the second event as a change. " + t.Dest + " may then act a second time."
 	case t.Code == saga.ReasonUncompared:

@@ -31,7 +31,7 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 	}
 	canceled := func(s *saga.Saga) *saga.Aggregate {
 		a := aggregateOf(s)
-		a.CancelMarker = 2
+		a.CancelLimit = 2
 		return a
 	}
 	placed := createSaga(saga.Completed, authorized)
@@ -52,7 +52,7 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 			placed, &saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Steps: steps{authorized}},
 		)},
 		{"Kept despite a cancel. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
-			&saga.Saga{Kind: saga.Create, State: saga.Completed, PendingCancelVersion: 3}, shipped,
+			&saga.Saga{Kind: saga.Create, State: saga.Completed, PendingCancelLimit: 3}, shipped,
 		)},
 		{"Decision needed. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
 			&saga.Saga{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x"}, shipped,

@@ -190,6 +190,10 @@ func (f sagaFacts) finished() wording.Headline {
 		return f.partlyUndone()
 	case f.Kind == saga.Repeat:
 		return RepeatHeadline(f.EventType)
+	case f.RejectedChange && f.UndoneWithCreate():
+		return wording.Headline{
+			Title: wording.ChangeRejected.Title(), Detail: "The event arrived before its own create, and was undone with the previous one",
+		}
 	case f.RejectedChange:
 		return undoTrigger(wording.ChangeRejected.Title(), f.SagaView)
 	case isUndoing(f.SagaView):
@@ -277,9 +281,9 @@ func undoTrigger(title string, v sagastore.SagaView) wording.Headline {
 		h.Error = rejected.Headline.Error
 	case v.Cause != "":
 		h.Detail = v.Cause + " rejected the request"
-	case v.CancelVersion == saga.OperatorCancel:
+	case v.CancelLimit == saga.OperatorCancel:
 		h.Detail = "Canceled by an operator"
-	case v.CancelVersion != 0:
+	case v.CancelLimit != 0:
 		h.Detail = "Canceled by your service"
 	case v.FailedWithCreate:
 		h.Detail = "The event that it builds on was undone"

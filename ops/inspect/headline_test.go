@@ -145,8 +145,8 @@ func TestOrderHeadline(t *testing.T) {
 		}},
 		{"Undone. pay returned 402 card_declined.", nil, sagas{{State: saga.Compensated, Cause: "pay", Steps: steps{declined}}}},
 		{"Undone. pay reported card_declined.", nil, sagas{{State: saga.Compensated, Cause: "pay", Steps: steps{reported}}}},
-		{"Undone. Canceled by your service.", nil, sagas{{State: saga.Compensated, CancelVersion: 2}}},
-		{"Undone. Canceled by an operator.", nil, sagas{{State: saga.Compensated, CancelVersion: saga.OperatorCancel}}},
+		{"Undone. Canceled by your service.", nil, sagas{{State: saga.Compensated, CancelLimit: 2}}},
+		{"Undone. Canceled by an operator.", nil, sagas{{State: saga.Compensated, CancelLimit: saga.OperatorCancel}}},
 		{"Undone. A result did not arrive in time.", nil, sagas{{State: saga.Compensated, TimedOut: true}}},
 		{"Change rejected. pay returned 402 card_declined. Only the changed event is affected.", nil, sagas{
 			createSaga(saga.Completed, charged),
@@ -154,7 +154,7 @@ func TestOrderHeadline(t *testing.T) {
 		}},
 		{"Completed. 1 step succeeded.", payLabels, sagas{createSaga(saga.Completed, charged), {Kind: saga.Repeat, State: saga.Completed}}},
 		{"Kept despite a cancel. The cancel came after the pivot.", nil, sagas{
-			{Kind: saga.Create, State: saga.Completed, PendingCancelVersion: 3}, {Kind: saga.Change, State: saga.Completed},
+			{Kind: saga.Create, State: saga.Completed, PendingCancelLimit: 3}, {Kind: saga.Change, State: saga.Completed},
 		}},
 		{"Decision needed. The cancel came after the pivot. 5.00 EUR is still charged.", payLabels, sagas{
 			{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x", Steps: steps{charged}},

@@ -24,10 +24,10 @@ type UndoNotice struct {
 	Redo string `json:"redo,omitempty"`
 	// Since is the saga.Step.Since of a redo's undo step, which tells it from earlier redos.
 	Since int64 `json:"since,omitempty"`
-	// Cause, TimedOut and CancelVersion are those of the saga.Saga that is being compensated.
-	Cause         string `json:"cause,omitempty"`
-	TimedOut      bool   `json:"timedOut,omitempty"`
-	CancelVersion int64  `json:"cancelVersion,omitempty"`
+	// Cause, TimedOut and CancelLimit are those of the saga.Saga that is being compensated.
+	Cause       string `json:"cause,omitempty"`
+	TimedOut    bool   `json:"timedOut,omitempty"`
+	CancelLimit int64  `json:"cancelLimit,omitempty"`
 }
 
 func (s *Store) announceUndos(ctx context.Context, notices []UndoNotice) error {
@@ -39,7 +39,7 @@ func (s *Store) announceUndos(ctx context.Context, notices []UndoNotice) error {
 
 // lateCompensationsSQL selects the notices of sagas that have been FAILING for $1. If $3 is true, it selects those that
 // a rejection or a timeout has caused, and otherwise the others. Sagas that fail with a timed-out create have no cause.
-const lateCompensationsSQL = `SELECT id, cause, timed_out, cancel_version FROM ebb.sagas s WHERE state = 'FAILING'
+const lateCompensationsSQL = `SELECT id, cause, timed_out, cancel_limit FROM ebb.sagas s WHERE state = 'FAILING'
 	AND $3 = (cause <> '' OR timed_out OR failed_with_create AND EXISTS (SELECT FROM ebb.sagas o
 		WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id)
 			AND o.timed_out AND o.state IN ('FAILING', 'COMPENSATING')))
@@ -50,7 +50,7 @@ func (s *Store) lateCompensations(ctx context.Context, failingFor time.Duration,
 	rows, _ := s.pool.Query(ctx, lateCompensationsSQL, failingFor, limit, causedByStep) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (UndoNotice, error) {
 		var n UndoNotice
-		err := row.Scan((*[16]byte)(&n.Saga), &n.Cause, &n.TimedOut, &n.CancelVersion)
+		err := row.Scan((*[16]byte)(&n.Saga), &n.Cause, &n.TimedOut, &n.CancelLimit)
 		return n, err
 	})
 }

@@ -41,7 +41,7 @@ func (u *unitOfWork) hashAttempts(e *Event) map[string][]byte {
 }
 
 // limitToAttempt keeps a cancel from covering the attempts that follow the one it names. A cancel covers the events
-// below c.Version, so limitToAttempt lowers c.Version to the version of the next attempt, if there is one.
+// below c.Limit, so limitToAttempt lowers c.Limit to the version of the next attempt, if there is one.
 //
 // For example, a first card is charged at version 1 and a second at version 2. A cancel at version 3 names the first
 // card. Its version becomes 2, which leaves the second card's payment alone.
@@ -53,16 +53,16 @@ func (u *unitOfWork) limitToAttempt(ctx context.Context, c *Cancel) error {
 	if err != nil {
 		return err
 	}
-	if next != nil && next.Version < c.stored.coversBelow {
-		_, err = u.tx.Exec(ctx, `UPDATE ebb.cancels SET covers_below = $5
+	if next != nil && next.Version < c.stored.limit {
+		_, err = u.tx.Exec(ctx, `UPDATE ebb.cancels SET cancel_limit = $5
 WHERE (aggregate_type, aggregate_id, version, event_id) = ($1, $2, $3, $4)`,
 			c.Aggregate.Type, c.Aggregate.ID, c.stored.version, [16]byte(c.Event), next.Version)
 		if err != nil {
 			return fmt.Errorf("limit cancel to its attempt: %w", err)
 		}
-		c.stored.coversBelow = next.Version
+		c.stored.limit = next.Version
 	}
-	c.Version = c.stored.coversBelow
+	c.Limit = c.stored.limit
 	return nil
 }
 
@@ -92,5 +92,5 @@ func (u *unitOfWork) findNextAttempt(ctx context.Context, c *Cancel) (*saga.Saga
 	if named == nil {
 		return nil, nil
 	}
-	return l.agg.NextAttempt(named, c.stored.coversBelow, slices.Collect(maps.Keys(c.attempts))), nil
+	return l.agg.NextAttempt(named, c.stored.limit, slices.Collect(maps.Keys(c.attempts))), nil
 }

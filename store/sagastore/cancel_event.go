@@ -50,8 +50,8 @@ type knownCancel struct {
 	// uniqueHash and repeats are the result of comparing it with the earlier cancels.
 	uniqueHash []byte
 	repeats    bool
-	// coversBelow is the saga.CancelLimit of version, unless limitToAttempt has lowered it.
-	coversBelow int64
+	// limit is the saga.CancelLimit of version, unless limitToAttempt has lowered it.
+	limit int64
 }
 
 // knownCancels holds cancels by aggregate.
@@ -63,12 +63,12 @@ func (k knownCancels) queue(b *pgx.Batch, keys []Key) {
 		return
 	}
 	types, ids := columnsOf(keys)
-	b.Queue(`SELECT c.aggregate_type, c.aggregate_id, c.event_id, c.type, c.digest, c.version, c.unique_hash, c.repeats, c.covers_below
+	b.Queue(`SELECT c.aggregate_type, c.aggregate_id, c.event_id, c.type, c.digest, c.version, c.unique_hash, c.repeats, c.cancel_limit
 FROM (SELECT DISTINCT * FROM unnest($1::text[], $2::text[])) AS k (t, i)
 JOIN ebb.cancels c ON c.aggregate_type = k.t AND c.aggregate_id = k.i ORDER BY c.version`, types, ids).Query(func(rows pgx.Rows) error {
 		var key Key
 		var c knownCancel
-		into := []any{&key.Type, &key.ID, (*[16]byte)(&c.event), &c.eventType, &c.digest, &c.version, &c.uniqueHash, &c.repeats, &c.coversBelow}
+		into := []any{&key.Type, &key.ID, (*[16]byte)(&c.event), &c.eventType, &c.digest, &c.version, &c.uniqueHash, &c.repeats, &c.limit}
 		_, err := pgx.ForEachRow(rows, into, func() error {
 			row := c
 			k[key] = append(k[key], &row)
@@ -182,12 +182,12 @@ func (c *catalog) isOldCancel(e *Event) bool {
 func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, compared comparison, prior priorEvents) error {
 	at := u.createdAt(e)
 	prior.cancels[e.Aggregate] = append(prior.cancels[e.Aggregate], &knownCancel{
-		event: e.ID, eventType: e.Type, digest: e.digest(), version: e.Version, coversBelow: saga.CancelLimit(e.Version),
+		event: e.ID, eventType: e.Type, digest: e.digest(), version: e.Version, limit: saga.CancelLimit(e.Version),
 		uniqueHash: compared.hash, repeats: compared.repeats,
 	})
 	prior.timelines.add(e, at)
 	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
-	partition, created_at, published_id, type, unique_hash, repeats, reason, covers_below)
+	partition, created_at, published_id, type, unique_hash, repeats, reason, cancel_limit)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, e.Version, [16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID),
 		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type), compared.hash, compared.repeats,
@@ -202,7 +202,7 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ON CON
 // that every consumer applies the limit that the first one has stored.
 func (u *unitOfWork) cancelOf(e *Event, stored *knownCancel, isNew bool) *Cancel {
 	out := &Cancel{
-		Event: e.ID, Aggregate: e.Aggregate, Version: stored.coversBelow, Reason: u.cancelReason(e),
+		Event: e.ID, Aggregate: e.Aggregate, Limit: stored.limit, Reason: u.cancelReason(e),
 		stored: stored, lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
 	}
 	if isNew {
@@ -229,9 +229,9 @@ func (u *unitOfWork) applyCancel(c *Cancel) error {
 	}
 	u.addScope("cancel")
 	if c.lost.IsZero() {
-		l.agg.Cancel(u.env, c.Version, c.Reason)
+		l.agg.Cancel(u.env, c.Limit, c.Reason)
 	} else {
-		l.agg.CancelInDoubt(u.env, c.Version, c.Reason, c.lost)
+		l.agg.CancelInDoubt(u.env, c.Limit, c.Reason, c.lost)
 	}
 	u.saveCancelMarker(c)
 	return nil
@@ -273,16 +273,16 @@ func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEve
 // deferredCancelSQL matches the rows of ebb.cancels that were stored with Poll.DeferCancels and have
 // not been applied.
 const deferredCancelSQL = `NOT c.repeats AND NOT EXISTS (SELECT FROM ebb.cancel_markers m
-	WHERE (m.aggregate_type, m.aggregate_id) = (c.aggregate_type, c.aggregate_id) AND m.version >= c.covers_below)`
+	WHERE (m.aggregate_type, m.aggregate_id) = (c.aggregate_type, c.aggregate_id) AND m.version >= c.cancel_limit)`
 
 // deferredCancels returns the aggregate's deferred cancels.
 func (u *unitOfWork) deferredCancels(ctx context.Context, k Key) ([]Cancel, error) {
 	var out []Cancel
 	c := Cancel{Aggregate: k}
 	// ForEachRow returns the error
-	rows, _ := u.tx.Query(ctx, `SELECT event_id, covers_below, reason FROM ebb.cancels c
-WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+deferredCancelSQL+` ORDER BY covers_below`, k.Type, k.ID)
-	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Version, &c.Reason}, func() error {
+	rows, _ := u.tx.Query(ctx, `SELECT event_id, cancel_limit, reason FROM ebb.cancels c
+WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+deferredCancelSQL+` ORDER BY cancel_limit`, k.Type, k.ID)
+	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Limit, &c.Reason}, func() error {
 		c.Reason = cmp.Or(c.Reason, plainCancelReason)
 		out = append(out, c)
 		return nil

@@ -25,18 +25,18 @@ const OpenUnmatchedCancelSQL = "cancel_source <> '' AND resolution = ''"
 
 const (
 	insertUnmatchedCancelSQL = `INSERT INTO ebb.dead_letters
-	(cancel_source, key, digest, cancel_version, topic, partition, record_offset, topic_id, reason, headers)
+	(cancel_source, key, digest, cancel_limit, topic, partition, record_offset, topic_id, reason, headers)
 VALUES ($1, $2, sha256($2), $3, $4, $5, $6, $7, $8, '[]') ON CONFLICT DO NOTHING`
 
-	// matchCancelSQL closes the aggregate's unmatched cancel if its version is above $3.
+	// matchCancelSQL closes the aggregate's unmatched cancel if its limit is above $3.
 	matchCancelSQL = `UPDATE ebb.dead_letters SET resolution = 'matched'
-WHERE ` + OpenUnmatchedCancelSQL + ` AND cancel_source = $1 AND digest = sha256($2) AND cancel_version > $3`
+WHERE ` + OpenUnmatchedCancelSQL + ` AND cancel_source = $1 AND digest = sha256($2) AND cancel_limit > $3`
 )
 
 // queueUnmatchedCancels stores a dead letter for each of cancelsToMatch that has no create.
 func (u *unitOfWork) queueUnmatchedCancels(ctx context.Context, b *pgx.Batch) error {
 	for _, c := range u.cancelsToMatch {
-		isItsCreate := func(s *saga.Saga) bool { return s.Kind == saga.Create && s.Version < c.Version }
+		isItsCreate := func(s *saga.Saga) bool { return s.Kind == saga.Create && s.Version < c.Limit }
 		if slices.ContainsFunc(u.aggs[c.Aggregate].agg.Sagas, isItsCreate) || !u.store.catalog.deliversCreates(c.Aggregate.Type) {
 			continue
 		}
@@ -49,7 +49,7 @@ func (u *unitOfWork) queueUnmatchedCancels(ctx context.Context, b *pgx.Batch) er
 			continue
 		}
 		o := c.origin
-		b.Queue(insertUnmatchedCancelSQL, c.Aggregate.Type, []byte(c.Aggregate.ID), c.Version,
+		b.Queue(insertUnmatchedCancelSQL, c.Aggregate.Type, []byte(c.Aggregate.ID), c.Limit,
 			o.Topic, o.Partition, o.Offset, [16]byte(o.TopicID), UnmatchedCancelReason)
 	}
 	return nil
@@ -70,7 +70,7 @@ func (c *catalog) deliversCreates(source string) bool {
 func (u *unitOfWork) queueMatchedCancels(b *pgx.Batch) {
 	for _, k := range u.keys {
 		l := u.aggs[k]
-		if l.agg.CancelMarker == 0 && !u.env.Restoring { // a restore sets the marker last
+		if l.agg.CancelLimit == 0 && !u.env.Restoring { // a restore sets the limit last
 			continue
 		}
 		for _, s := range l.agg.Sagas {

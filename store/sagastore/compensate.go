@@ -19,12 +19,12 @@ type Signal struct {
 	Begin *Begin
 }
 
-// Cancel is a cancel event. The aggregate's events below Version are compensated or never executed.
-// Version is the event's [saga.CancelLimit], or lower if the event names an earlier attempt.
+// Cancel is a cancel event. The aggregate's events below Limit are compensated or never executed.
+// Limit is the event's [saga.CancelLimit], or lower if the event names an earlier attempt.
 type Cancel struct {
 	Event     saga.ID
 	Aggregate Key
-	Version   int64
+	Limit     int64
 	Reason    string
 
 	// stored is the cancel's row. It is nil for a deferred cancel.
@@ -117,7 +117,7 @@ func (u *unitOfWork) saveCancelMarker(c *Cancel) {
 	if u.cancelMarkers == nil {
 		u.cancelMarkers = map[Key]*Cancel{}
 	}
-	if had := u.cancelMarkers[c.Aggregate]; had == nil || had.Version < c.Version {
+	if had := u.cancelMarkers[c.Aggregate]; had == nil || had.Limit < c.Limit {
 		u.cancelMarkers[c.Aggregate] = c
 	}
 }
@@ -126,7 +126,7 @@ func (r *rows) cancelMarker(c *Cancel) {
 	w := r.cancelMarkers.row(newCancelMarker)
 	w.name(c.Aggregate.Type)
 	w.name(c.Aggregate.ID)
-	w.int64(c.Version)
+	w.int64(c.Limit)
 	w.uuid(c.Event)
 	w.text(c.Reason)
 }

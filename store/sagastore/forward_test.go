@@ -83,9 +83,9 @@ func TestG09_OperatorCompensatesPastPivot(t *testing.T) {
 	v := b.saga(1)
 	require.Equal(t, "COMPENSATED", v.State)
 	require.Empty(t, v.Attention)
-	var cancelVersion int64
-	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT cancel_version FROM ebb.sagas").Scan(&cancelVersion))
-	require.Equal(t, int64(2), cancelVersion, "the saga is compensated by the cancel")
+	var limit int64
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT cancel_limit FROM ebb.sagas").Scan(&limit))
+	require.Equal(t, int64(2), limit, "the saga is compensated by the cancel")
 }
 
 func TestG10_MassFailureHoldsCompensation(t *testing.T) {

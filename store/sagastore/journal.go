@@ -145,9 +145,9 @@ var restorers = map[EntryKind]restorer{
 	// A redriven event that no file mentioned does reopen, because its saga was lost; see holdOrAdmit.
 	DeadLetterClosed: {apply: []string{
 		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,
-				topic_id, cancel_source, cancel_version)
+				topic_id, cancel_source, cancel_limit)
 			SELECT topic, partition, record_offset, reason, '[]', record_time, resolution, created_at, digest,
-				topic_id, cancel_source, cancel_version
+				topic_id, cancel_source, cancel_limit
 			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1) WHERE cancel_source <> ''
 			ON CONFLICT (cancel_source, digest) WHERE cancel_source <> '' DO UPDATE SET resolution = excluded.resolution`,
 		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,
@@ -189,7 +189,8 @@ var restorers = map[EntryKind]restorer{
 				WHERE (t.saga_id, t.destination, t.direction) = (j.saga_id, j.destination, j.direction) AND j.state <> 'EXPECTED'`,
 			`INSERT INTO ebb.steps SELECT * FROM ` + checkpointRows("steps") + ` ON CONFLICT DO NOTHING`,
 			`INSERT INTO ebb.events SELECT * FROM ` + checkpointRows("events") + ` ON CONFLICT DO NOTHING`,
-			`UPDATE ebb.events SET is_create = false WHERE id = ($1::jsonb #>> '{saga,id}')::uuid AND $1::jsonb #>> '{saga,kind}' <> 'create'`,
+			`UPDATE ebb.events SET is_create = NOT is_create
+				WHERE id = ($1::jsonb #>> '{saga,id}')::uuid AND is_create <> ($1::jsonb #>> '{saga,kind}' = 'create')`,
 			`INSERT INTO ebb.requests SELECT * FROM ` + checkpointRows("requests") + ` ON CONFLICT DO NOTHING`,
 			`INSERT INTO ebb.calls SELECT * FROM ` + checkpointRows("calls") + ` WHERE NOT EXISTS (SELECT FROM ebb.calls c
 				WHERE (c.saga_id, c.destination, c.direction, c.epoch, c.outcome) = (j.saga_id, j.destination, j.direction, j.epoch, j.outcome)

@@ -331,7 +331,7 @@ func (u *unitOfWork) assemble(l *load) {
 	}
 	for _, row := range l.cancelMarkers {
 		agg := u.aggs[row.key].agg
-		agg.CancelMarker = row.version
+		agg.CancelLimit = row.version
 		agg.CancelReason = cmp.Or(row.reason, plainCancelReason)
 	}
 	set := u.store.catalog.sourceSet()

@@ -67,6 +67,6 @@ func TestCancelSaga_SurvivesRestore(t *testing.T) {
 
 	require.Equal(t, []string{
 		"FAILING -1 guest request", "FAILING -1 guest request", "COMPENSATED -1 undone along with the aggregate's create event",
-	}, restored.texts("SELECT concat_ws(' ', state, cancel_version, reason) FROM ebb.sagas ORDER BY id"))
+	}, restored.texts("SELECT concat_ws(' ', state, cancel_limit, reason) FROM ebb.sagas ORDER BY id"))
 	require.Equal(t, []string{"ada: cancel: guest request"}, restored.actions())
 }

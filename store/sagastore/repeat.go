@@ -255,32 +255,35 @@ FROM ebb.sources GROUP BY aggregate`, period)
 	return counts, nil
 }
 
-// demoteSQL gives the sagas $1 the kinds $2, none of which is a create. Their steps join the queues, which omit creates.
-const demoteSQL = `WITH demoted AS (
+// setKindsSQL gives the sagas $1 the kinds $2. It also updates the queues, which omit the steps of creates.
+const setKindsSQL = `WITH changed AS (
 	UPDATE ebb.sagas s SET kind = d.kind FROM unnest($1::uuid[], $2::text[]) AS d (id, kind) WHERE s.id = d.id
-	RETURNING s.id, aggregate_type, aggregate_id
+	RETURNING s.id, aggregate_type, aggregate_id, d.kind = 'create' AS is_create
 ), events AS (
-	UPDATE ebb.events SET is_create = false WHERE id = ANY ($1::uuid[]) AND is_create
-) UPDATE ebb.steps t SET queue_type = d.aggregate_type, queue_id = d.aggregate_id
-FROM demoted d WHERE t.saga_id = d.id AND t.direction = 'do'`
+	UPDATE ebb.events e SET is_create = c.is_create FROM changed c
+	WHERE e.id = ANY ($1::uuid[]) AND e.id = c.id AND e.is_create <> c.is_create
+) UPDATE ebb.steps t SET
+	queue_type = CASE WHEN c.is_create THEN '' ELSE c.aggregate_type END,
+	queue_id = CASE WHEN c.is_create THEN '' ELSE c.aggregate_id END
+FROM changed c WHERE t.saga_id = c.id AND t.direction = 'do'`
 
-// demotions holds the sagas that a transaction has found to be repeats or extra creates, with their kinds.
-type demotions struct {
+// kindChanges holds the sagas whose kind a transaction has decided, with those kinds.
+type kindChanges struct {
 	ids   [][16]byte
 	kinds []string
 }
 
-// demote stores that a saga is a repeat or an extra create. No event says so, and a recovery could not always
-// tell from the results, so it also publishes a checkpoint.
-func (u *unitOfWork) demote(s *saga.Saga) {
-	u.demoted.ids = append(u.demoted.ids, s.ID)
-	u.demoted.kinds = append(u.demoted.kinds, s.Kind.String())
+// saveKind stores that a saga is a repeat, an extra create, or a create after all. No event says so, and a recovery could
+// not always tell from the results, so it also publishes a checkpoint.
+func (u *unitOfWork) saveKind(s *saga.Saga) {
+	u.newKinds.ids = append(u.newKinds.ids, s.ID)
+	u.newKinds.kinds = append(u.newKinds.kinds, s.Kind.String())
 	u.checkpoint(s.ID)
 }
 
-// queueDemotions must follow the statements that write the sagas, and precede the checkpoints.
-func (u *unitOfWork) queueDemotions(b *pgx.Batch) {
-	if len(u.demoted.ids) > 0 {
-		b.Queue(demoteSQL, u.demoted.ids, u.demoted.kinds)
+// queueKindChanges must follow the statements that write the sagas, and precede the checkpoints.
+func (u *unitOfWork) queueKindChanges(b *pgx.Batch) {
+	if len(u.newKinds.ids) > 0 {
+		b.Queue(setKindsSQL, u.newKinds.ids, u.newKinds.kinds)
 	}
 }

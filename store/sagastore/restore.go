@@ -96,7 +96,7 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 
 func (u *unitOfWork) restore(history saga.PublishedHistory, l *Lost, cancels []Cancel, a *saga.Aggregate) {
 	for _, c := range cancels {
-		history.Cancels = append(history.Cancels, saga.PublishedCancel{Version: c.Version, Reason: c.Reason})
+		history.Cancels = append(history.Cancels, saga.PublishedCancel{Limit: c.Limit, Reason: c.Reason})
 		u.saveCancelMarker(&c)
 	}
 	for _, p := range l.Steps {

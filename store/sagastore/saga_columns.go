@@ -15,11 +15,11 @@ var sagaColumns = columnList[saga.Saga]{
 	column("revision", asBigint, func(s *saga.Saga) *int64 { return &s.Revision }),
 	column("attention", asText, func(s *saga.Saga) *string { return &s.Attention }),
 	column("reason", asText, func(s *saga.Saga) *string { return &s.Reason }),
-	column("cancel_version", asBigint, func(s *saga.Saga) *int64 { return &s.CancelVersion }),
+	column("cancel_limit", asBigint, func(s *saga.Saga) *int64 { return &s.CancelLimit }),
 	column("failing_since", asTime, func(s *saga.Saga) *saga.Instant { return &s.FailingSince }),
 	column("cause", asText, func(s *saga.Saga) *string { return &s.Cause }),
 	column("pending_decision", asText, func(s *saga.Saga) *string { return &s.PendingDecision }),
-	column("pending_cancel_version", asBigint, func(s *saga.Saga) *int64 { return &s.PendingCancelVersion }),
+	column("pending_cancel_limit", asBigint, func(s *saga.Saga) *int64 { return &s.PendingCancelLimit }),
 	column("lost_from", asTime, func(s *saga.Saga) *saga.Instant { return &s.LostFrom }),
 	column("lost_until", asTime, func(s *saga.Saga) *saga.Instant { return &s.LostUntil }),
 	column("timed_out", asBool, func(s *saga.Saga) *bool { return &s.TimedOut }),
@@ -28,5 +28,5 @@ var sagaColumns = columnList[saga.Saga]{
 }
 
 // mutableSagaColumns omits the four columns that describe the saga's event. Of those, only the kind can change, and
-// unitOfWork.demote writes it.
+// unitOfWork.saveKind writes it.
 var mutableSagaColumns = sagaColumns[4:]

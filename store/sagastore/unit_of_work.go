@@ -68,7 +68,7 @@ type unitOfWork struct {
 	// the events that they may repeat, by hash.
 	identities map[saga.ID]comparison
 	originals  map[string]original
-	demoted    demotions
+	newKinds   kindChanges
 	// err is the first error of a query during a transition; see fail.
 	err error
 }
@@ -343,7 +343,7 @@ func (u *unitOfWork) write(ctx context.Context, name string) error {
 	}
 	b := &pgx.Batch{}
 	u.rows.queue(b)
-	u.queueDemotions(b)
+	u.queueKindChanges(b)
 	u.queueCheckpoints(b)
 	u.queueMatchedCancels(b)
 	if err := u.queueUnmatchedCancels(ctx, b); err != nil {
@@ -388,8 +388,8 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		if u.needsCheckpoint(was, s) {
 			u.checkpoint(s.ID)
 		}
-		if s.Kind != was.head.Kind && (s.Kind == saga.Repeat || s.Kind == saga.ExtraCreate) {
-			u.demote(s)
+		if s.Kind != was.head.Kind && (known || s.Kind == saga.Repeat || s.Kind == saga.ExtraCreate) {
+			u.saveKind(s)
 		}
 		switch {
 		case !known:

@@ -96,7 +96,7 @@ func stepViewsOf(s *saga.Saga) []StepView {
 		views[i].Step = t
 		views[i].Lacking = s.Lacks(t)
 		if t.State == saga.Parked {
-			views[i].Debt = s.IsDebt(t) && t.Code != saga.ReasonCreateCompensated
+			views[i].Debt = s.IsDebt(t)
 		} else {
 			views[i].Deadline = timeOrNil(s.Deadline(t))
 		}

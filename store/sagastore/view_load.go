@@ -10,9 +10,10 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// FailedChangeSQL is the condition that a row of ebb.sagas is a later event which was rejected or timed out, and has
-// been compensated. It matches the indexes on such sagas.
-const FailedChangeSQL = "state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out)"
+// FailedChangeSQL is the condition that a row of ebb.sagas is a later event which has been compensated because of a
+// rejection, a timeout or the undo of a create. It matches the indexes on such sagas.
+const FailedChangeSQL = `state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
+	OR kind = 'change' AND (failed_with_create OR cancel_limit <> 0 AND cancel_limit <= aggregate_version))`
 
 // RejectedChangeSQL is the condition that the saga s gives its aggregate the status "Change rejected", as
 // [saga.Aggregate.Status] defines it. The query must select from s alone.
@@ -21,8 +22,9 @@ const RejectedChangeSQL = `(` + FailedChangeSQL + ` AND NOT EXISTS (SELECT FROM 
 		AND c.kind <> 'repeat' AND (c.aggregate_version, c.id) > (s.aggregate_version, s.id) OFFSET 0) AND coalesce(
 	(SELECT bool_or(c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version <= s.aggregate_version) FROM ebb.sagas c
 		WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create')),
-	EXISTS (SELECT FROM ebb.sources WHERE aggregate = s.aggregate_type AND creates OFFSET 0) OR EXISTS (SELECT FROM ebb.sagas c
-		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0)))`
+	(s.cause <> '' OR s.timed_out) AND
+	(EXISTS (SELECT FROM ebb.sources WHERE aggregate = s.aggregate_type AND creates OFFSET 0) OR EXISTS (SELECT FROM ebb.sagas c
+		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0))))`
 
 // SagaOrderSQL sorts the rows of ebb.sagas that belong to one aggregate like saga.Aggregate.Sagas.
 const SagaOrderSQL = "aggregate_version, kind NOT IN ('create', 'extra_create'), kind = 'cancel', id"

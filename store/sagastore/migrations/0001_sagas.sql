@@ -27,9 +27,9 @@ CREATE TABLE ebb.sagas (
 	failed_with_create     boolean     NOT NULL DEFAULT false, -- compensated because its create failed, and not by a cancel
 	outlives_create        boolean     NOT NULL DEFAULT false, -- its create was undone, and it was not compensated with it
 	failing_since          timestamptz,
-	cancel_version         bigint      NOT NULL DEFAULT 0, -- covers_below of the cancel that triggered compensation; -1 for an operator
+	cancel_limit           bigint      NOT NULL DEFAULT 0, -- limit of the cancel that triggered compensation; -1 for an operator
 	pending_decision       text        NOT NULL DEFAULT '', -- reason for a cancel that followed a pivot; set on the lifecycle's first saga
-	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- covers_below of the latest such cancel
+	pending_cancel_limit   bigint      NOT NULL DEFAULT 0, -- limit of the latest such cancel
 	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
 	lacks_call             boolean     NOT NULL DEFAULT false, -- RUNNING or COMPLETED, and an operator has given up on a required call
 	lost_from              timestamptz, -- start of the period lost in a restore
@@ -57,10 +57,13 @@ CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
 CREATE INDEX sagas_attention ON ebb.sagas (created_at, id) WHERE attention <> '';
 CREATE INDEX sagas_state ON ebb.sagas (state, created_at, id) WHERE state <> 'COMPLETED';
 CREATE INDEX sagas_reopened ON ebb.sagas (created_at, id) WHERE reopened;
-CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id) WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out);
+CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id)
+	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
+		OR kind = 'change' AND (failed_with_create OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
 -- Finds an aggregate's rejected changes without reading its history.
 CREATE INDEX sagas_rejected_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version)
-	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out);
+	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
+		OR kind = 'change' AND (failed_with_create OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
 -- Rare sagas that affect the status of their aggregate and its later events, even once they have finished.
 CREATE INDEX sagas_partial ON ebb.sagas (aggregate_type, aggregate_id) WHERE lacks_call OR outlives_create;
 -- Counts failures per destination for compensation holds.
@@ -402,7 +405,7 @@ CREATE TABLE ebb.dead_letters (
 	webhook         text        NOT NULL DEFAULT '', -- for a delayed outcome, the source whose webhook retries it
 	retry_at        timestamptz NOT NULL DEFAULT clock_timestamp(), -- when a delayed outcome is due, or its lease expires
 	cancel_source   text        NOT NULL DEFAULT '', -- for an unmatched cancel, its aggregate type; key is then the aggregate ID
-	cancel_version  bigint      NOT NULL DEFAULT 0, -- covers_below of that cancel
+	cancel_limit    bigint      NOT NULL DEFAULT 0, -- copied from ebb.cancels
 	source          text        NOT NULL DEFAULT '', -- for an unmentioned event, the source that read it
 	aggregate_value text        NOT NULL DEFAULT '', -- its value of fields.aggregate, if that is mapped
 	event_type      text        NOT NULL DEFAULT '', -- and its type
@@ -477,7 +480,7 @@ CREATE TABLE ebb.cancels (
 	created_at     timestamptz NOT NULL,
 	unique_hash    bytea, -- as in ebb.events
 	repeats        boolean     NOT NULL DEFAULT false, -- it is the same event as an earlier cancel, and was not applied
-	covers_below   bigint      NOT NULL, -- version + 1, or the version of the create after the attempt that it names
+	cancel_limit   bigint      NOT NULL, -- version + 1, or the version of the create after the attempt that it names
 	reason         text        NOT NULL DEFAULT '', -- for a recovery, which applies the cancel later; empty once erased
 	PRIMARY KEY (aggregate_type, aggregate_id, version, event_id)
 );
@@ -761,7 +764,7 @@ CREATE TYPE ebb.saga_row AS (
 	aggregate_type text, aggregate_id text, lock_key bigint, topic text, partition int, record_offset bigint, reopened boolean, lacks_call boolean,
 	-- The rest follows sagaColumns in saga_columns.go.
 	id uuid, event_type text, kind text, aggregate_version bigint, state text, revision bigint, attention text, reason text,
-	cancel_version bigint, failing_since timestamptz, cause text, pending_decision text, pending_cancel_version bigint,
+	cancel_limit bigint, failing_since timestamptz, cause text, pending_decision text, pending_cancel_limit bigint,
 	lost_from timestamptz, lost_until timestamptz, timed_out boolean, failed_with_create boolean, outlives_create boolean
 );
 CREATE TYPE ebb.step_row AS (

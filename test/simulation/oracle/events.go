@@ -42,7 +42,7 @@ func (o *Order) checkUndone(e *Event) *Violation {
 
 // checkCompleted checks T2 for an event. A Partly completed one must name each call that it lacks.
 func (o *Order) checkCompleted(e *Event) *Violation {
-	if !e.Shown.IsDone() || e.Shown.RequiresAction || e.Shown.Kind == "extra_create" {
+	if !e.Shown.IsDone() || e.Shown.RequiresAction {
 		return nil
 	}
 	for _, d := range o.Project.Receivers(e.Type) {
@@ -68,8 +68,9 @@ func (o *Order) checkCompleted(e *Event) *Violation {
 func (o *Order) isGivenUp(c story.Call) bool {
 	last := o.lastAction(c, "skip", "not-needed")
 	kind := o.Event(c.Event).Shown.Kind
-	isObsolete := kind == "extra_create" || last.Code == "superseded" && kind != "create" && o.file(c).OnRejected != "park"
-	return last.Action == "skip" && !isObsolete && !o.file(c).IsNotice()
+	isDuplicate := kind == "extra_create" && !o.firstSent(c).Before(last.Taken)
+	isObsolete := last.Code == "superseded" && kind != "create" && o.file(c).OnRejected != "park"
+	return last.Action == "skip" && !isDuplicate && !isObsolete && !o.file(c).IsNotice()
 }
 
 // isExcused reports whether the files let an event complete without a call.
@@ -78,7 +79,8 @@ func (o *Order) isExcused(c story.Call) bool {
 	if d.IsNotice() || d.OnRejected == "ignore" && o.mayCountAsRejected(c) {
 		return true
 	}
-	return o.hasFalseCondition(c) && !o.wasRejected(c)
+	rejectionMayBeLost := o.took(c, "not-happened")
+	return o.hasFalseCondition(c) && (!o.wasRejected(c) || rejectionMayBeLost)
 }
 
 func (o *Order) hasFalseCondition(c story.Call) bool {
@@ -159,6 +161,9 @@ func (o *Order) checkPivot(e *Event) *Violation {
 	create := o.createOf(e)
 	if create == nil || o.isCancel(e) || !create.Shown.Canceled || create.Undoing == 0 || o.tookAny("compensate") {
 		return nil
+	}
+	if slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c.Version >= create.Version && c.Written < create.Written }) {
+		return nil // the create was canceled on arrival, so a pivot had nothing to protect
 	}
 	precedesCancels := !slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c.Written < e.Written })
 	if o.Project.IsPivotEvent(e.Type) && precedesCancels && create.Written < e.Written && !o.tookAny("cancel") {

@@ -27,9 +27,7 @@ func (o *Order) checkStatus() *Violation {
 			return o.Violation("T2/partly-completed-without-skip", "nobody has given up on a call")
 		}
 	case "partly-undone":
-		if !o.tookAny("skip") && len(o.leftovers()) == 0 {
-			return o.Violation("T1/partly-undone-without-effect", "nothing is in effect, and nobody has skipped a step")
-		}
+		return o.checkPartlyUndone()
 	}
 	return nil
 }
@@ -73,7 +71,8 @@ func (o *Order) checkCompletedOrder() *Violation {
 	for _, e := range o.rejectedChanges() {
 		create := o.createOf(e)
 		isCurrent := create != nil && create.Undoing == 0 && e.Shown.Kind == "change"
-		if isCurrent && !o.hasCompletedFrom(e.Type, e.Version) {
+		mayBeIntended := e.Shown.RejectedBy == "" && !e.Shown.TimedOut && (o.mayBeCanceled(e) || o.tookAny("compensate"))
+		if isCurrent && !mayBeIntended && !o.hasCompletedFrom(e.Type, e.Version) {
 			return o.Violation("T2/status-hides-rejected-change", "the order is completed, but event %d was rejected", e.Number)
 		}
 	}
@@ -99,8 +98,33 @@ func (o *Order) checkChangeRejected() *Violation {
 
 func (o *Order) rejectedChanges() []*Event {
 	return filter(o.Events, func(e *Event) bool {
-		return e.Shown.IsUndone() && e.Shown.Kind != "create" && (e.Shown.RejectedBy != "" || e.Shown.TimedOut)
+		return e.Shown.IsUndone() && e.Shown.Kind != "create" && (e.Shown.RejectedBy != "" || e.Shown.TimedOut || o.wasOrphaned(e))
 	})
+}
+
+// wasOrphaned reports whether a change was undone although its create stands, and another create may have been the cause.
+func (o *Order) wasOrphaned(e *Event) bool {
+	stands := func(c *Event) bool { return c.Shown.Kind == "create" && c.Undoing == 0 && c.Version <= e.Version }
+	mayBeCause := func(c *Event) bool { return c.Shown.Kind == "create" && c.Undoing != 0 && c.Version <= e.Version }
+	return e.Shown.Kind == "change" && slices.ContainsFunc(o.Events, stands) && slices.ContainsFunc(o.Events, mayBeCause)
+}
+
+// checkPartlyUndone checks that something remains, and that it is not simply the order's latest attempt.
+func (o *Order) checkPartlyUndone() *Violation {
+	if o.tookAny("skip") {
+		return nil
+	}
+	if len(o.leftovers()) == 0 {
+		return o.Violation("T1/partly-undone-without-effect", "nothing is in effect, and nobody has skipped a step")
+	}
+	for _, e := range o.Events {
+		mayReplaceIt := func(c *Event) bool { return c != e && c.Shown.Kind == "create" && c.Version >= e.Version }
+		isLatestAttempt := e.Type == story.Placed && o.counts(e) && !slices.ContainsFunc(o.Events, mayReplaceIt)
+		if isLatestAttempt && e.Shown.IsDone() && !o.mayBeCanceled(e) {
+			return o.Violation("T2/live-order-reads-partly-undone", "event %d has created the order, and no cancel covers it", e.Number)
+		}
+	}
+	return nil
 }
 
 // hasCompletedFrom reports whether an event of a type, with at least the given version, has completed.
