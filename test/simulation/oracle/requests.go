@@ -73,7 +73,9 @@ func (o *Order) prerequisites(e *Event, name string) []story.Call {
 func (o *Order) checkNotTooEarly(r Request) *Violation {
 	for _, name := range o.file(r.Call).Dependencies() {
 		calls := o.prerequisites(o.Event(r.Event), name)
-		hasSuccess := slices.ContainsFunc(calls, func(c story.Call) bool { return o.succeededBefore(c, r.Sent) })
+		hasSuccess := slices.ContainsFunc(o.Events, func(x *Event) bool {
+			return o.mayProvide(x, o.Event(r.Event), name) && o.succeededBefore(o.call(x, name), r.Sent)
+		})
 		for _, c := range calls {
 			switch {
 			case o.succeededBefore(c, r.Sent), o.isExcused(c), o.Step(c).Code == "superseded":
@@ -85,6 +87,15 @@ func (o *Order) checkNotTooEarly(r Request) *Violation {
 		}
 	}
 	return nil
+}
+
+// mayProvide reports whether a call of e may build on the call of x at the named destination. Unlike a prerequisite, x
+// may have arrived late.
+func (o *Order) mayProvide(x, e *Event, name string) bool {
+	if o.Project.Destination(name).Receives(e.Type) {
+		return x == e
+	}
+	return x.Version <= e.Version && o.createOf(x) == o.createOf(e) && x.Undoing == 0
 }
 
 func (o *Order) succeededBefore(c story.Call, m Moment) bool {
