@@ -88,7 +88,7 @@ WHERE saga_id IN (TABLE affected)`
 // benchSize returns the number of sagas.
 func benchSize(b *testing.B) int {
 	b.Helper()
-	n, err := strconv.Atoi(cmp.Or(os.Getenv("EBB_BENCH_SAGAS"), "10000000"))
+	n, err := strconv.Atoi(cmp.Or(os.Getenv("EBB_TEST_BENCH_SAGAS"), "10000000"))
 	require.NoError(b, err)
 	return n
 }
@@ -96,7 +96,7 @@ func benchSize(b *testing.B) int {
 // startBenchServer returns the DSN of a database with n sagas.
 func startBenchServer(b *testing.B, n int) string {
 	b.Helper()
-	kept := os.Getenv("EBB_BENCH_DATA")
+	kept := os.Getenv("EBB_TEST_BENCH_DATA")
 	server, err := pgserver.Start(b.Context(), pgserver.Config{
 		DataDir: cmp.Or(kept, b.TempDir()), Ephemeral: kept == "", Logger: slog.New(slog.DiscardHandler),
 		Settings: map[string]string{"max_wal_size": "8GB", "maintenance_work_mem": "1GB"},
@@ -149,8 +149,8 @@ func servicePool(b *testing.B, dsn string) *pgxpool.Pool {
 }
 
 // BenchmarkManySagas measures on-call queries against ten million sagas, of which 1,000 are unfinished, and
-// again during an outage that has delayed 50,000 more. EBB_BENCH_SAGAS overrides the first number.
-// EBB_BENCH_DATA names a directory that keeps the database for the next run.
+// again during an outage that has delayed 50,000 more. EBB_TEST_BENCH_SAGAS overrides the first number.
+// EBB_TEST_BENCH_DATA names a directory that keeps the database for the next run.
 func BenchmarkManySagas(b *testing.B) {
 	n := benchSize(b)
 	pool := servicePool(b, startBenchServer(b, n))
