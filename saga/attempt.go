@@ -166,3 +166,8 @@ func (s *Saga) isUnsentExtra(t *Step) bool {
 
 // MayBeDuplicate reports whether step t is parked because its whole event may duplicate another one.
 func (s *Saga) MayBeDuplicate(t *Step) bool { return t.Code == ReasonUncompared || s.isUnsentExtra(t) }
+
+// earlyExtraCreates returns the extra creates that sort before the standing create which they duplicate.
+func (a *Aggregate) earlyExtraCreates() []*Saga {
+	return slices.DeleteFunc(a.sagasOfKind(ExtraCreate), func(s *Saga) bool { return s.OutlivesCreate || a.createOf(s) != nil })
+}

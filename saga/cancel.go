@@ -101,6 +101,9 @@ func (a *Aggregate) decideCancel(env Env) bool {
 			a.keepOrAsk(env, first)
 			changed = true
 		case !a.awaitsPivot(covered):
+			if first.hasPendingOperatorCancel() { // later events were free to run while the pivot stood
+				covered = append(covered, a.dependentsOf(covered)...)
+			}
 			a.cancelAll(env, covered, a.CancelLimit, a.CancelReason)
 			changed = true
 		}
@@ -111,7 +114,7 @@ func (a *Aggregate) decideCancel(env Env) bool {
 // isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is applied late, such
 // as from a dead letter, may find one in an event that it does not cover.
 func (a *Aggregate) isLifecyclePastPivot(s *Saga) bool {
-	scope := a.cancelScopeOf(s)
+	scope := slices.Concat(a.earlyExtraCreates(), a.cancelScopeOf(s))
 	return slices.ContainsFunc(scope, (*Saga).isPivotEvent) || slices.ContainsFunc(forward(scope), (*Saga).pastPivot)
 }
 

@@ -34,10 +34,12 @@ const retryingStepsSQL = `SELECT * FROM (
 	CASE WHEN doubt <> '' AND response_kind <> 'polled' THEN interval '` + doubtThreshold + `' ELSE @late::interval END`
 
 // lookupErrorSQL is the HTTP status or the reason code with which the latest lookup of a step t has failed, or null. The step's
-// own failure is that of the request which left it in doubt.
+// own failure is that of the request which left it in doubt. An unmatched step also keeps its reason code.
 const lookupErrorSQL = `CASE WHEN (t.state = 'RESOLVING' OR t.looking_up) AND t.response_kind <> 'polled' THEN (
 	SELECT CASE WHEN NOT c.queried OR c.outcome <> 'UNKNOWN' THEN NULL
-		WHEN c.status >= 300 THEN c.status::text WHEN c.status = 0 THEN nullif(t.reason_code, '') END
+		WHEN c.status >= 300 THEN c.status::text
+		WHEN c.status = 0 AND t.reason_code = '` + string(saga.ReasonUnmatched) + `' THEN 'a connection error or a timeout'
+		WHEN c.status = 0 THEN nullif(t.reason_code, '') END
 	FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1
 ) END`
 

@@ -69,6 +69,7 @@ func (w *world) observeEvent(e *oracle.Event, s *saga.Saga) {
 		Kind: s.Kind.String(), State: s.ReportedState(), RejectedBy: sagastore.SagaView{Saga: s}.RejectedBy(),
 		RequiresAction: s.Attention != "", Canceled: s.Canceled(), TimedOut: s.TimedOut, Kept: s.Kept(),
 	}
+	e.WasExtra = e.WasExtra || s.Kind == saga.ExtraCreate
 	w.markProgress(e, e.Shown)
 	e.Steps = nil
 	for _, t := range s.Steps {

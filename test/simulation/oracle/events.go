@@ -66,11 +66,11 @@ func (o *Order) checkCompleted(e *Event) *Violation {
 
 // isGivenUp reports whether the operator has skipped a call that the order needs.
 func (o *Order) isGivenUp(c story.Call) bool {
-	last := o.lastAction(c, "skip", "not-needed")
+	last := o.lastAction(c, "skip")
 	kind := o.Event(c.Event).Shown.Kind
 	isDuplicate := kind == "extra_create" && !o.firstSent(c).Before(last.Taken)
 	isObsolete := last.Code == "superseded" && kind != "create" && o.file(c).OnRejected != "park"
-	return last.Action == "skip" && !isDuplicate && !isObsolete && !o.file(c).IsNotice()
+	return last.Taken != 0 && !o.took(c, "not-needed") && !isDuplicate && !isObsolete && !o.file(c).IsNotice()
 }
 
 // isExcused reports whether the files let an event complete without a call.

@@ -43,6 +43,8 @@ type Event struct {
 	Written         Moment
 	// DeadLetter reports that Ebb has refused the event.
 	DeadLetter bool
+	// WasExtra reports that Ebb has shown the event as an extra create. It may have begun a lifecycle since.
+	WasExtra bool
 
 	// Shown is what Ebb shows now, and Published is its latest outcome on the topic.
 	Shown, Published Outcome

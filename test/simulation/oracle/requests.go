@@ -30,6 +30,12 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 	if create == nil || !create.Undoing.Before(r.Sent) || o.isCancel(e) || o.actedOn(e) || o.followsRevivedEvent(e) {
 		return nil
 	}
+	mayBeItsCreate := func(c *Event) bool {
+		return c.Shown.Kind == "create" && c.Version == create.Version && !c.Undoing.Before(r.Sent)
+	}
+	if slices.ContainsFunc(o.Events, mayBeItsCreate) {
+		return nil
+	}
 	if len(o.cancels()) == 0 {
 		return o.Violation("T4/call-after-undone-create", "the %s was sent after event %d was undone", r.Call, create.Number)
 	}
@@ -59,6 +65,9 @@ func (o *Order) prerequisites(e *Event, name string) []story.Call {
 	d := o.Project.Destination(name)
 	if d.Receives(e.Type) {
 		return []story.Call{o.call(e, name)}
+	}
+	if o.Project.Source.NoLifecycle {
+		return nil
 	}
 	var calls []story.Call
 	for _, earlier := range o.earlierInLifecycle(e) {
@@ -109,7 +118,7 @@ func (o *Order) checkEventOrder(r Request) *Violation {
 	e := o.Event(r.Event)
 	for _, other := range o.Events {
 		c := o.call(other, r.At)
-		if !o.firstSent(c).Before(r.Sent) || e.Shown.Kind == "extra_create" || other.Shown.Kind == "extra_create" {
+		if !o.firstSent(c).Before(r.Sent) || e.WasExtra || other.WasExtra {
 			continue
 		}
 		if other.Version > e.Version && o.succeededBefore(c, r.Sent) {
@@ -133,7 +142,7 @@ func (o *Order) checkUndoOrder(r Request) *Violation {
 		sameEvent := later.Event == r.Event
 		completedLater := o.Confirmed[undone].Before(o.Confirmed[later.Call])
 		switch {
-		case !sameEvent && later.Parent != nil && later.Parent.Call == undone:
+		case !sameEvent && later.Parent != nil && later.Parent.Call == undone && later.Parent.State == Done:
 			return o.Violation("L/undone-before-follow-up", "the %s was sent while the %s built on it", r.Call, later.Call)
 		case !sameEvent || !completedLater:
 		case slices.Contains(o.file(later.Call).Dependencies(), r.At):
@@ -177,7 +186,7 @@ func (o *Order) checkOneCreate() *Violation {
 	}
 	effects := filter(o.effects(), func(r *Record) bool {
 		e := o.Event(r.Event)
-		isSecond := e.Shown.Kind == "extra_create" && o.actedOn(e) || o.took(r.Call, "manual")
+		isSecond := e.WasExtra && o.actedOn(e) || o.took(r.Call, "manual")
 		return e.Type == story.Placed && !isSecond && o.awaitedUndo(r, r.Ended+1)
 	})
 	for _, r := range effects {
