@@ -147,10 +147,11 @@ failovers: ## Run only the failovers of `make faults`; PostgreSQL 17 or later mu
 		{ echo 'put the bin directory of PostgreSQL 17 or later first in PATH' >&2; exit 1; }
 	$(MAKE) faults FAULTS_FLAGS="-run '$(FAILOVERS)' -outage 60s $(FAULTS_FLAGS)"
 
-# Each case starts a JVM.
+# Each case starts a JVM. Debezium does not read Ebb's own outbox, so the failovers of that database are not repeated.
 .PHONY: failovers-debezium
-failovers-debezium: ## Run them with Debezium instead of the relay, in containers
-	$(MAKE) failovers FAULTS_FLAGS="-parallel 2 -debezium $$(sed -n 's/^CONNECT_IMAGE=//p' .env) $(FAULTS_FLAGS)"
+failovers-debezium: ## Run those of a source's database with Debezium instead of the relay, in containers
+	$(MAKE) failovers FAILOVERS='Table/source_(lagging_standby_promoted|switchover|base_backup_restored)' \
+		FAULTS_FLAGS="-parallel 2 -debezium $$(sed -n 's/^CONNECT_IMAGE=//p' .env) $(FAULTS_FLAGS)"
 
 .PHONY: chaos
 chaos: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/recovery/republish"
 )
 
-// Connector is the Debezium connector, whose offsets refer to a slot that may have been lost. A nil
+// Connector is a source's Debezium connector, whose offsets refer to a slot that may have been lost. A nil
 // *Connector means that no connector is in use.
 type Connector struct {
 	Name  string          `json:"name"`
@@ -35,19 +35,18 @@ type Connector struct {
 
 // NoConnectorError means that Kafka Connect has no connector with the name.
 type NoConnectorError struct {
-	Name string
-	// Source is empty for the main connector.
+	Name   string
 	Source string
 }
 
 func (e *NoConnectorError) Error() string {
-	return fmt.Sprintf("connector %s does not exist in Kafka Connect; nothing was changed. "+
+	return fmt.Sprintf("connector %s does not exist in Kafka Connect; the source was left as it is. "+
 		"Run %s, which creates it, or pass --connect= if you use the relay", e.Name, suggest.Recover(e.Source).Code())
 }
 
-// FindConnector reads the state and position of the connector of a source, or of Ebb's own stream if source
-// is "". It returns a [*NoConnectorError] if the connector does not exist.
-func FindConnector(ctx context.Context, client *connector.Client, name, source string) (*Connector, error) {
+// findConnector reads the state and position of a source's connector. It returns a [*NoConnectorError] if the
+// connector does not exist.
+func findConnector(ctx context.Context, client *connector.Client, name, source string) (*Connector, error) {
 	status, err := client.Status(ctx, name)
 	if _, ok := errors.AsType[*connector.NotFoundError](err); ok {
 		// A running connector would recreate the slot and topics, and publish ahead of the lost
@@ -56,7 +55,7 @@ func FindConnector(ctx context.Context, client *connector.Client, name, source s
 	}
 	if err != nil {
 		return nil, fmt.Errorf(
-			"%w; nothing was changed. Run %s again when the connector is available, or pass --connect= if you use the relay",
+			"%w; the source was left as it is. Run %s again when the connector is available, or pass --connect= if you use the relay",
 			err, suggest.Recover(source).Code())
 	}
 	lsn, err := client.Position(ctx, name)
@@ -65,20 +64,6 @@ func FindConnector(ctx context.Context, client *connector.Client, name, source s
 	}
 	paused := status.Connector.State == connector.Paused
 	return &Connector{Name: name, State: status.OverallState(), client: client, lsn: lsn, paused: paused}, nil
-}
-
-// createOwnConnector creates the connector of Ebb's own stream if Kafka Connect has lost it. It stays
-// stopped until the stream is repaired.
-func (r *Recovery) createOwnConnector(ctx context.Context) (err error) {
-	cfg := r.cfg
-	if cfg.NewConnector == nil || cfg.Connector != nil {
-		return nil
-	}
-	if err := connector.CreateHalted(ctx, cfg.Connect, *cfg.NewConnector, cfg.DSN, nil); err != nil {
-		return err
-	}
-	r.cfg.Connector, err = FindConnector(ctx, cfg.Connect, cfg.NewConnector.NameOf(""), "")
-	return err
 }
 
 // CreateConnector creates the connector of a source if Kafka Connect has lost it. It stays stopped until
@@ -94,14 +79,14 @@ func (r *Recovery) CreateConnector(ctx context.Context, source string) error {
 }
 
 func createSourceConnector(ctx context.Context, cfg Config, source string) error {
-	if cfg.NewConnector == nil || !cfg.hasConnector(source) {
+	if cfg.NewConnectors == nil || !cfg.hasConnector(source) {
 		return nil
 	}
-	_, err := cfg.Connect.Config(ctx, cfg.NewConnector.NameOf(source))
+	_, err := cfg.Connect.Config(ctx, cfg.NewConnectors.NameOf(source))
 	if _, missing := errors.AsType[*connector.NotFoundError](err); !missing {
-		return nil // the plan reports any other error, if the source requires a repair
+		return nil // the plan reports any other error
 	}
-	return connector.CreateHalted(ctx, cfg.Connect, *cfg.NewConnector, cfg.DSN, cfg.Stream.Sources.Get(source))
+	return connector.CreateHalted(ctx, cfg.Connect, *cfg.NewConnectors, cfg.DSN, cfg.Stream.Sources.Get(source))
 }
 
 // hasConnector reports whether Debezium is meant to stream a source.
@@ -110,8 +95,8 @@ func (c Config) hasConnector(source string) bool {
 	return c.Connect != nil && slices.Contains(c.Stream.Sources.Names(), source) && v.HasStream() && !connector.NeedsRelay(v.Spec)
 }
 
-// Offset returns the WAL position up to which the connector had published when it was found, or 0.
-func (c *Connector) Offset() uint64 {
+// offset returns the WAL position up to which the connector had published when it was found, or 0.
+func (c *Connector) offset() uint64 {
 	if c == nil {
 		return 0
 	}
@@ -171,7 +156,7 @@ func (c *Connector) resume(ctx context.Context, cfg Config, d Decisions, source 
 		return nil
 	}
 	// An earlier run may have created the connector while the source's secret named a copy.
-	if !moved && source != "" && !d.Automatic {
+	if !moved && !d.Automatic {
 		current, err := connector.HasAddress(ctx, c.client, c.Name, cfg.Stream.Sources.Get(source).Spec)
 		if err != nil {
 			return err
@@ -200,7 +185,7 @@ func (c *Connector) resume(ctx context.Context, cfg Config, d Decisions, source 
 
 // resumeIntact is like resume, for a stream that has required no repair.
 func (c *Connector) resumeIntact(ctx context.Context, cfg Config, d Decisions, source string) error {
-	if source != "" && c.mayResume(d) {
+	if c.mayResume(d) {
 		if err := connector.CheckResume(ctx, cfg.Stream.Sources.Get(source).Spec, cfg.DSN, cfg.Stream.Slot); err != nil {
 			return err
 		}

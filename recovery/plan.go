@@ -99,9 +99,8 @@ func (p *Plan) Preview(ctx context.Context) (Result, error) {
 	own := republish.ForOwnOutbox
 	if out.required {
 		own = republish.ForRestoredOutbox
-		cfg.Stream.SlotInDoubt = cfg.Connector != nil && !p.From.IsZero()
 	}
-	stream := planStream(ctx, cfg, own(cfg.Stream), cfg.Connector)
+	stream := planStream(ctx, cfg, own(cfg.Stream), nil)
 	err := stream.preview(ctx)
 	out.Stream = stream.close(err)
 	if err != nil && !isPending(err) {
@@ -125,14 +124,11 @@ func (p *Plan) Preview(ctx context.Context) (Result, error) {
 // gaps from the journal.
 func (p *Plan) Apply(ctx context.Context, d Decisions) (Result, error) {
 	r := p.r
-	if err := r.createOwnConnector(ctx); err != nil {
-		return Result{}, err
-	}
 	report, err := r.restoreDatabase(ctx, p.Report, d)
 	if err != nil && !isPending(err) {
 		return Result{}, err
 	}
-	out := Result{Report: report, Stream: &StreamResult{Report: report.stream, Connector: r.cfg.Connector}}
+	out := Result{Report: report, Stream: &StreamResult{Report: report.stream}}
 	if isPending(err) { // the stream has lost events, so the later phases did not run
 		out.Changes = nil
 		out.Stream.fail(errors.Unwrap(err))
@@ -165,7 +161,7 @@ func (r *Recovery) repairOwnStream(ctx context.Context, earlier republish.Report
 	if earlier.Finished {
 		cfg.Stream.Since = time.Time{}
 	}
-	stream := planStream(ctx, cfg, republish.ForOwnOutbox(cfg.Stream), cfg.Connector)
+	stream := planStream(ctx, cfg, republish.ForOwnOutbox(cfg.Stream), nil)
 	err := stream.apply(ctx, d)
 	out := stream.close(err)
 	if isPending(err) {

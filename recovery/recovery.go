@@ -32,13 +32,10 @@ type Config struct {
 	// Stream describes the change streams from the outboxes to Kafka. For Plan, Stream.NothingLost asserts that
 	// Ebb's database has kept every commit. For PlanSource, it asserts that of the source's database.
 	Stream republish.Config
-	// Connector is nil if only the relay streams.
-	Connector *Connector
 	// Connect is the client for the connectors of sources. It is nil if only the relay streams.
 	Connect *connector.Client
-	// NewConnector, if set, is the configuration of the main connector, from which the connectors that Kafka
-	// Connect has lost are created. It requires Connect. Connector is then nil if it is among them.
-	NewConnector *connector.Config
+	// NewConnectors, if set, is used to create the connectors that Kafka Connect has lost. It requires Connect.
+	NewConnectors *connector.Settings
 	// InFlight is how long a request that was sent may still take effect.
 	InFlight time.Duration
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation,
@@ -390,20 +387,18 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 	return err
 }
 
-// restoreStream repairs Ebb's own stream as a phase of the database's recovery. It resets the stream's reader
-// even if there is no gap, and leaves it stopped.
+// restoreStream repairs Ebb's own stream as a phase of the database's recovery. It resets the relay's position
+// even if there is no gap.
 func (r *Recovery) restoreStream(ctx context.Context, out *Report, id *dbidentity.Identity, d Decisions) error {
 	if err := republish.MarkSources(ctx, r.cfg.Stream, !id.From.IsZero()); err != nil {
 		return err
 	}
-	cfg := r.cfg.Stream
-	cfg.SlotInDoubt = r.cfg.Connector != nil && !id.From.IsZero() && !d.Automatic
-	s := republish.ForRestoredOutbox(cfg)
+	s := republish.ForRestoredOutbox(r.cfg.Stream)
 	defer s.Close()
-	if err := s.Find(ctx, r.cfg.Connector.Offset()); err != nil {
+	if err := s.Find(ctx, 0); err != nil {
 		return err
 	}
-	err := s.Apply(ctx, d.AcceptLoss, func() error { return r.cfg.Connector.reset(ctx) })
+	err := s.Apply(ctx, d.AcceptLoss, nil)
 	out.stream = s.Report
 	if isPending(err) && s.Report.Finished { // the remaining gaps do not stop the stream
 		return nil

@@ -92,9 +92,9 @@ func planSourceStream(ctx context.Context, cfg Config, source string) *streamPla
 		return planStream(ctx, cfg, s, nil)
 	}
 	v := cfg.Stream.Sources.Get(source)
-	c, err := FindConnector(ctx, cfg.Connect, v.Stream(cfg.Stream.Slot).Connector, source)
+	c, err := findConnector(ctx, cfg.Connect, v.Stream(cfg.Stream.Slot).Connector, source)
 	plan := planStream(ctx, cfg, s, c)
-	plan.noConnector = err
+	plan.err = cmp.Or(plan.err, err)
 	return plan
 }
 
@@ -167,7 +167,7 @@ func repairSources(ctx context.Context, cfg Config, d Decisions) ([]*StreamResul
 		defer unlock()
 		createErr := createSourceConnector(ctx, cfg, source)
 		plan := planSourceStream(ctx, cfg, source)
-		plan.err = cmp.Or(plan.err, createErr)
+		plan.err = cmp.Or(createErr, plan.err)
 		if plan.err == nil && !audited && !d.Automatic {
 			plan.err = plan.stream.Verify(ctx, plan.connector.running())
 		}

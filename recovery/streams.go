@@ -45,37 +45,24 @@ type streamPlan struct {
 	stream    *republish.Stream
 	connector *Connector
 
-	// err is why the stream could not be checked.
+	// err is why the stream or its connector could not be checked.
 	err error
-	// noConnector is why its connector could not be found, which matters only if it requires a repair.
-	noConnector error
 }
 
 // planStream finds the gaps of a stream. It reads no rows and changes nothing.
 func planStream(ctx context.Context, cfg Config, s *republish.Stream, c *Connector) *streamPlan {
-	return &streamPlan{cfg: cfg, stream: s, connector: c, err: s.Find(ctx, c.Offset())}
+	return &streamPlan{cfg: cfg, stream: s, connector: c, err: s.Find(ctx, c.offset())}
 }
 
-// requiresRepair reports whether the stream has a gap. It returns an error if that is unknown, or if the
-// repair cannot begin.
-func (p *streamPlan) requiresRepair() (bool, error) {
-	if p.err != nil {
-		return false, p.err
-	}
-	if len(p.stream.Report.Reasons) == 0 {
-		return false, nil
-	}
-	return true, p.noConnector
-}
+func (p *streamPlan) hasGap() bool { return len(p.stream.Report.Reasons) > 0 }
 
 // preview adds the rows and the losses to the report. It returns errRequired unless the repair was merely
 // requested.
 func (p *streamPlan) preview(ctx context.Context) error {
-	required, err := p.requiresRepair()
-	if err != nil {
-		return err
+	if p.err != nil {
+		return p.err
 	}
-	if !required {
+	if !p.hasGap() {
 		return p.stream.CheckNewRows()
 	}
 	if err := p.stream.Preview(ctx); err != nil {
@@ -89,12 +76,11 @@ func (p *streamPlan) preview(ctx context.Context) error {
 
 // apply repairs the stream if it has a gap, and resumes its connector.
 func (p *streamPlan) apply(ctx context.Context, d Decisions) error {
-	required, err := p.requiresRepair()
-	if err != nil {
-		return err
+	if p.err != nil {
+		return p.err
 	}
 	s := p.stream
-	if !required {
+	if !p.hasGap() {
 		storeErr := s.StoreLocation(ctx)
 		connectorErr := p.connector.resetIfBehind(ctx, s.Slot())
 		if connectorErr == nil {

@@ -16,14 +16,13 @@ import (
 )
 
 type connectorCmd struct {
-	Stop    connectorStopCmd    `cmd:"" help:"Stop a connector, so that it releases its replication slot."`
-	Restart connectorRestartCmd `cmd:"" help:"Restart a connector and its task, or resume it if it is paused or stopped."`
+	Stop    connectorStopCmd    `cmd:"" help:"Stop a source's connector, so that it releases its replication slot."`
+	Restart connectorRestartCmd `cmd:"" help:"Restart a source's connector and its task, or resume it if it is paused or stopped."`
 }
 
-// connectFlags holds the address of Kafka Connect and the name of the connector.
+// connectFlags holds the address of Kafka Connect.
 type connectFlags struct {
 	Connect string `help:"Kafka Connect REST API URL, such as http://127.0.0.1:8083." env:"EBB_CONNECT_URL" placeholder:"URL" group:"Connection"`
-	Name    string `help:"Connector name. Defaults to ${connector}." placeholder:"NAME" group:"Connection"`
 }
 
 func (p connectFlags) client() (*connector.Client, error) {
@@ -38,34 +37,28 @@ func (p connectFlags) client() (*connector.Client, error) {
 	return client, nil
 }
 
-// mainConnector returns the name of the connector for Ebb's own database.
-func (p connectFlags) mainConnector(ns names.Namespace) string { return cmp.Or(p.Name, ns.Connector()) }
-
 // connectorFlags also holds the connectors' options.
 type connectorFlags struct {
 	connectFlags
 	Set map[string]string `help:"Set an option of all connectors. Options that prevent event loss cannot be overridden, and database.* and driver.* apply only to connectors that read Ebb's database." mapsep:"none" placeholder:"OPTION=VALUE"`
 }
 
-// config returns the configuration of the main connector.
-func (p connectorFlags) config(ns names.Namespace, slot string) (connector.Config, error) {
-	main := connector.Config{Namespace: ns, Name: p.Name, Slot: slot, Set: p.Set}
-	if _, err := main.Render(); err != nil {
-		return main, cmderr.Usage(err)
+// resolve returns the client for Kafka Connect and the connectors' settings. The client is nil if no flag is set.
+func (p connectorFlags) resolve(ns names.Namespace, slot string) (*connector.Client, connector.Settings, error) {
+	settings := connector.Settings{Namespace: ns, Slot: slot, Set: p.Set}
+	if p.Connect == "" && len(p.Set) == 0 {
+		return nil, settings, nil
 	}
-	return main, nil
+	if err := settings.Validate(); err != nil {
+		return nil, settings, cmderr.Usage(err)
+	}
+	client, err := p.client()
+	return client, settings, err
 }
 
 // configure returns cfg with Kafka Connect's settings, if there are any.
 func (p connectorFlags) configure(cfg provision.Config, ns names.Namespace, slot string) (_ provision.Config, err error) {
-	if p.Connect == "" && p.Name == "" && len(p.Set) == 0 {
-		return cfg, nil
-	}
-	cfg.Connector, err = p.config(ns, slot)
-	if err != nil {
-		return cfg, err
-	}
-	cfg.Connect, err = p.client()
+	cfg.Connect, cfg.Connectors, err = p.resolve(ns, slot)
 	return cfg, err
 }
 
@@ -74,15 +67,16 @@ func (p connectorFlags) configure(cfg provision.Config, ns names.Namespace, slot
 type connectorSelector struct {
 	namespaceFlag
 	DSN    string `help:"PostgreSQL connection string, used to verify the namespace and read the sources." env:"EBB_DSN" placeholder:"DSN" group:"Connection"`
-	Source string `help:"Use the connector of this source instead of the main one." placeholder:"NAME"`
+	Source string `help:"Source that the connector streams." placeholder:"NAME" required:"" nonempty:""`
 	Slot   string `help:"Replication slot of Ebb's database. Source connector names are derived from it. Defaults to ${slot}." placeholder:"NAME" group:"Connection"`
 }
 
-// sources reads the registered sources, and verifies that the selected one has a connector.
-func (s connectorSelector) sources(e *env, p connectFlags) (sources.Set, error) {
-	if s.Source != "" && p.Name != "" {
-		return nil, cmderr.Usage(errors.New("--name cannot be combined with --source: a source's connector is named after its slot"))
-	}
+func (s connectorSelector) connectorName() string {
+	return connector.Settings{Namespace: s.Namespace, Slot: s.Slot}.NameOf(s.Source)
+}
+
+// readSource returns the selected source. It returns an error unless that is registered and has a stream.
+func (s connectorSelector) readSource(e *env) (*sources.Spec, error) {
 	if s.DSN == "" {
 		return nil, cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
 	}
@@ -90,10 +84,11 @@ func (s connectorSelector) sources(e *env, p connectFlags) (sources.Set, error) 
 	if err != nil {
 		return nil, err
 	}
-	if v := set.Get(s.Source); s.Source != "" && (v.Removed || !v.HasStream()) {
+	v := set.Get(s.Source)
+	if v.Removed || !v.HasStream() {
 		return nil, &notFoundError{fmt.Errorf("no source %s with a connector of its own is registered; see `ebb source list`", s.Source)}
 	}
-	return set, nil
+	return v.Spec, nil
 }
 
 // registeredSources reads the sources over a connection of its own.
@@ -115,11 +110,8 @@ func (connectorStopCmd) Help() string {
 	return `Run it before you restore a database, because PostgreSQL cannot drop one whose slot is being read. The command returns once
 the connector's task has ended, and succeeds if there is no such connector. "ebb recover" resumes it.
 
-Without --source, it needs no database. Leave --dsn empty if Ebb's database is destroyed.
-
 Examples:
 
-  ebb admin connector stop
   ebb admin connector stop --source booking`
 }
 
@@ -128,13 +120,10 @@ func (c *connectorStopCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if c.Source != "" || c.DSN != "" {
-		if _, err := c.sources(e, c.connectFlags); err != nil {
-			return err
-		}
+	if _, err := c.readSource(e); err != nil {
+		return err
 	}
-	main := connector.Config{Namespace: c.Namespace, Name: c.Name, Slot: c.Slot}
-	result := connectorChange{Name: main.NameOf(c.Source), Action: "stop"}
+	result := connectorChange{Name: c.connectorName(), Action: "stop"}
 	err = connector.Halt(e.ctx, client, result.Name)
 	switch {
 	case cmderr.Is[*connector.NotFoundError](err):
@@ -179,24 +168,7 @@ to check the connector's status and diagnose failures.
 
 Examples:
 
-  ebb admin connector restart
   ebb admin connector restart --source booking`
-}
-
-// checkSource returns an error if the database belongs to another namespace, or if the connector of
-// --source must not resume.
-func (c *connectorRestartCmd) checkSource(e *env) error {
-	if c.Source == "" && c.DSN == "" {
-		return nil
-	}
-	set, err := c.sources(e, c.connectFlags)
-	if err != nil {
-		return err
-	}
-	if c.Source == "" {
-		return nil
-	}
-	return connector.CheckResume(e.ctx, set.Get(c.Source).Spec, c.DSN, cmp.Or(c.Slot, c.Namespace.Slot()))
 }
 
 func (c *connectorRestartCmd) Run(e *env) error {
@@ -204,11 +176,14 @@ func (c *connectorRestartCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if err := c.checkSource(e); err != nil {
+	spec, err := c.readSource(e)
+	if err != nil {
 		return err
 	}
-	main := connector.Config{Namespace: c.Namespace, Name: c.Name, Slot: c.Slot}
-	result := connectorChange{Name: main.NameOf(c.Source), Action: "restart"}
+	if err := connector.CheckResume(e.ctx, spec, c.DSN, cmp.Or(c.Slot, c.Namespace.Slot())); err != nil {
+		return err
+	}
+	result := connectorChange{Name: c.connectorName(), Action: "restart"}
 	resumed, err := connector.RestartOrResume(e.ctx, client, result.Name)
 	if err != nil {
 		return err

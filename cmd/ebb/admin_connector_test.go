@@ -18,27 +18,42 @@ import (
 	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
-// applyArgs returns the arguments of `ebb apply` for a new installation without files.
-func applyArgs(t *testing.T, fake *connecttest.Server) []string {
+// connectorFixture is an installation with the source booking, whose connector does not exist yet.
+type connectorFixture struct {
+	name string // of the connector
+	// apply and restart are the arguments of `ebb apply` and `ebb admin connector restart --source booking`.
+	apply, restart []string
+}
+
+func newConnectorFixture(t *testing.T, fake *connecttest.Server) connectorFixture {
 	t.Helper()
-	return []string{"apply", "--connect", fake.URL, "--dsn", testkit.DB(t, sagastore.Migrate), "--brokers", testkit.Kafka(t, nil)[0]}
+	dsn := testkit.DB(t, sagastore.Migrate)
+	slot := testkit.Name(t, "slot")
+	execSQL(t, testkit.Pool(t, dsn), "CREATE TABLE public.outbox (id int PRIMARY KEY, aggregateid text, type text, payload json)")
+	dir := dirWith(t, "aggregate: booking\noutbox: {table: public.outbox}\n")
+	apply := []string{"apply", "--dsn", dsn, "--slot", slot, "--brokers", testkit.Kafka(t, nil)[0]}
+	requireExit(t, exitOK, append(apply, "--sources", dir)...)
+	return connectorFixture{
+		name:    names.SourceStream(slot, "booking").Connector,
+		apply:   append(apply, "--connect", fake.URL),
+		restart: []string{"admin", "connector", "restart", "--source", "booking", "--connect", fake.URL, "--dsn", dsn, "--slot", slot},
+	}
 }
 
 func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	fake := connecttest.Start(t)
-	at := []string{"--connect", fake.URL}
-	base := applyArgs(t, fake)
+	f := newConnectorFixture(t, fake)
 	apply := func(args ...string) (int, string, string) {
-		return ebb(t, slices.Concat(base, args)...)
+		return ebb(t, slices.Concat(f.apply, args)...)
 	}
 
 	status, stdout, stderr := apply("--dry-run")
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "would be added")
 	require.Contains(t, stdout, "+ database.password = ${env:EBB_CDC_PASSWORD}")
-	status, _, stderr = ebb(t, append([]string{"admin", "connector", "restart"}, at...)...)
+	status, _, stderr = ebb(t, f.restart...)
 	require.Equal(t, exitNotFound, status)
 	require.Contains(t, stderr, "run `ebb apply` to create it")
 
@@ -48,7 +63,7 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	fake.Unlock()
 	status, stdout, stderr = apply()
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox added, RUNNING")
+	require.Contains(t, stdout, "connector "+f.name+" added, RUNNING")
 	require.NotContains(t, stdout, "database.password")
 
 	invalid := func(options map[string]string) {
@@ -63,10 +78,10 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	doc := parseJSONLines(t, stdout)[0]
 	require.Equal(t, "unchanged", doc["action"])
 	require.Empty(t, doc["changes"])
-	require.Equal(t, 1, fake.Called("PUT /connectors/ebb-outbox/config"), "an unchanged config is not written")
+	require.Equal(t, 1, fake.Called("PUT /connectors/"+f.name+"/config"), "an unchanged config is not written")
 
 	fake.Lock()
-	fake.Configs["ebb-outbox"]["database.password"] = "written-by-hand"
+	fake.Configs[f.name]["database.password"] = "written-by-hand"
 	fake.Unlock()
 	status, stdout, stderr = apply("--set", "max.batch.size=4096")
 	require.Equal(t, exitOK, status, stderr)
@@ -82,11 +97,12 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 	fake.Lock()
 	fake.Invalid = map[string]string{"database.hostname": "unknown host"}
 	fake.Unlock()
-	status, stdout, stderr := ebb(t, applyArgs(t, fake)...)
+	f := newConnectorFixture(t, fake)
+	status, stdout, stderr := ebb(t, f.apply...)
 	require.Equal(t, exitUsage, status)
-	require.Equal(t, "connector ebb-outbox failed\n", stdout)
+	require.Equal(t, "connector "+f.name+" failed\n", stdout)
 	require.Contains(t, stderr, "database.hostname: unknown host")
-	require.Zero(t, fake.Called("PUT /connectors/ebb-outbox/config"))
+	require.Zero(t, fake.Called("PUT /connectors/"+f.name+"/config"))
 
 	for want, option := range map[string]string{
 		"alter or delay events":        "producer.override.max.in.flight.requests.per.connection=5",
@@ -98,10 +114,10 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 		require.NotContains(t, stderr, "hunter2")
 	}
 	for want, args := range map[string][]string{
-		"set EBB_CONNECT_URL":       nil,
-		"invalid Kafka Connect URL": {"--connect", "connect:8083"},
+		"set EBB_CONNECT_URL":       {"--source", "booking"},
+		"--source":                  {"--connect", fake.URL},
+		"invalid Kafka Connect URL": {"--connect", "connect:8083", "--source", "booking"},
 		"set EBB_DSN":               {"--connect", fake.URL, "--source", "booking"},
-		"cannot be combined":        {"--connect", fake.URL, "--name", "other", "--source", "booking"},
 	} {
 		status, _, stderr := ebb(t, append([]string{"admin", "connector", "stop"}, args...)...)
 		require.Equal(t, exitUsage, status)
@@ -116,28 +132,23 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	fake.Lock()
 	fake.StartupTrace = "org.apache.kafka.connect.errors.ConnectException: outer\n\tat a.B(C.java:1)\nCaused by: slot is gone"
 	fake.Unlock()
-	at := []string{"--connect", fake.URL}
-	run := func(args ...string) (int, string, string) {
-		return ebb(t, append(append([]string{"admin", "connector"}, args...), at...)...)
-	}
-	status, stdout, stderr := ebb(t, append(applyArgs(t, fake), "--json")...)
+	f := newConnectorFixture(t, fake)
+	status, stdout, stderr := ebb(t, append(f.apply, "--json")...)
 	require.Equal(t, exitFailed, status)
 	require.Equal(t, "FAILED", parseJSONLines(t, stdout)[0]["state"])
-	require.Contains(t, stderr, "slot is gone; fix the cause, then run `ebb admin connector restart`")
+	require.Contains(t, stderr, "slot is gone; fix the cause, then run `ebb admin connector restart --source booking`")
 	fake.Lock()
 	fake.StartupTrace = ""
 	fake.Unlock()
-	status, stdout, stderr = run("restart")
+	status, stdout, stderr = ebb(t, f.restart...)
 	require.Equal(t, exitOK, status, stderr)
-	require.Equal(t, "connector ebb-outbox: restart\n", stdout)
+	require.Equal(t, "connector "+f.name+": restart\n", stdout)
 	client, err := connector.NewClient(fake.URL, http.DefaultClient)
 	require.NoError(t, err)
-	require.NoError(t, client.Stop(t.Context(), names.Default.Connector()))
-	status, stdout, stderr = run("restart")
+	require.NoError(t, client.Stop(t.Context(), f.name))
+	status, stdout, stderr = ebb(t, f.restart...)
 	require.Equal(t, exitOK, status, stderr)
-	require.Equal(t, "connector ebb-outbox: resume\n", stdout)
-	status, _, _ = run("restart", "--name", "other")
-	require.Equal(t, exitNotFound, status)
+	require.Equal(t, "connector "+f.name+": resume\n", stdout)
 }
 
 func TestConnectorApply_FollowsSources(t *testing.T) {
@@ -199,10 +210,8 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	require.Contains(t, out, "`ebb recover --source b`", "Debezium must not create a missing slot")
 	require.Contains(t, out, name+" added, RUNNING")
 	require.NotContains(t, out, "theirs")
-	require.Equal(t, `ebb\.outbox`, tables(names.Default.Connector()))
 	require.Equal(t, `hotel\.outbox`, tables(name))
 
-	require.Equal(t, "connector ebb-outbox: stop\n", run(exitOK, "stop", "--dsn", dsn))
 	for _, source := range []string{"a", "b"} {
 		register("aggregate: "+source+"\noutbox: {table: a.outbox}", true)
 	}

@@ -63,14 +63,14 @@ type runCmd struct {
 	Compensator compensatorCmd `cmd:"" help:"Run the compensator, which undoes the steps of rejected or canceled aggregates."`
 	Relay       relayCmd       `cmd:"" help:"Stream outbox events from PostgreSQL to Kafka."`
 	Console     consoleCmd     `cmd:"" help:"Run the web console for diagnosing and resolving problems."`
-	Monitor     monitorCmd     `cmd:"" help:"Monitor the replication slot, connector, event delivery and destination backlogs, and delete expired data."`
+	Monitor     monitorCmd     `cmd:"" help:"Monitor the replication slots, connectors, event delivery and destination backlogs, and delete expired data."`
 	Simulator   simulatorCmd   `cmd:"" help:"Run simulated destinations and inspect their rates and ledger."`
 	Demo        demoCmd        `cmd:"" help:"Create sample orders, some of which are rejected, and verify their outcomes against the simulator."`
 }
 
 type adminCmd struct {
 	Migrate   migrateCmd   `cmd:"" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
-	Connector connectorCmd `cmd:"" help:"Stop or restart a Debezium connector in Kafka Connect."`
+	Connector connectorCmd `cmd:"" help:"Stop or restart a source's Debezium connector in Kafka Connect."`
 	Erase     eraseCmd     `cmd:"" help:"Erase a customer's data from all tables."`
 	Retention retentionCmd `cmd:"" help:"Delete finished aggregates, outbox rows and other data older than the retention period."`
 	Ready     readyCmd     `cmd:"" help:"Check whether a service is ready, for use as a container health check."`
@@ -194,7 +194,6 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int), extra ..
 		typeMapper(timetext.ParseDuration),
 		kong.Vars{
 			"version": "ebb " + version(), "sources": apply.SourceDir, "destinations": apply.DestinationDir,
-			"connector": "[NAMESPACE-]" + names.Default.Connector(),
 			"states":    inspect.TermNamed("state").DescribeChoices(),
 			"steps":     inspect.TermNamed("step").DescribeChoices(),
 			"in_flight": recovery.DefaultInFlight.String(),

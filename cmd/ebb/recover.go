@@ -11,7 +11,6 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/recovery/republish"
@@ -81,9 +80,9 @@ Rows written before their source was added, or older than the retention period, 
 its order within its aggregate is unknown, its event is held. The aggregate then waits, with any new events, until you
 retry or dismiss the event with "ebb dlq". The rest of the source resumes.
 
-If the Kafka Connect URL is set, the connector of a stream that needs a repair is stopped, and its offsets are deleted. A
+If the Kafka Connect URL is set, the connector of a source that needs a repair is stopped, and its offsets are deleted. A
 connector that Kafka Connect has lost is created. Each stopped connector is resumed once its stream is complete, whoever
-stopped it, unless it was paused or a relay is running. Pass --connect= if you use the relay.
+stopped it, unless it was paused or a relay streams its source. Pass --connect= if you use only the relay.
 
 Exits 0 if everything was restored or accepted, 1 if losses or foreign results are listed, and 5 if the database is
 rejected, services are still running, or Kafka contradicts --nothing-lost. Exits 6 if only held events remain; services
@@ -109,8 +108,8 @@ func (c *recoverCmd) Run(e *env) error {
 	if c.InFlight <= 0 {
 		return cmderr.Usage(errors.New("--in-flight must be positive"))
 	}
-	if c.Source != "" && (c.Takeover || c.Name != "") {
-		return cmderr.Usage(errors.New("--takeover and --name apply to Ebb's database and cannot be combined with --source"))
+	if c.Source != "" && c.Takeover {
+		return cmderr.Usage(errors.New("--takeover applies to Ebb's database and cannot be combined with --source"))
 	}
 	if err := c.validateForeign(); err != nil {
 		return cmderr.Usage(err)
@@ -124,7 +123,7 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer stop()
-	newConnector, err := c.newConnector()
+	client, settings, err := connectorFlags{c.connectFlags, c.Set}.resolve(c.Namespace, c.Slot)
 	if err != nil {
 		return err
 	}
@@ -143,20 +142,12 @@ func (c *recoverCmd) Run(e *env) error {
 		}
 		defer unlock()
 	}
-	if err := c.recordMissingSlot(e, s); err != nil {
-		return err
-	}
-	client, ownConnector, err := c.connector(e)
-	if err != nil {
-		return err
-	}
 	cfg, err := c.config(e, s)
 	if err != nil {
 		return err
 	}
 	cfg.Connect = client
-	cfg.Connector = ownConnector
-	cfg.NewConnector = newConnector
+	cfg.NewConnectors = &settings
 	if e.live {
 		cfg.Progress = c.bar.update
 	}
@@ -251,38 +242,6 @@ func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
 	}
 	c.Slot = c.slot(c.connFlags)
 	return e.reopenInfra(&c.connFlags, c.Slot)
-}
-
-// connector returns the Kafka Connect client and, without --source, the connector of Ebb's own stream.
-// Both are nil if no Kafka Connect address is set. The connector is also nil if the recovery will create it.
-func (c *recoverCmd) connector(e *env) (*connector.Client, *recovery.Connector, error) {
-	if c.Connect == "" {
-		return nil, nil, nil
-	}
-	client, err := c.client()
-	if err != nil {
-		return client, nil, err
-	}
-	if c.Source != "" {
-		return client, nil, nil
-	}
-	own, err := recovery.FindConnector(e.ctx, client, c.mainConnector(c.Namespace), "")
-	if cmderr.Is[*recovery.NoConnectorError](err) && !c.DryRun {
-		return client, nil, nil
-	}
-	return client, own, err
-}
-
-// newConnector returns the configuration from which lost connectors are created, or nil without Kafka Connect.
-func (c *recoverCmd) newConnector() (*connector.Config, error) {
-	if c.Connect == "" && len(c.Set) > 0 {
-		return nil, cmderr.Usage(errors.New("--set requires Kafka Connect: set EBB_CONNECT_URL or use --connect"))
-	}
-	if c.Connect == "" {
-		return nil, nil
-	}
-	main, err := connectorFlags{c.connectFlags, c.Set}.config(c.Namespace, c.Slot)
-	return &main, err
 }
 
 // session opens an operator session with its own application name, so that its connections are not

@@ -9,17 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/project"
-	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
 // After Kafka loses its data, Connect reports the cached status but fails every change.
 func TestRecover_ReportsStalledConnect(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	r := newRecoveryFixture(t)
+	r := newLostSlotFixture(t)
 	stalled := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.Method == http.MethodGet {
 			http.Redirect(w, req, r.connect.URL+req.URL.Path, http.StatusFound)
@@ -33,30 +32,10 @@ func TestRecover_ReportsStalledConnect(t *testing.T) {
 	}))
 	defer stalled.Close()
 
-	status, _, stderr := ebb(t, append([]string{"recover", "--connect", stalled.URL}, r.args...)...)
+	status, _, stderr := ebb(t, append([]string{"recover", "--source", "booking", "--connect", stalled.URL}, r.args...)...)
 	require.Equal(t, exitUnreachable, status, stderr)
 	require.Contains(t, stderr, "restart the Kafka Connect workers")
 	require.NotRegexp(t, "address (is )?from", stderr, "the error must not blame the broker address")
-}
-
-func TestConnectorStop_NeedsNoDatabase(t *testing.T) {
-	t.Parallel()
-	fake := connecttest.Start(t)
-	stop := []string{"admin", "connector", "stop", "--connect", fake.URL, "--dsn="}
-	stdout, _ := requireExit(t, exitOK, stop...)
-	require.Equal(t, "connector ebb-outbox: not found\n", stdout)
-
-	client, err := connector.NewClient(fake.URL, http.DefaultClient)
-	require.NoError(t, err)
-	_, err = connector.ApplyMain(t.Context(), client, connector.Config{}, connector.ApplyOptions{})
-	require.NoError(t, err)
-	for range 2 {
-		stdout, _ = requireExit(t, exitOK, stop...)
-		require.Equal(t, "connector ebb-outbox: stop\n", stdout)
-	}
-	status, err := client.Status(t.Context(), "ebb-outbox")
-	require.NoError(t, err)
-	require.Equal(t, connector.Stopped, status.OverallState())
 }
 
 func TestRecover_ComparesSlotWithConnectorOffsets(t *testing.T) {
@@ -65,8 +44,8 @@ func TestRecover_ComparesSlotWithConnectorOffsets(t *testing.T) {
 	r := newRecoveryFixture(t)
 	status, _, stderr := r.recover("--accept-loss")
 	require.Equal(t, exitOK, status, stderr)
-	db := testkit.Pool(t, r.args[1])
-	slot := r.args[3]
+	db := r.addSource("booking")
+	slot := names.SourceStream(r.slot(), "booking").Slot
 	_, err := db.Exec(t.Context(), "CHECKPOINT") // flushes WAL for the slot to advance over
 	require.NoError(t, err)
 	var confirmed uint64

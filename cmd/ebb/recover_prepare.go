@@ -5,12 +5,10 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/migrate"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/store/sagastore"
-	"github.com/ebbline/ebb/store/service"
 )
 
 // migrate applies the migrations that a backup from before an upgrade lacks. Unlike `ebb admin migrate`, it
@@ -53,20 +51,4 @@ func (c *recoverCmd) setUpEmptyDatabase(e *env) error {
 	}
 	_, err := setup.Migrate(e.ctx, c.DSN, c.Namespace, c.Slot)
 	return err
-}
-
-// recordMissingSlot stores the gap of Ebb's own stream if its slot is missing. Debezium may create the slot at any
-// time, such as while the operator considers a question of this run, and that would remove the evidence.
-func (c *recoverCmd) recordMissingSlot(e *env, s *service.Session) error {
-	if c.DryRun || c.Connect == "" || c.Source != "" {
-		return nil
-	}
-	stream, err := cdc.Check(e.ctx, s.Pool, s.Pool, cdc.OwnStream(c.Slot), nil)
-	if err != nil {
-		return err
-	}
-	if stream.Slot.Exists {
-		return nil
-	}
-	return stream.RecordGaps(e.ctx, s.Pool)
 }

@@ -30,25 +30,19 @@ func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
 	default:
 		fmt.Fprintf(w, "the database matches Kafka (%s)\n", r.Server)
 	}
-	c.printOwnStream(w, r)
+	printOwnStream(w, r.Stream)
 	for _, s := range r.Sources {
 		c.printSource(w, s)
 	}
 	printComparison(w, r.Rows)
 }
 
-func (c *recoverCmd) printOwnStream(w io.Writer, r recovery.Result) {
-	s := r.Stream
+func printOwnStream(w io.Writer, s *recovery.StreamResult) {
 	if len(s.Reasons) > 0 {
 		fmt.Fprintf(w, "%s: %s\n", audit.StreamName(""), strings.Join(s.Reasons, "; "))
 		fmt.Fprintf(w, "rows %s: %d\n", republishVerb(s), s.Events)
 	}
 	printLosses(w, s)
-	if con := s.Connector; con != nil && c.DryRun && (r.Reason != "" || len(s.Reasons) > 0) {
-		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", con.Name, con.State)
-	} else if r.Report.Err() == nil {
-		printConnectorState(w, s)
-	}
 }
 
 func republishVerb(s *recovery.StreamResult) string {

@@ -8,12 +8,9 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/names"
@@ -56,7 +53,7 @@ func (r *recoveryFixture) stateOf(source string) connector.State {
 	return r.connect.Statuses[r.connectorOf(source)].Connector.State
 }
 
-func TestRecover_ReplacesLostSchemasAndConnector(t *testing.T) {
+func TestRecover_ReplacesLostSchemas(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
@@ -64,16 +61,23 @@ func TestRecover_ReplacesLostSchemasAndConnector(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = registry.Close() })
 	r.args[len(r.args)-1] = registry.URL()
-	r.connect = connecttest.Start(t)
 	for range 2 { // the first has registered nothing
 		require.Contains(t, r.requireRecovery(exitFailed, "--dry-run"), "not registered")
 	}
 
-	r.crashAt("recover.begun")
-	require.Equal(t, connector.Stopped, r.state(), "it must not stream before the recovery")
-	require.Zero(t, r.connect.Called("PUT /connectors/ebb-outbox/config"), "this endpoint starts a new connector")
 	r.requireRecovery(exitOK)
-	require.Equal(t, connector.Running, r.state())
+}
+
+func TestRecover_ReplacesLostConnector(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	r := newLostSlotFixture(t)
+	r.connect = connecttest.Start(t)
+	r.crashAt("republish.recorded")
+	require.Equal(t, connector.Stopped, r.stateOf("booking"), "it must not stream before the recovery")
+	require.Zero(t, r.connect.Called("PUT /connectors/"+r.connectorOf("booking")+"/config"), "this endpoint starts a new connector")
+	r.requireRecovery(exitOK)
+	require.Equal(t, connector.Running, r.stateOf("booking"))
 }
 
 func TestRecover_MigratesOlderBackup(t *testing.T) {
@@ -109,44 +113,6 @@ func TestRecover_EmptyDatabaseRequiresTakeover(t *testing.T) {
 	require.Contains(t, r.requireRecovery(exitFailed, "--takeover", "--dry-run"), "the database is empty")
 	require.True(t, queryBool(t, r.db(), "SELECT to_regnamespace('ebb') IS NULL"))
 	require.Contains(t, r.requireRecovery(exitOK, "--takeover", "--accept-loss"), "services can be started")
-}
-
-// After a physical restore, a slot that Debezium has created looks like the original.
-func TestRecover_ResendsRowsThatRecreatedSlotSkipped(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	r := newRecoveryFixture(t)
-	db := r.db()
-	execSQL(t, db, "SELECT pg_drop_replication_slot('"+r.slot()+"')")
-	_, err := db.Exec(t.Context(), `INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
-		VALUES ($1, 'saga', '1', 'X', '', 0, 1)`, uuid.Must(uuid.NewV7()))
-	require.NoError(t, err)
-	execSQL(t, db, "SELECT pg_create_logical_replication_slot('"+r.slot()+"', 'pgoutput')")
-
-	require.Contains(t, r.requireRecovery(exitFailed, "--dry-run"), "rows to republish: 1")
-	r.requireRecovery(exitOK)
-	client, err := kgo.NewClient(kgo.SeedBrokers(r.args[5]), kgo.ConsumeTopics(testkit.TopicSaga))
-	require.NoError(t, err)
-	defer client.Close()
-	records := client.PollFetches(testkit.Context(t)).Records()
-	require.Len(t, records, 1)
-	require.Equal(t, "1", string(records[0].Key))
-}
-
-func TestRecover_RecordsMissingSlotBeforeFailing(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	r := newRecoveryFixture(t)
-	execSQL(t, r.db(), "SELECT pg_drop_replication_slot('"+r.slot()+"')")
-	recorded := func() bool {
-		gaps, err := cdc.OpenGaps(t.Context(), r.db())
-		require.NoError(t, err)
-		return gaps.Has(cdc.SlotLost)
-	}
-	r.requireRecovery(exitFailed, "--dry-run")
-	require.False(t, recorded())
-	r.requireRecovery(exitUnreachable, "--connect", "http://127.0.0.1:1")
-	require.True(t, recorded())
 }
 
 func TestRecover_ResumesEachSourceThatIsComplete(t *testing.T) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
-// recoveryFixture is a fixture with a restored database, Kafka, a registry and a running connector.
+// recoveryFixture is a fixture with a restored database, Kafka, a registry and Kafka Connect.
 type recoveryFixture struct {
 	t       *testing.T
 	connect *connecttest.Server
@@ -33,19 +32,22 @@ func newRecoveryFixture(t *testing.T) *recoveryFixture {
 	r := &recoveryFixture{
 		t, connecttest.Start(t), []string{"--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
 	}
-	for _, args := range [][]string{
-		{"admin", "migrate", "--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
-		{"apply", "--connect", r.connect.URL, "--dsn", dsn, "--slot", slot, "--brokers", brokers[0]},
-	} {
-		status, _, stderr := ebb(t, args...)
-		require.Equal(t, exitOK, status, stderr)
-	}
+	requireExit(t, exitOK, append([]string{"admin", "migrate"}, r.args...)...)
 	guard, err := dbidentity.New(dbidentity.Config{Env: testkit.Env(testkit.Pool(t, dsn), brokers...)})
 	require.NoError(t, err)
 	require.NoError(t, guard.Verify(t.Context()))
 	guard.Close()
 	_, err = testkit.Pool(t, dsn).Exec(t.Context(), "UPDATE ebb.database_identities SET timeline = timeline + 1")
 	require.NoError(t, err)
+	return r
+}
+
+// newLostSlotFixture returns a recovered installation. Its source booking has a running connector, but has lost its slot.
+func newLostSlotFixture(t *testing.T) *recoveryFixture {
+	t.Helper()
+	r := newRecoveryFixture(t)
+	r.requireRecovery(exitOK)
+	execSQL(t, r.addSource("booking"), "SELECT pg_drop_replication_slot('"+names.SourceStream(r.slot(), "booking").Slot+"')")
 	return r
 }
 
@@ -62,69 +64,54 @@ func (r *recoveryFixture) crashAt(point string) {
 	harness.NewInstallation(r.t, "EBB_FAILPOINTS="+point+"=kill").StartCommand(args...).AwaitKilled(point)
 }
 
-func (r *recoveryFixture) state() connector.State {
-	r.connect.Lock()
-	defer r.connect.Unlock()
-	return r.connect.Statuses[names.Default.Connector()].Connector.State
-}
-
-// TestRecover_StopsConnector checks that, wherever the recovery is killed, the connector is stopped
-// before the slot changes and its offsets are deleted before any service starts. It resumes once
-// the recovery has finished.
+// Wherever the recovery is killed, the connector is stopped and its offsets are deleted before the slot changes.
 func TestRecover_StopsConnector(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	r := newRecoveryFixture(t)
-	forgotten := func() int { return r.connect.Called("DELETE /connectors/ebb-outbox/offsets") }
-	status, stdout, stderr := r.recover("--dry-run")
-	require.Equal(t, exitFailed, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox is RUNNING: it will be stopped and its offsets deleted", stderr)
-	r.crashAt("recover.begun")
-	require.Equal(t, connector.Running, r.state())
+	r := newLostSlotFixture(t)
+	name := r.connectorOf("booking")
+	r.requireRecovery(exitFailed, "--dry-run")
 	r.crashAt("republish.recorded")
-	require.Equal(t, connector.Running, r.state())
-	points := []string{"republish.stopped", "republish.slot", "republish.sent", "republish.accepted", "recover.stream", "recover.groups"}
-	for n, point := range points {
+	require.Equal(t, connector.Running, r.stateOf("booking"))
+	for n, point := range []string{"republish.stopped", "republish.slot", "republish.sent", "recover.connector"} {
 		r.crashAt(point)
-		require.Equal(t, connector.Stopped, r.state(), point)
-		require.Equal(t, n+1, forgotten(), point)
+		require.Equal(t, connector.Stopped, r.stateOf("booking"), point)
+		require.Equal(t, n+1, r.connect.Called("DELETE /connectors/"+name+"/offsets"), point)
 	}
 
-	status, stdout, stderr = r.recover("--reason", "restored")
-	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox was restarted")
-	require.Equal(t, connector.Running, r.state())
-
-	status, _, stderr = ebb(t, "admin", "connector", "stop", "--connect", r.connect.URL, "--dsn", r.args[1], "--slot", r.args[3])
-	require.Equal(t, exitOK, status, stderr)
-	status, stdout, stderr = r.recover("--reason", "killed just before exit")
-	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox was resumed")
-	status, stdout, stderr = r.recover("--reason", "again", "--json")
-	require.Equal(t, exitOK, status, stderr)
-	require.Equal(t, map[string]any{"name": "ebb-outbox", "state": "RUNNING", "offsetsDeleted": false},
-		parseJSONLines(t, stdout)[0]["stream"].(map[string]any)["connector"])
-	require.Equal(t, connector.Running, r.state(), "the connector is untouched if the database is healthy")
+	require.Contains(t, r.requireRecovery(exitOK), "connector "+name+" was resumed")
+	require.NotContains(t, r.requireRecovery(exitOK), name, "the connector of a healthy source is left alone")
+	require.Equal(t, connector.Running, r.stateOf("booking"))
 }
 
-// Connector problems must be reported before anything is changed.
-func TestRecover_RequiresConnector(t *testing.T) {
+func TestRecover_ResumesConnectorWhileRelayRuns(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	r := newLostSlotFixture(t)
+	relay := harness.NewInstallation(t).NewService("relay", append([]string{"--connect", r.connect.URL}, r.args...)...)
+	relay.Launch()
+	relay.AwaitReady()
+	db := r.db()
+	testkit.Eventually(t, func() (bool, string) {
+		return queryBool(t, db, "SELECT EXISTS (SELECT FROM ebb.services)"), "the relay has sent no heartbeat"
+	})
+
+	require.Contains(t, r.requireRecovery(exitOK), "was restarted from its slot")
+	require.Equal(t, connector.Running, r.stateOf("booking"))
+}
+
+func TestRecover_OnlySourcesRequireConnect(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
-	fake := connecttest.Start(t)
-	for _, c := range []struct {
-		args   []string
-		status int
-		says   string
-	}{
-		{[]string{"--connect", "http://127.0.0.1:1"}, exitUnreachable, "nothing was changed. Run `ebb recover` again"},
-		{[]string{"--connect", fake.URL, "--dry-run"}, exitNotFound, "Run `ebb recover`, which creates it"},
-	} {
-		status, _, stderr := ebb(t, slices.Concat([]string{"recover", "--reason", "x"}, r.args, c.args)...)
-		require.Equal(t, c.status, status, stderr)
-		require.Contains(t, stderr, c.says)
-	}
+	const down = "--connect=http://127.0.0.1:1"
+	require.Contains(t, r.requireRecovery(exitOK, down), "services can be started")
+
+	r.addSource("booking")
+	require.Contains(t, r.requireRecovery(exitFailed, down), "Run `ebb recover --source booking` again")
+	r.requireRecovery(exitUnreachable, down, "--source", "booking")
+	r.connect = connecttest.Start(t)
+	require.Contains(t, r.requireRecovery(exitNotFound, "--source", "booking", "--dry-run"), "which creates it")
 }
 
 // EBB_CONNECT_URL applies to every command, even when the relay is streaming instead of Kafka
@@ -132,9 +119,8 @@ func TestRecover_RequiresConnector(t *testing.T) {
 func TestRecover_WithoutConnector(t *testing.T) {
 	testkit.Slow(t)
 	t.Setenv("EBB_CONNECT_URL", "http://127.0.0.1:1")
-	r := newRecoveryFixture(t)
-	status, stdout, stderr := ebb(t, append([]string{"recover", "--connect=", "--reason", "restored"}, r.args...)...)
-	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "services can be started")
-	require.Equal(t, connector.Running, r.state())
+	r := newLostSlotFixture(t)
+	stdout, _ := requireExit(t, exitOK, append([]string{"recover", "--connect="}, r.args...)...)
+	require.Contains(t, stdout, "rows republished")
+	require.NotContains(t, stdout, "connector")
 }

@@ -50,7 +50,7 @@ type monitorCmd struct {
 	cdcRoleFlag
 	auditFlag
 	failoverFlag
-	Frozen time.Duration `help:"Restart the connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
+	Frozen time.Duration `help:"Restart a connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
 }
 
 func (monitorCmd) Help() string {
@@ -62,7 +62,7 @@ If the Kafka Connect URL is set, it restarts a connector task with backoff if it
 the third failure with the same error at the same position, restarts stop. It stops a connector whose stream has a gap
 that new events must not overtake.
 
-After a failover of Ebb's database or a source's, it runs "ebb recover" and resumes the connector, unless the recovery
+After a failover of Ebb's database or a source's, it runs "ebb recover" and resumes the stream, unless the recovery
 needs a decision. It therefore needs that command's privileges.
 
 It also deletes expired data every hour, like "ebb admin retention", so its database role must own the tables. If
@@ -91,7 +91,7 @@ func (c *monitorCmd) Run(e *env) error {
 	}
 	cfg := services.MonitorConfig{
 		Conn: svc.Config, Keep: c.Keep, CDCRole: c.CDCRole, AuditInterval: c.AuditInterval,
-		Connector: c.mainConnector(c.Namespace), Rules: connector.Rules{FrozenAfter: c.Frozen},
+		Rules: connector.Rules{FrozenAfter: c.Frozen},
 	}
 	if c.Connect != "" {
 		cfg.Connect, err = c.client()
@@ -101,7 +101,6 @@ func (c *monitorCmd) Run(e *env) error {
 	}
 	recoveries := c.failoverConfig(w, svc.Config)
 	recoveries.Connect = cfg.Connect
-	recoveries.Connector = cfg.Connector
 	cfg.Failovers, err = failover.New(recoveries)
 	if err != nil {
 		return err

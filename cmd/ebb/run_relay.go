@@ -10,7 +10,7 @@ import (
 
 // readerFlag tells a command that does not call Kafka Connect whether Debezium is in use.
 type readerFlag struct {
-	Connect string `help:"Kafka Connect URL. If set, Debezium streams every table that it can." env:"EBB_CONNECT_URL" placeholder:"URL" group:"Connection"`
+	Connect string `help:"Kafka Connect URL. If set, Debezium streams every source that it can." env:"EBB_CONNECT_URL" placeholder:"URL" group:"Connection"`
 }
 
 func (f readerFlag) usesDebezium() bool { return f.Connect != "" }
@@ -66,8 +66,10 @@ func (c *relayCmd) stream(e *env, svc service.Service, g *lifecycle.Group, ops *
 func (relayCmd) Help() string {
 	return `Streams Ebb's own outbox and the table of every registered source. A source that fails does not stop the others.
 
-If a Kafka Connect URL is set, Debezium streams every table that it can, and the relay streams only the rest, such as a
-table whose key is inside a JSON column.
+If a Kafka Connect URL is set, Debezium streams every source that it can. The relay then streams Ebb's own outbox and
+the remaining sources, such as a table whose key is inside a JSON column.
+
+You can run several relays. One reads each replication slot, and the others are ready to take over.
 
 To switch from Debezium, stop its connectors and run "ebb recover --connect=" first.
 

@@ -125,14 +125,13 @@ func (c *statusCmd) open(e *env) (*dial.Reader, health.Config, error) {
 		return nil, health.Config{}, err
 	}
 	cfg, err := services.HealthConfig(status, w.serviceConfig(e.log))
-	if err == nil && c.connectFlags != (connectFlags{}) {
+	if err == nil && c.Connect != "" {
 		cfg.Connect, err = c.client()
 	}
 	if err != nil {
 		r.Close()
 		return nil, cfg, err
 	}
-	cfg.Connector = c.mainConnector(w.Namespace)
 	cfg.CDCRole = c.CDCRole
 	return r, cfg, nil
 }

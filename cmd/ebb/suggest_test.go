@@ -81,7 +81,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"RecoverNothingLost": {suggest.RecoverNothingLost()},
 		"RemoveSource":       {suggest.RemoveSource("booking")},
 		"ForceRemoveSource":  {suggest.ForceRemoveSource("booking")},
-		"RestartConnector":   forEachStream(suggest.RestartConnector),
+		"RestartConnector":   {suggest.RestartConnector("booking")},
 		"Apply":              {suggest.Apply()},
 		"Check":              {suggest.Check()},
 		"Destinations":       {suggest.Check().Destinations("consumers"), suggest.Prune().Destinations("my files")},

@@ -23,6 +23,7 @@ type Slot struct {
 	Status       string // wal_status
 	Reason       string // invalidation_reason, from PostgreSQL 17 on
 	ActivePID    int    // the reader's server process, or 0 if there is none
+	Application  string // the reader's application_name
 	// Failover reports whether standbys may synchronize the slot, and Synced whether this server got it
 	// that way. Both are false before PostgreSQL 17.
 	Failover, Synced bool
@@ -70,6 +71,7 @@ const slotSQL = `SELECT $1::text AS name, slot_name IS NOT NULL AS exists, coale
 	coalesce(database, '') AS database, coalesce(database = current_database(), false) AS same_database,
 	coalesce(wal_status, '') AS status, coalesce(to_jsonb(s) ->> 'invalidation_reason', '') AS reason,
 	coalesce(active_pid, 0) AS active_pid,
+	coalesce((SELECT application_name FROM pg_stat_activity WHERE pid = active_pid), '') AS application,
 	coalesce(to_jsonb(s) ->> 'failover' = 'true', false) AS failover, coalesce(to_jsonb(s) ->> 'synced' = 'true', false) AS synced,
 	coalesce(confirmed_flush_lsn - '0/0', 0)::bigint AS confirmed, (pg_current_wal_lsn() - '0/0')::bigint AS current,
 	greatest(pg_current_wal_lsn() - restart_lsn, 0)::bigint AS retained, safe_wal_size AS safe_bytes,

@@ -20,22 +20,12 @@ type ApplyOptions struct {
 // Applied is the result of [Apply].
 type Applied struct {
 	Name   string `json:"name"`
-	Source string `json:"source,omitempty"` // empty for the main connector
-	// Action is created, changed or unchanged, also with --dry-run. For a source, it may also be
-	// deleted.
+	Source string `json:"source"`
+	// Action is created, changed, unchanged or deleted, also with --dry-run.
 	Action  string   `json:"action"`
 	DryRun  bool     `json:"dryRun,omitempty"`
 	Changes []Change `json:"changes"`
 	State   State    `json:"state,omitempty"`
-}
-
-// ApplyMain is [Apply] for the connector of Ebb's own outbox.
-func ApplyMain(ctx context.Context, client *Client, main Config, opts ApplyOptions) (Applied, error) {
-	options, err := main.Render()
-	if err != nil {
-		return Applied{}, err
-	}
-	return Apply(ctx, client, main.NameOf(""), options, opts)
 }
 
 // Apply creates the connector, or updates it if its configuration differs from config.

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
 
@@ -22,9 +21,7 @@ func client(t *testing.T, url string) *connector.Client {
 
 func rendered(t *testing.T) map[string]string {
 	t.Helper()
-	config, err := connector.Config{}.Render()
-	require.NoError(t, err)
-	return config
+	return configWith(t, nil).Render()
 }
 
 func TestClient_ConnectorLifecycle(t *testing.T) {
@@ -32,7 +29,7 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	fake := connecttest.Start(t)
 	c := client(t, fake.URL)
 	config := rendered(t)
-	name := names.Default.Connector()
+	name := "booking"
 
 	var unknown *connector.NotFoundError
 	_, err := c.Config(t.Context(), name)
@@ -66,7 +63,7 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	require.Equal(t, connector.Failed, status.OverallState())
 	require.Equal(t, "inner: why", connector.Cause(status.Failure()))
 	require.NoError(t, c.Restart(t.Context(), name, true))
-	require.Equal(t, 1, fake.Called("POST /connectors/ebb-outbox/restart?includeTasks=true&onlyFailed=true")-1,
+	require.Equal(t, 1, fake.Called("POST /connectors/booking/restart?includeTasks=true&onlyFailed=true")-1,
 		"one request precedes the connector's creation")
 	require.NoError(t, c.Delete(t.Context(), name))
 	require.ErrorAs(t, c.Delete(t.Context(), name), &unknown)
@@ -151,17 +148,17 @@ func TestStopAndWait_KeepsOffsets(t *testing.T) {
 	s := connecttest.Start(t)
 	c := client(t, s.URL)
 	ctx := t.Context()
-	_, err := c.Put(ctx, "ebb-outbox", rendered(t))
+	_, err := c.Put(ctx, "booking", rendered(t))
 	require.NoError(t, err)
 
 	for range 2 {
-		require.NoError(t, connector.StopAndWait(ctx, c, "ebb-outbox"))
-		status, err := c.Status(ctx, "ebb-outbox")
+		require.NoError(t, connector.StopAndWait(ctx, c, "booking"))
+		status, err := c.Status(ctx, "booking")
 		require.NoError(t, err)
 		require.Equal(t, connector.Stopped, status.Connector.State)
 		require.Empty(t, status.Tasks)
 	}
-	require.Zero(t, s.Called("DELETE /connectors/ebb-outbox/offsets"))
+	require.Zero(t, s.Called("DELETE /connectors/booking/offsets"))
 
 	var unknown *connector.NotFoundError
 	require.ErrorAs(t, connector.StopAndWait(ctx, c, "other"), &unknown)
@@ -172,12 +169,12 @@ func TestResetOffsets(t *testing.T) {
 	t.Parallel()
 	s := connecttest.Start(t)
 	c := client(t, s.URL)
-	_, err := c.Put(t.Context(), "ebb-outbox", rendered(t))
+	_, err := c.Put(t.Context(), "booking", rendered(t))
 	require.NoError(t, err)
 	for n := range 2 {
-		require.NoError(t, connector.ResetOffsets(t.Context(), c, "ebb-outbox"))
-		require.Equal(t, n+1, s.Called("DELETE /connectors/ebb-outbox/offsets"))
-		status, err := c.Status(t.Context(), "ebb-outbox")
+		require.NoError(t, connector.ResetOffsets(t.Context(), c, "booking"))
+		require.Equal(t, n+1, s.Called("DELETE /connectors/booking/offsets"))
+		status, err := c.Status(t.Context(), "booking")
 		require.NoError(t, err)
 		require.Equal(t, connector.Stopped, status.Connector.State)
 	}

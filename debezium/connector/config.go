@@ -10,7 +10,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // Class is the connector plugin that must be installed on the worker.
@@ -18,90 +17,61 @@ const Class = "io.debezium.connector.postgresql.PostgresConnector"
 
 const eventRouterClass = "io.debezium.transforms.outbox.EventRouter"
 
-// Config configures a connector. The zero value is the main connector, which streams Ebb's own
-// outbox. See also [Config.ForSource].
-type Config struct {
-	// Namespace qualifies the topics and the worker's variables, and provides the default names.
+// Settings is what the connectors of an installation have in common.
+type Settings struct {
+	// Namespace qualifies the topics and the worker's variables.
 	Namespace names.Namespace
-	// Name is the connector name.
-	Name string
-	// Prefix is the topic.prefix option. Offsets are keyed by it, so changing it loses them.
-	Prefix string
-	// Slot and Publication name the objects created by `ebb admin migrate`.
-	Slot, Publication string
-	// Table is the outbox table in schema.table form. Defaults to cdc.OwnOutbox.
-	Table string
+	// Slot is the slot of Ebb's own outbox, from which the sources' names derive. Defaults to that of Namespace.
+	Slot string
 	// Set overrides performance and connection options. Secrets must be given as references, which
 	// the worker resolves.
 	Set map[string]string
-
-	layout *cdc.Layout // set by ForSource
 }
 
-func (c Config) withDefaults() Config {
-	c.Name = cmp.Or(c.Name, c.Namespace.Connector())
-	c.Prefix = cmp.Or(c.Prefix, c.Namespace.ConnectorPrefix())
-	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
-	c.Publication = cmp.Or(c.Publication, cdc.DefaultPublication)
-	c.Table = cmp.Or(c.Table, cdc.OwnOutbox)
-	return c
+func (s Settings) ownSlot() string { return cmp.Or(s.Slot, s.Namespace.Slot()) }
+
+// NameOf returns the name of a source's connector.
+func (s Settings) NameOf(source string) string {
+	return names.SourceStream(s.ownSlot(), source).Connector
 }
 
-// NameOf returns the name of a source's connector, or of the main connector c if source is empty.
-func (c Config) NameOf(source string) string {
-	c = c.withDefaults()
-	if source == "" {
-		return c.Name
-	}
-	return names.SourceStream(c.Slot, source).Connector
-}
+var configReference = regexp.MustCompile(`^\$\{[A-Za-z0-9_-]+:[^}]+\}$`)
 
-var (
-	configReference = regexp.MustCompile(`^\$\{[A-Za-z0-9_-]+:[^}]+\}$`)
-	tableName       = regexp.MustCompile(`^[^.,]+\.[^.,]+$`)
-	validName       = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
-)
-
-func (c Config) validate() error {
+// Validate returns an error if Set has a literal secret, or an option that is unsafe to override.
+func (s Settings) Validate() error {
 	var problems []error
-	add := func(bad bool, format string, args ...any) {
-		if bad {
-			problems = append(problems, fmt.Errorf(format, args...))
+	for _, key := range slices.Sorted(maps.Keys(s.Set)) {
+		value := s.Set[key]
+		switch {
+		case secret(key) && !configReference.MatchString(value):
+			problems = append(problems, fmt.Errorf("%s is a literal value (%d characters) and would be readable in Connect; "+
+				"set it in the worker's environment and use ${env:NAME}", key, len(value)))
+		case !overridable.MatchString(key):
+			problems = append(problems, fmt.Errorf("%s cannot be set, because a change can lose, alter or delay events", key))
 		}
 	}
-	add(!validName.MatchString(c.Name), "invalid name %q: use only letters, digits, - and _", c.Name)
-	add(!validName.MatchString(c.Prefix), "invalid topic prefix %q: use only letters, digits, - and _", c.Prefix)
-	add(!tableName.MatchString(c.Table), "invalid table name %q: expected schema.table", c.Table)
-	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
-		add(secret(key) && !configReference.MatchString(c.Set[key]), "%s is a literal value (%d characters) and would be readable in Connect; "+
-			"set it in the worker's environment and use ${env:NAME}", key, len(c.Set[key]))
-	}
-	if len(problems) > 0 {
-		return fmt.Errorf("connector config: %w", errors.Join(problems...))
-	}
-	return nil
+	return errors.Join(problems...)
 }
 
-// Heartbeats bypass the publication, need no table and no grant, and are excluded from Kafka by
-// their prefix.
-const heartbeatPrefix = "ebb.heartbeat"
+// Config is the configuration of one source's connector. Use [Settings.ForSource] to create one.
+type Config struct {
+	// Name is the connector's name. It is also its topic.prefix option, by which Debezium keys its offsets.
+	Name string
+	// Slot and Publication name the objects that `ebb apply` creates for the source.
+	Slot, Publication string
+	// Table is the outbox table in schema.table form.
+	Table string
+
+	namespace names.Namespace
+	layout    cdc.Layout
+	overrides map[string]string
+}
 
 // Render returns the options in Connect's format.
-func (c Config) Render() (map[string]string, error) {
-	c = c.withDefaults()
-	if err := c.validate(); err != nil {
-		return nil, err
-	}
+func (c Config) Render() map[string]string {
 	out := c.options()
-	var problems []error
-	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
-		if want := out[key]; !overridable.MatchString(key) && c.Set[key] != want {
-			problems = append(problems,
-				fmt.Errorf("%s cannot be %q: any value other than %q can lose, alter or delay events", key, c.Set[key], want))
-		}
-	}
-	maps.Copy(out, c.Set)
-	return out, errors.Join(problems...)
+	maps.Copy(out, c.overrides)
+	return out
 }
 
 // overridable matches the options that are safe to override because they cannot cause events to be
@@ -115,7 +85,7 @@ var overridable = regexp.MustCompile(
 // Each Change goes from the actual value to the expected one.
 func (c Config) UnsafeOptions(have map[string]string) []Change {
 	var out []Change
-	for _, ch := range Diff(have, c.withDefaults().options()) {
+	for _, ch := range Diff(have, c.options()) {
 		if !overridable.MatchString(ch.Key) || ch.Before == masked {
 			out = append(out, ch)
 		}
@@ -123,14 +93,10 @@ func (c Config) UnsafeOptions(have map[string]string) []Change {
 	return out
 }
 
-// options returns the options without the overrides in Set.
+// options returns the options without the overrides.
 func (c Config) options() map[string]string {
-	transforms := c.router
-	if c.layout != nil {
-		transforms = c.sourceTransforms
-	}
 	out := map[string]string{}
-	for _, group := range []map[string]string{c.source(), c.format(), c.producer(), transforms()} {
+	for _, group := range []map[string]string{c.source(), c.format(), c.producer(), c.transforms()} {
 		maps.Copy(out, group)
 	}
 	return out
@@ -138,18 +104,18 @@ func (c Config) options() map[string]string {
 
 // variable returns a reference to a variable in the worker's environment.
 func (c Config) variable(name string) string {
-	return "${env:" + c.Namespace.WorkerVariable(name) + "}"
+	return "${env:" + c.namespace.WorkerVariable(name) + "}"
 }
 
 // source returns the options for reading from PostgreSQL.
 func (c Config) source() map[string]string {
 	return map[string]string{
-		"connector.class": Class, "tasks.max": "1", "topic.prefix": c.Prefix,
+		"connector.class": Class, "tasks.max": "1", "topic.prefix": c.Name,
 		"database.hostname": c.variable("EBB_CDC_HOST"), "database.port": c.variable("EBB_CDC_PORT"),
 		"database.dbname": c.variable("EBB_CDC_DATABASE"), "database.user": c.variable("EBB_CDC_USER"),
 		"database.password": c.variable("EBB_CDC_PASSWORD"), "database.sslmode": c.variable("EBB_CDC_SSLMODE"),
 
-		// The migrations create the publication and then the slot.
+		// `ebb apply` creates the publication and then the slot.
 		"plugin.name": "pgoutput", "slot.name": c.Slot, "slot.drop.on.stop": "false", "slot.failover": "true",
 		"publication.name": c.Publication, "publication.autocreate.mode": "disabled", "publish.via.partition.root": "true",
 		// After a crash the server keeps the dead reader's session for up to wal_sender_timeout.
@@ -160,9 +126,11 @@ func (c Config) source() map[string]string {
 		"binary.handling.mode": "bytes", "time.precision.mode": "adaptive",
 		"provide.transaction.metadata": "false", "extended.headers.enabled": "false",
 
-		"heartbeat.interval.ms":       "10000",
-		"heartbeat.action.query":      "SELECT pg_logical_emit_message(false, '" + heartbeatPrefix + "', now()::text)",
-		"message.prefix.exclude.list": regexp.QuoteMeta(heartbeatPrefix),
+		// Heartbeats bypass the publication, and need no table and no grant.
+		"heartbeat.interval.ms":  "10000",
+		"heartbeat.action.query": "SELECT pg_logical_emit_message(false, 'ebb.heartbeat', now()::text)",
+		// Neither they nor the service's own logical decoding messages belong in Kafka.
+		"message.prefix.exclude.list": ".*",
 		"status.update.interval.ms":   "10000",
 
 		// The reader of the WAL pauses for the poll interval when it finds nothing, by default for 500 ms. A shorter pause
@@ -171,23 +139,6 @@ func (c Config) source() map[string]string {
 		"poll.interval.ms": "35", "max.batch.size": "1", "max.queue.size": "8192", "max.queue.size.in.bytes": "134217728",
 		"errors.max.retries": "-1", "retriable.restart.connector.wait.ms": "2000",
 		"errors.tolerance": "none", "errors.log.enable": "true", "errors.log.include.messages": "false",
-	}
-}
-
-// router returns the options that route the rows of Ebb's own outbox by aggregate type.
-func (c Config) router() map[string]string {
-	return map[string]string{
-		"transforms":                                "outbox",
-		"transforms.outbox.type":                    eventRouterClass,
-		"transforms.outbox.predicate":               "isOutbox",
-		"transforms.outbox.route.topic.replacement": c.Namespace.Topic("${routedByValue}"),
-		"transforms.outbox.table.fields.additional.placement": "type:header:" + schemas.HeaderEventType +
-			",version:header:" + schemas.HeaderAggregateVersion +
-			",schema_version:header:" + schemas.HeaderSchemaVersion + ",traceparent:header",
-		// These columns are optional.
-		"transforms.outbox.table.field.additional.missing": "ignore",
-		"transforms.outbox.table.op.invalid.behavior":      "warn",
-		"predicates.isOutbox.pattern":                      regexp.QuoteMeta(c.Prefix + "." + c.Table),
 	}
 }
 

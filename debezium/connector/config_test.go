@@ -1,42 +1,31 @@
 package connector_test
 
 import (
-	"flag"
-	"os"
 	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 )
 
-var update = flag.Bool("update", false, "write debezium/connector.json")
-
-const file = "../connector.json"
-
-// debezium/connector.json must match what `ebb apply` sends.
-func TestDocument_MatchesFile(t *testing.T) {
-	t.Parallel()
-	want, err := connector.Config{}.Document()
+// configWith returns the configuration for a table in Ebb's database.
+func configWith(t *testing.T, set map[string]string) connector.Config {
+	t.Helper()
+	config, err := connector.Settings{Set: set}.ForSource(cdc.Layout{Spec: parse(t, "outbox: {table: a.outbox}")})
 	require.NoError(t, err)
-	if *update {
-		require.NoError(t, os.WriteFile(file, want, 0o644))
-	}
-	have, err := os.ReadFile(file)
-	require.NoError(t, err)
-	require.Equal(t, string(want), string(have), "run go test ./debezium/connector -run File -update to regenerate it")
+	return config
 }
 
 // The router must receive the records of the outbox, but no heartbeats.
 func TestRender_PredicateMatchesOnlyOutbox(t *testing.T) {
 	t.Parallel()
-	config, err := connector.Config{Prefix: "shop", Table: "a.outbox"}.Render()
-	require.NoError(t, err)
+	config := configWith(t, nil).Render()
+	prefix := config["topic.prefix"]
 	pattern := regexp.MustCompile("^(?:" + config["predicates.isOutbox.pattern"] + ")$")
 	for topic, want := range map[string]bool{
-		"shop.a.outbox": true, "shop.b.outbox": false, "__debezium-heartbeat.shop": false,
-		"shop.message": false, "shop.a_outbox": false, "shop.a.outbox2": false,
+		prefix + ".a.outbox": true, "__debezium-heartbeat." + prefix: false,
 	} {
 		require.Equal(t, want, pattern.MatchString(topic), topic)
 	}
@@ -45,14 +34,12 @@ func TestRender_PredicateMatchesOnlyOutbox(t *testing.T) {
 
 func TestRender_AppliesSettings(t *testing.T) {
 	t.Parallel()
-	config, err := connector.Config{
-		Prefix: "p", Slot: "s", Publication: "pub",
-		Set: map[string]string{"max.batch.size": "4096", "producer.override.sasl.jaas.config": "${env:JAAS}", "poll.interval.ms": "50",
-			"database.hostname": "db", "database.password": "${file:/run/x:password}"},
-	}.Render()
-	require.NoError(t, err)
+	config := configWith(t, map[string]string{
+		"max.batch.size": "4096", "producer.override.sasl.jaas.config": "${env:JAAS}", "poll.interval.ms": "50",
+		"database.hostname": "db", "database.password": "${file:/run/x:password}",
+	}).Render()
 	for key, want := range map[string]string{
-		"topic.prefix": "p", "slot.name": "s", "publication.name": "pub", "poll.interval.ms": "50", "database.hostname": "db",
+		"poll.interval.ms": "50", "database.hostname": "db",
 		"database.port": "${env:EBB_CDC_PORT}", "database.password": "${file:/run/x:password}", "max.batch.size": "4096",
 		"producer.override.max.in.flight.requests.per.connection": "1", "producer.override.sasl.jaas.config": "${env:JAAS}",
 	} {
@@ -60,23 +47,20 @@ func TestRender_AppliesSettings(t *testing.T) {
 	}
 }
 
-func TestRender_RejectsUnsafeConfig(t *testing.T) {
+func TestForSource_RejectsUnsafeConfig(t *testing.T) {
 	t.Parallel()
 	const secret = "hunter2"
-	for want, c := range map[string]connector.Config{
+	for want, c := range map[string]connector.Settings{
 		"database.password is a literal value (7 characters)": {Set: map[string]string{"database.password": secret}},
-		`producer.override.max.in.flight.requests.per.connection cannot be "5": any value other than "1"`: {
+		`producer.override.max.in.flight.requests.per.connection cannot be set`: {
 			Set: map[string]string{"producer.override.max.in.flight.requests.per.connection": "5"}},
-		`errors.tolerance cannot be "all"`: {Set: map[string]string{"errors.tolerance": "all"}},
+		`errors.tolerance cannot be set`: {Set: map[string]string{"errors.tolerance": "all"}},
 		"producer.override.sasl.jaas.config is a literal value (7 characters)": {
 			Set: map[string]string{"producer.override.sasl.jaas.config": secret},
 		},
-		`invalid table name "outbox"`:         {Table: "outbox"},
-		`invalid name "a/b"`:                  {Name: "a/b"},
-		`invalid topic prefix "a.b"`:          {Prefix: "a.b"},
-		`heartbeat.interval.ms cannot be "0"`: {Set: map[string]string{"heartbeat.interval.ms": "0"}},
+		`heartbeat.interval.ms cannot be set`: {Set: map[string]string{"heartbeat.interval.ms": "0"}},
 	} {
-		_, err := c.Render()
+		_, err := c.ForSource(cdc.Layout{Spec: parse(t, "outbox: {table: a.outbox}")})
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), secret)
 	}
@@ -84,9 +68,8 @@ func TestRender_RejectsUnsafeConfig(t *testing.T) {
 
 func TestUnsafeOptions(t *testing.T) {
 	t.Parallel()
-	c := connector.Config{Table: "shop.outbox"}
-	have, err := c.Render()
-	require.NoError(t, err)
+	c := configWith(t, nil)
+	have := c.Render()
 	require.Empty(t, c.UnsafeOptions(have))
 	have["database.hostname"] = "db"
 	have["max.batch.size"] = "4096"

@@ -11,13 +11,13 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// ApplySource makes a source's connector match the latest version of the source. main is the
-// configuration of the main connector, and dsn is the connection string of Ebb's database.
+// ApplySource makes a source's connector match the latest version of the source. dsn is the
+// connection string of Ebb's database.
 //
 // It deletes the connector of a source that was removed, has no table or needs the relay. The
 // result has no Action if the source neither has nor needs a connector.
-func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v *sources.Version, opts ApplyOptions) (Applied, error) {
-	name := main.NameOf(v.Aggregate)
+func ApplySource(ctx context.Context, client *Client, s Settings, dsn string, v *sources.Version, opts ApplyOptions) (Applied, error) {
+	name := s.NameOf(v.Aggregate)
 	result := Applied{Name: name, Source: v.Aggregate, DryRun: opts.DryRun, Changes: []Change{}}
 	current, err := client.Config(ctx, name)
 	_, absent := errors.AsType[*NotFoundError](err)
@@ -38,7 +38,7 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 	if err != nil {
 		return result, err
 	}
-	cfg, err := main.ForSource(layout)
+	cfg, err := s.ForSource(layout)
 	if err != nil {
 		return result, err
 	}
@@ -50,7 +50,7 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 		}
 	}
 	if starts && !opts.Stopped {
-		if err := CheckResume(ctx, v.Spec, dsn, main.withDefaults().Slot); err != nil {
+		if err := CheckResume(ctx, v.Spec, dsn, s.ownSlot()); err != nil {
 			return result, err
 		}
 	}
@@ -69,11 +69,7 @@ func readLayout(ctx context.Context, spec *sources.Spec, own string) (cdc.Layout
 
 // restartsTask reports whether replacing the current options with c restarts the connector's task.
 func (c Config) restartsTask(ctx context.Context, client *Client, current map[string]string) (bool, error) {
-	options, err := c.Render()
-	if err != nil {
-		return false, err
-	}
-	if len(Diff(current, options)) == 0 {
+	if len(Diff(current, c.Render())) == 0 {
 		return false, nil
 	}
 	status, err := client.Status(ctx, c.Name)
@@ -81,17 +77,14 @@ func (c Config) restartsTask(ctx context.Context, client *Client, current map[st
 }
 
 func (c Config) apply(ctx context.Context, client *Client, opts ApplyOptions) (Applied, error) {
-	options, err := c.Render()
-	if err != nil {
-		return Applied{}, err
-	}
+	options := c.Render()
 	result, err := Apply(ctx, client, c.Name, options, opts)
 	result.Source = c.layout.Spec.Aggregate
 	// Connect passes an unresolved reference on as the password.
 	if _, invalid := errors.AsType[*ValidationError](err); invalid && c.layout.Spec.Outbox.Database != "" {
 		err = fmt.Errorf("%w\nKafka Connect must be able to reach the database, and %s must be set to the password of user %s in the "+
 			"environment of every worker; %s",
-			err, PasswordVariable(c.Namespace, c.layout.Spec.Aggregate), options["database.user"], suggest.SaveWithCompose("sources.env"))
+			err, PasswordVariable(c.namespace, c.layout.Spec.Aggregate), options["database.user"], suggest.SaveWithCompose("sources.env"))
 	}
 	return result, err
 }
@@ -109,10 +102,10 @@ func remove(ctx context.Context, client *Client, name string) error {
 
 // CheckResume returns an error if a source's connector must not start. Debezium would create a
 // missing slot, and thereby hide the loss of the events written without one. After a gap, reported as
-// a [*cdc.GapError], new rows would overtake the missed ones. own and mainSlot are the connection
+// a [*cdc.GapError], new rows would overtake the missed ones. own and ownSlot are the connection
 // string and the slot of Ebb's database.
-func CheckResume(ctx context.Context, spec *sources.Spec, own, mainSlot string) error {
-	slot := spec.Stream(mainSlot).Slot
+func CheckResume(ctx context.Context, spec *sources.Spec, own, ownSlot string) error {
+	slot := spec.Stream(ownSlot).Slot
 	conn, err := spec.Outbox.Connect(ctx, own, "ebb-connector")
 	if err != nil {
 		return err
@@ -130,5 +123,5 @@ func CheckResume(ctx context.Context, spec *sources.Spec, own, mainSlot string) 
 		return err
 	}
 	defer func() { _ = ebb.Close(context.WithoutCancel(ctx)) }()
-	return cdc.CheckSource(ctx, ebb, conn, spec, mainSlot)
+	return cdc.CheckSource(ctx, ebb, conn, spec, ownSlot)
 }

@@ -1,16 +1,17 @@
-// Package connector configures the Debezium outbox connector, manages it through the Kafka Connect
-// REST API, and restarts it when it fails.
+// Package connector configures the Debezium connector of each source, manages it through the Kafka
+// Connect REST API, and restarts it when it fails. Ebb's own outbox has no connector, because the
+// relay always streams it.
 //
 // # Configuration
 //
-// [Config.Render] returns the connector's options, which are the same in every environment. The
-// database address, user and password are references that the worker resolves (`${env:NAME}`, with
-// config.providers=env), so no secret passes through Ebb, the REST API or Connect's topics, and
-// debezium/connector.json is portable. Options that protect against lost or blocked events cannot
-// be overridden, and [Config.UnsafeOptions] checks them in a running connector.
+// [Config.Render] returns a connector's options, and debezium/connector.json shows those of the
+// sample. The database password is a reference that the worker resolves (`${env:NAME}`, with
+// config.providers=env), so no secret passes through the REST API or Connect's topics. Options that
+// protect against lost or blocked events cannot be overridden, and [Config.UnsafeOptions] checks
+// them in a running connector.
 //
-// Ebb's own outbox, and every source whose table has the standard layout ([cdc.Layout.Standard]),
-// passes through Debezium's outbox EventRouter. Other tables pass through a chain of Kafka's own
+// Every source whose table has the standard layout ([cdc.Layout.Standard]) passes through
+// Debezium's outbox EventRouter. Other tables pass through a chain of Kafka's own
 // transformations that writes the same records.
 //
 // # Watchdog

@@ -65,7 +65,7 @@ func (e *ValidationError) Error() string {
 // FailedError indicates that the connector or one of its tasks has failed.
 type FailedError struct {
 	Name   string
-	Source string // empty for the main connector
+	Source string
 	Cause  string
 }
 

@@ -18,16 +18,9 @@ func Halt(ctx context.Context, client *Client, name string) error {
 	return StopAndWait(ctx, client, name)
 }
 
-// CreateHalted creates the missing connector of a source, or the main connector if v is nil, without
-// starting it. main and dsn are as for [ApplySource].
-func CreateHalted(ctx context.Context, client *Client, main Config, dsn string, v *sources.Version) error {
-	var created Applied
-	var err error
-	if v == nil {
-		created, err = ApplyMain(ctx, client, main, ApplyOptions{Stopped: true})
-	} else {
-		created, err = ApplySource(ctx, client, main, dsn, v, ApplyOptions{Stopped: true})
-	}
+// CreateHalted creates the missing connector of a source without starting it. dsn is as for [ApplySource].
+func CreateHalted(ctx context.Context, client *Client, s Settings, dsn string, v *sources.Version) error {
+	created, err := ApplySource(ctx, client, s, dsn, v, ApplyOptions{Stopped: true})
 	if err != nil {
 		return fmt.Errorf("create connector %s: %w", created.Name, err)
 	}

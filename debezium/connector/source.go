@@ -56,18 +56,20 @@ func PasswordVariable(ns names.Namespace, aggregate string) string {
 	return ns.WorkerVariable("EBB_CDC_PASSWORD_" + notInVariable.ReplaceAllString(strings.ToUpper(aggregate), "_"))
 }
 
-// ForSource returns the configuration of a source's connector, given that of the main connector.
-// It inherits c.Set, except that the connection options of Ebb's database do not apply to another
-// one. The source must have a stream.
-func (c Config) ForSource(layout cdc.Layout) (Config, error) {
+// ForSource returns the configuration of a source's connector. It inherits s.Set, except that the
+// connection options of Ebb's database do not apply to another one. The source must have a stream.
+func (s Settings) ForSource(layout cdc.Layout) (Config, error) {
+	if err := s.Validate(); err != nil {
+		return Config{}, err
+	}
 	spec := layout.Spec
 	if err := CheckSource(spec); err != nil {
 		return Config{}, err
 	}
-	stream := spec.Stream(c.withDefaults().Slot)
+	stream := spec.Stream(s.ownSlot())
 	out := Config{
-		Name: stream.Connector, Prefix: stream.ConnectorPrefix, Slot: stream.Slot, Publication: stream.Publication,
-		Namespace: c.Namespace, Table: spec.Outbox.Table, Set: c.Set, layout: &layout,
+		Name: stream.Connector, Slot: stream.Slot, Publication: stream.Publication, Table: spec.Outbox.Table,
+		namespace: s.Namespace, layout: layout, overrides: s.Set,
 	}
 	if spec.Outbox.Database == "" {
 		return out, nil
@@ -76,14 +78,14 @@ func (c Config) ForSource(layout cdc.Layout) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
-	out.Set, err = databaseOptions(dsn)
+	out.overrides, err = databaseOptions(dsn)
 	if err != nil {
 		return Config{}, fmt.Errorf("outbox.database: %s %w", spec.Outbox.Database, err)
 	}
-	out.Set["database.password"] = "${env:" + PasswordVariable(c.Namespace, spec.Aggregate) + "}"
-	for key, value := range c.Set {
+	out.overrides["database.password"] = "${env:" + PasswordVariable(s.Namespace, spec.Aggregate) + "}"
+	for key, value := range s.Set {
 		if !strings.HasPrefix(key, "database.") && !strings.HasPrefix(key, "driver.") {
-			out.Set[key] = value
+			out.overrides[key] = value
 		}
 	}
 	return out, nil
@@ -147,25 +149,23 @@ func sslMode(cfg *pgconn.Config) string {
 	return "require"
 }
 
-// sourceTransforms returns the options that turn a source's rows into records. The records are the
+// transforms returns the options that turn a source's rows into records. The records are the
 // same whichever transformation makes them.
-func (c Config) sourceTransforms() map[string]string {
+func (c Config) transforms() map[string]string {
 	out := map[string]string{
-		"predicates.isOutbox.pattern": regexp.QuoteMeta(c.Prefix+".") + ".*",
+		"predicates.isOutbox.pattern": regexp.QuoteMeta(c.Name+".") + ".*",
 		"decimal.handling.mode":       "string",
-		// The service may emit logical decoding messages of its own.
-		"message.prefix.exclude.list": ".*",
 	}
 	if c.layout.Standard() {
-		maps.Copy(out, c.sourceRouter())
+		maps.Copy(out, c.router())
 	} else {
 		maps.Copy(out, c.columnCopier())
 	}
 	return out
 }
 
-// sourceRouter returns the options of the EventRouter for a table with the standard layout.
-func (c Config) sourceRouter() map[string]string {
+// router returns the options of the EventRouter for a table with the standard layout.
+func (c Config) router() map[string]string {
 	var placements []string
 	for _, h := range c.layout.Headers()[1:] { // the EventRouter writes the first header, the ID, itself
 		placements = append(placements, h.Column+":header:"+h.Name)
@@ -177,7 +177,7 @@ func (c Config) sourceRouter() map[string]string {
 		// Every row goes to the source's topic, where consumers skip other aggregate types. Routing by
 		// value would write to the topics of other sources. The flag lets the pattern match line feeds.
 		"transforms.outbox.route.topic.regex":                 "(?s).*",
-		"transforms.outbox.route.topic.replacement":           c.layout.Spec.Topic(c.Namespace),
+		"transforms.outbox.route.topic.replacement":           c.layout.Spec.Topic(c.namespace),
 		"transforms.outbox.table.fields.additional.placement": strings.Join(placements, ","),
 	}
 }
@@ -204,7 +204,7 @@ func (c Config) columnCopier() map[string]string {
 		add(h.Name, "HeaderFrom$Value", map[string]string{"fields": h.Column, "headers": h.Name, "operation": "copy", useDefault: "false"})
 	}
 	add("payload", "ExtractField$Value", map[string]string{"field": f.Payload.Name, useDefault: "false"})
-	add("topic", "RegexRouter", map[string]string{"regex": ".+", "replacement": c.layout.Spec.Topic(c.Namespace)})
+	add("topic", "RegexRouter", map[string]string{"regex": ".+", "replacement": c.layout.Spec.Topic(c.namespace)})
 	out["transforms"] = strings.Join(chain, ",")
 	return out
 }

@@ -55,12 +55,11 @@ func TestCheckSource(t *testing.T) {
 
 func TestForSource_DerivesConnectionWithoutPassword(t *testing.T) {
 	t.Parallel()
-	main := connector.Config{Set: map[string]string{"database.sslrootcert": "/ebb.pem", "max.batch.size": "7"}}
+	settings := connector.Settings{Set: map[string]string{"database.sslrootcert": "/ebb.pem", "max.batch.size": "7"}}
 	render := func(spec *sources.Spec) map[string]string {
-		cfg, err := main.ForSource(cdc.Layout{Spec: spec})
+		cfg, err := settings.ForSource(cdc.Layout{Spec: spec})
 		require.NoError(t, err)
-		options, err := cfg.Render()
-		require.NoError(t, err)
+		options := cfg.Render()
 		require.Equal(t, "7", options["max.batch.size"])
 		return options
 	}
@@ -85,7 +84,7 @@ func TestForSource_DerivesConnectionWithoutPassword(t *testing.T) {
 	for dsn, want := range map[string]string{
 		"postgres://u:hunter2@a,b/d": "several hosts", "host=/tmp password=hunter2": "Unix socket", "postgres://u:hunter2@db:x/d": "not a valid",
 	} {
-		_, err := main.ForSource(cdc.Layout{Spec: remote(t, dsn)})
+		_, err := settings.ForSource(cdc.Layout{Spec: remote(t, dsn)})
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "hunter2")
 	}
@@ -98,7 +97,7 @@ func TestApplySource_NamesPasswordVariable(t *testing.T) {
 	client, err := connector.NewClient(fake.URL, http.DefaultClient)
 	require.NoError(t, err)
 	source := &sources.Version{Spec: remote(t, testkit.DB(t))}
-	_, err = connector.ApplySource(t.Context(), client, connector.Config{}, "", source, connector.ApplyOptions{Stopped: true})
+	_, err = connector.ApplySource(t.Context(), client, connector.Settings{}, "", source, connector.ApplyOptions{Stopped: true})
 	require.ErrorContains(t, err, "EBB_CDC_PASSWORD_ROOM_BOOKING must be set to the password of user ")
 }
 
@@ -130,7 +129,7 @@ func TestApplySource_ChoosesEventRouterByLayout(t *testing.T) {
 			client := client(t, connecttest.Start(t).URL)
 			source := &sources.Version{Spec: parse(t, "outbox: {table: hotel.outbox}\n"+test.file)}
 
-			applied, err := connector.ApplySource(t.Context(), client, connector.Config{Namespace: "eu"}, dsn, source,
+			applied, err := connector.ApplySource(t.Context(), client, connector.Settings{Namespace: "eu"}, dsn, source,
 				connector.ApplyOptions{Stopped: true})
 			require.NoError(t, err)
 			options, err := client.Config(t.Context(), applied.Name)
@@ -155,11 +154,10 @@ func TestForSource_UsesNamespace(t *testing.T) {
 	t.Setenv("ROOMS_DSN", "postgres://cdc@rooms/rooms")
 	spec, err := sources.Parse("source.yaml", []byte(`{aggregate: room, outbox: {database: "${env:ROOMS_DSN}", table: a.b}}`))
 	require.NoError(t, err)
-	cfg, err := connector.Config{Namespace: "eu"}.ForSource(cdc.Layout{Spec: spec})
+	cfg, err := connector.Settings{Namespace: "eu"}.ForSource(cdc.Layout{Spec: spec})
 	require.NoError(t, err)
 	require.Equal(t, "eu_ebb_outbox_room", cfg.Name)
-	options, err := cfg.Render()
-	require.NoError(t, err)
+	options := cfg.Render()
 	require.Subset(t, options, map[string]string{
 		"slot.name": cfg.Name, "publication.name": cfg.Name, "topic.prefix": cfg.Name,
 		"transforms.topic.replacement": "eu.outbox.event.room", "database.password": "${env:eu_EBB_CDC_PASSWORD_ROOM}",

@@ -52,7 +52,7 @@ type Rules struct {
 	// MaxFailures is the number of identical failures at the same position after which the watchdog
 	// returns Hold. Defaults to 3.
 	MaxFailures int
-	// Source names the connector's source in suggested commands. It is empty for the main connector.
+	// Source names the connector's source in suggested commands.
 	Source string
 }
 

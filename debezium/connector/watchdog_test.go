@@ -24,6 +24,7 @@ type step struct {
 func runSteps(t *testing.T, steps []step) (last connector.Decision) {
 	t.Helper()
 	w := connector.NewWatchdog(connector.Rules{
+		Source:  "booking",
 		Backoff: 5 * time.Second, MaxBackoff: 20 * time.Second, FrozenAfter: time.Minute, MaxFailures: 3,
 	})
 	at := time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
@@ -121,5 +122,5 @@ func TestWatchdog_HoldIncludesRemediation(t *testing.T) {
 	}).Reason
 	require.Contains(t, why, "failed 3 times at 16/B374D848")
 	require.Contains(t, why, "RecordTooLargeException: The message is 5000000 bytes")
-	require.Contains(t, why, "`ebb admin connector restart`")
+	require.Contains(t, why, "`ebb admin connector restart --source booking`")
 }

@@ -6,70 +6,41 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/sources"
 )
 
-// ConnectorConfig configures a Connector. All fields are required, but zero fields in Rules use
-// their defaults.
-type ConnectorConfig struct {
-	process.Env
-	Client     *connector.Client
-	Name       string // of the connector that reads Slot
-	Rules      connector.Rules
-	Registerer prometheus.Registerer
-}
-
-// Connector monitors the Debezium connector and restarts it as directed by a connector.Watchdog. It
-// stops the connector if its stream has a gap. Use NewConnector to create one.
-type Connector struct {
-	cfg ConnectorConfig
-	// stream is what the connector reads, and db the database of its table.
+// sourceWatch monitors the connector of one version of a source. It restarts the connector as directed
+// by a connector.Watchdog, and stops it if its stream has a gap.
+type sourceWatch struct {
+	cfg      SourcesConfig
+	source   *sources.Version
+	name     string // of the connector
 	stream   cdc.Stream
-	db       pgsession.Database
 	watchdog *connector.Watchdog
 	restarts prometheus.Counter
-	// connect, if set, prepares db before each check.
-	connect func(context.Context) error
+	stop     func()
+
+	// pool is connected to dsn, the database of the source's table.
+	pool *pgxpool.Pool
+	dsn  string
 
 	// last and err are the outcome of the previous check, so that only changes are logged.
 	last connector.Action
 	err  error
 }
 
-// NewConnector returns a Connector and registers its metrics. It does not connect.
-func NewConnector(cfg ConnectorConfig) *Connector {
-	restarts := prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb run monitor.",
-	})
-	cfg.Registerer.MustRegister(restarts)
-	return newConnector(cfg, restarts)
-}
-
-func newConnector(cfg ConnectorConfig, restarts prometheus.Counter) *Connector {
-	return &Connector{
-		cfg: cfg, db: cfg.Pool, stream: cdc.OwnStream(cfg.Slot), watchdog: connector.NewWatchdog(cfg.Rules), restarts: restarts,
-		err: errors.New("connector has not been checked yet"),
-	}
-}
-
 const pollInterval = 5 * time.Second
 
-// Run monitors the connector until ctx is canceled.
-func (w *Connector) Run(ctx context.Context) error {
-	w.poll(ctx, pollInterval)
-	return nil
-}
-
-func (w *Connector) poll(ctx context.Context, interval time.Duration) {
+func (w *sourceWatch) poll(ctx context.Context) {
 	polls := loop.Loop{
 		Name:     "check connector",
-		Interval: interval,
+		Interval: w.cfg.Interval,
 		Timeout:  30 * time.Second, // a worker that cannot reach Kafka may hang
 		Logger:   w.cfg.Logger,
 	}
@@ -80,12 +51,12 @@ func (w *Connector) poll(ctx context.Context, interval time.Duration) {
 }
 
 // check runs reconcile once and logs any change in state.
-func (w *Connector) check(ctx context.Context) {
+func (w *sourceWatch) check(ctx context.Context) {
 	action, err := w.reconcile(ctx)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
-	log := w.cfg.Logger.With("connector", w.cfg.Name)
+	log := w.cfg.Logger.With("connector", w.name)
 	switch changed := action != w.last || action == connector.Restart || (err == nil) != (w.err == nil); {
 	case !changed:
 	case err == nil:
@@ -101,8 +72,8 @@ func (w *Connector) check(ctx context.Context) {
 
 // reconcile observes the connector once and applies the watchdog's decision. It returns an error if
 // the connector is unhealthy.
-func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
-	status, err := w.cfg.Client.Status(ctx, w.cfg.Name)
+func (w *sourceWatch) reconcile(ctx context.Context) (connector.Action, error) {
+	status, err := w.cfg.Client.Status(ctx, w.name)
 	if err != nil {
 		return connector.NoAction, err
 	}
@@ -115,7 +86,7 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 	}
 	d := w.watchdog.Observe(connector.Observation{At: time.Now(), Status: status, Slot: stream.Slot})
 	if d.Action == connector.Restart {
-		if err := w.cfg.Client.Restart(ctx, w.cfg.Name, false); err != nil {
+		if err := w.cfg.Client.Restart(ctx, w.name, false); err != nil {
 			return d.Action, fmt.Errorf("%s; restart failed: %w", d.Reason, err)
 		}
 		w.watchdog.Restarted(time.Now())
@@ -128,21 +99,19 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 }
 
 // track assesses the stream with the connector's offsets and its failure, and stores any gap.
-func (w *Connector) track(ctx context.Context, status connector.Status) (cdc.Assessment, error) {
-	if w.connect != nil {
-		if err := w.connect(ctx); err != nil {
-			return cdc.Assessment{}, err
-		}
+func (w *sourceWatch) track(ctx context.Context, status connector.Status) (cdc.Assessment, error) {
+	if err := w.open(ctx); err != nil {
+		return cdc.Assessment{}, err
 	}
 	var reader cdc.Reader
 	// The offsets of a stopped connector are stale during a recovery, or while the relay streams.
 	if status.Connector.State != connector.Stopped {
 		reader = func(ctx context.Context) (cdc.Position, error) {
-			lsn, err := w.cfg.Client.Position(ctx, w.cfg.Name)
+			lsn, err := w.cfg.Client.Position(ctx, w.name)
 			return cdc.Position{LSN: lsn}, err
 		}
 	}
-	a, err := cdc.Check(ctx, w.cfg.Pool, w.db, w.stream, reader)
+	a, err := cdc.Check(ctx, w.cfg.Pool, w.pool, w.stream, reader)
 	if err != nil {
 		return a, err
 	}
@@ -155,7 +124,7 @@ func (w *Connector) track(ctx context.Context, status connector.Status) (cdc.Ass
 
 // stopAtGap stops the connector if its stream has a stored gap, so that new rows cannot overtake the
 // missed ones. Evidence that was not stored, such as a misconfigured slot, is no reason to stop it.
-func (w *Connector) stopAtGap(ctx context.Context, status connector.Status) error {
+func (w *sourceWatch) stopAtGap(ctx context.Context, status connector.Status) error {
 	if status.Connector.State == connector.Stopped {
 		return nil
 	}
@@ -166,5 +135,5 @@ func (w *Connector) stopAtGap(ctx context.Context, status connector.Status) erro
 	if len(open.Of(w.stream.Source()).Stopping()) == 0 {
 		return nil
 	}
-	return w.cfg.Client.Stop(ctx, w.cfg.Name)
+	return w.cfg.Client.Stop(ctx, w.name)
 }

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -29,15 +30,14 @@ type SourcesConfig struct {
 	Registerer prometheus.Registerer
 }
 
-// WatchSources monitors the connector of each registered source until ctx is canceled. It restarts
-// and stops connectors as [Connector] does. Each source is polled independently, so an unreachable
-// database delays no other source.
+// WatchSources monitors the connector of each registered source until ctx is canceled. Each source is
+// polled independently, so an unreachable database delays no other source.
 func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 	if cfg.Interval == 0 {
 		cfg.Interval = pollInterval
 	}
 	restarts := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "ebb_source_connector_restarts_total", Help: "Number of restarts of a source's Debezium connector performed by ebb run monitor.",
+		Name: "ebb_connector_restarts_total", Help: "Number of restarts of a source's Debezium connector performed by ebb run monitor.",
 	}, []string{"source"})
 	cfg.Registerer.MustRegister(restarts)
 	running := map[string]*sourceWatch{}
@@ -66,29 +66,18 @@ func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 	return nil
 }
 
-// sourceWatch monitors the connector of one version of a source.
-type sourceWatch struct {
-	*Connector
-	source *sources.Version
-	stop   func()
-
-	dsn  string // of pool
-	pool *pgxpool.Pool
-}
-
 func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, restarts prometheus.Counter) *sourceWatch {
-	stream := v.Stream(cfg.Slot)
+	cfg.Env = cfg.WithLogAttrs("source", v.Aggregate)
 	cfg.Rules.Source = v.Aggregate
-	w := &sourceWatch{source: v, Connector: newConnector(ConnectorConfig{
-		Env: cfg.WithLogAttrs("source", v.Aggregate), Client: cfg.Client, Name: stream.Connector, Rules: cfg.Rules,
-	}, restarts)}
-	w.stream = cdc.SourceStream(v.Spec, cfg.Slot)
-	w.connect = w.open
+	w := &sourceWatch{
+		cfg: cfg, source: v, name: v.Stream(cfg.Slot).Connector, stream: cdc.SourceStream(v.Spec, cfg.Slot),
+		watchdog: connector.NewWatchdog(cfg.Rules), restarts: restarts, err: errors.New("connector has not been checked yet"),
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
 	done.Go(func() {
 		defer w.close()
-		w.poll(ctx, cfg.Interval)
+		w.poll(ctx)
 	})
 	w.stop = func() {
 		cancel()
@@ -116,7 +105,6 @@ func (w *sourceWatch) open(ctx context.Context) error {
 		return err
 	}
 	w.dsn = dsn
-	w.db = w.pool
 	return nil
 }
 

@@ -67,10 +67,9 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 		_, err = store.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 		set = append(set, &sources.Version{Spec: spec, Number: 1})
-		cfg, err := connector.Config{Slot: f.cfg.Slot}.ForSource(cdc.Layout{Spec: spec})
+		cfg, err := connector.Settings{Slot: f.cfg.Slot}.ForSource(cdc.Layout{Spec: spec})
 		require.NoError(t, err)
-		options, err := cfg.Render()
-		require.NoError(t, err)
+		options := cfg.Render()
 		_, err = f.client.Put(t.Context(), cfg.Name, options)
 		require.NoError(t, err)
 	}
@@ -171,4 +170,30 @@ func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
 	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
 	f.start(t)
 	f.awaitLog(t, "connector is running")
+}
+
+func TestWatchSources_HoldsAfterRepeatedFailures(t *testing.T) {
+	t.Parallel()
+	f := newSourcesFixture(t)
+	name := f.connector("booking")
+	const trace = "x\nCaused by: RecordTooLargeException"
+	f.fake.Lock()
+	f.fake.StartupTrace = trace
+	f.fake.Unlock()
+	f.fake.Fail(name, trace)
+
+	f.awaitLog(t, "connector failed 3 times at ")
+	require.Contains(t, f.log.String(), "automatic connector restarts suspended")
+	require.Equal(t, 2, f.fake.Called("POST /connectors/"+name+"/restart?includeTasks=true&onlyFailed=false"))
+}
+
+func TestWatchSources_StoresGapIfConnectorLacksWAL(t *testing.T) {
+	t.Parallel()
+	f := newSourcesFixture(t)
+	f.fake.Fail(f.connector("booking"), "DebeziumException: reading from 0/12 is no longer available on the server")
+	f.awaitState(t, "booking", connector.Stopped)
+
+	f.stop()
+	f.start(t)
+	f.awaitLog(t, recoverBooking) // although the failure is gone
 }

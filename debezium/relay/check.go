@@ -61,14 +61,7 @@ func (s *state) check(ctx context.Context, cfg Config, conn *pgx.Conn, connector
 // admit checks the stream and returns the position to stream from. If the stream has a gap, it stores
 // the gap and returns a [*cdc.GapError].
 func (e *engine) admit(ctx context.Context, conn *pgx.Conn) (pglogrepl.LSN, error) {
-	cfg := e.relay.cfg
-	slot, err := cdc.ReadSlot(ctx, conn, cfg.Slot)
-	if err != nil {
-		return 0, err
-	}
-	if slot.Usable() && slot.Active() { // a relay on standby need not read the state topic
-		return 0, &slotBusyError{slot: cfg.Slot, holder: slot.ActivePID}
-	}
+	var err error
 	if e.stored.Load() == 0 {
 		err = e.admitFirst(ctx, conn)
 	} else {
@@ -98,7 +91,7 @@ func (e *engine) admitFirst(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	if a.Slot.Active() {
-		return &slotBusyError{slot: cfg.Slot, holder: a.Slot.ActivePID}
+		return &slotBusyError{a.Slot}
 	}
 	e.server = a.Server
 	if stored == nil {
@@ -130,7 +123,7 @@ func (e *engine) admitAgain(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	if a.Slot.Active() {
-		return &slotBusyError{slot: cfg.Slot, holder: a.Slot.ActivePID}
+		return &slotBusyError{a.Slot}
 	}
 	remembered := cdc.Position{Server: e.server, LSN: e.stored.Load()}
 	if len(cdc.Assess(a.Record, a.Observation, remembered)) > 0 {
@@ -194,12 +187,14 @@ func Accept(ctx context.Context, cfg Config) error {
 			return fmt.Errorf("accept slot %q: it is missing or lost", cfg.Slot)
 		}
 		if now.Slot.Active() {
-			return fmt.Errorf("accept slot: stop its reader first: %w", &slotBusyError{slot: cfg.Slot, holder: now.Slot.ActivePID})
+			return fmt.Errorf("accept slot: stop its reader first: %w", &slotBusyError{now.Slot})
 		}
 		if err := topics.CreateCompacted(ctx, s.client, s.topic); err != nil {
 			return err
 		}
-		return s.store(ctx, positionAt(cfg, now.Server, pglogrepl.LSN(now.Slot.Confirmed)))
+		position := positionAt(cfg, now.Server, pglogrepl.LSN(now.Slot.Confirmed))
+		position.Reset = true
+		return s.store(ctx, position)
 	})
 }
 

@@ -72,14 +72,21 @@ func (b *fixture) write(t *testing.T, from, to int) {
 	}
 }
 
-// child runs a relay process with a failpoint and returns the signal that terminated it.
-func (b *fixture) child(t *testing.T, fault string) syscall.Signal {
+// childCommand returns the command of a relay process. fault is its failpoint, or "".
+func (b *fixture) childCommand(t *testing.T, fault string) *exec.Cmd {
 	t.Helper()
 	exe, err := os.Executable()
 	require.NoError(t, err)
 	cmd := exec.CommandContext(testkit.Context(t), exe)
 	cmd.Env = append(os.Environ(), failpoint.EnvVar+"="+fault,
 		childVariable+"="+b.dsn+"|"+b.cfg.Slot+"|"+strings.Join(b.cfg.Kafka.Brokers, ","))
+	return cmd
+}
+
+// child runs a relay process with a failpoint and returns the signal that terminated it.
+func (b *fixture) child(t *testing.T, fault string) syscall.Signal {
+	t.Helper()
+	cmd := b.childCommand(t, fault)
 	out, err := cmd.CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "failpoint")

@@ -1,5 +1,5 @@
-// Package relay streams outbox rows from PostgreSQL's write-ahead log to Kafka. It is a replacement
-// for the Debezium connector and its EventRouter, and produces records with a byte-identical topic,
+// Package relay streams outbox rows from PostgreSQL's write-ahead log to Kafka. It always streams
+// Ebb's own outbox. For a source, it can replace Debezium, and produces records with a byte-identical topic,
 // key, value, headers and partition. Only the record timestamp differs.
 //
 // # Design
@@ -47,6 +47,14 @@
 // publication omitted it, the relay stores a gap and does not publish them, unless the table keeps no rows
 // from which a recovery could send them. A [Supervisor] runs a relay per source.
 //
+// # Standby
+//
+// PostgreSQL gives a slot to one reader at a time. A relay that finds another relay there is healthy,
+// and takes over once the slot is free. Any other reader is reported by [Relay.Healthy].
+//
+// A frozen relay loses its slot after wal_sender_timeout. If it wakes, it may still publish the rows that
+// it had received, which are duplicates, and store an outdated position, which is ignored.
+//
 // # Safety checks
 //
 // Before each stream, the relay has package cdc compare the slot, the publication and the server with
@@ -58,7 +66,7 @@
 // The relay stores any gap that it finds, and stops when it sees one that others have stored.
 // [Relay.Run] then returns, and [Relay.Serve] waits for a recovery. Both return if the database is not
 // the one paired with the Kafka cluster (Config.Admit). All other failures (lost connections, restarts
-// on either side, a slot in use, a topic that does not exist yet) are retried indefinitely and reported
+// on either side, a topic that does not exist yet) are retried indefinitely and reported
 // by [Relay.Healthy].
 //
 // # Differences from Debezium

@@ -113,6 +113,7 @@ func TestAccept_ClearsRejection(t *testing.T) {
 	b.runOnce(t)
 }
 
+// A reader other than a relay, such as a connector, makes the relay unhealthy.
 func TestRun_WaitsForBusySlot(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()

@@ -26,6 +26,7 @@ type Relay struct {
 // health is the state that Healthy and Progress report.
 type health struct {
 	streaming bool
+	standby   bool      // another relay is reading the slot
 	last      error     // why the stream is down
 	rowErr    *RowError // row blocking the stream, or nil
 	progress  Progress
@@ -107,6 +108,12 @@ func (r *Relay) runEngine(ctx context.Context, wait *time.Duration) error {
 		if ctx.Err() != nil || IsRejected(err) {
 			return err
 		}
+		if isStandby(err) {
+			r.setStandby(ctx)
+			*wait = 0
+			sleep.For(ctx, standbyInterval)
+			continue
+		}
 		r.setDown(err)
 		r.retry(ctx, wait, start, err)
 	}
@@ -116,11 +123,8 @@ func (r *Relay) runEngine(ctx context.Context, wait *time.Duration) error {
 // stream's start time.
 func (r *Relay) retry(ctx context.Context, wait *time.Duration, start time.Time, err error) {
 	most := 5 * time.Second
-	var busy *slotBusyError
 	var rowErr *RowError
 	switch {
-	case errors.As(err, &busy):
-		r.cfg.Logger.WarnContext(ctx, "relay: waiting for the slot to be released", "slot", r.cfg.Slot, "holder_pid", busy.holder)
 	case errors.As(err, &rowErr):
 		r.setRowError(ctx, rowErr)
 		most = time.Minute // every attempt resends records
@@ -134,14 +138,16 @@ func (r *Relay) retry(ctx context.Context, wait *time.Duration, start time.Time,
 	sleep.For(ctx, *wait/2+rand.N(*wait/2))
 }
 
-// Healthy returns nil if the relay is streaming or ready to stream. It returns an error if the
-// stream is down, the server is unresponsive, or Kafka is not acknowledging records.
+// Healthy returns nil if the relay is streaming, or on standby while another relay is. It returns an
+// error if the stream is down, the server is unresponsive, or Kafka is not acknowledging records.
 // Until the first attempt to stream has succeeded or failed, the error wraps [heartbeat.ErrStarting].
 func (r *Relay) Healthy() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	h := r.health
 	switch {
+	case h.standby:
+		return nil
 	case h.rowErr != nil:
 		return h.rowErr
 	case !h.streaming:
@@ -159,7 +165,19 @@ func (r *Relay) setDown(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.health.streaming = false
+	r.health.standby = false
 	r.health.last = err
+}
+
+// setStandby records that another relay is reading the slot, and logs it once.
+func (r *Relay) setStandby(ctx context.Context) {
+	r.mu.Lock()
+	known := r.health.standby
+	r.health = health{standby: true}
+	r.mu.Unlock()
+	if !known {
+		r.cfg.Logger.InfoContext(ctx, "relay: on standby, waiting for the slot", "slot", r.cfg.Slot)
+	}
 }
 
 // setRowError records the row that is blocking the stream and logs it once.
@@ -185,6 +203,7 @@ func (r *Relay) setProgress(p Progress, acked pglogrepl.LSN) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.health.streaming = true
+	r.health.standby = false
 	r.health.progress = p
 	r.health.at = time.Now()
 	if r.health.rowErr != nil && acked > r.health.rowErr.LSN {

@@ -24,6 +24,8 @@ type Position struct {
 	At  time.Time     `json:"at"` // write time, in UTC
 	// Tails holds the last record of each partition of a source's topic, if the relay wrote it.
 	Tails map[int32]Tail `json:"tails,omitempty"`
+	// Reset means that the position replaces all earlier ones, even higher ones. See [Accept].
+	Reset bool `json:"reset,omitempty"`
 }
 
 func positionAt(cfg Config, server cdc.Server, lsn pglogrepl.LSN) Position {
@@ -57,23 +59,35 @@ func newState(cfg Config) (*state, error) {
 	return &state{client: client, topic: cfg.StateTopic}, nil
 }
 
-// load reads the state topic, if it exists, and returns the slot's latest position, or nil.
+// recentPositions is how many of a slot's records load compares. A relay that has lost its slot writes only a few.
+const recentPositions = 100
+
+// load reads the state topic, if it exists, and returns the slot's position, or nil.
+//
+// That is the highest one since the last reset, which need not be the last record. For example, a relay
+// freezes at 100, another takes over and stores 200, and then the first wakes and stores 110. Compared
+// with 110, the slot would seem to have skipped rows.
 func (s *state) load(ctx context.Context, slot string) (*Position, error) {
 	records, err := topicread.All(ctx, s.client, s.topic)
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range slices.Backward(records) {
-		if r.Value == nil || string(r.Key) != slot {
-			continue
-		}
+	records = slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Value == nil || string(r.Key) != slot })
+	recent := records[max(0, len(records)-recentPositions):]
+	var highest *Position
+	for _, r := range slices.Backward(recent) {
 		var p Position
 		if err := json.Unmarshal(r.Value, &p); err != nil {
 			return nil, fmt.Errorf("state topic %q: invalid position record (%d bytes): %w", s.topic, len(r.Value), err)
 		}
-		return &p, nil
+		if highest == nil || p.Server == highest.Server && p.LSN > highest.LSN {
+			highest = &p
+		}
+		if p.Reset {
+			break
+		}
 	}
-	return nil, nil
+	return highest, nil
 }
 
 // store writes a position and waits until Kafka acknowledges it.

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -38,16 +39,6 @@ type stream struct {
 	reading  atomic.Bool   // blocked on the server rather than on Kafka
 }
 
-// slotBusyError is a transient error indicating that another session is reading the slot.
-type slotBusyError struct {
-	slot   string
-	holder int
-}
-
-func (e *slotBusyError) Error() string {
-	return fmt.Sprintf("slot %q is in use by server process %d", e.slot, e.holder)
-}
-
 // batchOverhead is the number of bytes reserved for framing in a single-record batch.
 const batchOverhead = 512
 
@@ -64,6 +55,9 @@ func (e *engine) stream(ctx context.Context) error {
 	}
 	s := &stream{engine: e, conn: conn, warned: map[uint32]bool{}, types: map[uint32]*pglogrepl.TypeMessage{}}
 	defer s.disconnect()
+	if err := checkSlotFree(connectCtx, conn, e.relay.cfg.Slot); err != nil { // first, so that waiting costs Kafka nothing
+		return err
+	}
 	if err := e.verifyDatabase(connectCtx); err != nil {
 		return err
 	}
@@ -103,7 +97,8 @@ func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
 		},
 	})
 	if cdc.IsSlotInUse(err) { // acquired by another session since admit
-		return &slotBusyError{slot: cfg.Slot}
+		busy := s.withConn(func(ctx context.Context, conn *pgx.Conn) error { return checkSlotFree(ctx, conn, cfg.Slot) })
+		return cmp.Or(busy, err)
 	}
 	if err != nil {
 		return fmt.Errorf("start replication: %w", err)

@@ -7,7 +7,7 @@ image: "ebb:local"
 imagePullSecrets: []
 
 # The environment variables of every pod, as strings; see docs/reference/configuration.md. EBB_BROKERS and
-# EBB_REGISTRY_URL are required. Set EBB_CONNECT_URL to use Debezium. Without it, the relay streams every outbox.
+# EBB_REGISTRY_URL are required. Set EBB_CONNECT_URL to stream your sources with Debezium instead of the relay.
 env: {}
 
 # The number of partitions of each new topic. Existing topics keep theirs.
@@ -36,8 +36,8 @@ files:
   sources: {}
   consumers: {}
 
-# Stops every service, and the connector of Ebb's database, so that you can restore and recover that database. Only
-# the pod for the CLI keeps running, and no migrations are applied.
+# Stops every service, so that you can restore and recover Ebb's database. Only the pod for the CLI keeps running,
+# and no migrations are applied.
 maintenance: false
 
 consumers:

@@ -190,10 +190,11 @@ services:
       - OFFSET_FLUSH_INTERVAL_MS=5000 # bounds duplicates after a crash and WAL retained by the slot
       # How long a worker waits to get its connector back after losing Kafka (default 5 minutes).
       - CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS=5000
-      # These resolve the connector's ${env:EBB_CDC_…} references, which keeps the password out of
+      # These resolve a connector's ${env:EBB_CDC_…} references, which keeps the password out of
       # its configuration. Their names start with the namespace, which requires the list syntax.
       - CONNECT_CONFIG_PROVIDERS=env
       - CONNECT_CONFIG_PROVIDERS_ENV_CLASS=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+      # For sources whose table is in Ebb's database.
       - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_HOST=postgres
       - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PORT=5432
       - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_DATABASE=ebb
@@ -245,7 +246,7 @@ services:
       <<: *set-up
       connect: { condition: service_healthy }
 
-  # Streams the outbox tables that Debezium cannot, and is idle if there are none.
+  # Streams Ebb's own outbox, and any source that Debezium cannot.
   relay:
     <<: *service
     command: [run, relay]
@@ -275,7 +276,7 @@ services:
     <<: *caller
     command: [run, compensator]
     volumes: [*secret-files]
-  # Monitors the slot, the connector and the backlog. It also recovers from failovers and purges old
+  # Monitors the slots, the connectors and the backlog. It also recovers from failovers and purges old
   # data, which require connecting as the table owner.
   monitor:
     <<: *service

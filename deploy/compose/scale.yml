@@ -1,5 +1,5 @@
-# Runs the stack with three brokers and two Connect workers, so it tolerates the loss of one of
-# each. See docs/guides/deploy.md.
+# Runs the stack with three brokers, two Connect workers and two relays, so it tolerates the loss
+# of one of each. See docs/guides/deploy.md.
 #
 #   docker compose --file docker-compose.yml --file deploy/compose/scale.yml up --detach --build --wait --scale consumers=3
 
@@ -94,6 +94,7 @@ services:
     <<: *brokers
   relay:
     <<: *brokers
+    deploy: { replicas: 2 } # one reads each slot, and the other is on standby
   console:
     <<: *brokers
   consumers:

@@ -55,8 +55,8 @@ groups:
           summary: "{{ $labels.subject }} still has the problem {{ $labels.code }}: run `ebb status` for the fix"
           runbook: docs/reference/monitoring.md#ebbwarning
       - alert: EbbConnectorRestarts
-        expr: increase(ebb_connector_restarts_total[30m]) > 3 or increase(ebb_source_connector_restarts_total[30m]) > 3
+        expr: increase(ebb_connector_restarts_total[30m]) > 3
         labels: { severity: ticket }
         annotations:
-          summary: "The connector was restarted {{ $value | humanize }} times in 30 minutes: run `ebb status` for details"
+          summary: "The connector of {{ $labels.source }} was restarted {{ $value | humanize }} times in 30 minutes: run `ebb status` for details"
           runbook: docs/reference/monitoring.md#ebbconnectorrestarts

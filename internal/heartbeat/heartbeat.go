@@ -64,12 +64,12 @@ const Monitor = "monitor"
 const (
 	// Relay streams every outbox.
 	Relay = "relay"
-	// RelayBesideDebezium streams only the sources that Debezium cannot.
+	// RelayBesideDebezium streams Ebb's own outbox, and the sources that Debezium cannot.
 	RelayBesideDebezium = "relay --connect URL"
 )
 
-// Streams reports whether a service runs the relay for an outbox. needsRelay is true if Debezium cannot
-// stream that outbox.
+// Streams reports whether a service runs the relay for an outbox. needsRelay is true of Ebb's own outbox,
+// and of a table that Debezium cannot stream.
 func Streams(service string, needsRelay bool) bool {
 	return service == AllInOne || service == Relay || service == RelayBesideDebezium && needsRelay
 }

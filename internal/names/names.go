@@ -14,14 +14,14 @@ const Publication = "ebb_outbox_pub"
 
 // Stream names the objects that carry one source's outbox table to Kafka.
 type Stream struct {
-	Slot, Publication, Connector, ConnectorPrefix string
+	Slot, Publication, Connector string
 }
 
 // SourceStream returns the names for a source. They derive from the slot of Ebb's own database,
 // and thus include its namespace.
 func SourceStream(slot, aggregate string) Stream {
 	id := identifier(slot + "_" + aggregate)
-	return Stream{Slot: id, Publication: id, Connector: id, ConnectorPrefix: id}
+	return Stream{Slot: id, Publication: id, Connector: id}
 }
 
 // identifier returns a valid slot name other than Publication. If it has to alter name, it appends a

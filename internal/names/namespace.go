@@ -96,14 +96,6 @@ func (n Namespace) TracesGroup() string { return n.Qualify("ebb-traces") }
 // Slot returns the default replication slot of Ebb's own database. See also [SourceStream].
 func (n Namespace) Slot() string { return n.join("_", "ebb_outbox") }
 
-// Connector returns the default name of the connector for Ebb's own database. It has no underscores,
-// so that it is also valid as the name of a Kubernetes resource.
-func (n Namespace) Connector() string { return strings.ReplaceAll(n.Slot(), "_", "-") }
-
-// ConnectorPrefix returns that connector's default topic.prefix, by which Debezium keys its offsets
-// and names its heartbeat topic.
-func (n Namespace) ConnectorPrefix() string { return n.join("_", "ebb") }
-
 // WorkerVariable returns the name of a variable in the environment of the Kafka Connect workers, which
 // hold the database settings of every installation that shares them.
 func (n Namespace) WorkerVariable(name string) string { return n.join("_", name) }

@@ -33,7 +33,7 @@ func TestNamespaces_ShareNoName(t *testing.T) {
 			require.LessOrEqual(t, len(ns.Topic(part)), 249)
 			for _, name := range []string{
 				ns.Topic(part), ns.IdentityTopic(), ns.RelayStateTopic(), ns.Group(part), ns.TracesGroup(), ns.Slot(), stream.Slot,
-				ns.Connector(), ns.ConnectorPrefix(), ns.WorkerVariable("EBB_CDC_PASSWORD_" + part),
+				stream.Connector, ns.WorkerVariable("EBB_CDC_PASSWORD_" + part),
 			} {
 				if owner, taken := owners[name]; taken {
 					require.Equal(t, ns, owner, name)

@@ -24,17 +24,17 @@ func TestRun_AppliesInOrderAndRollsBack(t *testing.T) {
 	var err error
 	p.cfg.Connect, err = connector.NewClient(connect.URL, http.DefaultClient)
 	require.NoError(t, err)
-	p.cfg.Connector.Slot = p.cfg.Slot
+	p.cfg.Connectors.Slot = p.cfg.Slot
 	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/old")
 	plan := []string{
-		"source booking added", "connector ebb-outbox added", "connector " + p.cfg.Slot + "_booking added", "destination room added",
+		"source booking added", "connector " + p.cfg.Slot + "_booking added", "destination room added",
 	}
 
 	p.cfg.DryRun = true
 	require.Equal(t, plan, p.apply())
 	require.Empty(t, p.active())
-	require.Zero(t, connect.Called("PUT /connectors/ebb-outbox/config"))
+	require.Zero(t, connect.Called("PUT /connectors/"+p.cfg.Slot+"_booking/config"))
 	p.cfg.DryRun = false
 	require.Equal(t, plan, p.apply())
 	require.Equal(t, "booking:1 room:1", p.active())
@@ -121,10 +121,10 @@ func TestRun_ConnectorFailureDoesNotBlockDestinations(t *testing.T) {
 	var err error
 	p.cfg.Connect, err = connector.NewClient(connect.URL, http.DefaultClient)
 	require.NoError(t, err)
-	p.cfg.Connector.Slot = p.cfg.Slot
+	p.cfg.Connectors.Slot = p.cfg.Slot
 	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/rooms")
-	require.Subset(t, p.apply(), []string{"connector ebb-outbox failed", "destination room added"})
+	require.Subset(t, p.apply(), []string{"connector " + p.cfg.Slot + "_booking failed", "destination room added"})
 	require.Contains(t, p.problems(), "database.hostname: unknown host")
 
 	p.cfg.Connect = nil

@@ -23,7 +23,7 @@ const (
 	connectorTimeout = 2 * time.Minute
 )
 
-// task applies one source and then its connector, or only the main connector if aggregate is empty.
+// task applies one source and then its connector.
 type task struct {
 	aggregate string
 	// spec is the file to apply. If it is nil, a task with a source key removes the source.
@@ -103,10 +103,9 @@ func (p *pass) specOf(aggregate string) *sources.Spec {
 	return nil
 }
 
-// tasks returns the tasks of the main connector and of every source that has a file or is
-// registered.
+// tasks returns a task for every source that has a file or is registered.
 func (p *pass) tasks(registered sources.Set) []task {
-	aggregates := []string{""}
+	var aggregates []string
 	for _, spec := range p.specs {
 		aggregates = append(aggregates, spec.Aggregate)
 	}
@@ -125,7 +124,7 @@ func (p *pass) tasks(registered sources.Set) []task {
 		if (t.spec != nil || prune) && !p.isSettled(source) {
 			t.source = &source
 		}
-		stream := key{Connector, p.Connector.NameOf(aggregate), source.file}
+		stream := key{Connector, p.Connectors.NameOf(aggregate), source.file}
 		if p.Connect != nil && (t.source != nil || !p.isSettled(stream)) {
 			t.connector = &stream
 		}
@@ -256,10 +255,6 @@ var connectorActions = map[string]Action{
 }
 
 func (p *pass) putConnector(ctx context.Context, t task, source Action) (connector.Applied, error) {
-	opts := connector.ApplyOptions{DryRun: p.DryRun}
-	if t.aggregate == "" {
-		return connector.ApplyMain(ctx, p.Connect, p.Connector, opts)
-	}
 	registered, err := p.registeredSources(ctx)
 	if err != nil {
 		return connector.Applied{}, err
@@ -274,5 +269,5 @@ func (p *pass) putConnector(ctx context.Context, t task, source Action) (connect
 	case source == Removed:
 		v = &sources.Version{Spec: v.Spec, Removed: true}
 	}
-	return connector.ApplySource(ctx, p.Connect, p.Connector, p.DSN, v, opts)
+	return connector.ApplySource(ctx, p.Connect, p.Connectors, p.DSN, v, connector.ApplyOptions{DryRun: p.DryRun})
 }

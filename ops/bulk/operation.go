@@ -200,7 +200,7 @@ func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 			return p, err
 		}
 		if down {
-			p.WaitingFor = "for the change stream: start the relay or the connector"
+			p.WaitingFor = "for the change stream: start the relay"
 			return p, nil
 		}
 	}

@@ -34,7 +34,7 @@ import (
 func TestMain(m *testing.M) { testkit.Main(m) }
 
 // bundle is a healthy setup: a migrated database with a publication and slot, topics, schemas and a
-// running connector.
+// source with a running connector.
 type bundle struct {
 	t       *testing.T
 	pool    *pgxpool.Pool
@@ -42,6 +42,8 @@ type bundle struct {
 	connect *connecttest.Server
 	topics  map[string]time.Duration
 	cfg     health.Config
+
+	connector string // the name of the source's connector
 }
 
 func setup(t *testing.T) *bundle {
@@ -55,16 +57,32 @@ func setup(t *testing.T) *bundle {
 	b.cfg.Store = openStore(t, b.pool)
 	b.cfg.KafkaClient = b.kafka.Client
 	b.cfg.Registry = schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}
-	b.cfg.Connector = names.Default.Connector()
 	b.topics = map[string]time.Duration{testkit.TopicOrder: 24 * time.Hour}
 	b.cfg.Topics = func(sources.Set) map[string]time.Duration { return b.topics }
 	b.setupCDC()
-	config, err := connector.Config{Slot: slot}.Render()
-	require.NoError(t, err)
 	b.connectTo(b.connect.URL)
-	_, err = b.cfg.Connect.Put(t.Context(), names.Default.Connector(), config)
-	require.NoError(t, err)
+	b.addTableSource()
 	return b
+}
+
+// addTableSource adds the source booking, with its topic, slot and connector.
+func (b *bundle) addTableSource() {
+	b.t.Helper()
+	ctx := b.t.Context()
+	spec, err := sources.Parse("booking.yaml", []byte("{aggregate: booking, outbox: {table: public.outbox}}"))
+	require.NoError(b.t, err)
+	_, err = b.kafka.Admin.CreateTopic(ctx, 1, 1, nil, spec.Topic(names.Default))
+	require.NoError(b.t, err)
+	b.exec("CREATE TABLE public.outbox (id int PRIMARY KEY, aggregateid text, type text, payload json)")
+	b.exec(cdc.CreatePublicationSQL(spec.Stream(b.cfg.Slot).Publication, spec.Outbox.Table))
+	_, err = cdc.StartSource(ctx, b.pool, spec, b.cfg.DSN, b.cfg.Slot)
+	require.NoError(b.t, err)
+	_, err = b.cfg.Store.RegisterSource(ctx, spec)
+	require.NoError(b.t, err)
+	settings := connector.Settings{Slot: b.cfg.Slot}
+	applied, err := connector.ApplySource(ctx, b.cfg.Connect, settings, b.cfg.DSN, &sources.Version{Spec: spec}, connector.ApplyOptions{})
+	require.NoError(b.t, err)
+	b.connector = applied.Name
 }
 
 type encoder struct{}

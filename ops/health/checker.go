@@ -42,9 +42,8 @@ type Config struct {
 	Topics func(sources.Set) map[string]time.Duration
 	// Registry locates the schema registry.
 	Registry schemas.ClientConfig
-	// Connect is the client for Kafka Connect, and Connector names the connector of Ebb's own outbox.
-	Connect   *connector.Client
-	Connector string
+	// Connect is the client for Kafka Connect.
+	Connect *connector.Client
 	// CDCRole is the role that streams the outboxes in Ebb's database.
 	CDCRole string
 	// Lossless reports whether the failovers of Ebb's database are declared lossless. It is nil if that

@@ -63,8 +63,8 @@ func (p *probe) isReaderStarting() bool {
 	return p.hasRelay() || p.Connect != nil && !p.needsRelay()
 }
 
-// needsRelay reports whether Debezium cannot read the subject's stream.
-func (p *probe) needsRelay() bool { return p.source != nil && connector.NeedsRelay(p.source.Spec) }
+// needsRelay reports whether the subject is Ebb's own outbox, or a table that Debezium cannot read.
+func (p *probe) needsRelay() bool { return p.source == nil || connector.NeedsRelay(p.source.Spec) }
 
 // startReaderFix returns the fix that starts a reader for the subject's stream.
 func (p *probe) startReaderFix() suggest.Fix {
@@ -91,10 +91,7 @@ func checkConnector(ctx context.Context, p *probe) error {
 	case p.Connect == nil:
 		return unconfigured("no Kafka Connect URL is configured (--connect)")
 	}
-	name := p.Connector
-	if p.source != nil {
-		name = p.source.Stream(p.Slot).Connector
-	}
+	name := p.source.Stream(p.Slot).Connector
 	contact, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	status, err := p.Connect.Status(contact, name)
@@ -139,12 +136,8 @@ func (p *probe) reportConnectorState(name string, s connector.Status) {
 	}
 }
 
-// reportPlugin reports a Debezium release that is missing, or known to lose rows on restart. All
-// connectors share it, so only Ebb's own stream reports it.
+// reportPlugin reports a Debezium release that is missing, or known to lose rows on restart.
 func (p *probe) reportPlugin(ctx context.Context) error {
-	if p.source != nil {
-		return nil
-	}
 	version, err := p.Connect.Version(ctx)
 	if _, missing := errors.AsType[*connector.MissingPluginError](err); missing {
 		install := suggest.Fix{Note: "install debezium-connector-postgres in the worker's plugin.path and restart the worker"}
@@ -159,7 +152,8 @@ func (p *probe) reportPlugin(ctx context.Context) error {
 		return fmt.Errorf("parse Debezium version %q: %w", version, err)
 	}
 	if major < 3 || major == 3 && minor < 7 {
-		upgrade := suggest.Fix{Note: "install Debezium 3.7.0.Final or later, then run " + suggest.RecoverSince("", time.Time{}).Code()}
+		resend := suggest.RecoverSince(p.sourceName(), time.Time{})
+		upgrade := suggest.Fix{Note: "install Debezium 3.7.0.Final or later, then run " + resend.Code()}
 		p.fail(ConnectPlugin, upgrade,
 			"Debezium %s loses rows from interleaved transactions on restart", version)
 	}
@@ -172,14 +166,9 @@ func (p *probe) reportConnectorOptions(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	want := connector.Config{Namespace: p.Namespace, Slot: p.Slot}
-	if p.source == nil {
-		want.Prefix = have["topic.prefix"]
-	} else {
-		want, err = p.sourceConnector(ctx, want)
-		if err != nil {
-			return err
-		}
+	want, err := p.sourceConnector(ctx)
+	if err != nil {
+		return err
 	}
 	for _, change := range want.UnsafeOptions(have) {
 		p.fail(ConnectorOptions, suggest.Run(suggest.Apply()),
@@ -189,14 +178,14 @@ func (p *probe) reportConnectorOptions(ctx context.Context, name string) error {
 	return nil
 }
 
-func (p *probe) sourceConnector(ctx context.Context, own connector.Config) (connector.Config, error) {
+func (p *probe) sourceConnector(ctx context.Context) (connector.Config, error) {
 	db, err := p.database(ctx)
 	if err != nil {
-		return own, err
+		return connector.Config{}, err
 	}
 	layout, err := cdc.ReadLayout(ctx, db, p.source.Spec)
 	if err != nil {
-		return own, err
+		return connector.Config{}, err
 	}
-	return own.ForSource(layout)
+	return connector.Settings{Namespace: p.Namespace, Slot: p.Slot}.ForSource(layout)
 }

@@ -64,7 +64,7 @@ func TestStatus_DetectsProblems(t *testing.T) {
 		{
 			{(*bundle).disableSynchronousCommit, "error database.setting .*synchronous_commit is off"},
 			{func(b *bundle) {
-				b.exec("DELETE FROM ebb.streams") // otherwise the change is a gap
+				b.exec("DELETE FROM ebb.streams WHERE source = ''") // otherwise the change is a gap
 				b.exec("ALTER PUBLICATION ebb_outbox_pub SET (publish = 'insert, update')")
 			}, "error publication.defect .*-> ebb admin migrate"},
 			{func(b *bundle) {
@@ -79,9 +79,9 @@ func TestStatus_DetectsProblems(t *testing.T) {
 			{func(b *bundle) { b.storeOffset([16]byte{1}, 0) }, "error topic.reset .*was recreated"},
 			{func(b *bundle) { b.connect.Version = "3.6.3.Final" }, "error connect.plugin .*loses rows"},
 			{func(b *bundle) {
-				b.connect.Fail(b.cfg.Connector, "org.apache.kafka.ConnectException: x\nCaused by: java.io.Oops: broken")
-			}, "error connector.stopped .*Oops: broken -> ebb admin connector restart"},
-			{func(b *bundle) { b.connect.Configs[b.cfg.Connector]["errors.tolerance"] = "all" }, "error connector.options .*errors.tolerance"},
+				b.connect.Fail(b.connector, "org.apache.kafka.ConnectException: x\nCaused by: java.io.Oops: broken")
+			}, "error connector.stopped .*Oops: broken -> ebb admin connector restart --source booking"},
+			{func(b *bundle) { b.connect.Configs[b.connector]["errors.tolerance"] = "all" }, "error connector.options .*errors.tolerance"},
 		},
 		{
 			{func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox") }, "error gap.unpublished .*ebb.outbox"},
@@ -90,7 +90,7 @@ func TestStatus_DetectsProblems(t *testing.T) {
 			{func(b *bundle) { b.storeOffset(b.topicID(), 5) }, "error topic.reset .*has lost records"},
 			{func(b *bundle) { b.cfg.Registry.URLs = []string{b.emptyRegistry()} }, "error registry.schemas .*-> ebb admin migrate"},
 			{func(b *bundle) { b.connect.NoPlugin = true }, "error connect.plugin .*has no plugin"},
-			{func(b *bundle) { b.cfg.Connector = "other" }, "error connector.missing .*-> ebb apply"},
+			{func(b *bundle) { delete(b.connect.Configs, b.connector) }, "error connector.missing .*-> ebb apply"},
 		},
 		{
 			{func(b *bundle) { b.cfg.CDCRole = "ebb_cdc" }, "error role.privileges .*lacks the replication privilege"},
@@ -99,6 +99,7 @@ func TestStatus_DetectsProblems(t *testing.T) {
 				b.t.Cleanup(page.Close)
 				b.connectTo(page.URL)
 			}, "error connect.unreachable .*not a Kafka Connect response"},
+			{func(*bundle) {}, `error slot.inactive \[outbox\] .*-> ebb run relay`}, // Kafka Connect does not explain it
 			{func(b *bundle) {
 				b.storeOffset(b.topicID(), 0)
 				b.alter(order, "retention.ms", "43200000")

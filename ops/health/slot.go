@@ -186,13 +186,15 @@ func checkProgress(_ context.Context, p *probe) error {
 
 func progressFindings(s cdc.Slot, m progress, source string) (found []inspect.Finding) {
 	if m.stalled > maxStalled && s.Active() {
+		restart := "restart the relay"
+		if source != "" {
+			restart += ", or run " + suggest.RestartConnector(source).Code() + "; a stalled connector can report RUNNING"
+		}
 		found = append(found, inspect.Finding{
 			Code: SlotStalled, Severity: inspect.Error,
 			Message: fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind",
 				s.Name, m.stalled.Round(time.Second), formatBytes(s.LagBytes())),
-			Fix: suggest.Fix{
-				Note: "restart the relay, or run " + suggest.RestartConnector(source).Code() + "; a stalled connector can report RUNNING",
-			},
+			Fix: suggest.Fix{Note: restart},
 		})
 	}
 	if m.timeToLoss > 0 && m.timeToLoss < minTimeToLoss && !isHalfUsed(s) {

@@ -30,9 +30,9 @@ type Config struct {
 	Decoder inbox.Decoder
 	// Subscribers is [mapping.Config.Subscribers].
 	Subscribers []*config.Spec
-	// Connect is nil if the relay streams the outboxes. Connector configures the main connector.
-	Connect   *connector.Client
-	Connector connector.Config
+	// Connect is nil if the relay streams every source.
+	Connect    *connector.Client
+	Connectors connector.Settings
 
 	// Partitions and Replication apply to new topics. See topics.Spec.
 	Partitions  int32

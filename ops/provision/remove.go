@@ -66,7 +66,7 @@ func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sou
 		return removed, nil
 	}
 	if cfg.Connect != nil {
-		_, err := connector.ApplySource(ctx, cfg.Connect, cfg.Connector, cfg.DSN, removed, connector.ApplyOptions{})
+		_, err := connector.ApplySource(ctx, cfg.Connect, cfg.Connectors, cfg.DSN, removed, connector.ApplyOptions{})
 		unreachable = errors.Join(unreachable, err)
 	}
 	return removed, j.dropStream(ctx, unreachable)

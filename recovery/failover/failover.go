@@ -23,10 +23,8 @@ type Config struct {
 	Conn service.Config
 	// Topics lists the topics of Ebb's own stream.
 	Topics []topics.Spec
-	// Connect is the client for Kafka Connect, or nil if only the relay streams. Connector names the
-	// connector of Ebb's own stream.
-	Connect   *connector.Client
-	Connector string
+	// Connect is the client for Kafka Connect, or nil if only the relay streams.
+	Connect *connector.Client
 	// Lossless declares that the failovers of Ebb's database lose no commits.
 	Lossless bool
 }
@@ -109,12 +107,6 @@ func (r *Recoverer) recoverDatabase(ctx context.Context, cfg recovery.Config) er
 	}
 	if !state.FailedOver() { // another process held the lock
 		return nil
-	}
-	if cfg.Connect != nil { // before the costly plan, because this is repeated while Kafka Connect is down
-		cfg.Connector, err = recovery.FindConnector(ctx, cfg.Connect, r.cfg.Connector, "")
-		if err != nil {
-			return err
-		}
 	}
 	if r.cfg.Lossless {
 		cfg.Stream.NothingLost, err = declarationApplies(ctx, relay.Config{Env: cfg.Env})

@@ -59,20 +59,9 @@ func (s *ownStream) find(ctx context.Context) error {
 	}
 	s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: strings.Join(changed, "; ")})
 	if s.restoring {
-		s.doubtSlot()
 		return nil
 	}
 	return s.findExpiredRecords(ctx)
-}
-
-// doubtSlot adds a gap if Debezium may have created the slot after a restore. It cannot have created one that was
-// synchronized from a previous primary.
-func (s *ownStream) doubtSlot() {
-	if !s.cfg.SlotInDoubt || s.outbox.Slot.Synced {
-		return
-	}
-	reason := "Debezium may have recreated replication slot " + s.outbox.Stream.Slot + " after the restore"
-	s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: reason, From: s.outbox.Record.StreamedUntil})
 }
 
 func (*ownStream) verify(context.Context, bool) error { return nil }

@@ -42,9 +42,6 @@ type Config struct {
 	LostPeriods map[string]sagastore.LostPeriod
 	// NothingLost asserts that the database of a source's table has kept every commit.
 	NothingLost bool
-	// SlotInDoubt means that Ebb's database was restored while Debezium could reach it. A backup has no slot, and
-	// Debezium silently creates one, so [ForRestoredOutbox] looks for skipped rows even if the slot appears intact.
-	SlotInDoubt bool
 }
 
 // commitMargin allows for long-running transactions, whose rows are older than their commit.
@@ -176,7 +173,7 @@ func (s *Stream) resetReport() {
 
 // Apply repairs the stream, and returns a [PendingError] if a gap remains open. Report.Finished tells
 // whether the stream may be read again. acceptLoss finishes the repair despite the listed losses.
-// stopConnector is called once the gaps are recorded, and must leave no Debezium connector reading the slot.
+// stopConnector, unless nil, is called once the gaps are recorded, and must leave no connector reading the slot.
 //
 // Apply never sends what an earlier Preview has selected. It reads the gaps again, and compares the rows
 // once nothing reads the slot. The caller must still exclude other repairs of the stream from before Find,
@@ -335,8 +332,10 @@ func (s *Stream) openGaps(ctx context.Context) (cdc.Gaps, error) {
 
 // stopReader disconnects the slot's reader. The relay does not reconnect while a gap stops its stream.
 func (s *Stream) stopReader(ctx context.Context, stopConnector func() error) error {
-	if err := stopConnector(); err != nil {
-		return err
+	if stopConnector != nil {
+		if err := stopConnector(); err != nil {
+			return err
+		}
 	}
 	waiting, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

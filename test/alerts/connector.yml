@@ -4,7 +4,7 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
-      - series: ebb_connector_restarts_total{job="ebb", service="monitor"}
+      - series: ebb_connector_restarts_total{job="ebb", service="monitor", source="order"}
         values: 0x10 1+1x5 6x60
       - series: ebb_ready{job="ebb", service="monitor", check="postgres"}
         values: 1x10 0x10 1x50
@@ -14,9 +14,9 @@ tests:
       - eval_time: 20m
         alertname: EbbConnectorRestarts
         exp_alerts:
-          - exp_labels: { severity: ticket, job: ebb, service: monitor }
+          - exp_labels: { severity: ticket, job: ebb, service: monitor, source: order }
             exp_annotations:
-              summary: "The connector was restarted 6 times in 30 minutes: run `ebb status` for details"
+              summary: "The connector of order was restarted 6 times in 30 minutes: run `ebb status` for details"
               runbook: docs/reference/monitoring.md#ebbconnectorrestarts
       - eval_time: 60m
         alertname: EbbConnectorRestarts

@@ -154,6 +154,15 @@ func TestValues_AreRejected(t *testing.T) {
 	}
 }
 
+func TestRelay_HasAStandby(t *testing.T) {
+	t.Parallel()
+	all := newProject(t).render(t)
+	relay := get[*appsv1.Deployment](t, all, "Deployment/ebb-relay")
+	require.EqualValues(t, 2, *relay.Spec.Replicas)
+	require.NotEqual(t, appsv1.RecreateDeploymentStrategyType, relay.Spec.Strategy.Type)
+	require.Contains(t, all, "PodDisruptionBudget/ebb-relay")
+}
+
 func TestMaintenance_RunsOnlyTheCLI(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
@@ -169,7 +178,7 @@ func TestMaintenance_RunsOnlyTheCLI(t *testing.T) {
 			running = append(running, strings.Join(object.Spec.Template.Spec.Containers[0].Args, " "))
 		}
 	}
-	require.ElementsMatch(t, []string{"ebb-cli", "admin connector stop"}, running)
+	require.ElementsMatch(t, []string{"ebb-cli"}, running)
 	require.NotContains(t, all, "HorizontalPodAutoscaler/ebb-consumers")
 	require.NotEqual(t, p.render(t, everything).pods()["cli"], all.pods()["cli"], "the CLI must read the Secrets again")
 }

@@ -17,10 +17,10 @@ type action struct {
 	events []int
 }
 
-// ebbActions returns the actions for Ebb's own outbox, which is partitioned and insert-only.
-func ebbActions() []action {
+// orderActions returns the actions for the table of orderSource, which is partitioned and insert-only.
+func orderActions() []action {
 	row := func(n int, rest string) string {
-		return fmt.Sprintf("INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, "+
+		return fmt.Sprintf("INSERT INTO shop.outbox (id, aggregatetype, aggregateid, type, payload, "+
 			"version, schema_version, traceparent) VALUES ('{%d}', %s);", n, rest)
 	}
 	const plain = `'order', '42', 'OrderCreated', '\x000000000702ff', 1, 1, NULL`
@@ -38,28 +38,28 @@ func ebbActions() []action {
 		{"an empty payload", []string{row(1, `'order', '42', 'OrderCreated', '\x', 1, 1, NULL`)}, []int{1}},
 		{"the largest payload", []string{row(1, `'order', '42', 'OrderCreated', '\x`+noise(512<<10)+`', 1, 1, NULL`)}, []int{1}},
 		{"non-ASCII key and type", []string{row(1, `'order', 'заказ-七-🚚', 'Größe', '\x01', 1, 1, NULL`)}, []int{1}},
-		{"many keys", []string{`INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+		{"many keys", []string{`INSERT INTO shop.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
 			SELECT i.id::uuid, 'order', 'key ' || i.n, 'OrderCreated', '\x01', i.n, 1
 			FROM unnest('{` + list(1, 100) + `}'::text[]) WITH ORDINALITY i(id, n) ORDER BY n`}, numbers(1, 100)},
 		{"another aggregate type", []string{row(1, `'saga', '42', 'SagaCompleted', '\x01', 1, 1, NULL`)}, []int{1}},
 		{"a row in the default partition",
-			[]string{`INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+			[]string{`INSERT INTO shop.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
 			VALUES ('00000000-0000-7000-8000-000000000001', 'order', '42', 'OrderCreated', '\x01', 1, 1)`}, []int{old}},
 		{"two rows in one transaction", []string{"BEGIN;" + row(2, plain) + row(1, plain) + "COMMIT"}, []int{2, 1}},
-		{"an update", []string{row(1, plain), "BEGIN;" + force + "UPDATE ebb.outbox SET type = 'x' WHERE id = '{1}'; COMMIT"}, []int{1}},
+		{"an update", []string{row(1, plain), "BEGIN;" + force + "UPDATE shop.outbox SET type = 'x' WHERE id = '{1}'; COMMIT"}, []int{1}},
 		{
-			"a changed primary key", []string{row(1, plain), "BEGIN;" + force + "UPDATE ebb.outbox SET id = '{2}' WHERE id = '{1}'; COMMIT"},
+			"a changed primary key", []string{row(1, plain), "BEGIN;" + force + "UPDATE shop.outbox SET id = '{2}' WHERE id = '{1}'; COMMIT"},
 			[]int{1},
 		},
 		// the server treats it as an insert
 		{
-			"a row that moves to another partition", []string{row(1, plain), "BEGIN;" + force + "UPDATE ebb.outbox SET id = '" +
+			"a row that moves to another partition", []string{row(1, plain), "BEGIN;" + force + "UPDATE shop.outbox SET id = '" +
 				fixedIDs[moved] + "' WHERE id = '{1}'; COMMIT"}, []int{1, moved},
 		},
-		{"a delete", []string{row(1, plain), "DELETE FROM ebb.outbox WHERE id = '{1}'"}, []int{1}},
+		{"a delete", []string{row(1, plain), "DELETE FROM shop.outbox WHERE id = '{1}'"}, []int{1}},
 		{
 			"insert and delete in one transaction",
-			[]string{"BEGIN;" + row(1, plain) + "DELETE FROM ebb.outbox WHERE id = '{1}'; COMMIT"}, []int{1},
+			[]string{"BEGIN;" + row(1, plain) + "DELETE FROM shop.outbox WHERE id = '{1}'; COMMIT"}, []int{1},
 		},
 		{"a rollback", []string{"BEGIN;" + row(1, plain) + "ROLLBACK"}, nil},
 		{
@@ -70,12 +70,12 @@ func ebbActions() []action {
 			"overlapping transactions", []string{"BEGIN;" + row(1, plain), "B: BEGIN;" + row(2, plain) + "COMMIT", row(3, plain) + "COMMIT"},
 			[]int{2, 1, 3},
 		},
-		{"a truncate", []string{row(1, plain), "TRUNCATE ebb.outbox"}, []int{1}},
-		{"a partition dropped immediately", []string{`CREATE TABLE ebb.outbox_past PARTITION OF ebb.outbox FOR
+		{"a truncate", []string{row(1, plain), "TRUNCATE shop.outbox"}, []int{1}},
+		{"a partition dropped immediately", []string{`CREATE TABLE shop.outbox_past PARTITION OF shop.outbox FOR
 			VALUES FROM ('01000000-0000-7000-8000-000000000000') TO ('01000000-ffff-7000-8000-000000000000');
-			INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+			INSERT INTO shop.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
 				VALUES ('01000000-0000-7000-8000-000000000001', 'order', '42', 'OrderCreated', '\x01', 1, 1);
-			DROP TABLE ebb.outbox_past`}, []int{past}},
+			DROP TABLE shop.outbox_past`}, []int{past}},
 	}
 }
 

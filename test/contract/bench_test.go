@@ -65,7 +65,7 @@ type measurement struct {
 // TestBenchmark has Debezium and the relay take turns streaming the same rows from the same
 // PostgreSQL server to the same Kafka topic.
 func TestBenchmark(t *testing.T) {
-	b := setup(t, source{topics: []string{"order"}})
+	b := setup(t, orderSource(t))
 	b.deleteConnector(t)
 	var all []measurement
 	keep := func(m measurement) {
@@ -179,7 +179,7 @@ func (b *fixture) insert(t *testing.T, rows int) []string {
 			payloads[i][j] = byte(rand.Uint32())
 		}
 	}
-	_, err := b.conn.Exec(t.Context(), `INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+	_, err := b.conn.Exec(t.Context(), `INSERT INTO shop.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
 		SELECT id, 'order', key, 'OrderCreated', payload, 1, 1 FROM unnest($1::uuid[], $2::text[], $3::bytea[]) AS row(id, key, payload)`,
 		ids, keys, payloads)
 	require.NoError(t, err)

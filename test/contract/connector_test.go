@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -29,22 +28,14 @@ func (b *fixture) client(ctx context.Context) (*connector.Client, error) {
 	return connector.NewClient(at, http.DefaultClient)
 }
 
-func (b *fixture) connectorName() string {
-	if b.config.Name == "" {
-		return names.Default.Connector()
-	}
-	return b.config.Name
-}
-
 // putConnector creates the connector as `ebb apply` does and waits until it is running.
 func (b *fixture) putConnector(t *testing.T) {
 	t.Helper()
-	config, err := b.config.Render()
-	require.NoError(t, err)
+	config := b.config.Render()
 	client, err := b.client(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, client.Validate(t.Context(), b.connectorName(), config))
-	created, err := client.Put(t.Context(), b.connectorName(), config)
+	require.NoError(t, client.Validate(t.Context(), b.config.Name, config))
+	created, err := client.Put(t.Context(), b.config.Name, config)
 	require.NoError(t, err)
 	require.True(t, created)
 	b.awaitRunning(t)
@@ -64,7 +55,7 @@ func (b *fixture) connectorStatus(ctx context.Context) string {
 	if err != nil {
 		return err.Error()
 	}
-	status, err := client.Status(ctx, b.connectorName())
+	status, err := client.Status(ctx, b.config.Name)
 	if err != nil {
 		return err.Error()
 	}
@@ -80,7 +71,7 @@ func (b *fixture) deleteConnector(t *testing.T) {
 	t.Helper()
 	client, err := b.client(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, client.Delete(t.Context(), b.connectorName()))
+	require.NoError(t, client.Delete(t.Context(), b.config.Name))
 	b.awaitFree(t)
 }
 
@@ -88,9 +79,6 @@ func (b *fixture) deleteConnector(t *testing.T) {
 func (b *fixture) awaitFree(t *testing.T) {
 	t.Helper()
 	slot := b.config.Slot
-	if slot == "" {
-		slot = names.Default.Slot()
-	}
 	testkit.Eventually(t, func() (bool, string) {
 		var active bool
 		err := b.conn.QueryRow(t.Context(), "SELECT active FROM pg_replication_slots WHERE slot_name = $1", slot).Scan(&active)
@@ -148,8 +136,8 @@ func (w *writer) run(ctx context.Context, killed *atomic.Bool) error {
 		}
 		for range 1 + n%3 {
 			var id string
-			err := tx.QueryRow(ctx, `INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
-				VALUES (ebb.uuid7(), 'order', $1, 'OrderCreated', $2, $3, 1) RETURNING id::text`,
+			err := tx.QueryRow(ctx, `INSERT INTO shop.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+				VALUES (shop.uuid7(), 'order', $1, 'OrderCreated', $2, $3, 1) RETURNING id::text`,
 				fmt.Sprintf("%s %d", w.key, n%7), fmt.Appendf(nil, "payload %d", len(w.events)), len(w.events)).Scan(&id)
 			if err != nil {
 				return errors.Join(err, tx.Rollback(ctx))

@@ -18,7 +18,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -78,7 +77,7 @@ func migrate(ctx context.Context, s *stack) error {
 // source describes the outbox and scenario that Debezium and the relay both read.
 type source struct {
 	config  connector.Config
-	file    string // source file, if the table is not one of Ebb's
+	file    string // source file
 	widen   bool   // publish updates, deletes and truncates too
 	rekeyed int    // Debezium records for primary key changes; 0 if insert-only
 	topics  []string
@@ -86,9 +85,11 @@ type source struct {
 	crash   bool // kill Debezium and the relay mid-stream
 }
 
-// Compares the output for Ebb's own outbox, using the unmodified configuration from `ebb apply`.
+// Compares the output for a table like the sample's, using the unmodified configuration from `ebb apply`.
 func TestG12_RelayMatchesDebezium(t *testing.T) {
-	compare(t, source{topics: []string{"order", "saga"}, actions: ebbActions(), crash: true})
+	src := orderSource(t)
+	src.crash = true
+	compare(t, src)
 }
 
 // Compares the output for another service's outbox, modeled on the Debezium documentation, with
@@ -131,7 +132,7 @@ func compare(t *testing.T, src source) {
 		}
 	}
 	b.onlyKnownTopics(t)
-	if src.file == "" { // the mutations need a greater variety of records
+	if src.crash { // the mutations need a greater variety of records
 		requireMismatch(t, debezium, relay, src.crash)
 	}
 }
@@ -160,11 +161,6 @@ func setup(t *testing.T, src source) *fixture {
 	slot := src.config.Slot
 	publication := src.config.Publication
 	table := src.config.Table
-	if slot == "" {
-		slot = names.Default.Slot()
-		publication = cdc.DefaultPublication
-		table = cdc.OwnOutbox
-	}
 	for _, name := range []string{slot, slot + "_relay"} {
 		_, err := cdc.Setup(ctx, b.conn, cdc.Config{Publication: publication, Slot: name, Table: table})
 		require.NoError(t, err)
@@ -288,7 +284,7 @@ func (b *fixture) relay(t *testing.T) Stream {
 	return Stream{"relay", b.reader.rest(t)}
 }
 
-var ownTopics = regexp.MustCompile(`^(__consumer_offsets|__debezium-heartbeat\.(ebb|source_.*)|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
+var ownTopics = regexp.MustCompile(`^(__consumer_offsets|__debezium-heartbeat\.source_.*|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
 
 // onlyKnownTopics checks that, besides the event topics, Debezium and the relay created only their
 // known internal topics.

@@ -22,8 +22,8 @@ import (
 
 const failoverNamespace = "failover"
 
-// TestFailover_DebeziumResumes promotes standbys of Ebb's database and of the sample's in turn,
-// while Debezium streams both. The servers run on the host. Their slots survive only if PostgreSQL
+// TestFailover_DebeziumResumes promotes standbys of the sample's database while Debezium
+// streams it. The servers run on the host. Their slots survive only if PostgreSQL
 // 17 is first in PATH.
 func TestFailover_DebeziumResumes(t *testing.T) {
 	if runtime.GOOS != "linux" {
@@ -33,11 +33,11 @@ func TestFailover_DebeziumResumes(t *testing.T) {
 	source := testkit.StartCluster(t, testkit.Databases{"orders": nil})
 	registry, err := containers.registry.PortEndpoint(t.Context(), "8080/tcp", "http")
 	require.NoError(t, err)
-	connectURL := startHostWorker(t, own.DSN("ebb"), source.DSN("orders"))
+	connectURL := startHostWorker(t, source.DSN("orders"))
 	i := &installation{Sample: harness.InstallSample(t,
-		"EBB_NAMESPACE="+failoverNamespace, "EBB_DSN="+own.DSN("ebb"), "SAMPLE_DSN="+source.DSN("orders"), "EBB_FAILOVER=lossless",
+		"EBB_NAMESPACE="+failoverNamespace, "EBB_DSN="+own.DSN("ebb"), "SAMPLE_DSN="+source.DSN("orders"),
 		"EBB_BROKERS="+containers.brokers, "EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7", "EBB_CONNECT_URL="+connectURL)}
-	i.orders = i.Start("monitor")
+	i.orders = i.Start("relay", "monitor")
 	orders := 0
 	confirm := func() {
 		orders++
@@ -58,22 +58,14 @@ func TestFailover_DebeziumResumes(t *testing.T) {
 
 	for _, c := range []struct {
 		name        string
-		cluster     *testkit.Cluster
 		replication testkit.Replication
-		lagging     bool
 	}{
-		{name: "Ebb's database, synchronous", cluster: own, replication: testkit.Synchronous},
-		{name: "the source, synchronous", cluster: source, replication: testkit.Synchronous},
-		{name: "Ebb's database, asynchronous and lagging", cluster: own, replication: testkit.Asynchronous, lagging: true},
-		{name: "the source, asynchronous", cluster: source, replication: testkit.Asynchronous},
+		{name: "synchronous", replication: testkit.Synchronous},
+		{name: "asynchronous", replication: testkit.Asynchronous},
 	} {
-		standby := c.cluster.StartStandby(c.replication)
+		standby := source.StartStandby(c.replication)
 		confirm()
 		standby.CatchUp()
-		if c.lagging {
-			standby.Disconnect()
-			confirm()
-		}
 		standby.Promote()
 		promoted := time.Now()
 		confirm()
@@ -84,21 +76,17 @@ func TestFailover_DebeziumResumes(t *testing.T) {
 	}
 }
 
-// startHostWorker starts a Connect worker in the host's network, where it reaches the databases at
-// the same addresses as Ebb does. It returns the worker's URL.
-func startHostWorker(t *testing.T, ownDSN, sourceDSN string) string {
+// startHostWorker starts a Connect worker in the host's network, where it reaches the database at
+// the same address as Ebb does. It returns the worker's URL.
+func startHostWorker(t *testing.T, sourceDSN string) string {
 	t.Helper()
 	images, err := readImages()
 	require.NoError(t, err)
-	own, err := url.Parse(ownDSN)
-	require.NoError(t, err)
 	source, err := url.Parse(sourceDSN)
 	require.NoError(t, err)
-	ownPassword, _ := own.User.Password()
 	sourcePassword, _ := source.User.Password()
 	port := strconv.Itoa(testkit.Port(t))
 	address := "http://127.0.0.1:" + port
-	const cdc = failoverNamespace + "_EBB_CDC_"
 	worker, err := testcontainers.Run(t.Context(), images.connect,
 		testcontainers.WithHostConfigModifier(func(host *container.HostConfig) { host.NetworkMode = "host" }),
 		testcontainers.WithEnv(map[string]string{
@@ -109,8 +97,7 @@ func startHostWorker(t *testing.T, ownDSN, sourceDSN string) string {
 			"CONNECT_CONFIG_PROVIDERS":           "env",
 			"CONNECT_CONFIG_PROVIDERS_ENV_CLASS": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
 
-			cdc + "HOST": own.Hostname(), cdc + "PORT": own.Port(), cdc + "DATABASE": "ebb", cdc + "SSLMODE": "disable",
-			cdc + "USER": own.User.Username(), cdc + "PASSWORD": ownPassword, cdc + "PASSWORD_ORDER": sourcePassword,
+			failoverNamespace + "_EBB_CDC_PASSWORD_ORDER": sourcePassword,
 		}))
 	testcontainers.CleanupContainer(t, worker, testcontainers.StopTimeout(0))
 	require.NoError(t, err)

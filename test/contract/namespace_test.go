@@ -36,9 +36,7 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	lost := restored.confirm("after the backup")
 	other.confirm("before the restore")
 
-	restored.Stop()
-	restored.awaitPublished(t)
-	restored.runWithConnect("admin", "connector", "stop")
+	restored.stopAndPublish(t)
 	restored.runWithConnect("admin", "connector", "stop", "--source", "order")
 	restored.restore(t)
 	restored.NewService("compensator").Rejection()
@@ -46,8 +44,7 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	other.confirm("during the outage")
 
 	// Kafka protects groups that have members, so the recovery runs while the other services are down.
-	other.Stop()
-	other.awaitPublished(t)
+	other.stopAndPublish(t)
 	before := other.snapshot(t)
 	require.Contains(t, before, "group eu_1.ebb.billing eu_1.outbox.event.order/0")
 	require.Contains(t, restored.Run(0, "run", "producer", "recover"), "restored 1 orders")
@@ -64,12 +61,13 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	}
 }
 
-// installation is a namespace whose databases are named after it and are streamed by Debezium.
+// installation is a namespace whose databases are named after it. Debezium streams the sample's.
 type installation struct {
 	*harness.Sample
 	namespace      string
 	dsn, sampleDSN string
 	connectURL     string
+	relay          harness.Processes
 	orders         *harness.Orders
 	admin          *kadm.Client
 	connect        *connector.Client
@@ -100,37 +98,32 @@ func install(t *testing.T, namespace string) *installation {
 	require.NoError(t, err)
 	i.Sample = harness.InstallSample(t, "EBB_NAMESPACE="+namespace, "EBB_DSN="+i.dsn, "SAMPLE_DSN="+i.sampleDSN,
 		"EBB_BROKERS="+containers.brokers, "EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7")
-	i.createConnectors(t)
+	i.createConnector(t)
 	return i
 }
 
 // databases returns the names of Ebb's database and of the sample's.
 func (i *installation) databases() []string { return []string{i.namespace, i.namespace + "_orders"} }
 
-// createConnectors does what `ebb apply` would, except that the worker reaches the sample's database
+// createConnector does what `ebb apply` would, except that the worker reaches the sample's database
 // at another address than the host does.
-func (i *installation) createConnectors(t *testing.T) {
+func (i *installation) createConnector(t *testing.T) {
 	t.Helper()
 	t.Setenv("SAMPLE_DSN", "postgres://"+admin+"@postgres:5432/"+i.databases()[1]+"?sslmode=disable")
 	spec, err := sources.Parse("orders.yaml", []byte(harness.SampleSourceFile(t)))
 	require.NoError(t, err)
 	layout, err := cdc.ReadLayout(t.Context(), connect(t, i.sampleDSN), spec)
 	require.NoError(t, err)
-	main := connector.Config{Namespace: names.Namespace(i.namespace)}
-	sample, err := main.ForSource(layout)
+	config, err := connector.Settings{Namespace: names.Namespace(i.namespace)}.ForSource(layout)
 	require.NoError(t, err)
-	for name, config := range map[string]connector.Config{main.NameOf(""): main, sample.Name: sample} {
-		options, err := config.Render()
-		require.NoError(t, err)
-		applied, err := connector.Apply(t.Context(), i.connect, name, options, connector.ApplyOptions{})
-		require.NoError(t, err)
-		t.Cleanup(func() { require.NoError(t, i.connect.Delete(context.Background(), name)) })
-		_, err = connector.AwaitRunning(t.Context(), i.connect, applied, waitTimeout)
-		require.NoError(t, err)
-	}
+	applied, err := connector.Apply(t.Context(), i.connect, config.Name, config.Render(), connector.ApplyOptions{})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, i.connect.Delete(context.Background(), config.Name)) })
+	_, err = connector.AwaitRunning(t.Context(), i.connect, applied, waitTimeout)
+	require.NoError(t, err)
 }
 
-// recoverAndResume recovers the installation and starts its connectors. The recovery leaves the sample's
+// recoverAndResume recovers the installation and starts its connector. The recovery leaves the sample's
 // connector stopped, because it cannot know that the worker's address and the host's lead to the same database.
 func (i *installation) recoverAndResume(t *testing.T) {
 	t.Helper()
@@ -145,7 +138,18 @@ func (i *installation) runWithConnect(args ...string) {
 	i.Run(0, append(args, "--connect", i.connectURL)...)
 }
 
-func (i *installation) start() { i.orders = i.Start() }
+func (i *installation) start() {
+	i.relay = i.LaunchServices("relay --connect " + i.connectURL)
+	i.orders = i.Start()
+}
+
+// stopAndPublish stops the services. The relay stops last, once every outbox row is in Kafka.
+func (i *installation) stopAndPublish(t *testing.T) {
+	t.Helper()
+	i.Stop()
+	i.awaitPublished(t)
+	i.relay.Stop()
+}
 
 // confirm creates an order, waits for its saga and returns its ID.
 func (i *installation) confirm(what string) string {
@@ -213,10 +217,11 @@ func (i *installation) snapshot(t *testing.T) map[string]any {
 			offsets.Each(func(o kadm.OffsetResponse) { out[fmt.Sprintf("group %s %s/%d", name, o.Topic, o.Partition)] = o.At })
 		}
 	}
+	stream := names.SourceStream(ns.Slot(), "order")
 	var reader int // changes if the slot is recreated or the connector restarts
-	err = connect(t, i.dsn).QueryRow(ctx, "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1", ns.Slot()).Scan(&reader)
+	err = connect(t, i.dsn).QueryRow(ctx, "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1", stream.Slot).Scan(&reader)
 	require.NoError(t, err)
-	status, err := i.connect.Status(ctx, ns.Connector())
+	status, err := i.connect.Status(ctx, stream.Connector)
 	require.NoError(t, err)
 	out["slot reader"] = reader
 	out["connector"] = status.OverallState()

@@ -4,7 +4,6 @@ package contract
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
@@ -23,29 +21,32 @@ import (
 // TestG12_RecoveredConnectorSkipsNoEvents simulates a restore to an older database, which leaves
 // Connect's offsets ahead of the WAL. `ebb recover` must make the connector start from the slot.
 func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
-	b := setup(t, source{
-		config: connector.Config{
-			Name: "restored", Prefix: "restored", Slot: "restored", Publication: cdc.DefaultPublication, Table: cdc.OwnOutbox,
-		},
-		topics: []string{"restored"},
-	})
+	const file = `
+aggregate: restored
+outbox: { table: restored.outbox }
+fields: { version: version, time: created_at }`
+	b := &fixture{source: sourceOf(t, file, standardTable("restored"), nil)}
+	dsn, err := containers.dsn(t.Context(), admin)
+	require.NoError(t, err)
+	b.conn = connect(t, dsn)
+	resetTopics(t)
+	b.createTopics(t)
+	ebb := attach(t)
+	ebb.Run(0, "admin", "migrate", "--slot", ownSlot)
+	ebb.Run(0, "apply", "--slot", ownSlot, "--sources", harness.WriteDestinations(t, map[string]string{"restored": file}))
 	ctx := t.Context()
 	client, err := b.client(ctx)
 	require.NoError(t, err)
 	b.write(t, 10)
 	b.reader.await(t, b.want, b.connectorStatus)
-	require.NoError(t, connector.StopAndWait(ctx, client, "restored"))
+	require.NoError(t, connector.StopAndWait(ctx, client, b.config.Name))
 	b.offsetsAhead(t)
-	require.NoError(t, client.Resume(ctx, "restored"))
+	require.NoError(t, client.Resume(ctx, b.config.Name))
 	b.awaitRunning(t)
 	b.write(t, 10) // skipped by the connector
 
-	b.otherServer(t)
-	resetTopics(t)
-	ebb := attach(t)
-	ebb.Run(0, "admin", "migrate", "--dsn=")
-	recovery := []string{"recover", "--reason", "restored", "--in-flight", "1ms", "--name", "restored", "--slot", "restored"}
-	ebb.With("EBB_FAILPOINTS=recover.groups=kill").StartCommand(recovery...).AwaitKilled("recover.groups")
+	recovery := []string{"recover", "--source", "restored", "--slot", ownSlot}
+	ebb.With("EBB_FAILPOINTS=republish.sent=kill").StartCommand(recovery...).AwaitKilled("republish.sent")
 	b.write(t, 10)
 	ebb.Run(0, recovery...)
 	b.write(t, 10)
@@ -65,26 +66,12 @@ func resetTopics(t *testing.T) {
 	testkit.Kafka(t, partitions)
 }
 
-// otherServer makes the database appear to have been accepted on a different server for the rest of
-// the test.
-func (b *fixture) otherServer(t *testing.T) {
-	t.Helper()
-	b.exec(t, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, finished_at)
-		VALUES (1, gen_random_uuid(), 'another', 1, gen_random_uuid(), now())`)
-	t.Cleanup(func() {
-		_, err := b.conn.Exec(context.Background(), "DELETE FROM ebb.database_identities")
-		require.NoError(t, err)
-		_, err = b.reader.admin.DeleteTopics(context.Background(), names.Default.IdentityTopic())
-		require.NoError(t, err)
-	})
-}
-
 // offsetsAhead advances the connector's stored offsets by 1 GiB, past the end of the WAL.
 func (b *fixture) offsetsAhead(t *testing.T) {
 	t.Helper()
 	at, err := containers.connect.PortEndpoint(t.Context(), "8083/tcp", "http")
 	require.NoError(t, err)
-	at += "/connectors/" + b.connectorName() + "/offsets"
+	at += "/connectors/" + b.config.Name + "/offsets"
 	resp, err := http.Get(at)
 	require.NoError(t, err)
 	defer resp.Body.Close()
@@ -132,8 +119,8 @@ func (b *fixture) write(t *testing.T, n int) {
 	t.Helper()
 	for i := range n {
 		id := newID(t)
-		_, err := b.conn.Exec(t.Context(), `INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
-			VALUES ($1, $2, $3, 'Written', '\x01', 1, 1)`, id, b.config.Name, fmt.Sprint("key", i%5))
+		_, err := b.conn.Exec(t.Context(), `INSERT INTO restored.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+			VALUES ($1, 'restored', $2, 'Written', '{}', $3, 1)`, id, fmt.Sprint("key", i%5), 1+len(b.want)/5)
 		require.NoError(t, err)
 		b.want = append(b.want, id)
 	}

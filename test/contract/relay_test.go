@@ -28,7 +28,7 @@ const relayVariable = "EBB_CONTRACT_RELAY"
 type relaySpec struct {
 	DSN, Slot, Publication, StateTopic string
 	Brokers                            []string
-	File                               string // source file, if any
+	File                               string // source file
 }
 
 // runRelay runs a relay until SIGTERM if relayVariable is set, and does nothing otherwise.
@@ -42,7 +42,7 @@ func runRelay() {
 	var spec relaySpec
 	err := json.Unmarshal([]byte(text), &spec)
 	var source *sources.Spec
-	if err == nil && spec.File != "" {
+	if err == nil {
 		source, err = sources.Parse("source.yaml", []byte(spec.File))
 	}
 	var r *relay.Relay

@@ -13,6 +13,9 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
+// ownSlot is the slot of Ebb's own outbox, with which the names of the sources' slots begin.
+const ownSlot = "source"
+
 // sourceOf returns the scenario for a source file, and creates its table.
 func sourceOf(t *testing.T, file, ddl string, actions []action) source {
 	t.Helper()
@@ -25,9 +28,24 @@ func sourceOf(t *testing.T, file, ddl string, actions []action) source {
 	require.NoError(t, err)
 	layout, err := cdc.ReadLayout(t.Context(), conn, spec)
 	require.NoError(t, err)
-	config, err := connector.Config{Slot: "source"}.ForSource(layout)
+	config, err := connector.Settings{Slot: ownSlot}.ForSource(layout)
 	require.NoError(t, err)
 	return source{config: config, file: file, topics: []string{spec.Aggregate}, actions: actions}
+}
+
+// standardTable returns the SQL that creates the table of package outbox in a schema.
+func standardTable(schema string) string {
+	return outbox.Table{Schema: schema, Name: "outbox"}.DDL() + "GRANT USAGE ON SCHEMA " + schema + " TO PUBLIC"
+}
+
+// orderSource returns the scenario for a table like the sample's, and creates it as shop.outbox.
+func orderSource(t *testing.T) source {
+	t.Helper()
+	const file = `
+aggregate: order
+outbox: { table: shop.outbox }
+fields: { version: version, traceparent: traceparent }`
+	return sourceOf(t, file, standardTable("shop"), orderActions())
 }
 
 // The table is partitioned, and shared with aggregate types that must not reach other topics.
@@ -37,7 +55,7 @@ aggregate: parcel
 aggregate_value: Shipment
 outbox: { table: depot.outbox }
 fields: { aggregate: aggregatetype, version: version, traceparent: traceparent, time: created_at }`
-	ddl := outbox.Table{Schema: "depot", Name: "outbox"}.DDL() + "GRANT USAGE ON SCHEMA depot TO PUBLIC"
+	ddl := standardTable("depot")
 	const insert = "INSERT INTO depot.outbox VALUES "
 	src := sourceOf(t, file, ddl, []action{
 		{"a full row", []string{insert + `('{1}', 'Shipment', 'Größe', 'Sent', '\x000000000702ff', 9007199254740993, 2, '00-ab-cd-01',
@@ -46,8 +64,7 @@ fields: { aggregate: aggregatetype, version: version, traceparent: traceparent, 
 		{"another aggregate type", []string{insert + "('{1}', 'invoice', '7', 'Paid', 'p', 1, 1)"}, []int{1}},
 		{"one of Ebb's aggregate types", []string{insert + "('{1}', 'saga', '7', 'Paid', 'p', 1, 1)"}, []int{1}},
 	})
-	options, err := src.config.Render()
-	require.NoError(t, err)
+	options := src.config.Render()
 	require.Equal(t, "io.debezium.transforms.outbox.EventRouter", options["transforms.outbox.type"])
 	compare(t, src)
 }

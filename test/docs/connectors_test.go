@@ -1,6 +1,9 @@
 package docs
 
 import (
+	"encoding/json"
+	"flag"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,11 +26,9 @@ func sampleConnector(t *testing.T) map[string]string {
 	layout, err := cdc.ReadLayout(t.Context(), testkit.Pool(t, testkit.DB(t, postgres.Migrate)), spec)
 	require.NoError(t, err)
 	t.Setenv("SAMPLE_DSN", "postgres://orders_cdc@postgres:5432/orders?sslmode=require")
-	config, err := connector.Config{}.ForSource(layout)
+	config, err := connector.Settings{}.ForSource(layout)
 	require.NoError(t, err)
-	options, err := config.Render()
-	require.NoError(t, err)
-	return options
+	return config.Render()
 }
 
 func TestSampleConnector_UsesEventRouter(t *testing.T) {
@@ -39,4 +40,29 @@ func TestSampleConnector_UsesEventRouter(t *testing.T) {
 		"transforms.outbox.route.topic.replacement": "outbox.event.order",
 		"value.converter": "io.debezium.converters.BinaryDataConverter", // passes the Avro bytes through
 	})
+}
+
+var update = flag.Bool("update", false, "write debezium/connector.json")
+
+func TestSampleConnector_MatchesFile(t *testing.T) {
+	const file = "debezium/connector.json"
+	want, err := json.MarshalIndent(struct {
+		Name   string            `json:"name"`
+		Config map[string]string `json:"config"`
+	}{connector.Settings{}.NameOf("order"), sampleConnector(t)}, "", "  ")
+	require.NoError(t, err)
+	if *update {
+		require.NoError(t, os.WriteFile("../../"+file, append(want, '\n'), 0o644))
+	}
+	require.JSONEq(t, string(want), read(t, file), "run go test ./test/docs -run SampleConnector -update to regenerate it")
+}
+
+// localConnector returns the options of a connector for a table in Ebb's database.
+func localConnector(t *testing.T) map[string]string {
+	t.Helper()
+	spec, err := sources.Parse("booking.yaml", []byte("{aggregate: booking, outbox: {table: public.outbox}}"))
+	require.NoError(t, err)
+	config, err := connector.Settings{}.ForSource(cdc.Layout{Spec: spec})
+	require.NoError(t, err)
+	return config.Render()
 }

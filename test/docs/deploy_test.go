@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -74,7 +75,7 @@ func TestAlerts_HaveRunbooks(t *testing.T) {
 var variable = regexp.MustCompile(`\$\{([A-Z_]+)`)
 
 // TestCompose_DefinesAllVariables checks that every Compose variable is set in .env, and that the
-// variables referenced by the connector are set on the Connect worker.
+// variables referenced by connectors are set on the Connect worker.
 func TestCompose_DefinesAllVariables(t *testing.T) {
 	t.Parallel()
 	compose := read(t, "deploy/compose/ebb.yml") + read(t, "deploy/compose/sample.yml")
@@ -88,7 +89,8 @@ func TestCompose_DefinesAllVariables(t *testing.T) {
 		}
 		requireContains(t, ".env", "\n"+env, "\n"+m[1]+"=")
 	}
-	references := regexp.MustCompile(`\$\{env:([A-Z_]+)\}`).FindAllStringSubmatch(read(t, "debezium/connector.json"), -1)
+	options := read(t, "debezium/connector.json") + fmt.Sprint(localConnector(t))
+	references := regexp.MustCompile(`\$\{env:([A-Z_]+)\}`).FindAllStringSubmatch(options, -1)
 	require.NotEmpty(t, references)
 	for _, m := range references {
 		requireContains(t, "the Compose files", compose, "${EBB_NAMESPACE}_}"+m[1]+"=")

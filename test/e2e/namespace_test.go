@@ -115,7 +115,7 @@ func requireOtherNamespacesRejected(t *testing.T, i *harness.Sample, own, foreig
 	for _, command := range []string{
 		"admin migrate", "run consumer", "run relay", "run monitor", "status", "status --all", "admin retention", "apply",
 		"recover --takeover",
-		"apply --connect " + connectURL, "admin connector restart --connect " + connectURL,
+		"apply --connect " + connectURL, "admin connector restart --source order --connect " + connectURL,
 	} {
 		out := i.Run(harness.ExitRejected, append(strings.Fields(command), "--namespace", foreign)...)
 		require.Contains(t, out, fmt.Sprintf("belongs to namespace %q, but this process uses namespace %q", own, foreign), command)

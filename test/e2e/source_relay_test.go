@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Beside Debezium, the relay leaves the main slot alone. It stays up while its source is broken.
+// Beside Debezium, the relay still streams Ebb's own outbox. It and its standby stay up while a source is broken.
 func TestRelay_BesideDebeziumResumesAfterRecovery(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
@@ -39,7 +39,9 @@ fields: {key: "body:$.ref", type: name, payload: body, time: at}`), 0o600))
 	}
 	exec(insert)
 	awaitRecords(1)
-	s.awaitStatus(harness.ExitFailed, `(?s)Nothing is reading Ebb's own outbox.*table public.events, read by Ebb's relay, [^\n]* last event `)
+	s.awaitStatus(harness.ExitFailed, `table public.events, read by Ebb's relay, [^\n]* last event `)
+	harness.StartService(t, s.ebb, "relay", "--connect", "http://connect.invalid").AwaitReady()
+	require.NotRegexp(t, `relay\.stopped|slot\.inactive`, s.exits(harness.ExitFailed, "status", "--json"))
 
 	exec("ALTER PUBLICATION " + s.ebb.Slot() + "_booking DROP TABLE public.events")
 	exec(insert)

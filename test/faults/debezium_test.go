@@ -11,13 +11,13 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// startWorker makes Debezium the reader of both streams. Its container shares the host's network, so
+// startWorker makes Debezium the reader of the source. Its container shares the host's network, so
 // it reaches the servers through the same proxies as Ebb does.
 func (in *installation) startWorker() {
 	in.createWorkerTopics()
 	port := strconv.Itoa(testkit.Port(in.t))
 	address := "http://127.0.0.1:" + port
-	in.services = append(in.services, harness.StartContainer(in.t, reader, *debeziumImage, in.workerVariables(address, port)...))
+	in.services = append(in.services, harness.StartContainer(in.t, connect, *debeziumImage, in.workerVariables(address, port)...))
 	in.ebb.Setenv("EBB_CONNECT_URL=" + address)
 	in.waitFor("Kafka Connect did not start", func() string {
 		if err := child.Probe(in.t.Context(), address+"/connectors"); err != nil {
@@ -33,17 +33,14 @@ func (in *installation) createWorkerTopics() {
 	compacted := map[string]*string{"cleanup.policy": new("compact")}
 	_, err := in.kafka.CreateTopics(testkit.Context(in.t), 1, 1, compacted, "connect-config", "connect-offset", "connect-status")
 	require.NoError(in.t, err)
-	_, err = in.kafka.CreateTopics(testkit.Context(in.t), 1, 1, nil, "__debezium-heartbeat.ebb", "__debezium-heartbeat.ebb_outbox_booking")
+	_, err = in.kafka.CreateTopics(testkit.Context(in.t), 1, 1, nil, "__debezium-heartbeat.ebb_outbox_booking")
 	require.NoError(in.t, err)
 }
 
 // workerVariables returns the settings of deploy/compose/ebb.yml, adapted to the installation's servers.
 func (in *installation) workerVariables(address, port string) []string {
-	own, err := url.Parse(in.own.dsn)
-	require.NoError(in.t, err)
 	source, err := url.Parse(in.source.dsn)
 	require.NoError(in.t, err)
-	ownPassword, _ := own.User.Password()
 	sourcePassword, _ := source.User.Password()
 	return []string{
 		"BOOTSTRAP_SERVERS=" + in.kafkaProxy.Addr(), "GROUP_ID=connect",
@@ -54,7 +51,6 @@ func (in *installation) workerVariables(address, port string) []string {
 		"OFFSET_FLUSH_INTERVAL_MS=1000", "CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS=0",
 		"CONNECT_PLUGIN_DISCOVERY=service_load", "LOG_LEVEL=WARN", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1",
 		"CONNECT_CONFIG_PROVIDERS=env", "CONNECT_CONFIG_PROVIDERS_ENV_CLASS=org.apache.kafka.common.config.provider.EnvVarConfigProvider",
-		"EBB_CDC_HOST=" + own.Hostname(), "EBB_CDC_PORT=" + own.Port(), "EBB_CDC_DATABASE=" + in.own.database, "EBB_CDC_SSLMODE=disable",
-		"EBB_CDC_USER=" + own.User.Username(), "EBB_CDC_PASSWORD=" + ownPassword, "EBB_CDC_PASSWORD_BOOKING=" + sourcePassword,
+		"EBB_CDC_PASSWORD_BOOKING=" + sourcePassword,
 	}
 }

@@ -28,7 +28,7 @@
 //	make failovers failovers-debezium                        # with PostgreSQL 17 first in PATH
 //	make faults FAULTS_FLAGS='-run Healthy -healthy 10m'
 //	make faults FAULTS_FLAGS='-run Outage -outage 1m'        # which calls a failover or restore leaves in doubt
-//	make faults FAULTS_FLAGS='-run Table/slot -debezium quay.io/debezium/connect:3.7.0.Final'
+//	make faults FAULTS_FLAGS='-run Table/source_slot -debezium quay.io/debezium/connect:3.7.0.Final'
 //
 // A seed determines the faults of a schedule and their order. It does not reproduce timing. A failure
 // prints the schedule and the operator's transcript.

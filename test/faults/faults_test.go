@@ -20,7 +20,7 @@ var (
 	scheduleCount = flag.Int("schedules", 3, "`number` of schedules, with consecutive seeds")
 	overlap       = flag.Int("overlap", 2, "`number` of faults in a schedule")
 	healthyFor    = flag.Duration("healthy", 10*time.Second, "`duration` of the healthy run")
-	debeziumImage = flag.String("debezium", "", "stream with this Kafka Connect `image` instead of the relay; requires Docker on Linux")
+	debeziumImage = flag.String("debezium", "", "stream the source with this Kafka Connect `image`; requires Docker on Linux")
 	patience      = flag.Duration("patience", 5*time.Minute, "longest `duration` of a wait, which covers several of Ebb's deadlines in a row")
 )
 

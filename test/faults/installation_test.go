@@ -28,20 +28,18 @@ var testdata embed.FS
 
 // The services of an installation.
 const (
-	reader      = "relay" // or Kafka Connect in its place
+	reader      = "relay"
+	connect     = "connect" // runs only with -debezium, and then reads the source
 	consumer    = "consumer"
 	compensator = "compensator"
 	monitor     = "monitor"
 )
 
-var allServices = []string{reader, consumer, compensator, monitor}
+var allServices = append(ebbServices(), connect)
 
 // ebbServices returns the services that are ebb processes.
 func ebbServices() []string {
-	if *debeziumImage != "" {
-		return []string{consumer, compensator, monitor}
-	}
-	return allServices
+	return []string{reader, consumer, compensator, monitor}
 }
 
 // partitions is the partition count of the topics.
@@ -161,7 +159,7 @@ func (in *installation) replaceBroker(dir string) {
 	in.t.Cleanup(client.Close)
 	in.kafka = kadm.NewClient(client)
 	if *debeziumImage != "" && in.services != nil { // the worker keeps its state in Kafka
-		in.services.Named(reader).Kill()
+		in.services.Named(connect).Kill()
 		in.createWorkerTopics()
 	}
 }

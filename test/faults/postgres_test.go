@@ -38,7 +38,7 @@ func onPublication(s *stream, statement string) {
 // withUnreadWAL stops the reader, and damages the slot once it holds events.
 func withUnreadWAL(in *installation, s *stream, damage string) (end func()) {
 	if s == in.source {
-		release := in.stopServices(reader)
+		release := in.stopServices(reader, connect)
 		return func() {
 			in.onSlot(s, damage)
 			release()
@@ -48,7 +48,7 @@ func withUnreadWAL(in *installation, s *stream, damage string) (end func()) {
 	releaseConsumer := in.stopServices(consumer)
 	return func() {
 		in.reach("published bookings", in.unpublished)
-		releaseReader := in.stopServices(reader)
+		releaseReader := in.stopServices(reader, connect)
 		releaseConsumer()
 		in.reach("calls for the bookings", in.uncalled)
 		in.onSlot(s, damage)
@@ -239,7 +239,7 @@ func dropSlotDuringOverlap(in *installation) func() {
 
 // dropSlotAndPrune loses a booking for good: the service prunes a row that never reached Kafka.
 func dropSlotAndPrune(in *installation) func() {
-	release := in.stopServices(reader)
+	release := in.stopServices(reader, connect)
 	var b *booking
 	in.hotel.commit(func(tx pgx.Tx) { b = in.hotel.place(tx, false) })
 	b.final = true

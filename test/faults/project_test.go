@@ -50,7 +50,7 @@ func mapWrongColumn(in *installation) func() {
 	const right, wrong = "type: name,", "type: $.name,"
 	in.editFiles("sources/*", right, wrong)
 	in.runBesideFaults("apply")
-	in.stopServices(reader, consumer, compensator)() // they would otherwise switch at an unknown time
+	in.stopServices(reader, connect, consumer, compensator)() // they would otherwise switch at an unknown time
 	return func() {
 		in.reach("published bookings", in.unpublished)
 		in.editFiles("sources/*", wrong, right)

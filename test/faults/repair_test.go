@@ -33,7 +33,7 @@ func pruneBehindIncompleteRow(in *installation) func() {
 // pruneUnstreamedBooking prunes a booking that the slot has yet to deliver, and then damages the stream. A recovery that
 // stops at the loss must leave the slot as it is.
 func (in *installation) pruneUnstreamedBooking(damage func()) func() {
-	defer in.stopServices(reader)()
+	defer in.stopServices(reader, connect)()
 	in.hotel.commit(func(tx pgx.Tx) { in.hotel.place(tx, false).final = true })
 	in.hotel.prune(in.hotel.events)
 	damage()

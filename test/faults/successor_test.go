@@ -183,7 +183,7 @@ func (in *installation) requireCopyWaits(copied *harness.Installation) {
 	require.Empty(in.t, sandbox.ledger())
 }
 
-// routeTo makes the address of Ebb's database lead to a server. Debezium then follows, as it would in a cloned deployment.
+// routeTo makes the address of Ebb's database lead to a server.
 func (in *installation) routeTo(server *testkit.Cluster) {
 	dsn, err := url.Parse(server.DSN(in.own.database))
 	require.NoError(in.t, err)

@@ -83,11 +83,12 @@ func (in *installation) moveTo(incoming *version) []*order {
 	in.start(outgoing, compensator)
 	in.retire(outgoing, compensator)
 
-	// A slot has one reader, so the incoming relay is ready only after the outgoing one has stopped.
+	// A slot has one reader, so the incoming relay streams only after the outgoing one has stopped.
 	incoming.running[relay] = incoming.LaunchServices(relay.commands...)
 	standby := incoming.running[relay][0]
 	standby.WaitLine("waiting for the slot")
 	in.retire(outgoing, relay)
+	standby.WaitLine("relay: streaming")
 	standby.AwaitReady()
 
 	for _, s := range []*service{consumers, monitor, console} {

@@ -41,7 +41,6 @@ func addHealthChecks(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) 
 		return err
 	}
 	checks.Connect = cfg.Connect
-	checks.Connector = cfg.Connector
 	checks.CDCRole = cfg.CDCRole
 	checks.Lossless = new(cfg.Failovers.Lossless())
 	if cfg.Identity != nil {

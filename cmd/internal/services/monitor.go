@@ -34,9 +34,7 @@ type MonitorConfig struct {
 
 	// Connect is the client for Kafka Connect. If it is nil, connectors are not watched.
 	Connect *connector.Client
-	// Connector names the connector of Ebb's own stream.
-	Connector string
-	Rules     connector.Rules
+	Rules   connector.Rules
 	// CDCRole is the role that streams the outboxes in Ebb's database, or "" to leave it unchecked.
 	CDCRole string
 
@@ -65,10 +63,6 @@ func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error
 }
 
 func addConnectorWatchers(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) {
-	own := monitor.NewConnector(monitor.ConnectorConfig{
-		Env: cfg.Env, Client: cfg.Connect, Name: cfg.Connector, Rules: cfg.Rules, Registerer: ops.Registry,
-	})
-	g.Add("connector", own.Run)
 	g.Add("source connectors", func(ctx context.Context) error {
 		return monitor.WatchSources(ctx, monitor.SourcesConfig{
 			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Sources, Rules: cfg.Rules, Registerer: ops.Registry,

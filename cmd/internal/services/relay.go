@@ -22,7 +22,7 @@ type RelayConfig struct {
 	process.Env
 	Follower *sources.Follower
 	Guard    *dbidentity.Checker
-	// BesideDebezium restricts the relay to the sources that Debezium cannot stream.
+	// BesideDebezium restricts the relay to Ebb's own outbox and the sources that Debezium cannot stream.
 	BesideDebezium bool
 }
 
@@ -39,10 +39,8 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 		return err
 	}
 	ops.Registry.MustRegister(latency)
-	if !c.BesideDebezium {
-		ops.Check(heartbeat.CheckRelay, func(context.Context) error { return service.MarkStarting(r.Healthy()) })
-		g.Add("relay", r.Serve)
-	}
+	ops.Check(heartbeat.CheckRelay, func(context.Context) error { return service.MarkStarting(r.Healthy()) })
+	g.Add("relay", r.Serve)
 	// A broken source is retried often, so it uses the guard's last result instead of querying Kafka.
 	// The guard stops the service if it rejects the database later.
 	cfg.Admit = func(context.Context) error { return c.Guard.Verified() }
@@ -77,7 +75,7 @@ func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Su
 	}
 }
 
-// streamCheck returns a check that passes while a source is streaming.
+// streamCheck returns a check that passes while this relay or another streams a source.
 func streamCheck(supervisor *relay.Supervisor, aggregate string) func(context.Context) error {
 	return func(context.Context) error { return service.MarkStarting(supervisor.Healthy(aggregate)) }
 }

@@ -30,19 +30,4 @@ Hooks run before the release's other resources exist or change, so they have the
     "weight" 2
     "retries" 2
   ) }}
-
-{{- else if .Values.env.EBB_CONNECT_URL }}
-  {{- /*
-  PostgreSQL cannot drop a database while Debezium reads its replication slot. This runs after the services have been
-  told to stop, because the monitor restarts connectors, and without the database, which may be destroyed.
-  */}}
-  {{- include "ebb.job" (dict
-    "root" $
-    "component" "stop-connector"
-    "args" (list "admin" "connector" "stop")
-    "secrets" (list "shared")
-    "events" "post-install,post-upgrade"
-    "weight" 1
-    "retries" 2
-  ) }}
 {{- end }}

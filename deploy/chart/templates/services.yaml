@@ -22,7 +22,7 @@
   "single" true
 ) $owner) }}
 
-{{- /* Streams the outboxes that Debezium does not. A replication slot has only one reader. */}}
+{{- /* Streams Ebb's own outbox, and the sources that Debezium does not. One pod reads each slot, and the other is on standby. */}}
 {{- include "ebb.deployment" (dict
   "root" $
   "component" "relay"
@@ -30,7 +30,7 @@
   "dsn" "CDC_DSN"
   "secrets" (list "shared" "sources")
   "service" true
-  "single" true
+  "replicas" 2
 ) }}
 
 {{- /*

@@ -89,8 +89,8 @@ func users(ns names.Namespace) []user {
 			{topic: "ebb-connect-", prefix: true, operations: operations(create, read, write, describe, settings)},
 			{group: "ebb-connect", operations: operations(read, describe)},
 			{topic: events, prefix: true, operations: operations(write, describe, settings)},
-			// The prefixes of the sources' connectors start with that of the main one.
-			{topic: "__debezium-heartbeat." + ns.ConnectorPrefix(), prefix: true, operations: operations(create, write, describe, settings)},
+			// The name of each connector starts with that of Ebb's slot.
+			{topic: "__debezium-heartbeat." + ns.Slot(), prefix: true, operations: operations(create, write, describe, settings)},
 		}},
 	}
 }

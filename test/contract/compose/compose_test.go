@@ -109,6 +109,9 @@ func (s *stack) testSampleIsAnOrdinarySource(t *testing.T) {
 		"transforms.outbox.type": "io.debezium.transforms.outbox.EventRouter",
 	})
 	require.Equal(t, "orders|t", s.sql(t, ordersDB, "SELECT database, active FROM pg_replication_slots WHERE slot_name = 'ebb_outbox_order'"))
+	require.JSONEq(t, `["ebb_outbox_order"]`, s.exec(t, "connect", "curl", "-fsS", "http://localhost:8083/connectors"))
+	// The demo's rejections have reached the compensator through Kafka, although Ebb's own outbox has no connector.
+	s.awaitSQL(t, ebbDB, "t", "SELECT sum(next_offset) > 0 FROM ebb.offsets WHERE topic = '%s'", testkit.TopicCompensation)
 	// Only an Avro event has a schema ID.
 	require.Equal(t, "t", s.sql(t, ebbDB, "SELECT bool_and(schema_id > 0) FROM ebb.events WHERE aggregate_type = 'order'"))
 	require.Equal(t, "f", s.sql(t, ebbDB, "SELECT has_database_privilege('producer', 'ebb', 'CONNECT')"))
@@ -166,7 +169,6 @@ func (s *stack) testSetupIsIdempotent(t *testing.T) {
 	}
 
 	applied := s.run(t, "docker compose exec -T apply ebb apply")
-	require.Contains(t, applied, "connector ebb-outbox unchanged, RUNNING\n")
 	require.Contains(t, applied, "connector ebb_outbox_order unchanged, RUNNING\n")
 	require.NotRegexp(t, " (added|changed|removed)", applied)
 }

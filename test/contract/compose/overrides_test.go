@@ -84,8 +84,8 @@ func (s *stack) testRejectsClients(t *testing.T) {
 // testHidesPasswords searches the container settings, the logs and the connector configuration.
 func (s *stack) testHidesPasswords(t *testing.T) {
 	visible := s.run(t, "docker inspect $(docker compose ps --all --quiet); docker compose logs --no-color") +
-		s.exec(t, "connect", "curl", "-fsS", "http://localhost:8083/connectors/ebb-outbox/config")
-	require.True(t, strings.Contains(visible, "${env:EBB_CDC_PASSWORD}"), "the connector does not refer to its password")
+		s.exec(t, "connect", "curl", "-fsS", "http://localhost:8083/connectors/ebb_outbox_order/config")
+	require.True(t, strings.Contains(visible, "${env:EBB_CDC_PASSWORD_ORDER}"), "the connector does not refer to its password")
 	for _, role := range []string{"ebb", "producer", "pipeline", "console", "cdc", "orders_cdc", "registry", "postgres"} {
 		password := s.exec(t, "postgres", "cat", "/run/ebb/"+role)
 		require.False(t, strings.Contains(visible, password), "the password of %s is empty or visible", role)
@@ -107,6 +107,7 @@ func TestScale(t *testing.T) {
 	s := startStack(t, "deploy/compose/scale.yml")
 	s.up(t, "--no-deps --scale consumers=3 consumers")
 	require.Len(t, s.containers(t, "consumers"), 3)
+	require.Len(t, s.containers(t, "relay"), 2)
 	s.startDemo(t, 1, 100).verify(t)
 	topic := s.kafkaTool(t, "kafka-2", "kafka-topics", "--describe", "--topic", orderTopic)
 	require.Contains(t, topic, "ReplicationFactor: 3")
@@ -145,7 +146,7 @@ func (s *stack) runsConnector(t *testing.T, worker string) bool {
 			WorkerID string `json:"worker_id"`
 		}
 	}
-	s.decode(t, "docker compose exec -T "+worker+" curl -fsS http://localhost:8083/connectors/ebb-outbox/status", &status)
+	s.decode(t, "docker compose exec -T "+worker+" curl -fsS http://localhost:8083/connectors/ebb_outbox_order/status", &status)
 	ip, err := s.container(t, worker).ContainerIP(t.Context())
 	require.NoError(t, err)
 	return len(status.Tasks) == 1 && status.Tasks[0].WorkerID == net.JoinHostPort(ip, "8083")

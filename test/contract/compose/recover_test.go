@@ -82,7 +82,7 @@ func (s *shop) removeVolume(t *testing.T, service string) {
 	s.run(t, "docker compose kill "+service+"; docker compose rm --force --stop "+service+"; docker volume rm "+s.project+"_"+service)
 }
 
-// awaitPublished waits until the connectors have confirmed everything committed so far.
+// awaitPublished waits until the slots' readers have confirmed everything committed so far.
 func (s *shop) awaitPublished(t *testing.T) {
 	t.Helper()
 	lsn := s.sql(t, ebbDB, "SELECT pg_current_wal_lsn()")
@@ -92,11 +92,11 @@ func (s *shop) awaitPublished(t *testing.T) {
 }
 
 // lostSlots drops both slots while the sample's holds an order and no monitor is running to record
-// the gap. The slots are then recreated, so that only the connectors' offsets reveal the loss. The
+// the gap. The slots are then recreated, so that only the readers' positions reveal the loss. The
 // restore scenarios cover slots that are missing.
 func (s *shop) lostSlots(t *testing.T) string {
 	s.awaitPublished(t)
-	s.run(t, "docker compose stop connect monitor")
+	s.run(t, "docker compose stop connect relay monitor")
 	id := s.order(t)
 	s.awaitSQL(t, ebbDB, "f", "SELECT bool_or(active) FROM pg_replication_slots")
 	for db, slot := range map[database]string{ebbDB: "ebb_outbox", ordersDB: "ebb_outbox_order"} {

@@ -108,12 +108,6 @@ spec:
             - { name: CONNECT_PLUGIN_DISCOVERY, value: service_load }
             - { name: HEAP_OPTS, value: -Xms256m -Xmx768m }
             - { name: LOG_LEVEL, value: WARN }
-            - { name: EBB_CDC_HOST, value: postgres }
-            - { name: EBB_CDC_PORT, value: "5432" }
-            - { name: EBB_CDC_DATABASE, value: ebb }
-            - { name: EBB_CDC_USER, value: cdc }
-            - { name: EBB_CDC_PASSWORD, value: s3cret }
-            - { name: EBB_CDC_SSLMODE, value: disable }
             - { name: EBB_CDC_PASSWORD_PURCHASE, value: shop }
           readinessProbe: { httpGet: { path: /connectors, port: 8083 }, periodSeconds: 2, timeoutSeconds: 5 }
 ---

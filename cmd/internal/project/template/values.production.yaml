@@ -5,7 +5,7 @@ image: "ebb:local"
 env:
   EBB_BROKERS: kafka:9092
   EBB_REGISTRY_URL: http://registry:8080/apis/ccompat/v7
-  # To stream with Debezium instead of Ebb's relay:
+  # To stream your sources with Debezium instead of Ebb's relay:
   # EBB_CONNECT_URL: http://connect:8083
   # Destinations may have private addresses. Narrow this to a range, such as 10.0.0.0/8.
   EBB_ALLOW_PRIVATE: "1"
