@@ -18,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/producer/orderservice"
-	"github.com/ebbline/ebb/producer/recovery"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/service"
 )
@@ -26,7 +25,6 @@ import (
 type producerCmd struct {
 	Serve   producerServeCmd   `cmd:"" default:"withargs" help:"Serve the order API and pages (default subcommand)."`
 	Migrate producerMigrateCmd `cmd:"" help:"Create the order service's tables and register its event schemas."`
-	Recover producerRecoverCmd `cmd:"" help:"Rebuild the orders that the service's database lost in a restore."`
 }
 
 // sampleFlags locates the servers of the sample order service, which never uses Ebb's database.
@@ -118,7 +116,6 @@ func (c *producerServeCmd) Run(e *env) error {
 			svc.Serve(g, "http", svc.API, services.PublicHandler(gate, ops, mux))
 			return c.serve(e, cfg, g, ops, mux)
 		},
-		Check: func(ctx context.Context) error { return orderservice.Verify(ctx, cfg) },
 	})
 }
 
@@ -222,46 +219,4 @@ func (c *producerMigrateCmd) Run(e *env) error {
 		fmt.Fprintln(w, "order database is up to date")
 		printSchemas(w, registered)
 	})
-}
-
-type producerRecoverCmd struct{ sampleFlags }
-
-func (producerRecoverCmd) Help() string {
-	return `Replays the order topic, and reinserts the lost orders and their outbox rows. The service then rereads all outcomes, and
-skips the order IDs that may have been used. The service waits until then. Run "ebb recover" afterward. The command is
-safe to interrupt and rerun.
-
-An event that cannot be applied is stored in the table orders.dead_letters, and "ebb recover" lists it as lost.`
-}
-
-func (c *producerRecoverCmd) Run(e *env) error {
-	w, err := c.resolve(true)
-	if err != nil {
-		return err
-	}
-	stop, err := e.reopenInfra(&w, w.runFile.Slot)
-	if err != nil {
-		return err
-	}
-	defer stop()
-	report, err := e.recoverSample(w)
-	if err != nil {
-		return e.dialer(w).KafkaError(err)
-	}
-	return printOne(e, report, printSampleRecovery)
-}
-
-func (e *env) recoverSample(w connFlags) (recovery.Report, error) {
-	cfg, err := e.sampleConfig(w)
-	if err != nil {
-		return recovery.Report{}, err
-	}
-	return orderservice.Recover(e.ctx, cfg)
-}
-
-func printSampleRecovery(w io.Writer, r recovery.Report) {
-	fmt.Fprintf(w, "restored %d orders and %d events\n", r.Orders, r.Events)
-	if r.DeadLetters > 0 {
-		fmt.Fprintf(w, "%d events could not be restored; see the table orders.dead_letters\n", r.DeadLetters)
-	}
 }

@@ -3,10 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
+	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/cmd/internal/services"
@@ -18,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/producer/orderservice"
-	"github.com/ebbline/ebb/producer/recovery"
 	"github.com/ebbline/ebb/recovery/failover"
 	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/store/service"
@@ -32,8 +30,6 @@ type upServices struct {
 	servers *infra.Servers
 	// sample is nil without the sample order service.
 	sample *orderservice.Config
-	// ordersLost reports whether the sample's orders must be rebuilt before the services resume.
-	ordersLost bool
 	// started reports whether the services have run before.
 	started bool
 }
@@ -85,9 +81,7 @@ func (u *upServices) run(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	if !service.AwaitsRecovery(stopped) {
 		return stopped
 	}
-	u.ordersLost = u.sample != nil && lostCommits(stopped)
-	_ = u.rebuildLostOrders(e.ctx) // before the operator is told to recover; recover retries and reports a failure
-	if u.Demo > 0 {                // its logs are not on the terminal
+	if u.Demo > 0 { // its logs are not on the terminal
 		fmt.Fprintln(e.stderr, "waiting:", stopped)
 	}
 	if err := u.servers.RunFile.Write(u.Data); err != nil { // `ebb recover` needs the addresses
@@ -97,10 +91,17 @@ func (u *upServices) run(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
 }
 
 func (u *upServices) runSession(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	s, err := e.openSession(e.ctx, u.conn, 24)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
 	var registerSample services.Extra
 	if u.sample != nil {
 		sample, err := orderservice.New(e.ctx, *u.sample, orderservice.Options{
 			PoolSize: u.PoolSize, ConsoleURL: "/", SimulatorURL: u.servers.RunFile.Simulator, Authorize: authorizeSample,
+			// The sample shares Ebb's server, and s.Pool does not connect to a restored one before its recovery.
+			LastRestore: func(ctx context.Context) (time.Time, error) { return dbidentity.LastRestore(ctx, s.Pool) },
 		})
 		if err != nil {
 			return err
@@ -108,11 +109,6 @@ func (u *upServices) runSession(e *env, g *lifecycle.Group, ops *lifecycle.Ops) 
 		defer sample.Close()
 		registerSample = sample.Register
 	}
-	s, err := e.openSession(e.ctx, u.conn, 24)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
 	if err := u.all.Add(e.ctx, g, ops, s, registerSample); err != nil {
 		return err
 	}
@@ -146,36 +142,8 @@ func (u *upServices) announce(e *env) error {
 
 // recover recovers what needs no operator, and returns nil once the services can resume.
 func (u *upServices) recover(ctx context.Context, env process.Env) error {
-	if err := u.rebuildLostOrders(ctx); err != nil {
-		return err
-	}
 	check := func(ctx context.Context) error { return service.CheckIdentity(ctx, dbidentity.Config{Env: env}) }
 	return services.RecoverAndCheck(u.all.Failovers, check)(ctx)
-}
-
-// rebuildLostOrders recovers the sample if it may have lost commits, so that only `ebb recover`
-// remains to be run.
-func (u *upServices) rebuildLostOrders(ctx context.Context) error {
-	if !u.ordersLost {
-		return nil
-	}
-	report, err := orderservice.Recover(ctx, *u.sample)
-	if err != nil {
-		return fmt.Errorf("rebuild the sample's orders: %w", err)
-	}
-	u.ordersLost = false
-	u.sample.Logger.WarnContext(ctx, "rebuilt the sample's orders",
-		"orders", report.Orders, "events", report.Events, "dead_letters", report.DeadLetters)
-	return nil
-}
-
-// lostCommits reports whether services stopped because a database may have lost commits.
-func lostCommits(err error) bool {
-	if rejected, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
-		codes := []dbidentity.Code{dbidentity.RolledBack, dbidentity.ServerChanged, dbidentity.Unverifiable, dbidentity.OtherAddress}
-		return slices.Contains(codes, rejected.Code) // OtherAddress takes precedence over the others
-	}
-	return errors.Is(err, recovery.ErrRequired)
 }
 
 // printOpenSagas prints, at shutdown, the number of unfinished sagas that will resume on the next

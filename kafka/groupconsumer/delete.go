@@ -18,7 +18,7 @@ const leaveTimeout = 30 * time.Second
 // Delete deletes groups and their committed offsets, so that their consumers resume from the stored
 // offsets. It waits for killed members to leave.
 func Delete(ctx context.Context, admin *kadm.Client, groups ...string) error {
-	return RetryUntilEmpty(ctx, func() error {
+	return retryUntilEmpty(ctx, func() error {
 		deleted, err := admin.DeleteGroups(ctx, groups...)
 		if err != nil {
 			return err
@@ -52,9 +52,9 @@ func Empty(ctx context.Context, admin *kadm.Client, groups ...string) (empty []s
 	return empty, nil
 }
 
-// RetryUntilEmpty retries change, an operation that requires an empty group, until it succeeds. It
+// retryUntilEmpty retries change, an operation that requires an empty group, until it succeeds. It
 // gives up after 30 seconds.
-func RetryUntilEmpty(ctx context.Context, change func() error) error {
+func retryUntilEmpty(ctx context.Context, change func() error) error {
 	for start := time.Now(); ; {
 		err := change()
 		if err == nil || time.Since(start) > leaveTimeout || !sleep.For(ctx, 200*time.Millisecond) {

@@ -10,7 +10,8 @@
 //	ebb apply                  its replication slot and its destinations
 //	ebb run producer           see New
 //
-// After a restore, the service refuses to start until [Recover] has rebuilt its lost orders.
+// After a restore, `ebb recover` lists the orders that it has lost, as for any service. Their IDs must
+// not be used again; see [postgres.SkipIDs].
 package orderservice
 
 import (
@@ -23,7 +24,6 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/producer/recovery"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -32,7 +32,7 @@ import (
 const DSNVariable = "SAMPLE_DSN"
 
 // Config locates the service's servers. DSN is that of the service's own database, to which the
-// service opens its own pools.
+// service opens its own pool.
 type Config struct {
 	process.Env
 	// Registry locates the schema registry. Its Events field is ignored.
@@ -53,45 +53,12 @@ func Migrate(ctx context.Context, cfg Config) ([]schemas.Registration, error) {
 	return registry.Register(ctx)
 }
 
-// Recover rebuilds the orders that the service's database has lost; see package recovery. The
-// service must be stopped.
-func Recover(ctx context.Context, cfg Config) (report recovery.Report, err error) {
-	err = cfg.withRecovery(ctx, func(r recovery.Config) error {
-		report, err = recovery.Run(ctx, r)
-		return err
-	})
-	return report, err
-}
-
-// Verify returns an error that matches [recovery.ErrRequired] if the database awaits [Recover].
-func Verify(ctx context.Context, cfg Config) error {
-	return cfg.withRecovery(ctx, func(r recovery.Config) error { return recovery.Verify(ctx, r) })
-}
-
-// withRecovery calls f with connections that are closed when it returns.
-func (c Config) withRecovery(ctx context.Context, f func(recovery.Config) error) error {
-	pool, err := c.openPool(ctx, 1, nil)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	if err := checkMigrated(ctx, pool); err != nil {
-		return err
-	}
-	registry, err := c.openRegistry()
-	if err != nil {
-		return err
-	}
-	defer registry.Close()
-	return f(c.recoveryConfig(pool, schemas.NewCodec(registry)))
-}
-
 func (c Config) openRegistry() (*schemas.Client, error) {
 	c.Registry.Events = schemas.OrderEvents()
 	return schemas.NewClient(c.Registry)
 }
 
-// openPool returns a pool that connects on first use. admit, if not nil, can reject a connection.
+// openPool returns a pool that connects on first use. admit can reject a connection.
 func (c Config) openPool(ctx context.Context, size int32, admit func(context.Context, *pgx.Conn) error) (*pgxpool.Pool, error) {
 	cfg, err := pgsession.Pool(c.DSN, "order-service", size)
 	if err != nil {
@@ -99,9 +66,4 @@ func (c Config) openPool(ctx context.Context, size int32, admit func(context.Con
 	}
 	cfg.AfterConnect = admit
 	return pgxpool.NewWithConfig(ctx, cfg)
-}
-
-func (c Config) recoveryConfig(pool *pgxpool.Pool, codec *schemas.Codec) recovery.Config {
-	store := postgres.New(postgres.Config{Pool: pool, Encoder: codec, Logger: c.Logger})
-	return recovery.Config{Env: c.Env, Store: store, Decoder: codec}
 }

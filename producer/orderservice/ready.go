@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/loop"
@@ -15,7 +15,6 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/producer/recovery"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -58,27 +57,19 @@ func checkMigrated(ctx context.Context, pool *pgxpool.Pool) error {
 	return err
 }
 
-// keepVerified verifies each new instance of the database, until one turns out to be restored.
-func (s *Service) keepVerified(ctx context.Context) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	var rejection error
-	announce := sync.OnceFunc(func() { close(s.verified) })
-	l := loop.Loop{Name: "verify the order database", Interval: time.Second, Timeout: time.Minute, LogOnly: true, Logger: s.cfg.Logger}
-	l.Run(ctx, func(ctx context.Context) error {
-		err := recovery.Verify(ctx, s.recovery)
-		if errors.Is(err, recovery.ErrRequired) {
-			rejection = err
-			stop()
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		announce()
+// skipLostIDs prepares a new connection. A restore ends all connections, so no order can be placed before it has run.
+func (s *Service) skipLostIDs(ctx context.Context, conn *pgx.Conn) error {
+	if s.opts.LastRestore == nil {
 		return nil
-	})
-	return rejection
+	}
+	restored, err := s.opts.LastRestore(ctx)
+	if err != nil {
+		return &order.UnavailableError{Err: err}
+	}
+	if restored.IsZero() {
+		return nil
+	}
+	return postgres.SkipIDs(ctx, conn, restored)
 }
 
 // keepSchemasLoaded waits for the schema IDs, so that no transaction has to, and then follows

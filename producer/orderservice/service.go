@@ -13,13 +13,13 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/producer/httpapi"
 	"github.com/ebbline/ebb/producer/incident"
 	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/producer/recovery"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -34,6 +34,9 @@ type Options struct {
 	// Authorize returns the name of a request's user, which is empty if unknown, or an error that
 	// explains why the user lacks the permission. If nil, all requests are allowed.
 	Authorize func(r *http.Request, p orderpages.Permission) (user string, err error)
+	// LastRestore returns a time after the database last lost commits, or zero if it never has. It returns an error while
+	// that is unknown. If LastRestore is nil, whoever restores the database must advance its order IDs.
+	LastRestore func(ctx context.Context) (time.Time, error)
 }
 
 // Service is the order service. Create it with New, and close it after its group has stopped.
@@ -42,13 +45,10 @@ type Service struct {
 	opts     Options
 	registry *schemas.Client
 	codec    *schemas.Codec
-	// pool connects only to a verified database. verifyPool is the connection that verifies it.
-	pool, verifyPool *pgxpool.Pool
-	store            *postgres.Store
-	recovery         recovery.Config
-	metrics          *metrics
+	pool     *pgxpool.Pool
+	store    *postgres.Store
+	metrics  *metrics
 
-	verified      chan struct{} // closed when the database is first verified
 	schemasLoaded atomic.Bool
 	schemasErr    atomic.Pointer[error]
 	hasSlot       atomic.Bool
@@ -61,9 +61,7 @@ func New(ctx context.Context, cfg Config, opts Options) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{
-		cfg: cfg, opts: opts, registry: registry, codec: schemas.NewCodec(registry), metrics: newMetrics(), verified: make(chan struct{}),
-	}
+	s := &Service{cfg: cfg, opts: opts, registry: registry, codec: schemas.NewCodec(registry), metrics: newMetrics()}
 	s.schemasErr.Store(&errSchemasNotLoaded)
 	if err := s.open(ctx); err != nil {
 		s.Close()
@@ -73,34 +71,26 @@ func New(ctx context.Context, cfg Config, opts Options) (*Service, error) {
 }
 
 func (s *Service) open(ctx context.Context) (err error) {
-	s.verifyPool, err = s.cfg.openPool(ctx, 1, nil)
+	s.pool, err = s.cfg.openPool(ctx, cmp.Or(s.opts.PoolSize, 20), s.skipLostIDs)
 	if err != nil {
 		return err
 	}
-	s.pool, err = s.cfg.openPool(ctx, cmp.Or(s.opts.PoolSize, 20), postgres.RequireVerified)
-	if err != nil {
-		return err
-	}
-	s.recovery = s.cfg.recoveryConfig(s.verifyPool, s.codec)
 	s.store = postgres.New(postgres.Config{
 		Pool: s.pool, Encoder: s.codec, CheckWrite: s.checkWrite, OnFinished: s.metrics.observeFinished, Logger: s.cfg.Logger,
 	})
-	return preflight(ctx, s.verifyPool)
+	return preflight(ctx, s.pool)
 }
 
 // Close closes the connections.
 func (s *Service) Close() {
 	s.registry.Close()
-	for _, pool := range []*pgxpool.Pool{s.pool, s.verifyPool} {
-		if pool != nil {
-			pool.Close()
-		}
+	if s.pool != nil {
+		s.pool.Close()
 	}
 }
 
 // Register adds the service's background work to g, its readiness checks and metrics to ops, and
-// its API and pages to mux. If the database turns out to be restored, g stops with an error that
-// matches [recovery.ErrRequired].
+// its API and pages to mux.
 func (s *Service) Register(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux) error {
 	if err := s.mount(mux); err != nil {
 		return err
@@ -108,12 +98,11 @@ func (s *Service) Register(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Ser
 	ops.Registry.MustRegister(s.metrics.outcomes, s.metrics.latency)
 	ops.Check("order database", func(ctx context.Context) error { return auth.ExplainPostgres(pgsession.Writable(ctx, s.pool)) })
 	ops.Check("order schemas", func(context.Context) error { return *s.schemasErr.Load() })
-	g.Add("order database", s.keepVerified)
 	g.Add("order schemas", s.keepSchemasLoaded)
-	g.Add("order outcomes", lifecycle.After(s.verified, s.applyOutcomes))
-	g.Add("order maintenance", lifecycle.After(s.verified, s.maintain))
+	g.Add("order outcomes", s.applyOutcomes)
+	g.Add("order maintenance", s.maintain)
 	if s.opts.SimulatorURL != "" {
-		g.Add("order incidents", lifecycle.After(s.verified, s.cancelIncidentOrders))
+		g.Add("order incidents", s.cancelIncidentOrders)
 	}
 	return nil
 }
@@ -155,6 +144,11 @@ func (s *Service) cancelIncidentOrders(ctx context.Context) error {
 }
 
 func (s *Service) maintain(ctx context.Context) error {
+	for s.pool.Ping(ctx) != nil { // otherwise a database that starts late would wait for an hour
+		if !sleep.For(ctx, time.Second) {
+			return nil
+		}
+	}
 	l := loop.Loop{Name: "maintain the order tables", Interval: time.Hour, Timeout: 10 * time.Minute, LogOnly: true, Logger: s.cfg.Logger}
 	l.Run(ctx, s.store.Maintain)
 	return nil

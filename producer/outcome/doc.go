@@ -10,9 +10,6 @@
 //   - An offset is committed only after its record has been stored, dead-lettered or found to be
 //     irrelevant (G2). A crash before the offset commit causes redelivery, and the store ignores
 //     revisions that it has already applied (G11).
-//   - The offsets are also stored in the order database, and the consumer never starts beyond them,
-//     so a restore rewinds it. If the database is restarted or restored while the consumer runs, it
-//     starts again from the stored offsets.
 //   - Records within a partition are applied in order.
 //
 // # Error handling
@@ -24,7 +21,8 @@
 //	unstorable outcome                 dead-letter and store the other outcomes
 //	order not in the database          dead-letter
 //
-// Dead letters are rows of orders.dead_letters. A recovery (package recovery) rereads their records.
+// Dead letters are rows of orders.dead_letters. To retry them, stop the service and delete its
+// consumer group. After a restore, `ebb recover` sends the outcomes that the database may have lost.
 //
 // Any error not known to be caused by the record is treated as an outage, so that a missing table
 // or grant does not dead-letter the entire topic.

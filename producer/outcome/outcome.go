@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -38,12 +38,6 @@ type Store interface {
 	// SaveDeadLetter stores a record that cannot be applied. It may be called more than once for the
 	// same record.
 	SaveDeadLetter(ctx context.Context, r *kgo.Record, cause error) error
-	// Instance returns a nonempty value that changes whenever the database may have lost commits.
-	Instance(ctx context.Context) (string, error)
-	// OutcomeOffsets returns the next offset to read, by partition of the given topic.
-	OutcomeOffsets(ctx context.Context, topicID [16]byte) (map[int32]int64, error)
-	// SaveOutcomeOffsets stores such offsets, unless the database is no longer the given instance.
-	SaveOutcomeOffsets(ctx context.Context, instance string, topicID [16]byte, offsets map[int32]int64) error
 }
 
 // Decoder decodes record values. It is implemented by *schemas.Codec.
@@ -64,56 +58,31 @@ func Group(ns names.Namespace) string { return ns.Group("producer") }
 // Run applies outcomes until ctx is canceled and then returns nil. It returns an error on an
 // unrecoverable failure.
 func Run(ctx context.Context, cfg Config) error {
-	client, err := cfg.Kafka.NewClient()
-	if err != nil {
-		return fmt.Errorf("outcomes: %w", err)
-	}
-	defer client.Close()
-	c := &consumer{cfg: cfg, client: client, topic: cfg.Namespace.Topic(schemas.AggregateSaga), missing: map[int]time.Time{}}
-	for {
-		c.instance = c.awaitOtherInstance(ctx, "")
-		if ctx.Err() != nil {
-			return nil
-		}
-		if err := c.consume(ctx); err != nil {
-			return err
-		}
-	}
-}
-
-type consumer struct {
-	cfg      Config
-	client   *kgo.Client
-	topic    string
-	instance string            // of the database from whose offsets the consumer started
-	next     time.Time         // earliest start of the next transaction
-	missing  map[int]time.Time // when each schema ID was first found missing
-}
-
-// consume applies outcomes, starting at the stored offsets, until ctx is canceled or the database's
-// instance changes.
-func (c *consumer) consume(ctx context.Context) error {
+	c := &consumer{cfg: cfg, missing: map[int]time.Time{}}
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Env: c.cfg.Env, Group: Group(c.cfg.Namespace), Topics: []string{c.topic},
-		Offsets: c.storedOffsets, Handle: c.handle, Skip: irrelevant,
+		Env: cfg.Env, Group: Group(cfg.Namespace), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
+		Offsets: noStoredOffsets, Handle: c.handle, Skip: irrelevant,
 		Ready: func(ctx context.Context, _ bool) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },
 	})
 	if err != nil {
 		return fmt.Errorf("outcomes: %w", err)
 	}
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	watcher.Go(func() {
-		c.awaitOtherInstance(ctx, c.instance)
-		stop()
-	})
 	return group.Run(ctx)
 }
 
-// handle applies the records' outcomes in a single transaction, and then stores their offsets.
-func (c *consumer) handle(ctx context.Context, topicIDs map[string][16]byte, records []*kgo.Record) error {
+// noStoredOffsets makes the consumer resume from the offsets of its group.
+func noStoredOffsets(context.Context) (map[topics.TopicPartition]topics.Position, error) {
+	return nil, nil
+}
+
+type consumer struct {
+	cfg     Config
+	next    time.Time         // earliest start of the next transaction
+	missing map[int]time.Time // when each schema ID was first found missing
+}
+
+// handle applies the records' outcomes in a single transaction.
+func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []*kgo.Record) error {
 	var decoded []*kgo.Record
 	var outcomes []order.Outcome
 	for _, r := range records {
@@ -131,10 +100,7 @@ func (c *consumer) handle(ctx context.Context, topicIDs map[string][16]byte, rec
 		}
 	}
 	c.next = time.Now().Add(min(time.Duration(len(outcomes)-1)*delayPerOutcome, maxDelay))
-	if err := c.apply(ctx, decoded, outcomes); err != nil {
-		return err
-	}
-	return c.saveOffsets(ctx, topicIDs[c.topic], records)
+	return c.apply(ctx, decoded, outcomes)
 }
 
 // undecodable dead-letters the record, or returns err if a retry might succeed.
@@ -157,7 +123,7 @@ func (c *consumer) deadLetter(ctx context.Context, r *kgo.Record, cause error) e
 	if failed := c.cfg.Store.SaveDeadLetter(ctx, r, cause); failed != nil {
 		return fmt.Errorf("store dead letter: %w", failed)
 	}
-	c.cfg.Logger.ErrorContext(ctx, "stored a saga outcome in orders.dead_letters; fix the cause and run `ebb run producer recover`",
+	c.cfg.Logger.ErrorContext(ctx, "stored a saga outcome in orders.dead_letters",
 		"partition", r.Partition, "offset", r.Offset, "error", cause)
 	return nil
 }

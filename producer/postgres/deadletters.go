@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/google/uuid"
@@ -24,15 +23,4 @@ func (s *Store) SaveDeadLetter(ctx context.Context, r *kgo.Record, cause error) 
 	_, err = s.cfg.Pool.Exec(ctx, `INSERT INTO orders.dead_letters (topic, partition, record_offset, event_id, key, value, reason)
 		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING`, r.Topic, r.Partition, r.Offset, eventID, r.Key, r.Value, reason)
 	return classify(err)
-}
-
-// DeleteDeadLetters deletes a partition's dead letters from the given offset onward. Call it only
-// for records that are about to be read again.
-func (s *Store) DeleteDeadLetters(ctx context.Context, topic string, partition int32, from int64) error {
-	_, err := s.cfg.Pool.Exec(ctx, "DELETE FROM orders.dead_letters WHERE topic = $1 AND partition = $2 AND record_offset >= $3",
-		topic, partition, from)
-	if err != nil {
-		return fmt.Errorf("delete dead letters: %w", classify(err))
-	}
-	return nil
 }

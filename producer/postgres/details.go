@@ -41,14 +41,3 @@ func eventLines(lines []order.Line) (out []schemas.OrderLine) {
 	}
 	return out
 }
-
-func restoreLines(lines []schemas.OrderLine, scale int) (out []storedLine, err error) {
-	for i, l := range lines {
-		price, err := schemas.FormatDecimal(l.Price, scale)
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", i, err)
-		}
-		out = append(out, storedLine{SKU: l.SKU, Name: l.Name, Quantity: int(l.Quantity), Price: json.Number(price)})
-	}
-	return out, nil
-}

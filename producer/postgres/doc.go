@@ -9,8 +9,6 @@
 //	outbox            the events; see package outbox
 //	request_keys      the original response for each Idempotency-Key
 //	dead_letters      the Kafka records that could not be applied
-//	outcome_offsets   the position in the outcome topic
-//	server            the server instance that was last compared with Kafka
 //
 // Store changes orders in these transactions:
 //
@@ -20,7 +18,6 @@
 //	Cancel          claim key, lock order, update, insert OrderCanceled, store response
 //	SoftDelete      lock order, update
 //	ApplyOutcomes   lock orders by ascending ID, update
-//	RestoreEvent    insert or update order, insert the lost event
 //
 // # Invariants
 //

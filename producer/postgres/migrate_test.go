@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
@@ -80,11 +81,8 @@ func TestProducerRole_HasRequiredPrivileges(t *testing.T) {
 	mine.applyOutcome(t, o.ID, order.SagaCompensated)
 	require.NoError(t, store.SoftDelete(t.Context(), o.ID))
 	require.NoError(t, store.Maintain(t.Context()))
-	require.NoError(t, store.SaveOutcomeOffsets(t.Context(), "", [16]byte{1}, map[int32]int64{0: 1}))
-	require.NoError(t, store.BeginRecovery(t.Context()))
 	require.NoError(t, store.SaveDeadLetter(t.Context(), &kgo.Record{Topic: "t"}, errors.New("unreadable")))
-	require.NoError(t, store.DeleteDeadLetters(t.Context(), "t", 0, 0))
-	require.NoError(t, store.SkipIDs(t.Context(), 0, 1))
+	skipIDs(t, limited, time.Now())
 	_, err = limited.Exec(t.Context(), "SELECT orders.outbox_delete_before('2020-01-01')")
 	require.NoError(t, err)
 	_, err = limited.Exec(t.Context(), "DELETE FROM orders.outbox")

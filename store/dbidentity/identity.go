@@ -99,3 +99,13 @@ func ReadIdentity(ctx context.Context, db pgsession.Database) (*Identity, error)
 	}
 	return &id, nil
 }
+
+// LastRestore returns the start of the latest recovery from a possible loss of commits, or zero if there was none.
+func LastRestore(ctx context.Context, db pgsession.Database) (time.Time, error) {
+	var started zeronull.Timestamptz
+	err := db.QueryRow(ctx, "SELECT max(started_at) FROM ebb.database_identities WHERE lost_from IS NOT NULL").Scan(&started)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("read ebb.database_identities: %w", err)
+	}
+	return time.Time(started), nil
+}

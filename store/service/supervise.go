@@ -25,7 +25,7 @@ type Task struct {
 	// It must leave nothing behind, because a recovery invalidates all in-memory state.
 	Run func(g *lifecycle.Group, ops *lifecycle.Ops) error
 	// Check is polled while the service waits. It returns nil once Run may be called again. It may
-	// run the recovery itself.
+	// run the recovery itself. A task that does not use Ebb's database needs none.
 	Check func(ctx context.Context) error
 	// WaitMetrics, if not nil, is exported while the service waits.
 	WaitMetrics prometheus.Collector
@@ -35,8 +35,8 @@ type Task struct {
 
 // AwaitsRecovery reports whether err means that a database cannot be used until it is recovered.
 func AwaitsRecovery(err error) bool {
-	var rejection interface{ AwaitsRecovery() bool }
-	return errors.As(err, &rejection) && rejection.AwaitsRecovery()
+	rejected, ok := errors.AsType[*dbidentity.RejectedError](err)
+	return ok && rejected.AwaitsRecovery()
 }
 
 // Supervise runs a task until ctx is canceled or the task fails. If the task stops because its

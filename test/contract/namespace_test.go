@@ -32,8 +32,10 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	restored.start()
 	other.start()
 	restored.confirm("before the backup")
-	inPostgres(t, fmt.Sprintf("for db in %s; do pg_dump -U postgres -f /tmp/$db.sql $db; done", strings.Join(restored.databases(), " ")))
+	dump := func(name string) { inPostgres(t, fmt.Sprintf("pg_dump -U postgres -f /tmp/%s.sql %[1]s", name)) }
+	dump(restored.databases()[0])
 	lost := restored.confirm("after the backup")
+	dump(restored.databases()[1]) // only Ebb loses the order
 	other.confirm("before the restore")
 
 	restored.stopAndPublish(t)
@@ -47,7 +49,6 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	other.stopAndPublish(t)
 	before := other.snapshot(t)
 	require.Contains(t, before, "group eu_1.ebb.billing eu_1.outbox.event.order/0")
-	require.Contains(t, restored.Run(0, "run", "producer", "recover"), "restored 1 orders")
 	restored.recoverAndResume(t)
 	require.Equal(t, before, other.snapshot(t))
 

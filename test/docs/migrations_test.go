@@ -20,7 +20,7 @@ var frozen = map[string]string{
 	"ebb/migrations/0001_sagas.sql":             "32ad6476131c80b3",
 	"ebb/migrations/0002_journal.sql":           "4f85e13c0c74f36a",
 	"ebb/migrations/0003_refuse_unreleased.sql": "b2aec781079cf280",
-	"orders/migrations/0001_orders.sql":         "0b29ceada7a55c50",
+	"orders/migrations/0001_orders.sql":         "05d2c94745d2cddd",
 }
 
 func TestMigrations_AreFrozen(t *testing.T) {

@@ -27,12 +27,11 @@ func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
 	skipped := []string{"kafka/topics", "embedded", "test"}
 	exempt := map[*regexp.Regexp][]string{
 		topicObservation: {
-			"kafka/topicread/read.go",       // finds where a read must stop
-			"ops/health/source.go",          // checks that a topic exists
-			"ops/provision/check.go",        // checks that a topic exists, and that it has no unread records
-			"recovery/rewind.go",            // lists the names of the embedded broker's topics
-			"producer/recovery/recovery.go", // rewinds a group to the start of a topic
-			"store/inbox/follow.go",         // checks that a topic exists
+			"kafka/topicread/read.go", // finds where a read must stop
+			"ops/health/source.go",    // checks that a topic exists
+			"ops/provision/check.go",  // checks that a topic exists, and that it has no unread records
+			"recovery/rewind.go",      // lists the names of the embedded broker's topics
+			"store/inbox/follow.go",   // checks that a topic exists
 			// Finds and dates the oldest record that remains. That is not the partition's start, by which
 			// topics.Assess judges: compaction removes records without moving the start.
 			"recovery/audit/expiry.go",

@@ -40,8 +40,8 @@ func (s *stack) awaitResumed() {
 	s.awaitReady()
 }
 
-// The standby misses orders that were confirmed, canceled and rejected. Kafka has all of them, so no
-// operator is needed, even though the declaration is false.
+// The standby misses orders that were confirmed, canceled and rejected. Kafka has all of them, so Ebb
+// resumes by itself, even though the declaration is false. Only the sample's loss needs an operator.
 func TestFailover_RestoresLostCommitsFromKafka(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
@@ -58,16 +58,21 @@ func TestFailover_RestoresLostCommitsFromKafka(t *testing.T) {
 	s.reject(simulator.Billing, strconv.Itoa(s.n+1))
 	s.await(s.create(), "REJECTED")
 	s.await(s.create(), "CONFIRMED")
-	want := s.statuses()
 	before := s.sim.Stats()
 
 	standby.Promote()
-	timeResumption(t, s.awaitResumed)
+	timeResumption(t, func() { s.ebb.WaitLine("resuming after the recovery") })
 
-	s.awaitStatuses(want)
+	s.awaitCreateSaga("3", "COMPENSATED")
+	s.awaitCreateSaga("4", "COMPLETED")
+	s.ebb.WaitLine("ebb recover --source order --accept-loss")
+	s.exits(0, "recover", "--source", "order", "--accept-loss")
+	s.awaitReady()
+	s.await("1", "CANCELED")
+	s.await(late, "CONFIRMED")
 	require.Equal(t, before.Calls, s.sim.Stats().Calls, "results restored from Kafka need no call")
 	s.requireNewOrderCompletes()
-	s.oracleAfterLoss()
+	s.oracleAfterLoss("3", "4")
 	status, _ := s.ebb.CLI("status", "--json")
 	require.Contains(t, status, "failover.unsafe")
 	require.Contains(t, status, "failover.unreviewed")
@@ -186,7 +191,8 @@ func TestFailover_LeavesALossToTheOperator(t *testing.T) {
 	require.Equal(t, "1", s.text("SELECT count(*)::text FROM ebb.database_identities"), "the old primary is not fenced off")
 	s.awaitStatus(harness.ExitFailed, "(?s)^Database failed over.*cannot account for all events.*next: ebb recover")
 
-	s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms")
+	s.exits(harness.ExitFailed, "recover", "--accept-loss", "--in-flight", "1ms")
+	s.exits(0, "recover", "--source", "order", "--accept-loss") // the sample has lost an order too
 	s.awaitResumed()
 	s.requireNewOrderCompletes()
 	s.requireNoDuplicateEffects()

@@ -65,11 +65,11 @@ func TestKeys_SurviveLossOfDatabase(t *testing.T) {
 	s.clearFaults()
 
 	server.migrateAgain()
-	s.recoverOrders()
-	s.exits(0, "recover", "--takeover", "--accept-loss", "--in-flight", "1ms", "--reason", "no backup")
+	s.exits(harness.ExitFailed, "recover", "--takeover", "--accept-loss", "--in-flight", "1ms", "--reason", "no backup")
+	s.exits(0, "recover", "--source", "order", "--accept-loss") // the sample has lost the order too
 	s.ebb.Restart()
 
-	s.await(id, "CONFIRMED")
+	s.awaitCreateSaga(id, "COMPLETED")
 	require.Greater(t, len(s.calls(id, simulator.Billing, simulator.Do)), 1, "the charge was resent")
 	require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
 }

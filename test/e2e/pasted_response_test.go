@@ -141,8 +141,7 @@ func TestRecover_KeepsTheIdentifiersOfResponses(t *testing.T) {
 	require.NotEmpty(t, before)
 	require.Zero(t, s.ebb.Stop())
 	server.Restore(backup)
-	s.recoverOrders()
-	s.exits(0, "recover", "--in-flight", "1ms")
+	s.recoverWithout("2")
 	s.ebb.Restart()
 	require.Equal(t, before, s.text(identifiers))
 }

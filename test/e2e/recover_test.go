@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -23,11 +22,11 @@ import (
 )
 
 // The rules of recovery are tested in package recovery, and its scenarios in test/faults. These tests
-// cover what neither has: `ebb up`, lookups, the sample's own recovery, and the commands of an
+// cover what neither has: `ebb up`, lookups, the sample's order IDs, and the commands of an
 // operator.
 
 // A crash without --sync can lose the latest commits of both embedded databases.
-func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
+func TestUp_CompletesNewOrdersAfterLostCommits(t *testing.T) {
 	t.Parallel()
 	s := startWith(t, chain(), harness.Options{Embedded: true, Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
@@ -38,6 +37,8 @@ func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
 	s.ebb.Restart()
 	lost := s.create()
 	s.await(lost, "CONFIRMED")
+	s.cancel(lost) // this would also cancel a new order with the same ID
+	s.await(lost, "CANCELED")
 	require.Zero(t, s.ebb.Stop())
 	require.NoError(t, os.RemoveAll(at.Postgres))
 	require.NoError(t, os.Rename(backup, at.Postgres))
@@ -45,12 +46,11 @@ func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
 	s.ebb.Launch()
 	require.Contains(t, s.ebb.AwaitRejection(), "ebb recover")
 	s.requirePage(s.ebb.API()+"/docs/guides/troubleshoot.md", "Database not trusted") // the rest of the console is unavailable
-	s.exits(0, "recover", "--in-flight", "1ms")
+	s.recoverWithout(lost)
 	s.awaitReady() // without a restart
 
-	s.await(lost, "CONFIRMED")
 	s.requireNewOrderCompletes()
-	s.oracleAfterLoss()
+	s.oracleAfterLoss(lost)
 }
 
 // The charge is recorded in neither the restored database nor Kafka, so only the API knows of it.
@@ -67,52 +67,33 @@ func TestRecover_LooksUpUnrecordedCall(t *testing.T) {
 	server.Restore(backup)
 	s.ebb.Launch()
 	require.Contains(t, s.ebb.AwaitRejection(), "ebb recover")
-	s.exits(0, "recover", "--in-flight", "1ms")
+	s.recoverWithout("2", id)
 	s.awaitReady()
 
-	s.await(id, "CONFIRMED")
+	s.awaitCreateSaga(id, "COMPLETED")
 	require.Len(t, s.calls(id, simulator.Billing, simulator.Do), 1)
-	s.oracleAfterLoss()
+	s.oracleAfterLoss("2", id)
 }
 
-const outboxRowsSQL = `SELECT string_agg(concat_ws(' ', id, aggregateid, type, version, md5(payload)), ', ' ORDER BY id) FROM orders.outbox`
-
-// The order service runs in its own process, as with Docker Compose, so nothing rebuilds its orders
-// except `ebb run producer recover`.
-func TestProducerRecover_RestoresLostOrdersWithoutDuplicateCharges(t *testing.T) {
+// The recovery runs while `ebb up` is stopped, so that never sees a rejected database.
+func TestRecover_ListsLostOrdersAndResendsLostOutcomes(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
-	kept := s.create()
-	s.await(kept, "CONFIRMED")
+	s := startWith(t, manyAttempts(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	late := s.createPendingOrder()
 	require.Zero(t, s.ebb.Stop())
 	load := server.keepDump()
 	s.ebb.Restart()
-	s.cancel(kept)
-	s.await(kept, "CANCELED")
-	s.await(s.create(), "CONFIRMED")
-	shipped := s.create()
-	s.await(shipped, "CONFIRMED")
-	s.orders.SetStatus("", shipped, "SHIPPED")
-	s.oracle()
-	statuses := s.statuses()
-	rows := s.ordersText(outboxRowsSQL)
-	ledger := s.sim.Stats()
+	s.clearFaults()
+	s.await(late, "CONFIRMED")
+	lost := s.create()
+	s.await(lost, "CONFIRMED")
 	require.Zero(t, s.ebb.Stop())
 
 	load()
 	s.ebb.OrdersDB().Reset()
 	s.ebb.DB().Reset()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		require.Contains(t, infra.NewService("producer").Rejection(), "`ebb run producer recover`")
-		for _, point := range []string{"begun", "replayed"} {
-			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=producer.recover." + point + "=kill@1"}, "run", "producer", "recover")
-			require.Equal(t, -1, code, out)
-			require.Contains(t, infra.NewService("producer").Rejection(), "has not finished", point)
-		}
-		s.recoverOrders()
-		require.Equal(t, rows, s.ordersText(outboxRowsSQL), "the rows have their original IDs and bytes")
-
 		producer := harness.StartService(t, infra, "producer")
 		_, err := harness.OrdersAt(infra, producer).CreateOnce(t.Context(), "early", harness.Order{})
 		var rejected *harness.APIError
@@ -120,14 +101,12 @@ func TestProducerRecover_RestoresLostOrdersWithoutDuplicateCharges(t *testing.T)
 		require.Equal(t, http.StatusServiceUnavailable, rejected.Status, "a dump has no replication slot")
 		require.Zero(t, producer.Stop())
 
-		require.NotContains(t, s.exits(0, "recover", "--in-flight", "1ms"), "LOST")
+		s.recoverWithout(lost)
 	})
 	s.ebb.Restart()
-	s.awaitStatuses(statuses)
-	require.Equal(t, ledger.Calls, s.sim.Stats().Calls)
+	s.await(late, "CONFIRMED")
 	s.requireNewOrderCompletes()
-	require.Len(t, s.effects("", simulator.Billing, simulator.Do), s.n+1, "one charge per order")
-	s.oracleAfterLoss()
+	s.oracleAfterLoss(lost)
 }
 
 // Package recovery tests each action at every backup point. This test covers the path through
@@ -176,26 +155,22 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	before := s.sim.Stats()
 
 	promote()
-	s.recoverOrders()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover.entry=kill@5"}, "recover", "--in-flight", "1ms")
 		require.Equal(t, -1, code, out)
-		out, code = infra.CLI("recover", "--in-flight", "1ms")
-		require.Zero(t, code, out)
-		require.Contains(t, out, "DestinationPaused fraudCheck")
+		require.Contains(t, s.recoverWithout(recent), "DestinationPaused fraudCheck")
 	})
 	s.ebb.Restart()
 	s.ebb.DB().Reset()
-	s.await(erased, "CANCELED")
-	s.await(recent, "CONFIRMED")
+	s.awaitCreateSaga(recent, "COMPLETED")
 	s.requireErased(customer)
 	require.Equal(t, simulator.FraudCheck, s.text("SELECT name FROM ebb.paused_destinations"))
 	replay(simulator.Shipping)
 	require.Equal(t, before.Calls, s.sim.Stats().Calls)
 
 	for id, reservations := range map[string]int{old: 2, recent: 1} {
-		s.cancel(id)
-		s.await(id, "CANCELED")
+		s.confirm("saga", "cancel", id)
+		s.awaitCreateSaga(id, "COMPENSATED")
 		for _, dir := range []simulator.Direction{simulator.Do, simulator.Undo} {
 			require.Len(t, s.effects(id, simulator.Shipping, dir), 1, s.sim.History(id))
 			require.Len(t, s.effects(id, simulator.Inventory, dir), reservations, s.sim.History(id))
@@ -216,10 +191,9 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 		require.Contains(t, s.exits(harness.ExitRejected, "recover", "--dsn", copied), "running on another copy")
 		s.exits(0, "recover", "--dry-run") // the original still owns Kafka
 
-		out, code := infra.CLIWith(onCopy(copied), "run", "producer", "recover")
-		require.Zero(t, code, out)
-		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover")
-		require.Zero(t, code, out)
+		out, code := infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover")
+		require.Equal(t, harness.ExitFailed, code, "the copy of the sample lacks an order: %s", out)
+		require.Contains(t, out, "services can be started")
 		require.Contains(t, out, "1 in "+testkit.TopicSaga)
 		relay.AwaitRejection()
 	})
@@ -275,24 +249,6 @@ func (s *stack) awaitReady() {
 	s.ebb.AwaitReady()
 }
 
-func (s *stack) statuses() map[string]string {
-	out := map[string]string{}
-	for i := range s.n {
-		id := strconv.Itoa(i + 1)
-		out[id] = s.ordersText("SELECT coalesce((SELECT status FROM orders.orders WHERE id = $1::bigint), 'none')", id)
-	}
-	return out
-}
-
-// awaitStatuses waits until the orders have the given statuses and every step is terminal.
-func (s *stack) awaitStatuses(want map[string]string) {
-	s.t.Helper()
-	s.until(func() (bool, string) {
-		open := s.text("SELECT count(*) FROM ebb.steps WHERE state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')")
-		return open == "0" && maps.Equal(want, s.statuses()), "orders differ or are still in progress: " + open + " open steps"
-	})
-}
-
 // awaitDatabaseRejected waits until the pipeline rejects its database, suggesting `ebb recover`, and
 // then stops it.
 func (s *stack) awaitDatabaseRejected() {
@@ -315,11 +271,23 @@ func (s *stack) requirePage(url, text string) {
 	})
 }
 
-// recoverOrders rebuilds the sample's lost orders, and returns the command's output. `ebb up` does
-// so itself when it stops because of a restore.
-func (s *stack) recoverOrders() string {
+// recoverWithout recovers Ebb's database, and accepts that the sample has lost the given orders. It returns the output
+// of the first command.
+func (s *stack) recoverWithout(lost ...string) string {
 	s.t.Helper()
-	return s.exits(0, "run", "producer", "recover")
+	out := s.exits(harness.ExitFailed, "recover", "--in-flight", "1ms")
+	for _, id := range lost {
+		require.Regexp(s.t, `LOST .* order/`+id+` `, out)
+	}
+	s.exits(0, "recover", "--source", "order", "--accept-loss")
+	return out
+}
+
+// awaitCreateSaga waits until the saga of an order's create event has a state. The sample need not have the order.
+func (s *stack) awaitCreateSaga(id, state string) {
+	s.t.Helper()
+	s.ebb.DB().Reset() // a restore has ended its connections
+	s.awaitRows(1, fmt.Sprintf("ebb.sagas WHERE aggregate_id = '%s' AND kind = 'create' AND state = '%s'", id, state))
 }
 
 // requireNewOrderCompletes checks that a new order completes and does not reuse an ID.
@@ -332,12 +300,14 @@ func (s *stack) requireNewOrderCompletes() {
 	s.await(id, "CONFIRMED")
 }
 
-// oracleAfterLoss runs the oracle on a database that has lost part of its history.
-func (s *stack) oracleAfterLoss() {
+// oracleAfterLoss runs the oracle on a database that has lost part of its history. The sample has lost the given orders.
+func (s *stack) oracleAfterLoss(lost ...string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		found := slices.DeleteFunc(harness.Violations(s.t, s.ebb, s.sim), func(breach string) bool {
-			return strings.Contains(breach, " claims of ") // from the lost period
+			isUnknown := func(id string) bool { return strings.Contains(breach, "unknown order "+id+":") }
+			lacksClaims := strings.Contains(breach, " claims of ") // from the lost period
+			return lacksClaims || slices.ContainsFunc(lost, isUnknown)
 		})
 		return len(found) == 0, strings.Join(found, "\n")
 	})

@@ -54,7 +54,7 @@ func sampleSource(s *sourceSuite) sourceCase {
 			return s.orders.Create("key-"+key, harness.Order{Customer: customer, Amount: "12.50", Currency: "EUR"})
 		},
 		cancelByEvent: s.cancel,
-		reconciled:    "no missing rows", remains: `Kafka`, metric: "ebb_commit_to_kafka_seconds",
+		reconciled:    "no missing rows", remains: `Kafka`, metric: "ebb_commit_to_kafka_seconds", restoredWithEbb: true,
 	}
 }
 

@@ -158,8 +158,6 @@ func deleteOffsets(t testing.TB, e *Ebb) {
 	})
 	_, err := e.DB().Exec(testkit.Context(t), "DELETE FROM ebb.offsets")
 	require.NoError(t, err)
-	_, err = e.OrdersDB().Exec(testkit.Context(t), "DELETE FROM orders.outcome_offsets")
-	require.NoError(t, err)
 }
 
 // AwaitCaughtUp waits until all groups have read their topics to the end.

@@ -62,9 +62,8 @@ func users(ns names.Namespace) []user {
 	}
 	return []user{
 		{dirSetup, recovery}, // also ebb admin migrate and ebb apply
-		{dirProducer, []permission{ // consumes saga outcomes, and compares its database with its own events
+		{dirProducer, []permission{ // consumes saga outcomes
 			{topic: ns.Topic(schemas.AggregateSaga), operations: operations(read, describe)},
-			{topic: ns.Topic(schemas.AggregateOrder), operations: operations(read, describe)},
 			{group: outcome.Group(ns), operations: operations(read, describe)},
 		}},
 		{dirPipeline, []permission{ // consumers and compensator

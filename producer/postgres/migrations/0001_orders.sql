@@ -85,31 +85,7 @@ CREATE TABLE orders.dead_letters (
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (topic, partition, record_offset, event_id)
 );
-COMMENT ON TABLE orders.dead_letters IS 'Outcomes and lost events that could not be applied. `ebb run producer recover` retries them.';
-
-CREATE TABLE orders.outcome_offsets (
-	partition   int    PRIMARY KEY,
-	topic_id    uuid   NOT NULL, -- a recreated topic reuses offsets
-	next_offset bigint NOT NULL
-);
-COMMENT ON TABLE orders.outcome_offsets IS 'Position in the outcome topic. A restore rewinds it together with the orders.';
-
--- A restore restarts the server or rewrites the tables, so it always changes this value.
-CREATE FUNCTION orders.server_instance() RETURNS text
-LANGUAGE sql STABLE
-AS $ebb$
-	SELECT concat_ws('/', extract(epoch FROM pg_postmaster_start_time()), oid, pg_relation_filenode('orders.orders'))
-	FROM pg_database WHERE datname = current_database()
-$ebb$;
-
-CREATE TABLE orders.server (
-	one_row           boolean PRIMARY KEY DEFAULT true CHECK (one_row),
-	verified_instance text    NOT NULL DEFAULT '', -- server_instance() when the database last had all events of its topic
-	topic_id          text    NOT NULL DEFAULT '', -- Kafka's ID of that topic; empty if it did not exist
-	recovering        boolean NOT NULL DEFAULT false
-);
-COMMENT ON TABLE orders.server IS 'Keeps a restored database from serving before its lost orders have been recovered.';
-INSERT INTO orders.server DEFAULT VALUES;
+COMMENT ON TABLE orders.dead_letters IS 'Outcomes that could not be applied, such as those of orders that a restore has lost.';
 
 -- A partition's name ends in its UTC day, as in outbox_20261130.
 CREATE FUNCTION orders.outbox_partitions_before(day date) RETURNS SETOF regclass

@@ -23,7 +23,9 @@ const (
 	confirmed = "CONFIRMED"
 	canceled  = "CANCELED"
 	// lost marks a confirmed order that is no longer in the database. Its effects remain.
-	lost = ""
+	lost = "lost"
+	// lostAndCanceled marks a lost order whose effects an operator has undone.
+	lostAndCanceled = "lost and canceled"
 )
 
 // shop places orders and tracks their expected outcomes independently of Ebb's database.
@@ -92,6 +94,12 @@ func (s *shop) order(t *testing.T) string {
 // cancel cancels an order and expects it to be compensated.
 func (s *shop) cancel(t *testing.T, id string) {
 	t.Helper()
+	if s.want[id] == lost {
+		s.run(t, "ebb saga cancel order/"+id+" --reason lost --yes")
+		s.awaitSQL(t, ebbDB, "COMPENSATED", "SELECT state FROM %s WHERE order_id = %s", orderSagas, id)
+		s.want[id] = lostAndCanceled
+		return
+	}
 	s.cancelOrder(t, id)
 	s.want[id] = canceled
 }
@@ -105,6 +113,9 @@ func (s *shop) verify(t *testing.T) {
 		statuses := s.sql(t, ordersDB, "SELECT coalesce(json_object_agg(id, status), '{}') FROM orders.orders")
 		require.NoError(t, json.Unmarshal([]byte(statuses), &got))
 		for id, want := range s.want {
+			if want == lost || want == lostAndCanceled {
+				want = ""
+			}
 			if got[id] != want {
 				return false, fmt.Sprintf("order %s is %q, want %q", id, got[id], want)
 			}
@@ -121,7 +132,7 @@ func (s *shop) verify(t *testing.T) {
 	amounts := map[string]string{}
 	for id, status := range s.want {
 		count := simulator.Count{Made: 1, Live: 1}
-		if status == canceled {
+		if status == canceled || status == lostAndCanceled {
 			count.Live = 0
 		}
 		want[id] = [3]simulator.Count{count, count, count}

@@ -20,7 +20,7 @@ func TestRecover(t *testing.T) {
 	s := &shop{stack: startStack(t), want: map[string]string{}}
 	for _, scenario := range []struct {
 		name string
-		// run causes a loss, recovers, and returns an order that the loss affected.
+		// run causes a loss, recovers, and returns a confirmed order that the loss affected.
 		run func(*testing.T) string
 	}{
 		{"LostSlots", s.lostSlots},
@@ -76,6 +76,14 @@ func (s *shop) recoverFails(t *testing.T) string {
 	return out
 }
 
+// recoverWithout recovers the stack, and accepts that the sample has lost an order.
+func (s *shop) recoverWithout(t *testing.T, id string) {
+	t.Helper()
+	require.Regexp(t, `LOST .* order/`+id+` `, s.recoverFails(t))
+	t.Log(s.run(t, "deploy/compose/recover --source order --accept-loss"))
+	s.want[id] = lost
+}
+
 // removeVolume kills a service and deletes its volume.
 func (s *shop) removeVolume(t *testing.T, service string) {
 	t.Helper()
@@ -120,7 +128,7 @@ func (s *shop) physicalRestore(t *testing.T) string {
 		logs := s.run(t, "docker compose logs --tail 20 consumers compensator")
 		return strings.Contains(logs, "`ebb recover"), "no service suggests recovery: " + logs
 	})
-	s.follow(t, recoveryPage, "Recover")
+	s.recoverWithout(t, id)
 	return id
 }
 
@@ -134,7 +142,7 @@ func (s *shop) logicalRestore(t *testing.T) string {
 	s.run(t, "docker compose run --rm --no-deps -T --env EBB_REGISTRY_URL= migrate")
 	require.Contains(t, s.recoverFails(t), "restore this installation's backup")
 	s.follow(t, recoveryPage, "Restore a logical backup")
-	s.follow(t, recoveryPage, "Recover")
+	s.recoverWithout(t, id)
 	return id
 }
 
