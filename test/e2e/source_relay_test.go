@@ -41,7 +41,7 @@ fields: {key: "body:$.ref", type: name, payload: body, time: at}`), 0o600))
 	awaitRecords(1)
 	s.awaitStatus(harness.ExitFailed, `table public.events, read by Ebb's relay, [^\n]* last event `)
 	harness.StartService(t, s.ebb, "relay", "--connect", "http://connect.invalid").AwaitReady()
-	require.NotRegexp(t, `relay\.stopped|slot\.inactive`, s.exits(harness.ExitFailed, "status", "--json"))
+	require.NotRegexp(t, `relay\.stopped|"subject":"outbox"`, s.exits(harness.ExitFailed, "status", "--json"))
 
 	exec("ALTER PUBLICATION " + s.ebb.Slot() + "_booking DROP TABLE public.events")
 	exec(insert)
