@@ -209,6 +209,8 @@ type Rules struct {
 	PivotEvent bool `json:",omitempty"`
 	// Window is how long the destination retains a key after the first send. Zero means forever.
 	Window time.Duration
+	// Conditional indicates that the step may be skipped because its condition is false.
+	Conditional bool `json:",omitempty"`
 	// IgnoreRejections prevents a rejection from triggering compensation.
 	IgnoreRejections bool `json:",omitempty"`
 	// ParkRejections makes a rejection park the step, because it leaves a debt that compensation would

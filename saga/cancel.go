@@ -174,12 +174,15 @@ func (s *Saga) hasSentPivot() bool {
 
 func (s *Saga) mayBePastPivot() bool { return s.pastPivot() || s.hasPivotInDoubt() }
 
-// hasOpenPivot reports whether a cancel has to wait for a pivot of the saga. An event after the create
+// hasOpenPivot reports whether a cancel has to wait for a pivot of the saga.
+func (s *Saga) hasOpenPivot() bool { return s.mayBePastPivot() || s.hasDuePivot() }
+
+// hasDuePivot reports whether the saga has an unfinished pivot that a cancel does not stop. An event after the create
 // reports something that has happened, such as a shipment, so even its unsent pivot counts. Otherwise
 // the speed of a consumer would decide.
-func (s *Saga) hasOpenPivot() bool {
+func (s *Saga) hasDuePivot() bool {
 	isDue := func(t *Step) bool { return t.isPivot() && !t.State.Terminal() && !t.Superseded }
-	return s.mayBePastPivot() || s.Kind != Create && slices.ContainsFunc(s.Steps, isDue)
+	return s.Kind != Create && slices.ContainsFunc(s.Steps, isDue)
 }
 
 func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }

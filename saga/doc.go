@@ -110,6 +110,9 @@
 // case and is resent in the latter, unless it has a prior success.
 //
 // The steps of an event from a [LostPeriod] start in doubt, and so do the undo steps of such a cancel.
+// Such a call stays WAITING while a call that it runs after is in doubt, even during compensation. If that
+// one had no effect, its own doubt ends. Once its saga has failed or was canceled, it is looked up or
+// parked, and never sent. See [HistoryInDoubt].
 //
 // An in-doubt do step that has no undo becomes ABANDONED instead of PARKED if its rejections are
 // ignored or its saga is being compensated. It stays in doubt.

@@ -18,9 +18,12 @@ const (
 	// ResendInDoubt is like SuccessInDoubt, but a resend may also have had an effect of its own, which the stored
 	// undo request does not cover.
 	ResendInDoubt
+	// HistoryInDoubt means that a do step may have been sent in a [LostPeriod]. No recorded attempt is in doubt, so
+	// a request may be the first to reach the destination.
+	HistoryInDoubt
 )
 
-var doubtNames = [...]string{"", "attempt", "success", "resend"}
+var doubtNames = [...]string{"", "attempt", "success", "resend", "history"}
 
 func (d Doubt) String() string { return name(doubtNames[:], int(d)) }
 

@@ -149,7 +149,7 @@ const stepSize = 5
 var codes = []saga.ReasonCode{
 	saga.ReasonUndoneByRedo, saga.ReasonCompletedManually, saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched,
 	saga.ReasonEffectRemains, saga.ReasonRepeated, saga.ReasonExtraCreate, saga.ReasonUncompared, saga.ReasonCreateCompensated,
-	saga.ReasonGivenUp, saga.ReasonDependencyGivenUp, saga.ReasonSentAnyway, saga.ReasonRetriesExhausted,
+	saga.ReasonGivenUp, saga.ReasonDependencyGivenUp, saga.ReasonSentAnyway, saga.ReasonRetriesExhausted, saga.ReasonHistoryLost,
 }
 
 // encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within

@@ -190,8 +190,13 @@ func (a *Aggregate) latestCallBefore(s *Saga, name string) *Step {
 	return nil
 }
 
-// start makes a do step READY now that it is its turn, or parks it if it depends on a call that was given up.
+// start makes a do step READY now that it is its turn, or parks it if it depends on a call that was given up. An
+// unwanted call is only resolved.
 func (a *Aggregate) start(env Env, s *Saga, t *Step) {
+	if a.isUnwanted(s, t) {
+		t.lookUpOrPark(env)
+		return
+	}
 	dependency := a.GivenUpDependency(s, t)
 	if dependency == nil {
 		t.resume(env)

@@ -79,6 +79,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	}
 	if !ev.Lost.IsZero() {
 		s.markInDoubt(env, ev.Lost)
+		a.clearDoubtAfterRejections()
 	}
 	if ev.Uncompared != "" {
 		s.parkUncompared(ev.Uncompared)

@@ -269,3 +269,49 @@ func TestG12_LostLifecycle(t *testing.T) {
 		"returned after a cancel":      returnedAfterCancel(loss, keepAfterPivot),
 	})
 }
+
+// answers allows n resolutions after the restore.
+func answers(n int) func(*bounds) {
+	return func(b *bounds) {
+		b.resolutions = n
+		b.resolvesAfterLoss = true
+	}
+}
+
+// ticketed plans a voucher at A, which is not idempotent, then a payment at B, and then a ticket at C. The store is
+// restored, and an operator then resolves any of them.
+func ticketed(changes ...func(*bounds)) bounds {
+	rules := []saga.Rules{{}, after("A"), after("B")}
+	b := orders(plans(rules, []int{0, 1, 2}), loss, answers(3))
+	for _, change := range changes {
+		change(&b)
+	}
+	return b
+}
+
+// skipped leaves a step of the first event with nothing to send.
+func skipped(d int) func(*bounds) { return func(b *bounds) { b.skip[0][d] = true } }
+
+// A restore sends no call that the order would not have made without it, and forgets none that it has made.
+func TestT04_DoubtFollowsAfter(t *testing.T) {
+	t.Parallel()
+	once := idempotency(saga.NotIdempotent)
+	// Known limitation: if the ticket's rejection were recorded nowhere, the payment would follow the voucher's undo.
+	independentTicket := func(b *bounds) {
+		b.rules[2].After = nil
+		b.responses = successOnly
+	}
+	checkAll(t, map[string]bounds{
+		"the ticket is a pivot":          ticketed(pivot(2)),
+		"the ticket is a notice":         ticketed(notice(2)),
+		"the pivot is independent":       ticketed(pivot(2), resolutions(2), independentTicket),
+		"the voucher is skipped":         ticketed(once, skipped(0), pivot(2)),
+		"the payment is skipped":         ticketed(once, skipped(1)),
+		"the voucher is optional":        ticketed(once, ignoreRejections(0), resolutions(2)),
+		"lookups":                        ticketed(once, lookup, undoLookup, pivot(2), resolutions(0)),
+		"topics are lost":                ticketed(lossOfTopics, once, resolutions(2)),
+		"the pivot is a later event's":   checkout(loss, once, answers(2)),
+		"a shipment outlives its create": checkout(loss, once, pivotEvent, debts, answers(2), cancelAt(0)),
+		"the create may be a repeat":     createdTwice(unshipped, uncompared(1), loss, once, answers(1), cancelAt(15)),
+	})
+}

@@ -232,7 +232,7 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 			if s.Kind == saga.Repeat {
 				continue
 			}
-			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompleted, Revision: s.Revision})
+			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompleted, Revision: s.Revision, GivenUp: s.GivenUp()})
 		case saga.Compensated:
 			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompensated, Revision: s.Revision, TimedOut: s.TimedOut})
 		case saga.Failing, saga.Compensating:
@@ -242,4 +242,45 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 		}
 	}
 	return out
+}
+
+// awaitsLostCall reports whether a step of s waits for a result that saga x has lost.
+func (w *world) awaitsLostCall(s, x *saga.Saga) bool {
+	for _, t := range s.Steps {
+		for _, lost := range x.Steps {
+			if t.State == saga.Waiting && w.isDecidedByLostCall(s, t, x, lost) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isDecidedByLostCall reports whether the unknown result of a step of x decides if step t of s was sent, or may be.
+func (w *world) isDecidedByLostCall(s *saga.Saga, t *saga.Step, x *saga.Saga, lost *saga.Step) bool {
+	if w.loss != lossHappened || t.Dir != saga.Do || lost.State.Terminal() || !lost.InDoubt() && lost.State != saga.Calling {
+		return false
+	}
+	decidesCancel := isForward(s) && w.cancels(x) && lost.Rules.Pivot
+	precedes := x.Version < s.Version || x == s && w.comesAfter(eventIndex(s), destIndex(t.Dest), destIndex(lost.Dest))
+	return decidesCancel || t.InDoubt() && precedes
+}
+
+// isExcludedByLoss reports whether an operator's resolution lies outside the bounds of a world with a restore.
+//
+// Known limitation: an undo that neither the store nor the topics have recorded stays unknown if an operator makes its
+// saga succeed after all. The operator therefore only reports the API's exact result.
+func (w *world) isExcludedByLoss(m action) bool {
+	if w.loss != lossHappened {
+		return w.b.resolvesAfterLoss
+	}
+	if w.net[m.e][m.d][m.dir] > 0 { // as for any other step, the operator waits for the requests in flight
+		return true
+	}
+	hasUnknownUndo := slices.ContainsFunc(w.agg.Sagas, func(s *saga.Saga) bool {
+		e := eventIndex(s)
+		return isForward(s) && slices.ContainsFunc(w.b.plans[e], func(d int) bool { return w.undid[e][d]+w.net[e][d][undo] > 0 })
+	})
+	hidesRejection := m.kind == actNotHappened && w.effect[m.e][m.d] == keyRejected
+	return hasUnknownUndo && (hidesRejection || m.kind == actManual || m.kind == actOperatorSkip)
 }

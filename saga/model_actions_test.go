@@ -2,6 +2,7 @@ package saga_test
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -282,7 +283,9 @@ func (w *world) stepActions(out []action, t *saga.Step, m action) []action {
 	out = w.resendActions(out, t, m)
 	out = w.reversalActions(out, t, m)
 	if int(w.resolutions) < w.b.resolutions && t.State != saga.Calling {
+		known := len(out)
 		out = w.operatorActions(out, t, m)
+		out = out[:known+len(slices.DeleteFunc(out[known:], w.isExcludedByLoss))]
 	}
 	for i := range c {
 		m.i = uint8(i)

@@ -69,13 +69,13 @@ func (w *world) encodeDoubt(t *saga.Step) byte {
 	}
 	countsLeases := w.b.crashLoop || t.Rules.MaxAttempts != noLimit
 	credential := byte(slices.Index(credentials, t.Credential))
-	return credential | bit(countsLeases && t.ExpiredLeases > 0, 2) | byte(t.Doubt)<<3 | byte(t.Abort)<<5
+	return credential | bit(countsLeases && t.ExpiredLeases > 0, 2) | byte(t.Doubt)<<3 | byte(t.Abort)<<6
 }
 
 func (w *world) decodeDoubt(in byte, t *saga.Step) {
 	t.Credential = credentials[in&3]
-	t.Abort = saga.Abort(in >> 5)
-	t.Doubt = saga.Doubt(in >> 3 & 3)
+	t.Abort = saga.Abort(in >> 6)
+	t.Doubt = saga.Doubt(in >> 3 & 7)
 	switch {
 	case in>>2&1 == 0:
 	case w.b.crashLoop:

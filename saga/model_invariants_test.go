@@ -45,7 +45,9 @@ func (w *world) eachUnit(f func(p undoUnit, t, u *saga.Step)) {
 	}
 }
 
-func open(t *saga.Step) bool { return t.State == saga.Resolving || t.State == saga.Parked }
+func open(t *saga.Step) bool {
+	return t.State == saga.Resolving || t.State == saga.Parked || t.State == saga.Waiting && !isNotice(t)
+}
 
 func pending(t, u *saga.Step) bool {
 	return (t.State == saga.Succeeded || t.UndoByKey) && (u == nil || !u.State.Terminal())
@@ -170,18 +172,15 @@ func (w *world) deliverDo(e, d int) {
 	if w.resultUnknown(e, d) || w.mayBeUndoneLater(e, d) {
 		return
 	}
-	// After data loss, earlier undos may be unrecorded, so a request resent to determine its
-	// outcome may take effect only to be undone.
-	again := w.loss == lossHappened && w.saga(e) != nil && w.saga(e).State.BeingCompensated()
 	for x := e + 1; x < len(w.b.plans) && w.resends == 0; x++ {
-		if w.did[x][d] > 0 && !(again && w.b.lifecycle) {
+		if w.did[x][d] > 0 {
 			w.violate("G8: %s was done after %s", undoUnit{e, d}, undoUnit{x, d})
 		}
 	}
 	for x := range maxDests {
 		me := (undoUnit{e, d})
 		p := (undoUnit{e, x})
-		if w.undid[e][x] > 0 && w.dependsOn(me, p) && !again {
+		if w.undid[e][x] > 0 && w.dependsOn(me, p) {
 			w.violate("G7: %s was done after %s, which it depended on, was undone", me, p)
 		}
 	}
@@ -200,7 +199,7 @@ func (w *world) checkCreate(e, d int) {
 	}
 	w.checkOneLiveCreate(e)
 	if w.loss == lossHappened {
-		return // the request may be from the lost history, or be sent only to learn its result
+		return // the request may be from the lost history
 	}
 	if w.b.cancel != 0 && w.b.cancel < version(0) && w.retries == 0 {
 		w.violate("%s was done after a cancel of no create", undoUnit{e, d})
@@ -444,7 +443,8 @@ func (w *world) canProgress(s *saga.Saga, seen uint8) bool {
 		if seen>>eventIndex(x)&1 != 0 {
 			continue
 		}
-		if s.State == saga.Running && x.Version < s.Version && w.blocks(x, s) || s.State == saga.Compensating && x.State.BeingCompensated() {
+		isBlocked := s.State == saga.Running && x.Version < s.Version && w.blocks(x, s)
+		if isBlocked || s.State == saga.Compensating && x.State.BeingCompensated() || w.awaitsLostCall(s, x) {
 			if w.canProgress(x, seen) {
 				return true
 			}
@@ -503,7 +503,7 @@ func (w *world) awaitsOperator(s *saga.Saga, seen uint8) bool {
 	seen |= 1 << eventIndex(s)
 	for _, x := range w.agg.Sagas {
 		if seen>>eventIndex(x)&1 == 0 && ((s.State == saga.Running || s.State == saga.Completed) && x.Version < s.Version && w.blocks(x, s) ||
-			s.State == saga.Compensating && x.State.BeingCompensated()) && w.awaitsOperator(x, seen) {
+			s.State == saga.Compensating && x.State.BeingCompensated() || w.awaitsLostCall(s, x)) && w.awaitsOperator(x, seen) {
 			return true
 		}
 	}

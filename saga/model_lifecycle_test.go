@@ -166,8 +166,8 @@ func (w *world) checkFoundation(e, d int) {
 // checkUndoAllowed checks that an undo follows a pivot only by an operator's decision, and that no effect
 // which builds on the undone one remains.
 func (w *world) checkUndoAllowed(e, d int) {
-	if !w.b.spansEvents || w.loss == lossHappened && w.rejected(w.saga(e)) {
-		return // after a loss, a step of a rejected saga may be sent only to learn its result
+	if !w.b.spansEvents {
+		return
 	}
 	if w.saga(e).CancelLimit != 0 && w.compensations == 0 && w.hasPivotEvent(e, w.b.cancel) && !w.followsRejectedCreate(w.saga(e)) {
 		w.violate("%s was undone by a cancel that follows a pivot event, without a decision", undoUnit{e, d})
@@ -180,7 +180,8 @@ func (w *world) checkUndoAllowed(e, d int) {
 			}
 			// A pivot that lost to a rejection protects nothing. One that timed out still protects the earlier events.
 			hasLost := w.rejected(w.saga(x)) && (x == e || !w.saga(x).TimedOut)
-			if w.rules[y].Pivot && w.compensations == 0 && !hasLost {
+			isRecordedLate := w.saga(x).OutlivesCreate && w.loss == lossHappened && w.resolutions > 0
+			if w.rules[y].Pivot && w.compensations == 0 && !hasLost && !isRecordedLate {
 				w.violate("%s was undone after pivot %s, without a decision", undoUnit{e, d}, undoUnit{x, y})
 			}
 			wasFirst := w.step(x, y, do).Seq != 0 && w.step(x, y, do).Seq < w.step(e, d, do).Seq // e was sent later by an operator
@@ -194,7 +195,7 @@ func (w *world) checkUndoAllowed(e, d int) {
 // checkOneLiveCreate checks that no earlier create has an effect when that of create e begins.
 func (w *world) checkOneLiveCreate(e int) {
 	for x := range e {
-		if w.b.kinds[x] != saga.Create || w.saga(x).Kind != saga.Create || w.isResentToLearn(e) || w.isResentToLearn(x) {
+		if w.b.kinds[x] != saga.Create || w.saga(x).Kind != saga.Create {
 			continue
 		}
 		for _, d := range w.b.plans[x] {
@@ -205,9 +206,6 @@ func (w *world) checkOneLiveCreate(e int) {
 		}
 	}
 }
-
-// isResentToLearn reports whether the requests of event e may be sent only to learn their lost results.
-func (w *world) isResentToLearn(e int) bool { return w.loss == lossHappened && !isForward(w.saga(e)) }
 
 // checkNewExtraCreates checks that a create is given up only beside a live one, and not while that one may still
 // fail and leave the customer with no attempt.
@@ -324,7 +322,7 @@ func (w *world) checkShipmentNotDropped(s *saga.Saga) {
 // checkNotRepeated checks that the API receives nothing for a repeat, or for an event that may be one unless an
 // operator has sent it.
 func (w *world) checkNotRepeated(e, d int) {
-	if w.b.kinds[e] == saga.Repeat || w.b.uncompared[e] && w.retries == 0 && w.loss != lossHappened {
+	if w.b.kinds[e] == saga.Repeat || w.b.uncompared[e] && w.retries == 0 {
 		w.violate("%s was done although its event may be a repeat", undoUnit{e, d})
 	}
 }

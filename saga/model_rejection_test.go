@@ -208,6 +208,8 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 	add(actManual)
 	if t.InDoubt() {
 		add(actNotHappened)
+	}
+	if t.InDoubt() && !w.b.skip[m.e][m.d] { // the API cannot have declined a call that has no request
 		add(actDeclined)
 	}
 	return out

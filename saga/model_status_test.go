@@ -41,7 +41,7 @@ func (w *world) checkUndone(s *saga.Saga) {
 // other calls. Only a repartitioned topic supersedes a step, which is exempt, as are replays.
 func (w *world) checkComplete(s *saga.Saga) {
 	e := eventIndex(s)
-	if s.Kind == saga.Repeat || s.Kind == saga.ExtraCreate || w.b.repartitioned || w.resends > 0 || w.loss == lossHappened {
+	if s.Kind == saga.Repeat || s.Kind == saga.ExtraCreate || w.b.repartitioned || w.resends > 0 {
 		return
 	}
 	for _, d := range w.b.plans[e] {
@@ -52,13 +52,20 @@ func (w *world) checkComplete(s *saga.Saga) {
 }
 
 // whyUntimely returns why a step's first request must not be sent now (T4), or "". An operator's retry can override
-// both reasons, and a restore may send a request to learn its result.
+// these reasons. A restore does not, because a request that was sent to learn its result could be the first.
 func (w *world) whyUntimely(e, d, dir int) string {
 	t := w.step(e, d, dir)
-	if dir == undo || t.Epoch > 0 || t.ParkRejection || w.loss == lossHappened {
+	wasAttempted := t.Epoch > 0 && t.Doubt != saga.HistoryInDoubt
+	if dir == undo || wasAttempted || t.ParkRejection || t.NextIsLookup(w.env()) {
 		return ""
 	}
 	s := w.saga(e)
+	if !isForward(s) {
+		return "although its saga is being compensated"
+	}
+	if w.cancels(s) && !w.hasReasonToOutlastCancel() {
+		return "after its cancel"
+	}
 	for _, name := range t.Rules.After {
 		if w.lacksDependency(e, destIndex(name)) {
 			return "without " + name
@@ -75,6 +82,15 @@ func (w *world) whyUntimely(e, d, dir int) string {
 		}
 	}
 	return "after its lifecycle was undone"
+}
+
+// hasReasonToOutlastCancel reports whether a pivot keeps the cancel from stopping the order. The pivot of a create has
+// to have been attempted. It is not enough that a restore has put it in doubt.
+func (w *world) hasReasonToOutlastCancel() bool {
+	return slices.ContainsFunc(w.agg.Sagas, func(s *saga.Saga) bool {
+		wasAttempted := func(t *saga.Step) bool { return t.Seq != 0 || t.Epoch > 0 && t.Doubt != saga.HistoryInDoubt }
+		return hasPivot(s, func(t *saga.Step) bool { return s.Kind != saga.Create || t.Rules.PivotEvent || wasAttempted(t) })
+	})
 }
 
 // lacksDependency reports whether an operator has skipped the required call at d that event e would build on.

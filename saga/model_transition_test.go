@@ -26,7 +26,7 @@ func (w *world) transition(m action, finished call) bool {
 	case actOverdue, actWait, actPause:
 		a.Advance(env)
 	case actRetry:
-		return w.applied(w.retryStep(m), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrOpenConflict)
+		return w.applied(w.retryStep(m), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrUnwanted, saga.ErrOpenConflict)
 	case actResend:
 		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded, saga.ErrUnresolved)
 	case actRedo:

@@ -29,6 +29,8 @@ func (w *world) justifies(s *saga.Saga, t *saga.Step, wait saga.Wait) bool {
 	switch {
 	case t.Dir == saga.Undo:
 		return wait.Kind == saga.ForStep && w.delaysUndo(x, wait.Step, undoUnit{eventIndex(s), destIndex(t.Dest)})
+	case wait.Kind == saga.ForStep && w.isDecidedByLostCall(s, t, x, wait.Step):
+		return true
 	case wait.Kind == saga.ForHold:
 		return w.heldUpTo(s) && w.heldUpTo(x)
 	case wait.Kind == saga.ForCreate:

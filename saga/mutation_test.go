@@ -96,7 +96,7 @@ func mutations() []mutation {
 			{"advance.go", "func (a *Aggregate) advance(env Env) {", "$0\n if MUTATED { return }"},
 		}},
 		{"a claim does not recheck ordering", faulty, []edit{
-			{"claim.go", "if t.State == Ready && (!a.mayStart(s, t)", "$0 && !MUTATED"},
+			{"claim.go", "t.State == Ready && (!a.mayStart(s, t)", "$0 && !MUTATED"},
 		}},
 		{"a cancel ignores events consumed later", faulty, []edit{
 			{"ingest.go", "return s.precedesCancel(a.CancelLimit)", "$0 && !MUTATED"},
@@ -223,6 +223,18 @@ func mutations() []mutation {
 		}},
 		{"a cancel from a lost period is treated as new", orders(lossOfTopics, oneStep, idempotency(saga.NotIdempotent)), []edit{
 			{"restore.go", "s.markInDoubt(env, lost)", "if !MUTATED { $0 }"},
+		}},
+		{"a lost call is sent to learn its result", orders(loss, oneStep), []edit{
+			{"lost_calls.go", "\tif t.Doubt != HistoryInDoubt", "$0 || MUTATED"},
+		}},
+		{"a lost pivot lets a canceled order go on", ticketed(pivot(2)), []edit{
+			{"lost_calls.go", "t.isPivot() && t.Doubt == HistoryInDoubt", "$0 && !MUTATED"},
+		}},
+		{"a skipped call ends the doubt of the next", ticketed(skipped(0), idempotency(saga.NotIdempotent)), []edit{
+			{"lost_calls.go", "!t.Rules.Conditional", "$0 || MUTATED"},
+		}},
+		{"an optional call ends the doubt of the next", ticketed(ignoreRejections(0), idempotency(saga.NotIdempotent)), []edit{
+			{"lost_calls.go", "!t.Rules.IgnoreRejections", "($0 || MUTATED)"},
 		}},
 		{"an undo by key is skipped", orders(faults(1), undoByKey, idempotency(saga.NotIdempotent)), []edit{
 			{"undo_by_key.go", "t.UndoByKey = true", "t.UndoByKey = !MUTATED"},

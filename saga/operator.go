@@ -12,6 +12,9 @@ var (
 	// ErrUnresolved is returned by Retry and Resend if a resend could duplicate the effect, because
 	// the step may have taken effect and its destination does not guarantee idempotency.
 	ErrUnresolved = errors.New("step is in doubt, and its destination is not idempotent or its idempotency window has passed")
+	// ErrUnwanted is returned by Retry for a call that is in doubt only because of a [LostPeriod], if its saga has
+	// failed or was canceled.
+	ErrUnwanted = errors.New("the call is no longer wanted, and may never have been sent; check its destination and record what happened")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
@@ -54,6 +57,8 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	switch {
 	case t.InDoubt() && !t.resolvable(), t.keyExpired(env) && !t.Pending() && !t.Rules.HasLookup(dir):
 		return ErrUnresolved
+	case a.isUnwanted(s, t) && !t.Rules.HasLookup(Do):
+		return ErrUnwanted
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		return ErrNoUndo
 	}
@@ -183,6 +188,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		return ErrNotInDoubt
 	}
 	t.clearDoubt()
+	a.clearDoubtAfterAbsence(s, t)
 	needsNewKey := t.mayReplayAnswer() && !t.HasPriorSuccess() && !t.isResent()
 	t.Response = StoredResponse{}
 	if needsNewKey && dir == Do {
@@ -193,6 +199,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		t.dropResend()
 	case dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "an operator confirmed that it had no effect")
+	case t.State == Parked && t.Code.needsApproval():
+		// A restore has put it in doubt. The answer does not say that it should be sent.
 	case t.Superseded && s.Kind == ExtraCreate:
 		t.parkAsExtraCreate(reasonAlreadyCreated)
 		t.Superseded = true

@@ -81,7 +81,8 @@ func (w *world) checkAction(m action) (requested uint8) {
 			if (t.State == saga.Ready || t.State == saga.Resolving) && t.Due == 0 {
 				w.violate("G9: %s %s is %s and never due", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
 			}
-			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt() && m.kind != actRecord && m.kind != actSkip &&
+			neverSent := w.loss == lossHappened && t.Dir == saga.Do && t.Epoch == 0 // checkNoEffect asks the API
+			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt() && !neverSent && m.kind != actRecord && m.kind != actSkip &&
 				m.kind != actNotFound && m.kind != actReclassify && m.kind != actReclassifyAsRetry &&
 				m.kind != actDeliver && m.kind != actStillPending && !m.resolves(e, t) && !t.UndoByKey &&
 				!(w.b.resends > 0 && t.State == saga.Succeeded) {

@@ -110,6 +110,11 @@ const (
 // have to make no calls at all.
 func (c ReasonCode) ParksWholeEvent() bool { return c == ReasonUncompared || c == ReasonExtraCreate }
 
+// needsApproval reports whether the code parks a call because only an operator can know if it should be made.
+func (c ReasonCode) needsApproval() bool {
+	return c.ParksWholeEvent() || c == ReasonCreateCompensated || c == ReasonCanceledFirst
+}
+
 // LacksBasis reports whether the code parks a step because what it builds on was given up or undone.
 func (c ReasonCode) LacksBasis() bool {
 	return c == ReasonDependencyGivenUp || c == ReasonCreateCompensated

@@ -96,6 +96,9 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 // applyResponse applies the result of the request that was sent at epoch.
 func (a *Aggregate) applyResponse(env Env, s *Saga, t *Step, epoch int64, r Result) {
 	if r.Outcome == OutcomeSucceeded {
+		if s.LostUntil != 0 && t.State == Calling && !t.InDoubt() { // its first success shows that its condition is true
+			a.clearDoubtAfter(s, t)
+		}
 		a.succeed(env, s, t, r)
 		return
 	}
@@ -229,7 +232,12 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		t.Failure = r.failure()
 	}
 	consistent := env.Now >= t.consistentAt()
+	if r.Outcome == OutcomePending && consistent {
+		a.clearDoubtAfter(s, t)
+	}
 	switch {
+	case r.Outcome == OutcomeSkipped && t.Doubt == HistoryInDoubt: // there was no request to send in the lost period either
+		t.finish(Skipped, "skipped: "+r.Reason)
 	case r.Outcome == OutcomePending && !t.Pending():
 		t.keepResponse(env, t.Epoch, r)
 		a.handlePending(env, s, t, r)
@@ -300,6 +308,7 @@ func (s *Saga) mayHaveResent(t *Step) bool { return s.LostUntil != 0 && t.SentUn
 // step keeps its response, so that a new rule can still classify it.
 func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
 	t.Doubt = NoDoubt // even a prior success is gone
+	a.clearDoubtAfterAbsence(s, t)
 	if !t.Unmatched() {
 		t.Response = StoredResponse{}
 	}

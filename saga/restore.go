@@ -102,6 +102,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	for _, s := range a.Sagas {
 		s.markInDoubt(env, history.Lost)
 	}
+	a.clearDoubtAfterRejections()
 	a.restoreTimeouts(env, history.Sagas)
 	for _, p := range history.Cancels {
 		a.restoreCancel(env, p)
@@ -115,7 +116,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 		a.restoreSaga(env, p)
 	}
 	restored = append(restored, a.applyResults(env, history.Steps, current, a.restoreUndo)...)
-	a.advanceAfterLoss(env)
+	a.advance(env)
 	return restored
 }
 
@@ -137,33 +138,6 @@ func (a *Aggregate) wasProtected(s *Saga, cancel int64) bool {
 	return slices.ContainsFunc(a.cancelScopeOf(s), func(e *Saga) bool {
 		return e.isPivotEvent() && (e.Version < cancel || s.PendingCancelLimit >= cancel)
 	})
-}
-
-// advanceAfterLoss is like advance, but does not resend the pivot of a canceled create. If the pivot was
-// never sent, the cancel may have undone the other steps in the lost period.
-func (a *Aggregate) advanceAfterLoss(env Env) {
-	for a.decideLifecycles(env) {
-	}
-	for _, covered := range a.undecided() {
-		if covered[0].Kind == Create {
-			covered[0].stopPivots(env)
-		}
-	}
-	a.advance(env)
-}
-
-// stopPivots looks up or parks the saga's in-doubt pivots.
-func (s *Saga) stopPivots(env Env) {
-	for _, t := range s.Steps {
-		switch {
-		case !t.isPivot() || !t.InDoubt() || t.Pending() || t.State == Parked || t.State == Calling:
-		case t.Rules.HasLookup(Do):
-			t.State = Resolving
-			t.Due = max(t.Due, env.Now)
-		default:
-			t.park(ReasonHistoryLost, "in doubt after a failover or restore, and a cancel depends on the result")
-		}
-	}
 }
 
 // currentResults returns the indexes of the results that Resend or Redo has not invalidated.
@@ -304,7 +278,7 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 	}
 	if cause == "" && s.precedesCancel(a.CancelLimit) { // restoreCancel has left it to a pivot
 		s.CancelLimit = a.CancelLimit
-		s.abandonPivots()
+		a.abandonPivots(s)
 	}
 	// A saga that is undone with its create publishes the create's cause, or none. An operator's request has
 	// no cause either, but a checkpoint has already restored it.
@@ -320,10 +294,11 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 
 // abandonPivots closes the open pivots of a saga that a cancel is known to have compensated. It would have
 // waited if one of them could take effect.
-func (s *Saga) abandonPivots() {
+func (a *Aggregate) abandonPivots(s *Saga) {
 	for _, t := range s.Steps {
 		if t.isPivot() && !t.State.Terminal() {
 			t.finish(Abandoned, "saga was canceled before the data loss")
+			a.clearDoubtAfterAbsence(s, t)
 		}
 	}
 }
@@ -363,7 +338,7 @@ func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost Lost
 		}
 	}
 	a.admitCancel(limit, reason)
-	a.advanceAfterLoss(env)
+	a.advance(env)
 }
 
 // markInDoubt marks the steps that may have been sent in the lost period.
@@ -377,14 +352,14 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
 		wasInDoubt := t.InDoubt()
 		t.markInDoubt(lost.From, lost.Until)
 		switch {
-		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt:
+		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt && !t.Code.needsApproval():
 			// The old reason implies that the step had no effect and can be retried.
 			t.park(ReasonHistoryLost, reasonHistoryLost)
 		case t.State == Expected || t.State == Resolving || t.State == Parked:
 		case t.Pending():
 			t.release()
 			t.awaitResult(env)
-		case t.Dir == Undo || !s.State.BeingCompensated():
+		case t.Dir == Undo || !s.State.BeingCompensated() || t.Doubt == HistoryInDoubt:
 			t.release()
 			t.State = Waiting
 			t.Due = 0
@@ -401,7 +376,12 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
 
 // markInDoubt records that the step may have been sent in the lost period.
 func (t *Step) markInDoubt(from, until Instant) {
-	t.setInDoubt()
+	switch {
+	case t.Dir == Undo, t.HasPriorSuccess():
+		t.setInDoubt()
+	case !t.InDoubt():
+		t.Doubt = HistoryInDoubt
+	}
 	if t.Response.Kind == Provisional {
 		t.Response.Kind = ProvisionalRepeat
 	}

@@ -17,12 +17,12 @@ type ManualStep struct {
 }
 
 // ManualSteps returns the steps of a restored aggregate that are parked or will park, including
-// undo steps that have not been created yet.
+// undo steps that have not been created yet. The answer for one call may end the doubt of those that run after it.
 func (a *Aggregate) ManualSteps(env Env) []ManualStep {
 	var out []ManualStep
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			if reason := t.willPark(env); reason != "" {
+			if reason := a.willPark(env, s, t); reason != "" {
 				out = append(out, ManualStep{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Reason: reason})
 			}
 			if reason := s.undoWillPark(env, t); reason != "" {
@@ -31,6 +31,17 @@ func (a *Aggregate) ManualSteps(env Env) []ManualStep {
 		}
 	}
 	return out
+}
+
+// willPark returns why step t of s cannot proceed without an operator, or "".
+func (a *Aggregate) willPark(env Env, s *Saga, t *Step) string {
+	switch {
+	case t.State.Terminal(), t.InDoubt() && !s.needsResult(t):
+		return ""
+	case a.isUnwanted(s, t) && !t.Rules.HasLookup(Do):
+		return reasonUnwanted
+	}
+	return t.willPark(env)
 }
 
 // willPark returns why the step cannot proceed without an operator, or "".

@@ -17,6 +17,11 @@ var shopRules = map[string]*Rules{
 	"receipt": {After: []string{"pay"}, IgnoreRejections: true, UndoNone: true},
 	"ship":    {After: []string{"receipt"}},
 	"email":   {IgnoreRejections: true, UndoNone: true, MaxElapsed: time.Minute},
+	"voucher": {},
+	"charge":  {After: []string{"voucher"}, Idempotency: Idempotent},
+	"ticket":  {After: []string{"charge"}, Idempotency: Idempotent, Pivot: true},
+	"customs": {Conditional: true, Lookup: true},
+	"export":  {After: []string{"customs"}},
 }
 
 // shopOrder plays one order through the destinations of shopRules.

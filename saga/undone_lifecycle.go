@@ -195,7 +195,7 @@ func (s *Saga) parkWithoutCreate() {
 	s.OutlivesCreate = true
 	for _, t := range s.Steps {
 		isUnsent := t.Epoch == 0 && !t.State.Terminal()
-		staysParked := t.State == Parked && t.Code != ReasonDependencyGivenUp
+		staysParked := t.State == Parked && t.Code != ReasonDependencyGivenUp && t.Code != ReasonHistoryLost
 		if s.isNeededForRequiredCall(t) && isUnsent && !staysParked {
 			t.park(ReasonCreateCompensated, "the call may be owed, but the aggregate's create has been undone")
 			t.ExpectBy = 0

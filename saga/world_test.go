@@ -112,6 +112,8 @@ type bounds struct {
 	reversals bool
 	// losesTopics makes a restore lose Kafka's records as well.
 	losesTopics bool
+	// resolvesAfterLoss saves all resolutions for the time after the restore.
+	resolvesAfterLoss bool
 	// losses limits how often the store is restored from a backup. It is at most 1.
 	losses int
 	// headsOnly omits from each transition the running sagas that Aggregate.Sagas does not require.
@@ -295,6 +297,9 @@ func newWorld(b *bounds) *world {
 		if b.timeouts && !w.rules[d].IgnoreRejections && !w.rules[d].ParkRejections {
 			w.rules[d].PendingTimeout = time.Microsecond
 			w.rules[d].CompensateOnTimeout = true
+		}
+		for e := range b.plans {
+			w.rules[d].Conditional = w.rules[d].Conditional || b.skip[e][d]
 		}
 		if b.keysExpire {
 			w.rules[d].Window = time.Microsecond

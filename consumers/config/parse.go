@@ -37,6 +37,7 @@ func parse(name string, data []byte) (*Spec, []yamlfile.Problem) {
 	if root := p.Parse(data); root != nil {
 		p.document(root)
 	}
+	p.spec.Rules.Conditional = p.spec.maySkip()
 	return p.spec, p.Problems
 }
 

@@ -71,6 +71,16 @@ type Spec struct {
 	keys  map[string]yamlfile.Pos // the top-level keys that the file sets
 }
 
+// maySkip reports whether false conditions can leave a step with nothing to send.
+func (s *Spec) maySkip() bool {
+	for _, route := range s.Routes {
+		if route.When == nil {
+			return false
+		}
+	}
+	return s.Single || s.Otherwise == saga.OutcomeSkipped
+}
+
 // Limits apply to all calls to a destination, in all processes and both directions.
 type Limits struct {
 	// Concurrency is the maximum number of calls in flight. It is divided among processes and

@@ -88,7 +88,7 @@ func (s *Store) RetryAll(
 			u.pin(a, a.Find(p.Saga), t) // the old version may be why it was parked
 		}
 		err := a.RetryAndPark(u.env, p.Saga, p.Dest, p.Dir)
-		if r.unmatched && errors.Is(err, saga.ErrUnresolved) {
+		if r.unmatched && (errors.Is(err, saga.ErrUnresolved) || errors.Is(err, saga.ErrUnwanted)) {
 			return fmt.Errorf("no result rule matches the stored response, and the %w", err)
 		}
 		return err

@@ -101,6 +101,8 @@ var otherFaults = []fault{
 	{name: "snapshot copy runs during a deployment", begin: startSnapshotCopy, harm: harmless, alone: true},
 	{name: "own standby promoted after an outage", begin: promoteAfterOutage, harm: unattended, alone: true},
 	{name: "own base backup restored after an outage", begin: restoreAfterOutage, harm: unattended, alone: true},
+	{name: "own standby promoted before a ticket", prepare: sellTickets, begin: promoteMidVoucher, harm: unattended, alone: true},
+	{name: "own standby promoted before an email", prepare: sendEmails, begin: promoteMidVoucher, harm: unattended, alone: true},
 	{name: "Kafka lost", begin: loseKafka, destroys: sourceRecords},
 	{name: "Kafka loses its latest records", begin: rewindKafka, destroys: sourceRecords},
 	{name: "consumer groups moved to the end", begin: skipUnreadRecords},

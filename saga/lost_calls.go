@@ -1,0 +1,176 @@
+package saga
+
+import "slices"
+
+// After a loss of data, Ebb has no record of whether an open call was sent, so its step has HistoryInDoubt. This
+// file has the two rules for such a call.
+//
+// Its doubt follows `after`. A ticket that runs after a charge can have been sent only if the charge succeeded. The
+// ticket therefore waits while the charge is in doubt, and its doubt ends if the charge was rejected or never made.
+//
+// It is never sent only to learn its result (T4). If the order has been canceled or has failed, sending the charge
+// could be what creates it. The charge is looked up, or left to an operator.
+
+// reasonUnwanted is the reason for parking a call that is no longer wanted, and may have been sent in a lost period.
+const reasonUnwanted = "in doubt after a failover or restore, and not resent because it is no longer wanted"
+
+// clearDoubtAfter ends the doubt of the calls that had to wait for step t. The caller has learned that t did not
+// succeed in the lost period, and was not skipped.
+func (a *Aggregate) clearDoubtAfter(s *Saga, t *Step) {
+	if !t.isBarrier() {
+		return
+	}
+	for _, later := range s.Steps {
+		if later.mayBeBlockedByLostCall() && s.runsAfter(later, t) {
+			s.markNeverSent(later)
+		}
+	}
+	a.clearDoubtAfterCreate(s)
+}
+
+// clearDoubtAfterCreate ends the doubt of the later events' calls that had to wait for s. The caller has learned that s
+// did not complete in the lost period.
+func (a *Aggregate) clearDoubtAfterCreate(s *Saga) {
+	for _, later := range a.Sagas {
+		for _, t := range later.Steps {
+			if t.mayBeBlockedByLostCall() && a.requiredCreate(later, t) == s {
+				later.markNeverSent(t)
+			}
+		}
+	}
+}
+
+// clearDoubtAfterRejections applies clearDoubtAfter to the rejections that were recorded before the doubt began.
+func (a *Aggregate) clearDoubtAfterRejections() {
+	for _, s := range a.Sagas {
+		for _, t := range s.Steps {
+			if t.State == Rejected {
+				a.clearDoubtAfter(s, t)
+			}
+		}
+	}
+}
+
+// clearDoubtAfterAbsence is like clearDoubtAfter, for a call of which the destination has no record. That is also true of
+// a call whose condition was false, and the steps after such a call do run.
+func (a *Aggregate) clearDoubtAfterAbsence(s *Saga, t *Step) {
+	if !t.Rules.Conditional {
+		a.clearDoubtAfter(s, t)
+	}
+	// An undo can have been sent only after its call succeeded.
+	mayHaveSucceeded := func(t *Step) bool { return t.mayTakeEffect() || t.Seq != 0 || t.EffectRemains() }
+	if !slices.ContainsFunc(s.Steps, mayHaveSucceeded) {
+		s.LostFrom = 0
+		s.LostUntil = 0
+	}
+}
+
+// isBarrier reports whether the steps after t have always needed a success of its current request. They have not if its
+// rejections are ignored, if it has succeeded before, or if an operator may have added it later.
+func (t *Step) isBarrier() bool {
+	return t.Dir == Do && !t.Rules.IgnoreRejections && t.Seq == 0 && t.Conflict == 0 && !t.ParkRejection
+}
+
+// mayBeBlockedByLostCall reports whether t has HistoryInDoubt, and is not known to have had its turn.
+func (t *Step) mayBeBlockedByLostCall() bool {
+	awaitsTurn := t.State == Expected || t.State == Waiting
+	return t.Doubt == HistoryInDoubt && awaitsTurn && t.Epoch == 0 && !t.ParkRejection
+}
+
+// markNeverSent ends the doubt of a call that cannot have been sent in the lost period.
+func (s *Saga) markNeverSent(t *Step) {
+	t.Doubt = NoDoubt
+	t.FirstSent = 0
+	t.SentUntil = 0
+	if s.State.BeingCompensated() {
+		t.finish(Abandoned, "saga was aborted")
+	}
+}
+
+// requiredCreate returns the create that must have completed before do step t of s was sent, or nil.
+//
+// Only an aggregate's first create qualifies, because a later one may have been an ExtraCreate in the lost period. And
+// none is required by the events that can outlive their create.
+func (a *Aggregate) requiredCreate(s *Saga, t *Step) *Saga {
+	create := a.createOf(s)
+	switch {
+	case create == nil, create != a.sagasOfKind(Create)[0], !s.followsEarlierEvents(t):
+		return nil
+	case s.Kind != Change, s.OutlivesCreate, !slices.ContainsFunc(s.Steps, (*Step).isRequired):
+		return nil
+	case !slices.Contains(beforePivotEvent(a.lifecycleOf(s)), s):
+		return nil
+	}
+	return create
+}
+
+// isUnwanted reports whether t has HistoryInDoubt, and must not be sent because its saga has failed or was canceled.
+func (a *Aggregate) isUnwanted(s *Saga, t *Step) bool {
+	if t.Doubt != HistoryInDoubt {
+		return false
+	}
+	if s.State.BeingCompensated() {
+		return true
+	}
+	_, isDelayed := a.lostPivotDelayingCancel(s)
+	return isDelayed && slices.Contains(a.UndecidedSagas(), s)
+}
+
+// lostPivotDelayingCancel returns a pivot with HistoryInDoubt, if the cancel of the lifecycle of s waits for one. Unless
+// that pivot was sent, the cancel should already have stopped the lifecycle, so no call may start in the meantime.
+//
+// The pivot of a later event is different. The cancel waits for it anyway, and the calls that lead to it are wanted.
+func (a *Aggregate) lostPivotDelayingCancel(s *Saga) (Wait, bool) {
+	undecided := a.UndecidedSagas()
+	if slices.ContainsFunc(undecided, (*Saga).hasDuePivot) {
+		return Wait{}, false
+	}
+	isUndecided := func(e *Saga) bool { return slices.Contains(undecided, e) }
+	for _, e := range undecided {
+		for _, t := range e.Steps {
+			if t.isPivot() && t.Doubt == HistoryInDoubt {
+				return Wait{ForStep, e, t}, slices.ContainsFunc(a.cancelScopeOf(s), isUndecided)
+			}
+		}
+	}
+	return Wait{}, false
+}
+
+// yieldLostPivot yields the result of lostPivotDelayingCancel. A call that is known to have been attempted does not wait,
+// because the pivot may depend on its result.
+func (a *Aggregate) yieldLostPivot(s *Saga, t *Step, yield func(Wait) bool) bool {
+	if t.InDoubt() && t.Doubt != HistoryInDoubt {
+		return true
+	}
+	pivot, isDelayed := a.lostPivotDelayingCancel(s)
+	return !isDelayed || yield(pivot)
+}
+
+// yieldEarlierDoubts yields what the unwanted call t awaits, which is the unknown results of the calls that it runs
+// after. They may end its doubt, and its lookup may need their responses.
+func (a *Aggregate) yieldEarlierDoubts(s *Saga, t *Step, yield func(Wait) bool) bool {
+	create := a.requiredCreate(s, t)
+	for _, e := range a.Sagas {
+		if before(s, e) {
+			break
+		}
+		for _, earlier := range e.Steps {
+			isUnknown := earlier.Dir == Do && earlier.mayTakeEffect() && !earlier.State.Terminal() && !earlier.Superseded
+			precedes := e == create || (e == s || s.Step(earlier.Dest, Do) == nil) && s.runsAfter(t, earlier)
+			if isUnknown && precedes && !yield(Wait{ForStep, e, earlier}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// lookUpOrPark resolves an unwanted call without sending it.
+func (t *Step) lookUpOrPark(env Env) {
+	if !t.Rules.HasLookup(Do) {
+		t.park(ReasonHistoryLost, reasonUnwanted)
+		return
+	}
+	t.State = Resolving
+	t.Due = max(t.Due, env.Now)
+}

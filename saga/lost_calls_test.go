@@ -1,0 +1,67 @@
+package saga
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// restoredOrder returns an order whose calls a restore has put in doubt.
+func restoredOrder(t *testing.T, dests ...string) (*shopOrder, *Saga) {
+	o := newShopOrder(t)
+	s := o.write(Create, 1, dests...)
+	o.Restore(o.env, PublishedHistory{Lost: LostPeriod{From: 1, Until: 1}})
+	return o, s
+}
+
+func TestLostCalls_DeclinedChargeSendsNoTicket(t *testing.T) {
+	t.Parallel()
+	o, s := restoredOrder(t, "voucher", "charge", "ticket")
+	require.NoError(t, o.ResolveHappened(o.env, s.ID, "voucher", Do, UndoPinned))
+	o.answer(s, "charge", Do, OutcomeRejected)
+	require.NoError(t, o.ResolveRejected(o.env, s.ID, "charge", Do, "declined"))
+	o.run(wording.NeedsAction)
+	require.NoError(t, o.ResolveNotHappened(o.env, s.ID, "voucher", Undo))
+	o.run(wording.Undone, "undo voucher")
+}
+
+func TestLostCalls_CanceledOrderIsNotCharged(t *testing.T) {
+	t.Parallel()
+	for _, plan := range [][]string{{"voucher", "charge"}, {"voucher", "charge", "ticket"}} {
+		o, s := restoredOrder(t, plan...)
+		o.Cancel(o.env, CancelLimit(2), "canceled")
+		require.Equal(t, Waiting, s.Step("charge", Do).State)
+		require.NoError(t, o.ResolveHappened(o.env, s.ID, "voucher", Do, UndoNone))
+		o.run(wording.NeedsAction)
+		require.ErrorIs(t, o.Retry(o.env, s.ID, "charge", Do), ErrUnwanted)
+		require.NoError(t, o.ResolveNotHappened(o.env, s.ID, "charge", Do))
+		o.run(wording.Undone)
+	}
+}
+
+func TestLostCalls_OneAnswerEndsAllDoubt(t *testing.T) {
+	t.Parallel()
+	o, s := restoredOrder(t, "voucher", "charge", "ticket")
+	require.NoError(t, o.ResolveNotHappened(o.env, s.ID, "voucher", Do))
+	o.answer(s, "voucher", Do, OutcomeSucceeded)
+	o.answer(s, "charge", Do, OutcomeRejected)
+	o.run(wording.Undone, "undo voucher")
+}
+
+func TestLostCalls_ConditionalCall(t *testing.T) {
+	t.Parallel()
+	t.Run("is skipped", func(t *testing.T) {
+		o, s := restoredOrder(t, "customs", "export")
+		o.answer(s, "customs", Do, OutcomeSkipped)
+		require.Equal(t, Skipped, s.Step("customs", Do).State)
+		require.Equal(t, ReasonHistoryLost, s.Step("export", Do).Code)
+	})
+	t.Run("is sent for the first time", func(t *testing.T) {
+		o, s := restoredOrder(t, "customs", "export")
+		require.NoError(t, o.ResolveNotHappened(o.env, s.ID, "customs", Do))
+		require.True(t, s.Step("export", Do).InDoubt())
+		o.run(wording.Completed, "do customs", "do export")
+	})
+}
