@@ -175,13 +175,14 @@ func (w *world) checkUndoAllowed(e, d int) {
 	_, end := w.lifecycleOf(e)
 	for x := e; x < end; x++ {
 		for _, y := range w.b.plans[x] {
-			if !w.isLive(x, y) || w.skippedByOperator(x, y) {
+			// An operator may settle a shipment while an undo from the lost period is still in flight.
+			isRecordedLate := w.saga(x).OutlivesCreate && w.loss == lossHappened && w.resolutions > 0
+			if !w.isLive(x, y) || w.skippedByOperator(x, y) || isRecordedLate {
 				continue
 			}
 			// A pivot that lost to a rejection protects nothing. One that timed out still protects the earlier events.
 			hasLost := w.rejected(w.saga(x)) && (x == e || !w.saga(x).TimedOut)
-			isRecordedLate := w.saga(x).OutlivesCreate && w.loss == lossHappened && w.resolutions > 0
-			if w.rules[y].Pivot && w.compensations == 0 && !hasLost && !isRecordedLate {
+			if w.rules[y].Pivot && w.compensations == 0 && !hasLost {
 				w.violate("%s was undone after pivot %s, without a decision", undoUnit{e, d}, undoUnit{x, y})
 			}
 			wasFirst := w.step(x, y, do).Seq != 0 && w.step(x, y, do).Seq < w.step(e, d, do).Seq // e was sent later by an operator

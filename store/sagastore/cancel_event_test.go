@@ -401,7 +401,7 @@ func TestRestore_AppliesDeferredCancels(t *testing.T) {
 		[]*Lost{{Aggregate: open[0]}, {Aggregate: open[1]}})
 	require.NoError(t, err)
 	require.Equal(t, []string{"FAILING", "FAILING"}, h.states())
-	require.Equal(t, "RESOLVING", h.saga(3).state("pay", "do"))
+	require.Equal(t, "PARKED", h.saga(3).state("pay", "do"))
 }
 
 func TestRestore_AppliesCancelWithItsOwnReason(t *testing.T) {

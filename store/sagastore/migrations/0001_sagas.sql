@@ -79,7 +79,7 @@ CREATE TABLE ebb.steps (
 	queue_version    bigint      NOT NULL DEFAULT 0,
 	spec_version     int         NOT NULL, -- destination version
 	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REJECTED, ABANDONED
-	doubt            text        NOT NULL DEFAULT '', -- attempt, success, resend, history: what is unconfirmed (G3); see saga.Doubt
+	doubt            text        NOT NULL DEFAULT '', -- attempt, success, resend: the effect that is unconfirmed (G3); see saga.Doubt
 	attempt          int         NOT NULL DEFAULT 0, -- attempts counted toward the limit
 	epoch            bigint      NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
 	expired_leases   int         NOT NULL DEFAULT 0, -- claims in a row that ended without a result
