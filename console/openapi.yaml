@@ -366,12 +366,12 @@ paths:
   /api/operations/{id}/{action}:
     post:
       tags: [operations]
-      summary: Pause, resume or stop an operation
+      summary: Pause, resume or stop an operation, or accept its loss
       description: >-
-        For a cancel that has already ended, `stop` gives up on the aggregates that it skipped or never reached. They stay in
+        For a cancel that has ended, `accept-loss` gives up on the aggregates that it skipped or never reached. They stay in
         effect, and the status no longer reports them.
       x-role: admin
-      parameters: [{ $ref: "#/components/parameters/Number" }, { name: action, in: path, required: true, schema: { enum: [pause, resume, stop] } }]
+      parameters: [{ $ref: "#/components/parameters/Number" }, { name: action, in: path, required: true, schema: { enum: [pause, resume, stop, accept-loss] } }]
       requestBody: { $ref: "#/components/requestBodies/Reason" }
       responses:
         "200": { $ref: "#/components/responses/Operation" }

@@ -231,9 +231,9 @@ func (c *Console) operationResult(r *http.Request, id int64) (actionResult, erro
 	return actionResult{Result: o, Page: fmt.Sprintf("/operations/%d", id)}, err
 }
 
-var operationChanges = map[string]bulk.Change{"pause": bulk.Pause, "resume": bulk.Resume, "stop": bulk.Stop}
+var operationChanges = map[string]bulk.Change{"pause": bulk.Pause, "resume": bulk.Resume, "stop": bulk.Stop, "accept-loss": bulk.AcceptLoss}
 
-// changeOperation pauses, resumes or stops an operation.
+// changeOperation pauses, resumes or stops an operation, or gives up on its skipped cancels.
 func (c *Console) changeOperation(r *http.Request, _ reasonInput, by sagastore.Action) (actionResult, error) {
 	id, err := parseID(r.PathValue("id"))
 	if err != nil {

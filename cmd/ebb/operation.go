@@ -18,7 +18,7 @@ type operationCmd struct {
 	Wait   operationWaitCmd   `cmd:"" help:"Wait until an operation ends, and exit 1 if an item failed."`
 	Pause  operationPauseCmd  `cmd:"" help:"Pause an operation. No more items start until it is resumed."`
 	Resume operationResumeCmd `cmd:"" help:"Resume a paused operation."`
-	Stop   operationStopCmd   `cmd:"" help:"Stop an operation, or give up on the cancels that an ended one has skipped."`
+	Stop   operationStopCmd   `cmd:"" help:"Stop an operation. Items in progress finish, and the rest are skipped."`
 }
 
 type operationListCmd struct {
@@ -200,16 +200,12 @@ func (c *operationResumeCmd) Run(e *env) error { return c.apply(e, bulk.Resume) 
 type operationStopCmd struct{ operationArgs }
 
 func (operationStopCmd) Help() string {
-	return `The effect depends on the operation's state:
+	return `Stopping gives up on nothing. Steps that needed action still do, and "ebb status" reports the aggregates that a
+stopped cancel has left in effect.
 
-- If it is running or paused, it stops. Items in progress finish, and the rest are skipped.
-- If it is a cancel that has finished or stopped, the command gives up on the aggregates that it skipped or never
-  reached. They are not canceled and nothing is refunded, but "ebb status" no longer reports them.
+Example:
 
-Examples:
-
-  ebb operation stop 7 --reason "the wrong sagas were selected"
-  ebb operation stop 8 --reason "the skipped bookings should stay"`
+  ebb operation stop 7 --reason "the wrong sagas were selected"`
 }
 
 func (c *operationStopCmd) Run(e *env) error { return c.apply(e, bulk.Stop) }

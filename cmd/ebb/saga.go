@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
@@ -161,6 +163,8 @@ func (c *sagaRetryCmd) Run(e *env) error {
 }
 
 type sagaCancelCmd struct {
+	AcceptLoss bool  `help:"Cancel nothing, and stop reporting the aggregates that an earlier cancel has left in effect."`
+	Operation  int64 `help:"Operation of that earlier cancel, for --accept-loss." placeholder:"ID"`
 	sagaFilter
 	bulkFlags
 	dbFlags
@@ -175,7 +179,7 @@ one aggregate at a time until one is undone, then increases the batch size. If t
 later batch fails, the operation stops and skips the rest.
 
 An aggregate that changes after the preview, for example by completing another step, is not canceled. "ebb status" reports
-it until you cancel it again, or give up on it with "ebb operation stop".
+it, and any that a stopped operation never reached, until you cancel it again or pass --accept-loss.
 
 The compensator undoes the create event's saga and the later ones. Ebb does not change the service's tables, so the
 service learns of the cancel from the outcome. If a pivot has succeeded or has an unknown result, the cancel waits for
@@ -185,9 +189,61 @@ Examples:
 
   ebb saga cancel booking/77 --yes --wait --reason "guest request"
   ebb saga cancel --destination shipping --step PARKED --dry-run
-  ebb saga cancel --customer c-1 --since 09:00 --until 11:00 --reason "placed by a bot"`
+  ebb saga cancel --customer c-1 --since 09:00 --until 11:00 --reason "placed by a bot"
+  ebb saga cancel --accept-loss --operation 7 --reason "the skipped bookings should stay"`
 }
 
 func (c *sagaCancelCmd) Run(e *env) error {
-	return c.startOperation(e, c.dbFlags, bulk.Selection{Action: bulk.Cancel, Filter: c.filter()}, nil)
+	s := bulk.Selection{Action: bulk.Cancel, Filter: c.filter()}
+	if c.AcceptLoss || c.Operation != 0 {
+		return c.acceptLoss(e, s)
+	}
+	return c.startOperation(e, c.dbFlags, s, nil)
+}
+
+// skippedCancels is what --accept-loss gives up on.
+type skippedCancels struct {
+	Operation  int64    `json:"operation"`
+	Aggregates []string `json:"aggregates"`
+}
+
+func (s skippedCancels) print(w io.Writer) {
+	fmt.Fprintf(w, "operation %d has left %s in effect\n", s.Operation, wording.Quantity(len(s.Aggregates), "order"))
+	for _, aggregate := range s.Aggregates {
+		fmt.Fprintf(w, "  %s\n", escape(aggregate))
+	}
+}
+
+// acceptLoss ends the finding about an operation's skipped cancels, after confirmation.
+func (c *sagaCancelCmd) acceptLoss(e *env, s bulk.Selection) error {
+	if !c.AcceptLoss || c.Operation == 0 {
+		return cmderr.Usage(errors.New("--accept-loss and --operation ID must be used together"))
+	}
+	if s.HasFilters() || c.Plan != "" || c.Rate != 0 || c.Wait {
+		return cmderr.Usage(errors.New("--accept-loss cannot be combined with filters, --plan, --rate or --wait"))
+	}
+	if err := c.confirmFlags.check(); err != nil {
+		return err
+	}
+	r, err := e.openReader(c.dbFlags)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	aggregates, err := bulk.SkippedCancels(e.ctx, r.Pool, c.Operation)
+	if err != nil {
+		return err
+	}
+	skipped := skippedCancels{c.Operation, aggregates}
+	if c.DryRun || len(aggregates) == 0 {
+		return printOne(e, skipped, func(w io.Writer, s skippedCancels) { s.print(w) })
+	}
+	summary := "Give up on canceling " + wording.Quantity(len(aggregates), "order")
+	if err := c.requireConfirmation(e, preview{bulk.Header{Summary: summary}, skipped, skipped.print}); err != nil {
+		return err
+	}
+	if err := bulk.AcceptLoss(e.ctx, r.Pool, c.Operation, e.auditInfo(c.Reason)); err != nil {
+		return err
+	}
+	return printOne(e, skipped, func(w io.Writer, _ skippedCancels) { fmt.Fprintln(w, "The loss is accepted.") })
 }

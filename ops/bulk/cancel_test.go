@@ -74,12 +74,12 @@ func TestCancel_StopsWhenUndoIsRejected(t *testing.T) {
 
 	reported := b.problems(inspect.CancelSkipped)
 	require.Len(t, reported, 1)
-	require.Equal(t, "failures stopped operation 2, which has not canceled 37 orders", reported[0].Message)
-	require.NoError(t, Stop(t.Context(), b.pool, id, by))
+	require.Equal(t, "operation 2 has stopped, and has not canceled 37 orders", reported[0].Message)
+	require.NoError(t, AcceptLoss(t.Context(), b.pool, id, by))
 	require.Empty(t, b.problems(inspect.CancelSkipped))
 }
 
-func TestCancel_ReportsNothingIfOperatorStopsIt(t *testing.T) {
+func TestCancel_ReportsTheRestIfOperatorStopsIt(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.completed(2, succeed)
@@ -87,6 +87,8 @@ func TestCancel_ReportsNothingIfOperatorStopsIt(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, Stop(t.Context(), b.pool, id, by))
 	require.Equal(t, 2, b.operation(id).Skipped)
+	require.Len(t, b.problems(inspect.CancelSkipped), 1)
+	b.finish(b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Source: "order"}}))
 	require.Empty(t, b.problems(inspect.CancelSkipped))
 }
 

@@ -167,15 +167,20 @@ func TestCancel_SkippedAggregateIsReportedUntilOperatorGivesUp(t *testing.T) {
 		UPDATE ebb.operations SET created_at = created_at - interval '1 year', finished_at = finished_at - interval '1 year'`)
 	require.NoError(t, err)
 
-	// Until the operation has ended, a stop would abandon its pending cancels.
+	// Until the operation has ended, it may skip more cancels.
 	for _, state := range []State{Running, Paused, Finished} {
 		_, err = b.pool.Exec(t.Context(), "UPDATE ebb.operations SET state = $1", state)
 		require.NoError(t, err)
 		reported := b.problems(inspect.CancelSkipped)
 		require.Len(t, reported, 1)
-		require.Equal(t, state == Finished, strings.Contains(reported[0].Fix.String(), "ebb operation stop 1 "), state)
+		require.Equal(t, state == Finished, strings.Contains(reported[0].Fix.String(), "--accept-loss --operation 1 "), state)
+		if state != Finished {
+			require.ErrorIs(t, AcceptLoss(t.Context(), b.pool, 1, by), ErrState)
+		}
 	}
-	require.NoError(t, Stop(t.Context(), b.pool, 1, by))
+	require.ErrorIs(t, Stop(t.Context(), b.pool, 1, by), ErrState)
+	require.Len(t, b.problems(inspect.CancelSkipped), 1)
+	require.NoError(t, AcceptLoss(t.Context(), b.pool, 1, by))
 	require.Empty(t, b.problems(inspect.CancelSkipped))
 	require.Equal(t, []int{1, 1}, charges.of(101, 102))
 }

@@ -263,7 +263,7 @@ func items(ctx context.Context, pool *pgxpool.Pool, sql string, id int64, args .
 	return list, nil
 }
 
-// A Change is Pause, Resume or Stop.
+// A Change is Pause, Resume, Stop or AcceptLoss.
 type Change func(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error
 
 // Pause prevents an operation from releasing more items until Resume is called. Pause, Resume and
@@ -277,19 +277,42 @@ func Resume(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Acti
 	return changeState(ctx, pool, id, Running, by, Paused)
 }
 
-// Stop aborts an operation. Released items continue, and the rest are skipped. For a cancel that has
-// ended, it gives up on the aggregates that were left in effect, so that status omits them.
+// Stop aborts an operation. Released items continue, and the rest are skipped. The status reports the
+// aggregates that a stopped cancel has left in effect.
 func Stop(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
-	var leftCancels bool
-	const sql = "SELECT EXISTS (SELECT " + sagastore.SkippedCancelsSQL + " AND o.id = $1 AND " + sagastore.OperationEndedSQL + ")"
-	err := pool.QueryRow(ctx, sql, id).Scan(&leftCancels)
-	if err != nil {
-		return fmt.Errorf("operation %d: %w", id, err)
-	}
-	if leftCancels {
-		return sagastore.AcceptLoss(ctx, pool, "operation", fmt.Sprint(id), by)
-	}
 	return changeState(ctx, pool, id, Stopped, by, Running, Paused)
+}
+
+// SkippedCancels returns the aggregates that a cancel has left in effect and that the status reports, each as SOURCE/ID.
+// It returns ErrNoOperation, or ErrState unless the operation is a cancel that has ended.
+func SkippedCancels(ctx context.Context, pool *pgxpool.Pool, id int64) ([]string, error) {
+	o, err := Get(ctx, pool, id)
+	if err != nil {
+		return nil, err
+	}
+	if Action(o.Action) != Cancel || o.State == Running || o.State == Paused {
+		return nil, fmt.Errorf("operation %d is not a cancel that has ended: %w", id, ErrState)
+	}
+	const sql = "SELECT i.aggregate_type || '/' || i.aggregate_id " + sagastore.SkippedCancelsSQL + " AND o.id = $1 ORDER BY i.number"
+	rows, _ := pool.Query(ctx, sql, id) // CollectRows returns the error
+	skipped, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("read skipped cancels of operation %d: %w", id, err)
+	}
+	return skipped, nil
+}
+
+// AcceptLoss gives up on an operation's [SkippedCancels], so that the status omits them. It may return
+// that function's errors, ErrEmptyPlan or sagastore.ErrNoReason.
+func AcceptLoss(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
+	skipped, err := SkippedCancels(ctx, pool, id)
+	if err != nil {
+		return err
+	}
+	if len(skipped) == 0 {
+		return ErrEmptyPlan
+	}
+	return sagastore.AcceptLoss(ctx, pool, "operation", fmt.Sprint(id), by)
 }
 
 func changeState(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by sagastore.Action, from ...State) error {

@@ -118,7 +118,7 @@ func skippedCancelsHeadline(operation int64) wording.Headline {
 }
 
 func stoppedCancelHeadline(operation int64) wording.Headline {
-	detail := fmt.Sprintf("Operation %d left out the rest after too many failures", operation)
+	detail := fmt.Sprintf("Operation %d stopped before it reached the rest", operation)
 	return wording.Headline{Title: "Cancel stopped", Detail: detail}
 }
 

@@ -17,7 +17,7 @@ const skippedCancelsSQL = `SELECT o.id, o.created_at, ` + sagastore.OperationEnd
 ` + sagastore.SkippedCancelsSQL + ` GROUP BY o.id ORDER BY o.id`
 
 // skippedCancels reports the aggregates that an operation did not cancel because they had changed, or because
-// failures stopped it. Unlike a step that stays parked, they look healthy.
+// it was stopped. Unlike a step that stays parked, they look healthy.
 func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	rows, _ := cfg.Pool.Query(ctx, skippedCancelsSQL) // CollectRows returns the error
 	causes, err := pgx.CollectRows(rows, scanSkippedCancels)
@@ -50,14 +50,14 @@ func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	c.Since = c.Since.UTC()
 	c.Impact.Source = c.Impact.OldestSource
 	aggregates := Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource})
-	giveUp := suggest.StopOperation(operation).If("none of them should")
-	if !ended { // a stop would also abandon the cancels that are still pending
-		giveUp = suggest.Answer{If: "none of them should", Note: "let the operation end, and then give up on them"}
+	giveUp := suggest.AcceptSkippedCancels(operation).If("none of them should")
+	if !ended { // it may yet skip others
+		giveUp = suggest.Answer{If: "none of them should", Note: "let the operation end, and then accept the loss"}
 	}
 	if !onlyChanged {
 		c.Headline = stoppedCancelHeadline(operation)
-		c.Message = fmt.Sprintf("failures stopped operation %d, which has not canceled %s", operation, aggregates)
-		again := suggest.Answer{If: "they should", Note: "fix the cause of the failures, and then run the same cancel again"}
+		c.Message = fmt.Sprintf("operation %d has stopped, and has not canceled %s", operation, aggregates)
+		again := suggest.Answer{If: "they should", Note: "fix the cause of any failures, and then run the same cancel again"}
 		c.Fix = suggest.ShowOperation(operation).WithChoice(suggest.Ask("Should the others still be canceled?", again, giveUp))
 		return c, nil
 	}

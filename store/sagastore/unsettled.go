@@ -35,16 +35,15 @@ func LossAcceptedAt(ctx context.Context, db pgsession.Database, kind string, nam
 	return at.Time, nil
 }
 
-// SkippedCancelsSQL is a FROM and a WHERE clause. They select each item i that an operation o did not cancel, although
-// no operator decided so. Either its aggregate had changed, possibly by a new create event, or failures stopped the
-// operation before it reached the item.
+// SkippedCancelsSQL is a FROM and a WHERE clause. They select each item i that an operation o did not cancel.
+// Either its aggregate had changed, possibly by a new create event, or the operation stopped before it reached the item.
 //
 // An item is omitted once its aggregate is no longer in effect, a later operation has taken it over, or an operator has
 // accepted the loss.
 const SkippedCancelsSQL = `FROM ebb.operations o CROSS JOIN LATERAL ( -- one branch per index
 	SELECT * FROM ebb.operation_items WHERE operation = o.id AND state = 'SKIPPED' AND changed
 	UNION ALL
-	SELECT * FROM ebb.operation_items WHERE operation = o.id AND state = 'SKIPPED' AND response = '' AND o.gave_up
+	SELECT * FROM ebb.operation_items WHERE operation = o.id AND state = 'SKIPPED' AND response = '' AND o.state = 'STOPPED'
 ) i
 WHERE o.action = 'cancel' AND EXISTS (
 	SELECT FROM ebb.sagas s WHERE s.aggregate_type = i.aggregate_type AND s.aggregate_id = i.aggregate_id AND s.kind = 'create'

@@ -17,7 +17,7 @@ var (
 	continues = regexp.MustCompile(`^ebb (saga retry .*--destination |destination resume )`)
 	// decides matches all commands that move or abandon money.
 	decides = regexp.MustCompile(`^ebb (saga (retry|resolve|cancel)|dlq (retry|dismiss)|replay|(destination|operation) resume) ` +
-		`|^ebb operation stop |^ebb apply .*--prune\b| --(accept-loss|nothing-lost|takeover|foreign-results|backfill|force)\b`)
+		`|^ebb apply .*--prune\b| --(accept-loss|nothing-lost|takeover|foreign-results|backfill|force)\b`)
 	quoted = regexp.MustCompile("`(ebb [^`]+)`")
 )
 
