@@ -40,7 +40,7 @@ func ParseDoubt(s string) (Doubt, error) {
 func (t *Step) InDoubt() bool { return t.Doubt != NoDoubt }
 
 // HasPriorSuccess reports whether Resend has reopened the step. That lasts until the step finishes, or a lookup
-// shows that its recorded effect is gone. Such a step is always in doubt.
+// or an operator shows that its recorded effect is gone. Such a step is always in doubt.
 func (t *Step) HasPriorSuccess() bool { return t.Doubt == SuccessInDoubt || t.Doubt == ResendInDoubt }
 
 // setInDoubt records that an attempt may have had an effect, which no stored undo request covers.
@@ -120,6 +120,9 @@ func (s *Saga) abandonInDoubt() bool {
 	for _, t := range s.Steps {
 		delaysUndo := t.State == Resolving && t.IsNotice() && s.State.BeingCompensated()
 		if !t.InDoubt() || t.State != Parked && !delaysUndo || s.needsResult(t) {
+			continue
+		}
+		if t.AwaitsConfirmation() && s.isForward() { // an operator has asked for this notice
 			continue
 		}
 		reason := t.Reason

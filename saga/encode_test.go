@@ -147,6 +147,7 @@ const stepSize = 5
 
 // codes lists the reason codes that affect transitions.
 var codes = []saga.ReasonCode{
+	saga.ReasonUnsafeToResend, // stands for all codes of a step that awaits confirmation
 	saga.ReasonUndoneByRedo, saga.ReasonCompletedManually, saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched,
 	saga.ReasonEffectRemains, saga.ReasonRepeated, saga.ReasonExtraCreate, saga.ReasonUncompared, saga.ReasonCreateCompensated,
 	saga.ReasonGivenUp, saga.ReasonDependencyGivenUp, saga.ReasonSentAnyway, saga.ReasonRetriesExhausted, saga.ReasonHistoryLost,
@@ -155,7 +156,10 @@ var codes = []saga.ReasonCode{
 // encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within
 // the bounds.
 func (w *world) encodeCode(t *saga.Step) byte {
-	if t.Code == saga.ReasonCompletedManually && !w.b.reversals {
+	if t.AwaitsConfirmation() {
+		return byte(slices.Index(codes, saga.ReasonUnsafeToResend) + 1)
+	}
+	if t.Code == saga.ReasonUnsafeToResend || t.Code == saga.ReasonCompletedManually && !w.b.reversals {
 		return 0
 	}
 	return byte(slices.Index(codes, t.Code)+1) | bit(t.EffectRemains() && t.GivenUp(), 7)

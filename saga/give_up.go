@@ -83,7 +83,8 @@ func (s *Saga) SkipGivesUp(t *Step) bool {
 		return false
 	}
 	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
-	return s.State == Running || wasUndoneForRedo
+	wasLost := s.State == Completed && t.isResent()
+	return s.State == Running || wasUndoneForRedo || wasLost
 }
 
 // IsObsolete reports whether a later event has replaced step t, as a newer address does. Nothing replaces the call

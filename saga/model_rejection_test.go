@@ -167,7 +167,7 @@ func (w *world) acceptReversal(m action) error {
 func (w *world) checkKnownSuccesses(s *saga.Saga, e int) {
 	for _, t := range s.Steps {
 		known := t.Dir == saga.Do && t.Doubt == saga.SuccessInDoubt && t.Response.Kind == 0
-		if s.State.BeingCompensated() && t.State == saga.Parked && known {
+		if s.State.BeingCompensated() && t.State == saga.Parked && known && !t.AwaitsConfirmation() {
 			w.violate("G9: %s is parked although its success is known", undoUnit{e, destIndex(t.Dest)})
 		}
 	}
@@ -199,7 +199,7 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 	}
 	if happened {
 		add(actHappened)
-		if t.Dir == saga.Do && w.keepsEffect(int(m.e), int(m.d)) { // the resend itself had no effect
+		if t.Dir == saga.Do && w.keepsEffect(int(m.e), int(m.d)) && !t.AwaitsConfirmation() { // the resend itself had no effect
 			add(actNotHappened)
 			add(actDeclined)
 		}

@@ -453,6 +453,7 @@ func TestResend_LeavesOneEffect(t *testing.T) {
 		"1 park, retry":                        orders(ab, resends(1), parks(1), retries(1)),
 		"unmatched, an operator decides":       orders(single, resends(1), faults(1), unmatched(1), retries(1), resolutions(2)),
 		"rejects resends, an operator decides": orders(single, resends(1), faults(1), idempotency(saga.Idempotent), resolutions(2)),
+		"not idempotent, an operator decides":  orders(ab, resends(2), idempotency(saga.NotIdempotent), resolutions(2)),
 		"credential changes":                   orders(single, resends(1), retries(1), func(b *bounds) { b.rotates = true }),
 		"A is the pivot, an operator decides":  orders(ab, resends(1), pivot(0), resolutions(1)),
 		"data loss":                            orders(ab, resends(2), loss, cancelAt(0)),

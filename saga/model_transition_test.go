@@ -28,7 +28,7 @@ func (w *world) transition(m action, finished call) bool {
 	case actRetry:
 		return w.applied(w.retryStep(m), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrUnwanted, saga.ErrOpenConflict)
 	case actResend:
-		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded, saga.ErrUnresolved)
+		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded)
 	case actRedo:
 		p := saga.Planned{Dest: dest, SpecVersion: 1, Rules: &w.rules[m.d]}
 		return w.applied(a.Redo(env, id, p), saga.ErrNotSucceeded, saga.ErrNoUndo, saga.ErrHasDependents)

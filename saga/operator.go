@@ -9,7 +9,7 @@ import (
 var (
 	// ErrNotParked is returned by Retry for a step that is not parked.
 	ErrNotParked = errors.New("step is not blocked")
-	// ErrUnresolved is returned by Retry and Resend if a resend could duplicate the effect, because
+	// ErrUnresolved is returned by Retry if a resend could duplicate the effect, because
 	// the step may have taken effect and its destination does not guarantee idempotency.
 	ErrUnresolved = errors.New("step is in doubt, and its destination is not idempotent or its idempotency window has passed")
 	// ErrUnwanted is returned by Retry for a call that is in doubt only because of a [LostPeriod], if its saga has
@@ -172,7 +172,8 @@ func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode
 // may be replayed. Such an undo stays parked until Retry or CorrectUndo supplies that request. Any
 // other request keeps its key, and a later success is recorded or undone as usual (G5).
 //
-// For a resent step, the finding is about the resend. Compensation still undoes the prior success.
+// For a resent step, the finding is about the resend, and compensation still undoes the prior success. The exception is
+// a step that [Step.AwaitsConfirmation].
 func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -187,7 +188,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	case !t.InDoubt():
 		return ErrNotInDoubt
 	}
-	t.clearDoubt()
+	t.clearDoubtByOperator()
 	a.clearDoubtAfterAbsence(s, t)
 	needsNewKey := t.mayReplayAnswer() && !t.HasPriorSuccess() && !t.isResent()
 	t.Response = StoredResponse{}

@@ -1,6 +1,9 @@
 package saga
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // Errors returned by Resend and Redo.
 var (
@@ -16,10 +19,9 @@ var (
 )
 
 // Resend marks a successful step as in doubt because its destination may have lost the effect. The
-// step is then looked up, or resent with the same key. It keeps its position in the completion
-// order, and its undo request is rendered from the new response. A rejection or a change of
-// credential parks it, and compensation then undoes the earlier success. An undo step can be resent
-// only after its saga is compensated.
+// step is then looked up, or resent with the same key. If neither is safe, it is parked; see [Step.AwaitsConfirmation].
+// It keeps its position in the completion order, and its undo request is rendered from the new response. A rejection
+// parks it, and compensation then undoes the earlier success. An undo step can be resent only after its saga is compensated.
 //
 // Resend also sends a notice that ran out of retries. It may then return ErrAlreadyCompensated or ErrSuperseded.
 func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
@@ -32,19 +34,43 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	case t.State != Succeeded, dir == Do && (!s.isForward() || s.undoOf(t) != nil),
 		dir == Undo && (s.State != Compensated || s.undoOf(s.Step(dest, Do)) != t):
 		return ErrNotSucceeded
-	case !t.Rules.HasLookup(dir) && (!t.Rules.canResend(dir) || t.keyWindowElapsed(env)):
-		return ErrUnresolved
 	}
 	t.reopen(env)
 	t.Doubt = SuccessInDoubt
-	if t.Rules.HasLookup(dir) {
+	switch {
+	case t.Rules.HasLookup(dir):
 		t.State = Resolving
+	case !t.Rules.canResend(dir):
+		t.park(ReasonUnsafeToResend, "not resent, because the destination is not idempotent and there is no lookup")
+	case t.keyWindowElapsed(env):
+		t.park(ReasonKeyExpired, "not resent, because the idempotency key has expired and there is no lookup")
 	}
 	if dir == Undo {
 		s.State = Compensating
 	}
 	a.advance(env)
 	return nil
+}
+
+// UnsafeResendCodes lists the codes of a step that is parked because its destination would not recognize a resend.
+var UnsafeResendCodes = []ReasonCode{ReasonUnsafeToResend, ReasonKeyExpired, ReasonCredentialChanged, ReasonHistoryLost}
+
+// AwaitsConfirmation reports whether Resend has put the step's success in doubt, and only an operator can tell whether
+// the destination has the effect. The answer then covers every attempt, including the one that succeeded.
+//
+// For example, a voucher may have been issued by a sandbox. It is sent again only if the operator finds that the live API
+// lacks it. Its undo waits for that answer too, because the stored request may name the sandbox's voucher.
+func (t *Step) AwaitsConfirmation() bool {
+	return t.State == Parked && t.HasPriorSuccess() && slices.Contains(UnsafeResendCodes, t.Code)
+}
+
+// clearDoubtByOperator is like clearDoubt, for an operator's finding that the step had no effect.
+func (t *Step) clearDoubtByOperator() {
+	if t.AwaitsConfirmation() {
+		t.Doubt = NoDoubt
+		return
+	}
+	t.clearDoubt()
 }
 
 // Redo undoes a step of a completed saga and, once the undo is confirmed, reruns the step with a
@@ -149,7 +175,7 @@ func (s *Saga) dropParkedResends() bool {
 	}
 	changed := false
 	for _, t := range s.Steps {
-		if t.State == Parked && t.hasKnownSuccess() {
+		if t.State == Parked && t.hasKnownSuccess() && !t.AwaitsConfirmation() {
 			t.dropResend()
 			changed = true
 		}

@@ -43,17 +43,53 @@ func TestResend_IgnoresEarlierResponses(t *testing.T) {
 	require.Equal(t, seq, s.Steps[0].Seq, "undo order is unchanged")
 }
 
-func TestResend_RejectsUnsafeResend(t *testing.T) {
+func TestResend_AsksBeforeUnsafeResend(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]saga.Rules{
 		"not idempotent":          {},
+		"a notice":                {UndoNone: true, IgnoreRejections: true},
 		"idempotency key expired": {Idempotency: saga.SameResponse, Window: time.Microsecond},
+		"credential changed":      {Idempotency: saga.SameResponse},
 	} {
 		a, s, env := done(t, r)
+		s.Steps[0].Credential = "sandbox"
 		env.Now += 10
-		require.ErrorIs(t, a.Resend(env, s.ID, "A", saga.Do), saga.ErrUnresolved, name)
-		require.Equal(t, saga.Succeeded, s.Steps[0].State)
+		require.NoError(t, a.Resend(env, s.ID, "A", saga.Do), name)
+		_, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
+		require.ErrorIs(t, err, saga.ErrNotClaimable, name)
+		require.True(t, s.Steps[0].AwaitsConfirmation(), name)
+
+		require.NoError(t, a.ResolveNotHappened(env, s.ID, "A", saga.Do), name)
+		claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
+		require.Empty(t, s.Attention, name)
 	}
+}
+
+// The stored undo request may name an object in a sandbox.
+func TestResend_UndoAwaitsConfirmation(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{})
+	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+	a.Cancel(env, 99, "changed my mind")
+	a.StartCompensation(env, s.ID)
+
+	confirmed := a.Clone()
+	require.NoError(t, confirmed.SkipStep(env, s.ID, "A", saga.Do, "the live API has it"))
+	claimAndRecord(t, confirmed, env, saga.Undo, saga.OutcomeSucceeded)
+
+	require.NoError(t, a.ResolveNotHappened(env, s.ID, "A", saga.Do))
+	require.Equal(t, saga.Compensated, s.State)
+	require.Nil(t, s.Step("A", saga.Undo))
+}
+
+func TestResend_SkippingLostCallGivesItUp(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{})
+	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+	require.NoError(t, a.ResolveNotHappened(env, s.ID, "A", saga.Do))
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeRejected)
+	require.NoError(t, a.SkipStep(env, s.ID, "A", saga.Do, "sold out"))
+	require.True(t, s.LacksCall())
 }
 
 // The destination may have applied the resend, so the earlier success is undone only once a rule or

@@ -265,6 +265,9 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
+	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Manual, Reason: reasonUnsafeResend}]; ok {
+		p.plan.Summary += fmt.Sprintf(" (%d will wait for your answer, as the status then shows)", p.plan.Steps[at].Steps)
+	}
 	if p.repeatedCreates > 0 {
 		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", p.repeatedCreates)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -202,4 +203,27 @@ func TestResend_WaitsForChangeStream(t *testing.T) {
 			require.Contains(t, progress.WaitingFor, "change stream")
 		})
 	}
+}
+
+// Calls that await confirmation are not failures, which would stop the operation after the third.
+func TestResend_AsksAboutEveryUnsafeCall(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.idempotency = saga.NotIdempotent
+	b.applyVersion("0", "billing")
+	const n = 5
+	vendor := b.charged(n)
+	plan := b.preview(Selection{Action: Resend, Filter: inspect.Filter{Destination: "billing", Since: time.Unix(1, 0)}})
+	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Manual, Reason: reasonUnsafeResend, Steps: n}}, plan.Steps)
+	require.Equal(t, n, b.finish(plan).Succeeded)
+	require.EqualValues(t, n, b.problems(inspect.SagaParked)[0].Impact.Aggregates)
+
+	vendor.mu.Lock()
+	clear(vendor.responses) // a sandbox gave them
+	vendor.mu.Unlock()
+	first := inspect.Filter{ID: "1"}
+	b.finish(b.preview(Selection{Action: Resolve, Filter: first, Resolution: resolve.Request{Action: inspect.NotHappened}}))
+	_, calls := b.called()
+	require.Equal(t, n+1, calls)
+	require.Equal(t, []string{"refund 9.90 USD (TXN-6)"}, undosOf(b.plan(Selection{Action: Cancel, Filter: first}))["order/1"])
 }

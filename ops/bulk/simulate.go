@@ -96,6 +96,8 @@ func (p *planner) repeatsCreate(r sagastore.Released) bool {
 
 const reasonExtraCreate = "the aggregate was already created, so this makes the create's call a second time"
 
+const reasonUnsafeResend = "a resend could take effect twice, so it will need action until you answer whether the destination has it"
+
 func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 	entry := newPlannedStep(r.Saga, r.Dest, r.Dir, p.effect(r))
 	switch {
@@ -103,6 +105,9 @@ func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 		entry.Reason = r.Err.Error()
 	case r.Reclassified != 0:
 		entry.Reason = reclassifiedReason(r.Reclassified)
+	case p.action == Resend && r.State == saga.Parked:
+		entry.Effect = Manual
+		entry.Reason = reasonUnsafeResend
 	case p.repeatsCreate(r):
 		entry.Reason = reasonExtraCreate
 	case p.resolves() && r.Dir == saga.Undo:

@@ -54,12 +54,13 @@ const (
 	// stepOutcomesSQL records the first response and the step outcome of each released item. An empty
 	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
 	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
-	// succeeds.
+	// succeeds. A resend has done its part once its step awaits confirmation, with one of the codes $3.
 	stepOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason, blocked = x.blocked
 FROM (
 	SELECT i.number, coalesce(nullif(i.response, ''), c.response, '') AS response,
 		CASE WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
-			WHEN t.state = 'SUCCEEDED' THEN 'SUCCEEDED' WHEN t.state IN ('PARKED', 'REJECTED') THEN 'FAILED'
+			WHEN t.state = 'SUCCEEDED' OR t.state = 'PARKED' AND t.reason_code = ANY ($3::text[]) THEN 'SUCCEEDED'
+			WHEN t.state IN ('PARKED', 'REJECTED') THEN 'FAILED'
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') OR t.state IS NULL THEN 'SKIPPED' ELSE 'RELEASED' END AS state,
 		CASE WHEN u.state IN ('PARKED', 'SKIPPED') THEN u.reason WHEN t.state IN ('PARKED', 'REJECTED') THEN t.reason
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') THEN t.resolution
@@ -90,7 +91,11 @@ WHERE operation = $1 AND number = ANY ($2) AND state = 'PENDING'`
 )
 
 func (r *Runner) recordStepOutcomes(ctx context.Context, o operation) error {
-	_, err := r.cfg.Pool.Exec(ctx, stepOutcomesSQL, o.id, o.action == Redo)
+	var expected []saga.ReasonCode
+	if o.action == Resend {
+		expected = saga.UnsafeResendCodes
+	}
+	_, err := r.cfg.Pool.Exec(ctx, stepOutcomesSQL, o.id, o.action == Redo, expected)
 	return err
 }
 

@@ -150,6 +150,8 @@ func (w stepWords) afterNotHappened() string {
 	switch t := w.step; {
 	case t.EffectRemains():
 		return "Ebb stops reporting that it may be in effect, and does not send it again."
+	case t.AwaitsConfirmation():
+		return "Ebb discards the earlier success, and sends the same request again if it is still needed."
 	case t.HasPriorSuccess():
 		return "This applies only to the resend, and the earlier success stays recorded."
 	case t.Dir == saga.Undo && t.Response.Kind != 0:

@@ -82,7 +82,7 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by
 
 // ErrVersionUnchanged is RedoAll's result for a step whose destination has no newer version that
 // subscribes to the event.
-var ErrVersionUnchanged = errors.New("destination file has not changed, so the request would be the same")
+var ErrVersionUnchanged = errors.New("destination file has not changed, so the request would be the same; resend a call that is missing")
 
 // ResendAll is like RetryAll but resends succeeded steps that their destinations may have lost.
 // Errors from saga.Aggregate.Resend are reported in the results.

@@ -93,6 +93,8 @@ func TestResend_NotSentWithAnotherCredential(t *testing.T) {
 	b.resend(id)
 	b.awaitSagaState(id, "COMPLETED", "the credential has changed")
 	b.confirm("saga", "resolve", "--compensate", id)
+	b.awaitSagaState(id, "COMPENSATING", "the credential has changed")
+	b.confirm("saga", "resolve", id, "bank", "--skip") // the first charge stands
 	b.requireRefunded("a", id)
 }
 
