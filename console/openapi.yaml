@@ -335,6 +335,36 @@ paths:
           description: The plan
           content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } }
         default: { $ref: "#/components/responses/Problem" }
+  /api/plan/export:
+    post:
+      tags: [operations]
+      summary: Preview the resolution of calls in doubt from a destination's export
+      description: Like `ebb saga resolve --export`. Start the plan as any other operation. The body may have up to 10 MiB.
+      x-role: operator
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [destination, direction, resolution, export, match]
+              additionalProperties: false
+              properties:
+                destination: { type: string }
+                direction: { enum: [do, undo] }
+                resolution: { enum: [happened, rejected], description: What to record for the calls that have a row }
+                export: { type: string, description: "CSV with a header, a JSON array or JSON lines" }
+                match: { type: string, description: The column that has each call's idempotency key or aggregate ID }
+                where: { type: array, items: { type: string }, description: "The rows that the resolution is for, each as COLUMN=VALUE" }
+                field: { type: array, items: { type: string }, description: "The fields of the response, each as NAME=COLUMN. Defaults to the whole row." }
+                complete: { type: integer, minimum: 1, description: The number of rows that the destination reports. Confirms that calls without a row did not happen. }
+                responseStatus: { type: integer, description: The HTTP status of the responses. Defaults to 200. }
+                withoutResponse: { type: boolean, description: Accepts rows that lack what the undo or a later step reads }
+      responses:
+        "200":
+          description: The plan
+          content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } }
+        default: { $ref: "#/components/responses/Problem" }
   /api/operations:
     get:
       tags: [operations]
@@ -752,6 +782,7 @@ components:
                     undo: { type: string, description: The undo request that is sent }
                     storedUndo: { type: string, description: "The undo request that a resolution stores, which is sent if the saga is compensated later" }
         totals: { type: array, items: { type: object, required: [aggregates], properties: { aggregates: { type: integer }, currency: { type: string }, amount: { type: string } } } }
+        notes: { type: array, items: { type: string }, description: Sentences about the export }
         seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:
       type: object

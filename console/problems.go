@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"hash/fnv"
+	"net/url"
 	"time"
 
 	"github.com/ebbline/ebb/internal/wording"
@@ -112,6 +113,9 @@ func remediesOf(f inspect.Finding, operator bool) []remedy {
 		return []remedy{retry, {"Undo " + wording.Number(f.Impact.Aggregates) + "…", destination + "/compensate"}}
 	case operator && f.Impact.BulkRetry:
 		return []remedy{retry}
+	case operator && f.Impact.SuitsExport():
+		query := url.Values{"destination": {f.Impact.Destination}, "direction": {f.Impact.Filter.Direction}}
+		return []remedy{{"Answer " + wording.Number(f.Impact.Aggregates) + "…", withQuery("/operations/export", query)}}
 	}
 	switch f.Code {
 	case inspect.DeadLettersOpen, inspect.CancelUnmatched:

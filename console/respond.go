@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/jsondoc"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/outcomes"
@@ -111,6 +112,9 @@ func hasRole(r *http.Request, role signin.Role) bool { return signin.UserOf(r.Co
 
 // maxInput is the maximum request body size in bytes.
 const maxInput = 64 << 10
+
+// maxExportInput replaces maxInput for an export. It is the most that http.Request.ParseForm reads.
+const maxExportInput = 10 << 20
 
 func isJSON(r *http.Request) bool {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
@@ -257,6 +261,7 @@ func statusOf(err error) int {
 	case errors.As(err, new(*http.MaxBytesError)):
 		return http.StatusRequestEntityTooLarge
 	case errors.As(err, new(*inputError)), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid),
+		errors.Is(err, export.ErrInvalid),
 		errors.Is(err, inspect.ErrInvalidFilter), errors.As(err, new(*inspect.AmbiguousError)):
 		return http.StatusBadRequest
 	case errors.As(err, new(*signin.ForbiddenError)), errors.Is(err, errCrossOrigin), errors.Is(err, inspect.ErrConfidential):

@@ -23,7 +23,11 @@ func validate(w http.ResponseWriter, r *http.Request) error {
 	if r.Body == nil {
 		return nil
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxInput))
+	limit := int64(maxInput)
+	if r.URL.Path == exportPlanPath {
+		limit = maxExportInput
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	if err != nil {
 		return err
 	}

@@ -50,6 +50,7 @@ var parameters = map[string]string{
 		"direction=do&reference=w&response={}&status=",
 	"POST /api/aggregates/{source}/{aggregateId}/cancel": "reason=r&plan=",
 	"POST /api/results":                        "destination=inventory&direction=do&key={sagaId}&id=&payload=p",
+	"POST /api/plan/export":                    "destination=inventory&direction=do&resolution=happened&export=a&match=a&where=&complete=",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
 	"POST /api/deadletters/redrive":            "reason=r&plan=",

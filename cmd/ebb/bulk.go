@@ -89,6 +89,9 @@ func printStartedOperation(w io.Writer, o bulk.Operation) {
 }
 
 func printPlan(w io.Writer, plan bulk.Plan) {
+	for _, note := range plan.Notes {
+		fmt.Fprintln(w, escape(note))
+	}
 	rows := make([][]string, len(plan.Steps))
 	for i, p := range plan.Steps {
 		rows[i] = []string{orDash(p.Destination), string(p.Effect), strconv.Itoa(p.Steps), orDash(escape(p.Reason))}
@@ -98,16 +101,42 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 		if undos := o.Undos(); len(undos) > 0 {
 			fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(strings.Join(undos, ", ")))
 		}
-		for _, step := range o.StoredUndos() {
-			fmt.Fprintf(w, "%s %s: undo at %s, sent only if needed later: %s\n",
-				o.Aggregate, escape(o.AggregateID), step.Destination, escape(step.StoredUndo))
-		}
 	}
+	printResolutionExamples(w, plan)
 	for _, x := range plan.Totals {
 		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Aggregates, describeOrderTotal(x.Amount, x.Currency))
 	}
 	if plan.Seconds > 0 {
 		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
+	}
+}
+
+// printResolutionExamples prints some of the undos that a resolution stores, and some of the steps that it skips for each reason.
+func printResolutionExamples(w io.Writer, plan bulk.Plan) {
+	const maxExamples = 5
+	seen := map[bulk.PlannedSteps]int{}
+	omitted := 0
+	for _, o := range plan.Aggregates {
+		for _, step := range o.Steps {
+			var text string
+			switch {
+			case step.StoredUndo != "":
+				text = "undo at " + step.Destination + ", sent only if needed later: " + step.StoredUndo
+			case step.Effect == bulk.Skip && plan.Action == bulk.Resolve:
+				text = "not resolved: " + step.Reason
+			default:
+				continue
+			}
+			seen[step.Group()]++
+			if seen[step.Group()] > maxExamples {
+				omitted++
+				continue
+			}
+			fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(text))
+		}
+	}
+	if omitted > 0 {
+		fmt.Fprintf(w, "and %d more like these, which --dry-run --json lists\n", omitted)
 	}
 }
 

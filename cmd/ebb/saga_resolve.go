@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -35,6 +37,7 @@ type sagaResolveCmd struct {
 	Keep       bool `help:"Keep an aggregate that was canceled after a pivot, instead of undoing it." xor:"verdict" required:""`
 	Compensate bool `help:"Undo an unfinished or completed saga, even past its pivot. Also undo the sagas that depend on it or, for a create event, its whole lifecycle." xor:"verdict" required:""`
 	responseFlags
+	exportFlags
 	bulkFlags
 	connFlags
 }
@@ -44,8 +47,11 @@ func (sagaResolveCmd) Help() string {
 prints what it would record and send, and asks for confirmation.
 
 Without a destination argument, it resolves every step that matches the filters and is blocked or has a conflict. That
-operation runs in the background, in growing batches like "ebb saga retry". To reconcile with a destination's ledger, list
-the calls that it has in a file, and pass that to --ids with --happened and to --except-ids with --not-happened.
+operation runs in the background, in growing batches like "ebb saga retry".
+
+To answer for many calls in doubt, pass the destination's own list of them to --export, with --happened or --rejected. Each
+row supplies its call's response. A call without a row stays in doubt, unless --complete confirms that it did not happen.
+Take the destinations in the order in which "ebb status" lists them. For undos, add --direction undo.
 
 If several sagas of the aggregate have a step at the destination, pass a saga ID, which "ebb saga show" prints.
 
@@ -74,6 +80,7 @@ Examples:
   ebb saga resolve 21 billing undo --accept-conflict --reason "the bank returned the refund"
   ebb saga resolve 21 billing --dismiss-conflict --reason "charged again manually"
   ebb saga resolve --destination billing --direction do --error timeout --not-happened --dry-run
+  ebb saga resolve --destination billing --happened --export charges.csv --match order --where status=paid --complete 912 --dry-run
   ebb saga resolve 21 --keep --reason "package already shipped"
   ebb saga resolve 21 --compensate --reason "the warehouse cannot fulfill it"
   ebb saga resolve --compensate --destination billing --step HELD --reason "the card issuer shut down"`
@@ -82,11 +89,14 @@ Examples:
 func (c *sagaResolveCmd) Run(e *env) error {
 	r := resolve.Request{Action: c.action(), Reference: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse}
 	if c.Response != "" {
-		body, err := c.read()
+		body, err := readInputFile("--response", c.Response, maxResponseBytes)
 		if err != nil {
 			return cmderr.Usage(err)
 		}
 		r.Response = string(body)
+	}
+	if c.Export != "" || !c.ExportOptions.IsZero() {
+		return c.resolveFromExport(e, r)
 	}
 	if err := r.Validate(); err != nil {
 		return err
@@ -103,6 +113,35 @@ func (c *sagaResolveCmd) Run(e *env) error {
 		return c.decide(e, r)
 	}
 	return c.startOperation(e, c.dbFlags, bulk.Selection{Action: bulk.Resolve, Filter: f, Resolution: r}, nil)
+}
+
+// exportFlags supplies a destination's own list of the calls that it has processed.
+type exportFlags struct {
+	Export string `help:"File in which the destination lists its calls, as CSV, a JSON array or JSON lines, or - for standard input." placeholder:"FILE" nonempty:""`
+
+	ExportOptions export.Options `embed:""`
+}
+
+func (c *sagaResolveCmd) resolveFromExport(e *env, r resolve.Request) error {
+	switch {
+	case c.Export == "":
+		return cmderr.Usage(errors.New("--match, --where, --field and --complete require --export FILE"))
+	case c.StepDestination != "":
+		return cmderr.Usage(errors.New("--export takes --destination NAME instead of a destination argument"))
+	case c.Plan != "":
+		return cmderr.Usage(errors.New("the plan already has the export's answers, so leave out --export and its options"))
+	}
+	data, err := readInputFile("--export", c.Export, export.MaxBytes)
+	if err != nil {
+		return cmderr.Usage(err)
+	}
+	file, err := export.Parse(data, c.ExportOptions)
+	if err != nil {
+		return err
+	}
+	s := bulk.Selection{Action: bulk.Resolve, Filter: c.filter(), Resolution: r, Export: file}
+	s.Direction = cmp.Or(s.Direction, "do")
+	return c.startOperation(e, c.dbFlags, s, nil)
 }
 
 func (c *sagaResolveCmd) action() inspect.Action {
@@ -311,22 +350,23 @@ type responseFlags struct {
 // maxResponseBytes is the maximum size of a destination response in bytes.
 const maxResponseBytes = 1 << 20
 
-func (f responseFlags) read() ([]byte, error) {
+// readInputFile reads the file that a flag names, or standard input if path is "-". limit is in bytes.
+func readInputFile(flag, path string, limit int) ([]byte, error) {
 	in := io.Reader(os.Stdin)
-	if f.Response != "-" {
-		file, err := os.Open(f.Response)
+	if path != "-" {
+		file, err := os.Open(path)
 		if err != nil {
-			return nil, fmt.Errorf("--response: %w", err)
+			return nil, fmt.Errorf("%s: %w", flag, err)
 		}
 		defer file.Close()
 		in = file
 	}
-	body, err := io.ReadAll(io.LimitReader(in, maxResponseBytes+1))
+	body, err := io.ReadAll(io.LimitReader(in, int64(limit)+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("--response: %w", err)
-	case len(body) > maxResponseBytes:
-		return nil, fmt.Errorf("--response: exceeds the limit of %d bytes", maxResponseBytes)
+		return nil, fmt.Errorf("%s: %w", flag, err)
+	case len(body) > limit:
+		return nil, fmt.Errorf("%s: exceeds the limit of %d bytes", flag, limit)
 	}
 	return body, nil
 }

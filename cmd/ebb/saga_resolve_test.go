@@ -151,27 +151,28 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 	require.Contains(t, stdout, "bookings: 1  order total unknown\nCancel 1 booking.\noperation 1: ")
 }
 
-// The help prescribes these two commands to reconcile calls in doubt with a destination's ledger.
-func TestSagaResolve_FollowsLedger(t *testing.T) {
+func TestSagaResolve_FollowsExportAsInGuide(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
-	for _, order := range []string{"1", "2"} {
+	for _, order := range []string{"1041", "1042", "1043"} {
 		c.ingest("crm", schemas.EventOrderCreated, order, 1)
 		c.call("crm", saga.Do, saga.Result{Outcome: saga.OutcomeUnknown})
 	}
 	c.runOperations()
-	ledger := writeTemp(t, "2\n")
-	resolve := func(flags ...string) {
-		requireExit(t, exitOK, append([]string{"saga", "resolve", "--destination", "crm", "--yes", "--reason", "the ledger says so",
-			"--dsn", c.dsn, "--registry", c.kafka.Registry()}, flags...)...)
+	file := writeTemp(t, "Charge ID,Order,Status\nch_81,1041,paid\nch_82,1042,declined\nch_83,977,paid\n")
+	resolve := func(exit int, flags ...string) {
+		requireExit(t, exit, append([]string{"saga", "resolve", "--destination", "crm", "--export", file, "--match", "Order",
+			"--yes", "--reason", "see the export", "--dsn", c.dsn, "--registry", c.kafka.Registry()}, flags...)...)
 	}
-	resolve("--ids", ledger, "--happened")
-	resolve("--except-ids", ledger, "--not-happened")
+	resolve(exitUsage, "--not-happened", "--where", "Status=paid")
+	resolve(exitUsage, "--happened")
+	resolve(exitOK, "--happened", "--where", "Status=paid", "--field", "id=Charge ID", "--complete", "3")
+	resolve(exitOK, "--rejected", "--where", "Status=declined")
 	testkit.Eventually(t, func() (bool, string) {
 		var steps string
 		require.NoError(t, c.pool.QueryRow(t.Context(), `SELECT string_agg(s.aggregate_id || ' ' || t.state, ', ' ORDER BY s.aggregate_id)
 			FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id`).Scan(&steps))
-		return steps == "1 READY, 2 SUCCEEDED", steps
+		return steps == "1041 SUCCEEDED, 1042 REJECTED, 1043 READY", steps
 	})
 }

@@ -40,6 +40,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"ListSagasNeedingAttention": {suggest.ListSagasNeedingAttention()},
 		"Cancel":                    {suggest.Cancel(text)},
 		"AcceptSkippedCancels":      {suggest.AcceptSkippedCancels(7)},
+		"ResolveFromExport":         {suggest.ResolveFromExport("billing", "do")},
 		"Keep":                      {suggest.Keep(sagaID)},
 		"Compensate":                {suggest.Compensate(sagaID)},
 		"Retry":                     {suggest.Retry(sagaID, "billing", "rejected")},
@@ -113,7 +114,9 @@ func testParser(t *testing.T) *kong.Kong {
 
 // parseArgs parses and validates a command line as ebb does, after filling in its placeholders.
 func parseArgs(p *kong.Kong, args []string) (*kong.Context, error) {
-	values := map[string]string{"TEXT": "a reason", "WHERE": "ticket 7", "TIME": "2h", "FILE": "main.go", "URL": "http://connect:8083"}
+	values := map[string]string{
+		"TEXT": "a reason", "WHERE": "ticket 7", "TIME": "2h", "FILE": "main.go", "URL": "http://connect:8083", "COLUMN": "id", "ROWS": "7",
+	}
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if value, ok := values[arg]; ok {

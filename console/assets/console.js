@@ -101,6 +101,11 @@
   if (action) showApplicableFields();
   action?.addEventListener("change", showApplicableFields);
 
+  // Puts the chosen export into its form, because the console accepts no multipart uploads.
+  document.getElementById("export-file")?.addEventListener("change", async ({ target }) => {
+    target.form.elements.export.value = (await target.files[0]?.text()) ?? "";
+  });
+
   // The button executes the previewed plan, so it must not appear to apply edited filters.
   document.getElementById("selection")?.addEventListener("input", () => {
     document.getElementById("start")?.setAttribute("disabled", "");

@@ -130,29 +130,50 @@ func (h *HTTP) exchangeIdentity(ctx context.Context, t target, x httpcall.Exchan
 	return h.identity(t, x.Response, h.downstream(ctx), vendorID)
 }
 
-// Identify returns the identity of an unmasked response that an operator has supplied for a step, and
-// its value of callback.id, if any.
-func (r *Reviser) Identify(
-	ctx context.Context, step sagastore.OpenStep, response sagastore.Response,
-) (identity sagastore.Identity, vendorID string, err error) {
+// Review is what the destination files make of a response that an operator has supplied for a step.
+type Review struct {
+	Identity sagastore.Identity
+	// VendorID is the value of callback.id, if any.
+	VendorID string
+	// Contradicts reports whether a result rule says that the response is not a success.
+	Contradicts bool
+	// Missing names a value that the response lacks, although the undo or a later step reads it.
+	Missing string
+}
+
+// ReviewResponse examines an unmasked response that an operator has supplied for a step.
+func (r *Reviser) ReviewResponse(ctx context.Context, step sagastore.OpenStep, response sagastore.Response) (Review, error) {
 	h, err := r.endpoint(ctx, step.Dest)
 	if err != nil {
-		return nil, "", err
+		return Review{}, err
 	}
 	if _, err := h.decodeRequest(step.Claimed); err != nil {
 		step.Sent = false // an unreadable request must not keep an operator from resolving its step
 	}
 	t, err := h.openTarget(ctx, step)
 	if err != nil {
-		return nil, "", err
+		return Review{}, err
 	}
 	downstream, err := h.readDownstream(ctx)
 	if err != nil {
-		return nil, "", err
+		return Review{}, err
 	}
 	x := httpcall.Exchange{Response: render.NewResponse(response.Status, nil, response.Body), Complete: true}
-	vendorID = t.vendorID(x)
-	return h.identity(t, x.Response, downstream, vendorID), vendorID, nil
+	review := Review{VendorID: t.vendorID(x)}
+	review.Identity = h.identity(t, x.Response, downstream, review.VendorID)
+	if t.pinned != nil && !t.spec.Handler {
+		verdict := t.classify(x.Response, false)
+		review.Contradicts = verdict.Rule != nil && verdict.Outcome != saga.OutcomeSucceeded
+	}
+	if t.Dir == saga.Undo {
+		return review, nil
+	}
+	reads := slices.Concat(downstream...)
+	if undo := t.spec.Undo(t.Route); undo != nil {
+		reads = slices.Concat(undo.ReadsResponse, reads)
+	}
+	review.Missing = x.Response.Missing(reads)
+	return review, nil
 }
 
 // IdentifyRestored returns the identity of the masked response to a do step that a recovery has found

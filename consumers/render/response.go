@@ -118,6 +118,17 @@ func (r Response) Unreadable(refs []*config.Ref) string {
 	return ""
 }
 
+// Missing returns the name of the first required value that the body lacks, or "" if there is none.
+func (r Response) Missing(refs []*config.Ref) string {
+	for _, ref := range refs {
+		isRequired := ref.Header == "" && !ref.Optional && !ref.Shallow
+		if isRequired && len(findAll(r.root(), ref.Path)) == 0 {
+			return ref.Name
+		}
+	}
+	return ""
+}
+
 // Value returns the string or number that ref selects, or "" if there is none.
 func (r Response) Value(ref *config.Ref) string {
 	if ref.Header != "" {

@@ -3,7 +3,6 @@ package bulk
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -203,27 +202,37 @@ func previewResolution(ctx context.Context, store *sagastore.Store, step sagasto
 func (p *planner) simulateResolutions(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
 	results := make([]sagastore.Released, len(steps))
 	for i, step := range steps {
-		result, err := previewResolution(ctx, p.cfg.Store, step, p.resolution)
-		if refusal := refusalOf(err); refusal != nil {
-			result = sagastore.Released{SelectedStep: step, Err: refusal}
-			p.skipped[step] = true
-		} else if err != nil {
+		result, err := p.simulateResolution(ctx, step)
+		if err != nil {
 			return nil, err
 		}
+		p.skipped[step] = result.Err != nil
 		results[i] = result
 	}
 	return results, nil
 }
 
+func (p *planner) simulateResolution(ctx context.Context, step sagastore.SelectedStep) (sagastore.Released, error) {
+	answer := p.answerFor(step)
+	if answer.refusal != nil {
+		return sagastore.Released{SelectedStep: step, Err: answer.refusal}, nil
+	}
+	result, err := previewResolution(ctx, p.cfg.Store, step, answer.Request)
+	if refusal := refusalOf(err); refusal != nil {
+		return sagastore.Released{SelectedStep: step, Err: refusal}, nil
+	}
+	return result, err
+}
+
 // releaseResolutions resolves the operation's next item. Each takes a transaction of its own,
 // because its undo request is rendered first.
 func (r *Runner) releaseResolutions(ctx context.Context, o operation) error {
-	var request resolve.Request
-	if err := json.Unmarshal([]byte(o.target), &request); err != nil {
-		return fmt.Errorf("decode resolution: %w", err)
-	}
 	first := func(ctx context.Context, steps []sagastore.SelectedStep, _ int, by sagastore.Action, then sagastore.BeforeCommitFunc) error {
-		err := resolveStep(ctx, r.cfg.Store, steps[0], request, by, then)
+		request, err := r.loadAnswer(ctx, o, steps[0])
+		if err != nil {
+			return err
+		}
+		err = resolveStep(ctx, r.cfg.Store, steps[0], request, by, then)
 		refusal := refusalOf(err)
 		if refusal == nil {
 			return err

@@ -343,7 +343,8 @@ func setState(ctx context.Context, tx pgx.Tx, id int64, to State, note string) e
 	_, err := tx.Exec(ctx, "UPDATE ebb.operations SET state = $2, note = $3, revision = revision + 1 WHERE id = $1", id, to, note)
 	if err == nil && to == Stopped {
 		_, err = tx.Exec(ctx,
-			`UPDATE ebb.operation_items SET state = 'SKIPPED', reason = 'the operation was stopped' WHERE operation = $1 AND state = 'PENDING'`, id)
+			`UPDATE ebb.operation_items SET state = 'SKIPPED', reason = 'the operation was stopped', answer = NULL
+WHERE operation = $1 AND state = 'PENDING'`, id)
 	}
 	if err != nil {
 		return fmt.Errorf("operation %d: %w", id, err)

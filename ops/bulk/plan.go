@@ -15,6 +15,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -64,6 +65,8 @@ type Plan struct {
 	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
 	// if there are no limits.
 	Seconds int64 `json:"seconds,omitempty"`
+	// Notes are sentences about the selection's export.
+	Notes []string `json:"notes,omitempty"`
 	// AsksForDecision reports that a cancel meets a pivot, so that an operator must then keep or undo the completed steps.
 	AsksForDecision bool `json:"-"`
 
@@ -169,6 +172,9 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err != nil {
 		return err
 	}
+	if err := p.setAnswers(ctx, steps); err != nil {
+		return err
+	}
 	for _, chunk := range p.chunks(steps) {
 		results, err := p.simulate(ctx, chunk)
 		if err != nil {
@@ -240,7 +246,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		key := p.aggregates[t.Saga]
 		p.plan.items[i] = planItem{
 			Number: i + 1, Saga: uuid.UUID(t.Saga), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
-			AggregateType: key.Type, AggregateID: key.ID, Fingerprint: p.fingerprints[t],
+			AggregateType: key.Type, AggregateID: key.ID, Fingerprint: p.fingerprints[t], Answer: p.encryptAnswer(t),
 		}
 		if v := p.latest[t.Dest]; v != nil {
 			p.plan.items[i].Version = v.Version
@@ -268,6 +274,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Manual, Reason: reasonUnsafeResend}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d will wait for your answer, as the status then shows)", p.plan.Steps[at].Steps)
 	}
+	p.plan.Summary += p.summarizeAnswers(steps)
 	if p.repeatedCreates > 0 {
 		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", p.repeatedCreates)
 	}
@@ -302,6 +309,8 @@ type planner struct {
 
 	predicate    inspect.Predicate
 	resolution   resolve.Request
+	export       *export.File
+	answers      map[sagastore.SelectedStep]answer // from export
 	fingerprints map[sagastore.SelectedStep]string
 	// repeatedCreates counts the planned calls whose event is an extra create.
 	repeatedCreates int
@@ -311,7 +320,7 @@ func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 	return &planner{
 		cfg: cfg, action: s.Action,
 		counts: map[PlannedSteps]int{}, included: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
-		resolution: s.Resolution, fingerprints: map[sagastore.SelectedStep]string{},
+		resolution: s.Resolution, export: s.Export, fingerprints: map[sagastore.SelectedStep]string{},
 		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}},
 	}
 }

@@ -25,6 +25,9 @@ func (p *planner) query() string {
 	if p.resolution.Action == inspect.NotNeeded {
 		return givenUpQuery(p.predicate)
 	}
+	if p.export != nil {
+		return stepsQuery("t.state = 'PARKED' AND t.doubt <> '' AND t.conflict <> 'open'" + p.predicate.Steps())
+	}
 	return selections[p.action](p.predicate)
 }
 

@@ -111,9 +111,9 @@ func (p *planner) describeItem(r sagastore.Released) PlannedStep {
 	case p.repeatsCreate(r):
 		entry.Reason = reasonExtraCreate
 	case p.resolves() && r.Dir == saga.Undo:
-		entry.Reason = "the undo " + p.resolution.Verdict()
+		entry.Reason = "the undo " + p.answerFor(r.SelectedStep).Verdict()
 	case p.resolves():
-		entry.Reason = "the call " + p.resolution.Verdict()
+		entry.Reason = "the call " + p.answerFor(r.SelectedStep).Verdict()
 	}
 	return entry
 }

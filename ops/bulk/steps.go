@@ -80,13 +80,14 @@ FROM (
 WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED'
 	AND (i.response, i.state, i.blocked) IS DISTINCT FROM (x.response, x.state, x.blocked)`
 
-	releaseSQL = `UPDATE ebb.operation_items i SET state = x.state, reason = x.reason, batch = CASE x.state WHEN 'SKIPPED' THEN 0 ELSE $2 END
+	releaseSQL = `UPDATE ebb.operation_items i SET state = x.state, reason = x.reason, answer = NULL,
+	batch = CASE x.state WHEN 'SKIPPED' THEN 0 ELSE $2 END
 FROM unnest($3::int[], $4::text[], $5::text[]) AS x (number, state, reason) WHERE i.operation = $1 AND i.number = x.number`
 
 	changedSQL = `SELECT number FROM unnest($2::int[], $3::text[]) AS x (number, fingerprint) JOIN ebb.operation_items i USING (number)
 WHERE i.operation = $1 AND i.fingerprint <> x.fingerprint`
 
-	skipChangedSQL = `UPDATE ebb.operation_items SET state = 'SKIPPED', changed = true, reason = $3
+	skipChangedSQL = `UPDATE ebb.operation_items SET state = 'SKIPPED', changed = true, reason = $3, answer = NULL
 WHERE operation = $1 AND number = ANY ($2) AND state = 'PENDING'`
 )
 

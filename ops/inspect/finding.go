@@ -136,6 +136,7 @@ type Impact struct {
 	waiting   int64        // the steps that wait for the destination, in both directions
 	delayed   bool         // outcomes wait for a retry of their webhook
 	failure   saga.Failure // the one that the headline of a cause names, masked
+	inDoubt   bool         // the steps are parked, and may have taken effect
 	example   saga.ID      // of a group of steps
 	// members holds the aggregates that Aggregates counts, each with its affected sagas. ReadWork sets it
 	// unless the impact is Approximate.

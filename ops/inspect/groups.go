@@ -201,6 +201,8 @@ func (f *Finding) describeLike(v sagastore.SagaView) {
 	default:
 		f.Fix = t.Next.Fix
 	}
+	f.Impact.inDoubt = hasUnknownOutcome(*t)
+	f.offerExport()
 	f.describe()
 }
 

@@ -75,6 +75,9 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		w.Blocked = append(w.Blocked, found...)
 	}
 	slices.SortStableFunc(w.Blocked, func(x, y Finding) int { return cmp.Compare(y.Impact.Aggregates, x.Impact.Aggregates) })
+	if err := sortDoubts(ctx, cfg.Store, w.Blocked); err != nil {
+		return w, err
+	}
 	w.Destinations, err = readDestinationStates(ctx, cfg, causes)
 	if err != nil {
 		return w, err

@@ -170,6 +170,11 @@ func resolutionOf(ctx context.Context, store *sagastore.Store, step sagastore.Op
 	if err != nil {
 		return resolution, err
 	}
-	resolution.Identity, resolution.VendorID, err = endpoint.NewReviser(store).Identify(ctx, step, response)
-	return resolution, err
+	review, err := endpoint.NewReviser(store).ReviewResponse(ctx, step, response)
+	if err != nil {
+		return resolution, err
+	}
+	resolution.Identity = review.Identity
+	resolution.VendorID = review.VendorID
+	return resolution, nil
 }

@@ -94,15 +94,19 @@ func bodyRow(id saga.ID) string { return id.String() + " body" }
 // encryptBody returns the stored form of a body of a saga. Every body passes through it on its way to the
 // database or to Kafka.
 func (u *unitOfWork) encryptBody(body []byte, id saga.ID) []byte {
-	isMarked := bytes.HasPrefix(body, []byte(bodyMarker))
-	if len(body) == 0 || isMarked && u.rows.restored { // see DecryptStep
+	if len(body) == 0 || u.rows.restored && bytes.HasPrefix(body, []byte(bodyMarker)) { // see DecryptStep
 		return body
 	}
-	sealed, err := u.store.cfg.Keyring.Seal(body, bodyRow(id))
+	return u.store.EncryptBody(body, id)
+}
+
+// EncryptBody is the inverse of DecryptBody.
+func (s *Store) EncryptBody(body []byte, id saga.ID) []byte {
+	sealed, err := s.cfg.Keyring.Seal(body, bodyRow(id))
 	switch {
 	case err == nil:
 		return slices.Concat([]byte(bodyMarker), sealed)
-	case isMarked:
+	case bytes.HasPrefix(body, []byte(bodyMarker)):
 		return slices.Concat([]byte(escapeMarker), body)
 	}
 	return body // there is no key

@@ -165,7 +165,10 @@ const (
 // The audit entry of a delivery names the vendor's ID, which is part of a response.
 var eraseCopiesSQL = erasedEventsSQL + `, requests AS (DELETE FROM ebb.requests r USING gone WHERE r.saga_id = gone.id
 ), calls AS (DELETE FROM ebb.calls c USING gone WHERE c.saga_id = gone.id
-), items AS (UPDATE ebb.operation_items i SET reason = '' FROM gone WHERE i.saga_id = gone.id AND i.reason <> ''
+), items AS (UPDATE ebb.operation_items i SET reason = '', answer = NULL,
+		state = CASE state WHEN 'PENDING' THEN 'SKIPPED' ELSE state END
+	FROM gone WHERE i.saga_id = gone.id AND (i.reason <> '' OR i.answer IS NOT NULL)
+), plans AS (DELETE FROM ebb.plans p USING gone WHERE p.action = 'resolve' AND strpos(p.items::text, gone.id::text) > 0
 ), actions AS (UPDATE ebb.operator_actions a SET before = '{}', after = '{}',
 		reason = CASE WHEN a.action LIKE 'deliver %' THEN '' ELSE a.reason END
 	FROM gone WHERE a.target = gone.id::text

@@ -48,6 +48,7 @@ func startAPI(t testing.TB) *api {
 		"POST /charges/*/refund": func(r fakeapi.Request) fakeapi.Response { return a.applyOnce(r, r.Segment(1), "refund") },
 		"POST /emails":           func(r fakeapi.Request) fakeapi.Response { return a.applyOnce(r, referenceOf(r), "email") },
 		"POST /vouchers":         a.issueVoucher,
+		"POST /vouchers/*/void":  func(r fakeapi.Request) fakeapi.Response { return a.applyOnce(r, r.Segment(1), "void") },
 		"POST /outcomes":         a.receiveOutcome,
 	}.Serve
 	a.url = a.Start(t)

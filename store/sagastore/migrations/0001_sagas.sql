@@ -602,6 +602,7 @@ CREATE TABLE ebb.operation_items (
 	aggregate_type text NOT NULL DEFAULT '', -- known even after the saga has been deleted
 	aggregate_id   text NOT NULL DEFAULT '',
 	fingerprint    text NOT NULL DEFAULT '', -- of the previewed impact; the item is skipped if it differs
+	answer         bytea, -- its own resolution from an export, encrypted like a response; cleared once it is applied
 	PRIMARY KEY (operation, number)
 );
 CREATE INDEX operation_items_state ON ebb.operation_items (operation, state, number);
