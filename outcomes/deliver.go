@@ -127,6 +127,10 @@ func (w *webhook) sendOrDelay(ctx context.Context, r *kgo.Record, o *Outcome, fa
 		w.finish(r, a.letter)
 		return nil
 	}
+	if w.source.Removed { // its service may be gone for good, and an operator can dismiss only a dead letter
+		w.finish(r, a.letter)
+		return nil
+	}
 	if !a.sent || ctx.Err() != nil { // the outcome cannot be the cause
 		return a.failure
 	}

@@ -327,3 +327,49 @@ func TestWebhook_ReportsDeletedSagaButAwaitsUncommittedOne(t *testing.T) {
 	require.Contains(t, b.delayedCause().Message, "its saga has been deleted")
 	require.Contains(t, b.delayedCause().Fix.Args, string(sagastore.DeadLetterExpiredOutcome))
 }
+
+func TestWebhook_CatchesUpWhenItsSectionReturns(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	to := newReceiver(t, 200)
+	b.source("booking", to)
+	b.destination("pay", "booking", "")
+	b.complete("pay", "before")
+	b.source("booking", nil)
+	b.complete("pay", "during")
+	b.source("booking", to)
+	b.relay()
+	b.run()
+	require.ElementsMatch(t, []string{"before COMPLETED 1", "during COMPLETED 1"}, to.await(2))
+}
+
+// completeAfterRemoval removes the source of a booking in progress, and then completes the booking.
+func (b *bundle) completeAfterRemoval(to *receiver) {
+	b.Helper()
+	b.source("booking", to)
+	b.destination("pay", "booking", "")
+	b.place("booking", "late")
+	_, err := b.store.RemoveSource(b.Context(), "booking")
+	require.NoError(b, err)
+	b.respond("pay", saga.Do, saga.OutcomeSucceeded, 200, "{}")
+	b.relay()
+}
+
+func TestWebhook_OutlastsItsSource(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	to := newReceiver(t, 200)
+	b.completeAfterRemoval(to)
+	b.run()
+	require.Equal(t, []string{"late COMPLETED 1"}, to.await(1))
+}
+
+func TestWebhook_StoresOutcomesOfRetiredService(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.completeAfterRemoval(&receiver{url: "${env:UNSET}"})
+	runner := b.run()
+	b.awaitDeadLetters(1)
+	require.Contains(t, b.delayedCause().Message, "booking/late")
+	require.NoError(t, runner.Err(), "dismissing the dead letter must end the problem")
+}

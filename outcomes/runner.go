@@ -69,7 +69,7 @@ func (r *Runner) update(ctx context.Context, set sources.Set, running *sync.Wait
 			delete(r.webhooks, aggregate)
 		}
 	}
-	for _, v := range set.Active() {
+	for _, v := range set.Latest() { // the sagas of a removed source still finish
 		since, enabled := set.WebhookSince(v.Aggregate)
 		if !enabled || r.webhooks[v.Aggregate] != nil {
 			continue

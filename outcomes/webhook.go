@@ -225,7 +225,8 @@ func (w *webhook) err() error {
 	if w.setupErr != nil {
 		return w.setupErr
 	}
-	if _, err := w.spec.Resolve(w.cfg.Lookup); err != nil {
+	_, err := w.spec.Resolve(w.cfg.Lookup)
+	if err != nil && !w.source.Removed { // a removed source needs its variables only if it has another outcome
 		return err
 	}
 	w.mu.Lock()

@@ -77,15 +77,20 @@ func (s Set) IsLatest(v *Version) bool {
 	return latest.Number == v.Number && latest.AppliedAt.Equal(v.AppliedAt)
 }
 
-// Active returns the latest version of each source that has not been removed.
-func (s Set) Active() []*Version {
+// Latest returns the latest version of each source, even if it is removed.
+func (s Set) Latest() []*Version {
 	var out []*Version
 	for i, v := range s {
-		if !v.Removed && (i == len(s)-1 || s[i+1].Aggregate != v.Aggregate) {
+		if i == len(s)-1 || s[i+1].Aggregate != v.Aggregate {
 			out = append(out, v)
 		}
 	}
 	return out
+}
+
+// Active returns the latest version of each source that has not been removed.
+func (s Set) Active() []*Version {
+	return slices.DeleteFunc(s.Latest(), func(v *Version) bool { return v.Removed })
 }
 
 // Names returns the aggregate types of the active sources.
@@ -151,20 +156,14 @@ func (s Set) LastAdded(ns names.Namespace, latest *Version) *Version {
 	return added
 }
 
-// WebhookSince returns the time since which a source has had an outcome webhook without
-// interruption. It returns false if the source has none now.
+// WebhookSince returns when a source first had an outcome webhook. Its service is owed every outcome since then,
+// including those of a period without a webhook. enabled is false if the source's latest file has none.
 func (s Set) WebhookSince(aggregate string) (since time.Time, enabled bool) {
-	for _, v := range slices.Backward(s) {
-		if v.Aggregate != aggregate {
-			continue
-		}
-		if v.Removed || v.Outcomes == nil {
-			break
-		}
-		since = v.AppliedAt
-		enabled = true
+	if s.Get(aggregate).Outcomes == nil {
+		return time.Time{}, false
 	}
-	return since, enabled
+	first := s.First(aggregate, func(spec *Spec) bool { return spec.Outcomes != nil })
+	return first.AppliedAt, true
 }
 
 // Unchanged reports whether spec is the active version of its source.

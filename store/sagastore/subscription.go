@@ -90,6 +90,8 @@ func (s *Store) Subscriptions(ctx context.Context) ([]Subscription, error) {
 	subs = append(subs, Subscription{Group: ns.CompensatorGroup(), Topic: ns.Topic(schemas.AggregateCompensation)})
 	for _, v := range set.Active() {
 		subs = append(subs, sourceSubscription(ns, set, v, ns.CancelGroup(v.Aggregate)))
+	}
+	for _, v := range set.Latest() {
 		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
 			subs = append(subs, outcomeSubscription(ns, set, v, since))
 		}

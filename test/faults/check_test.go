@@ -167,6 +167,8 @@ func (f finding) names(m mismatch) bool {
 	switch {
 	case f.Code == "database.rejected" || f.Code == "recovery.unfinished" || f.Code == "database.read-only":
 		return true // nothing is delivered or trusted
+	case f.Code == "events.missed" && f.Subject == "source booking":
+		return first.Before(f.Since) // when the source was added again
 	case f.concernsFiles():
 		return f.Since.Before(last.Add(rounding))
 	case !f.reportsLoss():

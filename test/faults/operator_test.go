@@ -99,6 +99,10 @@ func (o *operator) fix(f finding) {
 		o.follow(f.answerWith("--accept-loss"), "")
 		return
 	}
+	if backfill := f.answerWith("--backfill"); f.Code == "events.missed" && backfill != nil {
+		o.follow(backfill, "")
+		return
+	}
 	if f.Code == "events.held" {
 		if !o.dismissHistory(f) {
 			o.releaseHeldEvents(f)

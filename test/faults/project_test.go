@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/stretchr/testify/require"
 )
@@ -89,6 +90,41 @@ func omitPaymentFile(in *installation) func() {
 		in.reach("delivered bookings", in.wrongAccounts)
 		in.addFile(file)
 	}
+}
+
+// omitOutcomes deploys a source file without its webhook, and rolls it back once some bookings have finished.
+func omitOutcomes(in *installation) func() {
+	in.editFiles("sources/*", "outcomes:\n  base_url: \"${env:API_URL}\"\n  url: /outcomes\n", "")
+	require.Contains(in.t, in.runAndRecord("apply").Output(), "`outcomes`")
+	in.stopServices(compensator)() // it would otherwise switch at an unknown time
+	return func() {
+		in.awaitCompletion(in.hotel.bookings[len(in.hotel.bookings)-1])
+		in.addFile("sources/booking.yaml")
+		in.runBesideFaults("apply")
+	}
+}
+
+// removeSource removes the source while bookings are in progress, and adds it again once they have finished.
+func removeSource(in *installation) func() {
+	resumeConsumer := in.stopServices(consumer)
+	in.hotel.takeBookings()
+	last := in.hotel.bookings[len(in.hotel.bookings)-1]
+	in.reach("published bookings", in.unpublished)
+	in.runBesideFaults("source", "remove", "booking", "--force")
+	in.stopServices(compensator)() // it would otherwise switch at an unknown time
+	resumeConsumer()
+	in.awaitCompletion(last)
+	return func() { in.runBesideFaults("apply") }
+}
+
+// awaitCompletion waits until Ebb has completed a booking, whether or not the service has heard of that.
+func (in *installation) awaitCompletion(b *booking) {
+	in.reach("a completed booking", func() string {
+		if strings.Contains(in.run("saga", "list", "--status", "completed", "--json").Stdout, b.reference) {
+			return ""
+		}
+		return b.reference + " has not completed"
+	})
 }
 
 // killDuringCall kills every service between the issue of a voucher and the API's response.

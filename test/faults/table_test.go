@@ -95,6 +95,8 @@ var otherFaults = []fault{
 	{name: "half-read records deleted and rows pruned", begin: deleteHalfReadEvents, destroys: sourceRecords | sourceRows, alone: true},
 	{name: "file maps the wrong column", begin: mapWrongColumn, group: "files"},
 	{name: "deployment lacks the payment file", prepare: unchainVoucher, begin: omitPaymentFile, harm: harmless, alone: true},
+	{name: "deployment lacks the outcomes section", begin: omitOutcomes, harm: harmless, alone: true},
+	{name: "source removed and added again", begin: removeSource, alone: true},
 	{name: "destination added behind dead connections", begin: addDestinationWhileFrozen, harm: harmless, group: "files"},
 	{name: "database and Kafka lost", begin: loseDatabaseAndKafka, destroys: ownCommits | sourceRecords, group: "own server"},
 	{name: "promoted copy runs during a deployment", begin: promoteCopy, harm: harmless, alone: true},
