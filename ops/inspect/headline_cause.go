@@ -12,46 +12,46 @@ import (
 )
 
 // headline describes the reason with the given code why a destination's steps are waiting.
-func (w *waitRow) headline(code Code) wording.Headline {
+func (q *queue) headline(code Code) wording.Headline {
 	failure := func(title string) wording.Headline {
-		h := describeFailure(title, w.Name, w.failure)
-		h.Detail = cmp.Or(h.Detail, "Calls to "+w.Name+" are failing")
+		h := describeFailure(title, q.Name, q.Outage.Failure)
+		h.Detail = cmp.Or(h.Detail, "Calls to "+q.Name+" are failing")
 		return h
 	}
 	switch {
 	case code == DestinationPaused:
-		return w.pauseHeadline()
-	case code == DestinationMisconfigured && w.Code == saga.ReasonUnauthorized:
+		return q.pauseHeadline()
+	case code == DestinationMisconfigured && q.Outage.Code == saga.ReasonUnauthorized:
 		return failure("Credentials rejected")
 	case code == DestinationMisconfigured:
 		return failure("Misconfigured")
 	case code == DestinationBlocked:
 		return failure("Schema unavailable")
-	case code == SagaUnattended && w.isHandler():
-		return wording.Headline{Title: "Handler not running", Detail: "No process serves the Go handler " + w.Name}
-	case code == SagaUnattended && w.Unattended == saga.Undo.String():
-		return wording.Headline{Title: noCompensatorHeadline.Title, Detail: "No compensator is running for " + w.Name}
+	case code == SagaUnattended && q.isHandler():
+		return wording.Headline{Title: "Handler not running", Detail: "No process serves the Go handler " + q.Name}
+	case code == SagaUnattended && q.Unattended == saga.Undo.String():
+		return wording.Headline{Title: noCompensatorHeadline.Title, Detail: "No compensator is running for " + q.Name}
 	case code == SagaUnattended:
-		return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + w.Name}
-	case w.Failing != nil && w.failure.Status == http.StatusTooManyRequests:
+		return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + q.Name}
+	case q.Outage != nil && q.Outage.Failure.Status == http.StatusTooManyRequests:
 		return failure("Rate limited")
-	case w.Failing != nil:
+	case q.Outage != nil:
 		return failure("API down")
 	}
-	h := wording.Headline{Title: "Queued", Detail: w.Name + " is busy"}
-	switch key, limits := w.limit(); key {
+	h := wording.Headline{Title: "Queued", Detail: q.Name + " is busy"}
+	switch key, limits := q.limit(); key {
 	case limitConcurrency:
-		h.Detail = fmt.Sprintf("%s is at its concurrency limit (%d in flight)", w.Name, w.Calling)
+		h.Detail = fmt.Sprintf("%s is at its concurrency limit (%d in flight)", q.Name, q.Calling)
 	case limitRate:
-		h.Detail = fmt.Sprintf("%s is limited to %.3g calls per second", w.Name, 1/limits.RateInterval.Seconds())
+		h.Detail = fmt.Sprintf("%s is limited to %.3g calls per second", q.Name, 1/limits.RateInterval.Seconds())
 	}
 	return h
 }
 
-func (w *waitRow) pauseHeadline() wording.Headline {
-	h := wording.Headline{Title: "Paused", Detail: w.PausedBy + " paused " + w.Name + ": “" + w.PauseReason + "”"}
-	if w.PausedUntil != nil {
-		h.Title = "Paused for " + timeLeft(w.PausedUntil.Sub(w.Now))
+func (q *queue) pauseHeadline() wording.Headline {
+	h := wording.Headline{Title: "Paused", Detail: q.Pause.Who + " paused " + q.Name + ": “" + q.Pause.Reason + "”"}
+	if q.Pause.Until != nil {
+		h.Title = "Paused for " + timeLeft(q.Pause.Until.Sub(q.Now))
 	}
 	return h
 }
@@ -63,11 +63,11 @@ const (
 )
 
 // limit returns the key that is probably making calls queue, and the destination's limits.
-func (w *waitRow) limit() (string, config.Limits) {
-	file, err := config.Parse(w.Name, w.File)
+func (q *queue) limit() (string, config.Limits) {
+	file, err := config.Parse(q.Name, q.File)
 	switch {
 	case err != nil: // the file is from a different release
-	case w.Calling >= int64(file.Limits.Concurrency):
+	case q.Calling >= int64(file.Limits.Concurrency):
 		return limitConcurrency, file.Limits
 	case file.Limits.RateInterval > 0:
 		return limitRate, file.Limits
@@ -75,11 +75,11 @@ func (w *waitRow) limit() (string, config.Limits) {
 	return limitConcurrency + " or " + limitRate, config.Limits{}
 }
 
-func (w *waitRow) holdHeadline() wording.Headline {
-	if w.heldFailure == (saga.Failure{}) {
-		return wording.Headline{Title: titleHeld, Detail: w.Name + " has failed too many requests"}
+func (q *queue) holdHeadline() wording.Headline {
+	if q.Hold.Failure == (saga.Failure{}) {
+		return wording.Headline{Title: titleHeld, Detail: q.Name + " has failed too many requests"}
 	}
-	return rejectionHeadline(titleHeld, w.Name, w.heldFailure)
+	return rejectionHeadline(titleHeld, q.Name, q.Hold.Failure)
 }
 
 func deadLettersHeadline(code sagastore.DeadLetterCode, records int64) wording.Headline {

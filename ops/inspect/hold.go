@@ -66,15 +66,15 @@ func (h *Hold) countRejected(ctx context.Context, cfg StatusConfig) error {
 
 // hold returns the cause for the destination's active compensation hold. It suggests a retry first, because
 // a retry that is rejected again changes nothing, whereas an undo is final.
-func (w *waitRow) hold() Finding {
-	c := Finding{Code: DestinationHeld, Headline: w.holdHeadline(), Since: w.Held.UTC()}
+func (q *queue) hold() Finding {
+	c := Finding{Code: DestinationHeld, Headline: q.holdHeadline(), Since: q.Hold.Since.UTC()}
 	c.Impact = &Impact{
-		Source: w.Aggregate, Destination: w.Name, Aggregates: w.HeldAggregates, Reason: w.HoldReason, Hold: w.holdOrigin(),
-		Filter: Filter{Source: w.Aggregate, Destination: w.Name, Step: StepHeld},
+		Source: q.Source, Destination: q.Name, Aggregates: q.Hold.Steps, Reason: q.Hold.Reason, Hold: q.holdOrigin(),
+		Filter: Filter{Source: q.Source, Destination: q.Name, Step: StepHeld},
 	}
-	retry := suggest.RetryHeld(w.Name)
-	compensate := suggest.CompensateHeld(w.Name)
-	if w.HeldAggregates > 0 {
+	retry := suggest.RetryHeld(q.Name)
+	compensate := suggest.CompensateHeld(q.Name)
+	if q.Hold.Steps > 0 {
 		choice := suggest.Ask("Are the rejections valid?", retry.If("they are not"), compensate.If("they are, and the orders must be undone"))
 		c.Fix = retry.WithChoice(choice).AddNote(afterFixHint)
 		c.Impact.BulkRetry = true
@@ -86,16 +86,16 @@ func (w *waitRow) hold() Finding {
 	return c
 }
 
-func (w *waitRow) holdOrigin() *Hold {
-	h := &Hold{Version: w.HoldVersion, Reason: w.HoldReason + "."}
-	if w.LatestHeldVersion > w.HoldVersion {
-		h.Reason += fmt.Sprintf(" Version %d has failed too.", w.LatestHeldVersion)
+func (q *queue) holdOrigin() *Hold {
+	h := &Hold{Version: q.Hold.Version, Reason: q.Hold.Reason + "."}
+	if q.Hold.LatestVersion > q.Hold.Version {
+		h.Reason += fmt.Sprintf(" Version %d has failed too.", q.Hold.LatestVersion)
 	}
-	if w.HoldFailingSince != nil {
-		since := w.HoldFailingSince.UTC()
-		until := w.Held.UTC()
-		h.RejectedFilter = Filter{Source: w.Aggregate, Destination: w.Name, Step: StepRejected, RejectedSince: since, RejectedUntil: until}
-		h.ListRejected = suggest.ListRejected(w.Name, since, until).Args()
+	if q.Hold.FailingSince != nil {
+		since := q.Hold.FailingSince.UTC()
+		until := q.Hold.Since.UTC()
+		h.RejectedFilter = Filter{Source: q.Source, Destination: q.Name, Step: StepRejected, RejectedSince: since, RejectedUntil: until}
+		h.ListRejected = suggest.ListRejected(q.Name, since, until).Args()
 	}
 	return h
 }

@@ -1,0 +1,146 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// readQueues returns the queue of each destination, sorted by name. It takes two queries, and a few more for each
+// destination that has a hold or an outage.
+func readQueues(ctx context.Context, db Database, words vocabulary) ([]*queue, error) {
+	rows, _ := db.Query(ctx, destinationsSQL) // CollectRows returns the error
+	queues, err := pgx.CollectRows(rows, scanDestination)
+	if err != nil {
+		return nil, fmt.Errorf("read pauses and holds: %w", err)
+	}
+	counts, err := countWaitingSteps(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+	for _, q := range queues {
+		for _, count := range counts[q.Name] {
+			count.addTo(q)
+		}
+		if err := addHeldSteps(ctx, db, words, q); err != nil {
+			return nil, fmt.Errorf("read the held steps of %s: %w", q.Name, err)
+		}
+		q.Outage, err = readWorstOutage(ctx, db, words, q, counts[q.Name])
+		if err != nil {
+			return nil, fmt.Errorf("read the failing calls of %s: %w", q.Name, err)
+		}
+	}
+	return queues, nil
+}
+
+// destinationsSQL selects each destination with its pause and its hold. Those are JSON objects or null.
+const destinationsSQL = `SELECT n.name, n.aggregate, n.spec, statement_timestamp(),
+	(SELECT to_json(p) FROM (SELECT paused_at AS since, until, who, reason FROM ebb.paused_destinations WHERE name = n.name) p),
+	(SELECT to_json(h) FROM (SELECT changed_at AS since, reason, version, failing_since AS "failingSince"
+		FROM ebb.compensation_holds WHERE destination = n.name AND active) h)
+FROM (SELECT DISTINCT ON (name) name, spec, aggregate FROM ebb.destinations ORDER BY name, version DESC) n ORDER BY n.name`
+
+func scanDestination(row pgx.CollectableRow) (*queue, error) {
+	q := &queue{}
+	err := row.Scan(&q.Name, &q.Source, &q.File, &q.Now, &q.Pause, &q.Hold)
+	return q, err
+}
+
+// waitingSteps is a table of the steps t that wait for their destination, and when each is due. It has one branch per
+// partial index.
+const waitingSteps = `(
+	SELECT *, next_attempt_at AS due FROM ebb.steps WHERE state IN ('READY', 'RESOLVING') AND ` + awaitsEbb + `
+	UNION ALL SELECT *, lease_until FROM ebb.steps WHERE state = 'CALLING'
+	UNION ALL SELECT *, created_at FROM ebb.steps WHERE state = 'EXPECTED'
+) t`
+
+// stepCountsSQL sums up the waiting steps in one pass, because a backlog may be long. $1 is the heartbeat timeout.
+const stepCountsSQL = `SELECT destination, direction, state, outage, failure_status = 429 AS limited, ` + hasFailed + ` AS failed,
+	count(*) AS steps, min(created_at) AS created, min(due) AS due,
+	min(coalesce(first_attempt_at, created_at)) AS began, max(updated_at) AS updated,
+	EXISTS (SELECT FROM ebb.workers
+		WHERE worker_group = t.direction || ' ' || t.destination AND seen_at > statement_timestamp() - $1::interval) AS attended
+FROM ` + waitingSteps + ` GROUP BY 1, 2, 3, 4, 5, 6 ORDER BY direction`
+
+// stepCount is a row of stepCountsSQL. It sums up the steps that agree in the fields before Steps.
+type stepCount struct {
+	Destination, Direction, State string
+	Outage, Limited, Failed       bool
+
+	Steps          int64
+	Created, Began time.Time  // the earliest
+	Due            *time.Time // the earliest, or nil if no step is scheduled
+	Updated        time.Time  // the latest
+	Attended       bool       // a process serves the direction
+}
+
+// countWaitingSteps returns the counts by destination.
+func countWaitingSteps(ctx context.Context, db Database) (map[string][]stepCount, error) {
+	rows, _ := db.Query(ctx, stepCountsSQL, heartbeatTimeout) // CollectRows returns the error
+	counts, err := pgx.CollectRows(rows, pgx.RowToStructByName[stepCount])
+	if err != nil {
+		return nil, fmt.Errorf("count waiting steps: %w", err)
+	}
+	byDestination := map[string][]stepCount{}
+	for _, count := range counts {
+		byDestination[count.Destination] = append(byDestination[count.Destination], count)
+	}
+	return byDestination, nil
+}
+
+func (c stepCount) addTo(q *queue) {
+	q.Steps += c.Steps
+	q.Since = earliest(q.Since, c.Created)
+	switch {
+	case c.State == saga.Calling.String():
+		q.Calling += c.Steps
+	case c.State != saga.Expected.String() && c.Due != nil:
+		q.Due = earliest(q.Due, *c.Due)
+	}
+	if c.Due != nil && q.Now.Sub(*c.Due) > lateThreshold {
+		q.Late = true
+		q.Backlogged = q.Backlogged || !c.Failed
+	}
+	if c.Failed && q.Now.Sub(c.Began) >= lateThreshold {
+		q.FailingLong = true
+	}
+	if !c.Attended && q.Unattended == "" {
+		q.Unattended = c.Direction
+	}
+}
+
+// earliest returns the earlier of two times, or t if known is zero.
+func earliest(known, t time.Time) time.Time {
+	if known.IsZero() || t.Before(known) {
+		return t
+	}
+	return known
+}
+
+// heldStepsSQL counts the held steps of destination $1 by failure, most common first.
+const heldStepsSQL = `SELECT count(*), failure_code, failure_status, failure_name, min(spec_version), max(spec_version)
+FROM ebb.steps t WHERE t.destination = $1 AND ` + heldStep + ` GROUP BY 2, 3, 4 ORDER BY 1 DESC, 3, 4`
+
+// addHeldSteps completes the hold of q, if it has one.
+func addHeldSteps(ctx context.Context, db Database, words vocabulary, q *queue) error {
+	if q.Hold == nil {
+		return nil
+	}
+	var steps int64
+	var failure saga.Failure
+	var oldestVersion, latestVersion int
+	rows, _ := db.Query(ctx, heldStepsSQL, q.Name) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&steps, &failure.Code, &failure.Status, &failure.Name, &oldestVersion, &latestVersion}, func() error {
+		if q.Hold.Steps == 0 {
+			q.Hold.Failure = words.mask(failure, q.Name, oldestVersion)
+		}
+		q.Hold.Steps += steps
+		q.Hold.LatestVersion = max(q.Hold.LatestVersion, latestVersion)
+		return nil
+	})
+	return err
+}
