@@ -75,6 +75,8 @@ const (
 const (
 	// ReasonUnreadableEvent means that the step's event could not be decoded.
 	ReasonUnreadableEvent ReasonCode = "unreadable_event"
+	// ReasonNoEncryptionKey means that the process lacks the key with which the step's data was stored.
+	ReasonNoEncryptionKey ReasonCode = "no_encryption_key"
 	// ReasonEventTooLarge means that the step's event exceeds a size limit, so a retry cannot help.
 	ReasonEventTooLarge ReasonCode = "event_too_large"
 	// ReasonUnauthorized means that the destination responded with status 401 or 403.
@@ -127,7 +129,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonWorkerCrashed, ReasonHistoryLost, ReasonSuperseded, ReasonNoRequest, ReasonErased, ReasonUnreadableEvent, ReasonEventTooLarge,
 	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
-	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse,
+	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what Ebb did

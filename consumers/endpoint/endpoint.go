@@ -240,7 +240,7 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	}
 	switch {
 	case t.pinned == nil:
-		return unsendable(saga.OutcomeParked, "the destination file has no such call")
+		return unsendable("the destination file has no such call")
 	case c.Aborting && t.abort().Mode() == saga.AbortDue:
 		return h.sendAbort(ctx, t)
 	case c.Polling():
@@ -267,7 +267,7 @@ func (h *HTTP) send(ctx context.Context, kind string, a httpcall.Attempt) httpca
 // load.
 func specErrorResult(err error) sagastore.AttemptResult {
 	if _, unreadable := errors.AsType[*yamlfile.Problems](err); unreadable {
-		return unsendable(saga.OutcomeParked, err.Error())
+		return unsendable(err.Error())
 	}
 	return sagastore.AttemptResult{Released: true}
 }
@@ -276,15 +276,14 @@ func specErrorResult(err error) sagastore.AttemptResult {
 // missing encryption key is treated as a configuration error.
 func requestErrorResult(err error) sagastore.AttemptResult {
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
-		return unsendable(saga.OutcomeMisconfigured, "failed to decrypt stored request: "+err.Error())
+		return sagastore.AttemptResult{Result: sagastore.DecryptionFailure(err), Fault: true}
 	}
-	return unsendable(saga.OutcomeParked, "failed to decode stored request: "+err.Error())
+	return unsendable("failed to decode stored request: "+err.Error())
 }
 
 // unsendable returns the result of an attempt that the configuration prevents.
-func unsendable(outcome saga.Outcome, reason string) sagastore.AttemptResult {
-	result := saga.Result{Outcome: outcome, Code: saga.ReasonMisconfigured, Reason: reason}
-	return sagastore.AttemptResult{Result: result, Fault: outcome == saga.OutcomeMisconfigured}
+func unsendable(reason string) sagastore.AttemptResult {
+	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Code: saga.ReasonMisconfigured, Reason: reason}}
 }
 
 // result converts the exchange of a request into the result to store.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -114,11 +115,11 @@ func (q *queue) classify() (code Code, since time.Time, fix suggest.Fix) {
 	case q.Pause != nil:
 		resume := suggest.ResumeDestination(q.Name)
 		return DestinationPaused, q.Pause.Since, resume.WithChoice(resumeChoice(resume))
-	case q.Outage != nil && q.Outage.Misconfigured:
-		return DestinationMisconfigured, q.Outage.Since, suggest.Fix{Note: q.suggestedFix()}
-	case q.Outage != nil && q.Outage.Code == saga.ReasonUnreadableEvent:
+	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonUnreadableEvent:
 		const note = "start the schema registry, or register the schema; calls resume automatically"
 		return DestinationBlocked, q.Outage.Since, suggest.Fix{Note: note}
+	case q.Outage != nil && q.Outage.needsOperator():
+		return DestinationMisconfigured, q.Outage.Since, suggest.Fix{Note: q.suggestedFix()}
 	case q.Outage != nil && !q.Outage.Throttled:
 		pause := suggest.PauseDestination(q.Name).Code()
 		note := "wait for the destination to recover, or run " + pause + " to stop retrying"
@@ -148,6 +149,8 @@ func (q *queue) suggestedFix() string {
 	switch q.Outage.Code {
 	case saga.ReasonUnauthorized:
 		return "update the credential that `auth` references in the destination file; calls resume automatically"
+	case saga.ReasonNoEncryptionKey:
+		return "add that key to `" + keyring.Env + "`, after the current one and a comma, and restart the services; calls resume automatically"
 	case saga.ReasonInvalidEnv:
 		return suggest.SetVariable(q.Outage.Failure.Name, "destinations.env")
 	}

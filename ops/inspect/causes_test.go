@@ -8,10 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
@@ -167,6 +169,22 @@ func TestCauses(t *testing.T) {
 			require.Contains(t, causes[0].Fix.String(), tt.next)
 		})
 	}
+}
+
+func TestCauses_DoNotBlameTheAPIForAMissingKey(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	in.write("old", "placed")
+	in.finishCall(sagastore.DecryptionFailure(&keyring.KeyError{ID: "k1"}))
+	in.complete("new")
+
+	work, err := inspect.ReadWork(t.Context(), inspect.StatusConfig{Env: testkit.Env(in.Pool), Store: in.Store})
+	require.NoError(t, err)
+	require.Len(t, work.Blocked, 1)
+	require.Regexp(t, "^Encryption key missing.*key k1", work.Blocked[0].Message)
+	require.Contains(t, work.Blocked[0].Fix.Note, keyring.Env)
+	require.False(t, work.Blocked[0].Retrying())
+	require.Contains(t, work.Destinations, inspect.DestinationState{Name: "pay", Health: wording.Up, Waiting: 1})
 }
 
 // throttleAroundSuccess writes six orders. The first one's charge succeeds, and after a time, the others are rate limited.

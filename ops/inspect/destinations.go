@@ -126,6 +126,8 @@ func (f Finding) health() wording.Health {
 	switch {
 	case f.Code == DestinationPaused:
 		return wording.Paused
+	case isInternal(f.Impact.failure):
+		return wording.Up
 	case f.Code == DestinationMisconfigured, f.Code == DestinationFailing && !rateLimited:
 		return wording.Down
 	case f.Code == DestinationFailing, f.Code == DestinationBehind && (rateLimited || f.Impact.Late):

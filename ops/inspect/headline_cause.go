@@ -23,6 +23,8 @@ func (q *queue) headline(code Code) wording.Headline {
 		return q.pauseHeadline()
 	case code == DestinationMisconfigured && q.Outage.Code == saga.ReasonUnauthorized:
 		return failure("Credentials rejected")
+	case code == DestinationMisconfigured && q.Outage.Failure.Code == saga.ReasonNoEncryptionKey:
+		return failure("Encryption key missing")
 	case code == DestinationMisconfigured:
 		return failure("Misconfigured")
 	case code == DestinationBlocked:
@@ -109,7 +111,7 @@ func unmatchedCancelsHeadline(source string, aggregates int) wording.Headline {
 }
 
 func delayedOutcomesHeadline(source string) wording.Headline {
-	return wording.Headline{Title: "Outcomes delayed", Detail: "The webhook of " + source + " has not accepted them"}
+	return wording.Headline{Title: "Outcomes delayed", Detail: "Ebb has not been able to deliver them to the webhook of " + source}
 }
 
 func skippedCancelsHeadline(operation int64) wording.Headline {

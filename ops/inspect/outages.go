@@ -71,7 +71,7 @@ func readWorstOutage(ctx context.Context, db Database, words vocabulary, q *queu
 // urgencyRank is lowest for an outage that cannot end without an operator.
 func urgencyRank(o *outage) int {
 	switch {
-	case o.Misconfigured:
+	case o.needsOperator():
 		return 0
 	case !o.Throttled:
 		return 1
@@ -79,10 +79,12 @@ func urgencyRank(o *outage) int {
 	return 2
 }
 
-// readOutage returns nil if no call of the lane has failed since its latest success.
+// readOutage returns nil if no call of the lane has failed since its latest success, and no step is unreadable.
 func (l lane) readOutage(ctx context.Context, db Database, words vocabulary, counts []stepCount) (*outage, error) {
 	counts = slices.DeleteFunc(slices.Clone(counts), func(c stepCount) bool { return c.Direction != l.direction })
-	if !slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && c.Updated.After(l.succeeded) }) {
+	failing := slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && c.Updated.After(l.succeeded) })
+	unreadable := slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && c.Unreadable })
+	if !failing && !unreadable {
 		return nil, nil
 	}
 	o, err := l.readOldestFailure(ctx, db, words)
@@ -92,7 +94,7 @@ func (l lane) readOutage(ctx context.Context, db Database, words vocabulary, cou
 	if err != nil {
 		return nil, err
 	}
-	if l.succeeded.After(o.Since) {
+	if !unreadable && l.succeeded.After(o.Since) {
 		o.Since = l.succeeded
 	}
 	o.OtherDirectionWorks = l.otherSucceeded.After(o.Since)
@@ -107,12 +109,14 @@ func (l lane) readOutage(ctx context.Context, db Database, words vocabulary, cou
 }
 
 // failingSteps is the table and the condition for the steps t that an outage delays, at destination $1 in direction $2.
-const failingSteps = waitingSteps + " WHERE destination = $1 AND direction = $2 AND outage"
+const failingSteps = waitingSteps + " WHERE destination = $1 AND direction = $2 AND " + inOutage
 
 // oldestFailureSQL selects the step that has been failing for the longest time, and whether its latest call was misconfigured.
+// It prefers an unreadable step, which the API's recovery would not help.
 const oldestFailureSQL = `SELECT began, reason_code, reason, failure_code, failure_status, failure_name, spec_version,
 	(SELECT outcome = 'MISCONFIGURED' FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1) IS TRUE
-FROM (SELECT coalesce(first_attempt_at, created_at) AS began, * FROM ` + failingSteps + ` ORDER BY began LIMIT 1) t`
+FROM (SELECT coalesce(first_attempt_at, created_at) AS began, * FROM ` + failingSteps + `
+	ORDER BY ` + isUnreadable + ` DESC, began LIMIT 1) t`
 
 func (l lane) readOldestFailure(ctx context.Context, db Database, words vocabulary) (*outage, error) {
 	rows, _ := db.Query(ctx, oldestFailureSQL, l.queue.Name, l.direction) // CollectOneRow returns the error

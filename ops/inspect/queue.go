@@ -63,3 +63,15 @@ type outage struct {
 	Failure       saga.Failure
 	Misconfigured bool
 }
+
+// needsOperator reports whether waiting for the API cannot end the outage.
+func (o *outage) needsOperator() bool { return o.Misconfigured || isInternal(o.Failure) }
+
+// isInternal reports whether Ebb could not even make the attempt. Such a failure says nothing about the API.
+func isInternal(f saga.Failure) bool {
+	switch f.Code {
+	case saga.ReasonNoEncryptionKey, saga.ReasonUnreadableEvent, saga.ReasonInvalidEnv, saga.ReasonMisconfigured:
+		return f.Status == 0
+	}
+	return false
+}

@@ -58,18 +58,28 @@ const waitingSteps = `(
 	UNION ALL SELECT *, created_at FROM ebb.steps WHERE state = 'EXPECTED'
 ) t`
 
+// Conditions on a waiting step.
+const (
+	// inOutage omits an attempt that Ebb's own shutdown has interrupted.
+	inOutage = "(outage AND failure_code <> '" + string(saga.ReasonInterrupted) + "')"
+	// isUnreadable means that Ebb cannot read the step's data. The success of other steps does not end that. For
+	// example, once the encryption key has been replaced, new orders succeed and only the older ones fail.
+	isUnreadable = "(failure_code IN ('" + string(saga.ReasonNoEncryptionKey) + "', '" + string(saga.ReasonUnreadableEvent) + "'))"
+)
+
 // stepCountsSQL sums up the waiting steps in one pass, because a backlog may be long. $1 is the heartbeat timeout.
-const stepCountsSQL = `SELECT destination, direction, state, outage, failure_status = 429 AS limited, ` + hasFailed + ` AS failed,
+const stepCountsSQL = `SELECT destination, direction, state, ` + inOutage + ` AS outage, ` + isUnreadable + ` AS unreadable,
+	failure_status = 429 AS limited, ` + hasFailed + ` AS failed,
 	count(*) AS steps, min(created_at) AS created, min(due) AS due,
 	min(coalesce(first_attempt_at, created_at)) AS began, max(updated_at) AS updated,
 	EXISTS (SELECT FROM ebb.workers
 		WHERE worker_group = t.direction || ' ' || t.destination AND seen_at > statement_timestamp() - $1::interval) AS attended
-FROM ` + waitingSteps + ` GROUP BY 1, 2, 3, 4, 5, 6 ORDER BY direction`
+FROM ` + waitingSteps + ` GROUP BY 1, 2, 3, 4, 5, 6, 7 ORDER BY direction`
 
 // stepCount is a row of stepCountsSQL. It sums up the steps that agree in the fields before Steps.
 type stepCount struct {
-	Destination, Direction, State string
-	Outage, Limited, Failed       bool
+	Destination, Direction, State       string
+	Outage, Unreadable, Limited, Failed bool
 
 	Steps          int64
 	Created, Began time.Time  // the earliest

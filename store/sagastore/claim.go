@@ -305,8 +305,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	if m.err != nil { // this process is misconfigured; retry the step later
 		out.Settled++
-		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch,
-			saga.Result{Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonMisconfigured, Reason: m.err.Error(), Outage: true})
+		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, DecryptionFailure(m.err))
 		return
 	}
 	claimed := Claimed{

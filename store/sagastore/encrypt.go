@@ -44,6 +44,15 @@ func (s *Store) DecryptEvent(body []byte, event saga.ID) ([]byte, error) {
 	return s.decryptEvent(body, true, event)
 }
 
+// DecryptionFailure returns the result of an attempt that was not sent, because its data could not be decrypted.
+func DecryptionFailure(err error) saga.Result {
+	code := saga.ReasonMisconfigured
+	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
+		code = saga.ReasonNoEncryptionKey
+	}
+	return saga.Result{Outcome: saga.OutcomeMisconfigured, Code: code, Reason: err.Error(), Outage: true}
+}
+
 // EncryptsData reports whether new events, requests and responses are stored encrypted.
 func (s *Store) EncryptsData() bool { return !s.cfg.Keyring.IsZero() }
 

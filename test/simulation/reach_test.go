@@ -20,6 +20,7 @@ var unreached = map[string]string{
 	"code credential_changed": "needs a replay",
 	"code erased":             "needs an erasure",
 	"code unreadable_event":   "events are not decoded",
+	"code no_encryption_key":  "the keys never change",
 	"code event_too_large":    "events are not decoded",
 	"code invalid_env":        "no address or credential is resolved",
 	"code bad_response":       "needs a real connection; the step then goes on as after connection_closed",
