@@ -233,3 +233,20 @@ func TestStatus_NamesWhatDivertsRowsToChildTable(t *testing.T) {
 	require.Empty(t, f.requireFinding(health.SourceDiverted).Fix.Args, "the service itself may write to the child table")
 	require.Regexp(t, "(?s)child tables such as public.recent.*-> ebb recover", f.source("booking"))
 }
+
+func TestStatus_NamesRestartedSequence(t *testing.T) {
+	t.Parallel()
+	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.Events}\nfields: {key: ref, type: name, payload: body}")
+	f.exec(`CREATE TABLE "Events" (id bigserial, ref text, name text, body jsonb); INSERT INTO "Events" DEFAULT VALUES`)
+	f.exec(`INSERT INTO ebb.events (id, published_id, aggregate_type, aggregate_id, aggregate_version, type, body, schema_id, encrypted)
+		SELECT gen_random_uuid(), n, 'booking', n, 1, 'placed', '{}', 0, false FROM generate_series(1, 12) n`)
+	require.Empty(t, f.problems(health.SourceSequence), "no ID was reused")
+
+	f.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, code)
+		VALUES ('outbox.event.booking', 0, 1, '', '[]', $1)`, sagastore.DeadLetterReusedID)
+	f.exec(f.requireFinding(health.SourceSequence).Fix.SQL)
+	require.Empty(t, f.problems(health.SourceSequence))
+	var next int
+	require.NoError(t, f.Pool.QueryRow(t.Context(), `INSERT INTO "Events" DEFAULT VALUES RETURNING id`).Scan(&next))
+	require.Equal(t, 13, next)
+}

@@ -37,6 +37,7 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]DeadLetterQuestion{
 	},
 	sagastore.DeadLetterReusedID: {
 		Text:    "Is it a new event, despite its ID?",
+		Before:  "if the outbox's ID sequence was restarted, first advance it past the old IDs",
 		RetryIf: "the service confirms that it is", DismissIf: "it is a copy of the known event",
 	},
 	sagastore.DeadLetterDoubtfulEvent: {
@@ -89,11 +90,12 @@ func DeadLettersAdvice(code sagastore.DeadLetterCode, topic string) suggest.Fix 
 	each := suggest.Answer{If: "you have not checked all of them", Note: "decide each by its ID, which `ebb dlq show` explains"}
 	const ofAll = ", and that is true of every one"
 	var more []suggest.Answer
-	if code == sagastore.DeadLetterDoubtfulEvent { // a restarted ID sequence makes every new event doubtful
+	// After an ID sequence has restarted, every new event has one of these codes.
+	if code == sagastore.DeadLetterDoubtfulEvent || code == sagastore.DeadLetterReusedID {
 		more = append(more, retry.If(q.RetryIf+ofAll))
 	}
 	choice := suggest.Ask(q.Text, each, dismiss.If(q.DismissIf+ofAll), more...)
-	return suggest.ListDeadLetters().WithCause(string(code)).WithChoice(choice)
+	return suggest.ListDeadLetters().WithCause(string(code)).WithChoice(choice).AddNote(q.Before)
 }
 
 // Advice returns what to do about an open dead letter.

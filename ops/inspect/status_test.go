@@ -35,7 +35,8 @@ func TestStatus_ReportsDeadLetters(t *testing.T) {
 	require.Regexp(t, `^1 record could not be processed, the first at .*: no header id$`, in.findings()[0].Message)
 	require.Contains(t, in.findings()[0].Fix.String(), "ebb dlq retry --cause unprocessable --dry-run")
 	in.exec("UPDATE ebb.dead_letters SET code = $1", sagastore.DeadLetterReusedID)
-	require.NotContains(t, in.findings()[0].Fix.String(), "ebb dlq retry", "it could repeat calls")
+	require.NotContains(t, in.findings()[0].Fix.Command(), "ebb dlq retry", "it could repeat calls")
+	require.Contains(t, in.findings()[0].Fix.Choice.String(), "ebb dlq retry --cause reused_id")
 	in.exec("UPDATE ebb.dead_letters SET code = $1", sagastore.DeadLetterDoubtfulCancel)
 	require.NotContains(t, in.findings()[0].Fix.String(), "ebb dlq retry", "it could undo a good order")
 }
