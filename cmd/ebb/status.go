@@ -66,7 +66,7 @@ console and the monitor's metrics show the same findings. Blocked orders are gro
 
 A check that cannot run is a problem. For a check that needs an address or a credential that this command lacks, it
 shows the monitor's result. Exits 0 if there are only warnings or no problems, 1 if there is an error, and 3 if the
-database is unreachable.
+database is unreachable or locked.
 
 Examples:
 
@@ -143,7 +143,7 @@ func statusError(s health.Status) error {
 		return nil
 	}
 	err := fmt.Errorf("problems found: %d", failed)
-	if s.Findings[0].Code == health.DatabaseUnreachable {
+	if code := s.Findings[0].Code; code == health.DatabaseUnreachable || code == health.DatabaseLocked {
 		return cmderr.Unreachable(err)
 	}
 	return err

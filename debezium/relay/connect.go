@@ -9,12 +9,12 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
-// applicationName is the application_name by which relays recognize each other.
-const applicationName = "ebb-relay"
+// ApplicationName is the application_name by which a relay is recognized as the reader of a slot.
+const ApplicationName = "ebb-relay"
 
 // connect opens a replication connection that also accepts SQL over the simple protocol.
 func connect(ctx context.Context, dsn string) (*pgx.Conn, error) {
-	cfg, err := pgsession.Parse(dsn, applicationName)
+	cfg, err := pgsession.Parse(dsn, ApplicationName)
 	if err != nil {
 		return nil, fmt.Errorf("Config.DSN is %w", err)
 	}

@@ -37,5 +37,5 @@ func checkSlotFree(ctx context.Context, conn *pgx.Conn, name string) error {
 // or else the server ends its session after wal_sender_timeout.
 func isStandby(err error) bool {
 	busy, ok := errors.AsType[*slotBusyError](err)
-	return ok && busy.slot.Application == applicationName
+	return ok && busy.slot.Application == ApplicationName
 }

@@ -320,15 +320,15 @@ func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {
 	return instances, nil
 }
 
-// SilentRoles returns the database roles of the instances that are silent but still connected.
-func SilentRoles(ctx context.Context, pool *pgxpool.Pool) (roles []string, err error) {
-	err = pool.QueryRow(ctx, `SELECT array_agg(DISTINCT usename::text)
+// IsRoleSilent reports whether some instances are connected with the pool's role, and all of them are silent.
+func IsRoleSilent(ctx context.Context, pool *pgxpool.Pool) (silent bool, err error) {
+	err = pool.QueryRow(ctx, `SELECT every(`+silentSQL+`) IS TRUE
 		FROM ebb.services JOIN pg_stat_activity ON application_name = $1::text || id
-		WHERE datname = current_database() AND `+silentSQL, appPrefix).Scan(&roles)
+		WHERE datname = current_database() AND usename = session_user`, appPrefix).Scan(&silent)
 	if err != nil {
-		return nil, fmt.Errorf("read the roles of silent services: %w", err)
+		return false, fmt.Errorf("read the roles of silent services: %w", err)
 	}
-	return roles, nil
+	return silent, nil
 }
 
 // Prune removes the instances that have died. Frozen instances remain.

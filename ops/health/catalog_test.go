@@ -26,7 +26,7 @@ func TestRootCauses(t *testing.T) {
 		"a warning never hides an error":  {behind, failure(AuditStalled, "source a"), false},
 		"Kafka affects every stream":      {failure(KafkaUnreachable, subjectKafka), inactive, true},
 		"a rejection never hides a gap":   {failure(DatabaseRejected, subjectDatabase), failure("gap.moved", subjectOutbox), false},
-		"read-only hides dead services":   {failure(DatabaseReadOnly, subjectDatabase), failure(ServiceDead, "service relay"), true},
+		"read-only hides dead services":   {failure(DatabaseUnwritable, subjectDatabase), failure(ServiceDead, "service relay"), true},
 		"a failover hides its lost slot":  {failure("gap.moved", "source a"), failure("gap.slot-lost", "source a"), true},
 		"a recovery of another stream":    {failure(RecoveryRunning, "source b"), failure("gap.moved", "source a"), false},
 		"a rejection hides dead services": {failure(DatabaseRejected, subjectDatabase), failure(ServiceDead, "service relay"), true},

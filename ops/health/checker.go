@@ -169,6 +169,10 @@ func (p *probe) runCheck(ctx context.Context, k check) result {
 		p.result.Detail = skip.reason
 		return p.result
 	}
+	if code := sqlState(err); p.source == nil && (code == diskFull || code == tooManyConnections) { // no fault of this check
+		p.report(DatabaseFinding(err))
+		return p.result
+	}
 	fix := suggest.Fix{Note: "fix that error; the check runs again each time"}
 	if lacksAccess(err) {
 		fix.Note = "give the monitor that access and start it, or give it to this command"
@@ -210,9 +214,6 @@ func unconfigured(reason string) error { return &skipError{reason: reason, uncon
 
 // unresolvedError means that this process cannot resolve the connection string of a source.
 type unresolvedError struct{ error }
-
-// insufficientPrivilege is PostgreSQL's error code for a denied permission.
-const insufficientPrivilege = "42501"
 
 // lacksAccess reports whether a process with other settings or credentials might not get err.
 func lacksAccess(err error) bool {

@@ -22,6 +22,8 @@ import (
 const (
 	DatabaseUnreachable inspect.Code = "database.unreachable"
 	DatabaseUnmigrated  inspect.Code = "database.unmigrated"
+	DatabaseUnwritable  inspect.Code = "database.unwritable"
+	DatabaseLocked      inspect.Code = "database.locked"
 	DatabaseRejected    inspect.Code = "database.rejected"
 	RecoveryUnfinished  inspect.Code = "recovery.unfinished"
 	DatabaseSetting     inspect.Code = "database.setting"

@@ -11,8 +11,8 @@
 // have, such as the credentials of a source's database. The monitor's [Watcher] publishes their
 // results in its heartbeat, and a process without that access uses those.
 //
-// Checks only read, except that the monitor stores the gaps that it finds. They make
-// catalog queries and metadata requests, and never scan finished sagas.
+// Checks only read, except that the monitor stores the gaps that it finds, and that one check tries a
+// write and rolls it back. They make catalog queries and metadata requests, and never scan finished sagas.
 //
 // # Adding a check
 //

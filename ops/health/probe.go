@@ -41,6 +41,8 @@ type round struct {
 	recovering []string
 	// recoveringManually holds those of them that an operator is recovering.
 	recoveringManually []string
+	// lockErr is the result of [pgsession.CheckLocks].
+	lockErr error
 
 	// These read on their first call.
 	pingKafka func() error
@@ -61,7 +63,7 @@ func newRound(ctx context.Context, c *Checker) *round {
 	r.rejection = once(ctx, r.readStoppage)
 	r.coverage = once(ctx, func(ctx context.Context) ([]audit.Coverage, error) { return audit.ReadCoverage(ctx, r.Pool) })
 	r.work = once(ctx, func(ctx context.Context) (inspect.Work, error) { return inspect.ReadWork(ctx, r.StatusConfig) })
-	if err := r.load(ctx); err != nil {
+	if err := pgsession.ReadUnlessLocked(ctx, r.DSN, r.load); err != nil {
 		failure := DatabaseFinding(err)
 		r.failure = &failure
 	}
@@ -83,6 +85,10 @@ func (r *round) load(ctx context.Context) error {
 	defer cancel()
 	if err := r.Pool.QueryRow(ctx, "SELECT clock_timestamp() AT TIME ZONE 'UTC'").Scan(&r.now); err != nil {
 		return auth.ExplainPostgres(err)
+	}
+	r.lockErr = pgsession.CheckLocks(ctx, r.Pool)
+	if locked, ok := errors.AsType[*pgsession.LockedError](r.lockErr); ok && locked.BlocksReads {
+		return locked
 	}
 	missing, err := pgsession.MissingTables(ctx, r.Pool, []string{cdc.OwnOutbox})
 	if err != nil {
@@ -124,7 +130,12 @@ func (r *round) load(ctx context.Context) error {
 func DatabaseFinding(err error) inspect.Finding {
 	f := inspect.Finding{Subject: subjectDatabase, Severity: inspect.Error}
 	pending, isPending := errors.AsType[*migrate.PendingError](err)
+	locked, isLocked := errors.AsType[*pgsession.LockedError](err)
 	switch {
+	case isLocked:
+		f.Code = DatabaseLocked
+		f.Message = locked.Error()
+		f.Fix = unlockFix(locked)
 	case isPending:
 		f.Code = DatabaseUnmigrated
 		f.Message = fmt.Sprintf("the schema is at version %d, but this release requires version %d", pending.Have, pending.Want)
@@ -137,6 +148,7 @@ func DatabaseFinding(err error) inspect.Finding {
 		f.Code = DatabaseUnreachable
 		f.Message = "Ebb's database cannot be read: " + oneLine(err)
 		f.Fix.Note = "start PostgreSQL, or correct `--dsn` or `EBB_DSN`; services resume automatically"
+		f = withServerCause(f, err)
 	}
 	return f
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -53,65 +51,6 @@ func (f *healthFixture) addIdentity(number int, timelinesAgo int64) {
 	f.exec(`INSERT INTO ebb.database_identities (number, token, system_id, timeline, oids, kafka, finished_at)
 		VALUES ($1, gen_random_uuid(), $2, $3, $4, gen_random_uuid(), now())`,
 		number, server.SystemID, server.Timeline-timelinesAgo, server.Database)
-}
-
-func TestStatus_NamesReadOnlyDatabase(t *testing.T) {
-	t.Parallel()
-	f := newHealthFixture(t)
-	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', 'consumer', 'a', 1, now() - interval '1 min')")
-	f.exec("ALTER DATABASE " + pgx.Identifier{f.Pool.Config().ConnConfig.Database}.Sanitize() + " SET default_transaction_read_only = on")
-	f.Pool.Reset()
-	s := f.status()
-	require.Equal(t, "Database rejects writes", s.Summary().Title)
-	require.Equal(t, health.Indicator{Text: "Database rejects writes", Tone: health.Bad}, s.Indicators[0])
-	require.Empty(t, withCode(s.Findings, health.ServiceDead))
-
-	f.exec(s.Findings[0].Fix.SQL)
-	f.Pool.Reset()
-	f.exec(resetIn(f.requireFinding(health.DatabaseReadOnly))) // pasting the fix has not removed what may be a fence
-	f.Pool.Reset()
-	require.Empty(t, f.problems(health.DatabaseReadOnly))
-	require.NotEmpty(t, f.problems(health.ServiceDead))
-}
-
-// resetIn returns the statements in the note of a finding about a read-only database.
-func resetIn(f inspect.Finding) string {
-	return regexp.MustCompile("BEGIN .* COMMIT;").FindString(f.Fix.Note)
-}
-
-func TestStatus_NamesReadOnlyRoleOfServices(t *testing.T) {
-	t.Parallel()
-	f := newHealthFixture(t)
-	cfg := f.Pool.Config().ConnConfig
-	cfg.User = testkit.Name(t, "services")
-	cfg.Password = "secret"
-	cfg.RuntimeParams["application_name"] = "ebb-health a"
-	f.exec("CREATE ROLE " + cfg.User + " LOGIN PASSWORD 'secret'")
-	defer f.exec("DROP ROLE " + cfg.User)
-	conn, err := pgx.ConnectConfig(t.Context(), cfg)
-	require.NoError(t, err)
-	defer conn.Close(t.Context())
-	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', 'consumer', 'a', 1, now() - interval '1 min')")
-	require.Empty(t, f.problems(health.DatabaseReadOnly), "it is frozen")
-
-	f.exec("ALTER ROLE " + cfg.User + " SET default_transaction_read_only = on")
-	found := f.requireFinding(health.DatabaseReadOnly)
-	require.Contains(t, found.Message, "ROLE "+cfg.User)
-	require.Empty(t, f.problems(health.ServiceDead))
-
-	f.exec(resetIn(found))
-	require.Empty(t, f.problems(health.DatabaseReadOnly))
-}
-
-func TestStatus_IgnoresReadOnlyRoleOfOperator(t *testing.T) {
-	t.Parallel()
-	f := newHealthFixture(t)
-	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', 'consumer', 'a', 1, now() - interval '1 min')")
-	database := pgx.Identifier{f.Pool.Config().ConnConfig.Database}.Sanitize()
-	f.exec("ALTER ROLE SESSION_USER IN DATABASE " + database + " SET default_transaction_read_only = on")
-	f.Pool.Reset()
-	require.Empty(t, f.problems(health.DatabaseReadOnly))
-	require.NotEmpty(t, f.problems(health.ServiceDead))
 }
 
 func rejectAsMoved(context.Context) error {

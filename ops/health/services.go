@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -25,9 +26,13 @@ const (
 // have no process.
 func checkServices(ctx context.Context, p *probe) error {
 	ready := 0
+	unresponsive := slices.DeleteFunc(slices.Clone(p.instances), func(in heartbeat.Instance) bool { return !isUnresponsive(in) })
 	for _, in := range p.instances {
 		in = p.withoutStreamFailures(in)
 		f, unhealthy := instanceFinding(in)
+		if isUnresponsive(in) && len(unresponsive) > 1 {
+			f = sharedSilenceFinding(unresponsive) // it is shown once, and counted for each process
+		}
 		if p.isStarting(in) {
 			f.Code = ServiceStarting
 		}
@@ -67,9 +72,9 @@ func instanceFinding(in heartbeat.Instance) (f inspect.Finding, unhealthy bool) 
 	switch {
 	case in.ExitError != "":
 		f.Message = fmt.Sprintf("%s exited at %s: %s", name, formatTime(in.SeenAt), in.ExitError)
-	case in.Silent && in.Connected:
+	case isUnresponsive(in):
 		f.Message = name + " is not responding: no heartbeat since " + formatTime(in.SeenAt)
-		f.Fix = suggest.Fix{Note: "restart it"}
+		f.Fix = suggest.Fix{Note: "fix the error in its log; if there is none, it is frozen, so restart it"}
 	case in.Silent:
 		f.Message = name + " has died or cannot reach the database: no heartbeat since " + formatTime(in.SeenAt)
 	case len(in.Failures) > 0:
@@ -77,6 +82,26 @@ func instanceFinding(in heartbeat.Instance) (f inspect.Finding, unhealthy bool) 
 		f.Message = name + " is not ready: " + strings.Join(in.Failures, "; ")
 	}
 	return f, f.Message != ""
+}
+
+// isUnresponsive reports whether a process is frozen or cannot write its heartbeats. A dead one has no session.
+func isUnresponsive(in heartbeat.Instance) bool { return in.Silent && in.Connected }
+
+// sharedSilenceFinding describes several unresponsive processes, which are unlikely to have frozen independently.
+// checkWrites finds their common cause, unless it concerns a role that this process does not use.
+func sharedSilenceFinding(instances []heartbeat.Instance) inspect.Finding {
+	var programs []string
+	for _, in := range instances {
+		programs = append(programs, heartbeat.Program(in.Service))
+	}
+	return inspect.Finding{
+		Code:     ServiceDead,
+		Since:    instances[0].SeenAt,
+		Headline: wording.Headline{Title: "Heartbeats stopped", Detail: "Several processes are connected to the database, but write nothing"},
+		Message:  "no heartbeat from " + wording.List(slices.Compact(programs)),
+		Fix: suggest.Fix{Note: "read their logs, or run `ebb status` with their `EBB_DSN` to test their role; " +
+			"if neither shows an error, they are frozen, so restart them"},
+	}
 }
 
 // startFix returns the fix that starts a service.

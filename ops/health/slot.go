@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
@@ -51,7 +52,7 @@ func checkSlot(ctx context.Context, p *probe) error {
 	}
 	slot := a.Slot
 	p.summarize("slot %s", describeSlot(slot))
-	p.result.Stream = p.streamOf(slot)
+	p.result.Stream = streamOf(slot)
 	if p.source != nil && !a.Publication.TableExists {
 		return nil // checkTable reports it
 	}
@@ -69,7 +70,7 @@ func checkSlot(ctx context.Context, p *probe) error {
 	return nil
 }
 
-func (p *probe) streamOf(slot cdc.Slot) *Stream {
+func streamOf(slot cdc.Slot) *Stream {
 	stream := &Stream{Slot: slot.Name}
 	if !slot.Usable() {
 		return stream
@@ -77,7 +78,7 @@ func (p *probe) streamOf(slot cdc.Slot) *Stream {
 	stream.LagBytes = new(slot.LagBytes())
 	switch {
 	case !slot.Active():
-	case p.hasRelay():
+	case slot.Application == relay.ApplicationName:
 		stream.Reader = "Ebb's relay"
 	default:
 		stream.Reader = "Debezium"

@@ -44,9 +44,11 @@ func checkTable(ctx context.Context, p *probe) error {
 	db, err := p.database(ctx)
 	if p.connErr != nil {
 		p.summarize("database unreachable")
-		start := suggest.Fix{Note: "start the server or correct " + p.source.Outbox.Database + "; streaming resumes automatically"}
-		p.fail(SourceUnreachable, start,
-			"its database is unreachable: %s", oneLine(p.connErr))
+		fix := suggest.Fix{Note: "start the server or correct " + p.source.Outbox.Database + "; streaming resumes automatically"}
+		if sqlState(p.connErr) != "" {
+			fix = serverErrorFix
+		}
+		p.fail(SourceUnreachable, fix, "its database is unreachable: %s", oneLine(p.connErr))
 		return nil
 	}
 	if err != nil {

@@ -74,8 +74,11 @@ func (s Status) Summary() Summary {
 
 // stopsEverything reports whether f keeps all services from working.
 func stopsEverything(f inspect.Finding) bool {
-	return f.Subject == subjectDatabase &&
-		slices.Contains([]inspect.Code{DatabaseReadOnly, DatabaseRejected, RecoveryUnfinished, RecoveryRunning}, f.Code)
+	switch f.Code {
+	case DatabaseUnreachable, DatabaseUnwritable, DatabaseLocked, DatabaseRejected, RecoveryUnfinished, RecoveryRunning:
+		return f.Subject == subjectDatabase
+	}
+	return false
 }
 
 // joinSentences makes a sentence of each clause that is not empty.

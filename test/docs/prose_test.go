@@ -48,9 +48,6 @@ var proseExemptions = map[string][]string{
 		"ops/inspect/audit.go:MaskSelection",   // a customer's ID, after its label
 		"store/sagastore/erase.go:QueueEraseMentions",
 	},
-	"the value is a code that contains a space": {
-		"ops/health/readonly.go:checkWritable", // pg_settings.source
-	},
 }
 
 // A decision that depends on a sentence changes when someone rewords the sentence, and no compiler notices.

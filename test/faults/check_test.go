@@ -165,7 +165,7 @@ func (f finding) names(m mismatch) bool {
 	}
 	const rounding = time.Second
 	switch {
-	case f.Code == "database.rejected" || f.Code == "recovery.unfinished" || f.Code == "database.read-only":
+	case f.Code == "database.rejected" || f.Code == "recovery.unfinished" || f.Code == "database.unwritable":
 		return true // nothing is delivered or trusted
 	case f.Code == "events.missed" && f.Subject == "source booking":
 		return first.Before(f.Since) // when the source was added again

@@ -318,7 +318,7 @@ func routeRowsToChildTable(in *installation) func() {
 }
 
 // makeReadOnly does to Ebb's database what some providers do when its disk is full.
-// Only the operator can know that the disk has room again, and then runs the statement in the note.
+// Only the operator can know that the disk has room again, and then turns the setting off.
 func makeReadOnly(in *installation) func() {
 	in.own.cluster.Exec(in.own.database, `ALTER DATABASE ebb SET default_transaction_read_only = on`,
 		`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()`)
@@ -333,10 +333,10 @@ func makeReadOnly(in *installation) func() {
 		})
 		s := in.readStatus()
 		require.NotEmpty(in.t, s.Findings)
-		require.Equal(in.t, "database.read-only", s.Findings[0].Code)
+		require.Equal(in.t, "database.unwritable", s.Findings[0].Code)
 		require.NotContains(in.t, s.objections(), "service.dead")
 		const reset = "BEGIN READ WRITE; ALTER DATABASE ebb RESET default_transaction_read_only; COMMIT;"
-		require.Contains(in.t, s.Findings[0].Fix.Note, reset)
-		in.own.cluster.Exec(in.own.database, s.Findings[0].Fix.SQL, reset)
+		require.Contains(in.t, s.Findings[0].Fix.Note, "default_transaction_read_only")
+		in.own.cluster.Exec(in.own.database, reset)
 	}
 }

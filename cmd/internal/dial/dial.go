@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/schemas"
@@ -104,7 +105,8 @@ func (d Dialer) Pool(ctx context.Context, conns int32) (*pgxpool.Pool, error) {
 	if err == nil {
 		err = pool.Ping(bounded)
 		if err == nil {
-			err = dbidentity.CheckNamespace(bounded, pool, d.Namespace)
+			checkNamespace := func(ctx context.Context) error { return dbidentity.CheckNamespace(ctx, pool, d.Namespace) }
+			err = pgsession.ReadUnlessLocked(bounded, d.DSN, checkNamespace)
 		}
 		if err == nil {
 			return pool, nil
