@@ -21,14 +21,21 @@ const (
 	insufficientPrivilege = "42501"
 	diskFull              = "53100"
 	tooManyConnections    = "53300"
+	internalError         = "XX000"
 )
 
 // sqlState returns the code of an error that a PostgreSQL server has sent, or "" for any other error.
 func sqlState(err error) string {
-	if sent, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return sent.Code
+	sent, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return ""
 	}
-	return ""
+	// On a full disk, a new session may fail with "could not write init file". PostgreSQL 15 sends that as an
+	// internal error, from these functions of relcache.c.
+	if sent.Code == internalError && (sent.Routine == "write_item" || sent.Routine == "write_relcache_init_file") {
+		return diskFull
+	}
+	return sent.Code
 }
 
 // serverCause is what an error code says about Ebb's database.

@@ -111,6 +111,12 @@ func TestDatabaseFinding_DoesNotSayToStartAServerThatAnswers(t *testing.T) {
 	}
 }
 
+func TestDatabaseFinding_RecognizesAFullDiskAtLogin(t *testing.T) {
+	t.Parallel()
+	refusal := &pgconn.PgError{Code: "XX000", Message: "could not write init file", Routine: "write_item"}
+	require.Equal(t, "Database disk full", health.DatabaseFinding(refusal).Headline.Title)
+}
+
 func TestStatus_NamesTheHolderOfALock(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct{ holder, waiter string }{

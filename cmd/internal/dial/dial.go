@@ -119,7 +119,17 @@ func (d Dialer) Pool(ctx context.Context, conns int32) (*pgxpool.Pool, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	return nil, cmderr.Unreachable(fmt.Errorf("%w%s", auth.ExplainPostgres(err), d.PostgresHint))
+	return nil, cmderr.Unreachable(d.postgresError(err))
+}
+
+// postgresError adds the hint about the address, unless the server has answered with a problem of its own.
+func (d Dialer) postgresError(err error) error {
+	explained := auth.ExplainPostgres(err)
+	answered := cmderr.Is[*pgconn.PgError](err) || cmderr.Is[*pgsession.LockedError](err)
+	if answered && !cmderr.Is[*auth.RejectedError](explained) {
+		return err
+	}
+	return fmt.Errorf("%w%s", explained, d.PostgresHint)
 }
 
 // Registrar opens the saga store for a command that registers files. It fails if services would reject
