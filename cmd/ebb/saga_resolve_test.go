@@ -176,3 +176,21 @@ func TestSagaResolve_FollowsExportAsInGuide(t *testing.T) {
 		return steps == "1041 SUCCEEDED, 1042 REJECTED, 1043 READY", steps
 	})
 }
+
+func TestSagaCancel_AcceptsLossOfStoppedOperation(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.ingest("crm", schemas.EventOrderCreated, "1", 1)
+	run := func(exit int, command string) string {
+		stdout, _ := requireExit(t, exit, append(strings.Fields(command), "--reason", "test", "--dsn", c.dsn)...)
+		return stdout
+	}
+	const accept = "saga cancel --accept-loss --operation 1 --yes"
+	run(exitOK, "saga cancel 1 --yes")
+	run(exitRejected, accept)
+	run(exitOK, "operation stop 1")
+	run(exitRejected, "operation stop 1")
+	require.Contains(t, run(exitOK, accept), "order/1")
+	require.Contains(t, run(exitOK, accept), "left 0 orders")
+}
