@@ -17,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/kafka/topicread"
-	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -151,20 +150,8 @@ func (w *webhook) delayedLetter(r *kgo.Record, reason string) *sagastore.DeadLet
 
 // decode returns the records that have yet to be sent, and their events. It finishes all others.
 func (w *webhook) decode(ctx context.Context, poll []*kgo.Record) (records []*kgo.Record, events []schemas.SagaEvent, err error) {
-	ids := make([]saga.ID, len(poll))
-	for i, r := range poll {
-		ids[i] = saga.ID(recordID(r))
-	}
-	doubted, err := w.cfg.Store.DoubtedEvents(ctx, ids)
-	if err != nil {
-		return nil, nil, err
-	}
-	for i, r := range poll {
+	for _, r := range poll {
 		if _, finished := w.finished[inbox.PositionOf(r)]; finished {
-			continue
-		}
-		if doubted[ids[i]] {
-			w.finish(r, nil)
 			continue
 		}
 		e, letter, err := w.decodeRecord(ctx, r)

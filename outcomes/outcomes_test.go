@@ -233,25 +233,6 @@ func TestWebhook_SendsHistoryOnlyOnRequest(t *testing.T) {
 	require.ElementsMatch(t, []string{"new COMPLETED 1", "new COMPLETED 1", "old COMPLETED 1"}, to.await(3))
 }
 
-func TestWebhook_SkipsDoubtedOutcomes(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	to := newReceiver(t, 200)
-	b.source("booking", to)
-	b.destination("pay", "booking", "")
-	b.complete("pay", "before")
-	b.complete("pay", "sandbox")
-	b.complete("pay", "after")
-	b.relay()
-	require.NoError(t, b.store.SaveDoubtedEvents(t.Context(), []saga.ID{saga.ID(b.relayed[1])}))
-
-	b.run()
-	testkit.Eventually(t, func() (bool, string) {
-		return b.stream.Committed("ebb.outcomes.booking", "outbox.event.saga", 0) == 3, "offsets are not committed"
-	})
-	require.ElementsMatch(t, []string{"before COMPLETED 1", "after COMPLETED 1"}, to.await(2))
-}
-
 func TestWebhook_ReportsNewResultOfRedo(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

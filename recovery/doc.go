@@ -13,15 +13,14 @@
 //
 //	owner     reject another installation's database, a copy of a running one, or an unknown address (read-only)
 //	look      find lost events, which follow the stored offsets and have unknown IDs (read-only)
-//	foreign   if another database may have written them, require a [ForeignChoice] (read-only)
+//	foreign   if another database may have written them, require Config.ImportForeign (read-only)
 //	keys      require the encryption keys of the lost results, unless their loss is accepted (read-only)
 //	begin     insert a row into ebb.database_identities, which prevents services from starting
 //	stream    recreate a lost slot or topics, and republish missing events (package republish)
 //	ids       advance the completion sequence past the numbers in Kafka
 //	doubt     store the lost period of each source whose topic has lost records too
 //	sagas     store the events that the lost database may have had, without claiming steps; that is all of
-//	          them unless every process has reported (dbidentity.Reach); first hold those that only a doubted
-//	          copy's service may have written
+//	          them unless every process has reported (dbidentity.Reach)
 //	decisions apply journal entries: saga checkpoints, pauses, holds and erasures
 //	          (destination versions are applied before the sagas)
 //	results   resolve steps from their published results; other open steps may have taken effect

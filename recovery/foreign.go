@@ -1,32 +1,18 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/dbidentity"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // A copy that has taken over publishes results like any other database, although it may have called a sandbox. Kafka
-// cannot tell those from the results of a successor, so the operator decides. Results that were doubted once stay in
-// doubt, even if a backup from before that decision is restored.
-
-// ForeignChoice says what a recovery does with the lost results if another database may have written them.
-type ForeignChoice string
-
-const (
-	// ImportForeign restores the results and the journal, as after any other loss.
-	ImportForeign ForeignChoice = "import"
-	// DoubtForeign discards both, so the steps are in doubt and the operator actions are losses. It also holds the
-	// new events that their source's outbox does not confirm.
-	DoubtForeign ForeignChoice = "doubt"
-)
+// cannot tell those from the results of a successor, so the operator decides. A successor's results are imported. A copy's are never
+// repaired: production gets an empty Kafka, and recovers as after the loss of both stores.
 
 // Foreign describes what was published while another database owned Kafka. If this database had also lost commits of its
 // own, they are included.
@@ -36,12 +22,12 @@ type Foreign struct {
 	// From and To are the times of the first and the last lost event. Both are zero if there is none.
 	From time.Time `json:"since,omitzero"`
 	To   time.Time `json:"until,omitzero"`
-	// Calls lists the results of calls, oldest first. It omits those that an earlier recovery has doubted.
+	// Calls lists the results of calls, oldest first.
 	Calls []ForeignCall `json:"calls"`
 	// JournalEntries counts the operator actions and the versions of files.
 	JournalEntries int `json:"journalEntries"`
-	// Choice is empty until the operator has chosen.
-	Choice ForeignChoice `json:"choice,omitempty"`
+	// Import reports whether the operator has chosen to import all of this.
+	Import bool `json:"import"`
 }
 
 // ForeignCall is the published result of a call.
@@ -55,49 +41,30 @@ type ForeignCall struct {
 	Result string `json:"result"`
 }
 
-// ForeignError reports that a recovery needs a [ForeignChoice]. Nothing was changed.
+// ForeignError reports that a recovery cannot continue without Config.ImportForeign. Nothing was changed.
 type ForeignError struct {
 	// Takeover is Config.Takeover, which the next command must repeat.
-	Takeover bool
+	Takeover string
 }
 
 func (e *ForeignError) Error() string {
-	with := func(choice ForeignChoice) suggest.Command {
-		return repeatTakeover(suggest.RecoverForeignResults(string(choice)), e.Takeover)
-	}
-	// Doubt precedes import even if that is likelier, because a wrong import is never noticed.
+	// The copy precedes the import even if that is likelier, because a wrong import is never noticed.
 	choice := suggest.Ask("Was the other database your production, and did all the listed calls go to your real destinations?",
-		suggest.Answer{If: "you are unsure", Note: "look them up there first, because the answer cannot be changed"},
-		with(DoubtForeign).If("it was a copy, or some calls went to a sandbox").
-			WithNote("each call is then looked up, resent if idempotent, or left to you; events that your service's outbox lacks are held, "+
-				"and operator actions are listed as losses"),
-		with(ImportForeign).If("both are true, as when you have restored a backup from before a failover").
-			WithNote("its calls then count as made, and its files and operator actions are restored"),
+		suggest.Answer{If: "you are unsure", Note: "look them up there first, because an import cannot be undone"},
+		suggest.Answer{
+			If:   "it was a copy, or some calls went to a sandbox",
+			Note: `production needs an empty Kafka: follow "Recover after a copy has run" in the guide "Recover from a disaster"`,
+		},
+		suggest.ImportForeignResults().If("both are true, as when you have restored a backup from before a failover").
+			WithNote("its calls then count as made, and its files and operator actions are restored").WithTakeover(e.Takeover),
 		suggest.Answer{If: "the other database is the one to keep", Note: "do not recover this one"})
 	return "Kafka has results that may be those of another database; nothing was changed. " + choice.String()
 }
 
-// repeatTakeover returns the command that follows a run with the given Config.Takeover. A run that has changed nothing
-// has not stored its address, so the next one would be refused without the flag.
-func repeatTakeover(c suggest.Command, takeover bool) suggest.Command {
-	if takeover {
-		return c.WithTakeover()
-	}
-	return c
-}
+// awaitsChoice reports whether the recovery must not begin unless the operator chooses to import foreign results.
+func (r *Report) awaitsChoice() bool { return r.Foreign != nil && !r.Foreign.Import }
 
-// awaitsChoice reports whether the recovery must not begin before the operator has made a [ForeignChoice].
-func (r *Report) awaitsChoice() bool { return r.Foreign != nil && r.Foreign.Choice == "" }
-
-// foreignChoice returns the operator's choice, or "" if there is none.
-func (r *Report) foreignChoice() ForeignChoice {
-	if r.Foreign == nil {
-		return ""
-	}
-	return r.Foreign.Choice
-}
-
-// assessForeign sets Report.Foreign, and discards the lost events that the operator doubts or has doubted before.
+// assessForeign sets Report.Foreign if another database may have written the lost events.
 func (r *Recovery) assessForeign(ctx context.Context, out *Report) error {
 	if out.From.IsZero() {
 		return r.rejectForeignChoice()
@@ -106,35 +73,22 @@ func (r *Recovery) assessForeign(ctx context.Context, out *Report) error {
 	if err != nil {
 		return err
 	}
-	for _, id := range identities {
-		out.discard(id.Doubted)
-		if !id.Doubted.IsZero() {
-			out.doubtedAt = id.Since
-		}
-	}
-	earlier := ForeignChoice(out.state.ForeignResults())
+	chosenEarlier := out.state.ImportsForeign()
 	superseded := used && len(identities) > 0 // an unused database has no history to prefer to Kafka's
-	if !superseded && !out.lacksResultsWithoutRestart() && earlier == "" {
+	if !superseded && !out.lacksResultsWithoutRestart() && !chosenEarlier {
 		return r.rejectForeignChoice()
 	}
-	choice := cmp.Or(r.cfg.ForeignResults, earlier)
-	if earlier != "" && choice != earlier {
-		return fmt.Errorf("%w: the unfinished recovery was started with --foreign-results %s, which cannot be changed", ErrInvalid, earlier)
-	}
-	period := out.lost.period()
+	from, to := out.lost.period()
 	out.Foreign = &Foreign{
-		Identities: identities, From: period.From, To: period.To,
-		Calls: out.lost.calls(), JournalEntries: len(out.lost.journal), Choice: choice,
-	}
-	if choice == DoubtForeign {
-		out.discard(period)
+		Identities: identities, From: from, To: to,
+		Calls: out.lost.calls(), JournalEntries: len(out.lost.journal), Import: r.cfg.ImportForeign || chosenEarlier,
 	}
 	return nil
 }
 
 // rejectForeignChoice returns an error if the operator has answered a question that the recovery does not ask.
 func (r *Recovery) rejectForeignChoice() error {
-	if r.cfg.ForeignResults == "" {
+	if !r.cfg.ImportForeign {
 		return nil
 	}
 	return fmt.Errorf("%w: --foreign-results does not apply, because no other database has used this Kafka cluster", ErrInvalid)
@@ -149,35 +103,27 @@ func (r *Report) lacksResultsWithoutRestart() bool {
 	return !r.state.History.Restarted && r.lost.hasOwnEvents()
 }
 
-// doubtedPeriod returns the period of the events that the operator has just chosen to doubt.
-func (r *Report) doubtedPeriod() dbidentity.Period {
-	if r.foreignChoice() != DoubtForeign {
-		return dbidentity.Period{}
-	}
-	return r.lost.period()
-}
-
 // LostSpan returns the time between the first and the last event that Kafka has and the database lacks.
 func (r *Report) LostSpan() time.Duration {
 	if r.lost == nil {
 		return 0
 	}
-	period := r.lost.period()
-	return period.To.Sub(period.From)
+	from, to := r.lost.period()
+	return to.Sub(from)
 }
 
 // period returns the times of the first and the last event, by the clock of the database that wrote them.
-func (h *history) period() (p dbidentity.Period) {
+func (h *history) period() (from, to time.Time) {
 	for _, e := range h.all {
 		at := e.id.Time().UTC()
-		if p.IsZero() || at.Before(p.From) {
-			p.From = at
+		if from.IsZero() || at.Before(from) {
+			from = at
 		}
-		if at.After(p.To) {
-			p.To = at
+		if at.After(to) {
+			to = at
 		}
 	}
-	return p
+	return from, to
 }
 
 // calls returns the results of steps, oldest first.
@@ -193,49 +139,4 @@ func (h *history) calls() []ForeignCall {
 	}
 	slices.SortFunc(calls, func(a, b ForeignCall) int { return a.Time.Compare(b.Time) })
 	return calls
-}
-
-// unrepeatable lists the entry kinds that no operator can repeat. Ebb writes them by itself, or together with the
-// ActionRecorded entry that says what the operator did.
-var unrepeatable = []sagastore.EntryKind{
-	sagastore.GapChanged, sagastore.SagaCheckpoint, sagastore.HoldChanged, sagastore.DeadLetterClosed, sagastore.HeldEventsDecided,
-}
-
-// discard removes everything that a recovery would believe from the lost events of a period, and lists their operator
-// actions as losses. It keeps the IDs of the sagas, so that their later undos are in doubt too, and their revisions,
-// because services ignore an outcome unless its revision is higher.
-func (r *Report) discard(period dbidentity.Period) {
-	h := r.lost
-	for _, e := range h.all {
-		e.doubted = e.doubted || period.Contains(e.id.Time())
-	}
-	for _, entry := range sagastore.Compact(h.journal) {
-		if h.isDoubted(entry.ID) && !slices.Contains(unrepeatable, entry.Kind) {
-			h.markUnapplied(entry.ID, "it may be another database's, so repeat it if it was yours")
-		}
-	}
-	r.Losses = append(r.Losses, h.takeLosses()...)
-	h.journal = slices.DeleteFunc(h.journal, func(entry sagastore.Entry) bool { return h.isDoubted(entry.ID) })
-	for id, steps := range h.steps {
-		h.steps[id] = slices.DeleteFunc(steps, func(step sagastore.LostStep) bool { return h.isDoubted(step.Event) })
-	}
-	for _, events := range h.sagas {
-		for i, e := range events {
-			if h.isDoubted(e.Event) {
-				events[i].PublishedSaga = saga.PublishedSaga{ID: e.ID, Revision: e.Revision}
-			}
-		}
-	}
-}
-
-func (h *history) isDoubted(event saga.ID) bool { return h.byID[event].doubted }
-
-// doubtedIDs returns the IDs of the discarded events.
-func (h *history) doubtedIDs() (ids []saga.ID) {
-	for _, e := range h.all {
-		if e.doubted {
-			ids = append(ids, e.id)
-		}
-	}
-	return ids
 }

@@ -22,14 +22,14 @@ type MissingKeyError struct {
 	// Source is the source to repair, or "" for Ebb's database.
 	Source string
 	// Takeover is Config.Takeover, which the next command must repeat.
-	Takeover bool
+	Takeover string
 }
 
 func (e *MissingKeyError) Error() string {
 	provide := suggest.Answer{If: "you do", Note: "add it to " + keyring.Env + " for this command and for the monitor, and recover again"}
-	accept := repeatTakeover(suggest.AcceptLoss(e.Source), e.Takeover)
-	giveUp := accept.If("it is lost for good, or you have turned encryption off").
-		WithNote("Ebb can then neither look up nor undo the calls that used it, and any loss that --dry-run lists is accepted too")
+	giveUp := suggest.AcceptLoss(e.Source).If("it is lost for good, or you have turned encryption off").
+		WithNote("Ebb can then neither look up nor undo the calls that used it, and any loss that --dry-run lists is accepted too").
+		WithTakeover(e.Takeover)
 	return fmt.Sprintf("Ebb's data is encrypted with key %s, which this process lacks; nothing was restored. %s",
 		e.KeyID, suggest.Ask("Do you still have that key?", provide, giveUp))
 }

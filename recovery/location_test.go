@@ -41,14 +41,3 @@ func TestLocation_RecoveryOfAHealthySourceStoresTheRestart(t *testing.T) {
 	require.NotZero(t, seen.Location)
 	require.Equal(t, seen.Location, seen.Record.Location)
 }
-
-func TestLocation_PossibleCopyConfirmsNoEvents(t *testing.T) {
-	ctx := t.Context()
-	cfg, _ := restartedSource(t)
-	_, err := cfg.Pool.Exec(ctx, "UPDATE ebb.streams SET address = 'production:5432/trip' WHERE source = 'trip'")
-	require.NoError(t, err)
-
-	r := &Recovery{cfg: cfg}
-	_, err = r.withoutRows(ctx, sourceTopic{source: cfg.Stream.Sources.Get("trip")}, nil)
-	require.ErrorContains(t, err, "may be a copy")
-}

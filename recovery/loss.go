@@ -25,16 +25,16 @@ type LossError struct {
 	// Unproven is true if there is no evidence either way that the database lost commits.
 	Unproven bool
 	// Takeover is Config.Takeover, which the next command must repeat.
-	Takeover bool
+	Takeover string
 }
 
 func (e *LossError) Error() string {
 	const layout = time.DateTime + "Z"
 	choice := suggest.Ask("Have you reconciled that period with your external systems?",
-		suggest.Answer{If: "you have not", Note: "do that first"}, repeatTakeover(suggest.AcceptLoss(""), e.Takeover).If("you have"))
+		suggest.Answer{If: "you have not", Note: "do that first"}, suggest.AcceptLoss("").If("you have").WithTakeover(e.Takeover))
 	if e.Unproven {
-		nothingLost := repeatTakeover(suggest.RecoverNothingLost(), e.Takeover)
-		choice.Answers = append(choice.Answers, nothingLost.If("you are certain that the database has every commit"))
+		nothingLost := suggest.RecoverNothingLost().If("you are certain that the database has every commit")
+		choice.Answers = append(choice.Answers, nothingLost.WithTakeover(e.Takeover))
 	}
 	return fmt.Sprintf("cannot account for all events between %s and %s; services remain stopped. %s",
 		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout), choice)

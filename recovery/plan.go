@@ -68,7 +68,7 @@ type Plan struct {
 // that will apply the plan must hold the [Lock] of Ebb's database already.
 //
 // It returns a [*dbidentity.RejectedError] if the recovery would take Kafka away from another installation, a
-// running copy or another address, unless Config.Takeover is set. It may also return ErrInvalid or ErrContradicted.
+// running copy or another address, unless Config.Takeover names it. It may also return ErrInvalid or ErrContradicted.
 func (r *Recovery) Plan(ctx context.Context) (*Plan, error) {
 	cfg := r.cfg
 	if err := cfg.validate(cfg.Stream.SourceSpecs()); err != nil {

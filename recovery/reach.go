@@ -11,12 +11,9 @@ import (
 )
 
 // restoreSagas stores the events that the database may have had before its loss, without claiming steps. It leaves
-// the later ones to the consumers, so the events that were written during an outage are not in doubt. It first holds
-// the events that only a doubted copy's service may have written. Afterward, it reads the announced undos.
+// the later ones to the consumers, so the events that were written during an outage are not in doubt.
+// Afterward, it reads the announced undos.
 func (r *Recovery) restoreSagas(ctx context.Context, out *Report, id *dbidentity.Identity) error {
-	if err := r.holdForeignEvents(ctx, out); err != nil {
-		return err
-	}
 	whyUnknown, err := r.ingestReported(ctx, out, id)
 	if err != nil {
 		return err

@@ -40,10 +40,11 @@ type Config struct {
 	InFlight time.Duration
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation,
 	// services are running on another copy, or no service has used this address. Those services stop.
-	Takeover bool
-	// ForeignResults is required if another database has used Kafka, and invalid otherwise. An unfinished
+	// It is the address of the database that it displaces (see [dbidentity.Owner]), or empty for no takeover.
+	Takeover string
+	// ImportForeign is required if another database has used Kafka, and invalid otherwise. An unfinished
 	// recovery remembers it.
-	ForeignResults ForeignChoice
+	ImportForeign bool
 	// Progress, if set, is called at the start of each phase with the number of finished phases.
 	// The count restarts for each source, and total is 0 until it is known that recovery is required.
 	Progress func(done, total int, phase string)
@@ -93,15 +94,13 @@ type Report struct {
 	Changes  *Changes `json:"done,omitempty"`
 
 	// takeover is Config.Takeover, which the next command must repeat.
-	takeover bool
+	takeover string
 
 	state dbidentity.State
 	lost  *history
 	gaps  []string
 	// announcedUndos holds the undos that processes have announced. The phase "sagas" reads them.
 	announcedUndos dbidentity.AnnouncedUndos
-	// doubtedAt is when the last of the lost recoveries that doubted a copy began, or zero.
-	doubtedAt time.Time
 	// damagedTopics lists the topics that have gaps.
 	damagedTopics []string
 	// missingKey is nil unless this process cannot decrypt some of the lost results, or the newest stored event.
@@ -158,15 +157,15 @@ func (r *Recovery) Close() {
 }
 
 // checkOwner returns a [*dbidentity.RejectedError] if recovering this database would take Kafka
-// away from another installation, a running copy or another address, unless Config.Takeover is set.
+// away from another installation, a running copy or another address, unless Config.Takeover names it.
 // Call it before anything else. It changes nothing.
 func (r *Recovery) checkOwner(ctx context.Context) error {
 	state, err := r.identity.Inspect(ctx)
 	if err != nil {
 		return err
 	}
-	if r.cfg.Takeover {
-		return nil
+	if r.cfg.Takeover != "" {
+		return r.identity.CheckTakeover(ctx, state, r.cfg.Takeover)
 	}
 	if state.Rejected != nil && state.Rejected.Code == dbidentity.OtherDatabase {
 		return state.Rejected
@@ -190,7 +189,7 @@ func (r *Recovery) inspect(ctx context.Context) (*Report, error) {
 	if err := r.assessForeign(ctx, out); err != nil {
 		return nil, err
 	}
-	r.assessKeys(out) // doubted results need no key
+	r.assessKeys(out)
 	if err := r.assessEventKey(ctx, out); err != nil {
 		return nil, err
 	}
@@ -215,7 +214,7 @@ func (r *Recovery) compare(ctx context.Context) (*Report, error) {
 		out.Reason = state.Rejected.What
 	case out.lost.hasOwnEvents(): // no service has read them, or the committed offsets are gone
 		out.Reason = "Kafka has events that are missing from this database"
-	case r.cfg.Takeover: // an up-to-date copy is indistinguishable from its original
+	case r.cfg.Takeover != "": // an up-to-date copy is indistinguishable from its original
 		out.Reason = "a takeover was requested"
 	default:
 		return out, nil
@@ -337,7 +336,7 @@ func (r *Recovery) start(ctx context.Context, out *Report, d Decisions) (*Report
 	}
 	plan := dbidentity.Plan{
 		From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Automatic: d.Automatic, Who: d.Who, Reason: d.Reason,
-		ForeignResults: string(out.foreignChoice()), Doubted: out.doubtedPeriod(), Takeover: r.cfg.Takeover,
+		ImportsForeign: out.Foreign != nil, Takeover: r.cfg.Takeover != "",
 	}
 	id, err := r.identity.Begin(ctx, out.state, plan)
 	if err == nil {
@@ -346,7 +345,7 @@ func (r *Recovery) start(ctx context.Context, out *Report, d Decisions) (*Report
 	if err != nil {
 		return out, id, err
 	}
-	if !r.cfg.Takeover {
+	if !plan.Takeover {
 		return out, id, nil
 	}
 	if err := r.identity.WaitForServices(ctx, out.state.Server); err != nil {
@@ -359,7 +358,6 @@ func (r *Recovery) start(ctx context.Context, out *Report, d Decisions) (*Report
 	latest.Reason = out.Reason
 	plan.From = latest.From
 	plan.Gaps = latest.gaps
-	plan.Doubted = latest.doubtedPeriod()
 	id, err = r.identity.Begin(ctx, latest.state, plan)
 	return latest, id, err
 }
@@ -374,10 +372,6 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 		}
 		out.Accepted = true
 		accepted = map[string]any{"by": d.Who, "reason": d.Reason, "losses": out.Losses}
-	}
-	// Before Finish, so that no webhook sends the discarded outcomes, and no later run takes the results for its own.
-	if err := r.cfg.Store.SaveDoubtedEvents(ctx, out.lost.doubtedIDs()); err != nil {
-		return err
 	}
 	if err := r.identity.Finish(ctx, *id, accepted); err != nil {
 		return err

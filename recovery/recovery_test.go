@@ -219,6 +219,10 @@ func TestRecovery_RejectsAnotherInstallation(t *testing.T) {
 	for _, flag := range []option{func(*Config) {}, nothingLost, sinceAnHour} {
 		requireRejected(t, other.planError(flag), dbidentity.OtherDatabase)
 	}
+	requireRejected(t, other.planError(func(c *Config) { c.Takeover = "none" }), dbidentity.OtherOwner)
+	address, err := dbidentity.Owner(t.Context(), dbidentity.Config{Env: owner.env})
+	require.NoError(t, err)
+	takeover := func(c *Config) { c.Takeover = address }
 	require.Contains(t, fmt.Sprint(other.previewAll(takeover).Losses), "idempotency keys of another installation")
 	require.NoError(t, owner.verify())
 }

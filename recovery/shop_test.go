@@ -326,7 +326,6 @@ func (s *shop) expireRecords() {
 type option func(*Config)
 
 func nothingLost(c *Config) { c.Stream.NothingLost = true }
-func takeover(c *Config)    { c.Takeover = true }
 func sinceAnHour(c *Config) { c.Stream.Since = time.Now().Add(-time.Hour) }
 
 var acceptLoss = Decisions{AcceptLoss: true, Reason: "reconciled"}

@@ -17,8 +17,6 @@ type lostEvent struct {
 	subject string
 	// unapplied is the reason why the event was not applied, or "".
 	unapplied string
-	// doubted is set if the event may be a copy's; see [Report.discard].
-	doubted bool
 }
 
 // markUnapplied records why an event was not applied.
@@ -42,7 +40,7 @@ func (h *history) takeLosses() []Loss {
 func (h *history) markOrphans(owners map[saga.ID]sagastore.Key) {
 	mark := func(id, event saga.ID) {
 		_, known := owners[id]
-		if !known && !h.isDoubted(event) { // a saga that only a copy had is no loss
+		if !known {
 			h.markUnapplied(event, "the event that started the saga is missing")
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // addLostUndos adds the aggregates to known that have an announced undo which the database lacks, so that their undos
 // are in doubt. The notice of a compensation stands in for its lost request. A redo cannot be restored from its notice,
-// and is a loss. So is a compensation that may be a copy's.
+// and is a loss.
 func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[sagastore.Key]*sagastore.Lost) error {
 	if n := out.announcedUndos.Unreadable; n > 0 {
 		out.addLoss(fmt.Sprintf("Kafka has unreadable notices of undos (%d): "+
@@ -20,28 +20,21 @@ func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[saga
 	if err != nil {
 		return err
 	}
-	// An order must not be refunded because it was canceled in a copy.
-	mayBeOfCopy := out.foreignChoice() == DoubtForeign || !out.doubtedAt.IsZero()
 	for _, u := range undos {
 		if known[u.Aggregate] == nil {
 			known[u.Aggregate] = &sagastore.Lost{Aggregate: u.Aggregate}
 		}
 		lost := known[u.Aggregate]
-		switch {
-		case u.Redo != "":
+		if u.Redo != "" {
 			out.addLoss(fmt.Sprintf("the redo of %s in saga %s of %s %s is lost: its undo and its new call may have been sent",
 				u.Redo, u.Saga, u.Aggregate.Type, u.Aggregate.ID))
-		case !mayBeOfCopy:
-			request := saga.PublishedSaga{
-				ID: saga.ID(u.Saga), Kind: saga.CompensationRequested, Reason: "undone before the data loss",
-				Cause: u.Cause, TimedOut: u.TimedOut, CanceledByOperator: u.CancelLimit == saga.OperatorCancel,
-			}
-			lost.Sagas = append(lost.Sagas, sagastore.LostSaga{PublishedSaga: request})
-		case u.CancelLimit > 0: // a service's cancel is read from its topic again
-		default:
-			out.addLoss(fmt.Sprintf("the compensation of saga %s of %s %s is not restored, although its undos may have been sent: "+
-				"it may be another database's, so repeat it if it was yours", u.Saga, u.Aggregate.Type, u.Aggregate.ID))
+			continue
 		}
+		request := saga.PublishedSaga{
+			ID: saga.ID(u.Saga), Kind: saga.CompensationRequested, Reason: "undone before the data loss",
+			Cause: u.Cause, TimedOut: u.TimedOut, CanceledByOperator: u.CancelLimit == saga.OperatorCancel,
+		}
+		lost.Sagas = append(lost.Sagas, sagastore.LostSaga{PublishedSaga: request})
 	}
 	return nil
 }

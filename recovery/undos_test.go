@@ -171,31 +171,6 @@ func TestUndos_OfACompensatedSagaWithAConflictAreInDoubt(t *testing.T) {
 	require.Equal(t, []string{"1"}, o.query("SELECT aggregate_id FROM ebb.sagas WHERE lost_until IS NOT NULL"))
 }
 
-func TestUndos_CancelOfADoubtedCopyIsNotRestored(t *testing.T) {
-	t.Parallel()
-	o := setupFinishedOrders(t)
-	backup := o.snapshot()
-	o.cancelWithoutStream()
-	o.failOver(backup)
-	out, err := o.r.inspect(t.Context())
-	require.NoError(t, err)
-	out, id, err := o.r.start(t.Context(), out, Decisions{})
-	require.NoError(t, err)
-	out.Changes = &Changes{}
-	out.Foreign = &Foreign{Choice: DoubtForeign}
-	out.announcedUndos, err = o.r.identity.AnnouncedUndos(t.Context())
-	require.NoError(t, err)
-	require.NoError(t, o.r.restoreResults(t.Context(), out, id))
-	requireLosses(t, out, "the compensation of saga "+o.order.ID.String())
-	require.NoError(t, o.r.finish(t.Context(), out, id, Decisions{AcceptLoss: true}))
-
-	o.failOver(o.snapshot())
-	o.recoverFully() // the next recovery does not restore it either
-	require.Equal(t, []string{"COMPLETED", "COMPLETED"}, o.sagaStates())
-	o.cancelBothOrders()
-	require.Equal(t, []string{"undo 1"}, o.inDoubt())
-}
-
 func TestUndos_UnreadableNoticeIsALoss(t *testing.T) {
 	t.Parallel()
 	o := setupFinishedOrders(t)

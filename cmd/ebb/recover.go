@@ -30,8 +30,8 @@ type recoverCmd struct {
 	Backfill    []string      `help:"Also send the rows written before this source was added, or with --source only those since --since. Destinations are called as for new events." placeholder:"SOURCE"`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set. If that source needs no other recovery, accept the loss of the rows written while it was removed." xor:"loss,dry"`
-	Takeover    bool          `help:"Take over Kafka for a database at a new address, or from another installation or a running copy. The other database is fenced off, and its services stop."`
-	Foreign     string        `help:"What to do with the results of another database that has used this Kafka cluster: import them, or doubt them, so that each call is looked up, resent if idempotent, or left to you." name:"foreign-results" placeholder:"CHOICE"`
+	Takeover    string        `help:"Take Kafka over from the database at this address, which is shut out permanently. Its services will stop. Without this flag, the command prints the address if it needs one. Pass none if no database owns Kafka." placeholder:"ADDRESS" nonempty:""`
+	Foreign     string        `help:"Pass import to restore the results of another database that has used this Kafka cluster, so that its calls count as made. Never import those of a copy." name:"foreign-results" placeholder:"CHOICE"`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"${in_flight}"`
 
 	Set map[string]string `help:"Set an option of the connectors that Kafka Connect has lost, as you do with ebb apply." mapsep:"none" placeholder:"OPTION=VALUE"`
@@ -57,7 +57,8 @@ original.
 
 Run it where the services run. After a restore or a restart, it needs --takeover unless a service has used the same
 hosts, ports and database in its DSN, and the same EBB_DEPLOYMENT. If another database has used Kafka in the meantime,
-the command lists its address and calls, and changes nothing until you pass --foreign-results.
+the command lists its address and calls, and changes nothing until you pass --foreign-results import. If that database
+was a copy, follow "Recover after a copy has run" in the guide "Recover from a disaster" instead.
 
 If a source's topic has lost records too, every row that the database does not know starts in doubt, and is listed. That
 applies to the rows written until the recovery.
@@ -108,7 +109,7 @@ func (c *recoverCmd) Run(e *env) error {
 	if c.InFlight <= 0 {
 		return cmderr.Usage(errors.New("--in-flight must be positive"))
 	}
-	if c.Source != "" && c.Takeover {
+	if c.Source != "" && c.Takeover != "" {
 		return cmderr.Usage(errors.New("--takeover applies to Ebb's database and cannot be combined with --source"))
 	}
 	if err := c.validateForeign(); err != nil {
@@ -164,19 +165,19 @@ func (c *recoverCmd) Run(e *env) error {
 		}
 		return reportRecovery(e, c, out, err, c.printSource)
 	}
-	out, err := c.recoverAll(e.ctx, r, decisions)
+	out, err := c.recoverAll(e, r, decisions)
 	return reportRecovery(e, c, out, err, c.print)
 }
 
-func (c *recoverCmd) recoverAll(ctx context.Context, r *recovery.Recovery, d recovery.Decisions) (recovery.Result, error) {
-	plan, err := r.Plan(ctx)
+func (c *recoverCmd) recoverAll(e *env, r *recovery.Recovery, d recovery.Decisions) (recovery.Result, error) {
+	plan, err := r.Plan(e.ctx)
 	if err != nil {
-		return recovery.Result{}, withTakeoverHint(err)
+		return recovery.Result{}, c.withTakeoverHint(e, err)
 	}
 	if c.DryRun {
-		return plan.Preview(ctx)
+		return plan.Preview(e.ctx)
 	}
-	return plan.Apply(ctx, d)
+	return plan.Apply(e.ctx, d)
 }
 
 func (c *recoverCmd) recoverSource(ctx context.Context, r *recovery.Recovery, d recovery.Decisions) (*recovery.StreamResult, error) {
@@ -266,7 +267,7 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 	}
 	cfg = recovery.Config{
 		Env: s.Env, Store: s.Store, Codec: s.Codec,
-		InFlight: c.InFlight, Takeover: c.Takeover, ForeignResults: recovery.ForeignChoice(c.Foreign),
+		InFlight: c.InFlight, Takeover: c.Takeover, ImportForeign: c.Foreign != "",
 		Stream: republish.Config{
 			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: setup.OwnTopics(c.Namespace, c.partitions(), 0),
 			Since: c.Since, Backfill: c.Backfill, NothingLost: c.NothingLost,

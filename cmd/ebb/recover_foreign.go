@@ -5,60 +5,23 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/store/dbidentity"
 )
 
 func (c *recoverCmd) validateForeign() error {
-	choice := recovery.ForeignChoice(c.Foreign)
 	switch {
-	case choice == "":
+	case c.Foreign == "":
 		return nil
-	case choice != recovery.ImportForeign && choice != recovery.DoubtForeign:
-		return fmt.Errorf("--foreign-results must be import or doubt, got %q", c.Foreign)
+	case c.Foreign != "import":
+		return fmt.Errorf("--foreign-results must be import, got %q", c.Foreign)
 	case c.Source != "":
 		return errors.New("--foreign-results applies to Ebb's database and cannot be combined with --source")
 	}
 	return nil
 }
 
-// withTakeoverHint explains when a takeover is right, if err says that the database does not own Kafka.
-func withTakeoverHint(err error) error {
-	rejected, ok := errors.AsType[*dbidentity.RejectedError](err)
-	if !ok {
-		return err
-	}
-	return &explainedError{err, rejected.What + ". Nothing was changed. " + takeoverChoice(rejected).String()}
-}
-
-func takeoverChoice(rejected *dbidentity.RejectedError) suggest.Choice {
-	const question = "Is this the database that production must use?"
-	takeover := suggest.Recover("").WithTakeover().DryRun()
-	const effect = "that previews the takeover, which permanently fences off any other database"
-	if rejected.Code != dbidentity.OtherAddress {
-		return suggest.Ask(question, suggest.Answer{If: "you are unsure", Note: rejected.Fix()},
-			takeover.If("it must replace the other one").WithNote(effect))
-	}
-	return suggest.Ask(question,
-		suggest.Answer{If: "it is a copy", Note: "stop its services, and give it its own Kafka cluster and no access to your destinations"},
-		suggest.Answer{If: "it is, and any service keeps its address", Note: "run this command with that service's EBB_DSN and EBB_DEPLOYMENT"},
-		takeover.If("it has moved for good").WithNote(effect),
-		suggest.RecoverNothingLost().WithTakeover().DryRun().If("it has moved, and you are certain that it has every commit").
-			WithNote("that takeover puts no step in doubt"))
-}
-
-// explainedError replaces the message of an error, and keeps its exit code.
-type explainedError struct {
-	cause   error
-	message string
-}
-
-func (e *explainedError) Error() string { return e.message }
-
-func (e *explainedError) Unwrap() error { return e.cause }
-
-// printForeign prints what the operator needs to choose a value for --foreign-results. f may be nil.
+// printForeign prints what the operator needs to decide on --foreign-results. f may be nil.
 func printForeign(w io.Writer, f *recovery.Foreign) {
 	if f == nil {
 		return
@@ -79,10 +42,6 @@ func printForeign(w io.Writer, f *recovery.Foreign) {
 			escape(call.Destination), call.Result)
 	}
 	printUnlisted(w, "calls; use --json to list all", len(f.Calls)-maxPrintedRows)
-	if f.Choice == recovery.DoubtForeign {
-		fmt.Fprintln(w, "foreign     these are not imported, and no webhook sends their outcomes from now on; "+
-			"check the orders if your service has seen them already")
-	}
 }
 
 func printForeignIdentity(w io.Writer, id dbidentity.ForeignIdentity) {
@@ -96,8 +55,4 @@ func printForeignIdentity(w io.Writer, id dbidentity.ForeignIdentity) {
 	}
 	fmt.Fprintf(w, "foreign     identity %d, created by %s at %s\n", id.Number, creator, formatTime(id.Since))
 	fmt.Fprintf(w, "            it was at %s, %s\n", escape(id.Address), relation)
-	if !id.Doubted.IsZero() {
-		fmt.Fprintf(w, "            it doubted the results from %s to %s, which are not imported in any case\n",
-			formatTime(id.Doubted.From), formatTime(id.Doubted.To))
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ebbline/ebb/internal/migrate"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -40,15 +41,20 @@ func (c *recoverCmd) migrate(e *env) error {
 // setUpEmptyDatabase creates Ebb's tables, but only for a takeover. If Kafka is empty too, nothing would tell the
 // result from a new installation, although the operator may only have forgotten to restore the backup.
 func (c *recoverCmd) setUpEmptyDatabase(e *env) error {
-	if !c.Takeover {
-		choice := suggest.Ask("Do you have a backup?",
-			suggest.Answer{If: "you have one", Note: "restore it, and run this command again"},
-			suggest.Recover("").WithTakeover().If("you must continue without one"))
+	owner, err := c.kafkaOwner(e)
+	if err != nil {
+		return e.dialer(c.connFlags).KafkaError(err)
+	}
+	if c.Takeover == "" {
+		choice := newDatabaseChoice(suggest.Recover(""), owner)
 		return cmderr.Rejected(errors.New("the database is empty. Nothing was changed. " + choice.String()))
+	}
+	if err := dbidentity.CheckDisplaced(c.Takeover, owner); err != nil {
+		return err
 	}
 	if c.DryRun {
 		return errors.New("the database is empty; to preview the takeover, first create its tables with " + suggest.Migrate().Code())
 	}
-	_, err := setup.Migrate(e.ctx, c.DSN, c.Namespace, c.Slot)
+	_, err = setup.Migrate(e.ctx, c.DSN, c.Namespace, c.Slot)
 	return err
 }

@@ -99,7 +99,7 @@ func TestRecover_MigratesOlderBackup(t *testing.T) {
 	require.Contains(t, r.requireRecovery(exitFailed, "--dry-run"), "this release requires version")
 	require.Contains(t, r.requireRecovery(exitFailed, "--source", "order"), "this release requires version")
 	require.Error(t, schema.Check(t.Context(), r.db()))
-	require.Contains(t, r.requireRecovery(exitRejected), "Kafka belongs to installation")
+	require.Regexp(t, "(?s)Kafka belongs to installation.*own Kafka.*--takeover", r.requireRecovery(exitRejected))
 	require.NoError(t, schema.Check(t.Context(), r.db()))
 }
 
@@ -109,10 +109,14 @@ func TestRecover_EmptyDatabaseRequiresTakeover(t *testing.T) {
 	r := newRecoveryFixture(t)
 	r.args[1] = testkit.DB(t)
 	r.args[3] = testkit.Name(t, "slot")
-	require.Contains(t, r.requireRecovery(exitRejected), "the database is empty")
-	require.Contains(t, r.requireRecovery(exitFailed, "--takeover", "--dry-run"), "the database is empty")
+	question := r.requireRecovery(exitRejected)
+	require.Regexp(t, "(?s)the database is empty.*staging.*own Kafka.*EBB_NAMESPACE.*--takeover.*its services will stop", question)
+	owner := testkit.TakeoverAddress(t, question)
+	require.Contains(t, r.requireRecovery(exitRejected, "--takeover", "none"), "Kafka belongs to the database at "+owner)
+	r.requireRecovery(exitUsage, "--takeover", "--accept-loss")
+	require.Contains(t, r.requireRecovery(exitFailed, "--takeover", owner, "--dry-run"), "the database is empty")
 	require.True(t, queryBool(t, r.db(), "SELECT to_regnamespace('ebb') IS NULL"))
-	require.Contains(t, r.requireRecovery(exitOK, "--takeover", "--accept-loss"), "services can be started")
+	require.Contains(t, r.requireRecovery(exitOK, "--takeover", owner, "--accept-loss"), "services can be started")
 }
 
 func TestRecover_ResumesEachSourceThatIsComplete(t *testing.T) {

@@ -93,11 +93,7 @@ func suggestions(text string) map[string][]suggest.Command {
 			suggest.Start("up"), suggest.Start("apply --watch"), suggest.Start("consumer --destination billing"),
 			suggest.Start(heartbeat.RelayBesideDebezium),
 		},
-		"RecoverForeignResults": {suggest.RecoverForeignResults("doubt"), suggest.RecoverForeignResults("import")},
-		"WithTakeover": {
-			suggest.Recover("").WithTakeover().DryRun(), suggest.RecoverForeignResults("doubt").WithTakeover(),
-			suggest.AcceptLoss("").WithTakeover(), suggest.RecoverNothingLost().WithTakeover().DryRun(),
-		},
+		"ImportForeignResults": {suggest.ImportForeignResults()},
 		"DryRun": {
 			suggest.Recover("").DryRun(), suggest.CompensateHeld("billing").DryRun(),
 			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters("").DryRun(),
@@ -196,7 +192,7 @@ func TestSuggestedCommands_AreAllCovered(t *testing.T) {
 					declared = append(declared, n.Name.Name)
 				}
 			case *ast.ValueSpec:
-				if n.Names[0].IsExported() {
+				if n.Names[0].IsExported() && n.Names[0].Name != "NoOwner" { // a flag's value, not a command
 					declared = append(declared, n.Names[0].Name)
 				}
 			}

@@ -74,6 +74,26 @@ func (a Answer) WithNote(note string) Answer {
 	return a
 }
 
+// NoOwner is the value of --takeover if no database owns Kafka.
+const NoOwner = "none"
+
+// WithTakeover makes the answer's recovery displace the database at an address, and adds the consequence to its note. It
+// returns a unchanged if the address is empty. A takeover must never be the first answer.
+func (a Answer) WithTakeover(address string) Answer {
+	if address == "" {
+		return a
+	}
+	a.Args = slices.Concat(a.Args, []string{"--takeover", address})
+	if address == NoOwner {
+		return a
+	}
+	if a.Note != "" {
+		a.Note += "; "
+	}
+	a.Note += "the takeover permanently shuts out the database at " + address + ", and its services will stop"
+	return a
+}
+
 // Command returns the command line of the answer, or "" if it has none.
 func (a Answer) Command() string { return Fix{Args: a.Args}.Command() }
 

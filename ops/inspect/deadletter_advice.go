@@ -45,8 +45,8 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]DeadLetterQuestion{
 		RetryIf: "it is new, and the destinations have no trace of it", DismissIf: eventIsOld,
 	},
 	sagastore.DeadLetterHeld: {
-		Text:    "Is it a new event of your real service?",
-		RetryIf: "it is, and the destinations have no trace of it", DismissIf: eventIsOld + ", or only a copy of the service wrote it",
+		Text:    "Is the event new?",
+		RetryIf: "it is, and the destinations have no trace of it", DismissIf: eventIsOld,
 	},
 	sagastore.DeadLetterDoubtfulCancel: {
 		Text:    "Is the cancel meant for the order that is now in effect?",

@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -18,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Vanished is an event that reached its topic, and whose row the table has lost.
@@ -223,40 +221,8 @@ func (a anchor) exists(ctx context.Context, db pgsession.Database, spec *sources
 	return exists, nil
 }
 
-// doubts holds the digests of the events that a copy of the service may have written, and that no operator has released.
-type doubts map[Identity][][]byte
-
-// includes reports whether e is doubted. If its record does not show the payload, its identity alone decides.
-func (d doubts) includes(e Event) bool {
-	digests := d[e.Identity]
-	if e.Digest == nil || e.NoPayload {
-		return len(digests) > 0
-	}
-	return slices.ContainsFunc(digests, func(digest []byte) bool { return bytes.Equal(digest, e.Digest) })
-}
-
-func (s *stream) readDoubts(ctx context.Context) (doubts, error) {
-	rows, _ := s.Pool.Query(ctx, sagastore.UnreleasedDoubtsSQL, s.source) // ForEachRow returns the error
-	doubted := doubts{}
-	var e Identity
-	var digest []byte
-	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&e.Event), &e.AggregateID, &digest}, func() error {
-		doubted[e] = append(doubted[e], digest)
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read held events: %w", err)
-	}
-	return doubted, nil
-}
-
-// findAbsentRows returns the events from the given record time onward that have no row, and counts the others. It leaves
-// out the doubted events.
+// findAbsentRows returns the events from the given record time onward that have no row, and counts the others.
 func (s *stream) findAbsentRows(ctx context.Context, since time.Time) (absent []Vanished, present int, err error) {
-	doubted, err := s.readDoubts(ctx)
-	if err != nil {
-		return nil, 0, err
-	}
 	events := map[Identity]Vanished{}
 	lookUp := func() error {
 		n := len(events)
@@ -272,7 +238,7 @@ func (s *stream) findAbsentRows(ctx context.Context, since time.Time) (absent []
 		return nil
 	}
 	err = s.readEvents(ctx, s.topics, since, func(e Event, record *kgo.Record) error {
-		if position := s.order.positionOf(e); position != "" && !doubted.includes(e) {
+		if position := s.order.positionOf(e); position != "" {
 			events[e.Identity] = Vanished{ID: e.ID, AggregateID: e.AggregateID, Type: e.Type, RecordTime: record.Timestamp, position: position}
 		}
 		if len(events) < s.BatchSize {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/recovery/audit"
-	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -70,30 +69,6 @@ func TestVerify_FindsReusedID(t *testing.T) {
 	s.exec("UPDATE trips SET aggregateid = 'new' WHERE aggregateid = 'lost'")
 	_, vanished := s.verify()
 	require.Equal(t, []string{"lost"}, vanished)
-}
-
-// The service and its copy both give ID 2 to an event of the same trip.
-func TestVerify_ExcusesOnlyTheEventOfACopy(t *testing.T) {
-	t.Parallel()
-	s := newService(t, serialID)
-	s.deliver("kept")
-	s.exec(`INSERT INTO trips (id, aggregateid, payload) VALUES (2, 'both', '{"by": "copy"}')`)
-	s.publish("both")
-	copied, err := inbox.NewMapping(s.env.Namespace, s.spec, s.cfg.Decoder).Records(t.Context(), s.records("both"))
-	require.NoError(t, err)
-	require.NoError(t, s.store.HoldDoubted(t.Context(), [16]byte{}, copied, "a copy wrote it"))
-	s.exec("DELETE FROM trips WHERE id = 2")
-	v, _ := s.verify()
-	require.True(t, v.Intact(), "%+v", v)
-
-	s.exec(`INSERT INTO trips (id, aggregateid, payload) VALUES (2, 'both', '{"by": "service"}')`)
-	s.publish("both")
-	v, _ = s.verify()
-	require.True(t, v.Intact(), "%+v", v)
-
-	s.exec("DELETE FROM trips WHERE id = 2")
-	_, vanished := s.verify()
-	require.Equal(t, []string{"both"}, vanished)
 }
 
 func TestVerify_ExplainsUnauditableTable(t *testing.T) {

@@ -297,11 +297,6 @@ FROM (
 	) merged
 ) e LEFT JOIN pg_temp.accepted x ON x.key = e.key`
 
-// excuseDoubtedSQL expects no row for an event of source $1 that a copy of the service may have written, unless an operator
-// has released it.
-const excuseDoubtedSQL = `UPDATE pg_temp.events e SET expected = false FROM (` + sagastore.UnreleasedDoubtsSQL + `) h
-WHERE h.event_id = e.event AND h.aggregate_id = e.aggregate_id AND coalesce(h.digest = e.digest, true)`
-
 // matchRowsSQL pairs rows with events of the same identity. If IDs are serial ($1) and the payloads
 // differ, the match is inexact. A record without a value does not show the payload, so its type must match instead.
 //
@@ -330,7 +325,6 @@ func (c *comparison) match(ctx context.Context) error {
 	b.Queue("ANALYZE pg_temp.prior_rows, pg_temp.accepted")
 	b.Queue(fillKeysSQL)
 	b.Queue(mergeSightingsSQL, serial, c.outbox.Start)
-	b.Queue(excuseDoubtedSQL, c.outbox.Spec.Aggregate)
 	b.Queue("TRUNCATE pg_temp.sightings")
 	b.Queue("ANALYZE pg_temp.events")
 	b.Queue(matchRowsSQL, serial)

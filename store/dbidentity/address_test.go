@@ -1,6 +1,7 @@
 package dbidentity_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -126,9 +127,8 @@ func TestForeignIdentities_LastUntilARecoveryFinishes(t *testing.T) {
 	b := setup(t)
 	require.NoError(t, b.startService(inDeployment("production")))
 	b.recoverIn("staging", dbidentity.Plan{Takeover: true})
-	doubted := dbidentity.Period{From: time.Unix(1, 0).UTC(), To: time.Unix(2, 0).UTC()}
 	interrupted, state := b.openRecovery("production")
-	_, err := interrupted.Begin(ctx, state, dbidentity.Plan{Doubted: doubted})
+	_, err := interrupted.Begin(ctx, state, dbidentity.Plan{})
 	require.NoError(t, err)
 	b.recoverIn("production", dbidentity.Plan{Automatic: true})
 	b.exec("DELETE FROM ebb.database_identities WHERE number > 1") // production never had them
@@ -142,13 +142,12 @@ func TestForeignIdentities_LastUntilARecoveryFinishes(t *testing.T) {
 	require.False(t, foreign[0].KnownAddress)
 	require.True(t, foreign[1].KnownAddress)
 	require.True(t, foreign[1].Automatic)
-	require.Equal(t, doubted, foreign[1].Doubted, "a resumed recovery keeps the period")
-	require.Empty(t, state.ForeignResults())
+	require.False(t, state.ImportsForeign())
 
-	id, err := r.Begin(ctx, state, dbidentity.Plan{From: time.Now(), ForeignResults: "doubt"})
+	id, err := r.Begin(ctx, state, dbidentity.Plan{From: time.Now(), ImportsForeign: true})
 	require.NoError(t, err)
 	rerun, state := b.openRecovery("production")
-	require.Equal(t, "doubt", state.ForeignResults())
+	require.True(t, state.ImportsForeign())
 	again, _, err := rerun.ForeignIdentities(ctx)
 	require.NoError(t, err)
 	require.Equal(t, foreign, again)
@@ -157,4 +156,27 @@ func TestForeignIdentities_LastUntilARecoveryFinishes(t *testing.T) {
 	foreign, _, err = r.ForeignIdentities(ctx)
 	require.NoError(t, err)
 	require.Empty(t, foreign)
+}
+
+func TestCheckTakeover_RequiresTheDisplacedAddress(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	check := func(deployment, address string) error {
+		r, state := b.openRecovery(deployment)
+		return r.CheckTakeover(t.Context(), state, address)
+	}
+	require.NoError(t, check("production", "none"))
+	require.ErrorContains(t, check("production", "db:5432/ebb"), "no database owns")
+
+	require.NoError(t, b.startService(inDeployment("production")))
+	_, state := b.openRecovery("production")
+	production := state.Identity.Addresses[0]
+	moved := strings.Replace(production, "deployment production", "deployment moved", 1)
+	require.ErrorContains(t, check("production", "none"), "belongs to the database at "+production)
+	require.ErrorContains(t, check("moved", moved), "belongs to the database at "+production)
+	require.NoError(t, check("moved", production))
+
+	b.recoverIn("moved", dbidentity.Plan{Takeover: true})
+	require.NoError(t, check("moved", production), "the command can be repeated")
+	require.ErrorContains(t, check("staging", production), "belongs to the database at "+moved)
 }

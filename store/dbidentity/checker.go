@@ -293,7 +293,7 @@ func (c *Checker) verifyOrClaim(ctx context.Context) (Server, *Identity, error) 
 		return server, id, err
 	}
 	if known == nil && !c.cfg.ReadOnly {
-		err = c.kafka.publish(ctx, c.conn, *id, c.address(), Period{})
+		err = c.kafka.publish(ctx, c.conn, *id, c.address())
 	}
 	return server, id, err
 }

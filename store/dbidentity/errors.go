@@ -33,6 +33,8 @@ const (
 	// InUse means that services are running on another copy of the database. Only a recovery
 	// reports it.
 	InUse Code = "in use"
+	// OtherOwner means that a takeover does not name the address of Kafka's [Owner]. Only a recovery reports it.
+	OtherOwner Code = "other owner"
 	// Unverifiable means that a topic was lost and the server restarted, so a restore would have
 	// left no evidence.
 	Unverifiable Code = "unverifiable"
@@ -59,8 +61,10 @@ func (e *RejectedError) Fix() string {
 	case Recovered:
 		return "it restarts with the new state"
 	case OtherDatabase:
-		return "check --dsn and --brokers, or restore a backup of that installation: installations that share Kafka need different values " +
-			"of EBB_NAMESPACE"
+		return "check --dsn and --brokers: another environment, such as staging, needs its own Kafka cluster or its own EBB_NAMESPACE; " +
+			"if that installation's database is lost, restore its backup"
+	case OtherOwner:
+		return "check --brokers and --namespace, and run " + suggest.Recover("").DryRun().Code() + " to see whether you need a takeover"
 	case OtherNamespace:
 		return "check --dsn and --namespace (EBB_NAMESPACE); a database and its copies cannot move to another namespace"
 	case OtherAddress:

@@ -20,22 +20,7 @@ type ForeignIdentity struct {
 	// Automatic reports whether the monitor created the identity after a failover.
 	Automatic bool      `json:"automatic"`
 	Since     time.Time `json:"since"`
-	// Doubted covers the events that the identity's recovery has refused to import, or is zero.
-	Doubted Period `json:"doubted,omitzero"`
 }
-
-// Period is a range of event times that includes both ends. The times are those in the events' IDs, so they compare
-// correctly whatever the clocks of other servers say. The zero value is empty.
-type Period struct {
-	From time.Time `json:"since"`
-	To   time.Time `json:"until"`
-}
-
-// IsZero reports whether p is empty.
-func (p Period) IsZero() bool { return p.From.IsZero() }
-
-// Contains reports whether t is in p.
-func (p Period) Contains(t time.Time) bool { return !p.IsZero() && !t.Before(p.From) && !t.After(p.To) }
 
 // ForeignIdentities returns the foreign identities that Kafka knows, oldest first. The result stays the same until a
 // recovery has finished. used is false if no service has ever run on this database, so that every identity is foreign.
@@ -62,7 +47,7 @@ func (r *Recovery) ForeignIdentities(ctx context.Context) (foreign []ForeignIden
 		}
 		id := ForeignIdentity{
 			Number: p.Number, Address: p.Address, KnownAddress: slices.Contains(addresses, p.Address), Automatic: p.Automatic,
-			Since: p.At, Doubted: p.Doubted,
+			Since: p.At,
 		}
 		if i, listed := indexes[p.Token]; listed { // a recovery publishes its identity each time it is resumed
 			foreign[i] = id
@@ -74,10 +59,7 @@ func (r *Recovery) ForeignIdentities(ctx context.Context) (foreign []ForeignIden
 	return foreign, lastFinished > 0, nil
 }
 
-// ForeignResults returns the choice of the unfinished recovery that Begin would continue, or "".
-func (s State) ForeignResults() string {
-	if !s.Unfinished() || s.superseded() {
-		return ""
-	}
-	return s.Identity.ForeignResults
+// ImportsForeign reports whether Begin would continue an unfinished recovery that imports foreign results.
+func (s State) ImportsForeign() bool {
+	return s.Unfinished() && !s.superseded() && s.Identity.ImportsForeign
 }

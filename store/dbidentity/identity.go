@@ -60,8 +60,8 @@ type Identity struct {
 	Automatic bool
 	// Addresses lists the addresses at which services have used the database.
 	Addresses []string
-	// ForeignResults is what the operator chose to do with the results of a [ForeignIdentity], or "".
-	ForeignResults string
+	// ImportsForeign reports whether the operator chose to import the results of another database.
+	ImportsForeign bool
 }
 
 // ReadServer returns the server's identity. It fails on a standby that has not been promoted.
@@ -86,11 +86,11 @@ func ReadServer(ctx context.Context, db pgsession.Database) (s Server, err error
 func ReadIdentity(ctx context.Context, db pgsession.Database) (*Identity, error) {
 	var id Identity
 	err := db.QueryRow(ctx, `SELECT number, token, system_id, timeline, kafka, finished_at IS NOT NULL, lost_from, lost_until,
-			installation, oids, gaps, automatic, addresses, foreign_results
+			installation, oids, gaps, automatic, addresses, imports_foreign
 		FROM ebb.database_identities ORDER BY number DESC LIMIT 1`).
 		Scan(&id.Number, &id.Token, &id.Server.SystemID, &id.Server.Timeline, &id.Kafka, &id.Done,
 			(*zeronull.Timestamptz)(&id.From), (*zeronull.Timestamptz)(&id.Until),
-			&id.Installation, &id.Server.Database, &id.Gaps, &id.Automatic, &id.Addresses, &id.ForeignResults)
+			&id.Installation, &id.Server.Database, &id.Gaps, &id.Automatic, &id.Addresses, &id.ImportsForeign)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}

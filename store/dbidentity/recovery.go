@@ -198,7 +198,7 @@ func (r *Recovery) Lock(ctx context.Context) error {
 	}
 }
 
-// Plan describes the recovery that Begin records. From, Gaps, Automatic and ForeignResults are
+// Plan describes the recovery that Begin records. From, Gaps, Automatic and ImportsForeign are
 // those of the [Identity].
 type Plan struct {
 	From      time.Time
@@ -208,9 +208,7 @@ type Plan struct {
 	InFlight    time.Duration
 	Who, Reason string
 
-	ForeignResults string
-	// Doubted is published with the identity; see [ForeignIdentity].
-	Doubted Period
+	ImportsForeign bool
 	// Takeover makes the address of this process the only stored one.
 	Takeover bool
 }
@@ -239,15 +237,15 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 	}
 	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities AS i
 			(number, token, installation, system_id, timeline, oids, kafka, lost_from, lost_until, gaps, who, reason, automatic,
-			addresses, foreign_results)
+			addresses, imports_foreign)
 		VALUES ($1, gen_random_uuid(), $2::text::uuid, $3, $4, $5, $6::text::uuid, $7, clock_timestamp() + $8::interval, $9, $10, $11, $12,
 			$13, $14)
 		ON CONFLICT (number) DO UPDATE SET system_id = $3, timeline = $4, oids = $5, kafka = excluded.kafka, gaps = $9, automatic = $12,
-			addresses = $13, foreign_results = $14,
+			addresses = $13, imports_foreign = $14,
 			lost_from = least(i.lost_from, $7), lost_until = greatest(i.lost_until, excluded.lost_until)`,
 		number, installation.String(), s.Server.SystemID, s.Server.Timeline, s.Server.Database, topic.String(),
 		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason, p.Automatic,
-		c.addressesAfter(s, p), p.ForeignResults)
+		c.addressesAfter(s, p), p.ImportsForeign)
 	if err != nil {
 		return nil, fmt.Errorf("start recovery: %w", err)
 	}
@@ -255,11 +253,7 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 	if err != nil {
 		return nil, err
 	}
-	doubted := p.Doubted
-	if doubted.IsZero() && s.published != nil && s.published.Token == id.Token { // an earlier run has dealt with those events
-		doubted = s.published.Doubted
-	}
-	if err := c.kafka.publish(ctx, c.conn, *id, c.address(), doubted); err != nil {
+	if err := c.kafka.publish(ctx, c.conn, *id, c.address()); err != nil {
 		return nil, err
 	}
 	return id, r.AcceptTopics(ctx) // the identity now records what was lost

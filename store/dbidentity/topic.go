@@ -28,9 +28,8 @@ type identityRecord struct {
 	At           time.Time `json:"at"`
 	// Address is that of the process that published the record.
 	Address string `json:"address"`
-	// Automatic and Doubted are those of the [ForeignIdentity] that other databases see.
-	Automatic bool   `json:"automatic,omitempty"`
-	Doubted   Period `json:"doubted,omitzero"`
+	// Automatic is that of the [ForeignIdentity] that other databases see.
+	Automatic bool `json:"automatic,omitempty"`
 	// KeySecret lets a recovery derive the same idempotency keys after the database is lost.
 	KeySecret []byte `json:"keySecret"`
 }
@@ -95,24 +94,28 @@ func (k *kafka) latest(ctx context.Context) (*identityRecord, error) {
 	if err != nil {
 		return nil, err
 	}
+	return latestOf(published), nil
+}
+
+func latestOf(published []identityRecord) *identityRecord {
 	var out *identityRecord
 	for _, p := range published {
 		if out == nil || p.Number >= out.Number {
 			out = &p
 		}
 	}
-	return out, nil
+	return out
 }
 
 // publish writes id to the topic, with the key secret of db.
-func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity, address string, doubted Period) error {
+func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity, address string) error {
 	var secret []byte
 	if err := db.QueryRow(ctx, "SELECT secret FROM ebb.key_secret").Scan(&secret); err != nil {
 		return fmt.Errorf("read ebb.key_secret: %w", err)
 	}
 	value, err := json.Marshal(identityRecord{
 		Number: id.Number, Token: id.Token, Installation: id.Installation, SystemID: id.Server.SystemID, Timeline: id.Server.Timeline,
-		At: time.Now().UTC(), Address: address, Automatic: id.Automatic, Doubted: doubted, KeySecret: secret,
+		At: time.Now().UTC(), Address: address, Automatic: id.Automatic, KeySecret: secret,
 	})
 	if err != nil {
 		return err

@@ -52,9 +52,6 @@ type HeldEvent struct {
 	OccurredAt time.Time
 	// Reason is why a recovery held the event. It is empty if the event only waits behind such events.
 	Reason string
-	// Doubted is set if a copy of the service may have written the event. Its order is not in question, because it was
-	// streamed like any other.
-	Doubted bool
 	// MayBeOvertaken is set if the event has no version, and a release may apply it after an event that was
 	// committed later. For example, a change that is released after its cancel stays charged.
 	MayBeOvertaken bool
@@ -73,13 +70,8 @@ func NeedDecision(events []HeldEvent) []HeldEvent {
 // OrderKnown reports whether an aggregate's held events are known to be in the order of their commits, both among
 // themselves and after its other events. Only versions show that. A time or a transaction ID does not: a transaction
 // that begins first has the earlier now() and may have the lower ID, but it can still commit last.
-//
-// Doubted events need no versions, because their records are in order.
 func OrderKnown(events []HeldEvent) bool {
 	held := NeedDecision(events)
-	if !slices.ContainsFunc(held, func(e HeldEvent) bool { return !e.Doubted }) {
-		return true
-	}
 	for i := 1; i < len(held); i++ {
 		if held[i-1].Version == 0 || held[i].Version <= held[i-1].Version {
 			return false
@@ -140,7 +132,7 @@ func (h heldRow) followsUnread(subs []Subscription, offsets map[string]map[topic
 func readHeld(ctx context.Context, db pgsession.Database, condition string, args ...any) ([]heldRow, error) {
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT id, aggregate_type, aggregate_id, event_id, digest, topic, published_id, type, version, occurred_at,
-			topic_id, partition, record_offset, reason, doubted, resolution, content, encrypted, `+followsReadSQL+`, restores.*
+			topic_id, partition, record_offset, reason, resolution, content, encrypted, `+followsReadSQL+`, restores.*
 		FROM ebb.held_events h, LATERAL (SELECT min(lost_from), max(lost_until) FROM ebb.database_identities
 			WHERE lost_from IS NOT NULL AND finished_at >= h.held_at) AS restores
 		WHERE `+condition+` ORDER BY aggregate_type, aggregate_id, `+heldOrder, args...)
@@ -149,7 +141,7 @@ func readHeld(ctx context.Context, db pgsession.Database, condition string, args
 		var digest []byte
 		var occurredAt, from, until pgtype.Timestamptz
 		err := row.Scan(&h.DeadLetter, &h.Aggregate.Type, &h.Aggregate.ID, (*[16]byte)(&h.Event), &digest, &h.Topic, &h.PublishedID, &h.Type,
-			&h.Version, &occurredAt, &h.topicID, &h.partition, &h.offset, &h.Reason, &h.Doubted, &h.resolution, &h.content, &h.encrypted,
+			&h.Version, &occurredAt, &h.topicID, &h.partition, &h.offset, &h.Reason, &h.resolution, &h.content, &h.encrypted,
 			&h.followsRead, &from, &until)
 		copy(h.Digest[:], digest)
 		h.OccurredAt = occurredAt.Time.UTC()
@@ -218,7 +210,7 @@ func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([
 	out := make([]HeldEvent, len(rows))
 	for i, h := range rows {
 		out[i] = h.HeldEvent
-		out[i].MayBeOvertaken = h.Version == 0 && !h.Doubted && (h.followsRead || h.followsUnread(subs, offsets))
+		out[i].MayBeOvertaken = h.Version == 0 && (h.followsRead || h.followsUnread(subs, offsets))
 		e, err := s.eventOf(h)
 		if _, lacksKey := errors.AsType[*keyring.KeyError](err); lacksKey { // only a release requires the key
 			continue
@@ -311,11 +303,11 @@ func (u *unitOfWork) saveHeld(ctx context.Context, e *Event) error {
 	}
 	keys := u.store.cfg.Keyring
 	_, err = u.tx.Exec(ctx, `INSERT INTO ebb.held_events (aggregate_type, aggregate_id, event_id, digest, published_id, type, reason,
-			content, encrypted, customer, topic_id, partition, record_offset, topic, version, occurred_at, doubted)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17) ON CONFLICT DO NOTHING`,
+			content, encrypted, customer, topic_id, partition, record_offset, topic, version, occurred_at)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, [16]byte(e.ID), e.digest(), sanitize(e.PublishedID), e.Type, sanitize(e.Origin.HoldReason),
 		encryptEvent(keys, plain, e.ID), !keys.IsZero(), u.store.factsOf(e.Aggregate.Type, e.Body).customer,
-		[16]byte(e.Origin.TopicID), e.Origin.Partition, e.Origin.Offset, e.Origin.Topic, version, zeronull.Timestamptz(e.OccurredAt), e.doubted)
+		[16]byte(e.Origin.TopicID), e.Origin.Partition, e.Origin.Offset, e.Origin.Topic, version, zeronull.Timestamptz(e.OccurredAt))
 	if err != nil {
 		return fmt.Errorf("save held event: %w", err)
 	}

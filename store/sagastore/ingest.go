@@ -72,8 +72,6 @@ type Event struct {
 	redriven bool
 	// lost is the period in which the event may have been sent without a record, if any.
 	lost saga.LostPeriod
-	// doubted is set for an event that [Store.HoldDoubted] holds.
-	doubted bool
 	// heldAt is the record of a released event, whose Origin may now be that of another.
 	heldAt Origin
 	// unmentioned is set, along with redriven, if no file in effect for the record mentioned the event's type.

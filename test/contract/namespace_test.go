@@ -42,7 +42,8 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	restored.runWithConnect("admin", "connector", "stop", "--source", "order")
 	restored.restore(t)
 	restored.NewService("compensator").Rejection()
-	require.Contains(t, restored.Run(harness.ExitRejected, "recover", "--takeover", "--namespace", other.namespace), "belongs to namespace")
+	require.Contains(t, restored.Run(harness.ExitRejected, "recover", "--takeover=none", "--namespace", other.namespace),
+		"belongs to namespace")
 	other.confirm("during the outage")
 
 	// Kafka protects groups that have members, so the recovery runs while the other services are down.

@@ -65,7 +65,8 @@ func TestKeys_SurviveLossOfDatabase(t *testing.T) {
 	s.clearFaults()
 
 	server.migrateAgain()
-	s.exits(harness.ExitFailed, "recover", "--takeover", "--accept-loss", "--in-flight", "1ms", "--reason", "no backup")
+	owner := testkit.TakeoverAddress(t, s.exits(harness.ExitRejected, "recover"))
+	s.exits(harness.ExitFailed, "recover", "--takeover", owner, "--accept-loss", "--in-flight", "1ms", "--reason", "no backup")
 	s.exits(0, "recover", "--source", "order", "--accept-loss") // the sample has lost the order too
 	s.ebb.Restart()
 

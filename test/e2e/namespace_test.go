@@ -114,7 +114,7 @@ func requireOtherNamespacesRejected(t *testing.T, i *harness.Sample, own, foreig
 	t.Helper()
 	for _, command := range []string{
 		"admin migrate", "run consumer", "run relay", "run monitor", "status", "status --all", "admin retention", "apply",
-		"recover --takeover",
+		"recover --takeover none",
 		"apply --connect " + connectURL, "admin connector restart --source order --connect " + connectURL,
 	} {
 		out := i.Run(harness.ExitRejected, append(strings.Fields(command), "--namespace", foreign)...)

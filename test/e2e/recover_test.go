@@ -188,10 +188,11 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		relay := harness.StartService(t, infra, "relay")
 		require.Contains(t, infra.NewService("relay", "--dsn", copied).Rejection(), "ebb recover")
-		require.Contains(t, s.exits(harness.ExitRejected, "recover", "--dsn", copied), "running on another copy")
+		refusal := s.exits(harness.ExitRejected, "recover", "--dsn", copied)
+		require.Contains(t, refusal, "running on another copy")
 		s.exits(0, "recover", "--dry-run") // the original still owns Kafka
 
-		out, code := infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover")
+		out, code := infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover", testkit.TakeoverAddress(t, refusal))
 		require.Equal(t, harness.ExitFailed, code, "the copy of the sample lacks an order: %s", out)
 		require.Contains(t, out, "services can be started")
 		require.Contains(t, out, "1 in "+testkit.TopicSaga)

@@ -261,8 +261,6 @@ func (o *operator) choose(last []string, r harness.Result) []string {
 		return with("--force")
 	case with("connector") != nil: // the recovery has left it stopped
 		return with("connector")
-	case with("--foreign-results") != nil && o.destroyed&sandboxCalls != 0:
-		return with("doubt")
 	case with("--foreign-results") != nil:
 		require.NotZero(o.t, o.destroyed&ownCommits, "Ebb asks about another database, but no backup was restored:\n%s", r.Output())
 		return with("import")
@@ -280,7 +278,7 @@ func (o *operator) choose(last []string, r harness.Result) []string {
 func (o *operator) causedLoss(args []string) bool {
 	const unrecoverableRows = sourceRows | sourceRecords
 	inSource := o.destroyed&sourceCommits != 0 || o.destroyed&unrecoverableRows == unrecoverableRows
-	inEbb := o.destroyed&(ownCommits|sandboxCalls) != 0
+	inEbb := o.destroyed&ownCommits != 0
 	return inSource || inEbb
 }
 
@@ -310,8 +308,7 @@ func (o *operator) reconcile(report string) {
 	}
 }
 
-// releaseHeldEvents retries the held events of each aggregate in the order in which the service wrote them. If a copy has
-// run, it dismisses those that the service did not write.
+// releaseHeldEvents retries the held events of each aggregate in the order in which the service wrote them.
 func (o *operator) releaseHeldEvents(f finding) {
 	o.t.Helper()
 	type heldEvent struct {
@@ -325,22 +322,14 @@ func (o *operator) releaseHeldEvents(f finding) {
 		}
 		require.NoError(o.t, json.Unmarshal([]byte(line), &letter))
 		require.NoError(o.t, json.Unmarshal([]byte(o.run("dlq", "show", letter.ID.String(), "--json").Stdout), &letter))
-		var genuine []heldEvent
-		for _, h := range letter.Held.Events {
-			written := slices.ContainsFunc(o.hotel.events, func(e *event) bool { return e.id == h.EventID })
-			if written {
-				genuine = append(genuine, h)
-				continue
-			}
-			require.NotZero(o.t, o.destroyed&sandboxCalls, "Ebb holds events that the service did not write")
-			o.runAndRecord(o.complete([]string{"dlq", "dismiss", h.ID.String(), "--reason", "TEXT"})...)
-		}
+		held := letter.Held.Events
 		var ids []string
 		for _, e := range o.hotel.events {
-			if i := slices.IndexFunc(genuine, func(h heldEvent) bool { return h.EventID == e.id }); i >= 0 {
-				ids = append(ids, genuine[i].ID.String())
+			if i := slices.IndexFunc(held, func(h heldEvent) bool { return h.EventID == e.id }); i >= 0 {
+				ids = append(ids, held[i].ID.String())
 			}
 		}
+		require.Len(o.t, ids, len(held), "Ebb holds events that the service did not write")
 		if len(ids) > 0 { // otherwise it was released together with an earlier one
 			o.runAndRecord(o.complete(slices.Concat([]string{"dlq", "retry"}, ids, []string{"--reason", "TEXT"}))...)
 		}

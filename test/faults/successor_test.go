@@ -57,46 +57,43 @@ func TestSuccessor_TwoMinutesBehindWaits(t *testing.T) {
 	o.check(o)
 }
 
-func TestSuccessor_ProductionDoubtsAForcedTakeover(t *testing.T) {
-	o := startProduction(t, repairable, sandboxCalls)
+func TestSuccessor_ProductionRecoversFromAForcedTakeover(t *testing.T) {
+	o := startProduction(t, repairable, 0)
 	release := o.stopServices(consumer, compensator, monitor)
 	o.routeTo(o.own.startClone())
 	staging := o.ebb.With("EBB_DEPLOYMENT=staging")
-	staging.Run(0, "recover", "--takeover", "--in-flight", "1ms")
+	staging.Run(0, "recover", "--takeover", o.displacedBy(staging), "--in-flight", "1ms")
 	o.bookAtSandbox(staging)
 	o.routeTo(o.own.cluster)
 	release()
 
 	question := o.requireForeignQuestion("recover", "--accept-loss")
 	require.Contains(t, question, "in deployment staging, which this database's services have never used")
-	o.ebb.With("EBB_FAILPOINTS=recover.sagas=kill@1").Run(-1, "recover", "--foreign-results", "doubt", "--in-flight", "1s")
-	require.Contains(t, o.run("recover", "--foreign-results", "import").Output(), "cannot be changed")
+	o.recoverAfterCopy(o.startEmptyBroker)
 	o.check(o)
 	o.requireNoEarlyOutcome()
 }
 
 // The service's database is cloned too, so the copy publishes events that the real service never wrote.
-func TestSuccessor_ProductionHoldsTheEventsOfACopiedService(t *testing.T) {
+func TestSuccessor_ProductionRecoversFromACopiedService(t *testing.T) {
 	if *debeziumImage != "" {
 		t.Skip("the copy would need a Kafka Connect of its own")
 	}
-	o := startProduction(t, repairable, sandboxCalls)
+	o := startProduction(t, repairable, 0)
 	completed := o.hotel.bookings[0]
 	completed.final = true
 	release := o.stopServices(ebbServices()...)
 	copiedDSN := o.source.startClone().DSN(o.source.database)
 	staging := o.ebb.With("EBB_DSN="+o.own.startClone().DSN(o.own.database), "HOTEL_DSN="+copiedDSN)
-	o.record("%s", staging.Exec("recover", "--takeover", "--accept-loss", "--in-flight", "1ms").Output())
+	o.record("%s", staging.Exec("recover", "--takeover", o.displacedBy(staging), "--accept-loss", "--in-flight", "1ms").Output())
 	staging.Run(0, "recover", "--source", "booking", "--accept-loss")
 	o.testAtSandbox(staging, copiedDSN, completed)
 	o.hotel.takeBookings()
 	release()
 
 	o.requireForeignQuestion("recover")
-	o.ebb.With("EBB_FAILPOINTS=recover.sagas=kill@1").Run(-1, "recover", "--foreign-results", "doubt", "--in-flight", "1s")
-	held := o.runAndRecord("dlq", "list", "--cause", "held", "--json").Stdout
+	o.recoverAfterCopy(o.deleteAllTopics)
 	o.check(o)
-	require.Equal(t, 3, strings.Count(held, "a copy of the service wrote it"), held)
 	o.runAndRecord("recover", "--source", "booking")
 	for _, reference := range testBookings {
 		require.Zero(t, o.api.ledger()[reference].charges, reference)
@@ -105,8 +102,8 @@ func TestSuccessor_ProductionHoldsTheEventsOfACopiedService(t *testing.T) {
 }
 
 // The snapshot needs no recovery, so it publishes under production's own identity.
-func TestSuccessor_ProductionDoubtsASnapshotAtItsAddress(t *testing.T) {
-	o := startProduction(t, repairable, sandboxCalls)
+func TestSuccessor_ProductionRecoversFromASnapshotAtItsAddress(t *testing.T) {
+	o := startProduction(t, repairable, 0)
 	release := o.stopServices(consumer, compensator, monitor)
 	releaseReader := o.stopServices(reader)
 	snapshot := o.own.startSnapshot()
@@ -118,6 +115,7 @@ func TestSuccessor_ProductionDoubtsASnapshotAtItsAddress(t *testing.T) {
 	release()
 
 	require.Contains(t, o.requireForeignQuestion("recover"), "its server has kept running")
+	o.recoverAfterCopy(o.startEmptyBroker)
 	o.check(o)
 	o.requireNoEarlyOutcome()
 }
@@ -245,13 +243,50 @@ func (in *installation) testAtSandbox(copied *harness.Installation, serviceDSN s
 	services.Stop()
 }
 
+// displacedBy returns the address that Ebb tells a copy to pass to --takeover.
+func (in *installation) displacedBy(copied *harness.Installation) string {
+	in.t.Helper()
+	refusal := copied.Run(harness.ExitRejected, "recover", "--dry-run")
+	require.Contains(in.t, refusal, "its services will stop")
+	return testkit.TakeoverAddress(in.t, refusal)
+}
+
+// recoverAfterCopy follows "Recover after a copy has run" in the recovery guide. The copy has stopped already.
+func (in *installation) recoverAfterCopy(emptyKafka func()) {
+	in.t.Helper()
+	release := in.stopServices(ebbServices()...)
+	defer release()
+	require.Contains(in.t, in.runAndRecord("recover", "--dry-run", "--json").Stdout, `"calls":[{`)
+	emptyKafka()
+	in.own.cluster.Stop()
+	in.own.cluster.Start()
+
+	in.waitFor("the recovery does not list the loss", func() string { // Kafka Connect may still be starting
+		report := in.runAndRecord("recover", "--in-flight", "1s").Output()
+		if strings.Contains(report, "`ebb recover --accept-loss`") {
+			return ""
+		}
+		return report
+	})
+	accepted := in.runAndRecord("recover", "--accept-loss", "--in-flight", "1s")
+	require.Zero(in.t, accepted.Code, accepted.Output())
+}
+
+func (in *installation) startEmptyBroker() { in.replaceBroker(in.t.TempDir()) }
+
+func (in *installation) deleteAllTopics() {
+	listed, err := in.kafka.ListTopics(testkit.Context(in.t))
+	require.NoError(in.t, err)
+	in.deleteTopics(listed.Names()...)
+}
+
 // requireForeignQuestion runs a command that must list calls and ask whether to import them. It returns the output.
 func (in *installation) requireForeignQuestion(args ...string) string {
 	in.t.Helper()
 	r := in.runAndRecord(args...)
 	require.Equal(in.t, 1, r.Code, r.Output())
 	require.Regexp(in.t, `CALL .* payment +StepSucceeded`, r.Output())
-	require.Regexp(in.t, "(?s)`ebb recover --foreign-results doubt`.*`ebb recover --foreign-results import`", r.Output())
+	require.Regexp(in.t, "(?s)Recover after a copy has run.*`ebb recover --foreign-results import`", r.Output())
 	return r.Output()
 }
 

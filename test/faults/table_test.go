@@ -40,7 +40,6 @@ const (
 	sourceRecords              // events on their way to the source's topic, or in it
 	sourceDatabase             // it was replaced by that of another environment
 	ownCommits
-	sandboxCalls // calls that a copy of Ebb's database has sent to a sandbox
 )
 
 // table lists the faults.

@@ -422,7 +422,6 @@ CREATE INDEX dead_letters_delayed ON ebb.dead_letters (webhook, key, id) WHERE w
 CREATE INDEX dead_letters_due ON ebb.dead_letters (webhook, retry_at) WHERE webhook <> '' AND resolution = '';
 
 -- Only decisions are journaled: a restore reads the topics again, and the records carry the hold.
--- A doubted event's record does not, so the recovery compares it with the service's outbox again.
 CREATE TABLE ebb.held_events (
 	id             bigint      NOT NULL UNIQUE DEFAULT nextval('ebb.dead_letters_id_seq'), -- it is listed among the dead letters
 	aggregate_type text        NOT NULL,
@@ -434,7 +433,6 @@ CREATE TABLE ebb.held_events (
 	version        bigint      NOT NULL DEFAULT 0, -- zero if the source maps none
 	occurred_at    timestamptz, -- as in ebb.events
 	reason         text        NOT NULL, -- why a recovery held it; empty if it only waits behind such an event
-	doubted        boolean     NOT NULL DEFAULT false, -- a copy of the service may have written it
 	content        bytea, -- the event as JSON; null once decided
 	encrypted      boolean     NOT NULL,
 	customer       text        COLLATE "C", -- as in ebb.events; null once decided
@@ -731,7 +729,7 @@ CREATE TABLE ebb.database_identities (
 	announced_from  bigint NOT NULL DEFAULT 0, -- offset in ebb.database-identity; a process that was announced earlier cannot ingest
 	all_in_doubt    text   NOT NULL DEFAULT '', -- why this recovery put every new event in doubt, if it did
 	addresses       text[] NOT NULL DEFAULT '{}', -- where services have reached this database; only these may admit a new server instance
-	foreign_results text   NOT NULL DEFAULT '' CHECK (foreign_results IN ('', 'import', 'doubt')) -- see ebb recover --foreign-results
+	imports_foreign boolean NOT NULL DEFAULT false -- see ebb recover --foreign-results
 );
 COMMENT ON TABLE ebb.database_identities IS
 	'Server identity of this database: one row for the first start and one per recovery. The highest number is current.';

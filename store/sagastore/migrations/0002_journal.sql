@@ -11,8 +11,7 @@ COMMENT ON TABLE ebb.restored_entries IS 'Journal entries that a recovery has ap
 
 CREATE TABLE ebb.erased_events (
 	id        uuid        PRIMARY KEY,
-	erased_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-	doubted   boolean     NOT NULL DEFAULT false -- a copy of the database may have written it, so no webhook sends it
+	erased_at timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 COMMENT ON TABLE ebb.erased_events IS 'Events that are missing from ebb.outbox on purpose; a recovery does not count them as lost.';
 
