@@ -112,6 +112,11 @@ linters:
           files: ["${base-path}/saga/**", "${base-path}/producer/order/*.go", "!$test"]
           list-mode: strict
           allow: [$gostd, github.com/ebbline/ebb/internal/wording] # wording names the statuses, and is pure too
+        wording-has-no-io:
+          files: ["${base-path}/ops/explain/*.go"]
+          deny:
+            - {pkg: context, desc: package inspect reads the facts}
+            - {pkg: github.com/jackc/pgx, desc: package inspect reads the facts}
         outbox-is-a-leaf:
           files: ["${base-path}/producer/outbox/*.go", "!$test"]
           list-mode: strict

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -13,7 +14,7 @@ import (
 
 // actionForm is an action offered on an aggregate's page.
 type actionForm struct {
-	inspect.AvailableAction
+	explain.AvailableAction
 	ID string // of its form
 	// Heading names the step or event of this action and the following ones in the menu. It is empty if the
 	// page's headline does.
@@ -21,12 +22,12 @@ type actionForm struct {
 }
 
 // Manual reports whether the form asks for a reference to the manual work.
-func (f actionForm) Manual() bool { return f.Action == inspect.Manual }
+func (f actionForm) Manual() bool { return f.Action == explain.Manual }
 
 // Response reports whether the form asks for the destination's response, which is needed to build
 // the undo request.
 func (f actionForm) Response() bool {
-	return f.Direction == saga.Do.String() && (f.Action == inspect.Manual || f.Action == inspect.Happened)
+	return f.Direction == saga.Do.String() && (f.Action == explain.Manual || f.Action == explain.Happened)
 }
 
 // HasFields reports whether the form needs input before its preview.
@@ -76,7 +77,7 @@ func (m actionMenu) Forms() []actionForm {
 
 // newActionMenu returns the actions on an aggregate and its explained sagas.
 func (c *Console) newActionMenu(ctx context.Context, order inspect.Summary, sagas []sagastore.SagaView) (actionMenu, error) {
-	deciding := *inspect.DecidingSaga(sagas)
+	deciding := *explain.DecidingSaga(sagas)
 	rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, deciding.Key())
 	if err != nil {
 		return actionMenu{}, err
@@ -89,7 +90,7 @@ func (c *Console) newActionMenu(ctx context.Context, order inspect.Summary, saga
 	if err != nil {
 		return m, err
 	}
-	recommended := inspect.Recommend(deciding, actions)
+	recommended := explain.Recommend(deciding, actions)
 	for i, v := range sagas {
 		// The first saga can be compensated even after it finishes.
 		if v.ID == deciding.ID || i > 0 && !hasLooseEnd(v) {
@@ -120,28 +121,28 @@ func hasLooseEnd(v sagastore.SagaView) bool {
 }
 
 // actionsOn returns the actions on a saga, except for those that a cancel of its aggregate covers.
-func (c *Console) actionsOn(ctx context.Context, v sagastore.SagaView, cancelable bool) ([]inspect.AvailableAction, error) {
+func (c *Console) actionsOn(ctx context.Context, v sagastore.SagaView, cancelable bool) ([]explain.AvailableAction, error) {
 	actions, err := inspect.AvailableActions(ctx, c.StatusConfig, v.ID)
 	if err != nil && !errors.Is(err, sagastore.ErrNoSaga) {
 		return nil, err
 	}
 	// A saga that needs attention may have a rejection, which only Compensate reports as such.
 	cancelSuffices := cancelable && v.Attention == ""
-	return slices.DeleteFunc(actions, func(a inspect.AvailableAction) bool {
-		return a.Action == inspect.Cancel || a.Action == inspect.Compensate && cancelSuffices
+	return slices.DeleteFunc(actions, func(a explain.AvailableAction) bool {
+		return a.Action == explain.Cancel || a.Action == explain.Compensate && cancelSuffices
 	}), nil
 }
 
 // promote makes the action at an index the primary one, or turns it and its opposite into a question.
 func (m *actionMenu) promote(index int, deciding sagastore.SagaView) {
 	chosen := m.take(index)
-	if chosen.Action != inspect.Happened {
+	if chosen.Action != explain.Happened {
 		m.Primary = chosen
 		return
 	}
-	step := *inspect.DecidingStep(deciding)
+	step := *explain.DecidingStep(deciding)
 	m.Question = &question{Step: step, Yes: chosen}
-	no := slices.IndexFunc(m.Others, func(f actionForm) bool { return f.AppliesTo(deciding, step) && f.Action == inspect.NotHappened })
+	no := slices.IndexFunc(m.Others, func(f actionForm) bool { return f.AppliesTo(deciding, step) && f.Action == explain.NotHappened })
 	if no >= 0 {
 		m.Question.No = m.take(no)
 	}
@@ -149,11 +150,11 @@ func (m *actionMenu) promote(index int, deciding sagastore.SagaView) {
 
 // promoteAlternative sets Alternative, if the primary action has one.
 func (m *actionMenu) promoteAlternative(deciding sagastore.SagaView) {
-	others := make([]inspect.AvailableAction, len(m.Others))
+	others := make([]explain.AvailableAction, len(m.Others))
 	for i, form := range m.Others {
 		others[i] = form.AvailableAction
 	}
-	if i := inspect.Alternative(deciding, others); i >= 0 {
+	if i := explain.Alternative(deciding, others); i >= 0 {
 		m.Alternative = m.take(i)
 	}
 }
@@ -169,7 +170,7 @@ func (m *actionMenu) take(index int) *actionForm {
 func (m *actionMenu) addHeadings(deciding sagastore.SagaView, sagas []sagastore.SagaView) {
 	type subject struct{ saga, destination, direction string }
 	previous := subject{saga: deciding.ID.String()}
-	if step := inspect.DecidingStep(deciding); step != nil {
+	if step := explain.DecidingStep(deciding); step != nil {
 		previous = subject{deciding.ID.String(), step.Dest, step.Dir.String()}
 	}
 	for i := range m.Others {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -14,7 +15,7 @@ import (
 )
 
 // availableActions returns the actions currently allowed for a saga.
-func (c *Console) availableActions(r *http.Request) ([]inspect.AvailableAction, error) {
+func (c *Console) availableActions(r *http.Request) ([]explain.AvailableAction, error) {
 	id, err := saga.ParseID(r.PathValue("sagaId"))
 	if err != nil {
 		return nil, &inputError{err}

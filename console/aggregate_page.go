@@ -8,6 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -28,7 +29,7 @@ type aggregateView struct {
 	Step      *sagastore.StepView
 	Menu      actionMenu
 	SameError *link // to the other aggregates that have the error of Step
-	Effects   inspect.Effects
+	Effects   explain.Effects
 	Labels    map[string]wording.Labels
 	Events    []eventView
 	Omitted   int // events that are not in Events
@@ -38,7 +39,7 @@ type aggregateView struct {
 }
 
 // Noun returns what to call the aggregate, such as "booking".
-func (v aggregateView) Noun() string { return inspect.Noun([]string{v.Aggregate}) }
+func (v aggregateView) Noun() string { return explain.Noun([]string{v.Aggregate}) }
 
 // ListPath and CustomerPath return the lists of the source and of the customer.
 func (v aggregateView) ListPath() string     { return listPath(v.Aggregate, "") }
@@ -68,18 +69,18 @@ func (v aggregateView) Held() bool { return v.Step != nil && v.Step.Code == saga
 
 // Undoing reports whether an undo has been planned for any of the effects.
 func (v aggregateView) Undoing() bool {
-	return len(v.Effects.Undone) > 0 || slices.ContainsFunc(v.Effects.Standing, func(e inspect.Effect) bool { return e.Undo != nil })
+	return len(v.Effects.Undone) > 0 || slices.ContainsFunc(v.Effects.Standing, func(e explain.Effect) bool { return e.Undo != nil })
 }
 
 // effectList is the start of a list of effects.
 type effectList struct {
-	Effects []inspect.Effect
+	Effects []explain.Effect
 	More    int
 	Labels  map[string]wording.Labels
 }
 
 // Listed returns as many of the effects as fit beside the headline.
-func (v aggregateView) Listed(effects []inspect.Effect) effectList {
+func (v aggregateView) Listed(effects []explain.Effect) effectList {
 	n := min(len(effects), maxEffects)
 	return effectList{Effects: effects[:n], More: len(effects) - n, Labels: v.Labels}
 }
@@ -121,9 +122,9 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	}
 	v.Events = timelineOf(events, shown)
 	v.Omitted = len(all) - len(shown)
-	v.Effects = inspect.EffectsOf(all)
-	deciding := *inspect.DecidingSaga(all)
-	v.Step = inspect.DecidingStep(deciding)
+	v.Effects = explain.EffectsOf(all)
+	deciding := *explain.DecidingSaga(all)
+	v.Step = explain.DecidingStep(deciding)
 	v.changeUndone = deciding.State == saga.Compensated
 	v.Labels, err = inspect.LabelsOf(ctx, c.Store)
 	if err != nil {
@@ -144,7 +145,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 // shownSagas returns the latest sagas, along with the first one, the one that the headline is about, and those that lack
 // a call.
 func shownSagas(all []sagastore.SagaView) []sagastore.SagaView {
-	deciding := inspect.DecidingSaga(all).ID
+	deciding := explain.DecidingSaga(all).ID
 	var shown []sagastore.SagaView
 	for i, v := range all {
 		if i == 0 || v.ID == deciding || v.LacksCall() || i >= len(all)-maxSagas {
@@ -184,7 +185,7 @@ func (c *Console) sameErrorLink(ctx context.Context, v sagastore.SagaView) (*lin
 	case others.Number < 1:
 		return nil, nil
 	case others.Number == 1:
-		return &link{Path: list.path(), Text: "1 other " + inspect.Noun(types) + " has this error"}, nil
+		return &link{Path: list.path(), Text: "1 other " + explain.Noun(types) + " has this error"}, nil
 	}
-	return &link{Path: list.path(), Text: others.String() + " other " + inspect.Nouns(types) + " have this error"}, nil
+	return &link{Path: list.path(), Text: others.String() + " other " + explain.Nouns(types) + " have this error"}, nil
 }

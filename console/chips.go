@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/timetext"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 )
@@ -59,13 +60,13 @@ func describeParameter(name string, values []string) (label, value string) {
 	case "id":
 		value = strings.Join(values, ", ")
 	case "ids":
-		value = inspect.Count(len(values), sourcesOf(values))
+		value = explain.Count(len(values), sourcesOf(values))
 	case "code":
 		value = wording.Noun(value)
 	case "direction":
 		value = cmp.Or(map[string]string{"do": "calls", "undo": "undos"}[value], value)
 	case "resolution":
-		value = cmp.Or(resolve.Request{Action: inspect.Action(value)}.Verdict(), value)
+		value = cmp.Or(resolve.Request{Action: explain.Action(value)}.Verdict(), value)
 	}
 	return label, value
 }

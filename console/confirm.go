@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -15,7 +16,7 @@ import (
 // confirmView is the preview of an action on one aggregate, with the form that confirms it.
 type confirmView struct {
 	sagastore.Key
-	Action inspect.AvailableAction
+	Action explain.AvailableAction
 	Table  planTable
 	Submit string     // path that executes the plan
 	Fields url.Values // submitted along with the plan
@@ -23,7 +24,7 @@ type confirmView struct {
 
 // Title returns the page's heading, such as "Retry refund for booking 7".
 func (v confirmView) Title() string {
-	if v.Action.Action == inspect.Cancel {
+	if v.Action.Action == explain.Cancel {
 		return v.Action.Title + " " + v.ID
 	}
 	return v.Action.Title + " for " + v.Table.Noun() + " " + v.ID
@@ -37,7 +38,7 @@ func (v confirmView) Button() string {
 	switch {
 	case titleNamesTransfer && v.Table.Totals[0].Currency != "": // as in "Retry refund of 612.50 EUR"
 		return v.Action.Title + " of " + inspect.DescribeTotals(v.Table.Totals)
-	case transfer != "", v.Action.Action == inspect.Cancel:
+	case transfer != "", v.Action.Action == explain.Cancel:
 		return v.Action.Title + " " + v.Table.Amount()
 	}
 	return v.Action.Title + " (" + v.Table.Noun() + " " + v.Table.Amount() + ")"
@@ -45,7 +46,7 @@ func (v confirmView) Button() string {
 
 // Irreversible reports whether the action undoes the aggregate's steps, or gives one up.
 func (v confirmView) Irreversible() bool {
-	return slices.Contains([]inspect.Action{inspect.Cancel, inspect.Compensate, inspect.Skip}, v.Action.Action)
+	return slices.Contains([]explain.Action{explain.Cancel, explain.Compensate, explain.Skip}, v.Action.Action)
 }
 
 // newConfirmView returns the page that confirms the plan of a decision.
@@ -60,10 +61,10 @@ func (c *Console) newConfirmView(ctx context.Context, d bulk.Decision, plan bulk
 }
 
 // describeDecision returns the available action that a decision stands for.
-func (c *Console) describeDecision(ctx context.Context, d bulk.Decision) (inspect.AvailableAction, error) {
+func (c *Console) describeDecision(ctx context.Context, d bulk.Decision) (explain.AvailableAction, error) {
 	actions, err := inspect.AvailableActions(ctx, c.StatusConfig, d.Saga)
 	if err != nil {
-		return inspect.AvailableAction{}, err
+		return explain.AvailableAction{}, err
 	}
 	for _, a := range actions {
 		if a.Action == d.Action && a.Destination == d.Destination && a.Direction == d.Direction {
@@ -71,7 +72,7 @@ func (c *Console) describeDecision(ctx context.Context, d bulk.Decision) (inspec
 		}
 	}
 	// The page offers no such form, or the saga has changed since the preview.
-	return inspect.AvailableAction{Action: d.Action, Title: "Apply this decision"}, nil
+	return explain.AvailableAction{Action: d.Action, Title: "Apply this decision"}, nil
 }
 
 // cancelPreview previews the cancel of an aggregate.
@@ -95,7 +96,7 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 	if err := plan.Require(); err != nil {
 		return v, err
 	}
-	v.Action = inspect.CancelAction(v.Key)
+	v.Action = explain.CancelAction(v.Key)
 	if plan.AsksForDecision {
 		v.Action.Description = "Ebb undoes nothing yet. You then choose whether to keep or undo the completed steps."
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -91,7 +92,7 @@ type deadLetterView struct {
 }
 
 // Question returns the question that decides between redriving and dismissing the record.
-func (v deadLetterView) Question() inspect.DeadLetterQuestion { return inspect.QuestionAbout(v.Code) }
+func (v deadLetterView) Question() explain.DeadLetterQuestion { return explain.QuestionAbout(v.Code) }
 
 // maxOrderChoices is the most held events that the page lets an operator put in order. The form has one drop-down
 // list for each.
@@ -156,7 +157,7 @@ func (v redriveView) codes() []sagastore.DeadLetterCode {
 // DismissOnly reports whether all of the records are of kinds that can never be redriven.
 func (v redriveView) DismissOnly() bool {
 	questions := v.Questions()
-	canRetry := func(q inspect.DeadLetterQuestion) bool { return q.RetryIf != "" }
+	canRetry := func(q explain.DeadLetterQuestion) bool { return q.RetryIf != "" }
 	return len(questions) > 0 && !slices.ContainsFunc(questions, canRetry)
 }
 
@@ -171,10 +172,10 @@ func (v redriveView) OnlyHeld() bool {
 }
 
 // Questions returns the questions that decide between the page's two buttons.
-func (v redriveView) Questions() []inspect.DeadLetterQuestion {
-	var questions []inspect.DeadLetterQuestion
+func (v redriveView) Questions() []explain.DeadLetterQuestion {
+	var questions []explain.DeadLetterQuestion
 	for _, code := range v.codes() {
-		if q := inspect.QuestionAbout(code); !slices.Contains(questions, q) {
+		if q := explain.QuestionAbout(code); !slices.Contains(questions, q) {
 			questions = append(questions, q)
 		}
 	}

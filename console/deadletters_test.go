@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -24,7 +24,7 @@ func TestDeadLetters_AskBeforeOfferingADecision(t *testing.T) {
 	} {
 		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.dead_letters SET code = $1", code)
 		require.NoError(t, err)
-		q := inspect.QuestionAbout(code)
+		q := explain.QuestionAbout(code)
 		for _, path := range []string{"/deadletters/1", "/deadletters/retry?id=1", "/deadletters/retry"} {
 			page := html.UnescapeString(b.get(path).text)
 			for _, part := range []string{q.Text, q.RetryIf, q.DismissIf} {
@@ -36,7 +36,7 @@ func TestDeadLetters_AskBeforeOfferingADecision(t *testing.T) {
 	require.NotContains(t, b.get("/deadletters/retry?id=1").text, mayDiffer)
 
 	b.hold("changed")
-	require.Contains(t, b.get("/deadletters/retry?cause=held").text, inspect.QuestionAbout(sagastore.DeadLetterHeld).Text)
+	require.Contains(t, b.get("/deadletters/retry?cause=held").text, explain.QuestionAbout(sagastore.DeadLetterHeld).Text)
 }
 
 func TestDeadLetters_OfferNoRedriveOfExpiredOutcome(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -101,7 +102,7 @@ func nodeOf(d inspect.DestinationState, latest map[string]*sagastore.Version) gr
 }
 
 // Title returns the name of the source's list, such as "Bookings".
-func (g graph) Title() string { return wording.Capitalize(inspect.Nouns([]string{g.Source})) }
+func (g graph) Title() string { return wording.Capitalize(explain.Nouns([]string{g.Source})) }
 
 // Typed reports whether the nodes name their event types.
 func (g graph) Typed() bool {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -73,7 +74,7 @@ func (f layoutData) listLink(source string) link {
 	listed := f.Query.Get("source")
 	onList := f.Path == "/aggregates" && (listed == source || listed == "" && len(f.Sidebar.Sources) == 1)
 	return link{
-		Path: list.path(), Text: wording.Capitalize(inspect.Nouns([]string{source})), Icon: "orders", Tallied: true, Tally: tally,
+		Path: list.path(), Text: wording.Capitalize(explain.Nouns([]string{source})), Icon: "orders", Tallied: true, Tally: tally,
 		Current: onList || strings.HasPrefix(f.Path, "/aggregates/"+source+"/"),
 	}
 }

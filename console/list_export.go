@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -36,7 +37,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	nouns := inspect.Nouns([]string{in.Source})
+	nouns := explain.Nouns([]string{in.Source})
 	if len(list) > maxExport {
 		return &inputError{fmt.Errorf("more than %s %s match; narrow the time range to export them", wording.Number(maxExport), nouns)}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/sources"
 )
@@ -86,8 +87,8 @@ func (v listView) types() []string {
 }
 
 // Noun and Nouns return what to call the listed aggregates.
-func (v listView) Noun() string  { return inspect.Noun(v.types()) }
-func (v listView) Nouns() string { return inspect.Nouns(v.types()) }
+func (v listView) Noun() string  { return explain.Noun(v.types()) }
+func (v listView) Nouns() string { return explain.Nouns(v.types()) }
 
 // SpansSources reports whether each row must name its source.
 func (v listView) SpansSources() bool { return len(v.types()) > 1 }

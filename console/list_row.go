@@ -6,6 +6,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -94,7 +95,7 @@ func dotsOf(steps []sagastore.StepView) []dot {
 		if undo := undos[t.Dest]; undo != "" && t.Status != wording.NeedsAction {
 			t.Status = undo
 		}
-		dots = append(dots, dot{markLook(inspect.MarkOf(t)), t.Dest})
+		dots = append(dots, dot{markLook(explain.MarkOf(t)), t.Dest})
 	}
 	return dots
 }

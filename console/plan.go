@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -22,7 +23,7 @@ type selectionInput struct {
 	Selected []string `json:"ids,omitempty"`
 	Rate     int      `json:"rate,omitempty"` // maximum per second; 0 means unlimited
 
-	Resolution      inspect.Action `json:"resolution,omitempty"`
+	Resolution      explain.Action `json:"resolution,omitempty"`
 	Reference       string         `json:"reference,omitempty"`
 	WithoutResponse bool           `json:"withoutResponse,omitempty"`
 }
@@ -41,7 +42,7 @@ func choices(source string) []choice {
 		{bulk.Replay, "Replay missed events"},
 		{bulk.Resend, "Resend events that a destination lost"},
 		{bulk.Redo, "Undo and redo with the latest destination file"},
-		{bulk.Cancel, "Cancel " + inspect.Nouns([]string{source})},
+		{bulk.Cancel, "Cancel " + explain.Nouns([]string{source})},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
@@ -20,7 +21,7 @@ type exportPlanInput struct {
 	Export      string `json:"export"`
 	export.Options
 
-	Resolution      inspect.Action `json:"resolution"`
+	Resolution      explain.Action `json:"resolution"`
 	ResponseStatus  int            `json:"responseStatus"`
 	WithoutResponse bool           `json:"withoutResponse"`
 }

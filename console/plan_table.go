@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -154,10 +155,10 @@ func (c *Console) loadRowDetails(ctx context.Context, t *planTable) error {
 }
 
 // Noun returns what to call one of the plan's orders.
-func (t planTable) Noun() string { return inspect.Noun(t.types) }
+func (t planTable) Noun() string { return explain.Noun(t.types) }
 
 // Count formats a number of the plan's orders, such as "9 bookings".
-func (t planTable) Count(n int) string { return inspect.Count(n, t.types) }
+func (t planTable) Count(n int) string { return explain.Count(n, t.types) }
 
 // MixesSources reports whether an ID alone would be ambiguous.
 func (t planTable) MixesSources() bool { return len(t.types) > 1 }

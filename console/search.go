@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -75,10 +76,10 @@ func (v searchView) types() (out []string) {
 }
 
 // Noun returns what to call one of the matches.
-func (v searchView) Noun() string { return inspect.Noun(v.types()) }
+func (v searchView) Noun() string { return explain.Noun(v.types()) }
 
 // Count returns the number of matches with their noun, such as "2 bookings".
-func (v searchView) Count() string { return inspect.Count(len(v.Results), v.types()) }
+func (v searchView) Count() string { return explain.Count(len(v.Results), v.types()) }
 
 // MixesSources reports whether an ID alone would be ambiguous.
 func (v searchView) MixesSources() bool { return len(v.types()) > 1 }

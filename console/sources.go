@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -23,7 +24,7 @@ type sourceView struct {
 }
 
 // Title returns the name of the source's list, such as "Bookings".
-func (v sourceView) Title() string { return wording.Capitalize(inspect.Nouns([]string{v.Aggregate})) }
+func (v sourceView) Title() string { return wording.Capitalize(explain.Nouns([]string{v.Aggregate})) }
 
 // ListPath returns the path of the source's list.
 func (v sourceView) ListPath() string { return listPath(v.Aggregate, "") }

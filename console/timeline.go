@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -133,7 +134,7 @@ func timelineOf(events []inspect.Event, sagas []sagastore.SagaView) []eventView 
 			v.addCanceled(sagas)
 		}
 		if e.RepeatsCancel {
-			v.Remark = inspect.RepeatHeadline(e.Type).String()
+			v.Remark = explain.RepeatHeadline(e.Type).String()
 		}
 		out = append(out, v)
 	}
@@ -147,7 +148,7 @@ func (v *eventView) addSaga(s sagastore.SagaView, withUndos bool) {
 		return
 	}
 	if s.ArrivedTooLate() {
-		v.Remark = inspect.TooLateNote(s) + "."
+		v.Remark = explain.TooLateNote(s) + "."
 		return
 	}
 	v.addPhase(saga.Do, s.CreatedAt, lanesOf(s, saga.Do))

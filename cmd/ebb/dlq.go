@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -100,7 +101,7 @@ func (c *dlqListCmd) printGroups(w io.Writer, groups []inspect.DeadLetterGroup) 
 func (c *dlqListCmd) printAdvice(w io.Writer, listed map[sagastore.DeadLetterCode]int64) {
 	f := c.Filter
 	for _, code := range slices.Sorted(maps.Keys(listed)) {
-		advice := inspect.DeadLettersAdvice(code, f.Topic)
+		advice := explain.DeadLettersAdvice(code, f.Topic)
 		listsAll := f.Since.IsZero() && f.Until.IsZero() && (f.Cause == "" || f.Cause == string(code))
 		list := suggest.ListDeadLetters().WithCause(string(code))
 		switch {

@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -68,7 +69,7 @@ func (c *sagaListCmd) Run(e *env) error {
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		rows := make([][]string, len(sagas))
 		for i, s := range sagas {
-			status := inspect.StatusOf(s).Title()
+			status := explain.StatusOf(s).Title()
 			rows[i] = []string{s.Key().String(), s.EventType, status, stepProgress(s.Steps), formatTime(s.CreatedAt), s.Headline.String()}
 		}
 		printTable(w, "sagas", []string{"ORDER", "EVENT", "STATUS", "STEPS", "CREATED", "WHAT HAPPENED"}, rows)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -32,13 +33,13 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 			fmt.Fprintln(w)
 		}
 		fmt.Fprintf(w, "%s %s  %s, version %d  %s\n",
-			s.Aggregate.Type, escape(s.Aggregate.Key), escape(s.EventType), s.Version, inspect.StatusOf(s).Title())
+			s.Aggregate.Type, escape(s.Aggregate.Key), escape(s.EventType), s.Version, explain.StatusOf(s).Title())
 		if len(sagas) > 1 { // the aggregate's ID is then not enough to name one
 			printLine(w, "  ", "saga ID", s.ID.String())
 		}
 		fmt.Fprintf(w, "  started %s, updated %s\n", formatTime(s.CreatedAt), formatTime(s.UpdatedAt))
 		fmt.Fprintf(w, "  %s\n", escape(s.Headline.String()))
-		for _, note := range inspect.Notes(s) {
+		for _, note := range explain.Notes(s) {
 			printLine(w, "  ", "note", note)
 		}
 		if s.RejectedBy() == "" { // otherwise the rejected step has it as its detail
@@ -115,7 +116,7 @@ func printRequest(w io.Writer, r *sagastore.RequestView) {
 // printStepLine prints a step and its position in completion order. Steps are undone in the reverse
 // of that order.
 func printStepLine(w io.Writer, all []sagastore.StepView, t sagastore.StepView) {
-	line := fmt.Sprintf("  %-14s %-4s %-12s", t.Dest, t.Dir, inspect.MarkOf(t).Title())
+	line := fmt.Sprintf("  %-14s %-4s %-12s", t.Dest, t.Dir, explain.MarkOf(t).Title())
 	if t.Dir == saga.Do && t.Seq > 0 {
 		line += "  completed " + ordinal(completionRank(all, t))
 	}

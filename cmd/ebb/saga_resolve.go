@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
@@ -144,28 +145,28 @@ func (c *sagaResolveCmd) resolveFromExport(e *env, r resolve.Request) error {
 	return c.startOperation(e, c.dbFlags, s, nil)
 }
 
-func (c *sagaResolveCmd) action() inspect.Action {
+func (c *sagaResolveCmd) action() explain.Action {
 	switch {
 	case c.Happened:
-		return inspect.Happened
+		return explain.Happened
 	case c.NotHappened:
-		return inspect.NotHappened
+		return explain.NotHappened
 	case c.Rejected:
-		return inspect.Rejected
+		return explain.Rejected
 	case c.AcceptConflict:
-		return inspect.AcceptConflict
+		return explain.AcceptConflict
 	case c.DismissConflict:
-		return inspect.DismissConflict
+		return explain.DismissConflict
 	case c.Keep:
-		return inspect.Keep
+		return explain.Keep
 	case c.Compensate:
-		return inspect.Compensate
+		return explain.Compensate
 	case c.NotNeeded:
-		return inspect.NotNeeded
+		return explain.NotNeeded
 	case c.Skip:
-		return inspect.Skip
+		return explain.Skip
 	}
-	return inspect.Manual
+	return explain.Manual
 }
 
 // checkDecision validates the flags of a decision about one saga.
@@ -233,7 +234,7 @@ func withSagaChoices(err error) error {
 	}
 	var choices strings.Builder
 	for _, s := range multiple.Matches {
-		fmt.Fprintf(&choices, "\n  %s  %s, version %d  %s", s.ID, s.EventType, s.Version, inspect.StatusOf(s).Title())
+		fmt.Fprintf(&choices, "\n  %s  %s, version %d  %s", s.ID, s.EventType, s.Version, explain.StatusOf(s).Title())
 		if s.Attention != "" {
 			fmt.Fprintf(&choices, ": %s", escape(s.Attention))
 		}
@@ -244,9 +245,9 @@ func withSagaChoices(err error) error {
 func printDecision(w io.Writer, d bulk.Decision, target sagastore.SagaView) {
 	var result string
 	switch d.Action {
-	case inspect.Keep:
+	case explain.Keep:
 		result = target.EventType + " is kept and will not be undone"
-	case inspect.Compensate:
+	case explain.Compensate:
 		result = target.EventType + " is being undone"
 	default:
 		result = d.Destination + " " + d.Direction + " " + d.Verdict()

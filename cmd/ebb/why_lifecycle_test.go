@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
@@ -176,7 +177,7 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 		"--dsn", c.dsn, "--registry", c.kafka.Registry())
 	require.Equal(t, exitRejected, status, stderr)
 	skipAll := bulk.Selection{Action: bulk.Resolve, Filter: inspect.Filter{Destination: "capture"}}
-	skipAll.Resolution.Action = inspect.Skip
+	skipAll.Resolution.Action = explain.Skip
 	plan, err := bulk.Preview(t.Context(), cfg, skipAll, 0, nil)
 	require.NoError(t, err)
 	require.Equal(t, 1, plan.Items)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -35,7 +36,7 @@ func TestResolve_RejectsStepsAndAcceptsLateSuccess(t *testing.T) {
 	charges := b.keepLedger()
 
 	plan := b.preview(Selection{
-		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: resolve.Request{Action: inspect.Rejected},
+		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: resolve.Request{Action: explain.Rejected},
 	})
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Record, Reason: "the call was rejected", Steps: 2}}, plan.Steps)
 	require.Equal(t, 2, b.finish(plan).Succeeded)
@@ -45,7 +46,7 @@ func TestResolve_RejectsStepsAndAcceptsLateSuccess(t *testing.T) {
 	charges.add(1, 1)
 	require.Equal(t, saga.DeliveryConflict, b.deliverSuccess(1, `{"id":"TXN-9"}`))
 	plan = b.preview(Selection{
-		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: resolve.Request{Action: inspect.AcceptConflict},
+		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: resolve.Request{Action: explain.AcceptConflict},
 	})
 	require.Equal(t, 1, plan.Items)
 	require.Len(t, undosOf(plan), 1)
@@ -65,7 +66,7 @@ func TestResolve_AcceptsDismissedConflictOnlyOnItsOwn(t *testing.T) {
 	require.Equal(t, saga.DeliveryConflict, b.deliverSuccess(1, `{"id":"TXN-9"}`))
 	require.NoError(t, b.store.DismissConflict(t.Context(), eventID(1), "billing", saga.Do, by))
 
-	accept := Decision{Saga: eventID(1), Request: resolve.Request{Action: inspect.AcceptConflict}}
+	accept := Decision{Saga: eventID(1), Request: resolve.Request{Action: explain.AcceptConflict}}
 	require.Zero(t, b.preview(Selection{
 		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: accept.Request,
 	}).Items)

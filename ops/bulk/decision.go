@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -39,7 +40,7 @@ func (d Decision) Preview(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 		return d.previewSkip(ctx, cfg)
 	}
 	newPlan := d.newPlan
-	if d.Action == inspect.Retry {
+	if d.Action == explain.Retry {
 		newPlan = d.newRetryPlan
 	}
 	plan, err := newPlan(ctx, cfg)
@@ -73,7 +74,7 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 		return Plan{}, err
 	}
 	p.plan.named = inspect.Target{Key: v.Key(), Saga: d.Saga}
-	p.plan.noun = inspect.Nouns(p.types)
+	p.plan.noun = explain.Nouns(p.types)
 	p.plan.Selection = v.EventType + " saga of " + v.Aggregate.Type + " " + v.Aggregate.Key
 	p.plan.Summary = d.summary(v, step)
 	return p.plan, nil
@@ -88,9 +89,9 @@ func (d Decision) step() (sagastore.SelectedStep, error) {
 func (d Decision) summary(v sagastore.SagaView, step sagastore.SelectedStep) string {
 	of := " of " + v.Aggregate.Type + " " + v.Aggregate.Key
 	switch d.Action {
-	case inspect.Compensate:
+	case explain.Compensate:
 		return "Undo the " + v.EventType + " saga" + of
-	case inspect.Keep:
+	case explain.Keep:
 		return "Keep the " + v.EventType + " saga" + of
 	default:
 		return "Resolve " + step.Dest + " " + step.Dir.String() + of
@@ -110,10 +111,10 @@ func (d Decision) newRetryPlan(ctx context.Context, cfg inspect.StatusConfig) (P
 }
 
 // skipsSaga reports whether the decision skips all parked steps of its saga, as for an extra create.
-func (d Decision) skipsSaga() bool { return d.Action == inspect.Skip && d.Destination == "" }
+func (d Decision) skipsSaga() bool { return d.Action == explain.Skip && d.Destination == "" }
 
 func (d Decision) skipSelection() Selection {
-	return Selection{Action: Resolve, Resolution: resolve.Request{Action: inspect.Skip}, Filter: inspect.Filter{ID: d.Saga.String()}}
+	return Selection{Action: Resolve, Resolution: resolve.Request{Action: explain.Skip}, Filter: inspect.Filter{ID: d.Saga.String()}}
 }
 
 func (d Decision) previewSkip(ctx context.Context, cfg inspect.StatusConfig) (Plan, error) {
@@ -148,7 +149,7 @@ func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan stri
 	if d.skipsSaga() {
 		return d.startSkip(ctx, cfg, plan, by)
 	}
-	if d.Action == inspect.Retry {
+	if d.Action == explain.Retry {
 		if _, err := Saved(ctx, cfg.Pool, plan, Retry, d.Target()); err != nil {
 			return err
 		}

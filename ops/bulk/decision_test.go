@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -124,7 +125,7 @@ func setupInDoubt(t *testing.T, n int) *bundle {
 }
 
 func compensate(event int) Decision {
-	return Decision{Saga: eventID(event), Request: resolve.Request{Action: inspect.Compensate}}
+	return Decision{Saga: eventID(event), Request: resolve.Request{Action: explain.Compensate}}
 }
 
 func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
@@ -289,7 +290,7 @@ func TestDecision_CompensateHonorsOperatorsCancel(t *testing.T) {
 func TestResolve_ManySteps(t *testing.T) {
 	t.Parallel()
 	b := setupInDoubt(t, 6)
-	notHappened := resolve.Request{Action: inspect.NotHappened}
+	notHappened := resolve.Request{Action: explain.NotHappened}
 	plan := b.preview(Selection{
 		Action: Resolve, Filter: inspect.Filter{Customer: "c-1", Error: "timeout", Direction: "do"}, Resolution: notHappened,
 	})
@@ -313,7 +314,7 @@ func TestResolve_ManySteps(t *testing.T) {
 func TestResolve_ReportsStepsThatWereResolvedMeanwhile(t *testing.T) {
 	t.Parallel()
 	b := setupInDoubt(t, 3)
-	manual := resolve.Request{Action: inspect.Manual, Reference: "ticket 7"}
+	manual := resolve.Request{Action: explain.Manual, Reference: "ticket 7"}
 	unconfirmed := b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: manual})
 	require.Zero(t, unconfirmed.Items)
 	require.Equal(t, resolve.ErrUnconfirmed.Error(), unconfirmed.Steps[0].Reason)
@@ -331,11 +332,11 @@ func TestResolve_RejectsInvalidSelections(t *testing.T) {
 	t.Parallel()
 	recent := inspect.Filter{Since: time.Unix(1, 0)}
 	for problem, s := range map[string]Selection{
-		"matches everything":    {Resolution: resolve.Request{Action: inspect.Skip}},
-		"unknown resolution":    {Filter: recent, Resolution: resolve.Request{Action: inspect.Compensate}},
-		"belongs to one step":   {Filter: recent, Resolution: resolve.Request{Action: inspect.Happened, Response: "{}"}},
-		"still the placeholder": {Filter: recent, Resolution: resolve.Request{Action: inspect.Manual, Reference: "WHERE"}},
-		"use one of do, undo":   {Filter: inspect.Filter{Direction: "both"}, Resolution: resolve.Request{Action: inspect.Skip}},
+		"matches everything":    {Resolution: resolve.Request{Action: explain.Skip}},
+		"unknown resolution":    {Filter: recent, Resolution: resolve.Request{Action: explain.Compensate}},
+		"belongs to one step":   {Filter: recent, Resolution: resolve.Request{Action: explain.Happened, Response: "{}"}},
+		"still the placeholder": {Filter: recent, Resolution: resolve.Request{Action: explain.Manual, Reference: "WHERE"}},
+		"use one of do, undo":   {Filter: inspect.Filter{Direction: "both"}, Resolution: resolve.Request{Action: explain.Skip}},
 	} {
 		s.Action = Resolve
 		require.ErrorContains(t, s.Validate(), problem)

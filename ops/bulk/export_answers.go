@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/export"
-	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -40,14 +40,14 @@ func (s Selection) validateExport() error {
 	switch {
 	case s.Destination == "" || s.Direction == "":
 		return fmt.Errorf("%w: an export requires a destination and a direction", ErrInvalid)
-	case r.Action != inspect.Happened && r.Action != inspect.Rejected:
+	case r.Action != explain.Happened && r.Action != explain.Rejected:
 		return fmt.Errorf("%w: the calls in an export either happened or were rejected; --complete answers for those that it lacks", ErrInvalid)
-	case r.Action == inspect.Rejected && s.Export.IsComplete():
+	case r.Action == explain.Rejected && s.Export.IsComplete():
 		return fmt.Errorf("%w: --complete requires --happened, because a list of rejections may lack the calls that succeeded", ErrInvalid)
 	case r.Response != "":
 		return fmt.Errorf("%w: the export supplies the responses", ErrInvalid)
 	}
-	if r.Action == inspect.Happened {
+	if r.Action == explain.Happened {
 		r.Response = "{}" // stands for a row
 	}
 	return r.Validate()
@@ -110,10 +110,10 @@ func (p *planner) findAnswer(step sagastore.OpenStep, call export.Call, unknown 
 	case isAbsent && (step.Stored.Kind == saga.Polled || step.Stored.Kind == saga.Awaited):
 		return answer{refusal: errStillPending}
 	case isAbsent:
-		return answer{Request: resolve.Request{Action: inspect.NotHappened}}
+		return answer{Request: resolve.Request{Action: explain.NotHappened}}
 	case err != nil:
 		return answer{refusal: err}
-	case found.Action == inspect.Happened:
+	case found.Action == explain.Happened:
 		found.Response = response
 	case p.export.HasExcludedRow(call): // one attempt was declined, but another may have succeeded
 		return answer{refusal: export.ErrSeveralRows}
@@ -181,7 +181,7 @@ func (p *planner) summarizeAnswers(steps []sagastore.SelectedStep) string {
 	}
 	absent := 0
 	for _, step := range steps {
-		if p.answers[step].Action == inspect.NotHappened {
+		if p.answers[step].Action == explain.NotHappened {
 			absent++
 		}
 	}

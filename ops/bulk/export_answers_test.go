@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
@@ -24,7 +25,7 @@ func (b *bundle) fromExport(csv string, o export.Options) Selection {
 	require.NoError(b, err)
 	return Selection{
 		Action: Resolve, Filter: inspect.Filter{Destination: "billing", Direction: "do"},
-		Resolution: resolve.Request{Action: inspect.Happened}, Export: file,
+		Resolution: resolve.Request{Action: explain.Happened}, Export: file,
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
@@ -132,7 +133,7 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	if err := p.build(ctx, queryArgs(s, predicate)); err != nil {
 		return Plan{}, fmt.Errorf("plan: %w", err)
 	}
-	p.plan.noun = inspect.Nouns(p.types)
+	p.plan.noun = explain.Nouns(p.types)
 	if s.ID != "" {
 		s.ID = named.Key.String() // it may have been a UUID
 	}
@@ -265,8 +266,8 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		Resend:     "Resend " + wording.Quantity(len(steps), "call") + " to " + p.plan.target,
 		Redo:       "Undo and redo " + wording.Quantity(len(steps), "call") + " to " + p.plan.target,
 		Resolve:    "Resolve " + wording.Quantity(len(steps), "step"),
-		Cancel:     "Cancel " + inspect.Count(len(aggregates), p.types),
-		Compensate: "Release the hold and undo " + inspect.Count(len(aggregates), p.types),
+		Cancel:     "Cancel " + explain.Count(len(aggregates), p.types),
+		Compensate: "Release the hold and undo " + explain.Count(len(aggregates), p.types),
 	}[p.action]
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -22,7 +23,7 @@ var selections = map[Action]func(inspect.Predicate) string{
 
 // query returns the query for the plan's items.
 func (p *planner) query() string {
-	if p.resolution.Action == inspect.NotNeeded {
+	if p.resolution.Action == explain.NotNeeded {
 		return givenUpQuery(p.predicate)
 	}
 	if p.export != nil {
@@ -34,7 +35,7 @@ func (p *planner) query() string {
 // queryArgs returns the arguments of the queries in selections.
 func queryArgs(s Selection, p inspect.Predicate) pgx.NamedArgs {
 	args := p.Args()
-	args["accepts"] = s.Resolution.Action == inspect.AcceptConflict
+	args["accepts"] = s.Resolution.Action == explain.AcceptConflict
 	args["start"] = timeBound(p.Since, pgtype.NegativeInfinity)
 	args["end"] = timeBound(p.Until, pgtype.Infinity)
 	return args

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -222,7 +223,7 @@ func TestResend_AsksAboutEveryUnsafeCall(t *testing.T) {
 	clear(vendor.responses) // a sandbox gave them
 	vendor.mu.Unlock()
 	first := inspect.Filter{ID: "1"}
-	b.finish(b.preview(Selection{Action: Resolve, Filter: first, Resolution: resolve.Request{Action: inspect.NotHappened}}))
+	b.finish(b.preview(Selection{Action: Resolve, Filter: first, Resolution: resolve.Request{Action: explain.NotHappened}}))
 	_, calls := b.called()
 	require.Equal(t, n+1, calls)
 	require.Equal(t, []string{"refund 9.90 USD (TXN-6)"}, undosOf(b.plan(Selection{Action: Cancel, Filter: first}))["order/1"])

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -40,11 +41,11 @@ func TestResolve_AppliesEveryPreviewedResolution(t *testing.T) {
 		t.Run(dir.String(), func(t *testing.T) {
 			t.Parallel()
 			requests := []resolve.Request{
-				{Action: inspect.Happened, WithoutResponse: dir == saga.Do},
-				{Action: inspect.Manual, Reference: "ticket 7", WithoutResponse: dir == saga.Do},
-				{Action: inspect.NotHappened},
-				{Action: inspect.Rejected},
-				{Action: inspect.Skip},
+				{Action: explain.Happened, WithoutResponse: dir == saga.Do},
+				{Action: explain.Manual, Reference: "ticket 7", WithoutResponse: dir == saga.Do},
+				{Action: explain.NotHappened},
+				{Action: explain.Rejected},
+				{Action: explain.Skip},
 			}
 			b := setupInDoubt(t, 2*len(requests))
 			if dir == saga.Undo {

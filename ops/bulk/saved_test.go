@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -47,7 +48,7 @@ func (b *bundle) eligible(action Action, n int) (Selection, *fakeVendor) {
 	b.repeatsResponses()
 	s := Selection{Action: action, Filter: inspect.Filter{Since: time.Unix(1, 0)}}
 	if action == Resolve {
-		s.Resolution.Action = inspect.Skip
+		s.Resolution.Action = explain.Skip
 	}
 	if action == Retry || action == Resolve {
 		b.parked(n)
@@ -182,7 +183,7 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 		for _, v := range views {
 			listed = append(listed, v.ID.String())
 		}
-		for _, s := range []Selection{{Action: Retry}, {Action: Cancel}, {Action: Resolve, Resolution: resolve.Request{Action: inspect.Skip}}} {
+		for _, s := range []Selection{{Action: Retry}, {Action: Cancel}, {Action: Resolve, Resolution: resolve.Request{Action: explain.Skip}}} {
 			s.Filter = test.filter
 			var selected []string
 			for _, item := range b.preview(s).items {
@@ -197,7 +198,7 @@ func TestPreview_RejectsUnsafeExceptions(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(2)
-	s := Selection{Action: Resolve, Resolution: resolve.Request{Action: inspect.NotHappened}}
+	s := Selection{Action: Resolve, Resolution: resolve.Request{Action: explain.NotHappened}}
 	s.ExceptIDs = inspect.ParseIDList("1\n2,10.00")
 	require.ErrorContains(t, s.Validate(), "matches everything")
 

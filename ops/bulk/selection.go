@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
@@ -32,7 +33,7 @@ const (
 	Redo Action = "redo"
 	// Cancel cancels aggregates.
 	Cancel Action = "cancel"
-	// Resolve records the same resolution for steps that are parked or have a conflict. With inspect.NotNeeded,
+	// Resolve records the same resolution for steps that are parked or have a conflict. With explain.NotNeeded,
 	// it applies to given-up calls instead.
 	Resolve Action = "resolve"
 	// Decide applies a Decision.
@@ -218,7 +219,7 @@ func (s Selection) describe(aggregates string) string {
 		Retry: "blocked steps", Replay: "events missed by " + s.Destination, Resend: "successful calls", Redo: "completed " + aggregates,
 		Cancel: aggregates, Compensate: aggregates + " on hold", Resolve: "blocked steps",
 	}[s.Action]
-	if s.Resolution.Action == inspect.NotNeeded {
+	if s.Resolution.Action == explain.NotNeeded {
 		desc = "given-up calls"
 	}
 	f := s.Filter

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -40,7 +41,7 @@ func TestStatus_SuggestsResolvingAllStepsInDoubt(t *testing.T) {
 			charges := b.keepLedger()
 			b.finish(b.preview(Selection{
 				Action: Resolve, Filter: problem.Impact.Filter,
-				Resolution: resolve.Request{Action: inspect.NotHappened},
+				Resolution: resolve.Request{Action: explain.NotHappened},
 			}))
 			require.Equal(t, []int{1, 1, 1}, charges.of(1, 2, 3))
 		})

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/test/testkit"
@@ -30,7 +30,7 @@ func TestProgress_Err(t *testing.T) {
 func TestTrackSagas_FailsIfSagaRequiresOperatorAgain(t *testing.T) {
 	t.Parallel()
 	b := setupInDoubt(t, 2)
-	decide := func(n int, action inspect.Action) Tracker {
+	decide := func(n int, action explain.Action) Tracker {
 		d := Decision{Saga: eventID(n), Request: resolve.Request{Action: action, Destination: "billing"}}
 		plan, err := d.Preview(t.Context(), b.config())
 		require.NoError(t, err)
@@ -40,12 +40,12 @@ func TestTrackSagas_FailsIfSagaRequiresOperatorAgain(t *testing.T) {
 		return track
 	}
 
-	skipped, err := decide(1, inspect.Skip).Wait(testkit.Context(t), time.Millisecond, func(Progress) {})
+	skipped, err := decide(1, explain.Skip).Wait(testkit.Context(t), time.Millisecond, func(Progress) {})
 	require.NoError(t, err)
 	require.Equal(t, 1, skipped.Succeeded)
 	require.NoError(t, skipped.Err())
 
-	resent, err := decide(2, inspect.NotHappened).Wait(testkit.Context(t), time.Millisecond, func(Progress) {
+	resent, err := decide(2, explain.NotHappened).Wait(testkit.Context(t), time.Millisecond, func(Progress) {
 		b.answerDue(saga.Result{Outcome: saga.OutcomeUnknown, Reason: "connection reset"})
 	})
 	require.NoError(t, err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -107,7 +108,7 @@ func (e *Engine) readSagas(ctx context.Context, key sagastore.Key) (Ending, erro
 	kept := slices.ContainsFunc(sagas, func(v sagastore.SagaView) bool { return v.Kept() })
 	isPlain := ending.Status == wording.Undone || ending.Status == wording.Completed && !kept
 	if !isPlain {
-		ending.Headline = new(inspect.OrderHeadline(sagas))
+		ending.Headline = new(explain.OrderHeadline(sagas))
 	}
 	return ending, nil
 }
@@ -137,9 +138,9 @@ func (p Project) effectsOf(sagas []sagastore.SagaView) []Effect {
 			sagaOf[step.Step] = s.ID
 		}
 	}
-	all := inspect.EffectsOf(sagas)
+	all := explain.EffectsOf(sagas)
 	left := slices.Concat(all.Standing, all.Final)
-	slices.SortStableFunc(left, func(a, b inspect.Effect) int { return cmp.Compare(a.Do.Seq, b.Do.Seq) })
+	slices.SortStableFunc(left, func(a, b explain.Effect) int { return cmp.Compare(a.Do.Seq, b.Do.Seq) })
 	var certain, uncertain []Effect
 	for _, e := range left {
 		effect := Effect{Destination: e.Do.Dest, Record: p.recordOf(e.Do), Uncertain: e.Uncertain, saga: sagaOf[e.Do.Step]}
@@ -155,7 +156,7 @@ func (p Project) effectsOf(sagas []sagastore.SagaView) []Effect {
 // recordOf returns the first ID that the response to a step has, or "".
 func (p Project) recordOf(step sagastore.StepView) string {
 	for _, id := range p.destination(step.Dest).recordIDs(anyRoute) {
-		if value := inspect.ResponseValue(step, id); value != "" {
+		if value := explain.ResponseValue(step, id); value != "" {
 			return value
 		}
 	}

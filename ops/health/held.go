@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -22,8 +23,8 @@ func checkHeld(ctx context.Context, p *probe) error {
 		p.report(inspect.Finding{
 			Code: EventsHeld, Subject: "source " + c.Source, Since: c.Since,
 			Message: fmt.Sprintf("source %s: %d events are held because a recovery could not tell their order, age or origin; "+
-				"only their %s wait, including %s", c.Source, c.Events, inspect.Nouns([]string{c.Source}), strings.Join(c.Aggregates, ", ")),
-			Fix: inspect.DeadLettersAdvice(sagastore.DeadLetterHeld, p.sources.Get(c.Source).Topic(p.Namespace)),
+				"only their %s wait, including %s", c.Source, c.Events, explain.Nouns([]string{c.Source}), strings.Join(c.Aggregates, ", ")),
+			Fix: explain.DeadLettersAdvice(sagastore.DeadLetterHeld, p.sources.Get(c.Source).Topic(p.Namespace)),
 		})
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
@@ -47,10 +48,10 @@ func (unchangedFile) RenewUndo(_ context.Context, undo, _ sagastore.OpenStep, _ 
 
 // performAction performs an action the way the commands do. Retries use RetryAll, as in a bulk
 // operation.
-func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id saga.ID, m inspect.AvailableAction) error {
+func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id saga.ID, m explain.AvailableAction) error {
 	dir, _ := saga.ParseDirection(m.Direction)
 	switch m.Action {
-	case inspect.Retry:
+	case explain.Retry:
 		step := sagastore.SelectedStep{Saga: id, Dest: m.Destination, Dir: dir}
 		err := pool.QueryRow(ctx, "SELECT epoch FROM ebb.steps WHERE saga_id = $1 AND destination = $2 AND direction = $3",
 			[16]byte(id), m.Destination, m.Direction).Scan(&step.Epoch)
@@ -59,17 +60,17 @@ func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Sto
 		}
 		firstError := func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error { return r[0].Err }
 		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, unchangedFile{}, 1, by, firstError)
-	case inspect.Happened:
+	case explain.Happened:
 		return store.ResolveHappened(ctx, id, m.Destination, dir, sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("undo")}, by)
-	case inspect.NotHappened:
+	case explain.NotHappened:
 		return store.ResolveNotHappened(ctx, id, m.Destination, dir, by)
-	case inspect.Rejected:
+	case explain.Rejected:
 		return store.ResolveRejected(ctx, id, m.Destination, dir, by)
-	case inspect.Manual:
+	case explain.Manual:
 		return store.ResolveManually(ctx, id, m.Destination, dir, "ticket 7", sagastore.Resolution{UndoMode: saga.UndoBroken}, by)
-	case inspect.Skip:
+	case explain.Skip:
 		return store.Skip(ctx, id, m.Destination, dir, by)
-	case inspect.Keep:
+	case explain.Keep:
 		return store.KeepPastPivot(ctx, id, by)
 	default:
 		return store.CompensateSaga(ctx, id, by)
@@ -215,14 +216,14 @@ func TestAvailableActions_ListsCancelLast(t *testing.T) {
 	actions, err := inspect.AvailableActions(t.Context(), h.config(), eventID(11))
 	require.NoError(t, err)
 	last := actions[len(actions)-1]
-	require.Equal(t, inspect.Cancel, last.Action)
+	require.Equal(t, explain.Cancel, last.Action)
 	require.Equal(t, "ebb saga cancel order/1 --reason TEXT", last.Command.String())
 
 	h.cancel(2)
 	actions, err = inspect.AvailableActions(t.Context(), h.config(), eventID(11))
 	require.NoError(t, err)
 	for _, a := range actions {
-		require.NotEqual(t, inspect.Cancel, a.Action)
+		require.NotEqual(t, explain.Cancel, a.Action)
 	}
 
 	_, err = h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, "+
@@ -237,7 +238,7 @@ func TestAvailableActions_ListsCancelLast(t *testing.T) {
 func TestAvailableActions_MatchesStore(t *testing.T) {
 	t.Parallel()
 	h := newHistory(t)
-	seen := map[inspect.Action]int{}
+	seen := map[explain.Action]int{}
 	for h.order = range int64(20) {
 		h.read(1, destinations...)
 		if h.order%4 == 0 {
@@ -259,28 +260,28 @@ func TestAvailableActions_MatchesStore(t *testing.T) {
 }
 
 var (
-	stepActionTypes = []inspect.Action{inspect.Retry, inspect.Happened, inspect.NotHappened, inspect.Manual, inspect.Skip}
-	sagaActionTypes = []inspect.Action{inspect.Keep, inspect.Compensate}
+	stepActionTypes = []explain.Action{explain.Retry, explain.Happened, explain.NotHappened, explain.Manual, explain.Skip}
+	sagaActionTypes = []explain.Action{explain.Keep, explain.Compensate}
 )
 
 // check verifies that the store rejects actions that are not offered, and sometimes performs one
 // that is.
-func (h *history) check(v sagastore.SagaView, seen map[inspect.Action]int) {
+func (h *history) check(v sagastore.SagaView, seen map[explain.Action]int) {
 	h.Helper()
 	id := v.ID
 	offered, err := inspect.AvailableActions(h.Context(), h.config(), id)
 	require.NoError(h, err)
-	try := []inspect.AvailableAction{{Action: sagaActionTypes[h.IntN(len(sagaActionTypes))]}}
+	try := []explain.AvailableAction{{Action: sagaActionTypes[h.IntN(len(sagaActionTypes))]}}
 	for _, t := range v.JSON().Steps {
-		try = append(try, inspect.AvailableAction{
+		try = append(try, explain.AvailableAction{
 			Action: stepActionTypes[h.IntN(len(stepActionTypes))], Destination: t.Destination, Direction: t.Direction,
 		})
-		if !t.InDoubt && try[len(try)-1].Action == inspect.Happened {
+		if !t.InDoubt && try[len(try)-1].Action == explain.Happened {
 			try = try[:len(try)-1] // the store accepts Happened even if the step is not in doubt
 		}
 	}
 	for _, m := range try {
-		isOffered := slices.ContainsFunc(offered, func(o inspect.AvailableAction) bool {
+		isOffered := slices.ContainsFunc(offered, func(o explain.AvailableAction) bool {
 			return o.Action == m.Action && o.Destination == m.Destination && o.Direction == m.Direction
 		})
 		if !isOffered {
@@ -288,7 +289,7 @@ func (h *history) check(v sagastore.SagaView, seen map[inspect.Action]int) {
 		}
 	}
 	if len(offered) > 0 && h.IntN(3) == 0 {
-		m := slices.MinFunc(offered, func(x, y inspect.AvailableAction) int { return seen[x.Action] - seen[y.Action] })
+		m := slices.MinFunc(offered, func(x, y explain.AvailableAction) int { return seen[x.Action] - seen[y.Action] })
 		seen[m.Action]++
 		require.NoError(h, performAction(h.Context(), h.pool, h.store, id, m), "%+v was offered for %+v", m, v.JSON())
 	}

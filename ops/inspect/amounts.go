@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -87,7 +88,7 @@ func setAmounts(ctx context.Context, db Database, labels map[string]wording.Labe
 	var calls []Call
 	for _, v := range sagas {
 		for _, t := range v.Steps {
-			if labels[t.Dest].Effect != "" && isInEffect(t, v) {
+			if labels[t.Dest].Effect != "" && explain.IsInEffect(t, v) {
 				calls = append(calls, Call{v.ID, t.Dest})
 			}
 		}
@@ -98,7 +99,7 @@ func setAmounts(ctx context.Context, db Database, labels map[string]wording.Labe
 	}
 	for _, v := range sagas {
 		for i, t := range v.Steps {
-			if !isUndo(t) {
+			if t.Dir == saga.Do {
 				v.Steps[i].Amount = amounts[Call{v.ID, t.Dest}]
 			}
 		}

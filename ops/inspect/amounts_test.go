@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 )
@@ -31,7 +32,7 @@ func TestAmounts_SameInEffectsAndPlans(t *testing.T) {
 			sagas := in.sagas("a")
 
 			var holding []string
-			for _, effect := range inspect.EffectsOf(sagas).Standing {
+			for _, effect := range explain.EffectsOf(sagas).Standing {
 				if effect.Do.Amount != "" {
 					holding = append(holding, effect.Do.Dest)
 				}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -37,9 +38,9 @@ type Population struct {
 // String returns the number with its noun, such as "30 bookings".
 func (p Population) String() string {
 	if p.Precision == Exact {
-		return Count(int(p.Number), p.Sources)
+		return explain.Count(int(p.Number), p.Sources)
 	}
-	return p.Tally.String() + " " + Nouns(p.Sources)
+	return p.Tally.String() + " " + explain.Nouns(p.Sources)
 }
 
 // Retrying reports whether Ebb keeps trying, so that the cause can end without an operator.

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -122,8 +123,8 @@ func brokenUndoFinding(calls []brokenUndo) Finding {
 
 // correctedUndoActions returns a retry for each undo that has parked without a request, if the latest file builds one.
 func correctedUndoActions(ctx context.Context, store *sagastore.Store, v sagastore.SagaView, labels map[string]wording.Labels,
-) ([]AvailableAction, error) {
-	var retries []AvailableAction
+) ([]explain.AvailableAction, error) {
+	var retries []explain.AvailableAction
 	for _, t := range v.Saga.Steps {
 		if !v.CanCorrectUndo(t) || v.Step(t.Dest, saga.Do).UndoMode != saga.UndoBroken {
 			continue
@@ -135,12 +136,7 @@ func correctedUndoActions(ctx context.Context, store *sagastore.Store, v sagasto
 		if !renders {
 			continue
 		}
-		words := stepWords{saga: v.Saga, step: t, labels: labels[t.Dest]}
-		title, description := words.describe(Retry)
-		retries = append(retries, AvailableAction{
-			Action: Retry, Saga: v.ID.String(), Destination: t.Dest, Direction: t.Dir.String(),
-			Title: title, Description: description, Resends: words.noun(), Command: retryCommand(v.Aggregate, v.Saga, t),
-		})
+		retries = append(retries, explain.RetryAction(v, t, labels[t.Dest]))
 	}
 	return retries, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -26,7 +27,7 @@ func (in incident) chargeWithoutID(order string) {
 	result, err := in.Engine.Engine.Play(in.Context(), f)
 	require.NoError(in, err)
 	require.NotNil(in, result.Failure, "a flow fails at such a call")
-	require.Equal(in, wording.Completed, inspect.StatusOf(in.sagas(order)[0]))
+	require.Equal(in, wording.Completed, explain.StatusOf(in.sagas(order)[0]))
 }
 
 // refundBy applies a file whose refund reads another field of the charge.
@@ -73,7 +74,7 @@ func TestBrokenUndo_RetryIsOfferedExactlyIfItWorks(t *testing.T) {
 		v := in.sagas("a")[0]
 		actions, err := inspect.AvailableActions(t.Context(), in.StatusConfig, v.ID)
 		require.NoError(t, err)
-		require.Equal(t, want, actions[inspect.Recommend(v, actions)].Action == inspect.Retry)
+		require.Equal(t, want, actions[explain.Recommend(v, actions)].Action == explain.Retry)
 		require.Equal(t, want, strings.Contains(v.Next.Fix.String(), "ebb saga retry"), v.Next.Fix)
 		require.Equal(t, want, strings.Contains(in.report(), "ebb saga retry"), in.report())
 

@@ -6,12 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/ops/explain"
 )
 
 // isProblem reports whether the cause of a destination is more than a normal wait, which is brief or caused by load.
@@ -48,13 +43,6 @@ const (
 	heartbeatTimeout = 15 * time.Second
 )
 
-const startHandler = "start the program that registers the handler with `consumers.Add`"
-
-// startHint returns the suggestion to start a service.
-func startHint(service string) suggest.Fix {
-	return suggest.Start(service).WithNote("or run " + suggest.Start(heartbeat.AllInOne).Code()).AddNote(suggest.WithCompose())
-}
-
 // Causes reports why aggregates are waiting for each destination. It omits steps that wait for other steps
 // of the same aggregate, and those that wait for an operator unless a compensation hold has parked them.
 func Causes(ctx context.Context, db Database, versions Versions) ([]Finding, error) {
@@ -69,97 +57,58 @@ func Causes(ctx context.Context, db Database, versions Versions) ([]Finding, err
 	var causes []Finding
 	for _, q := range queues {
 		if q.Pause != nil || q.Steps > 0 {
-			causes = append(causes, q.cause())
+			causes = append(causes, delayFinding(q))
 		}
 		if q.Hold != nil {
-			causes = append(causes, q.hold())
+			causes = append(causes, holdFinding(q))
 		}
 	}
 	return causes, nil
 }
 
-// cause returns the primary reason why the destination's steps are waiting. It counts all of them, whatever their
-// errors, because they have one remedy and most have not been tried. It omits only a direction that is known to work.
-func (q *queue) cause() Finding {
-	code, since, fix := q.classify()
-	c := Finding{Code: code, Headline: q.headline(code), Fix: fix, Since: since.UTC()}
+// delayCodes holds the code of each kind of delay.
+var delayCodes = map[explain.DelayKind]Code{
+	explain.Behind:        DestinationBehind,
+	explain.Paused:        DestinationPaused,
+	explain.Misconfigured: DestinationMisconfigured,
+	explain.Failing:       DestinationFailing,
+	explain.Blocked:       DestinationBlocked,
+	explain.Unattended:    SagaUnattended,
+}
+
+// delayFinding returns the cause for the steps that wait in a queue.
+func delayFinding(q *explain.Queue) Finding {
+	delay := q.Delay()
+	c := Finding{Code: delayCodes[delay.Kind], Headline: delay.Headline, Fix: delay.Fix, Since: delay.Since}
 	c.Impact = &Impact{
-		Source: q.Source, Destination: q.Name, Aggregates: q.Steps, waiting: q.Steps, Late: q.Late,
-		Filter: Filter{Source: q.Source, Destination: q.Name, Step: StepActive},
+		Source: q.Source, Destination: q.Name, Aggregates: delay.Steps, Approximate: delay.Steps > maxMeasured, Late: q.Late,
+		Filter: Filter{Source: q.Source, Destination: q.Name, Step: StepActive}, waiting: q.Steps, delay: &delay,
 	}
 	switch {
-	case code == SagaUnattended:
-		c.Impact.direction = q.Unattended
-	case code != DestinationPaused && q.Outage != nil:
-		c.Impact.Late = c.Impact.Late || code == DestinationBehind && q.FailingLong
+	case c.Code == SagaUnattended, c.Code == DestinationPaused:
+	case q.Outage != nil:
+		c.Impact.Late = c.Impact.Late || c.Code == DestinationBehind && q.FailingLong
 		c.Impact.failure = q.Outage.Failure
 		c.Impact.Reason = q.Outage.Reason
-		c.Impact.Diagnosis = diagnosis(q.Outage.Failure, q.Outage.Reason)
+		c.Impact.Diagnosis = explain.Diagnosis(q.Outage.Failure, q.Outage.Reason)
 		c.Impact.NextTry = q.Due.UTC()
-		if q.Outage.OtherDirectionWorks {
-			c.Impact.direction = q.Outage.Direction
-			c.Impact.Filter.Direction = q.Outage.Direction
-			c.Impact.Aggregates = q.Outage.Steps
-		}
-	case code == DestinationBehind:
+		c.Impact.Filter.Direction = delay.Direction
+	case c.Code == DestinationBehind:
 		c.Impact.Late = q.Backlogged // stepGroups reports the steps that have failed
 	}
-	c.Impact.Approximate = c.Impact.Aggregates > maxMeasured
 	c.describe()
 	return c
 }
 
-// classify returns the code of the primary reason, when it began and what to do about it.
-func (q *queue) classify() (code Code, since time.Time, fix suggest.Fix) {
-	switch {
-	case q.Pause != nil:
-		resume := suggest.ResumeDestination(q.Name)
-		return DestinationPaused, q.Pause.Since, resume.WithChoice(resumeChoice(resume))
-	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonUnreadableEvent:
-		const note = "start the schema registry, or register the schema; calls resume automatically"
-		return DestinationBlocked, q.Outage.Since, suggest.Fix{Note: note}
-	case q.Outage != nil && q.Outage.needsOperator():
-		return DestinationMisconfigured, q.Outage.Since, suggest.Fix{Note: q.suggestedFix()}
-	case q.Outage != nil && !q.Outage.Throttled:
-		pause := suggest.PauseDestination(q.Name).Code()
-		note := "wait for the destination to recover, or run " + pause + " to stop retrying"
-		return DestinationFailing, q.Outage.Since, suggest.Fix{Note: note}
-	case q.Unattended != "" && q.isHandler():
-		return SagaUnattended, q.Since, suggest.Fix{Note: startHandler}
-	case q.Unattended == saga.Undo.String():
-		return SagaUnattended, q.Since, startHint(heartbeat.Compensator)
-	case q.Unattended != "":
-		return SagaUnattended, q.Since, startHint(heartbeat.Consumer(""))
-	case q.Outage != nil:
-		note := "wait for the calls to be retried, or check the limits of the destination's API"
-		return DestinationBehind, q.Outage.Since, suggest.Fix{Note: note}
-	case q.FailingLong: // failures hold slots and open the circuit breaker, so a higher limit may not help
-		return DestinationBehind, q.Since, suggest.Fix{Note: "wait for the backlog to drain, and first fix the calls that keep failing"}
+// delaysOf returns the delays among the results of [Causes].
+func delaysOf(causes []Finding) []explain.Delay {
+	var delays []explain.Delay
+	for _, c := range causes {
+		if c.Impact.delay != nil {
+			delays = append(delays, *c.Impact.delay)
+		}
 	}
-	key, _ := q.limit()
-	return DestinationBehind, q.Since, suggest.Fix{Note: "wait for the backlog to drain, or raise " + key + " in the destination file"}
-}
-
-func (q *queue) isHandler() bool {
-	return destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: q.File}})
-}
-
-// suggestedFix returns the suggested fix for a misconfigured destination.
-func (q *queue) suggestedFix() string {
-	switch q.Outage.Code {
-	case saga.ReasonUnauthorized:
-		return "update the credential that `auth` references in the destination file; calls resume automatically"
-	case saga.ReasonNoEncryptionKey:
-		return "add that key to `" + keyring.Env + "`, after the current one and a comma, and restart the services; calls resume automatically"
-	case saga.ReasonInvalidEnv:
-		return suggest.SetVariable(q.Outage.Failure.Name, "destinations.env")
-	}
-	return "fix the destination file or the value it references; calls resume automatically, but a changed undo waits for `ebb saga retry`"
+	return delays
 }
 
 func formatTime(t *time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
-
-// resumeChoice returns the choice whether to resume something that an operator has paused.
-func resumeChoice(resume suggest.Command) suggest.Choice {
-	return suggest.Ask("Is the reason for the pause gone?", resume.If("it is"), suggest.Answer{If: "it is not", Note: "leave it paused"})
-}

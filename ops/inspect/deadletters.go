@@ -14,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -187,7 +189,7 @@ func (g DeadLetterGroup) UnmatchedCancels() bool {
 }
 
 // CanRetry reports whether the records can be retried. Otherwise they can only be dismissed.
-func (g DeadLetterGroup) CanRetry() bool { return QuestionAbout(g.Code).RetryIf != "" }
+func (g DeadLetterGroup) CanRetry() bool { return explain.QuestionAbout(g.Code).RetryIf != "" }
 
 // Held reports whether the records are events that a recovery has held.
 func (g DeadLetterGroup) Held() bool { return g.Code == sagastore.DeadLetterHeld }
@@ -212,6 +214,9 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 	}
 	return out, nil
 }
+
+// Advice returns what to do about an open dead letter.
+func (l DeadLetter) Advice() suggest.Fix { return explain.DeadLetterAdvice(l.ID, l.Code) }
 
 func (l *DeadLetter) columns() []any {
 	return []any{
@@ -289,7 +294,7 @@ func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Find
 		waiting := nameAggregates(source, keys, count)
 		c.Impact.Source = source
 		c.Impact.Reason = reason
-		c.Headline = delayedOutcomesHeadline(source)
+		c.Headline = explain.DelayedOutcomesHeadline(source)
 		c.Message = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
 			source, reason, formatTime(&c.Since), strings.Join(waiting, ", "))
 		c.Fix = DeadLetter{ID: id, Code: sagastore.DeadLetterDelayedOutcome}.Advice()

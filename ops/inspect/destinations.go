@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -126,7 +127,7 @@ func (f Finding) health() wording.Health {
 	switch {
 	case f.Code == DestinationPaused:
 		return wording.Paused
-	case isInternal(f.Impact.failure):
+	case explain.IsInternal(f.Impact.failure):
 		return wording.Up
 	case f.Code == DestinationMisconfigured, f.Code == DestinationFailing && !rateLimited:
 		return wording.Down

@@ -8,9 +8,7 @@
 //	Why         the explanation for any ID
 //	Details     each step's attempts, with masked requests and responses
 //
-// The pure functions in headline_*.go word what `ebb status`, `ebb why`, `ebb saga` and the console
-// say about steps, aggregates and the actions on them. StatusOf and MarkOf name the state of a saga
-// and of a step, and the functions in advice.go suggest commands.
+// This package reads the facts. Package explain words them, and suggests commands.
 //
 // Numbers such as G13 refer to the guarantees in docs/guarantees.md.
 //

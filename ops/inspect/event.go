@@ -10,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -99,9 +98,4 @@ func (m eventMasks) scanEvent(row pgx.CollectableRow, source string, decrypt boo
 		e.Note = "Values that may reach a destination's redacted fields are masked."
 	}
 	return e, nil
-}
-
-// RepeatHeadline returns the headline of an event that is the same as an earlier one.
-func RepeatHeadline(eventType string) wording.Headline {
-	return wording.Headline{Title: titleRepeatIgnored, Detail: "The " + eventType + " event had already been received"}
 }

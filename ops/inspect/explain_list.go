@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -48,8 +49,8 @@ func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 		if len(own) == 0 { // retention has deleted it
 			continue
 		}
-		s.Headline = OrderHeadline(own)
-		s.Steps = DecidingSaga(own).Steps
+		s.Headline = explain.OrderHeadline(own)
+		s.Steps = explain.DecidingSaga(own).Steps
 	}
 	return nil
 }

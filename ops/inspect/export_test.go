@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -19,10 +20,10 @@ type Twin struct {
 }
 
 // redacting is a vocabulary by which the errors of the destination "once" are masked.
-var redacting = vocabulary{redactsSince: map[string]int{"once": 2}}
+var redacting = explain.Vocabulary{RedactsSince: map[string]int{"once": 2}}
 
 // TwinArgs are the arguments of the twins' SQL.
-var TwinArgs = pgx.NamedArgs{"redacts_since": redacting.redactsSinceArg()}
+var TwinArgs = pgx.NamedArgs{"redacts_since": redactsSinceArg(redacting)}
 
 // ofSaga returns a condition on the columns of ebb.sagas as one on s.
 func ofSaga(condition string) string {
@@ -40,7 +41,7 @@ var SagaTwins = map[string]Twin{
 	"open set": {
 		ofSaga(strings.Join(openSagas.parts, " OR ")), func(v sagaView, _ stepView) any { return v.State.Open() || v.Reopened() },
 	},
-	"stopped set": {ofSaga(stoppedSagas.parts[0]), func(v sagaView, _ stepView) any { return needsAttention(v) }},
+	"stopped set": {ofSaga(stoppedSagas.parts[0]), func(v sagaView, _ stepView) any { return explain.NeedsAttention(v) }},
 	"remaining set": {
 		ofSaga(remainingSagas.parts[0]), func(v sagaView, _ stepView) any { return len(v.RemainingEffects()) > 0 },
 	},
@@ -67,11 +68,11 @@ var StepTwins = map[string]Twin{
 			return !t.Pending() || t.Due != 0 && t.Due <= v.Env.Now || t.Response.Kind == saga.Polled && failed
 		},
 	},
-	"failure name": {failureNameSQL, func(_ sagaView, t stepView) any { return redacting.mask(t.Failure, t.Dest, t.SpecVersion).Name }},
+	"failure name": {failureNameSQL, func(_ sagaView, t stepView) any { return redacting.Mask(t.Failure, t.Dest, t.SpecVersion).Name }},
 	"error": {
 		errorSQL,
 		func(_ sagaView, t stepView) any {
-			return cmp.Or(errorOf(redacting.mask(t.Failure, t.Dest, t.SpecVersion)), NoError)
+			return cmp.Or(explain.ErrorOf(redacting.Mask(t.Failure, t.Dest, t.SpecVersion)), explain.NoError)
 		},
 	},
 }

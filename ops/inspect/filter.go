@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -142,8 +143,8 @@ type Predicate struct {
 	// Target is what ID refers to, or zero.
 	Target Target
 
-	words            vocabulary // set if Code or Error is
-	failed           []string   // see findFailed
+	words            explain.Vocabulary // set if Code or Error is
+	failed           []string           // see findFailed
 	customer         customerMatch
 	listed, excepted targets // of IDs and ExceptIDs
 }
@@ -207,7 +208,7 @@ func (p Predicate) Args() pgx.NamedArgs {
 	args := pgx.NamedArgs{
 		"target_type": p.Target.Key.Type, "target_id": p.Target.Key.ID, "saga": p.Target.Saga.String(),
 		"customer_forms": p.customer.forms, "hidden": p.customer.hidden,
-		"redacts_since": p.words.redactsSinceArg(), "failed": p.failed,
+		"redacts_since": redactsSinceArg(p.words), "failed": p.failed,
 	}
 	for _, t := range p.Terms() {
 		args[t.Name] = t.Value

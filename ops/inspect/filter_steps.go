@@ -9,7 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // sagaConditions returns the conditions on a saga o. hasStep is the result of stepsByIndex or stepsBySaga.
@@ -20,7 +23,7 @@ func (f Filter) sagaConditions(hasStep string) string {
 		return where + f.rejectionConditions()
 	case f.Step == "" && !f.selectsFailure():
 		return where + when(f.stepConditions() != "", "EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = o.id"+f.stepConditions()+")")
-	case f.Step == "" && f.Code == CodeAfterPivot && f.stepConditions() == "" && f.Error == "":
+	case f.Step == "" && f.Code == explain.CodeAfterPivot && f.stepConditions() == "" && f.Error == "":
 		return where + " AND o.attention <> '' AND o.pending_decision <> ''"
 	}
 	return where + when(true, hasStep)
@@ -90,7 +93,7 @@ func (p Predicate) findFailed(ctx context.Context, pool *pgxpool.Pool) ([]string
 	if !p.allowsRejection() {
 		return []string{}, nil
 	}
-	if p.Error == "" || p.Error == NoError {
+	if p.Error == "" || p.Error == explain.NoError {
 		return nil, nil
 	}
 	withError := Filter{Destination: p.Destination, Error: p.Error} // the index steps_failed has only these columns
@@ -109,4 +112,18 @@ func (p Predicate) findFailed(ctx context.Context, pool *pgxpool.Pool) ([]string
 // failedCondition limits a query on ebb.sagas to the result of findFailed.
 func (p Predicate) failedCondition() string {
 	return when(p.failed != nil, "id = ANY (@failed::text[]::uuid[])")
+}
+
+// SameError returns the filter for the unfinished steps that share the error of the deciding step of an explained
+// saga. It reports false if there is no such error.
+func SameError(v sagastore.SagaView) (Filter, bool) {
+	t := explain.DecidingStep(v)
+	if t == nil || t.Error == "" || t.State.Terminal() || t.Pending() {
+		return Filter{}, false
+	}
+	f := Filter{Source: v.Aggregate.Type, Destination: t.Dest, Direction: t.Dir.String(), Step: StepParked, Error: t.Error}
+	if t.Status != wording.NeedsAction {
+		f.Step = StepActive
+	}
+	return f, true
 }

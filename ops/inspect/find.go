@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -85,7 +86,7 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) 
 	case list.Only(MatchCustomer):
 		prefix = "the latest " + first.Aggregate + " for customer " + id + " is "
 	case len(s.matches) > 1:
-		list.Why = fmt.Sprintf("found %s that match %s", Count(len(s.matches), s.types()), id)
+		list.Why = fmt.Sprintf("found %s that match %s", explain.Count(len(s.matches), s.types()), id)
 		return list, nil
 	}
 	a, err := whyTarget(ctx, cfg, target)
@@ -136,20 +137,21 @@ func whyTarget(ctx context.Context, cfg StatusConfig, t Target) (Explanation, er
 // WhySagas explains the sagas of an aggregate. They must already have been passed to
 // Explain.
 func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a Explanation, err error) {
-	v := *DecidingSaga(sagas)
+	v := *explain.DecidingSaga(sagas)
 	sagas, err = withCreate(ctx, cfg, sagas)
 	if err != nil {
 		return a, err
 	}
 	a = Explanation{
-		Aggregate: v.Aggregate.Type, AggregateID: v.Aggregate.Key, Next: v.Next, Headline: OrderHeadline(sagas), Notes: Notes(sagas...),
+		Aggregate: v.Aggregate.Type, AggregateID: v.Aggregate.Key, Next: v.Next,
+		Headline: explain.OrderHeadline(sagas), Notes: explain.Notes(sagas...),
 	}
-	if t := decidingStep(v.Steps); t != nil {
-		a.Reason = diagnosis(t.Failure, t.Reason)
+	if t := explain.MostUrgentStep(v.Steps); t != nil {
+		a.Reason = explain.Diagnosis(t.Failure, t.Reason)
 		a.Deadline = t.Deadline
 		a.NextTry = t.NextTry
 	}
-	if slices.ContainsFunc(v.Steps, isParked) {
+	if slices.ContainsFunc(v.Steps, explain.IsParked) {
 		if err := a.addOperation(ctx, cfg, v.ID.String()); err != nil {
 			return a, err
 		}
@@ -177,14 +179,14 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 // headline does not suggest that the whole aggregate is undone.
 func withCreate(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) ([]sagastore.SagaView, error) {
 	v := sagas[0]
-	if len(sagas) > 1 || v.Kind == saga.Create || !isUndoing(v) {
+	if len(sagas) > 1 || v.Kind == saga.Create || !explain.IsUndoing(v) {
 		return sagas, nil
 	}
 	all, err := cfg.Store.SagasOf(ctx, v.Key())
 	if err != nil {
 		return nil, err
 	}
-	if create := createOf(v, all); create != nil && create.State == saga.Completed {
+	if create := explain.CreateOf(v, all); create != nil && create.State == saga.Completed {
 		withoutSteps := &saga.Saga{Kind: create.Kind, State: create.State, Version: create.Version}
 		return []sagastore.SagaView{{Saga: withoutSteps, Aggregate: v.Aggregate}, v}, nil
 	}
@@ -205,7 +207,7 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 		return fmt.Errorf("read operations: %w", err)
 	case state == "PAUSED":
 		a.Notes = append(a.Notes, fmt.Sprintf("It is queued in operation %d (%s), which is paused", operation, action))
-		a.Next.Fix = suggest.ShowOperation(operation).WithChoice(resumeChoice(suggest.ResumeOperation(operation)))
+		a.Next.Fix = suggest.ShowOperation(operation).WithChoice(explain.ResumeChoice(suggest.ResumeOperation(operation)))
 	default:
 		a.Notes = append(a.Notes, fmt.Sprintf("It is queued in operation %d (%s)", operation, action))
 		a.Next.Fix = suggest.Run(suggest.ShowOperation(operation))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -132,12 +133,12 @@ type Impact struct {
 	// BulkRetry reports whether the finding's fix retries all of these aggregates.
 	BulkRetry bool `json:"-"`
 
-	direction string       // the only one that a cause applies to, or "" for both
-	waiting   int64        // the steps that wait for the destination, in both directions
-	delayed   bool         // outcomes wait for a retry of their webhook
-	failure   saga.Failure // the one that the headline of a cause names, masked
-	inDoubt   bool         // the steps are parked, and may have taken effect
-	example   saga.ID      // of a group of steps
+	delay   *explain.Delay // set for the cause of a destination, unless that is a hold
+	waiting int64          // the steps that wait for the destination, in both directions
+	delayed bool           // outcomes wait for a retry of their webhook
+	failure saga.Failure   // the one that the headline of a cause names, masked
+	inDoubt bool           // the steps are parked, and may have taken effect
+	example saga.ID        // of a group of steps
 	// members holds the aggregates that Aggregates counts, each with its affected sagas. ReadWork sets it
 	// unless the impact is Approximate.
 	members []member
@@ -150,4 +151,22 @@ func (im *Impact) Affected() string {
 		affected.Precision = Estimated
 	}
 	return affected.String()
+}
+
+// describe sets Message from the headline, the number of aggregates and the time.
+func (f *Finding) describe() {
+	f.Message = f.Headline.String() + " " + f.countAffected() + " since " + formatTime(&f.Since)
+	if f.Impact.Diagnosis != "" {
+		f.Message += " (" + f.Impact.Diagnosis + ")"
+	}
+	if f.Impact.Hold != nil {
+		f.Message += ". " + f.Impact.Hold.Reason
+	}
+}
+
+func (f Finding) countAffected() string {
+	if f.Impact.Aggregates == 0 {
+		return "No " + explain.Nouns([]string{f.Impact.Source}) + " affected"
+	}
+	return f.Impact.Affected() + " affected"
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -35,7 +35,7 @@ SELECT t.kind, s.aggregate_type, CASE WHEN ` + WholeEventSQL + ` THEN '' ELSE t.
 	count(*), array_remove(array_agg(DISTINCT ` + lookupErrorSQL + `), NULL)
 FROM problems t JOIN ebb.sagas s ON s.id = t.saga_id GROUP BY 1, 2, 3, 4, 5, 6
 UNION ALL
-SELECT '` + string(SagaParked) + `', aggregate_type, '', '', '` + string(CodeAfterPivot) + `', '', min(updated_at),
+SELECT '` + string(SagaParked) + `', aggregate_type, '', '', '` + string(explain.CodeAfterPivot) + `', '', min(updated_at),
 	(array_agg(id ORDER BY updated_at))[1], NULL, count(*), NULL
 FROM ebb.sagas WHERE attention <> '' AND pending_decision <> '' GROUP BY 2
 ORDER BY 2, 3, 4, 5, 6, 1 DESC`
@@ -47,7 +47,7 @@ func stepGroups(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Find
 	if err != nil {
 		return nil, err
 	}
-	args := pgx.NamedArgs{"redacts_since": words.redactsSinceArg(), "late": lateThreshold}
+	args := pgx.NamedArgs{"redacts_since": redactsSinceArg(words), "late": lateThreshold}
 	rows, _ := cfg.Pool.Query(ctx, groupsSQL, args) // CollectRows returns the error
 	groups, err := pgx.CollectRows(rows, scanGroup)
 	if err != nil {
@@ -112,7 +112,7 @@ func scanGroup(row pgx.CollectableRow) (Finding, error) {
 		if len(lookupErrors) > 0 {
 			c.Impact.Diagnosis = "the lookup fails with " + wording.List(lookupErrors)
 		}
-	case f.Code != CodeConflict && f.Code != CodeNotConsumed && f.Code != CodeAfterPivot:
+	case f.Code != explain.CodeConflict && f.Code != explain.CodeNotConsumed && f.Code != explain.CodeAfterPivot:
 		f.Step = StepParked
 	}
 	return c, nil
@@ -128,12 +128,12 @@ func (f Finding) covers(group Finding) bool {
 	case f.Impact.Filter.Direction != "" && f.Impact.Filter.Direction != group.Impact.Filter.Direction:
 		return false
 	case group.Code != SagaRetrying:
-		return group.Impact.Filter.Code == CodeNotConsumed
+		return group.Impact.Filter.Code == explain.CodeNotConsumed
 	case f.Code == DestinationPaused: // see addErrorsBeforePause
 		return true
 	}
 	hasFailingLookup := group.Impact.Diagnosis != ""
-	return !hasFailingLookup && group.Impact.Filter.Error == cmp.Or(errorOf(f.Impact.failure), NoError)
+	return !hasFailingLookup && group.Impact.Filter.Error == cmp.Or(explain.ErrorOf(f.Impact.failure), explain.NoError)
 }
 
 // describeGroups gives each group the headline and the advice of its example.
@@ -149,7 +149,7 @@ func describeGroups(ctx context.Context, cfg StatusConfig, causes, groups []Find
 	if err != nil {
 		return err
 	}
-	if err := explain(ctx, cfg.Pool, cfg.Store, causes, examples); err != nil {
+	if err := explainWith(ctx, cfg.Pool, cfg.Store, causes, examples); err != nil {
 		return err
 	}
 	for i := range groups {
@@ -166,49 +166,42 @@ func distinct(ids []saga.ID) []saga.ID {
 	return slices.Compact(ids)
 }
 
-const keepsTrying = "Ebb keeps trying, and asks for a decision if that does not help"
-
 func (f *Finding) describeLike(v sagastore.SagaView) {
 	dir, _ := saga.ParseDirection(f.Impact.Filter.Direction)
 	t := v.FindStep(f.Impact.Destination, dir)
 	if f.Impact.Filter.Code.ParksWholeEvent() {
-		t = decidingStep(v.Steps)
+		t = explain.MostUrgentStep(v.Steps)
 	}
 	if t == nil {
-		f.Headline = afterPivotHeadline
+		f.Headline = explain.AfterPivotHeadline
 		f.Fix = v.Next.Fix
 		f.describe()
 		return
 	}
 	f.Headline = t.Headline
 	if f.Code == SagaRetrying {
-		f.Headline = retryingHeadline(*t)
+		f.Headline = explain.RetryingHeadline(*t)
 	}
 	f.Headline.Effect = "" // it differs between aggregates
 	f.Impact.Reason = t.Reason
-	f.Impact.Diagnosis = cmp.Or(f.Impact.Diagnosis, diagnosis(t.Failure, t.Reason))
+	f.Impact.Diagnosis = cmp.Or(f.Impact.Diagnosis, explain.Diagnosis(t.Failure, t.Reason))
 	switch {
-	case f.Code == SagaRetrying && t.Code == saga.ReasonUnmatched:
-		retry := retryCommand(v.Aggregate, v.Saga, t.Step)
-		wait := suggest.Answer{If: "it does not", Note: "wait; " + keepsTrying}
-		choice := suggest.Ask("Does the response tell what became of the call?", retry.If("it does"), wait)
-		f.Fix = retry.WithChoice(choice).AddNote(afterRuleHint)
 	case f.Code == SagaRetrying:
-		f.Fix = suggest.Why(sagaReference(v.Aggregate, v.Saga)).WithNote(keepsTrying)
+		f.Fix = explain.RetryingAdvice(v, *t)
 	case f.Impact.Filter.Step == StepParked && f.Impact.Aggregates > 1:
 		f.Fix = t.NextForAll
 		f.Impact.BulkRetry = t.NextIsRetry
 	default:
 		f.Fix = t.Next.Fix
 	}
-	f.Impact.inDoubt = hasUnknownOutcome(*t)
+	f.Impact.inDoubt = explain.HasUnknownOutcome(*t)
 	f.offerExport()
 	f.describe()
 }
 
 // measure sets the aggregates that the filter selects, their amounts and the oldest of them. It does nothing if
 // there are too many.
-func (im *Impact) measure(ctx context.Context, cfg StatusConfig, words vocabulary) error {
+func (im *Impact) measure(ctx context.Context, cfg StatusConfig, words explain.Vocabulary) error {
 	if im.Approximate {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -61,7 +62,7 @@ func (a HeldAggregate) Advice() suggest.Fix {
 		ids[i] = e.DeadLetter
 	}
 	retry := suggest.RetryDeadLetter(ids...)
-	fix := retry.DryRun().WithChoice(deadLetterQuestions[sagastore.DeadLetterHeld].ask(retry, suggest.DismissDeadLetter(ids...)))
+	fix := retry.DryRun().WithChoice(explain.QuestionAbout(sagastore.DeadLetterHeld).Ask(retry, suggest.DismissDeadLetter(ids...)))
 	if len(ids) > 1 {
 		fix = fix.AddNote("if the answer differs between the events, first dismiss those that must not be sent")
 	}

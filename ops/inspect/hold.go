@@ -6,6 +6,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -30,7 +31,7 @@ func (h *Hold) DescribeRejected() string {
 	if h.Rejected == 0 {
 		return ""
 	}
-	subject := Count(int(h.Rejected), []string{h.RejectedFilter.Source}) + wording.Agree(h.Rejected, " was", " were")
+	subject := explain.Count(int(h.Rejected), []string{h.RejectedFilter.Source}) + wording.Agree(h.Rejected, " was", " were")
 	switch h.Undone {
 	case 0:
 		return subject + " already rejected"
@@ -64,19 +65,19 @@ func (h *Hold) countRejected(ctx context.Context, cfg StatusConfig) error {
 	return nil
 }
 
-// hold returns the cause for the destination's active compensation hold. It suggests a retry first, because
+// holdFinding returns the cause for the destination's active compensation hold. It suggests a retry first, because
 // a retry that is rejected again changes nothing, whereas an undo is final.
-func (q *queue) hold() Finding {
-	c := Finding{Code: DestinationHeld, Headline: q.holdHeadline(), Since: q.Hold.Since.UTC()}
+func holdFinding(q *explain.Queue) Finding {
+	c := Finding{Code: DestinationHeld, Headline: q.HoldHeadline(), Since: q.Hold.Since.UTC()}
 	c.Impact = &Impact{
-		Source: q.Source, Destination: q.Name, Aggregates: q.Hold.Steps, Reason: q.Hold.Reason, Hold: q.holdOrigin(),
+		Source: q.Source, Destination: q.Name, Aggregates: q.Hold.Steps, Reason: q.Hold.Reason, Hold: holdOrigin(q),
 		Filter: Filter{Source: q.Source, Destination: q.Name, Step: StepHeld},
 	}
 	retry := suggest.RetryHeld(q.Name)
 	compensate := suggest.CompensateHeld(q.Name)
 	if q.Hold.Steps > 0 {
 		choice := suggest.Ask("Are the rejections valid?", retry.If("they are not"), compensate.If("they are, and the orders must be undone"))
-		c.Fix = retry.WithChoice(choice).AddNote(afterFixHint)
+		c.Fix = retry.WithChoice(choice).AddNote(explain.AfterFixHint)
 		c.Impact.BulkRetry = true
 	} else {
 		c.Fix = compensate.DryRun().WithChoice(suggest.Ask("May further rejections undo their orders?",
@@ -86,7 +87,7 @@ func (q *queue) hold() Finding {
 	return c
 }
 
-func (q *queue) holdOrigin() *Hold {
+func holdOrigin(q *explain.Queue) *Hold {
 	h := &Hold{Version: q.Hold.Version, Reason: q.Hold.Reason + "."}
 	if q.Hold.LatestVersion > q.Hold.Version {
 		h.Reason += fmt.Sprintf(" Version %d has failed too.", q.Hold.LatestVersion)

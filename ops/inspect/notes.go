@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -120,7 +121,7 @@ func scanEventsAfterUndo(row pgx.CollectableRow) (Note, error) {
 		return Note{}, err
 	}
 	n.Latest = n.Latest.UTC()
-	n.Message = n.quantity(n.EventType+" event") + " caused no call, because the " + Noun([]string{n.Source}) + " was already undone."
+	n.Message = n.quantity(n.EventType+" event") + " caused no call, because the " + explain.Noun([]string{n.Source}) + " was already undone."
 	n.Fix = suggest.Run(suggest.Why(sagastore.Key{Type: n.Source, ID: id}.String()))
 	return n, nil
 }

@@ -10,12 +10,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 )
 
 // lane is one direction of a destination's queue.
 type lane struct {
-	queue     *queue
+	queue     *explain.Queue
 	direction string
 	// succeeded and otherSucceeded are the times of the latest success in this direction and the other one, or zero.
 	succeeded, otherSucceeded time.Time
@@ -27,7 +28,7 @@ const latestSuccessSQL = "SELECT max(recorded_at) FROM ebb.calls WHERE destinati
 const latestSuccessesSQL = `SELECT (` + latestSuccessSQL + ` AND direction = 'do'), (` + latestSuccessSQL + ` AND direction = 'undo')
 FROM (SELECT $1::text AS name) n`
 
-func readLanes(ctx context.Context, db Database, q *queue) ([]lane, error) {
+func readLanes(ctx context.Context, db Database, q *explain.Queue) ([]lane, error) {
 	rows, _ := db.Query(ctx, latestSuccessesSQL, q.Name) // CollectExactlyOneRow returns the error
 	latest, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[struct{ Do, Undo pgtype.Timestamptz }])
 	if err != nil {
@@ -40,7 +41,8 @@ func readLanes(ctx context.Context, db Database, q *queue) ([]lane, error) {
 }
 
 // readWorstOutage returns the most urgent outage among the directions of q, or nil.
-func readWorstOutage(ctx context.Context, db Database, words vocabulary, q *queue, counts []stepCount) (*outage, error) {
+func readWorstOutage(ctx context.Context, db Database, words explain.Vocabulary, q *explain.Queue, counts []stepCount,
+) (*explain.Outage, error) {
 	if !slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage }) {
 		return nil, nil
 	}
@@ -48,7 +50,7 @@ func readWorstOutage(ctx context.Context, db Database, words vocabulary, q *queu
 	if err != nil {
 		return nil, err
 	}
-	var outages []*outage
+	var outages []*explain.Outage
 	for _, l := range lanes {
 		o, err := l.readOutage(ctx, db, words, counts)
 		if err != nil {
@@ -61,7 +63,7 @@ func readWorstOutage(ctx context.Context, db Database, words vocabulary, q *queu
 	if len(outages) == 0 {
 		return nil, nil
 	}
-	worst := slices.MinFunc(outages, func(x, y *outage) int { return cmp.Or(urgencyRank(x)-urgencyRank(y), x.Since.Compare(y.Since)) })
+	worst := slices.MinFunc(outages, func(x, y *explain.Outage) int { return cmp.Or(urgencyRank(x)-urgencyRank(y), x.Since.Compare(y.Since)) })
 	if len(outages) > 1 {
 		worst.OtherDirectionWorks = false
 	}
@@ -69,9 +71,9 @@ func readWorstOutage(ctx context.Context, db Database, words vocabulary, q *queu
 }
 
 // urgencyRank is lowest for an outage that cannot end without an operator.
-func urgencyRank(o *outage) int {
+func urgencyRank(o *explain.Outage) int {
 	switch {
-	case o.needsOperator():
+	case o.NeedsOperator():
 		return 0
 	case !o.Throttled:
 		return 1
@@ -80,7 +82,7 @@ func urgencyRank(o *outage) int {
 }
 
 // readOutage returns nil if no call of the lane has failed since its latest success, and no step is unreadable.
-func (l lane) readOutage(ctx context.Context, db Database, words vocabulary, counts []stepCount) (*outage, error) {
+func (l lane) readOutage(ctx context.Context, db Database, words explain.Vocabulary, counts []stepCount) (*explain.Outage, error) {
 	counts = slices.DeleteFunc(slices.Clone(counts), func(c stepCount) bool { return c.Direction != l.direction })
 	failing := slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && c.Updated.After(l.succeeded) })
 	unreadable := slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && c.Unreadable })
@@ -118,13 +120,13 @@ const oldestFailureSQL = `SELECT began, reason_code, reason, failure_code, failu
 FROM (SELECT coalesce(first_attempt_at, created_at) AS began, * FROM ` + failingSteps + `
 	ORDER BY ` + isUnreadable + ` DESC, began LIMIT 1) t`
 
-func (l lane) readOldestFailure(ctx context.Context, db Database, words vocabulary) (*outage, error) {
+func (l lane) readOldestFailure(ctx context.Context, db Database, words explain.Vocabulary) (*explain.Outage, error) {
 	rows, _ := db.Query(ctx, oldestFailureSQL, l.queue.Name, l.direction) // CollectOneRow returns the error
-	return pgx.CollectOneRow(rows, func(row pgx.CollectableRow) (*outage, error) {
-		o := &outage{Direction: l.direction}
+	return pgx.CollectOneRow(rows, func(row pgx.CollectableRow) (*explain.Outage, error) {
+		o := &explain.Outage{Direction: l.direction}
 		var version int
 		err := row.Scan(&o.Since, &o.Code, &o.Reason, &o.Failure.Code, &o.Failure.Status, &o.Failure.Name, &version, &o.Misconfigured)
-		o.Failure = words.mask(o.Failure, l.queue.Name, version)
+		o.Failure = words.Mask(o.Failure, l.queue.Name, version)
 		return o, err
 	})
 }

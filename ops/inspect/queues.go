@@ -7,12 +7,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 )
 
 // readQueues returns the queue of each destination, sorted by name. It takes two queries, and a few more for each
 // destination that has a hold or an outage.
-func readQueues(ctx context.Context, db Database, words vocabulary) ([]*queue, error) {
+func readQueues(ctx context.Context, db Database, words explain.Vocabulary) ([]*explain.Queue, error) {
 	rows, _ := db.Query(ctx, destinationsSQL) // CollectRows returns the error
 	queues, err := pgx.CollectRows(rows, scanDestination)
 	if err != nil {
@@ -44,8 +45,8 @@ const destinationsSQL = `SELECT n.name, n.aggregate, n.spec, statement_timestamp
 		FROM ebb.compensation_holds WHERE destination = n.name AND active) h)
 FROM (SELECT DISTINCT ON (name) name, spec, aggregate FROM ebb.destinations ORDER BY name, version DESC) n ORDER BY n.name`
 
-func scanDestination(row pgx.CollectableRow) (*queue, error) {
-	q := &queue{}
+func scanDestination(row pgx.CollectableRow) (*explain.Queue, error) {
+	q := &explain.Queue{}
 	err := row.Scan(&q.Name, &q.Source, &q.File, &q.Now, &q.Pause, &q.Hold)
 	return q, err
 }
@@ -102,7 +103,7 @@ func countWaitingSteps(ctx context.Context, db Database) (map[string][]stepCount
 	return byDestination, nil
 }
 
-func (c stepCount) addTo(q *queue) {
+func (c stepCount) addTo(q *explain.Queue) {
 	q.Steps += c.Steps
 	q.Since = earliest(q.Since, c.Created)
 	switch {
@@ -136,7 +137,7 @@ const heldStepsSQL = `SELECT count(*), failure_code, failure_status, failure_nam
 FROM ebb.steps t WHERE t.destination = $1 AND ` + heldStep + ` GROUP BY 2, 3, 4 ORDER BY 1 DESC, 3, 4`
 
 // addHeldSteps completes the hold of q, if it has one.
-func addHeldSteps(ctx context.Context, db Database, words vocabulary, q *queue) error {
+func addHeldSteps(ctx context.Context, db Database, words explain.Vocabulary, q *explain.Queue) error {
 	if q.Hold == nil {
 		return nil
 	}
@@ -146,7 +147,7 @@ func addHeldSteps(ctx context.Context, db Database, words vocabulary, q *queue) 
 	rows, _ := db.Query(ctx, heldStepsSQL, q.Name) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&steps, &failure.Code, &failure.Status, &failure.Name, &oldestVersion, &latestVersion}, func() error {
 		if q.Hold.Steps == 0 {
-			q.Hold.Failure = words.mask(failure, q.Name, oldestVersion)
+			q.Hold.Failure = words.Mask(failure, q.Name, oldestVersion)
 		}
 		q.Hold.Steps += steps
 		q.Hold.LatestVersion = max(q.Hold.LatestVersion, latestVersion)

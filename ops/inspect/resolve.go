@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/inbox"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -302,18 +301,3 @@ func ResolveSaga(ctx context.Context, cfg StatusConfig, ref, destination, direct
 	}
 	return saga.ID{}, &MultipleSagasError{Key: key, Matches: sagas}
 }
-
-// Noun returns what to call an aggregate of one of the given types, such as "gift card". It is "order"
-// unless all types are the same.
-func Noun(types []string) string {
-	if len(types) == 0 || types[0] == "" || slices.ContainsFunc(types, func(t string) bool { return t != types[0] }) {
-		return "order"
-	}
-	return wording.Noun(types[0])
-}
-
-// Nouns returns the plural of Noun.
-func Nouns(types []string) string { return wording.Plural(Noun(types)) }
-
-// Count formats a number of aggregates of the given types, such as "1,200 bookings".
-func Count(n int, types []string) string { return wording.Quantity(n, Noun(types)) }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // doubtThreshold is how long after its first attempt a call in doubt is reported. A resend or
@@ -43,15 +42,6 @@ const lookupErrorSQL = `CASE WHEN (t.state = 'RESOLVING' OR t.looking_up) AND t.
 	FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1
 ) END`
 
-// retryingHeadline names the error of an explained step, whose own headline may be about its whole destination.
-func retryingHeadline(t sagastore.StepView) wording.Headline {
-	f := stepFacts{StepView: t}
-	if t.Pending() || t.LookingUp || t.State == saga.Resolving && t.Rules.HasLookup(t.Dir) {
-		return f.retrying(titleChecking)
-	}
-	return f.retrying(titleRetrying)
-}
-
 // commonErrorsSQL lists the errors of the steps that wait for a destination, most common first.
 const commonErrorsSQL = `SELECT ` + errorSQL + ` FROM ` + attemptedSteps + `
 WHERE destination = @destination AND (failure_code <> '' OR failure_status <> 0) GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT 10`
@@ -66,7 +56,7 @@ func (f *Finding) addErrorsBeforePause(ctx context.Context, cfg StatusConfig) er
 	if err != nil {
 		return err
 	}
-	args := pgx.NamedArgs{"destination": f.Impact.Destination, "redacts_since": words.redactsSinceArg()}
+	args := pgx.NamedArgs{"destination": f.Impact.Destination, "redacts_since": redactsSinceArg(words)}
 	rows, _ := cfg.Pool.Query(ctx, commonErrorsSQL, args) // CollectRows returns the error
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {

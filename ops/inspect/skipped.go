@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -49,19 +50,19 @@ func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	c.Impact.setMembers(members)
 	c.Since = c.Since.UTC()
 	c.Impact.Source = c.Impact.OldestSource
-	aggregates := Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource})
+	aggregates := explain.Count(int(c.Impact.Aggregates), []string{c.Impact.OldestSource})
 	giveUp := suggest.AcceptSkippedCancels(operation).If("none of them should")
 	if !ended { // it may yet skip others
 		giveUp = suggest.Answer{If: "none of them should", Note: "let the operation end, and then accept the loss"}
 	}
 	if !onlyChanged {
-		c.Headline = stoppedCancelHeadline(operation)
+		c.Headline = explain.StoppedCancelHeadline(operation)
 		c.Message = fmt.Sprintf("operation %d has stopped, and has not canceled %s", operation, aggregates)
 		again := suggest.Answer{If: "they should", Note: "fix the cause of any failures, and then run the same cancel again"}
 		c.Fix = suggest.ShowOperation(operation).WithChoice(suggest.Ask("Should the others still be canceled?", again, giveUp))
 		return c, nil
 	}
-	c.Headline = skippedCancelsHeadline(operation)
+	c.Headline = explain.SkippedCancelsHeadline(operation)
 	c.Message = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation, aggregates)
 	first := sagastore.Key{Type: c.Impact.OldestSource, ID: c.Impact.OldestID}
 	c.Fix = suggest.ShowOperation(operation).WithChoice(suggest.Ask("Should "+suggest.Quote(first.String())+" still be canceled?",

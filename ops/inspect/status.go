@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -112,7 +113,7 @@ func deadLetters(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding,
 
 // deadLettersFinding returns the finding for groups that have the same code. It gives the reason of the first.
 func deadLettersFinding(groups []DeadLetterGroup) Finding {
-	c := Finding{Code: DeadLettersOpen, Since: groups[0].First, Impact: &Impact{}, Fix: DeadLettersAdvice(groups[0].Code, "")}
+	c := Finding{Code: DeadLettersOpen, Since: groups[0].First, Impact: &Impact{}, Fix: explain.DeadLettersAdvice(groups[0].Code, "")}
 	records := int64(0)
 	for _, g := range groups {
 		records += g.Count
@@ -120,7 +121,7 @@ func deadLettersFinding(groups []DeadLetterGroup) Finding {
 			c.Since = g.First
 		}
 	}
-	c.Headline = deadLettersHeadline(groups[0].Code, records)
+	c.Headline = explain.DeadLettersHeadline(groups[0].Code, records)
 	c.Impact.Reason = groups[0].Reason
 	c.Impact.Diagnosis = c.Impact.Reason
 	c.Message = fmt.Sprintf("%s, the first at %s: %s", c.Headline.Detail, formatTime(&c.Since), c.Impact.Reason)
@@ -135,7 +136,8 @@ func failingSagas(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding
 		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)
 		GROUP BY 1 HAVING min(failing_since) < statement_timestamp() - interval '1 min' ORDER BY 1`, heartbeatTimeout)
 	causes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Finding, error) {
-		c := Finding{Code: SagaUnattended, Headline: noCompensatorHeadline, Fix: startHint(heartbeat.Compensator), Impact: &Impact{}}
+		c := Finding{Code: SagaUnattended, Headline: explain.NoCompensatorHeadline, Impact: &Impact{}}
+		c.Fix = explain.StartHint(heartbeat.Compensator)
 		err := row.Scan(&c.Impact.Source, &c.Since)
 		c.Impact.Filter = Filter{Source: c.Impact.Source, State: saga.Failing.String()}
 		return c, err
@@ -144,7 +146,7 @@ func failingSagas(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding
 		return nil, fmt.Errorf("read sagas that await compensation: %w", err)
 	}
 	for i := range causes {
-		if err := causes[i].Impact.measure(ctx, cfg, vocabulary{}); err != nil {
+		if err := causes[i].Impact.measure(ctx, cfg, explain.Vocabulary{}); err != nil {
 			return nil, err
 		}
 		causes[i].describe()
@@ -161,7 +163,7 @@ func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Finding) 
 		if err := c.addErrorsBeforePause(ctx, cfg); err != nil {
 			return nil, err
 		}
-		if err := c.Impact.measure(ctx, cfg, vocabulary{}); err != nil {
+		if err := c.Impact.measure(ctx, cfg, explain.Vocabulary{}); err != nil {
 			return nil, err
 		}
 		if err := c.Impact.Hold.countRejected(ctx, cfg); err != nil {

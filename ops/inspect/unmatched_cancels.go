@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -43,7 +44,7 @@ func scanUnmatchedCancels(row pgx.CollectableRow) (Finding, error) {
 	c.Impact.UnknownAmounts = count
 	names := nameAggregates(c.Impact.Source, keys[:min(count, maxNamedAggregates)], count)
 	c.Since = c.Since.UTC()
-	c.Headline = unmatchedCancelsHeadline(c.Impact.Source, count)
+	c.Headline = explain.UnmatchedCancelsHeadline(c.Impact.Source, count)
 	c.Impact.Diagnosis = "Canceled: " + strings.Join(names, ", ")
 	c.Message = fmt.Sprintf("%s %s since %s", c.Headline, c.Impact.Diagnosis, formatTime(&c.Since))
 	c.Fix = DeadLetter{ID: oldest, Code: sagastore.DeadLetterUnmatchedCancel}.Advice()

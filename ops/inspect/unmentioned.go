@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -62,7 +63,7 @@ func unmentionedFinding(cfg StatusConfig, source *sources.Version, counts []saga
 	}
 
 	f := Finding{Code: DeadLettersOpen, Subject: "source " + source.Aggregate, Since: counts[0].Since}
-	f.Headline = unmentionedHeadline(source.Aggregate, events)
+	f.Headline = explain.UnmentionedHeadline(source.Aggregate, events)
 	f.Impact = &Impact{Reason: diagnosis, Diagnosis: diagnosis}
 	f.Message = f.Headline.Detail + ", because " + diagnosis
 	f.Fix = unmentionedAdvice(cfg, source, counts)
@@ -81,7 +82,7 @@ func unmentionedAdvice(cfg StatusConfig, source *sources.Version, counts []sagas
 		}
 	}
 	if len(changes) == 0 || len(source.CreatedBy) == 0 {
-		return DeadLettersAdvice(sagastore.DeadLetterUnmentioned, topic)
+		return explain.DeadLettersAdvice(sagastore.DeadLetterUnmentioned, topic)
 	}
 	rename := suggest.Answer{If: "one was", Note: "before any retry, add the new name there, and " + suggest.ApplyUnlessWatched()}
 	retry := suggest.RetryDeadLetters(topic).WithCause(string(sagastore.DeadLetterUnmentioned))

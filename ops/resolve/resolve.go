@@ -14,7 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -29,7 +29,7 @@ var (
 
 // Request is an operator's decision.
 type Request struct {
-	Action inspect.Action `json:"action"`
+	Action explain.Action `json:"action"`
 	// Destination and Direction (do by default, or undo) name the step. Keep and Compensate apply
 	// to the whole saga and take neither.
 	Destination string `json:"destination"`
@@ -46,14 +46,14 @@ type Request struct {
 // Validate returns ErrInvalid if the request lacks a field, or has one that its action ignores.
 func (r Request) Validate() error {
 	var problem string
-	switch succeeded := r.Action == inspect.Happened || r.Action == inspect.Manual; {
-	case (r.Action == inspect.Keep || r.Action == inspect.Compensate) && r.Destination+r.Direction != "":
+	switch succeeded := r.Action == explain.Happened || r.Action == explain.Manual; {
+	case (r.Action == explain.Keep || r.Action == explain.Compensate) && r.Destination+r.Direction != "":
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
-	case r.Action == inspect.Manual && strings.TrimSpace(r.Reference) == "":
+	case r.Action == explain.Manual && strings.TrimSpace(r.Reference) == "":
 		problem = "a reference to the manual work is required, such as a ticket number"
 	case suggest.IsPlaceholder(r.Reference):
 		problem = "the reference is still the placeholder " + r.Reference + "; replace it with a ticket number or transaction ID"
-	case r.Action != inspect.Manual && r.Reference != "":
+	case r.Action != explain.Manual && r.Reference != "":
 		problem = "reference applies only to a step that was completed manually"
 	case !succeeded && (r.Response != "" || r.WithoutResponse):
 		problem = "the response options apply only to a step that happened or was completed manually"
@@ -75,15 +75,15 @@ func (r Request) StepDirection() (saga.Direction, error) {
 }
 
 // verdicts holds what each action on a step records about it.
-var verdicts = map[inspect.Action]string{
-	inspect.Happened:        "took effect",
-	inspect.NotHappened:     "had no effect",
-	inspect.Rejected:        "was rejected",
-	inspect.AcceptConflict:  "takes the conflicting result",
-	inspect.Manual:          "was completed manually",
-	inspect.Skip:            "is skipped",
-	inspect.NotNeeded:       "is no longer needed",
-	inspect.DismissConflict: "keeps its result despite the conflict",
+var verdicts = map[explain.Action]string{
+	explain.Happened:        "took effect",
+	explain.NotHappened:     "had no effect",
+	explain.Rejected:        "was rejected",
+	explain.AcceptConflict:  "takes the conflicting result",
+	explain.Manual:          "was completed manually",
+	explain.Skip:            "is skipped",
+	explain.NotNeeded:       "is no longer needed",
+	explain.DismissConflict: "keeps its result despite the conflict",
 }
 
 // Resolutions returns a request for each action that resolves a step, sorted by action.
@@ -115,23 +115,23 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 		return err
 	}
 	switch r.Action {
-	case inspect.Keep:
+	case explain.Keep:
 		return store.KeepPastPivot(ctx, id, by)
-	case inspect.Compensate:
+	case explain.Compensate:
 		return store.CompensateSaga(ctx, id, by)
-	case inspect.NotHappened:
+	case explain.NotHappened:
 		return store.ResolveNotHappened(ctx, id, r.Destination, dir, by)
-	case inspect.Rejected:
+	case explain.Rejected:
 		return store.ResolveRejected(ctx, id, r.Destination, dir, by)
-	case inspect.AcceptConflict:
+	case explain.AcceptConflict:
 		return store.AcceptConflict(ctx, id, r.Destination, dir, endpoint.NewReviser(store), by)
-	case inspect.Skip:
+	case explain.Skip:
 		return store.Skip(ctx, id, r.Destination, dir, by)
-	case inspect.NotNeeded:
+	case explain.NotNeeded:
 		return store.ResolveNotNeeded(ctx, id, r.Destination, dir, by)
-	case inspect.DismissConflict:
+	case explain.DismissConflict:
 		return store.DismissConflict(ctx, id, r.Destination, dir, by)
-	case inspect.Happened, inspect.Manual:
+	case explain.Happened, explain.Manual:
 		return markSucceeded(ctx, store, id, dir, r, by)
 	default:
 		return fmt.Errorf("%w: unsupported action %q", ErrInvalid, r.Action)
@@ -149,7 +149,7 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 		return err
 	case resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse:
 		return ErrUnconfirmed
-	case r.Action == inspect.Manual:
+	case r.Action == explain.Manual:
 		err = store.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
 	default:
 		err = store.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)

@@ -39,6 +39,7 @@ var proseExemptions = map[string][]string{
 		"console/signin/gate.go:current",
 		"debezium/cdc/gap.go:Reasons",
 		"debezium/relay/relay.go:Serve",
+		"ops/explain/headline_notes.go:missingCallNotes",
 		"ops/health/summary.go:Summary",
 		"store/sagastore/deliver_guard.go:audit",
 	},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -73,7 +74,7 @@ func parkedCalls(e *oracle.Event) []story.Call {
 
 // examine adds to a page whether a parked step has a hidden retry, and what the advice is if it is a notice.
 func (w *world) examine(ctx context.Context, c story.Call, page *oracle.Page) error {
-	retry := oracle.Offer{Call: c, Action: string(inspect.Retry)}
+	retry := oracle.Offer{Call: c, Action: string(explain.Retry)}
 	if !slices.Contains(page.Offers, retry) {
 		_, err := w.preview(ctx, new(w.decisionFor(retry)))
 		if err == nil {
@@ -104,12 +105,12 @@ func (w *world) examine(ctx context.Context, c story.Call, page *oracle.Page) er
 func (w *world) isTruthful(offer oracle.Offer) bool {
 	o := w.order(offer.Order)
 	hadNoEffect := o.Latest(offer.Call, oracle.Done, oracle.Pending) == nil
-	switch inspect.Action(offer.Action) {
-	case inspect.Happened:
+	switch explain.Action(offer.Action) {
+	case explain.Happened:
 		return o.Latest(offer.Call, oracle.Done) != nil
-	case inspect.NotHappened, inspect.Manual:
+	case explain.NotHappened, explain.Manual:
 		return hadNoEffect
-	case inspect.Rejected:
+	case explain.Rejected:
 		return hadNoEffect && o.Latest(offer.Call, oracle.Declined) != nil
 	}
 	return true
@@ -152,7 +153,7 @@ func (w *world) lacksRule(offer oracle.Offer) bool {
 	isUnmatched := w.order(offer.Order).Step(offer.Call).Code == string(saga.ReasonUnmatched)
 	d := w.project.Destination(offer.At)
 	changesRequest := offer.Undo && d.Undo == ""
-	return offer.Action == string(inspect.Retry) && isUnmatched && (!d.Corrected || changesRequest)
+	return offer.Action == string(explain.Retry) && isUnmatched && (!d.Corrected || changesRequest)
 }
 
 func (w *world) take(ctx context.Context, o *order, offer oracle.Offer) error {
@@ -171,7 +172,7 @@ func (w *world) take(ctx context.Context, o *order, offer oracle.Offer) error {
 	o.Actions = append(o.Actions, action)
 	o.changed = true
 	w.doManualWork(offer)
-	if decision.Action == inspect.Cancel {
+	if decision.Action == explain.Cancel {
 		return bulk.CancelAggregate(ctx, w.StatusConfig, o.key(), plan.ID, byOperator)
 	}
 	return decision.Apply(ctx, w.StatusConfig, plan.ID, byOperator)
@@ -179,10 +180,10 @@ func (w *world) take(ctx context.Context, o *order, offer oracle.Offer) error {
 
 // doManualWork changes the ledger as an action says that the operator has.
 func (w *world) doManualWork(offer oracle.Offer) {
-	switch inspect.Action(offer.Action) {
-	case inspect.Manual:
+	switch explain.Action(offer.Action) {
+	case explain.Manual:
 		w.end(w.addRecord(offer.Call, ""), oracle.Done)
-	case inspect.DismissConflict:
+	case explain.DismissConflict:
 		if r := w.latestRecord(offer.Call); r != nil && r.Reversed {
 			r.State = oracle.Done
 		}
@@ -191,16 +192,16 @@ func (w *world) doManualWork(offer oracle.Offer) {
 
 // decisionFor fills in the form of an offer from the ledger.
 func (w *world) decisionFor(offer oracle.Offer) bulk.Decision {
-	request := resolve.Request{Action: inspect.Action(offer.Action)}
+	request := resolve.Request{Action: explain.Action(offer.Action)}
 	if offer.At != "" {
 		request.Destination = offer.At
 		request.Direction = directionOf(offer.Call).String()
 	}
 	switch request.Action {
-	case inspect.Happened:
+	case explain.Happened:
 		done := w.order(offer.Order).Latest(offer.Call, oracle.Done)
 		request.Response = string(w.byID[done.ID].response().Body)
-	case inspect.Manual:
+	case explain.Manual:
 		planned := record{Record: &oracle.Record{ID: w.nextRecordID(), State: oracle.Done}}
 		request.Reference = planned.ID
 		request.Response = string(planned.response().Body)
@@ -210,7 +211,7 @@ func (w *world) decisionFor(offer oracle.Offer) bulk.Decision {
 
 // preview returns the plan for a decision. If Ebb asks whether to go on without a usable response, it sets that in d.
 func (w *world) preview(ctx context.Context, d *bulk.Decision) (bulk.Plan, error) {
-	if d.Action == inspect.Cancel {
+	if d.Action == explain.Cancel {
 		key := w.order(w.events[d.Saga].Order).key()
 		return w.previewSelection(ctx, bulk.Selection{Action: bulk.Cancel, Filter: inspect.Filter{ID: key.String()}})
 	}
@@ -245,7 +246,7 @@ func (w *world) releaseHold(ctx context.Context, destination string) error {
 	for _, aggregate := range plan.Aggregates {
 		for _, id := range aggregate.Sagas {
 			o := w.order(w.events[id].Order)
-			offer := oracle.Offer{Call: w.events[id], Action: string(inspect.Compensate)}
+			offer := oracle.Offer{Call: w.events[id], Action: string(explain.Compensate)}
 			o.Actions = append(o.Actions, oracle.Action{Offer: offer, Taken: w.nextMoment()})
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -119,7 +119,7 @@ func Await(ctx context.Context, store Sagas, o Order) (Result, error) {
 		}
 		for _, v := range sagas {
 			if v.EventType == schemas.EventOrderCreated && (!v.State.Open() || v.Attention != "") {
-				return Result{Order: o, Saga: v.JSON(), Status: inspect.StatusOf(v)}, nil
+				return Result{Order: o, Saga: v.JSON(), Status: explain.StatusOf(v)}, nil
 			}
 		}
 		if !sleep.For(ctx, 20*time.Millisecond) {

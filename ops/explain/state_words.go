@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"github.com/ebbline/ebb/internal/wording"
@@ -26,7 +26,7 @@ var statusMarks = map[wording.Status]wording.Mark{
 	wording.Completed:       wording.MarkDone,
 }
 
-// MarkOf returns the state of a step in words. Its saga must have been passed to Explain.
+// MarkOf returns the state of a step in words. Its saga must have been annotated.
 func MarkOf(t sagastore.StepView) wording.Mark {
 	switch {
 	case t.Status != "":

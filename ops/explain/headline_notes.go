@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	var notes []string
 	v := *DecidingSaga(sagas)
 	trigger := undoTrigger("", v)
-	if isUndoing(v) && trigger.Clause() != v.Headline.Clause() {
+	if IsUndoing(v) && trigger.Clause() != v.Headline.Clause() {
 		notes = append(notes, trigger.Clause())
 	}
 	step := sagastore.StepView{Step: &saga.Step{}}
@@ -52,7 +52,7 @@ func missingCallNotes(sagas []sagastore.SagaView, deciding sagastore.SagaView) [
 		headlineSaysSo := v.ID == deciding.ID && !v.Unfinished()
 		for _, t := range v.Steps {
 			switch {
-			case t.IsUnsentNotice() && !isUndoing(v):
+			case t.IsUnsentNotice() && !IsUndoing(v):
 				add("The notice to " + t.Dest + " for " + v.EventType + " was not sent, because it ran out of retries")
 			case t.Lacking && !headlineSaysSo:
 				add("The given-up call to " + t.Dest + " for " + v.EventType + " can still be recorded as done or as no longer needed")
@@ -102,7 +102,7 @@ func deadlineNote(sagas []sagastore.SagaView, step sagastore.StepView) string {
 	switch {
 	case step.Deadline == nil:
 		return ""
-	case compensatesOnTimeout(step) && !isUndoing(*DecidingSaga(sagas)) && len(pivots(sagas, hasSucceeded)) == 0:
+	case compensatesOnTimeout(step) && !IsUndoing(*DecidingSaga(sagas)) && len(pivots(sagas, hasSucceeded)) == 0:
 		return "If no result arrives in time, Ebb normally undoes the completed steps"
 	}
 	return "If no result arrives in time, Ebb asks an operator"

@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"time"
@@ -6,8 +6,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// queue describes the steps that wait for one destination.
-type queue struct {
+// Queue describes the steps that wait for one destination.
+type Queue struct {
 	Name   string    // of the destination
 	Source string    // the aggregate type that it subscribes to
 	File   []byte    // its latest file
@@ -23,20 +23,20 @@ type queue struct {
 	Unattended  string    // a direction that no process serves, or ""
 
 	// Each of these is nil if the destination has none.
-	Pause  *pause
-	Hold   *activeHold
-	Outage *outage
+	Pause  *Pause
+	Hold   *ActiveHold
+	Outage *Outage
 }
 
-// pause is an operator's pause of a destination.
-type pause struct {
+// Pause is an operator's pause of a destination.
+type Pause struct {
 	Since       time.Time
 	Until       *time.Time // nil if it has no end
 	Who, Reason string
 }
 
-// activeHold is a compensation hold, with the steps that it has parked.
-type activeHold struct {
+// ActiveHold is a compensation hold, with the steps that it has parked.
+type ActiveHold struct {
 	Since        time.Time
 	Reason       string
 	Version      int        // of the file whose rejections started the hold
@@ -47,8 +47,8 @@ type activeHold struct {
 	LatestVersion int          // among the steps
 }
 
-// outage describes the failing calls of one direction.
-type outage struct {
+// Outage describes the failing calls of one direction.
+type Outage struct {
 	Direction string
 	Since     time.Time
 	Steps     int64 // all that wait in the direction
@@ -64,11 +64,11 @@ type outage struct {
 	Misconfigured bool
 }
 
-// needsOperator reports whether waiting for the API cannot end the outage.
-func (o *outage) needsOperator() bool { return o.Misconfigured || isInternal(o.Failure) }
+// NeedsOperator reports whether waiting for the API cannot end the outage.
+func (o *Outage) NeedsOperator() bool { return o.Misconfigured || IsInternal(o.Failure) }
 
-// isInternal reports whether Ebb could not even make the attempt. Such a failure says nothing about the API.
-func isInternal(f saga.Failure) bool {
+// IsInternal reports whether Ebb could not even make the attempt. Such a failure says nothing about the API.
+func IsInternal(f saga.Failure) bool {
 	switch f.Code {
 	case saga.ReasonNoEncryptionKey, saga.ReasonUnreadableEvent, saga.ReasonInvalidEnv, saga.ReasonMisconfigured:
 		return f.Status == 0

@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"cmp"
@@ -11,29 +11,29 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// headline describes the reason with the given code why a destination's steps are waiting.
-func (q *queue) headline(code Code) wording.Headline {
+// headline describes the reason why a destination's steps are waiting.
+func (q *Queue) headline(kind DelayKind) wording.Headline {
 	failure := func(title string) wording.Headline {
 		h := describeFailure(title, q.Name, q.Outage.Failure)
 		h.Detail = cmp.Or(h.Detail, "Calls to "+q.Name+" are failing")
 		return h
 	}
 	switch {
-	case code == DestinationPaused:
+	case kind == Paused:
 		return q.pauseHeadline()
-	case code == DestinationMisconfigured && q.Outage.Code == saga.ReasonUnauthorized:
+	case kind == Misconfigured && q.Outage.Code == saga.ReasonUnauthorized:
 		return failure("Credentials rejected")
-	case code == DestinationMisconfigured && q.Outage.Failure.Code == saga.ReasonNoEncryptionKey:
+	case kind == Misconfigured && q.Outage.Failure.Code == saga.ReasonNoEncryptionKey:
 		return failure("Encryption key missing")
-	case code == DestinationMisconfigured:
+	case kind == Misconfigured:
 		return failure("Misconfigured")
-	case code == DestinationBlocked:
+	case kind == Blocked:
 		return failure("Schema unavailable")
-	case code == SagaUnattended && q.isHandler():
+	case kind == Unattended && q.isHandler():
 		return wording.Headline{Title: "Handler not running", Detail: "No process serves the Go handler " + q.Name}
-	case code == SagaUnattended && q.Unattended == saga.Undo.String():
-		return wording.Headline{Title: noCompensatorHeadline.Title, Detail: "No compensator is running for " + q.Name}
-	case code == SagaUnattended:
+	case kind == Unattended && q.Unattended == saga.Undo.String():
+		return wording.Headline{Title: NoCompensatorHeadline.Title, Detail: "No compensator is running for " + q.Name}
+	case kind == Unattended:
 		return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + q.Name}
 	case q.Outage != nil && q.Outage.Failure.Status == http.StatusTooManyRequests:
 		return failure("Rate limited")
@@ -50,7 +50,7 @@ func (q *queue) headline(code Code) wording.Headline {
 	return h
 }
 
-func (q *queue) pauseHeadline() wording.Headline {
+func (q *Queue) pauseHeadline() wording.Headline {
 	h := wording.Headline{Title: "Paused", Detail: q.Pause.Who + " paused " + q.Name + ": “" + q.Pause.Reason + "”"}
 	if q.Pause.Until != nil {
 		h.Title = "Paused for " + timeLeft(q.Pause.Until.Sub(q.Now))
@@ -65,7 +65,7 @@ const (
 )
 
 // limit returns the key that is probably making calls queue, and the destination's limits.
-func (q *queue) limit() (string, config.Limits) {
+func (q *Queue) limit() (string, config.Limits) {
 	file, err := config.Parse(q.Name, q.File)
 	switch {
 	case err != nil: // the file is from a different release
@@ -77,14 +77,16 @@ func (q *queue) limit() (string, config.Limits) {
 	return limitConcurrency + " or " + limitRate, config.Limits{}
 }
 
-func (q *queue) holdHeadline() wording.Headline {
+// HoldHeadline describes the queue's hold, which must not be nil.
+func (q *Queue) HoldHeadline() wording.Headline {
 	if q.Hold.Failure == (saga.Failure{}) {
 		return wording.Headline{Title: titleHeld, Detail: q.Name + " has failed too many requests"}
 	}
 	return rejectionHeadline(titleHeld, q.Name, q.Hold.Failure)
 }
 
-func deadLettersHeadline(code sagastore.DeadLetterCode, records int64) wording.Headline {
+// DeadLettersHeadline describes a number of dead letters that have the same code.
+func DeadLettersHeadline(code sagastore.DeadLetterCode, records int64) wording.Headline {
 	h := wording.Headline{Title: "Dead letters"}
 	switch code {
 	case sagastore.DeadLetterDoubtfulEvent:
@@ -101,43 +103,30 @@ func deadLettersHeadline(code sagastore.DeadLetterCode, records int64) wording.H
 	return h
 }
 
-func unmentionedHeadline(source string, events int64) wording.Headline {
+// UnmentionedHeadline describes the events of a source whose type no file mentions.
+func UnmentionedHeadline(source string, events int64) wording.Headline {
 	detail := wording.Quantity(events, "event") + " of " + source + wording.Agree(events, " was", " were") + " not delivered"
 	return wording.Headline{Title: "Unknown events", Detail: detail}
 }
 
-func unmatchedCancelsHeadline(source string, aggregates int) wording.Headline {
+// UnmatchedCancelsHeadline describes the canceled aggregates whose create event is unknown.
+func UnmatchedCancelsHeadline(source string, aggregates int) wording.Headline {
 	return wording.Headline{Title: "Canceled, but not undone", Detail: "Ebb has no create event for " + Count(aggregates, []string{source})}
 }
 
-func delayedOutcomesHeadline(source string) wording.Headline {
+// DelayedOutcomesHeadline describes the outcomes that wait for a retry of their source's webhook.
+func DelayedOutcomesHeadline(source string) wording.Headline {
 	return wording.Headline{Title: "Outcomes delayed", Detail: "Ebb has not been able to deliver them to the webhook of " + source}
 }
 
-func skippedCancelsHeadline(operation int64) wording.Headline {
+// SkippedCancelsHeadline describes a bulk cancel that has left out the aggregates which had changed.
+func SkippedCancelsHeadline(operation int64) wording.Headline {
 	detail := fmt.Sprintf("Operation %d left out what had changed after its preview", operation)
 	return wording.Headline{Title: "Cancel skipped", Detail: detail}
 }
 
-func stoppedCancelHeadline(operation int64) wording.Headline {
+// StoppedCancelHeadline describes a bulk cancel that has stopped early.
+func StoppedCancelHeadline(operation int64) wording.Headline {
 	detail := fmt.Sprintf("Operation %d stopped before it reached the rest", operation)
 	return wording.Headline{Title: "Cancel stopped", Detail: detail}
-}
-
-// describe sets Message from the headline, the number of aggregates and the time.
-func (f *Finding) describe() {
-	f.Message = f.Headline.String() + " " + f.countAffected() + " since " + formatTime(&f.Since)
-	if f.Impact.Diagnosis != "" {
-		f.Message += " (" + f.Impact.Diagnosis + ")"
-	}
-	if f.Impact.Hold != nil {
-		f.Message += ". " + f.Impact.Hold.Reason
-	}
-}
-
-func (f Finding) countAffected() string {
-	if f.Impact.Aggregates == 0 {
-		return "No " + Nouns([]string{f.Impact.Source}) + " affected"
-	}
-	return f.Impact.Affected() + " affected"
 }

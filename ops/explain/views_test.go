@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"time"
@@ -46,7 +46,7 @@ func viewsWithAmounts(labels map[string]wording.Labels, a *saga.Aggregate) []sag
 	for i, v := range views {
 		views[i].RejectedChange = v.Kind == saga.Change && v.State == saga.Compensated && v.Cause != ""
 		for j, t := range v.Steps {
-			if labels[t.Dest].Effect != "" && isInEffect(t, v) {
+			if labels[t.Dest].Effect != "" && IsInEffect(t, v) {
 				v.Steps[j].Amount = "5.00 EUR"
 			}
 		}
@@ -59,7 +59,7 @@ func viewsWithAmounts(labels map[string]wording.Labels, a *saga.Aggregate) []sag
 func headlines(labels map[string]wording.Labels, a *saga.Aggregate) []sagastore.SagaView {
 	views := viewsWithAmounts(labels, a)
 	for i, v := range views {
-		x := explainer{surroundings: surroundings{words: vocabulary{labels: labels}}, saga: v}
+		x := explainer{Surroundings: Surroundings{Words: Vocabulary{Labels: labels}}, saga: v}
 		for j := range v.Steps {
 			x.annotateStep(&v.Steps[j])
 		}

@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"cmp"
@@ -12,28 +12,28 @@ import (
 )
 
 // OrderHeadline returns the headline of an aggregate. Its sagas must be ordered by version, and must have been
-// passed to Explain. If the aggregate has simply finished, Title is that of its status.
+// annotated. If the aggregate has simply finished, Title is that of its status.
 func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 	if len(sagas) == 0 {
 		return wording.Headline{}
 	}
 	v := DecidingSaga(sagas)
 	h := headlineAmong(*v, sagas)
-	create := createOf(*v, sagas)
+	create := CreateOf(*v, sagas)
 	status := orderStatus(sagas)
 	orderStands := status == wording.Completed || create != nil && create.State == saga.Completed
 	kept := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Kept() })
 	switch {
-	case status == wording.PartlyUndone && !isUndoing(*v):
+	case status == wording.PartlyUndone && !IsUndoing(*v):
 		return effectWithoutCreateHeadline(*v)
 	case v.Waits == "" && (hasRemainingEffect(*v) || v.LacksCall()):
 		return h
-	case v.RejectedChange, isUndoing(*v) && orderStands:
+	case v.RejectedChange, IsUndoing(*v) && orderStands:
 		if v.Waits == "" && !v.RejectedChange {
 			h.Title = "Change undone"
 		}
 		h.Effect = cmp.Or(h.Effect, "Only the "+v.EventType+" event is affected")
-	case v.Waits == "" && kept >= 0 && !isUndoing(*v):
+	case v.Waits == "" && kept >= 0 && !IsUndoing(*v):
 		h = sagas[kept].Headline
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
 	case v.AwaitsDecision():
@@ -47,7 +47,7 @@ func effectWithoutCreateHeadline(v sagastore.SagaView) wording.Headline {
 	var effects []string
 	for _, t := range v.Steps {
 		switch {
-		case isInEffect(t, v):
+		case IsInEffect(t, v):
 			effects = append(effects, t.Dest+" is still in effect")
 		case t.EffectRemains():
 			effects = append(effects, t.Headline.Effect)
@@ -64,7 +64,7 @@ func effectWithoutCreateHeadline(v sagastore.SagaView) wording.Headline {
 // since. The amount shown beside a headline is that of the latest create.
 func headlineAmong(v sagastore.SagaView, sagas []sagastore.SagaView) wording.Headline {
 	h := v.Headline
-	latest := createOf(sagas[len(sagas)-1], sagas)
+	latest := CreateOf(sagas[len(sagas)-1], sagas)
 	if h.Effect != "" && latest != nil && latest.Version > v.Version {
 		h.Effect += " for an earlier " + Noun([]string{v.Aggregate.Type}) + " with this ID"
 	}
@@ -86,7 +86,7 @@ func pivots(sagas []sagastore.SagaView, match func(sagastore.StepView) bool) []s
 	var names []string
 	for _, v := range sagas {
 		for _, t := range v.Steps {
-			if isPivot(t) && !isUndoing(v) && match(t) && !slices.Contains(names, t.Dest) {
+			if isPivot(t) && !IsUndoing(v) && match(t) && !slices.Contains(names, t.Dest) {
 				names = append(names, t.Dest)
 			}
 		}
@@ -103,8 +103,8 @@ func pivotInEffect(sagas []sagastore.SagaView) string {
 	return names[len(names)-1] + " is still in effect"
 }
 
-// isUndoing reports whether the saga is being compensated or has been.
-func isUndoing(v sagastore.SagaView) bool {
+// IsUndoing reports whether the saga is being compensated or has been.
+func IsUndoing(v sagastore.SagaView) bool {
 	return v.State != saga.Running && v.State != saga.Completed
 }
 
@@ -119,12 +119,12 @@ type sagaFacts struct {
 	noCompensator bool
 }
 
-// decidingStep returns the step that explains best why a saga is unfinished, or nil.
-func decidingStep(steps []sagastore.StepView) *sagastore.StepView {
+// MostUrgentStep returns the step that explains best why a saga is unfinished, or nil.
+func MostUrgentStep(steps []sagastore.StepView) *sagastore.StepView {
 	for _, match := range []func(sagastore.StepView) bool{
-		func(t sagastore.StepView) bool { return isParked(t) && t.Code == saga.ReasonHeld },
-		func(t sagastore.StepView) bool { return isParked(t) && !t.Next.Choice.IsZero() }, // the others wait for such a step
-		isParked,
+		func(t sagastore.StepView) bool { return IsParked(t) && t.Code == saga.ReasonHeld },
+		func(t sagastore.StepView) bool { return IsParked(t) && !t.Next.Choice.IsZero() }, // the others wait for such a step
+		IsParked,
 		func(t sagastore.StepView) bool { return t.Status == wording.NeedsAction },
 		func(t sagastore.StepView) bool { return t.Status == wording.Waiting },
 		func(t sagastore.StepView) bool { return t.Status == wording.InProgress },
@@ -138,17 +138,17 @@ func decidingStep(steps []sagastore.StepView) *sagastore.StepView {
 }
 
 func (f sagaFacts) describe() wording.Headline {
-	t := decidingStep(f.Steps)
+	t := MostUrgentStep(f.Steps)
 	switch {
 	case f.AwaitsDecision():
-		h := afterPivotHeadline
+		h := AfterPivotHeadline
 		h.Effect = f.amountInEffect()
 		return h
 	case t != nil:
 		return f.waitingFor(*t)
 	case f.State == saga.Failing && f.noCompensator:
-		return noCompensatorHeadline
-	case f.Unfinished() && isUndoing(f.SagaView):
+		return NoCompensatorHeadline
+	case f.Unfinished() && IsUndoing(f.SagaView):
 		return undoTrigger("Undo starting", f.SagaView)
 	case f.Unfinished():
 		return wording.Headline{Title: wording.InProgress.Title()}
@@ -156,17 +156,18 @@ func (f sagaFacts) describe() wording.Headline {
 	return f.finished()
 }
 
-var (
-	afterPivotHeadline    = wording.Headline{Title: "Decision needed", Detail: "The cancel came after the pivot"}
-	noCompensatorHeadline = wording.Headline{Title: "Undo not started", Detail: "No compensator is running"}
-)
+// AfterPivotHeadline describes a cancel that awaits a decision.
+var AfterPivotHeadline = wording.Headline{Title: "Decision needed", Detail: "The cancel came after the pivot"}
+
+// NoCompensatorHeadline describes the sagas that wait for a compensator to start.
+var NoCompensatorHeadline = wording.Headline{Title: "Undo not started", Detail: "No compensator is running"}
 
 func (f sagaFacts) waitingFor(t sagastore.StepView) wording.Headline {
 	h := t.Headline
 	if delaysCancel(f.SagaView, t) {
 		h.Title = "Cancel waiting for " + t.Dest
 	}
-	if isUndoing(f.SagaView) || f.CancelWaits || withholdsUndo(t) {
+	if IsUndoing(f.SagaView) || f.CancelWaits || withholdsUndo(t) {
 		h.Effect = cmp.Or(f.amountInEffect(), h.Effect)
 	}
 	return h
@@ -179,7 +180,7 @@ func delaysCancel(v sagastore.SagaView, t sagastore.StepView) bool {
 
 // withholdsUndo reports whether a step has failed in a way that normally undoes its saga, but is left to an operator.
 func withholdsUndo(t sagastore.StepView) bool {
-	return isParked(t) && !isUndo(t) && (t.Code == saga.ReasonHeld || t.Code == saga.ReasonRejected)
+	return IsParked(t) && !isUndo(t) && (t.Code == saga.ReasonHeld || t.Code == saga.ReasonRejected)
 }
 
 func (f sagaFacts) finished() wording.Headline {
@@ -196,10 +197,10 @@ func (f sagaFacts) finished() wording.Headline {
 		}
 	case f.RejectedChange:
 		return undoTrigger(wording.ChangeRejected.Title(), f.SagaView)
-	case isUndoing(f.SagaView):
+	case IsUndoing(f.SagaView):
 		return undoTrigger(wording.Undone.Title(), f.SagaView)
 	case f.Kept():
-		return wording.Headline{Title: "Kept despite a cancel", Detail: afterPivotHeadline.Detail, Effect: f.amountInEffect()}
+		return wording.Headline{Title: "Kept despite a cancel", Detail: AfterPivotHeadline.Detail, Effect: f.amountInEffect()}
 	}
 	h := wording.Headline{Title: wording.Completed.Title(), Detail: "No calls were made"}
 	var succeeded, unknown []string
@@ -252,7 +253,7 @@ func callName(labels wording.Labels, destination string) string {
 
 func (f sagaFacts) partlyUndone() wording.Headline {
 	h := wording.Headline{Title: wording.PartlyUndone.Title()}
-	if !isUndoing(f.SagaView) {
+	if !IsUndoing(f.SagaView) {
 		h.Title = "Completed with a skipped step"
 	}
 	for _, t := range f.Steps {
@@ -329,14 +330,14 @@ func effectOf(t sagastore.StepView, v sagastore.SagaView, labels wording.Labels)
 		return ""
 	case do.Amount != "":
 		return do.Amount + " is still " + labels.Effect
-	case isInEffect(*do, v):
+	case IsInEffect(*do, v):
 		return t.Dest + " is still in effect"
 	}
 	return t.Dest + " may still be in effect"
 }
 
-// isInEffect reports whether a do step of v is certain to have an effect that an undo would remove.
-func isInEffect(do sagastore.StepView, v sagastore.SagaView) bool {
+// IsInEffect reports whether a do step of v is certain to have an effect that an undo would remove.
+func IsInEffect(do sagastore.StepView, v sagastore.SagaView) bool {
 	if isUndo(do) || !hasSucceeded(do) || do.UndoMode == 0 || do.UndoMode == saga.UndoNone {
 		return false
 	}
@@ -348,4 +349,9 @@ func isInEffect(do sagastore.StepView, v sagastore.SagaView) bool {
 		return false
 	}
 	return undo.EffectRemains() && undo.CodeArg == saga.EffectCertain || !undo.State.Terminal()
+}
+
+// RepeatHeadline returns the headline of an event that is the same as an earlier one.
+func RepeatHeadline(eventType string) wording.Headline {
+	return wording.Headline{Title: titleRepeatIgnored, Detail: "The " + eventType + " event had already been received"}
 }

@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"slices"
@@ -10,7 +10,7 @@ import (
 
 // The functions in this file choose how a suggested command names a saga. They prefer the ID that the
 // user knows, as in order/21, and use the saga's own ID if the command would otherwise also match
-// another saga. They are the inverse of ResolveSaga, and require the aggregate's whole history.
+// another saga. They are the inverse of inspect.ResolveSaga, and require the aggregate's whole history.
 
 // sagaReference returns the reference for a command that takes only a saga.
 func sagaReference(a *saga.Aggregate, s *saga.Saga) string {

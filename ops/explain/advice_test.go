@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"go/ast"
@@ -38,7 +38,7 @@ func declaredCodes[Code ~string](t *testing.T, path, typeName string) (codes []C
 // advised returns the views of an aggregate with their advice.
 func advised(a *saga.Aggregate) []sagastore.SagaView {
 	views := viewsWithAmounts(payLabels, a)
-	surroundings{words: vocabulary{labels: payLabels}}.explain(views)
+	Surroundings{Words: Vocabulary{Labels: payLabels}}.Annotate(views)
 	return views
 }
 
@@ -80,7 +80,7 @@ func TestAdvice_IsSafeForEveryReasonCode(t *testing.T) {
 	for _, code := range append(declaredCodes[saga.ReasonCode](t, "../../saga/reason.go", "ReasonCode"), "") {
 		for _, s := range parkedVariants(code) {
 			v := advised(aggregateOf(s))[0]
-			step := v.Steps[slices.IndexFunc(v.Steps, isParked)]
+			step := v.Steps[slices.IndexFunc(v.Steps, IsParked)]
 			for _, fix := range []suggest.Fix{v.Next.Fix, step.Next.Fix, step.NextForAll} {
 				require.NoError(t, suggesttest.Check(fix), "%+v", step.Step)
 			}
@@ -92,12 +92,11 @@ func TestAdvice_IsSafeForEveryReasonCode(t *testing.T) {
 
 func TestAdvice_IsSafeForEveryDeadLetterCode(t *testing.T) {
 	t.Parallel()
-	held := HeldAggregate{OrderKnown: true, Events: []HeldEvent{{DeadLetter: 7}, {DeadLetter: 8}}}
 	for _, code := range declaredCodes[sagastore.DeadLetterCode](t, "../../store/sagastore/deadletter.go", "DeadLetterCode") {
-		one := DeadLetter{ID: 7, Code: code}.Advice()
+		one := DeadLetterAdvice(7, code)
 		if code == sagastore.DeadLetterHeld {
 			require.Equal(t, "ebb dlq show 7", one.String())
-			one = held.Advice()
+			one = DeadLettersAdvice(code, "")
 		}
 		for _, fix := range []suggest.Fix{one, DeadLettersAdvice(code, "bookings")} {
 			require.NoError(t, suggesttest.Check(fix), code)
@@ -109,7 +108,7 @@ func TestAdvice_IsSafeForEveryDeadLetterCode(t *testing.T) {
 
 // answersOf returns the actions that the advice for a saga offers, in order.
 func answersOf(v sagastore.SagaView) (offered []Action) {
-	actions := allowedActions(v, payLabels, nil)
+	actions := AllowedActions(v, payLabels, nil)
 	for _, answer := range v.Next.Choice.Answers {
 		i := slices.IndexFunc(actions, func(a AvailableAction) bool { return slices.Equal(a.Command.Args(), answer.Args) })
 		offered = append(offered, actions[i].Action)

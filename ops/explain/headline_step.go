@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"cmp"
@@ -18,7 +18,7 @@ type stepFacts struct {
 	labels wording.Labels
 	now    time.Time
 	// delay is why calls to the destination are delayed, or nil.
-	delay *Finding
+	delay *Delay
 	// blocker applies to a WAITING step.
 	blocker blocker
 	// overdue is set if an EXPECTED step requires operator action.
@@ -113,17 +113,17 @@ const (
 	titleRepeatIgnored = "Repeat ignored"
 )
 
-// hasUnknownOutcome reports whether a parked step raises the question whether its call was processed. A step
+// HasUnknownOutcome reports whether a parked step raises the question whether its call was processed. A step
 // with a conflict or an overdue result raises another question first.
-func hasUnknownOutcome(t sagastore.StepView) bool {
+func HasUnknownOutcome(t sagastore.StepView) bool {
 	overdue := t.Pending() && (t.Code == saga.ReasonPendingTimeout || t.Code == saga.ReasonHeld)
-	return isParked(t) && t.InDoubt() && !t.HasConflict() && !overdue
+	return IsParked(t) && t.InDoubt() && !t.HasConflict() && !overdue
 }
 
 // stopped describes a parked step. Whatever has stopped a step in doubt, its title says that the call may have
 // taken effect. The title of an overdue result already does.
 func (f stepFacts) stopped() wording.Headline {
-	if !hasUnknownOutcome(f.StepView) {
+	if !HasUnknownOutcome(f.StepView) {
 		return f.obstacle(f.Code)
 	}
 	code := f.Code
@@ -232,7 +232,7 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 	}
 	if f.Status != 0 || f.Code == saga.ReasonHandlerError && f.Name != "" {
 		h.Detail = name + " returned"
-		h.Error = errorOf(f)
+		h.Error = ErrorOf(f)
 		return h
 	}
 	switch f.Code {
@@ -268,8 +268,8 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 	return h
 }
 
-// diagnosis returns the reason of a step if it adds to the headline of its failure and has no rule text, or "".
-func diagnosis(f saga.Failure, reason string) string {
+// Diagnosis returns the reason of a step if it adds to the headline of its failure and has no rule text, or "".
+func Diagnosis(f saga.Failure, reason string) string {
 	switch f.Code {
 	case saga.ReasonUnreachable, saga.ReasonMisconfigured, saga.ReasonInvalidEnv, saga.ReasonUnreadableEvent, saga.ReasonEventTooLarge,
 		saga.ReasonHandlerError, saga.ReasonMissingResponse, saga.ReasonNoEncryptionKey:
@@ -280,7 +280,7 @@ func diagnosis(f saga.Failure, reason string) string {
 
 // unread describes a step whose destination is overdue to read the event.
 func (f stepFacts) unread() wording.Headline {
-	if f.delay != nil && f.delay.Code == SagaUnattended {
+	if f.delay != nil && f.delay.Kind == Unattended {
 		return f.delay.Headline
 	}
 	return wording.Headline{Title: "Event not read", Detail: f.Dest + " has not read the event"}
@@ -288,7 +288,7 @@ func (f stepFacts) unread() wording.Headline {
 
 // active describes a step that proceeds without an operator.
 func (f stepFacts) active() (wording.Status, wording.Headline) {
-	stopped := f.delay != nil && f.delay.Code != DestinationBehind
+	stopped := f.delay != nil && f.delay.Kind != Behind
 	failed := f.Failure != saga.Failure{}
 	switch {
 	case f.Pending() && (!stopped || f.Response.Kind == saga.Awaited):
@@ -297,7 +297,7 @@ func (f stepFacts) active() (wording.Status, wording.Headline) {
 		return wording.InProgress, wording.Headline{Title: "Undoing " + f.Dest}
 	case f.State == saga.Calling && !f.Outage && !failed:
 		return wording.InProgress, wording.Headline{Title: "Calling " + f.Dest}
-	case stopped && f.delay.Code == DestinationFailing && failed:
+	case stopped && f.delay.Kind == Failing && failed:
 		return wording.Waiting, describeFailure(f.delay.Headline.Title, f.Dest, f.Failure)
 	case stopped:
 		return wording.Waiting, f.delay.Headline
@@ -307,7 +307,7 @@ func (f stepFacts) active() (wording.Status, wording.Headline) {
 		return wording.Waiting, f.retrying(titleChecking)
 	case failed || f.Attempt > 0 || f.Outage || f.State == saga.Resolving:
 		return wording.Waiting, f.retrying(titleRetrying)
-	case f.delay != nil && f.delay.Impact.Aggregates > 1:
+	case f.delay != nil && f.delay.Steps > 1:
 		return wording.InProgress, f.delay.Headline
 	}
 	return wording.InProgress, wording.Headline{Title: "Queued", Detail: f.Dest + " is next"}
@@ -366,4 +366,13 @@ func (b blocker) describe(name string) string {
 		return name + " waits for the earlier " + b.other.Saga.EventType + " event to finish at " + b.other.Step.Dest
 	}
 	return name + " waits for other steps"
+}
+
+// RetryingHeadline names the error of an explained step, whose own headline may be about its whole destination.
+func RetryingHeadline(t sagastore.StepView) wording.Headline {
+	f := stepFacts{StepView: t}
+	if t.Pending() || t.LookingUp || t.State == saga.Resolving && t.Rules.HasLookup(t.Dir) {
+		return f.retrying(titleChecking)
+	}
+	return f.retrying(titleRetrying)
 }

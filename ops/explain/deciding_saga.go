@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"cmp"
@@ -36,7 +36,7 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 	case wording.ChangeRejected:
 		found = lastSaga(sagas, hasStatus)
 	case wording.Undone:
-		found = cmp.Or(createOf(sagas[len(sagas)-1], sagas), lastSaga(sagas, hasStatus))
+		found = cmp.Or(CreateOf(sagas[len(sagas)-1], sagas), lastSaga(sagas, hasStatus))
 	case wording.Completed:
 		found = cmp.Or(firstSaga(sagas, hasRemainingEffect), latestOfStandingLifecycle(sagas))
 	}
@@ -48,13 +48,13 @@ func hasRemainingEffect(v sagastore.SagaView) bool { return len(v.RemainingEffec
 // latestOfStandingLifecycle returns the latest saga whose create has not been undone, or nil. It ignores surplus ones.
 func latestOfStandingLifecycle(sagas []sagastore.SagaView) *sagastore.SagaView {
 	return lastSaga(sagas, func(v sagastore.SagaView) bool {
-		create := createOf(v, sagas)
-		return !isSurplus(v) && (create == nil || !isUndoing(*create))
+		create := CreateOf(v, sagas)
+		return !isSurplus(v) && (create == nil || !IsUndoing(*create))
 	})
 }
 
-// createOf returns the latest create saga up to and including v, or nil.
-func createOf(v sagastore.SagaView, sagas []sagastore.SagaView) *sagastore.SagaView {
+// CreateOf returns the latest create saga up to and including v, or nil.
+func CreateOf(v sagastore.SagaView, sagas []sagastore.SagaView) *sagastore.SagaView {
 	return lastSaga(sagas, func(s sagastore.SagaView) bool { return s.Kind == saga.Create && s.Version <= v.Version })
 }
 

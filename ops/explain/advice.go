@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"cmp"
@@ -28,16 +28,16 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 	switch {
 	case f.HasConflict():
 		return x.conflictAdvice(f.StepView)
-	case isParked(f.StepView):
+	case IsParked(f.StepView):
 		return x.parkedAdvice(f.StepView)
 	case f.State == saga.Waiting:
 		return f.blocker.next()
 	case f.Response.Kind == saga.Awaited, f.State == saga.Calling && !f.Outage:
 		return suggest.Fix{}
-	case f.delay != nil && f.delay.Code != DestinationBehind:
+	case f.delay != nil && f.delay.Kind != Behind:
 		return f.delay.Fix
 	case f.overdue:
-		return startHint(heartbeat.Consumer(""))
+		return StartHint(heartbeat.Consumer(""))
 	}
 	return suggest.Fix{}
 }
@@ -125,7 +125,7 @@ func (x *explainer) options(t sagastore.StepView) []AvailableAction {
 
 // compensation returns the action that undoes the saga, or the zero AvailableAction if operators may not do that.
 func (x *explainer) compensation() AvailableAction {
-	if sagastore.CompensateRejection(x.sources.Get(x.saga.Aggregate.Type), x.saga.Saga) != "" {
+	if sagastore.CompensateRejection(x.Sources.Get(x.saga.Aggregate.Type), x.saga.Saga) != "" {
 		return AvailableAction{}
 	}
 	return x.firstAction(func(m AvailableAction) bool { return m.Action == Compensate })
@@ -262,18 +262,18 @@ func retryHint(t *saga.Step) string {
 	case t.Code == saga.ReasonNoRequest:
 		return "to send the request of the latest destination file"
 	}
-	return afterFixHint
+	return AfterFixHint
 }
 
-// afterFixHint is the note of a command that only helps once the cause is fixed.
-const afterFixHint = "after fixing the cause"
+// AfterFixHint is the note of a command that only helps once the cause is fixed.
+const AfterFixHint = "after fixing the cause"
 
-// afterRuleHint is like afterFixHint, for a step with an unmatched response.
+// afterRuleHint is like AfterFixHint, for a step with an unmatched response.
 const afterRuleHint = "after adding a result rule for the response"
 
 // callNoun returns the word for a step's call, such as "refund".
 func (x *explainer) callNoun(t sagastore.StepView) string {
-	return callNoun(x.words.labels[t.Dest], t.Dir)
+	return callNoun(x.Words.Labels[t.Dest], t.Dir)
 }
 
 // action returns an action on a step, or the zero AvailableAction if the step does not allow it.
@@ -296,4 +296,17 @@ func (x *explainer) firstAction(match func(AvailableAction) bool) AvailableActio
 		return x.actions[i]
 	}
 	return AvailableAction{}
+}
+
+const keepsTrying = "Ebb keeps trying, and asks for a decision if that does not help"
+
+// RetryingAdvice returns the advice for a step t of v that keeps failing, or stays in doubt.
+func RetryingAdvice(v sagastore.SagaView, t sagastore.StepView) suggest.Fix {
+	if t.Code != saga.ReasonUnmatched {
+		return suggest.Why(sagaReference(v.Aggregate, v.Saga)).WithNote(keepsTrying)
+	}
+	retry := retryCommand(v.Aggregate, v.Saga, t.Step)
+	wait := suggest.Answer{If: "it does not", Note: "wait; " + keepsTrying}
+	choice := suggest.Ask("Does the response tell what became of the call?", retry.If("it does"), wait)
+	return retry.WithChoice(choice).AddNote(afterRuleHint)
 }

@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"fmt"
@@ -48,7 +48,7 @@ func TestHeadlines_HaveNoJargon(t *testing.T) {
 					t.Fatalf("headline %q for %s with %+v", h, state, s)
 				}
 			}
-			if isParked(got) != (got.Status == wording.NeedsAction) || isParked(got) && got.Headline.Detail == "" {
+			if IsParked(got) != (got.Status == wording.NeedsAction) || IsParked(got) && got.Headline.Detail == "" {
 				t.Fatalf("status %q and headline %q for %+v", got.Status, got.Headline, s)
 			}
 		}
@@ -93,7 +93,7 @@ func TestStepHeadline_DescribesEveryCode(t *testing.T) {
 func TestStepHeadline_PendingStepWaits(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1e9, 0)
-	outage := &Finding{Code: DestinationFailing, Impact: &Impact{}, Headline: wording.Headline{Title: "API down"}}
+	outage := &Delay{Kind: Failing, Headline: wording.Headline{Title: "API down"}}
 	for _, state := range []saga.StepState{saga.Resolving, saga.Calling} {
 		f := stepFacts{StepView: sagastore.StepView{Step: doStep("insurance", state)}, now: now, nextIsLookup: true}
 		f.Attempt = 1

@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"slices"
@@ -29,7 +29,7 @@ type Effects struct {
 }
 
 // EffectsOf returns the effects of explained sagas, which must be ordered by version. Record is set only for
-// the steps that have been passed to Details.
+// the steps that have been passed to inspect.Details.
 func EffectsOf(sagas []sagastore.SagaView) Effects {
 	var all Effects
 	for _, v := range slices.Backward(sagas) {
@@ -49,7 +49,7 @@ func (all *Effects) add(v sagastore.SagaView, do sagastore.StepView) {
 	}
 	undone := e.Undo != nil && e.Undo.State == saga.Succeeded && !e.Undo.HasConflict()
 	switch {
-	case isInEffect(do, v):
+	case IsInEffect(do, v):
 		all.Standing = append(all.Standing, e)
 	case undone:
 		all.Undone = append(all.Undone, e)
@@ -66,7 +66,7 @@ func mayTakeEffect(t sagastore.StepView) bool {
 	return t.InDoubt() || t.EffectRemains() || t.HasConflict() || t.State == saga.Calling || t.Pending()
 }
 
-// ResponseValue returns a value of the masked response that completed a step, or "". The step must have been passed to Details.
+// ResponseValue returns a value of the masked response that completed a step, or "". The step must have been passed to inspect.Details.
 func ResponseValue(t sagastore.StepView, ref *config.Ref) string {
 	if t.StepDetails == nil {
 		return ""

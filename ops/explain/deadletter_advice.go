@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"github.com/ebbline/ebb/internal/suggest"
@@ -71,8 +71,8 @@ func QuestionAbout(code sagastore.DeadLetterCode) DeadLetterQuestion {
 	return deadLetterQuestions[code]
 }
 
-// ask returns the choice between two commands on the same dead letters.
-func (q DeadLetterQuestion) ask(retry, dismiss suggest.Command) suggest.Choice {
+// Ask returns the choice between two commands on the same dead letters.
+func (q DeadLetterQuestion) Ask(retry, dismiss suggest.Command) suggest.Choice {
 	if q.RetryIf == "" {
 		return suggest.Ask(q.Text, suggest.Answer{If: q.InsteadIf, Note: q.Instead}, dismiss.If(q.DismissIf))
 	}
@@ -85,7 +85,7 @@ func DeadLettersAdvice(code sagastore.DeadLetterCode, topic string) suggest.Fix 
 	retry := suggest.RetryDeadLetters(topic).WithCause(string(code))
 	dismiss := suggest.DismissDeadLetters(topic).WithCause(string(code))
 	if q.OneCause {
-		return retry.DryRun().WithChoice(q.ask(retry, dismiss)).AddNote(q.Before)
+		return retry.DryRun().WithChoice(q.Ask(retry, dismiss)).AddNote(q.Before)
 	}
 	each := suggest.Answer{If: "you have not checked all of them", Note: "decide each by its ID, which `ebb dlq show` explains"}
 	const ofAll = ", and that is true of every one"
@@ -98,16 +98,16 @@ func DeadLettersAdvice(code sagastore.DeadLetterCode, topic string) suggest.Fix 
 	return suggest.ListDeadLetters().WithCause(string(code)).WithChoice(choice).AddNote(q.Before)
 }
 
-// Advice returns what to do about an open dead letter.
-func (l DeadLetter) Advice() suggest.Fix {
-	if l.Code == sagastore.DeadLetterHeld { // see HeldAggregate.Advice
-		return suggest.Run(suggest.ShowDeadLetter(l.ID))
+// DeadLetterAdvice returns what to do about an open dead letter.
+func DeadLetterAdvice(id int64, code sagastore.DeadLetterCode) suggest.Fix {
+	if code == sagastore.DeadLetterHeld { // the advice depends on the aggregate's other events
+		return suggest.Run(suggest.ShowDeadLetter(id))
 	}
-	q := deadLetterQuestions[l.Code]
-	retry := suggest.RetryDeadLetter(l.ID)
+	q := deadLetterQuestions[code]
+	retry := suggest.RetryDeadLetter(id)
 	evidence := retry.DryRun()
 	if q.RetryIf == "" {
-		evidence = suggest.ShowDeadLetter(l.ID)
+		evidence = suggest.ShowDeadLetter(id)
 	}
-	return evidence.WithChoice(q.ask(retry, suggest.DismissDeadLetter(l.ID))).AddNote(q.Before)
+	return evidence.WithChoice(q.Ask(retry, suggest.DismissDeadLetter(id))).AddNote(q.Before)
 }

@@ -1,9 +1,8 @@
-package inspect
+package explain
 
 import (
 	"slices"
 
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -17,7 +16,7 @@ func DecidingStep(v sagastore.SagaView) *sagastore.StepView {
 	if givenUp >= 0 && !v.Unfinished() {
 		return &v.Steps[givenUp]
 	}
-	return decidingStep(v.Steps)
+	return MostUrgentStep(v.Steps)
 }
 
 // AppliesTo reports whether the action is one on step t of saga v.
@@ -39,14 +38,14 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 		return onSaga(Keep)
 	}
 	t := DecidingStep(v)
-	if t == nil || !isParked(*t) && !t.HasConflict() && !t.Lacking {
+	if t == nil || !IsParked(*t) && !t.HasConflict() && !t.Lacking {
 		return -1
 	}
 	onStep := func(action Action) int {
 		return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) && a.Action == action })
 	}
 	switch {
-	case hasUnknownOutcome(*t) && onStep(Happened) >= 0:
+	case HasUnknownOutcome(*t) && onStep(Happened) >= 0:
 		return onStep(Happened)
 	case t.Code == saga.ReasonCanceledFirst && onSaga(Compensate) >= 0:
 		return onSaga(Compensate)
@@ -72,18 +71,4 @@ func Alternative(v sagastore.SagaView, actions []AvailableAction) int {
 		}
 	}
 	return -1
-}
-
-// SameError returns the filter for the unfinished steps that share the error of the deciding step of an explained
-// saga. It reports false if there is no such error.
-func SameError(v sagastore.SagaView) (Filter, bool) {
-	t := DecidingStep(v)
-	if t == nil || t.Error == "" || t.State.Terminal() || t.Pending() {
-		return Filter{}, false
-	}
-	f := Filter{Source: v.Aggregate.Type, Destination: t.Dest, Direction: t.Dir.String(), Step: StepParked, Error: t.Error}
-	if t.Status != wording.NeedsAction {
-		f.Step = StepActive
-	}
-	return f, true
 }

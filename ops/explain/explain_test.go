@@ -1,4 +1,4 @@
-package inspect
+package explain
 
 import (
 	"slices"
@@ -63,10 +63,10 @@ func (o *order) rejectRefund() {
 // explain returns the headline with its notes, and the recommended action followed by its alternative.
 func (o *order) explain() (text string, offered []Action) {
 	views := viewsWithAmounts(payLabels, o.aggregate)
-	surroundings{words: vocabulary{labels: payLabels}}.explain(views)
+	Surroundings{Words: Vocabulary{Labels: payLabels}}.Annotate(views)
 
 	deciding := *DecidingSaga(views)
-	actions := allowedActions(deciding, payLabels, nil)
+	actions := AllowedActions(deciding, payLabels, nil)
 	if i := Recommend(deciding, actions); i >= 0 {
 		offered = append(offered, actions[i].Action)
 		actions = slices.Delete(actions, i, i+1)

@@ -1,0 +1,17 @@
+// Package explain puts the state of sagas into words, and suggests what to do about it. `ebb status`, `ebb why`,
+// `ebb saga` and the console all use it, so they agree.
+//
+// The package is pure. Package inspect reads the facts from the database and passes them in, so the wording is
+// tested without one.
+//
+//	Surroundings.Annotate   the headline and the suggested command of each saga and step
+//	OrderHeadline, Notes    the same for a whole aggregate, from its annotated sagas
+//	StatusOf, MarkOf        the word for the state of a saga or a step
+//	EffectsOf               what an aggregate's calls have left at the destinations
+//	AllowedActions          what an operator can do; Recommend picks the action that answers the headline
+//	Queue.Delay             why the calls to a destination wait
+//	DeadLettersAdvice       the question that decides between retrying and dismissing
+//
+// The files headline_*.go hold the sentences, and advice.go chooses the commands. A new title needs an entry in
+// docs/guides/troubleshoot.md.
+package explain
