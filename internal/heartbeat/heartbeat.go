@@ -331,6 +331,14 @@ func IsRoleSilent(ctx context.Context, pool *pgxpool.Pool) (silent bool, err err
 	return silent, nil
 }
 
+// InsertPlaceholders writes n meaningless heartbeats, to test whether the server accepts them. The caller must roll tx
+// back. Even if n is 0, it fails in a session that may not write. It returns the server's error unwrapped.
+func InsertPlaceholders(ctx context.Context, tx pgx.Tx, n int) error {
+	_, err := tx.Exec(ctx, `WITH updated AS (UPDATE ebb.services SET seen_at = seen_at WHERE false)
+		INSERT INTO ebb.services (id, service, host, pid) SELECT '', '', '', 0 FROM generate_series(1, $1::int)`, n)
+	return err
+}
+
 // Prune removes the instances that have died. Frozen instances remain.
 func Prune(ctx context.Context, pool *pgxpool.Pool) error {
 	if _, err := pool.Exec(ctx, "DELETE FROM ebb.services WHERE NOT "+connectedSQL); err != nil {

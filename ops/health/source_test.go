@@ -237,7 +237,7 @@ func TestStatus_NamesWhatDivertsRowsToChildTable(t *testing.T) {
 func TestStatus_NamesRestartedSequence(t *testing.T) {
 	t.Parallel()
 	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.Events}\nfields: {key: ref, type: name, payload: body}")
-	f.exec(`CREATE TABLE "Events" (id bigserial, ref text, name text, body jsonb); INSERT INTO "Events" DEFAULT VALUES`)
+	f.exec(`CREATE TABLE public."Events" (id bigserial, ref text, name text, body jsonb); INSERT INTO public."Events" DEFAULT VALUES`)
 	f.exec(`INSERT INTO ebb.events (id, published_id, aggregate_type, aggregate_id, aggregate_version, type, body, schema_id, encrypted)
 		SELECT gen_random_uuid(), n, 'booking', n, 1, 'placed', '{}', 0, false FROM generate_series(1, 12) n`)
 	require.Empty(t, f.problems(health.SourceSequence), "no ID was reused")
@@ -247,6 +247,6 @@ func TestStatus_NamesRestartedSequence(t *testing.T) {
 	f.exec(f.requireFinding(health.SourceSequence).Fix.SQL)
 	require.Empty(t, f.problems(health.SourceSequence))
 	var next int
-	require.NoError(t, f.Pool.QueryRow(t.Context(), `INSERT INTO "Events" DEFAULT VALUES RETURNING id`).Scan(&next))
+	require.NoError(t, f.Pool.QueryRow(t.Context(), `INSERT INTO public."Events" DEFAULT VALUES RETURNING id`).Scan(&next))
 	require.Equal(t, 13, next)
 }

@@ -47,13 +47,10 @@ func (p *probe) tryWrite(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = tx.Rollback(ctx) }()
-	if _, err := tx.Exec(ctx, "UPDATE ebb.services SET seen_at = seen_at WHERE false"); err != nil {
-		return err
-	}
 	if !p.anyInstance(isInTrouble) {
-		return nil
+		return heartbeat.InsertPlaceholders(ctx, tx, 0)
 	}
-	if _, err := tx.Exec(ctx, "INSERT INTO ebb.services (id, service, host, pid) VALUES ('', '', '', 0)"); err != nil {
+	if err := heartbeat.InsertPlaceholders(ctx, tx, 1); err != nil {
 		return err
 	}
 	// That row may have fit into an existing page, but a new table always needs space.

@@ -66,6 +66,7 @@ func TestArchitecture_OnlyCDCObservesStreams(t *testing.T) {
 		"debezium/cdc",
 		"test",
 		"ops/health/horizon.go",         // lists what holds back VACUUM, which includes the slots of standbys
+		"ops/health/writes.go",          // counts sessions, of which those for replication have a limit of their own
 		"producer/postgres/maintain.go", // the sample prunes its outbox as any service would, without Ebb's packages
 	}
 	scanned := 0
