@@ -85,7 +85,7 @@ func New(cfg Config) (*Compensator, error) {
 		return nil, err
 	}
 	c := &Compensator{cfg: cfg.withDefaults()}
-	c.destinations = destinations.New(destinations.Config{Env: cfg.Env, Versions: cfg.Store, Run: c.undo})
+	c.destinations = destinations.New(destinations.Config{Env: cfg.Env, Versions: cfg.Store.Registry, Run: c.undo})
 	signals, err := c.newSignalReader()
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (c *Compensator) Run(ctx context.Context) error {
 func (c *Compensator) sweep(ctx context.Context) {
 	sweeps := loop.Loop{Name: "sweep sagas", Interval: c.cfg.SweepInterval, Timeout: 10 * time.Minute, WaitFirst: true, Logger: c.cfg.Logger}
 	sweeps.Run(ctx, func(ctx context.Context) error {
-		got, err := c.cfg.Store.Sweep(ctx, c.cfg.StalledAfter, 256)
+		got, err := c.cfg.Store.Compensations.Sweep(ctx, c.cfg.StalledAfter, 256)
 		if got.Started > 0 || got.Overdue > 0 {
 			c.cfg.Logger.InfoContext(ctx, "sweeper resumed stalled sagas", "started", got.Started, "aged", got.Overdue)
 		}

@@ -119,7 +119,7 @@ func (b *fixture) read(dest string, order int64) {
 			ID: id, Type: "OrderCreated", Aggregate: key(order), Version: 1, Payload: []byte("{}"), Body: []byte("{}"),
 		},
 	}
-	_, err = b.store.Ingest(b.t.Context(),
+	_, err = b.store.Inbox.Ingest(b.t.Context(),
 		sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + dest, Destination: dest}, Records: []sagastore.Record{rec}})
 	require.NoError(b.t, err)
 }
@@ -133,7 +133,7 @@ func (b *fixture) claim(dest string, dir saga.Direction) sagastore.Claimed {
 	b.t.Helper()
 	var got sagastore.Claimed
 	testkit.Eventually(b.t, func() (bool, string) {
-		batch, err := b.store.Claim(b.t.Context(), sagastore.ClaimRequest{
+		batch, err := b.store.Steps.Claim(b.t.Context(), sagastore.ClaimRequest{
 			Destination: dest, Direction: dir, Worker: "w1", Limit: 1, Lease: time.Minute,
 			Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 				return sagastore.Prepared{Content: []byte("do " + dest)}
@@ -160,7 +160,7 @@ func (b *fixture) end(c sagastore.Claimed, outcome saga.Outcome) {
 		m.Result.UndoMode = saga.UndoPinned
 		m.Undo = []byte("undo " + c.Dest)
 	}
-	errs, err := b.store.Record(b.t.Context(), []sagastore.AttemptResult{m})
+	errs, err := b.store.Steps.Record(b.t.Context(), []sagastore.AttemptResult{m})
 	require.NoError(b.t, err)
 	require.NoError(b.t, errs[0])
 }
@@ -216,7 +216,7 @@ func (b *fixture) relay(times int) {
 
 func (b *fixture) saga(order int64) sagastore.SagaJSON {
 	b.t.Helper()
-	list, err := b.store.SagasOf(context.Background(), key(order))
+	list, err := b.store.Views.SagasOf(context.Background(), key(order))
 	require.NoError(b.t, err)
 	if len(list) == 0 {
 		return sagastore.SagaJSON{}
@@ -250,7 +250,7 @@ func (b *fixture) awaitConsumed() {
 		ends, err := b.kafka.Admin.ListEndOffsets(context.Background(), testkit.TopicOrder, testkit.TopicCompensation)
 		require.NoError(b.t, err)
 		for topic, partitions := range ends {
-			places, err := b.store.Offsets(context.Background(), groups[topic])
+			places, err := b.store.Inbox.Offsets(context.Background(), groups[topic])
 			require.NoError(b.t, err)
 			for p, end := range partitions {
 				if at := places[topics.TopicPartition{Topic: topic, Partition: p}].Next; at < end.Offset {

@@ -36,7 +36,7 @@ func (c *Compensator) readerConfig(group string, subscribed ...string) groupcons
 		Budget: c.cfg.Process.Budget(),
 		Losses: inbox.Losses{Store: c.cfg.Store, Group: group},
 		Offsets: func(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
-			return c.cfg.Store.Offsets(ctx, group)
+			return c.cfg.Store.Inbox.Offsets(ctx, group)
 		},
 	}
 }
@@ -54,7 +54,7 @@ func (c *Compensator) newSignalReader() (*groupconsumer.Consumer, error) {
 func (c *Compensator) runCancelReaders(ctx context.Context) {
 	var readers sync.WaitGroup
 	defer readers.Wait()
-	for set := range c.cfg.Store.SourceFollower().Follow(ctx) {
+	for set := range c.cfg.Store.Registry.SourceFollower().Follow(ctx) {
 		c.followSources(ctx, set, &readers)
 	}
 }
@@ -117,7 +117,7 @@ func (c *Compensator) setError(r *cancelReader, err error) {
 // cancels, and stores the events that no file mentions as dead letters. If a pivot may decide a cancel, it
 // also starts the sagas of the events that precede it.
 func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *sources.Version) error {
-	set, err := c.cfg.Store.Sources(ctx)
+	set, err := c.cfg.Store.Registry.Sources(ctx)
 	if err != nil {
 		return err
 	}
@@ -146,24 +146,24 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	var reader *groupconsumer.Consumer
 	undecoded := inbox.NewMapping(ns, source.Spec, nil)
 	cfg.Skip = func(r *kgo.Record) bool {
-		if mapping.MayCancel(r) || c.cfg.Store.SpansEvents(source.Aggregate) {
+		if mapping.MayCancel(r) || c.cfg.Store.Registry.SpansEvents(source.Aggregate) {
 			return false
 		}
 		label, err := undecoded.Label(ctx, r)
 		if err != nil {
 			return false
 		}
-		return label == nil || !c.cfg.Store.IsUnmentioned(source.Aggregate, label, reader.TopicID(r.Topic))
+		return label == nil || !c.cfg.Store.Registry.IsUnmentioned(source.Aggregate, label, reader.TopicID(r.Topic))
 	}
 	cfg.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 		read := mapping.Cancels
-		if c.cfg.Store.SpansEvents(source.Aggregate) {
+		if c.cfg.Store.Registry.SpansEvents(source.Aggregate) {
 			read = mapping.LabeledRecords
 		}
 		list, err := read(ctx, records)
 		if err == nil {
 			var got []sagastore.IngestResult
-			got, err = c.cfg.Store.Ingest(ctx, sagastore.Poll{
+			got, err = c.cfg.Store.Inbox.Ingest(ctx, sagastore.Poll{
 				Reader: sagastore.Reader{Name: cfg.Group, TopicIDs: ids}, Records: list, Source: source, RejectUnmentioned: true,
 			})
 			mayBeAtLimit = err != nil || got[0].DeadLetters > 0
@@ -190,8 +190,8 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 func (c *Compensator) makeRoomForUnmentioned(ctx context.Context, source string) {
 	var failures loop.Failure
 	for {
-		deleteErr := c.cfg.Store.DeleteExcused(ctx)
-		reached, countErr := c.cfg.Store.AtUnmentionedLimit(ctx, source)
+		deleteErr := c.cfg.Store.DeadLetters.DeleteExcused(ctx)
+		reached, countErr := c.cfg.Store.DeadLetters.AtUnmentionedLimit(ctx, source)
 		err := errors.Join(deleteErr, countErr)
 		failures.Observe(ctx, c.cfg.Logger, err, "failed to check dead letters", "source", source)
 		if err == nil && !reached {

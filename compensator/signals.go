@@ -36,7 +36,7 @@ func (s *signals) handleRecords(ctx context.Context, ids map[string][16]byte, re
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err := s.cfg.Store.Compensate(ctx, sagastore.Reader{Name: s.cfg.Namespace.CompensatorGroup(), TopicIDs: ids}, list)
+	err := s.cfg.Store.Compensations.Compensate(ctx, sagastore.Reader{Name: s.cfg.Namespace.CompensatorGroup(), TopicIDs: ids}, list)
 	if err == nil {
 		s.polledAt = time.Time{}
 	}

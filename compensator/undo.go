@@ -14,7 +14,7 @@ func (c *Compensator) undo(ctx context.Context, d destinations.Destination) erro
 		<-ctx.Done()
 		return nil
 	}
-	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: c.cfg.Store, Lookup: c.cfg.Lookup, Logger: c.cfg.Logger})
+	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: endpoint.StoreOf(c.cfg.Store), Lookup: c.cfg.Lookup, Logger: c.cfg.Logger})
 	if err != nil {
 		return err
 	}

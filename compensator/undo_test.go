@@ -98,7 +98,7 @@ func (b *fixture) consume(p *worker.Process, files []*config.Spec) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var all sync.WaitGroup
 	for _, file := range files {
-		ep, err := endpoint.New(endpoint.Config{Live: file, Store: b.store})
+		ep, err := endpoint.New(endpoint.Config{Live: file, Store: endpoint.StoreOf(b.store)})
 		require.NoError(b.t, err)
 		c, err := worker.NewConsumer(worker.ConsumerConfig{Process: p, Destination: ep.Calls(), Decoder: b.kafka.Codec})
 		require.NoError(b.t, err)

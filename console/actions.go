@@ -84,7 +84,7 @@ func (c *Console) performAction(r *http.Request, in actionInput, by sagastore.Ac
 	if err != nil {
 		return actionResult{}, err
 	}
-	v, err := c.Store.SagaOf(r.Context(), d.Saga)
+	v, err := c.Store.Views.SagaOf(r.Context(), d.Saga)
 	if err != nil {
 		return actionResult{}, err
 	}

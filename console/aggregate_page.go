@@ -101,7 +101,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	if err != nil {
 		return v, err
 	}
-	all, err := inspect.Target{Key: key}.Sagas(ctx, c.Store)
+	all, err := inspect.Target{Key: key}.Sagas(ctx, c.Store.Views)
 	if err != nil {
 		return v, err
 	}
@@ -126,7 +126,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	deciding := *explain.DecidingSaga(all)
 	v.Step = explain.DecidingStep(deciding)
 	v.changeUndone = deciding.State == saga.Compensated
-	v.Labels, err = inspect.LabelsOf(ctx, c.Store)
+	v.Labels, err = inspect.LabelsOf(ctx, c.Store.Registry)
 	if err != nil {
 		return v, err
 	}

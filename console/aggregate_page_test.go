@@ -38,7 +38,7 @@ func (b fixture) parked(reason string) (page string) {
 	b.Helper()
 	b.registerFile(inventoryFile)
 	e := b.ingestBooking("inventory", fmt.Sprintf(`{"price":"99.90","guest":%q}`, evil))
-	got, err := b.sagas.Claim(b.Context(), sagastore.ClaimRequest{
+	got, err := b.sagas.Steps.Claim(b.Context(), sagastore.ClaimRequest{
 		Destination: "inventory", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 			return sagastore.Prepared{Content: []byte("call")}
@@ -46,7 +46,7 @@ func (b fixture) parked(reason string) (page string) {
 	})
 	require.NoError(b, err)
 	require.Len(b, got.Claimed, 1)
-	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
+	_, err = b.sagas.Steps.Record(b.Context(), []sagastore.AttemptResult{{
 		Claimed: got.Claimed[0], Worker: "w",
 		Result:   saga.Result{Outcome: saga.OutcomeParked, Reason: reason, Status: 400, CodeArg: reason},
 		Exchange: sagastore.Exchange{Sent: true},

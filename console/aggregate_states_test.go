@@ -42,24 +42,24 @@ func (b fixture) cancelBooking(publishedID, body string) {
 		ID: inbox.EventID(names.Default, "booking", publishedID), PublishedID: publishedID, Type: "canceled",
 		Aggregate: sagastore.Key{Type: "booking", ID: "1"}, Version: 2, Body: []byte(body), CreatedAt: time.Now(),
 	}
-	_, err := b.sagas.Ingest(b.Context(), sagastore.Poll{
+	_, err := b.sagas.Inbox.Ingest(b.Context(), sagastore.Poll{
 		Reader:  sagastore.Reader{Name: "ebb.cancels"},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: bookingTopic, Offset: 9}, Event: e}},
 	})
 	require.NoError(b, err)
-	_, err = b.sagas.Sweep(b.Context(), 0, 10)
+	_, err = b.sagas.Compensations.Sweep(b.Context(), 0, 10)
 	require.NoError(b, err)
 }
 
 // rejectRefund has pay reject the undo that is due.
 func (b fixture) rejectRefund() {
 	b.Helper()
-	got, err := b.sagas.Claim(b.Context(), sagastore.ClaimRequest{
+	got, err := b.sagas.Steps.Claim(b.Context(), sagastore.ClaimRequest{
 		Destination: "pay", Direction: saga.Undo, Worker: "w", Limit: 1, Lease: time.Minute,
 	})
 	require.NoError(b, err)
 	require.Len(b, got.Claimed, 1)
-	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
+	_, err = b.sagas.Steps.Record(b.Context(), []sagastore.AttemptResult{{
 		Claimed: got.Claimed[0], Worker: "w",
 		Exchange: sagastore.Exchange{Sent: true, Status: 409, Body: []byte(`{"code":"no_balance"}`)},
 		Result:   saga.Result{Outcome: saga.OutcomeRejected, Reason: "undo.result[1] matched"},
@@ -114,7 +114,7 @@ func TestAggregatePage_AsksAboutStepInDoubt(t *testing.T) {
 	const unmatched = `{"code":"receipt_failed"}` // some APIs do the work and then report an error
 	id := b.charge(file, paidEvent, 400, unmatched)
 	b.charge(file, paidEvent, 400, unmatched)
-	v, err := b.sagas.SagaOf(t.Context(), id)
+	v, err := b.sagas.Views.SagaOf(t.Context(), id)
 	require.NoError(t, err)
 	key := v.Steps[0].Key
 
@@ -202,7 +202,7 @@ func TestAggregatePage_DecidesWholeExtraCreate(t *testing.T) {
 		ID: inbox.EventID(names.Default, "booking", "2"), Type: "placed", Aggregate: sagastore.Key{Type: "booking", ID: "1"},
 		Version: 2, Body: []byte(`{"n":2}`), CreatedAt: time.Now(),
 	}
-	_, err := b.sagas.Ingest(t.Context(), sagastore.Poll{
+	_, err := b.sagas.Inbox.Ingest(t.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "booking", Destination: "to-booking"}, Records: []sagastore.Record{{Event: second}},
 	})
 	require.NoError(t, err)

@@ -47,7 +47,7 @@ func (c *checkout) place(eventID, attempt string) {
 	if err != nil {
 		id = uuid.New()
 	}
-	_, err = c.sagas.Ingest(c.Context(), sagastore.Poll{
+	_, err = c.sagas.Inbox.Ingest(c.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb.pay", Destination: "pay"},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: bookingTopic, Offset: c.events}, Event: &sagastore.Event{
 			ID: saga.ID(id), PublishedID: eventID, Type: "placed", Aggregate: sagastore.Key{Type: "booking", ID: "1"}, Version: c.events,
@@ -60,7 +60,7 @@ func (c *checkout) place(eventID, attempt string) {
 // answer answers the one due call, and starts the compensation that it may cause.
 func (c *checkout) answer(outcome saga.Outcome) sagastore.Claimed {
 	c.Helper()
-	got, err := c.sagas.Claim(c.Context(), sagastore.ClaimRequest{
+	got, err := c.sagas.Steps.Claim(c.Context(), sagastore.ClaimRequest{
 		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 2, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 			return sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/payments"}`)}
@@ -68,7 +68,7 @@ func (c *checkout) answer(outcome saga.Outcome) sagastore.Claimed {
 	})
 	require.NoError(c, err)
 	require.Len(c, got.Claimed, 1)
-	_, err = c.sagas.Record(c.Context(), []sagastore.AttemptResult{{
+	_, err = c.sagas.Steps.Record(c.Context(), []sagastore.AttemptResult{{
 		Claimed: got.Claimed[0], Worker: "w",
 		Result: saga.Result{
 			Outcome: outcome, Reason: "the API says so", UndoMode: saga.UndoNone,
@@ -77,7 +77,7 @@ func (c *checkout) answer(outcome saga.Outcome) sagastore.Claimed {
 		Exchange: sagastore.Exchange{Sent: true, Status: http.StatusOK, Body: []byte(`{"id":"psp-1"}`)},
 	}})
 	require.NoError(c, err)
-	_, err = c.sagas.Sweep(c.Context(), 0, 10)
+	_, err = c.sagas.Compensations.Sweep(c.Context(), 0, 10)
 	require.NoError(c, err)
 	return got.Claimed[0]
 }
@@ -153,7 +153,7 @@ func TestWait_EndsWhenCallIsGivenUp(t *testing.T) {
 	id := uuid.New()
 	c.place(id.String(), "a")
 	done := c.startWaiting(t.Context(), id.String())
-	require.NoError(t, c.sagas.Skip(t.Context(), saga.ID(id), "pay", saga.Do, sagastore.Action{Who: "kim", Reason: "written off"}))
+	require.NoError(t, c.sagas.Operator.Skip(t.Context(), saga.ID(id), "pay", saga.Do, sagastore.Action{Who: "kim", Reason: "written off"}))
 	got := c.receive(done)
 	require.Equal(t, saga.PartiallyCompleted, got.State)
 	require.Equal(t, []string{"pay"}, got.GivenUp)
@@ -178,7 +178,8 @@ func TestWait_IgnoresOutcomeThatNoLongerHolds(t *testing.T) {
 	c.registerFile(strings.Replace(callbackFile, "idempotent: true", "idempotent: false", 1)) // so a lost response parks
 	c.place("7", "a")
 	parked := c.answer(saga.OutcomeUnknown)
-	require.NoError(t, c.sagas.ResolveNotHappened(t.Context(), parked.Saga, "pay", saga.Do, sagastore.Action{Who: "kim", Reason: "checked"}))
+	byKim := sagastore.Action{Who: "kim", Reason: "checked"}
+	require.NoError(t, c.sagas.Operator.ResolveNotHappened(t.Context(), parked.Saga, "pay", saga.Do, byKim))
 	done := c.startWaiting(t.Context(), "7")
 	c.answer(saga.OutcomeSucceeded)
 	require.Equal(t, "COMPLETED", c.receive(done).State)

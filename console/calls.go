@@ -53,7 +53,7 @@ func (c *Console) recentCalls(r *http.Request) (callsView, error) {
 	if err := inspect.CheckDestination(r.Context(), c.Store, v.destination); err != nil {
 		return v, err
 	}
-	labels, err := inspect.LabelsOf(r.Context(), c.Store)
+	labels, err := inspect.LabelsOf(r.Context(), c.Store.Registry)
 	if err != nil {
 		return v, err
 	}

@@ -67,7 +67,7 @@ func (b fixture) registerSource(name, keys string) {
 	b.Helper()
 	spec, err := sources.Parse(name+".yaml", fmt.Appendf(nil, "aggregate: %s\ntopic: %[1]s.events\n%s", name, keys))
 	require.NoError(b, err)
-	_, err = b.sagas.RegisterSource(b.Context(), spec)
+	_, err = b.sagas.Registry.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 }
 
@@ -81,7 +81,7 @@ func (b fixture) ingestBooking(destination, body string) *sagastore.Event {
 		ID: saga.ID(uuid.Must(uuid.NewV7())), Type: "placed", Aggregate: sagastore.Key{Type: "booking", ID: fmt.Sprint(number)},
 		Version: 1, Body: []byte(body), CreatedAt: time.Now(),
 	}
-	_, err := b.sagas.Ingest(b.Context(), sagastore.Poll{
+	_, err := b.sagas.Inbox.Ingest(b.Context(), sagastore.Poll{
 		Reader:  sagastore.Reader{Name: "ebb." + destination, Destination: destination},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: bookingTopic, Offset: number}, Event: e}},
 	})

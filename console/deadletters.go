@@ -75,7 +75,7 @@ func (c *Console) deadLettersOf(r *http.Request, filter inspect.DeadLetterFilter
 	if err != nil {
 		return v, err
 	}
-	redacts, err := inspect.Redacts(r.Context(), c.Store)
+	redacts, err := inspect.Redacts(r.Context(), c.Store.Registry)
 	if redacts {
 		for i := range v.Latest {
 			v.Latest[i].Size = 0
@@ -127,7 +127,7 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	if err != nil {
 		return v, err
 	}
-	v.Withheld, err = inspect.Redacts(r.Context(), c.Store)
+	v.Withheld, err = inspect.Redacts(r.Context(), c.Store.Registry)
 	if v.Withheld {
 		v.Size = 0
 		v.Value = nil

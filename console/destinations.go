@@ -62,7 +62,7 @@ func (c *Console) describeDestinations(r *http.Request, latest map[string]*sagas
 		return nil, status, err
 	}
 	names := slices.Sorted(maps.Keys(latest))
-	backlogs, err := c.Store.Backlogs(r.Context(), names...)
+	backlogs, err := c.Store.Views.Backlogs(r.Context(), names...)
 	if err != nil {
 		return nil, status, err
 	}
@@ -111,7 +111,7 @@ func findingsAbout(destination string, all []inspect.Finding) (about []inspect.F
 }
 
 func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
-	versions, err := c.Store.Versions(r.Context())
+	versions, err := c.Store.Registry.Versions(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ type versionView struct {
 
 func (c *Console) destination(r *http.Request) (v fileView, err error) {
 	name := r.PathValue("name")
-	versions, err := c.Store.Versions(r.Context())
+	versions, err := c.Store.Registry.Versions(r.Context())
 	if err != nil {
 		return v, err
 	}
@@ -218,7 +218,7 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 	if in.For != "" && action != "pause" {
 		return actionResult{}, &inputError{errors.New(`"for" applies only to pause`)}
 	}
-	_, err := c.Store.VersionOf(r.Context(), name, 1)
+	_, err := c.Store.Registry.VersionOf(r.Context(), name, 1)
 	if err != nil {
 		return actionResult{}, err
 	}
@@ -228,9 +228,9 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 		if !ok {
 			return actionResult{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m, 2h or 1d`)}
 		}
-		err = c.Store.Pause(r.Context(), name, duration, by)
+		err = c.Store.Operator.Pause(r.Context(), name, duration, by)
 	case "resume":
-		err = c.Store.Resume(r.Context(), name, by)
+		err = c.Store.Operator.Resume(r.Context(), name, by)
 	default:
 		err = errNotFound
 	}
@@ -262,7 +262,7 @@ func (c *Console) planHold(r *http.Request) (bulk.Plan, error) {
 
 func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	name := r.PathValue("name")
-	result, err := bulk.ReleaseHold(r.Context(), c.Pool, c.Store, name, in.Plan, by)
+	result, err := bulk.ReleaseHold(r.Context(), c.Pool, c.Store.Compensations, name, in.Plan, by)
 	if err != nil {
 		return actionResult{}, err
 	}

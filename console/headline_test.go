@@ -81,7 +81,7 @@ func TestHeadlines_RejectedChangeLeavesAggregateInEffect(t *testing.T) {
 	b := withOutcomes(t)
 	page := b.consume("booking/done", 2, `{}`, saga.OutcomeRejected)
 	require.Contains(t, b.get(page).text, "Only the changed event is affected")
-	_, err := b.sagas.Sweep(t.Context(), 0, 10)
+	_, err := b.sagas.Compensations.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
 	require.Contains(t, b.get(page).text, `class="card verdict part"`, "a rejection is not shown as a success")
 	var id string

@@ -27,7 +27,7 @@ func (b fixture) hold(eventTypes ...string) {
 		e.Origin.HoldReason = "order unknown"
 		records = append(records, sagastore.Record{Event: e})
 	}
-	require.NoError(b, b.sagas.Hold(b.Context(), [16]byte{}, records))
+	require.NoError(b, b.sagas.DeadLetters.Hold(b.Context(), [16]byte{}, records))
 }
 
 func TestHeldEvents_AreReleasedOnlyInAStatedOrder(t *testing.T) {

@@ -93,7 +93,7 @@ const sidebarTimeout = time.Second
 func (c *Console) readSidebar(r *http.Request) sidebar {
 	ctx, cancel := context.WithTimeout(r.Context(), sidebarTimeout)
 	defer cancel()
-	sources, err := inspect.AggregateTypes(ctx, c.Store)
+	sources, err := inspect.AggregateTypes(ctx, c.Store.Registry)
 	if err != nil {
 		return sidebar{}
 	}

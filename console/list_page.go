@@ -55,7 +55,7 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 	if err != nil {
 		return v, err
 	}
-	v.sources, err = c.Store.Sources(r.Context())
+	v.sources, err = c.Store.Registry.Sources(r.Context())
 	if err != nil {
 		return v, err
 	}

@@ -59,13 +59,13 @@ func (b fixture) ingest(ref string) {
 		CreatedAt: time.Now(),
 	}
 	reader := sagastore.Reader{Name: name, Destination: "to-" + name}
-	_, err := b.sagas.Ingest(b.Context(), sagastore.Poll{Reader: reader, Records: []sagastore.Record{{Event: e}}})
+	_, err := b.sagas.Inbox.Ingest(b.Context(), sagastore.Poll{Reader: reader, Records: []sagastore.Record{{Event: e}}})
 	require.NoError(b, err)
 }
 
 func (b fixture) compensate() {
 	b.Helper()
-	_, err := b.sagas.Sweep(b.Context(), 0, 100)
+	_, err := b.sagas.Compensations.Sweep(b.Context(), 0, 100)
 	require.NoError(b, err)
 }
 

@@ -65,8 +65,9 @@ func withSecrets(t *testing.T, s secrets, facts string, late bool) (b fixture, s
 		VALUES ($1, 'pay', 'do', 9, 1, 0, '{"Body":{"card":"***","currency":"EUR","payer":{"name":"Kim"}}}')`,
 		[16]byte(b.charge(file, event, 402, response)))
 	require.NoError(t, err)
-	require.NoError(t, b.sagas.CompensateSaga(t.Context(), b.charge(file, event, 200, response), sagastore.Action{Who: "kim", Reason: "test"}))
-	_, err = b.sagas.Sweep(t.Context(), 0, 100)
+	byKim := sagastore.Action{Who: "kim", Reason: "test"}
+	require.NoError(t, b.sagas.Operator.CompensateSaga(t.Context(), b.charge(file, event, 200, response), byKim))
+	_, err = b.sagas.Compensations.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
 	record := &kgo.Record{Topic: bookingTopic, Key: []byte("9"), Value: []byte(event)}
 	storetest.SaveDeadLetter(t, b.sagas, inbox.PositionOf(record), inbox.DeadLetter(record, "no header id"))

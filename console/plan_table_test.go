@@ -43,7 +43,7 @@ undo: { method: DELETE, url: "/pay/{{ response.id }}", result: [{ succeeded: sta
 		b.charge(file, event, 200, `{"id":"ch_1"}`)
 	}
 	b.charge(file, `{"price":"7","currency":"EUR"}`, 402, `{}`)
-	_, err := b.sagas.Sweep(t.Context(), 0, 100)
+	_, err := b.sagas.Compensations.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
 	return b
 }
@@ -174,7 +174,7 @@ func TestPlan_SeparatesChargesAndRefundsInDoubt(t *testing.T) {
 	b := withCharges(t, "labels: { do: charge, undo: refund, effect: charged }\n", `{"price":"10","currency":"EUR"}`)
 	const page = "/aggregates/booking/1"
 	require.Equal(t, 303, b.post("/api"+page+"/cancel", b.cancelForm(page, "guest called")).status)
-	_, err := b.sagas.Sweep(t.Context(), 0, 100)
+	_, err := b.sagas.Compensations.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
 	b.ingestBooking("pay", `{"price":"500","currency":"EUR"}`)
 	b.exec("UPDATE ebb.steps SET state = 'PARKED', doubt = 'attempt', first_sent_at = now() WHERE state = 'READY'")
@@ -190,7 +190,7 @@ func TestCancel_SaysThatRefundWaitsForAnswer(t *testing.T) {
 		Name: "ship", Hash: "1", Aggregate: "booking", EventTypes: []string{"placed"},
 		Rules: saga.Rules{After: []string{"pay"}, Idempotency: saga.NotIdempotent, MaxAttempts: 1},
 	}
-	pay, err := b.sagas.Latest(t.Context(), "pay")
+	pay, err := b.sagas.Inbox.Latest(t.Context(), "pay")
 	require.NoError(t, err)
 	ship.Source = []byte(strings.Replace(string(pay.Source), "destination: pay", "destination: ship", 1))
 	_, err = storetest.Replace(t.Context(), b.sagas, []sagastore.Destination{pay.Destination, ship})

@@ -34,7 +34,7 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	for _, p := range []string{page, noUndo} {
 		require.Equal(t, 303, b.post("/api"+p+"/cancel", b.cancelForm(p, "guest called")).status)
 	}
-	_, err := b.sagas.Sweep(t.Context(), 0, 10)
+	_, err := b.sagas.Compensations.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
 
 	skip := actionFields(t, b.get(page).text, "skip")

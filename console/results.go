@@ -117,8 +117,8 @@ func (c *Console) deliverPayload(ctx context.Context, in resultInput) (deliveryV
 	user := signin.UserOf(ctx)
 	callback.Who = user.Name
 	callback.Scope = user.Destinations
-	d, err := c.Store.Deliver(ctx, callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
-		return endpoint.ClassifyPayload(ctx, c.Store, step, payload)
+	d, err := c.Store.Steps.Deliver(ctx, callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
+		return endpoint.ClassifyPayload(ctx, endpoint.StoreOf(c.Store), step, payload)
 	})
 	if err != nil {
 		return deliveryView{}, err
@@ -139,7 +139,7 @@ func (c *Console) deliverID(ctx context.Context, in resultInput) (deliveryView, 
 	}
 	user := signin.UserOf(ctx)
 	callback := sagastore.Callback{Dest: in.Destination, VendorID: in.ID, Who: user.Name, Scope: user.Destinations}
-	polled, err := c.Store.PollNow(ctx, callback, endpoint.HasCallback)
+	polled, err := c.Store.Steps.PollNow(ctx, callback, endpoint.HasCallback)
 	if err != nil {
 		return deliveryView{}, err
 	}

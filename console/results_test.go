@@ -39,15 +39,15 @@ func (b fixture) pendingPayment() sagastore.Claimed {
 	b.Helper()
 	file := b.registerFile(callbackFile)
 	b.ingestBooking("pay", `{}`)
-	pay, err := endpoint.New(endpoint.Config{Live: file, Store: b.sagas})
+	pay, err := endpoint.New(endpoint.Config{Live: file, Store: endpoint.StoreOf(b.sagas)})
 	require.NoError(b, err)
 	defer pay.Close()
-	got, err := b.sagas.Claim(b.Context(), sagastore.ClaimRequest{
+	got, err := b.sagas.Steps.Claim(b.Context(), sagastore.ClaimRequest{
 		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute, Prepare: pay.Prepare,
 	})
 	require.NoError(b, err)
 	require.Len(b, got.Claimed, 1)
-	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
+	_, err = b.sagas.Steps.Record(b.Context(), []sagastore.AttemptResult{{
 		Claimed: got.Claimed[0], Result: saga.Result{Outcome: saga.OutcomePending, Callback: true}, VendorID: "psp-1",
 		Exchange: sagastore.Exchange{Sent: true, Status: 202, Body: []byte(`{"id":"psp-1","status":"received"}`)},
 	}})

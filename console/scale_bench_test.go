@@ -158,7 +158,7 @@ func BenchmarkManySagas(b *testing.B) {
 	require.NoError(b, err)
 	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: "+bookingTopic+"\n"+guestFacts))
 	require.NoError(b, err)
-	_, err = sagas.RegisterSource(b.Context(), spec)
+	_, err = sagas.Registry.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 	status := inspect.StatusConfig{Env: testkit.Env(pool), Store: sagas}
 	for _, period := range []string{"steady", "outage"} {

@@ -47,13 +47,13 @@ func (b fixture) charge(file *config.Spec, event string, status int, response st
 	defer api.Close()
 	env := map[string]string{"PAY_URL": api.URL, "EBB_ENCRYPTION_KEY": encryptKey, "EBB_ALLOW_PRIVATE": "1"}
 	lookup := config.Lookup{Env: func(name string) (string, bool) { return env[name], env[name] != "" }}
-	ep, err := endpoint.New(endpoint.Config{Live: file, Store: b.sagas, Lookup: lookup})
+	ep, err := endpoint.New(endpoint.Config{Live: file, Store: endpoint.StoreOf(b.sagas), Lookup: lookup})
 	require.NoError(b, err)
 	defer ep.Close()
 
 	ctx := b.Context()
 	e := b.ingestBooking("pay", event)
-	got, err := b.sagas.Claim(ctx, sagastore.ClaimRequest{
+	got, err := b.sagas.Steps.Claim(ctx, sagastore.ClaimRequest{
 		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute, Prepare: ep.Prepare,
 	})
 	require.NoError(b, err)
@@ -62,7 +62,7 @@ func (b fixture) charge(file *config.Spec, event string, status int, response st
 	require.Equal(b, status, result.Exchange.Status, result.Result.Reason)
 	result.Claimed = got.Claimed[0]
 	result.Worker = "w"
-	_, err = b.sagas.Record(ctx, []sagastore.AttemptResult{result})
+	_, err = b.sagas.Steps.Record(ctx, []sagastore.AttemptResult{result})
 	require.NoError(b, err)
 	return e.ID
 }

@@ -37,7 +37,7 @@ func (c *Console) sourcesPage(r *http.Request) (v sourcesView, err error) {
 	if err != nil {
 		return v, err
 	}
-	versions, err := c.Store.Versions(r.Context())
+	versions, err := c.Store.Registry.Versions(r.Context())
 	if err != nil {
 		return v, err
 	}

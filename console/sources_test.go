@@ -50,7 +50,7 @@ func (b fixture) consume(ref string, version int64, body string, outcome saga.Ou
 	if version == 1 {
 		e.Type = "placed"
 	}
-	got, err := b.sagas.Ingest(b.Context(), sagastore.Poll{
+	got, err := b.sagas.Inbox.Ingest(b.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: name, Destination: "to-" + name}, Records: []sagastore.Record{{Event: e}},
 		Claim: sagastore.ClaimRequest{Destination: "to-" + name, Worker: "w", Limit: 1, Lease: time.Minute,
 			Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
@@ -58,7 +58,7 @@ func (b fixture) consume(ref string, version int64, body string, outcome saga.Ou
 			}},
 	})
 	require.NoError(b, err)
-	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
+	_, err = b.sagas.Steps.Record(b.Context(), []sagastore.AttemptResult{{
 		Claimed: got[0].Claimed[0], Worker: "w", Result: saga.Result{Outcome: outcome, Reason: "no room", UndoMode: saga.UndoNone},
 		Exchange: sagastore.Exchange{Sent: true},
 	}})
@@ -147,7 +147,7 @@ func TestConsole_ServesSeveralSources(t *testing.T) {
 
 	require.NotContains(t, b.get(order).text, "Undo completed steps")
 	compensate := url.Values{"action": {"compensate"}, "reason": {"guest called"}}
-	sagas, err := b.sagas.SagasOf(t.Context(), sagastore.Key{Type: "order", ID: "1"})
+	sagas, err := b.sagas.Views.SagasOf(t.Context(), sagastore.Key{Type: "order", ID: "1"})
 	require.NoError(t, err)
 	compensate.Set("sagaId", sagas[0].ID.String())
 	for _, a := range []response{b.get(order + "/cancel"), b.act(compensate)} {
@@ -216,7 +216,7 @@ func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
 
 	require.Contains(t, b.get(page+"/cancel").text, "at to-booking.")
 	require.Equal(t, 303, b.post("/api"+page+"/cancel", b.cancelForm(page, "guest called")).status)
-	_, err = b.sagas.Sweep(t.Context(), 0, 10)
+	_, err = b.sagas.Compensations.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
 	manual := actionFields(t, b.get(page).text, "manual")
 	manual.Set("reference", "refund 7")
@@ -235,7 +235,7 @@ func TestSourcesPage(t *testing.T) {
 	require.NoError(t, os.WriteFile(dsn, []byte("postgres://u:hunter2@/db?host="+t.TempDir()), 0o600))
 	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.trips, database: '${file:"+dsn+"}'}"))
 	require.NoError(t, err)
-	_, err = b.sagas.RegisterSource(t.Context(), spec)
+	_, err = b.sagas.Registry.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	b.addSource("booking", guestFacts)
 	for _, source := range []string{"booking", "removed"} {

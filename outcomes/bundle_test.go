@@ -97,7 +97,7 @@ func (b *bundle) source(aggregate string, to *receiver) {
 	}
 	spec, err := sources.Parse(aggregate+".yaml", []byte(text))
 	require.NoError(b, err)
-	_, err = b.store.RegisterSource(b.Context(), spec)
+	_, err = b.store.Registry.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 }
 
@@ -111,7 +111,7 @@ func (b *bundle) place(aggregate, id string) saga.ID {
 		if d.Aggregate != aggregate {
 			continue
 		}
-		_, err := b.store.Ingest(b.Context(), sagastore.Poll{
+		_, err := b.store.Inbox.Ingest(b.Context(), sagastore.Poll{
 			Reader: sagastore.Reader{Name: "ebb." + name, Destination: name},
 			Records: []sagastore.Record{{Position: sagastore.Position{Topic: aggregate + ".events", Offset: b.events}, Event: &sagastore.Event{
 				ID: sagaID, PublishedID: "evt-" + id, Type: "placed", Aggregate: sagastore.Key{Type: aggregate, ID: id}, Version: 1,
@@ -127,7 +127,7 @@ func (b *bundle) place(aggregate, id string) saga.ID {
 func (b *bundle) respond(dest string, dir saga.Direction, outcome saga.Outcome, status int, body string) {
 	b.Helper()
 	request := []byte(`{"Method":"POST","URL":"/call"}`)
-	got, err := b.store.Claim(b.Context(), sagastore.ClaimRequest{
+	got, err := b.store.Steps.Claim(b.Context(), sagastore.ClaimRequest{
 		Destination: dest, Direction: dir, Worker: "w", Limit: 10, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 			return sagastore.Prepared{Content: request}
@@ -145,7 +145,7 @@ func (b *bundle) respond(dest string, dir saga.Direction, outcome saga.Outcome, 
 		result.Result.UndoMode = saga.UndoPinned
 		result.Undo = request
 	}
-	failures, err := b.store.Record(b.Context(), []sagastore.AttemptResult{result})
+	failures, err := b.store.Steps.Record(b.Context(), []sagastore.AttemptResult{result})
 	require.NoError(b, err)
 	for _, err := range failures {
 		require.NoError(b, err)
@@ -163,7 +163,7 @@ func (b *bundle) complete(dest, id string) saga.ID {
 // compensate starts the compensation of all failing sagas.
 func (b *bundle) compensate() {
 	b.Helper()
-	_, err := b.store.Sweep(b.Context(), 0, 10)
+	_, err := b.store.Compensations.Sweep(b.Context(), 0, 10)
 	require.NoError(b, err)
 }
 
@@ -212,7 +212,7 @@ func (b *bundle) start() (r *outcomes.Runner, stop func()) {
 func (b *bundle) awaitDeadLetters(n int64) {
 	b.Helper()
 	testkit.Eventually(b, func() (bool, string) {
-		open, err := b.store.CountDeadLetters(b.Context())
+		open, err := b.store.DeadLetters.CountDeadLetters(b.Context())
 		require.NoError(b, err)
 		return open == n, fmt.Sprint(open, " open dead letters")
 	})

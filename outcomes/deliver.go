@@ -62,7 +62,7 @@ func (w *webhook) deliver(ctx context.Context, poll []*kgo.Record) error {
 			keys = append(keys, k)
 		}
 	}
-	if err := w.cfg.Store.AwaitCommits(ctx, keys); err != nil {
+	if err := w.cfg.Store.Outcomes.AwaitCommits(ctx, keys); err != nil {
 		return err
 	}
 	d, err := loadDetails(ctx, w.cfg.Pool, w.cfg.Store, events)
@@ -99,7 +99,7 @@ func (w *webhook) loadDelayed(ctx context.Context, records []*kgo.Record) error 
 	for i, r := range records {
 		keys[i] = r.Key
 	}
-	delayed, err := w.cfg.Store.DelayedAggregates(ctx, w.source.Aggregate, keys)
+	delayed, err := w.cfg.Store.Outcomes.DelayedAggregates(ctx, w.source.Aggregate, keys)
 	for _, key := range delayed {
 		w.delayed[string(key)] = true
 	}

@@ -45,7 +45,7 @@ type Event struct {
 // OfEvent returns the current outcome of one event, even if its saga is in progress. The error is a
 // [*RepeatError] for a repeat, and wraps sagastore.ErrNoSaga if the event has no saga.
 func OfEvent(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, e Event) (*Outcome, error) {
-	found, err := findSaga(ctx, store, e)
+	found, err := findSaga(ctx, store.Outcomes, e)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func OfEvent(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, e 
 func Await(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, e Event, stop <-chan struct{}) (*Outcome, error) {
 	var seenRevision int64
 	for pause := minPause; ; pause = min(pause+pause/10, maxPause) {
-		found, err := findSaga(ctx, store, e)
+		found, err := findSaga(ctx, store.Outcomes, e)
 		if err != nil && !errors.Is(err, sagastore.ErrNoSaga) {
 			return nil, err
 		}
@@ -107,8 +107,8 @@ func (o *Outcome) endsWait() bool {
 	return o.RequiresAction
 }
 
-func findSaga(ctx context.Context, store *sagastore.Store, e Event) (sagastore.EventSaga, error) {
-	found, err := store.FindEventSaga(ctx, e.Aggregate, e.ID)
+func findSaga(ctx context.Context, outcomes *sagastore.Outcomes, e Event) (sagastore.EventSaga, error) {
+	found, err := outcomes.FindEventSaga(ctx, e.Aggregate, e.ID)
 	if errors.Is(err, sagastore.ErrNoSaga) {
 		return found, noSagaError(e)
 	}

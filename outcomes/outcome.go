@@ -71,7 +71,7 @@ const Undone = "UNDONE"
 // Of returns the current outcomes of an aggregate's events, oldest first. The list is empty if the
 // aggregate has no sagas.
 func Of(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, k sagastore.Key) ([]*Outcome, error) {
-	states, err := store.SagaStates(ctx, k)
+	states, err := store.Outcomes.SagaStates(ctx, k)
 	if err != nil {
 		return nil, err
 	}

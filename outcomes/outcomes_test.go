@@ -52,9 +52,9 @@ func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
 
 	id := b.place("booking", "1")
 	b.respond("pay", saga.Do, saga.OutcomeUnknown, 500, "")
-	require.NoError(t, b.store.ResolveNotHappened(t.Context(), id, "pay", saga.Do, by))
+	require.NoError(t, b.store.Operator.ResolveNotHappened(t.Context(), id, "pay", saga.Do, by))
 	b.respond("pay", saga.Do, saga.OutcomeSucceeded, 201, `{"id":"pay-1"}`)
-	require.NoError(t, b.store.CompensateSaga(t.Context(), id, by))
+	require.NoError(t, b.store.Operator.CompensateSaga(t.Context(), id, by))
 	b.compensate()
 	b.respond("pay", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
 	b.complete("fare", "1")
@@ -102,7 +102,7 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 			stop()
 			_, err := b.pool.Exec(t.Context(), "UPDATE ebb.dead_letters SET retry_at = 'infinity'") // only the operator retries
 			require.NoError(t, err)
-			require.NoError(t, b.store.CompensateSaga(t.Context(), bad, by))
+			require.NoError(t, b.store.Operator.CompensateSaga(t.Context(), bad, by))
 			b.compensate()
 			b.respond("pay", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
 			b.complete("pay", "after")
@@ -182,7 +182,7 @@ func TestWebhook_LeavesBacklogInKafkaWhileUnreachable(t *testing.T) {
 	require.ErrorContains(t, runner.Err(), "outcomes of source booking are delayed")
 	require.NotContains(t, runner.Err().Error(), "ride")
 	b.awaitDeadLetters(0)
-	lag, err := health.ReadLag(t.Context(), testkit.Env(b.pool), b.store, b.stream.Client)
+	lag, err := health.ReadLag(t.Context(), testkit.Env(b.pool), b.store.Registry, b.stream.Client)
 	require.NoError(t, err)
 	require.True(t, slices.ContainsFunc(lag.Lags, func(l health.Lag) bool { return l.Group == "ebb.outcomes.booking" }))
 }
@@ -223,10 +223,10 @@ func TestWebhook_SendsHistoryOnlyOnRequest(t *testing.T) {
 	b.relay()
 	require.Equal(t, []string{"new COMPLETED 1"}, to.await(1))
 
-	n, err := b.store.ResendOutcomes(t.Context(), "booking", time.Now().Add(time.Hour))
+	n, err := b.store.Outcomes.ResendOutcomes(t.Context(), "booking", time.Now().Add(time.Hour))
 	require.NoError(t, err)
 	require.Zero(t, n)
-	n, err = b.store.ResendOutcomes(t.Context(), "booking", time.Time{})
+	n, err = b.store.Outcomes.ResendOutcomes(t.Context(), "booking", time.Time{})
 	require.NoError(t, err)
 	require.Equal(t, 2, n)
 	b.relay()
@@ -241,7 +241,7 @@ func TestWebhook_ReportsNewResultOfRedo(t *testing.T) {
 	b.destination("pay", "booking", "")
 	id := b.complete("pay", "1")
 	b.destination("pay", "booking", "timeout: 5s")
-	require.NoError(t, b.store.RedoAll(t.Context(), []sagastore.SelectedStep{{Saga: id, Dest: "pay", Dir: saga.Do, Epoch: 1}}, 1, by,
+	require.NoError(t, b.store.Operator.RedoAll(t.Context(), []sagastore.SelectedStep{{Saga: id, Dest: "pay", Dir: saga.Do, Epoch: 1}}, 1, by,
 		func(_ context.Context, _ pgx.Tx, released []sagastore.Released) error { return released[0].Err }))
 	b.respond("pay", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
 	b.respond("pay", saga.Do, saga.OutcomeSucceeded, 201, `{"id":"pay-2"}`)
@@ -330,7 +330,7 @@ func (b *bundle) completeAfterRemoval(to *receiver) {
 	b.source("booking", to)
 	b.destination("pay", "booking", "")
 	b.place("booking", "late")
-	_, err := b.store.RemoveSource(b.Context(), "booking")
+	_, err := b.store.Registry.RemoveSource(b.Context(), "booking")
 	require.NoError(b, err)
 	b.respond("pay", saga.Do, saga.OutcomeSucceeded, 200, "{}")
 	b.relay()

@@ -55,7 +55,7 @@ func TestOf_ReportsKeptCancel(t *testing.T) {
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET pending_decision = 'canceled', pending_cancel_limit = 2")
 	require.NoError(t, err)
 	require.Contains(t, b.current("booking", "1"), `"kept":false`)
-	require.NoError(t, b.store.KeepPastPivot(t.Context(), id, by))
+	require.NoError(t, b.store.Operator.KeepPastPivot(t.Context(), id, by))
 	require.Contains(t, b.current("booking", "1"), `"kept":true`)
 }
 

@@ -39,7 +39,7 @@ func (w *webhook) retryDue(ctx context.Context) error {
 	if w.throttled() != nil {
 		return nil
 	}
-	due, err := w.cfg.Store.ClaimDelayedOutcomes(ctx, w.source.Aggregate, concurrency, w.spec.Timeout+leaseMargin)
+	due, err := w.cfg.Store.Outcomes.ClaimDelayedOutcomes(ctx, w.source.Aggregate, concurrency, w.spec.Timeout+leaseMargin)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (w *webhook) retryDue(ctx context.Context) error {
 			// Storing the result during a shutdown avoids a duplicate after the restart.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
 			defer cancel()
-			if err := w.cfg.Store.RecordDelayedOutcome(ctx, delayed.ID, a.letter); err != nil {
+			if err := w.cfg.Store.Outcomes.RecordDelayedOutcome(ctx, delayed.ID, a.letter); err != nil {
 				return err
 			}
 			if a.failure == nil {

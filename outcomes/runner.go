@@ -53,7 +53,7 @@ func NewRunner(cfg Config) *Runner {
 func (r *Runner) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	for set := range r.cfg.Store.SourceFollower().Follow(ctx) {
+	for set := range r.cfg.Store.Registry.SourceFollower().Follow(ctx) {
 		r.update(ctx, set, &running)
 	}
 	return nil

@@ -121,7 +121,7 @@ func (w *webhook) run(ctx context.Context) {
 			Losses: inbox.Losses{Store: w.cfg.Store, Group: w.group},
 			Since:  func(context.Context) (time.Time, error) { return w.since, nil },
 			Offsets: func(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
-				return w.cfg.Store.Offsets(ctx, w.group)
+				return w.cfg.Store.Inbox.Offsets(ctx, w.group)
 			},
 		})
 		if err == nil {
@@ -168,7 +168,7 @@ func (w *webhook) storeProgress(ctx context.Context, topicIDs map[string][16]byt
 	// Storing progress during a shutdown avoids duplicates after the restart.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
 	defer cancel()
-	if _, err := w.cfg.Store.Ingest(ctx, poll); err != nil {
+	if _, err := w.cfg.Store.Inbox.Ingest(ctx, poll); err != nil {
 		return err
 	}
 	for _, r := range poll.Records {

@@ -203,7 +203,7 @@ func (b *testBundle) ingest(poll sagastore.Poll) {
 	}
 	for _, dest := range b.destinations() {
 		poll.Reader = sagastore.Reader{Name: dest, Destination: dest}
-		_, err := b.store.Ingest(b.t.Context(), poll)
+		_, err := b.store.Inbox.Ingest(b.t.Context(), poll)
 		require.NoError(b.t, err)
 	}
 }
@@ -218,12 +218,12 @@ func (b *testBundle) ingestCancel(poll sagastore.Poll) {
 	cancel := &sagastore.Event{ID: saga.ID{15: 2}, Type: "OrderCanceled", Aggregate: orderKey, Version: b.nextVersion(), Body: []byte("{}")}
 	poll.Reader = sagastore.Reader{Name: "compensator.order"}
 	poll.Records = []sagastore.Record{{Event: cancel}}
-	_, err := b.store.Ingest(b.t.Context(), poll)
+	_, err := b.store.Inbox.Ingest(b.t.Context(), poll)
 	require.NoError(b.t, err)
 }
 
 func (b *testBundle) signal(s sagastore.Signal) {
-	require.NoError(b.t, b.store.Compensate(b.t.Context(), sagastore.Reader{Name: "compensator"}, []sagastore.Signal{s}))
+	require.NoError(b.t, b.store.Compensations.Compensate(b.t.Context(), sagastore.Reader{Name: "compensator"}, []sagastore.Signal{s}))
 }
 
 // call sends one due request, and reports whether there was one.
@@ -231,7 +231,7 @@ func (b *testBundle) call() bool {
 	b.signal(sagastore.Signal{Begin: &sagastore.Begin{Saga: b.order.ID}})
 	for _, dest := range b.destinations() {
 		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-			got, err := b.store.Claim(b.t.Context(), sagastore.ClaimRequest{
+			got, err := b.store.Steps.Claim(b.t.Context(), sagastore.ClaimRequest{
 				Destination: dest, Direction: dir, Worker: "w", Limit: 1, Lease: time.Minute,
 				Prepare: func(_ context.Context, c sagastore.Claimed, _ map[string]sagastore.Response) sagastore.Prepared {
 					return sagastore.Prepared{Content: fmt.Appendf(nil, "charge v%d", c.SpecVersion), Route: 1}
@@ -260,7 +260,7 @@ func (b *testBundle) respond(c sagastore.Claimed) {
 	if result.Status != 0 {
 		exchange = sagastore.Exchange{Status: result.Status, Body: []byte(`{"code":"` + result.CodeArg + `"}`)}
 	}
-	errs, err := b.store.Record(b.t.Context(),
+	errs, err := b.store.Steps.Record(b.t.Context(),
 		[]sagastore.AttemptResult{{Claimed: c, Result: result, Exchange: exchange, Undo: []byte("refund " + b.responses[c.Key])}})
 	require.NoError(b.t, err)
 	require.NoError(b.t, errs[0])
@@ -271,14 +271,16 @@ func (b *testBundle) drain() {
 	}
 }
 
-type bulkAction func(*sagastore.Store, context.Context, []sagastore.SelectedStep, int, sagastore.Action, sagastore.BeforeCommitFunc) error
+type bulkAction func(
+	*sagastore.Operator, context.Context, []sagastore.SelectedStep, int, sagastore.Action, sagastore.BeforeCommitFunc,
+) error
 
 // release applies a bulk action to one step, and returns the reason if the step was skipped.
 func (b *testBundle) release(action bulkAction, dest string, dir saga.Direction) (skipped error) {
 	step := sagastore.SelectedStep{Saga: b.order.ID, Dest: dest, Dir: dir}
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(),
 		"SELECT coalesce(max(epoch), 0) FROM ebb.steps WHERE destination = $1 AND direction = $2", dest, dir.String()).Scan(&step.Epoch))
-	require.NoError(b.t, action(b.store, b.t.Context(), []sagastore.SelectedStep{step}, 1, by,
+	require.NoError(b.t, action(b.store.Operator, b.t.Context(), []sagastore.SelectedStep{step}, 1, by,
 		func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
 			skipped = results[0].Err
 			return nil

@@ -60,7 +60,7 @@ func (r *Recovery) hasLostRecords(ctx context.Context, out *Report, source *sour
 		return true, nil
 	}
 	if out.state.Unfinished() { // the earlier run has destroyed the evidence
-		period, err := r.cfg.Store.LostPeriod(ctx, source.Aggregate)
+		period, err := r.cfg.Store.Restorer.LostPeriod(ctx, source.Aggregate)
 		if err != nil {
 			return false, err
 		}
@@ -95,7 +95,7 @@ func (r *Recovery) lostPeriods(out *Report) map[string]sagastore.LostPeriod {
 
 func (r *Recovery) saveLostPeriods(ctx context.Context, out *Report) error {
 	for _, period := range r.lostPeriods(out) {
-		if err := r.cfg.Store.SaveLostPeriod(ctx, period); err != nil {
+		if err := r.cfg.Store.Restorer.SaveLostPeriod(ctx, period); err != nil {
 			return err
 		}
 	}

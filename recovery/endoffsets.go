@@ -36,7 +36,7 @@ func TrackEndOffsets(ctx context.Context, env process.Env, store *sagastore.Stor
 	recorded := map[sagastore.Position]bool{}
 	polls := loop.Loop{Name: "record end offsets for restore detection", Interval: endOffsetInterval, Timeout: time.Minute, Logger: env.Logger}
 	polls.Run(ctx, func(ctx context.Context) error {
-		now, err := recordEndOffsets(ctx, env.Namespace, store, client, recorded)
+		now, err := recordEndOffsets(ctx, env.Namespace, store.Inbox, client, recorded)
 		if err != nil {
 			return err
 		}
@@ -49,7 +49,7 @@ func TrackEndOffsets(ctx context.Context, env process.Env, store *sagastore.Stor
 // recordEndOffsets returns the current end positions, storing and committing them if they differ
 // from noted.
 func recordEndOffsets(
-	ctx context.Context, ns names.Namespace, store *sagastore.Store, client *kgo.Client, recorded map[sagastore.Position]bool,
+	ctx context.Context, ns names.Namespace, store *sagastore.Inbox, client *kgo.Client, recorded map[sagastore.Position]bool,
 ) (map[sagastore.Position]bool, error) {
 	observed, err := topics.Observe(ctx, client, schemas.OwnTopics(ns)...)
 	if err != nil {

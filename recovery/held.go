@@ -11,7 +11,7 @@ import (
 
 // listHeld lists the source's held events.
 func (out *StreamResult) listHeld(ctx context.Context, cfg Config) {
-	if err := out.ListHeld(ctx, cfg.Store, out.Source, out.Finished); err != nil {
+	if err := out.ListHeld(ctx, cfg.Store.DeadLetters, out.Source, out.Finished); err != nil {
 		out.held = fmt.Errorf("source %s: %w", out.Source, err)
 	}
 }

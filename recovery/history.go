@@ -52,7 +52,7 @@ const batch = 250
 // are missing from the database.
 func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	h := newHistory()
-	recorded, err := r.cfg.Store.Offsets(ctx, r.cfg.Namespace.EndOffsetsGroup())
+	recorded, err := r.cfg.Store.Inbox.Offsets(ctx, r.cfg.Namespace.EndOffsetsGroup())
 	if err != nil {
 		return nil, err
 	}

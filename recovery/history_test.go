@@ -74,7 +74,7 @@ func TestHistory_TruncationDoesNotRevealRestoredEvents(t *testing.T) {
 	_, err = b.pool.Exec(t.Context(), `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, lost_from, finished_at)
 		VALUES (2, gen_random_uuid(), '1', 1, gen_random_uuid(), 'epoch', $1)`, recoveredAt)
 	require.NoError(t, err)
-	_, err = recordEndOffsets(t.Context(), names.Default, b.store, kafka.Client, nil)
+	_, err = recordEndOffsets(t.Context(), names.Default, b.store.Inbox, kafka.Client, nil)
 	require.NoError(t, err)
 	b.query("UPDATE ebb.offsets SET next_offset = next_offset + 5 RETURNING topic") // Kafka has lost five records
 
@@ -88,12 +88,12 @@ func TestHistory_ErasedEventsAreNotLost(t *testing.T) {
 	b := setup(t)
 	b.run("billing create call")
 	for range 2 {
-		require.NoError(t, b.store.Pause(t.Context(), "billing", 0, sagastore.Action{Who: "ops", Reason: "c-1 was charged twice"}))
+		require.NoError(t, b.store.Operator.Pause(t.Context(), "billing", 0, sagastore.Action{Who: "ops", Reason: "c-1 was charged twice"}))
 	}
 	published := b.snapshot().records
 	b.erase()
 	require.Empty(t, b.compare(published...).all)
-	require.NoError(t, b.store.Resume(t.Context(), "billing", by))
+	require.NoError(t, b.store.Operator.Resume(t.Context(), "billing", by))
 	require.Empty(t, b.query("SELECT type FROM ebb.outbox WHERE position('c-1 was' in payload) > 0"))
 }
 
@@ -144,5 +144,5 @@ func TestRecovery_RepeatsErasureInPlace(t *testing.T) {
 	require.Empty(t, b.query("SELECT 'request' FROM ebb.requests UNION SELECT 'call' FROM ebb.calls "+
 		"UNION SELECT 'event' FROM ebb.events WHERE body IS NOT NULL"))
 	require.Equal(t, []string{"SUCCEEDED erased"}, b.query("SELECT state || ' ' || undo_mode FROM ebb.steps"))
-	require.ErrorIs(t, b.release((*sagastore.Store).ResendAll, "billing", saga.Do), sagastore.ErrErased)
+	require.ErrorIs(t, b.release((*sagastore.Operator).ResendAll, "billing", saga.Do), sagastore.ErrErased)
 }

@@ -30,7 +30,7 @@ func (r *Recovery) restoreDecisions(ctx context.Context, out *Report, _ *dbident
 func (r *Recovery) applyJournal(ctx context.Context, out *Report, selected func(sagastore.EntryKind) bool) error {
 	entries := slices.DeleteFunc(sagastore.Compact(out.lost.journal), func(e sagastore.Entry) bool { return !selected(e.Kind) })
 	for _, e := range entries {
-		err := r.cfg.Store.RestoreEntry(ctx, e)
+		err := r.cfg.Store.Restorer.RestoreEntry(ctx, e)
 		switch unrestorable, ok := errors.AsType[*sagastore.UnrestorableError](err); {
 		case ok:
 			out.lost.markUnapplied(e.ID, unrestorable.Reason)
@@ -52,7 +52,7 @@ func (r *Recovery) repeatErasures(ctx context.Context, out *Report) error {
 		if e.Kind != sagastore.AggregateErased {
 			continue
 		}
-		err := r.cfg.Store.RestoreEntry(ctx, e)
+		err := r.cfg.Store.Restorer.RestoreEntry(ctx, e)
 		if _, reported := errors.AsType[*sagastore.UnrestorableError](err); err != nil && !reported {
 			return fmt.Errorf("%s %s: %w", e.Kind, e.Subject, err)
 		}

@@ -39,7 +39,7 @@ func (r *Recovery) assessEventKey(ctx context.Context, out *Report) error {
 	if out.Reason == "" || out.missingKey != nil { // it changes nothing, or asks for a key already
 		return nil
 	}
-	err := r.cfg.Store.CheckKey(ctx)
+	err := r.cfg.Store.Keys.CheckKey(ctx)
 	missing, ok := errors.AsType[*keyring.KeyError](err)
 	if !ok {
 		return err
@@ -58,7 +58,7 @@ func (p *streamPlan) checkEventKey(ctx context.Context, d Decisions) error {
 	if d.AcceptLoss || source == "" || !p.stream.HasTable() {
 		return nil
 	}
-	err := p.cfg.Store.CheckKey(ctx)
+	err := p.cfg.Store.Keys.CheckKey(ctx)
 	missing, ok := errors.AsType[*keyring.KeyError](err)
 	if !ok {
 		return err
@@ -96,7 +96,7 @@ func (r *Recovery) checkDecryptable(step sagastore.LostStep) error {
 	}
 	var errs []error
 	for _, body := range bodies {
-		_, err := r.cfg.Store.DecryptBody(body, step.Saga)
+		_, err := r.cfg.Store.Keys.DecryptBody(body, step.Saga)
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)

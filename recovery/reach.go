@@ -100,7 +100,7 @@ func (r *Recovery) findContradiction(ctx context.Context, lost *history, reach d
 // explains a saga that a replay has started, for which no consumer needs to have read the event.
 func (r *Recovery) unexplainedSagas(ctx context.Context, lost *history) (map[saga.ID]bool, error) {
 	ids := lost.sagaIDs()
-	owners, err := r.cfg.Store.AggregatesOf(ctx, ids)
+	owners, err := r.cfg.Store.Views.AggregatesOf(ctx, ids)
 	if err != nil {
 		return nil, err
 	}

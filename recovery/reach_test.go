@@ -76,7 +76,7 @@ func (o *outage) runConsumer(records []sagastore.Record) {
 	topic, _ := o.unread()
 	ids := map[string][16]byte{topic.name: topic.state.ID}
 	reader := sagastore.Reader{Name: topic.readers[0].group, Destination: "billing", TopicIDs: ids}
-	_, err = store.Ingest(ctx, sagastore.Poll{Reader: reader, Records: records})
+	_, err = store.Inbox.Ingest(ctx, sagastore.Poll{Reader: reader, Records: records})
 	require.NoError(o.t, err)
 }
 
@@ -99,14 +99,14 @@ func (o *outage) writeCreate(id string, order int64, holdReason string) {
 // decide dismisses or releases the only held event.
 func (o *outage) decide(release bool) {
 	o.t.Helper()
-	held, err := o.store.HeldEvents(o.t.Context(), orderKey.Type)
+	held, err := o.store.DeadLetters.HeldEvents(o.t.Context(), orderKey.Type)
 	require.NoError(o.t, err)
 	require.Len(o.t, held, 1)
 	decision := sagastore.HeldDecision{Aggregate: held[0].Aggregate, Dismiss: []sagastore.HeldID{held[0].HeldID}}
 	if release {
 		decision = sagastore.HeldDecision{Aggregate: held[0].Aggregate, Release: []sagastore.HeldID{held[0].HeldID}}
 	}
-	require.NoError(o.t, o.store.DecideHeld(o.t.Context(), decision, by))
+	require.NoError(o.t, o.store.DeadLetters.DecideHeld(o.t.Context(), decision, by))
 }
 
 // failOver replaces the database with a backup on another timeline. It returns the lost rows of Ebb's outbox, which have
@@ -203,7 +203,7 @@ func TestReach_DoesNotLimitHeldEvents(t *testing.T) {
 	backup := o.snapshot()
 	o.writeCreate(stream.EventID(1), 1, "its age is unknown")
 	topic, records := o.unread()
-	require.NoError(t, o.store.Hold(t.Context(), topic.state.ID, records))
+	require.NoError(t, o.store.DeadLetters.Hold(t.Context(), topic.state.ID, records))
 	o.decide(false)
 	o.kafka.Write(o.failOver(backup)...)
 

@@ -377,7 +377,7 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 		return err
 	}
 	// Restored events are in no outbox, so the next comparison must start after them.
-	_, err := recordEndOffsets(ctx, r.cfg.Namespace, r.cfg.Store, r.client, nil)
+	_, err := recordEndOffsets(ctx, r.cfg.Namespace, r.cfg.Store.Inbox, r.client, nil)
 	return err
 }
 

@@ -120,7 +120,7 @@ func TestRecovery_DetectsRestoreThatLostOnlyAPause(t *testing.T) {
 	t.Parallel()
 	s := setupShop(t, shopOptions{columns: serialID, remote: true})
 	restore := s.backUp()
-	require.NoError(t, s.store.Pause(t.Context(), "billing", 0, by))
+	require.NoError(t, s.store.Operator.Pause(t.Context(), "billing", 0, by))
 	s.publishOwn()
 	s.deleteGroups() // as if the crash came before the next commit
 	restore()

@@ -35,18 +35,18 @@ type sourceTopic struct {
 
 // sourceTopics returns the topics that exist and have readers.
 func (r *Recovery) sourceTopics(ctx context.Context) ([]sourceTopic, error) {
-	versions, err := r.cfg.Store.Versions(ctx)
+	versions, err := r.cfg.Store.Registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	set, err := r.cfg.Store.Sources(ctx)
+	set, err := r.cfg.Store.Registry.Sources(ctx)
 	if err != nil {
 		return nil, err
 	}
 	bySource := map[string][]reader{}
 	for name, v := range sagastore.Latest(versions) {
 		d := reader{destination: name, group: r.cfg.Namespace.Group(name)}
-		d.stored, err = r.cfg.Store.Offsets(ctx, d.group)
+		d.stored, err = r.cfg.Store.Inbox.Offsets(ctx, d.group)
 		if err != nil {
 			return nil, err
 		}
@@ -115,7 +115,7 @@ func (r *Recovery) hold(ctx context.Context, t sourceTopic, records []*kgo.Recor
 	if err != nil {
 		return err
 	}
-	return r.cfg.Store.Hold(ctx, t.state.ID, list)
+	return r.cfg.Store.DeadLetters.Hold(ctx, t.state.ID, list)
 }
 
 func (r *Recovery) mappingOf(t sourceTopic) inbox.Mapping {
@@ -141,7 +141,7 @@ func (r *Recovery) ingest(ctx context.Context, t sourceTopic, records []*kgo.Rec
 			DeferCancels: true,
 		}
 	}
-	_, err = r.cfg.Store.Ingest(ctx, polls...)
+	_, err = r.cfg.Store.Inbox.Ingest(ctx, polls...)
 	return err
 }
 
@@ -150,7 +150,7 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 	if id.From.IsZero() {
 		return nil
 	}
-	owners, err := r.cfg.Store.AggregatesOf(ctx, out.lost.sagaIDs())
+	owners, err := r.cfg.Store.Views.AggregatesOf(ctx, out.lost.sagaIDs())
 	if err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 		return err
 	}
 	for after := (sagastore.Key{}); ; {
-		open, err := r.cfg.Store.OpenAggregates(ctx, after, 1000)
+		open, err := r.cfg.Store.Restorer.OpenAggregates(ctx, after, 1000)
 		if err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 	}
 	loss := sagastore.Loss{From: id.From, Until: id.Until}
 	for list := range slices.Chunk(slices.Collect(maps.Values(known)), 50) {
-		restored, err := r.cfg.Store.Restore(ctx, loss, list)
+		restored, err := r.cfg.Store.Restorer.Restore(ctx, loss, list)
 		if err != nil {
 			return err
 		}
@@ -229,10 +229,10 @@ func (r *Recovery) groupResults(ctx context.Context, h *history, owners map[saga
 		}
 		return known[k]
 	}
-	reviser := endpoint.NewReviser(r.cfg.Store)
+	reviser := endpoint.NewReviser(endpoint.StoreOf(r.cfg.Store))
 	for id, k := range owners {
 		for _, step := range h.steps[id] {
-			step = r.cfg.Store.DecryptStep(step)
+			step = r.cfg.Store.Keys.DecryptStep(step)
 			step.Identity = identityOf(ctx, reviser, step)
 			at(k).Steps = append(at(k).Steps, r.withUndo(ctx, step))
 		}
@@ -261,7 +261,7 @@ func (r *Recovery) withUndo(ctx context.Context, p sagastore.LostStep) sagastore
 		return p
 	}
 	p.UndoMode = saga.UndoBroken
-	step, err := r.cfg.Store.OpenStep(ctx, p.Saga, p.Dest, saga.Do)
+	step, err := r.cfg.Store.Steps.OpenStep(ctx, p.Saga, p.Dest, saga.Do)
 	if err != nil {
 		return p
 	}
@@ -270,7 +270,7 @@ func (r *Recovery) withUndo(ctx context.Context, p sagastore.LostStep) sagastore
 		step.Content = p.Request
 		step.Route = p.Route
 	}
-	proof, err := endpoint.ResolutionOf(ctx, r.cfg.Store, step, p.Response)
+	proof, err := endpoint.ResolutionOf(ctx, endpoint.StoreOf(r.cfg.Store), step, p.Response)
 	if err != nil {
 		return p // an operator has to undo the step
 	}

@@ -42,7 +42,7 @@ func (b *testBundle) perform(action string) error {
 	case "unique":
 		spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: $ }"))
 		require.NoError(b.t, err)
-		_, err = b.store.RegisterSource(b.t.Context(), spec)
+		_, err = b.store.Registry.RegisterSource(b.t.Context(), spec)
 		return err
 	case "repeat":
 		b.addEvent("OrderCreated")
@@ -76,31 +76,31 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 	clear(b.results) // a request that the decision should have prevented would now take effect
 	switch action {
 	case "replay":
-		return b.release((*sagastore.Store).JoinAll, "crm", dir)
+		return b.release((*sagastore.Operator).JoinAll, "crm", dir)
 	case "resend":
 		clear(b.responses) // the destination lost its data
-		return b.release((*sagastore.Store).ResendAll, "billing", dir)
+		return b.release((*sagastore.Operator).ResendAll, "billing", dir)
 	case "redo":
-		return b.release((*sagastore.Store).RedoAll, "billing", dir)
+		return b.release((*sagastore.Operator).RedoAll, "billing", dir)
 	case "retry":
 		retry := func(s *sagastore.Store, _ context.Context, steps []sagastore.SelectedStep, limit int, by sagastore.Action,
 			f sagastore.BeforeCommitFunc,
 		) error {
-			return s.RetryAll(ctx, steps, sameFile{}, limit, by, f)
+			return s.Operator.RetryAll(ctx, steps, sameFile{}, limit, by, f)
 		}
 		return b.release(retry, "billing", dir)
 	case "happened":
-		return b.store.ResolveHappened(ctx, id, "billing", dir, resolution, by)
+		return b.store.Operator.ResolveHappened(ctx, id, "billing", dir, resolution, by)
 	case "not-happened":
-		return b.store.ResolveNotHappened(ctx, id, "billing", dir, by)
+		return b.store.Operator.ResolveNotHappened(ctx, id, "billing", dir, by)
 	case "manual":
-		return b.store.ResolveManually(ctx, id, "billing", dir, "ticket 1", resolution, by)
+		return b.store.Operator.ResolveManually(ctx, id, "billing", dir, "ticket 1", resolution, by)
 	case "skip":
-		return b.store.Skip(ctx, id, "billing", dir, by)
+		return b.store.Operator.Skip(ctx, id, "billing", dir, by)
 	case "keep":
-		return b.store.KeepPastPivot(ctx, id, by)
+		return b.store.Operator.KeepPastPivot(ctx, id, by)
 	case "compensate":
-		return b.store.CompensateSaga(ctx, id, by)
+		return b.store.Operator.CompensateSaga(ctx, id, by)
 	}
 	panic("unknown action " + action)
 }
@@ -124,8 +124,8 @@ func (sameFile) RenewUndo(_ context.Context, undo, _ sagastore.OpenStep, _ sagas
 func (b *testBundle) finish() []string {
 	b.drain()
 	for _, dest := range b.destinations() {
-		_ = b.release((*sagastore.Store).JoinAll, dest, saga.Do)
-		_ = b.release((*sagastore.Store).ResendAll, dest, saga.Do)
+		_ = b.release((*sagastore.Operator).JoinAll, dest, saga.Do)
+		_ = b.release((*sagastore.Operator).ResendAll, dest, saga.Do)
 		b.drain()
 	}
 	b.cancel()
@@ -320,12 +320,12 @@ func TestRecovery_RestoresPauses(t *testing.T) {
 	b := setup(t)
 	ctx := t.Context()
 	b.run("billing crm")
-	require.NoError(t, b.store.Pause(ctx, "crm", 0, by))
+	require.NoError(t, b.store.Operator.Pause(ctx, "crm", 0, by))
 	backup := b.snapshot()
-	require.NoError(t, b.store.Pause(ctx, "billing", 0, by))
-	require.NoError(t, b.store.Resume(ctx, "crm", by))
+	require.NoError(t, b.store.Operator.Pause(ctx, "billing", 0, by))
+	require.NoError(t, b.store.Operator.Resume(ctx, "crm", by))
 	paused := b.snapshot()
-	require.NoError(t, b.store.Resume(ctx, "billing", by))
+	require.NoError(t, b.store.Operator.Resume(ctx, "billing", by))
 	resumed := b.snapshot()
 
 	requireLosses(t, b.recover(b.restore(backup, paused)))
@@ -333,13 +333,13 @@ func TestRecovery_RestoresPauses(t *testing.T) {
 	require.Equal(t, []string{"crm", "billing", "crm"}, b.query("SELECT target FROM ebb.operator_actions ORDER BY id"))
 
 	lost := b.restore(backup, resumed)
-	require.NoError(t, b.store.Pause(ctx, "billing", 0, by))
+	require.NoError(t, b.store.Operator.Pause(ctx, "billing", 0, by))
 	requireLosses(t, b.recover(lost))
 	require.Equal(t, []string{"billing"}, b.query("SELECT name FROM ebb.paused_destinations"), "a pause made after the restore is kept")
 
 	for indefinite, crash := range map[string]snapshot{"true": paused, "false": resumed} {
 		lost = b.restore(backup, crash)
-		require.NoError(t, b.store.Pause(ctx, "billing", time.Hour, by))
+		require.NoError(t, b.store.Operator.Pause(ctx, "billing", time.Hour, by))
 		requireLosses(t, b.recover(lost))
 		require.Equal(t, []string{indefinite}, b.query("SELECT (until IS NULL)::text FROM ebb.paused_destinations"))
 	}
@@ -355,9 +355,10 @@ func TestRecovery_RestoresHolds(t *testing.T) {
 	b.create()
 	b.drain()
 	held := b.snapshot()
-	preview, err := b.store.PreviewRelease(t.Context(), "crm", []sagastore.SelectedStep{{Saga: b.order.ID}})
+	preview, err := b.store.Compensations.PreviewRelease(t.Context(), "crm", []sagastore.SelectedStep{{Saga: b.order.ID}})
 	require.NoError(t, err)
-	_, err = b.store.ReleaseHold(t.Context(), "crm", []sagastore.HeldSaga{{ID: b.order.ID, Fingerprint: preview[0].Impact.Fingerprint}}, by)
+	previewed := []sagastore.HeldSaga{{ID: b.order.ID, Fingerprint: preview[0].Impact.Fingerprint}}
+	_, err = b.store.Compensations.ReleaseHold(t.Context(), "crm", previewed, by)
 	require.NoError(t, err)
 	released := b.snapshot()
 
@@ -393,9 +394,9 @@ func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	read()
 	open := b.snapshot()
 	event := &sagastore.Event{ID: saga.ID{1}, Type: "OrderCreated", Aggregate: orderKey, Version: 1, Body: []byte("{}")}
-	require.NoError(t, b.store.CloseDeadLetter(ctx, 1, "dismissed", by))
+	require.NoError(t, b.store.DeadLetters.CloseDeadLetter(ctx, 1, "dismissed", by))
 	letter := sagastore.Redriven{ID: 2, Position: sagastore.Position{Offset: 1}, Events: []*sagastore.Event{event}}
-	require.NoError(t, b.store.Redrive(ctx, by, letter))
+	require.NoError(t, b.store.DeadLetters.Redrive(ctx, by, letter))
 	crash := b.snapshot()
 	for _, backup := range []snapshot{unread, open} {
 		requireLosses(t, b.recover(b.restore(backup, crash)))

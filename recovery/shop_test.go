@@ -116,7 +116,7 @@ func (s *shop) applySource(file string) {
 	require.NoError(s.t, err)
 	_, err = cdc.StartSource(s.t.Context(), s.pool, spec, s.server.DSN(s.database), s.env.Slot)
 	require.NoError(s.t, err)
-	_, err = s.store.RegisterSource(s.t.Context(), spec)
+	_, err = s.store.Registry.RegisterSource(s.t.Context(), spec)
 	require.NoError(s.t, err)
 	s.file = file
 	s.spec = spec
@@ -181,7 +181,7 @@ func (s *shop) publishSource() {
 func (s *shop) publishOwn() {
 	s.t.Helper()
 	s.publish(relay.Config{Env: s.env})
-	_, err := recordEndOffsets(s.t.Context(), names.Default, s.store, s.kafka.Client, nil)
+	_, err := recordEndOffsets(s.t.Context(), names.Default, s.store.Inbox, s.kafka.Client, nil)
 	require.NoError(s.t, err)
 }
 
@@ -192,7 +192,7 @@ func (s *shop) deliver() {
 	s.consume()
 	s.consumeAsCompensator()
 	for {
-		got, err := s.store.Claim(s.t.Context(), sagastore.ClaimRequest{
+		got, err := s.store.Steps.Claim(s.t.Context(), sagastore.ClaimRequest{
 			Destination: "billing", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
 			Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 				return sagastore.Prepared{Content: []byte("charge"), Route: 1}
@@ -214,13 +214,13 @@ func (s *shop) consumeAsCompensator() {
 	ctx := s.t.Context()
 	topic, _ := s.unread()
 	group := names.Default.CancelGroup("order")
-	stored, err := s.store.Offsets(ctx, group)
+	stored, err := s.store.Inbox.Offsets(ctx, group)
 	require.NoError(s.t, err)
 	topic.readers = []reader{{stored: stored}}
 	require.NoError(s.t, s.r.read(ctx, topic.name, topic.earliestOffset, func(batch []*kgo.Record) error {
 		records, err := s.r.mappingOf(topic).LabeledRecords(ctx, batch)
 		require.NoError(s.t, err)
-		_, err = s.store.Ingest(ctx, sagastore.Poll{
+		_, err = s.store.Inbox.Ingest(ctx, sagastore.Poll{
 			Reader:  sagastore.Reader{Name: group, TopicIDs: map[string][16]byte{topic.name: topic.state.ID}},
 			Records: records, Source: topic.source, RejectUnmentioned: true,
 		})
@@ -414,7 +414,7 @@ func (s *shop) repair(options ...option) *StreamResult {
 // releaseHeld releases the held events with the given names, in that order. They must belong to one order.
 func (s *shop) releaseHeld(events ...string) {
 	s.t.Helper()
-	held, err := s.store.HeldEvents(s.t.Context(), "order")
+	held, err := s.store.DeadLetters.HeldEvents(s.t.Context(), "order")
 	require.NoError(s.t, err)
 	var decision sagastore.HeldDecision
 	for _, name := range events {
@@ -426,7 +426,7 @@ func (s *shop) releaseHeld(events ...string) {
 		}
 	}
 	require.Len(s.t, decision.Release, len(events))
-	require.NoError(s.t, s.store.DecideHeld(s.t.Context(), decision, by))
+	require.NoError(s.t, s.store.DeadLetters.DecideHeld(s.t.Context(), decision, by))
 }
 
 // requireHeld requires that the recovery has left nothing but n held events, of which the first has a reason.

@@ -28,7 +28,7 @@ func (s *shop) dismissDeadLetter(order string) {
 	s.t.Helper()
 	id, err := strconv.ParseInt(s.query("SELECT id::text FROM ebb.dead_letters WHERE key = $1", order)[0], 10, 64)
 	require.NoError(s.t, err)
-	require.NoError(s.t, s.store.CloseDeadLetter(s.t.Context(), id, "dismissed", by))
+	require.NoError(s.t, s.store.DeadLetters.CloseDeadLetter(s.t.Context(), id, "dismissed", by))
 }
 
 func TestSource_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
@@ -328,7 +328,7 @@ func TestSource_WithoutATableHasOnlyALossToAccept(t *testing.T) {
 	s := setupLiveShop(t, shopOptions{columns: serialID})
 	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\ntopic: trips\n"))
 	require.NoError(t, err)
-	_, err = s.store.RegisterSource(ctx, spec)
+	_, err = s.store.Registry.RegisterSource(ctx, spec)
 	require.NoError(t, err)
 	s.subscribe("taxi", "trip", "Booked")
 	require.Contains(t, s.recoverSource("trip", Decisions{}).Notes[0], "it is the external topic trips")
@@ -340,7 +340,7 @@ func TestSource_WithoutATableHasOnlyALossToAccept(t *testing.T) {
 		Reader:  sagastore.Reader{Name: "ebb.taxi", Destination: "taxi", TopicIDs: map[string][16]byte{"trips": {1}}},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: "trips"}, Skip: true}},
 	}
-	_, err = s.store.Ingest(ctx, read)
+	_, err = s.store.Inbox.Ingest(ctx, read)
 	require.NoError(t, err)
 	// A gap may also belong to a topic that no source file describes.
 	require.NoError(t, cdc.RecordGap(ctx, s.pool, cdc.Gap{Source: "stay", Cause: cdc.RecordsExpired, Reason: "records expired"}))

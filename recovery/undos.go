@@ -16,7 +16,7 @@ func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[saga
 		out.addLoss(fmt.Sprintf("Kafka has unreadable notices of undos (%d): "+
 			"a recent cancel or redo may be lost, although its undos were sent", n))
 	}
-	undos, err := r.cfg.Store.LostUndos(ctx, out.announcedUndos.Notices)
+	undos, err := r.cfg.Store.Restorer.LostUndos(ctx, out.announcedUndos.Notices)
 	if err != nil {
 		return err
 	}

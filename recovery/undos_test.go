@@ -39,7 +39,7 @@ func (o *outage) runCompensator(work func(*sagastore.Store)) {
 	require.NoError(o.t, err)
 	announcer := checker.NewAnnouncer(store)
 	defer announcer.Close()
-	store.SetAnnouncer(patientAnnouncer{announcer})
+	store.Inbox.SetAnnouncer(patientAnnouncer{announcer})
 	work(store)
 }
 
@@ -53,7 +53,7 @@ func (a patientAnnouncer) AnnounceUndos(ctx context.Context, notices []sagastore
 // cancelWithoutStream cancels order 1 as an operator, and sends its undos.
 func (o *outage) cancelWithoutStream() {
 	o.t.Helper()
-	require.NoError(o.t, o.store.CancelSaga(o.t.Context(), o.order.ID, by))
+	require.NoError(o.t, o.store.Operator.CancelSaga(o.t.Context(), o.order.ID, by))
 	o.sweep()
 	o.drain()
 }
@@ -62,7 +62,7 @@ func (o *outage) cancelWithoutStream() {
 func (o *outage) sweep() {
 	o.t.Helper()
 	o.runCompensator(func(store *sagastore.Store) {
-		swept, err := store.Sweep(o.t.Context(), 0, 10)
+		swept, err := store.Compensations.Sweep(o.t.Context(), 0, 10)
 		require.NoError(o.t, err)
 		require.Equal(o.t, 1, swept.Started)
 	})
@@ -80,13 +80,13 @@ func (o *outage) beginRedo() {
 	row := o.pool.QueryRow(o.t.Context(), "SELECT epoch FROM ebb.steps WHERE saga_id = $1 AND direction = 'do'", [16]byte(o.order.ID))
 	require.NoError(o.t, row.Scan(&epoch))
 	selected := []sagastore.SelectedStep{{Saga: o.order.ID, Dest: "billing", Dir: saga.Do, Epoch: epoch}}
-	require.NoError(o.t, o.store.RedoAll(o.t.Context(), selected, 1, by, releaseError))
+	require.NoError(o.t, o.store.Operator.RedoAll(o.t.Context(), selected, 1, by, releaseError))
 	o.runCompensator(func(store *sagastore.Store) {
 		request := sagastore.ClaimRequest{Destination: "billing", Direction: saga.Undo, Worker: "w", Limit: 1, Lease: time.Minute}
-		batch, err := store.Claim(o.t.Context(), request)
+		batch, err := store.Steps.Claim(o.t.Context(), request)
 		require.NoError(o.t, err)
 		require.Len(o.t, batch.Claimed, 1)
-		require.NoError(o.t, store.AnnounceRedos(o.t.Context(), batch.Claimed))
+		require.NoError(o.t, store.Compensations.AnnounceRedos(o.t.Context(), batch.Claimed))
 		o.respond(batch.Claimed[0])
 	})
 }

@@ -42,8 +42,8 @@ func (c *destinationPauseCmd) Run(e *env) error {
 	if c.For < 0 {
 		return cmderr.Usage(errors.New("--for must be positive"))
 	}
-	return c.change(e, "pause", "is paused; its calls will wait until it is resumed", func(store *sagastore.Store) error {
-		return store.Pause(e.ctx, c.Name, c.For, e.auditInfo(c.Reason))
+	return c.change(e, "pause", "is paused; its calls will wait until it is resumed", func(operator *sagastore.Operator) error {
+		return operator.Pause(e.ctx, c.Name, c.For, e.auditInfo(c.Reason))
 	})
 }
 
@@ -59,8 +59,8 @@ func (destinationResumeCmd) Help() string {
 }
 
 func (c *destinationResumeCmd) Run(e *env) error {
-	return c.change(e, "resume", "is resumed", func(store *sagastore.Store) error {
-		return store.Resume(e.ctx, c.Name, e.auditInfo(c.Reason))
+	return c.change(e, "resume", "is resumed", func(operator *sagastore.Operator) error {
+		return operator.Resume(e.ctx, c.Name, e.auditInfo(c.Reason))
 	})
 }
 
@@ -70,7 +70,7 @@ type destinationChange struct {
 	Action      string `json:"action"`
 }
 
-func (c *destinationArg) change(e *env, action, message string, do func(*sagastore.Store) error) error {
+func (c *destinationArg) change(e *env, action, message string, do func(*sagastore.Operator) error) error {
 	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (c *destinationArg) change(e *env, action, message string, do func(*sagasto
 	if err := inspect.CheckDestination(e.ctx, r.Store, c.Name); err != nil {
 		return err
 	}
-	if err := do(r.Store); err != nil {
+	if err := do(r.Store.Operator); err != nil {
 		return fmt.Errorf("%w; see `ebb status`", err)
 	}
 	return printOne(e, destinationChange{c.Name, action}, func(w io.Writer, m destinationChange) {

@@ -47,7 +47,7 @@ func (c *whyFixture) holdEvent(eventType, order string) {
 	}
 	e.Origin.Position = sagastore.Position{Topic: testkit.TopicOrder, Offset: offset}
 	e.Origin.HoldReason = "order unknown"
-	require.NoError(c, c.store.Hold(c.Context(), [16]byte{}, []sagastore.Record{{Event: e}}))
+	require.NoError(c, c.store.DeadLetters.Hold(c.Context(), [16]byte{}, []sagastore.Record{{Event: e}}))
 }
 
 func TestDLQ_ReleasesAnEventThatMayPrecedeACancelOnlyByID(t *testing.T) {

@@ -122,7 +122,7 @@ func (p *pipeline) finishOrder(customer, amount string) demo.Result {
 	p.t.Helper()
 	id, err := strconv.ParseInt(p.createOrder(customer, amount), 10, 64)
 	require.NoError(p.t, err)
-	end, err := demo.Await(testkit.Context(p.t), p.store, demo.Order{ID: id})
+	end, err := demo.Await(testkit.Context(p.t), p.store.Views, demo.Order{ID: id})
 	require.NoError(p.t, err)
 	return end
 }

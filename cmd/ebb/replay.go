@@ -101,7 +101,7 @@ func (c *replayCmd) acceptLoss(e *env, s bulk.Selection) error {
 		return err
 	}
 	defer r.Close()
-	missed, err := readMissedEvents(e.ctx, r.Store, c.Receiver)
+	missed, err := readMissedEvents(e.ctx, r.Store.Inbox, c.Receiver)
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (c *replayCmd) acceptLoss(e *env, s bulk.Selection) error {
 	return printOne(e, missed, func(w io.Writer, _ missedEvents) { fmt.Fprintln(w, "The loss is accepted.") })
 }
 
-func readMissedEvents(ctx context.Context, store *sagastore.Store, destination string) (missedEvents, error) {
+func readMissedEvents(ctx context.Context, store *sagastore.Inbox, destination string) (missedEvents, error) {
 	const maxExamples = 10
 	latest, err := store.Latest(ctx, destination)
 	if err != nil {

@@ -72,7 +72,7 @@ func (c *demoCmd) Run(e *env) error {
 		fmt.Errorf("some orders did not finish within %s; see %s", c.Timeout, suggest.ListSagas("OPEN").Code()))
 	defer cancel()
 	d := demo.Demo{
-		Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Sagas: reader.Store, Simulator: sim, Out: e.stdout,
+		Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Sagas: reader.Store.Views, Simulator: sim, Out: e.stdout,
 	}
 	err = d.Run(ctx)
 	if err != nil && ctx.Err() != nil && e.ctx.Err() == nil {

@@ -115,7 +115,7 @@ func (c *sagaShowCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	sagas, err := target.Sagas(e.ctx, r.Store)
+	sagas, err := target.Sagas(e.ctx, r.Store.Views)
 	if err != nil {
 		return err
 	}

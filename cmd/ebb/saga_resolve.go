@@ -201,7 +201,7 @@ func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
 	if err != nil {
 		return withSagaChoices(err)
 	}
-	target, err := s.Store.SagaOf(e.ctx, id)
+	target, err := s.Store.Views.SagaOf(e.ctx, id)
 	if err != nil {
 		return err
 	}
@@ -282,7 +282,7 @@ func (c *sagaResolveCmd) releaseHold(e *env, s bulk.Selection) error {
 	if plan == "" {
 		return nil
 	}
-	result, err := bulk.ReleaseHold(e.ctx, session.Pool, session.Store, s.Destination, plan, e.auditInfo(c.Reason))
+	result, err := bulk.ReleaseHold(e.ctx, session.Pool, session.Store.Compensations, s.Destination, plan, e.auditInfo(c.Reason))
 	if err != nil {
 		return err
 	}

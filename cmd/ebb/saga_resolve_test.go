@@ -42,7 +42,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 		binary.BigEndian.PutUint32(id[12:], uint32(n))
 		offset++
 		for _, reader := range []string{"mail", "billing"}[:3-version] {
-			_, err := store.Ingest(t.Context(), sagastore.Poll{
+			_, err := store.Inbox.Ingest(t.Context(), sagastore.Poll{
 				Reader: sagastore.Reader{Name: "ebb." + reader, Destination: reader},
 				Records: []sagastore.Record{{Position: sagastore.Position{Topic: "orders", Offset: offset}, Event: &sagastore.Event{
 					ID: id, Type: eventType, Aggregate: sagastore.Key{Type: "order", ID: order},
@@ -128,14 +128,14 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 	for i, name := range []string{"booking", "invoice"} {
 		spec, err := sources.Parse("source.yaml", []byte("{aggregate: "+name+", topic: "+name+", created_by: opened}"))
 		require.NoError(t, err)
-		_, err = store.RegisterSource(t.Context(), spec)
+		_, err = store.Registry.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 		_, err = storetest.Add(t.Context(), store, []sagastore.Destination{{
 			Name: name, Hash: name, Source: []byte(name), Aggregate: name, EventTypes: []string{"opened"}, Rules: saga.Rules{MaxAttempts: 1},
 		}})
 		require.NoError(t, err)
 		event := &sagastore.Event{ID: saga.ID{byte(i + 1)}, Type: "opened", Aggregate: sagastore.Key{Type: name, ID: "7"}, Version: 1}
-		_, err = store.Ingest(t.Context(), sagastore.Poll{
+		_, err = store.Inbox.Ingest(t.Context(), sagastore.Poll{
 			Reader:  sagastore.Reader{Name: "ebb." + name, Destination: name},
 			Records: []sagastore.Record{{Position: sagastore.Position{Topic: name}, Event: event}},
 		})

@@ -116,7 +116,7 @@ func (u *upServices) runSession(e *env, g *lifecycle.Group, ops *lifecycle.Ops) 
 		return err
 	}
 	if !u.started || u.Exit { // after a recovery, only --exit still needs the demo
-		u.addDemo(e, g, u.servers, s.Store)
+		u.addDemo(e, g, u.servers, s.Store.Views)
 	}
 	u.started = true
 	err = e.runService(heartbeat.AllInOne, s.Env, g, ops)
@@ -151,7 +151,7 @@ func (u *upServices) recover(ctx context.Context, env process.Env) error {
 func printOpenSagas(e *env, s *service.Session) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.ctx), shutdownTimeout)
 	defer cancel()
-	open, parked, err := s.Store.Unfinished(ctx)
+	open, parked, err := s.Store.Views.Unfinished(ctx)
 	if err != nil {
 		e.log.Warn("failed to count open sagas", "error", err)
 		return

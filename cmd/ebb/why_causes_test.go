@@ -87,7 +87,7 @@ func (c *whyFixture) ingest(name, eventType, order string, version int64) saga.I
 	binary.BigEndian.PutUint32(id[8:], 0x80000000|uint32(len(order))) // keep event IDs unique across orders
 	copy(id[9:15], fmt.Sprintf("%06s", order))
 	id[15] = byte(version)
-	_, err := c.store.Ingest(c.Context(), sagastore.Poll{
+	_, err := c.store.Inbox.Ingest(c.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb." + name, Destination: name},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: c.n.Add(1)}, Event: &sagastore.Event{
 			ID: id, Type: eventType, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order},
@@ -101,7 +101,8 @@ func (c *whyFixture) ingest(name, eventType, order string, version int64) saga.I
 // claim claims a destination's due calls, or finishes them immediately if p.Class is set.
 func (c *whyFixture) claim(name string, dir saga.Direction, p sagastore.Prepared) []sagastore.Claimed {
 	c.Helper()
-	got, err := c.store.Claim(c.Context(), sagastore.ClaimRequest{Destination: name, Direction: dir, Worker: "w", Limit: 1, Lease: time.Minute,
+	got, err := c.store.Steps.Claim(c.Context(), sagastore.ClaimRequest{
+		Destination: name, Direction: dir, Worker: "w", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared { return p }})
 	require.NoError(c, err)
 	return got.Claimed
@@ -116,7 +117,7 @@ func (c *whyFixture) call(name string, dir saga.Direction, r saga.Result) {
 	if r.Outcome == saga.OutcomeSucceeded {
 		status = 200
 	}
-	_, err := c.store.Record(c.Context(), []sagastore.AttemptResult{{
+	_, err := c.store.Steps.Record(c.Context(), []sagastore.AttemptResult{{
 		Claimed: claimed[0], Worker: "w", Result: r, Undo: []byte("{}"),
 		Exchange: sagastore.Exchange{Sent: r.Outcome != saga.OutcomeNotSent, Status: status, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
 	}})
@@ -126,7 +127,7 @@ func (c *whyFixture) call(name string, dir saga.Direction, r saga.Result) {
 // cancel cancels the order's events before version and starts compensating all eligible sagas.
 func (c *whyFixture) cancel(order string, version int64) {
 	c.Helper()
-	_, err := c.store.Ingest(c.Context(), sagastore.Poll{
+	_, err := c.store.Inbox.Ingest(c.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb.compensator.order"},
 		Records: []sagastore.Record{{
 			Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: c.n.Add(1)},
@@ -142,7 +143,7 @@ func (c *whyFixture) cancel(order string, version int64) {
 
 func (c *whyFixture) sweep() {
 	c.Helper()
-	_, err := c.store.Sweep(c.Context(), 0, 100)
+	_, err := c.store.Compensations.Sweep(c.Context(), 0, 100)
 	require.NoError(c, err)
 }
 
@@ -213,7 +214,7 @@ func TestWhy_Causes(t *testing.T) {
 		next   string // %s is the order
 	}{
 		{name: "pause", plant: func(c *whyFixture, name string) {
-			require.NoError(c, c.store.Pause(c.Context(), name, 0, testOperator))
+			require.NoError(c, c.store.Operator.Pause(c.Context(), name, 0, testOperator))
 		},
 			want: "Paused. kim paused %s: “duplicate charges”.$",
 			next: "ebb destination resume pause --reason TEXT"},
@@ -250,7 +251,7 @@ func TestWhy_Causes(t *testing.T) {
 				Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name,
 				Reason: "schema 7 is not registered", Failure: sagastore.SchemaMissing,
 			}
-			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
+			require.NoError(c, c.store.Inbox.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
 		}, want: "Schema unavailable.*failed to decode event: schema 7 is not registered",
 			next: "start the schema registry, or register the schema"},
 		{name: "body", plant: func(c *whyFixture, name string) {
@@ -258,7 +259,7 @@ func TestWhy_Causes(t *testing.T) {
 				Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name,
 				Reason: "the body ends too early", Failure: sagastore.InvalidBody,
 			}
-			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
+			require.NoError(c, c.store.Inbox.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
 		}, want: "Event unreadable.*the body ends too early",
 			next: "ebb saga retry %s --destination body --code unreadable_event --reason TEXT"},
 		{name: "rate", limits: "rate_limit: { per_second: 10 }", plant: func(c *whyFixture, name string) {
@@ -375,7 +376,7 @@ func TestWhy_Causes(t *testing.T) {
 		"ebb why "+first.String())
 
 	// Look up orders by other kinds of ID.
-	secret, err := c.store.KeySecret(t.Context())
+	secret, err := c.store.Keys.KeySecret(t.Context())
 	require.NoError(t, err)
 	c.requireWhy(secret.Key(c.id("done"), "done", saga.Do, 1), "^matched idempotency key in order done: Completed", "")
 	c.requireWhy("GIVEN-done", `^matched \$.id in a response from done in order done: Completed`, "")

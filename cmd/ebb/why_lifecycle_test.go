@@ -81,7 +81,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	uniqueBy := func(rule string) {
 		spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: "+rule+" }"))
 		require.NoError(t, err)
-		_, err = c.store.RegisterSource(t.Context(), spec)
+		_, err = c.store.Registry.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 	}
 	uniqueBy("$.shopRef")
@@ -103,7 +103,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 
 	uniqueBy("id")
 	parked := c.ingest("crm", schemas.EventOrderCreated, "1", 3)
-	repeats, err := c.store.CountRepeats(t.Context(), time.Hour)
+	repeats, err := c.store.Inbox.CountRepeats(t.Context(), time.Hour)
 	require.NoError(t, err)
 	require.Equal(t, map[string]int64{"order": 1}, repeats)
 
@@ -135,7 +135,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 		_ = bulk.New(bulk.Config{Env: testkit.Env(c.pool), Store: c.store, PollInterval: 20 * time.Millisecond}).Run(ctx)
 	})
 	require.Eventually(t, func() bool {
-		v, err := c.store.SagaOf(ctx, parked)
+		v, err := c.store.Views.SagaOf(ctx, parked)
 		return err == nil && v.State == saga.Completed && v.Attention == ""
 	}, time.Minute, 20*time.Millisecond, "one command dismisses all steps of the extra create")
 }

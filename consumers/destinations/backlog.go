@@ -46,11 +46,11 @@ func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(desc *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, v, labels...)
 	}
-	versions, err := b.Store.Versions(ctx)
+	versions, err := b.Store.Registry.Versions(ctx)
 	if err != nil {
 		return
 	}
-	backlogs, err := b.Store.Backlogs(ctx, slices.Collect(maps.Keys(sagastore.Latest(versions)))...)
+	backlogs, err := b.Store.Views.Backlogs(ctx, slices.Collect(maps.Keys(sagastore.Latest(versions)))...)
 	if err != nil {
 		return
 	}
@@ -60,18 +60,18 @@ func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 		gauge(stepsDesc, float64(got.Calling), name, "calling")
 		gauge(stepsDesc, float64(got.Parked), name, "parked")
 	}
-	repeats, err := b.Store.CountRepeats(ctx, time.Hour)
+	repeats, err := b.Store.Inbox.CountRepeats(ctx, time.Hour)
 	if err != nil {
 		return
 	}
 	for source, n := range repeats {
 		gauge(repeatsDesc, float64(n), source)
 	}
-	letters, err := b.Store.CountDeadLetters(ctx)
+	letters, err := b.Store.DeadLetters.CountDeadLetters(ctx)
 	if err != nil {
 		return
 	}
-	open, attention, err := b.Store.Unfinished(ctx)
+	open, attention, err := b.Store.Views.Unfinished(ctx)
 	if err != nil {
 		return
 	}

@@ -39,7 +39,7 @@ type PlanConfig struct {
 
 // Plan holds the changes that make the registered destinations match their files.
 type Plan struct {
-	// Next holds the versions to pass to [sagastore.Store.Register].
+	// Next holds the versions to pass to [sagastore.Registry.Register].
 	Next []*sagastore.Version
 	// Entries describes every file and every active destination without one, sorted by name.
 	Entries []Entry

@@ -46,13 +46,13 @@ func TestRename_CarriesLineagePauseAndHold(t *testing.T) {
 					Files: append(set, destinationFile("mail", "/mail")), Registered: versions, Sources: activeSources("order"), Prune: true,
 				})
 				require.NoError(t, refusals(plan))
-				_, err := store.Register(ctx, plan.Next)
+				_, err := store.Registry.Register(ctx, plan.Next)
 				require.NoError(t, err)
-				versions, err = store.Versions(ctx)
+				versions, err = store.Registry.Versions(ctx)
 				require.NoError(t, err)
 			}
 			register(files{pay})
-			require.NoError(t, store.Pause(ctx, "pay", 0, by))
+			require.NoError(t, store.Operator.Pause(ctx, "pay", 0, by))
 			_, err = pool.Exec(ctx, "INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('pay', true, 'failures')")
 			require.NoError(t, err)
 			for _, set := range c.steps {
@@ -65,14 +65,14 @@ func TestRename_CarriesLineagePauseAndHold(t *testing.T) {
 			require.Equal(t, inherits, Serves(latest, "pay", current))
 			expect := func(paused bool) {
 				t.Helper()
-				backlog, err := store.BacklogOf(ctx, current)
+				backlog, err := store.Views.BacklogOf(ctx, current)
 				require.NoError(t, err)
 				require.Equal(t, []bool{paused, inherits}, []bool{backlog.Paused, backlog.OnHold})
 			}
 			expect(inherits)
-			require.NoError(t, store.Resume(ctx, "pay", by))
+			require.NoError(t, store.Operator.Resume(ctx, "pay", by))
 			expect(false)
-			require.NoError(t, store.Pause(ctx, "pay", 0, by))
+			require.NoError(t, store.Operator.Pause(ctx, "pay", 0, by))
 			expect(inherits)
 		})
 	}

@@ -39,6 +39,14 @@ type Store interface {
 	Responses(ctx context.Context, c sagastore.Claimed) (map[string]sagastore.Response, error)
 }
 
+// StoreOf returns the parts of a saga store that an endpoint reads.
+func StoreOf(s *sagastore.Store) Store {
+	return struct {
+		*sagastore.Registry
+		*sagastore.Steps
+	}{s.Registry, s.Steps}
+}
+
 // Config configures an HTTP endpoint.
 type Config struct {
 	// Live is the latest spec. Its address, credentials and limits apply to every call. Required.
@@ -278,7 +286,7 @@ func requestErrorResult(err error) sagastore.AttemptResult {
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
 		return sagastore.AttemptResult{Result: sagastore.DecryptionFailure(err), Fault: true}
 	}
-	return unsendable("failed to decode stored request: "+err.Error())
+	return unsendable("failed to decode stored request: " + err.Error())
 }
 
 // unsendable returns the result of an attempt that the configuration prevents.

@@ -45,7 +45,7 @@ func (h *host) abandonAfter(grace time.Duration) <-chan struct{} {
 
 // checkRegistered fails if a handler has no matching destination file.
 func (h *host) checkRegistered(ctx context.Context) error {
-	versions, err := h.session.Store.Versions(ctx)
+	versions, err := h.session.Store.Registry.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 	if !d.File.Handler || len(h.Handlers) == 0 {
 		return nil, nil
 	}
-	versions, err := h.session.Store.Versions(ctx)
+	versions, err := h.session.Store.Registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

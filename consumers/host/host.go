@@ -58,12 +58,12 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 // Add adds the consumers to an existing service.
 func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config) {
 	h := &host{Config: cfg, session: s, process: p, ops: ops}
-	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store, Only: cfg.Only, Run: h.consume})
+	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store.Registry, Only: cfg.Only, Run: h.consume})
 	ops.Check("destinations", func(context.Context) error { return runner.Err() })
 	if len(cfg.Handlers) > 0 {
 		h.addHandlers(g)
 	} else {
-		ops.Check("destination settings", ResolveCheck(s.Store, cfg.Lookup, cfg.Only))
+		ops.Check("destination settings", ResolveCheck(s.Store.Registry, cfg.Lookup, cfg.Only))
 	}
 	g.Add("consumers", s.Ready(runner.Run))
 }
@@ -92,7 +92,9 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	if err := checkEncryptionKey(ctx, s); err != nil {
 		return err
 	}
-	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: s.Store, Handler: handler, Lookup: h.Lookup, Logger: h.session.Logger})
+	ep, err := endpoint.New(endpoint.Config{
+		Live: d.File, Store: endpoint.StoreOf(s.Store), Handler: handler, Lookup: h.Lookup, Logger: h.session.Logger,
+	})
 	if err != nil {
 		return err
 	}
@@ -138,7 +140,7 @@ func checkEncryptionKey(ctx context.Context, s *service.Session) error {
 	if !s.Keyring.IsZero() {
 		return nil
 	}
-	versions, err := s.Store.Versions(ctx)
+	versions, err := s.Store.Registry.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -147,9 +149,9 @@ func checkEncryptionKey(ctx context.Context, s *service.Session) error {
 
 // ResolveCheck returns a check that fails while a destination's file has an unresolved reference.
 // Until it resolves, the destination cannot be called and its steps wait.
-func ResolveCheck(store *sagastore.Store, from config.Lookup, only string) func(ctx context.Context) error {
+func ResolveCheck(registry *sagastore.Registry, from config.Lookup, only string) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
-		versions, err := store.Versions(ctx)
+		versions, err := registry.Versions(ctx)
 		for _, file := range destinations.ActiveSpecs(versions) {
 			if _, missing := file.Resolve(from); missing != nil && destinations.Serves(sagastore.Latest(versions), only, file.Name) {
 				err = errors.Join(err, missing)

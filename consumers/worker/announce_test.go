@@ -64,7 +64,7 @@ func (b *fixture) redo(order int64) {
 	require.NoError(b.t, err)
 	selected := []sagastore.SelectedStep{{Saga: sagaOf(order), Dest: destination, Dir: saga.Do, Epoch: int64(b.step(order).Epoch)}}
 	releaseError := func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error { return results[0].Err }
-	require.NoError(b.t, b.store.RedoAll(b.t.Context(), selected, 1, operator, releaseError))
+	require.NoError(b.t, b.store.Operator.RedoAll(b.t.Context(), selected, 1, operator, releaseError))
 }
 
 // An operator redoes order 1 and cancels order 2. Order 3 is rejected.
@@ -83,11 +83,11 @@ func TestUndo_OfAnOperatorWaitsForItsAnnouncement(t *testing.T) {
 	b.until(func() (bool, string) { return b.sagas(saga.Failing) == 1, "order 3 was not rejected" })
 	run.end()
 	announcer := &undoAnnouncer{}
-	b.store.SetAnnouncer(announcer)
+	b.store.Inbox.SetAnnouncer(announcer)
 	b.redo(1)
-	require.NoError(t, b.store.CompensateSaga(t.Context(), sagaOf(2), operator))
+	require.NoError(t, b.store.Operator.CompensateSaga(t.Context(), sagaOf(2), operator))
 
-	_, err := b.store.Sweep(t.Context(), 0, 10)
+	_, err := b.store.Compensations.Sweep(t.Context(), 0, 10)
 	require.ErrorIs(t, err, errKafkaDown)
 	require.Equal(t, 1, b.sagas(saga.Compensated), "a rejection does not wait for Kafka")
 	b.startUndos()
@@ -95,7 +95,7 @@ func TestUndo_OfAnOperatorWaitsForItsAnnouncement(t *testing.T) {
 	require.Equal(t, 3, b.fakeEndpoint.count(), "no undo was sent")
 
 	announcer.reachable.Store(true)
-	_, err = b.store.Sweep(t.Context(), 0, 10)
+	_, err = b.store.Compensations.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
 	b.until(func() (bool, string) { return b.fakeEndpoint.count() == 5, "the two undos were not sent" })
 	for _, undo := range b.fakeEndpoint.all()[3:] {

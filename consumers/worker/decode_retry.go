@@ -33,7 +33,7 @@ func (c *caller) retryDecode(ctx context.Context, list []sagastore.UndecodedStep
 	if unreadable != nil {
 		c.log.WarnContext(ctx, "failed to decode events; their aggregates are blocked", "events", len(list), "error", unreadable)
 	}
-	if err := c.cfg.Store.StoreDecoded(ctx, list); err != nil {
+	if err := c.cfg.Store.Inbox.StoreDecoded(ctx, list); err != nil {
 		c.claims.Observe(ctx, c.log, err, "failed to claim steps")
 		sleep.For(ctx, claimRetryDelay)
 	}

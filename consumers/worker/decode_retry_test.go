@@ -94,7 +94,7 @@ func TestMissingSchema_ParksUntilRetried(t *testing.T) {
 		id, err := saga.ParseID(stream.EventID(1))
 		require.NoError(t, err)
 		selected := sagastore.SelectedStep{Saga: id, Dest: destination, Dir: saga.Do, Epoch: int64(b.step(1).Epoch)}
-		require.NoError(t, b.store.RetryAll(t.Context(), []sagastore.SelectedStep{selected}, nil, 1,
+		require.NoError(t, b.store.Operator.RetryAll(t.Context(), []sagastore.SelectedStep{selected}, nil, 1,
 			sagastore.Action{Who: "anna", Reason: "test"},
 			func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error { return results[0].Err }))
 	}

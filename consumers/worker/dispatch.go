@@ -15,7 +15,7 @@ import (
 
 // dispatch claims due steps and starts their attempts until ctx is canceled.
 func (c *caller) dispatch(ctx context.Context) {
-	wakeups, unsubscribe := c.cfg.Store.Subscribe(c.dest.Name, c.dir)
+	wakeups, unsubscribe := c.cfg.Store.Workers.Subscribe(c.dest.Name, c.dir)
 	defer unsubscribe()
 	defer c.inFlight.leave(c.queue)
 	maxCandidates := 0
@@ -77,7 +77,7 @@ func (c *caller) claim(ctx context.Context, slots, maxCandidates int, oldestFirs
 	req := c.claimRequest(slots)
 	req.MaxCandidates = maxCandidates
 	req.OldestFirst = oldestFirst
-	return observed(c.record.db, c.cfg.Store.Claim)(ctx, req)
+	return observed(c.record.db, c.cfg.Store.Steps.Claim)(ctx, req)
 }
 
 func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
@@ -176,7 +176,7 @@ func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started ti
 func (c *caller) announceRedos(ctx context.Context, claimed []sagastore.Claimed, deadline time.Time) bool {
 	announcing, cancel := context.WithTimeout(ctx, time.Until(deadline)/2) // leave time for the calls
 	defer cancel()
-	if err := c.cfg.Store.AnnounceRedos(announcing, claimed); err != nil {
+	if err := c.cfg.Store.Compensations.AnnounceRedos(announcing, claimed); err != nil {
 		c.log.WarnContext(ctx, "failed to announce a redo in Kafka; retrying", "error", err)
 		sleep.For(ctx, claimRetryDelay) // a released step is due at once
 		return false

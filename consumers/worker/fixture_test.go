@@ -193,7 +193,7 @@ func (b *fixture) step(order int64) step {
 // storedOffset returns the stored offset of an order topic partition, or -1 if there is none.
 func (b *fixture) storedOffset(partition int32) int64 {
 	b.t.Helper()
-	got, err := b.store.Offsets(context.Background(), group)
+	got, err := b.store.Inbox.Offsets(context.Background(), group)
 	require.NoError(b.t, err)
 	if at, ok := got[topics.TopicPartition{Topic: testkit.TopicOrder, Partition: partition}]; ok {
 		return at.Next

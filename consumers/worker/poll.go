@@ -21,7 +21,7 @@ const pollTimeout = 10 * time.Second
 // before the next poll, so that their dispatchers can set a timer.
 func (p *Process) pollDue(ctx context.Context) {
 	polls := loop.Loop{Name: "poll for due steps", Interval: p.cfg.PollInterval, Timeout: pollTimeout, WaitFirst: true, Logger: p.cfg.Logger}
-	polls.Run(ctx, func(ctx context.Context) error { return p.cfg.Store.WakeDue(ctx, p.cfg.PollInterval) })
+	polls.Run(ctx, func(ctx context.Context) error { return p.cfg.Store.Workers.WakeDue(ctx, p.cfg.PollInterval) })
 }
 
 // pollLeases signals the callers that have expired leases. When the process is idle, only this
@@ -52,7 +52,7 @@ func (p *Process) checkLeases(ctx context.Context, within time.Duration) error {
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	sent := time.Now()
-	leases, err := p.cfg.Store.CheckLeases(bounded)
+	leases, err := p.cfg.Store.Workers.CheckLeases(bounded)
 	p.record.db.observe(err)
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (c *caller) expire(ctx context.Context) {
 		if c.record.db.connectedFor(time.Now()) < c.dest.lease() {
 			continue
 		}
-		lost, err := c.cfg.Store.Expire(ctx, c.dest.Name, c.dir, c.cfg.Batch, c.dest.maxStall())
+		lost, err := c.cfg.Store.Steps.Expire(ctx, c.dest.Name, c.dir, c.cfg.Batch, c.dest.maxStall())
 		c.record.db.observe(err)
 		c.leases.Observe(ctx, c.log, err, msgExpireFailed)
 		if len(lost) > 0 {
@@ -125,11 +125,11 @@ func (p *Process) repairOnce(ctx context.Context) error {
 	}
 	slices.Sort(destinations)
 	// First, because it is the only statement that runs while the pool is exhausted.
-	sessions, terminateErr := p.cfg.Store.TerminateStalledSessions(ctx, pgsession.IdleInTransaction)
+	sessions, terminateErr := p.cfg.Store.Workers.TerminateStalledSessions(ctx, pgsession.IdleInTransaction)
 	if terminateErr == nil && sessions > 0 {
 		p.cfg.Logger.WarnContext(ctx, "terminated sessions of a process frozen mid-transaction", "sessions", sessions)
 	}
-	steps, rebaseErr := p.cfg.Store.RebaseTimers(ctx, slices.Compact(destinations)...)
+	steps, rebaseErr := p.cfg.Store.Workers.RebaseTimers(ctx, slices.Compact(destinations)...)
 	if rebaseErr == nil && steps > 0 {
 		p.cfg.Logger.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", steps)
 	}
@@ -157,7 +157,7 @@ func (p *Process) updateShares(ctx context.Context) error {
 	if len(running) == 0 {
 		return nil
 	}
-	seen, err := p.cfg.Store.Heartbeat(ctx, p.cfg.Worker, heartbeatTimeout, callers...)
+	seen, err := p.cfg.Store.Workers.Heartbeat(ctx, p.cfg.Worker, heartbeatTimeout, callers...)
 	for i := range seen {
 		running[i].updateShare(ctx, seen[i])
 	}

@@ -26,14 +26,14 @@ func TestDispatch_FirstAttemptsGoFirstWithoutStarvingOthers(t *testing.T) {
 	b.until(func() (bool, string) {
 		return b.count("SELECT count(*) FROM ebb.steps WHERE state = 'READY' AND epoch = 1") == waiting, "not tried"
 	})
-	require.NoError(t, b.store.Pause(t.Context(), destination, 0, sagastore.Action{Who: "kim", Reason: "build a backlog"}))
+	require.NoError(t, b.store.Operator.Pause(t.Context(), destination, 0, sagastore.Action{Who: "kim", Reason: "build a backlog"}))
 	b.createOrders(waiting+1, waiting+fresh)
 	b.until(func() (bool, string) { return b.count("SELECT count(*) FROM ebb.steps") == waiting+fresh, "not read" })
 	run.end()
 	// The retries become due just before the new calls.
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET next_attempt_at = now() - epoch * interval '1 millisecond'")
 	require.NoError(t, err)
-	require.NoError(t, b.store.Resume(t.Context(), destination, sagastore.Action{Who: "kim", Reason: "drain it"}))
+	require.NoError(t, b.store.Operator.Resume(t.Context(), destination, sagastore.Action{Who: "kim", Reason: "drain it"}))
 
 	b.fakeEndpoint.on(nil)
 	b.start(func(c *settings) { c.Concurrency = 1 })

@@ -129,7 +129,7 @@ func (p *Process) peersOf(aggregate string) *peerGroup {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.peers[aggregate] == nil {
-		p.peers[aggregate] = newPeerGroup(p.cfg.Store)
+		p.peers[aggregate] = newPeerGroup(p.cfg.Store.Registry)
 	}
 	return p.peers[aggregate]
 }

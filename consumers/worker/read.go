@@ -16,12 +16,12 @@ import (
 )
 
 func (c *Consumer) storedOffsets(ctx context.Context) (map[topics.TopicPartition]topics.Position, error) {
-	return c.calls.cfg.Store.Offsets(ctx, c.group)
+	return c.calls.cfg.Store.Inbox.Offsets(ctx, c.group)
 }
 
 // addedAt returns the time the destination was first registered. It receives events from then on.
 func (c *Consumer) addedAt(ctx context.Context) (time.Time, error) {
-	v, err := c.calls.cfg.Store.VersionOf(ctx, c.calls.dest.Name, 1)
+	v, err := c.calls.cfg.Store.Registry.VersionOf(ctx, c.calls.dest.Name, 1)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -31,7 +31,7 @@ func (c *Consumer) addedAt(ctx context.Context) (time.Time, error) {
 // addedOffset returns a partition's end offset at the time the destination was added, or 0 if that
 // is unknown.
 func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition int32) (int64, error) {
-	v, err := c.calls.cfg.Store.VersionOf(ctx, c.calls.dest.Name, 1)
+	v, err := c.calls.cfg.Store.Registry.VersionOf(ctx, c.calls.dest.Name, 1)
 	if err != nil {
 		return 0, err
 	}
@@ -71,7 +71,7 @@ type intakeStats struct {
 func (c *Consumer) ready(ctx context.Context, caughtUp bool) error {
 	name := c.calls.dest.Name
 	if caughtUp {
-		c.peers.rest(ctx, name, restFor(c.calls.cfg.Store.DestinationCount()))
+		c.peers.rest(ctx, name, restFor(c.calls.cfg.Store.Registry.DestinationCount()))
 	}
 	c.peers.setWatching(name, false)
 	err := c.awaitCapacity(ctx)
@@ -92,7 +92,7 @@ func (c *Consumer) awaitCapacity(ctx context.Context) error {
 	store := c.calls.cfg.Store
 	name := c.calls.dest.Name
 	for {
-		due, err := store.CountDue(ctx, name, c.cfg.MaxDue+1)
+		due, err := store.Workers.CountDue(ctx, name, c.cfg.MaxDue+1)
 		c.since = intakeStats{checkedAt: time.Now()}
 		if err != nil {
 			return ctx.Err() // ingestion will report a database outage
@@ -101,7 +101,7 @@ func (c *Consumer) awaitCapacity(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if time.Since(c.reportedAt) > reportInterval {
-			if err := store.ReportBackpressure(ctx, name); err == nil {
+			if err := store.Workers.ReportBackpressure(ctx, name); err == nil {
 				c.reportedAt = time.Now()
 			}
 		}
@@ -116,7 +116,7 @@ func (c *Consumer) handleRecords(ctx context.Context, source *sources.Version, i
 	name := c.calls.dest.Name
 	poll := sagastore.Poll{Reader: sagastore.Reader{Name: c.group, Destination: name, TopicIDs: ids}, Source: source}
 	needed := c.peers.omitStored(&poll, records)
-	needsBody := func(e *sagastore.Event) bool { return c.calls.cfg.Store.NeedsBody(name, e) }
+	needsBody := func(e *sagastore.Event) bool { return c.calls.cfg.Store.Registry.NeedsBody(name, e) }
 	err := c.storeRecords(ctx, poll, needed, needsBody)
 	if errors.Is(err, sagastore.ErrBodyOmitted) { // the subscriptions have just changed
 		return c.storeRecords(ctx, sagastore.Poll{Reader: poll.Reader, Source: source}, records, nil)

@@ -55,7 +55,7 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET lease_until = clock_timestamp() - interval '1 s'
 				WHERE state = 'CALLING' AND saga_id IN (SELECT id FROM ebb.sagas WHERE aggregate_id IN ('4', '5'))`)
 			require.NoError(t, err)
-			lost, err := b.store.Expire(t.Context(), destination, saga.Do, 10, time.Minute)
+			lost, err := b.store.Steps.Expire(t.Context(), destination, saga.Do, 10, time.Minute)
 			require.NoError(t, err)
 			require.Len(t, lost, len(frozen))
 			b.awaitCompleted(27) // b takes over, since a has no free slots

@@ -72,7 +72,7 @@ func stepOf(m sagastore.Claimed) any {
 // recordResults stores attempt results and starts the steps that they unblock.
 func (r *recorder) recordResults(ctx context.Context, results []sagastore.AttemptResult) ([]error, error) {
 	slots := r.callers.newReservation()
-	got, err := r.store.RecordAndClaimNext(ctx, results, slots.reserve)
+	got, err := r.store.Steps.RecordAndClaimNext(ctx, results, slots.reserve)
 	r.db.observe(err)
 	slots.start(got.Claimed)
 	for i := range got.StepsAfter {
@@ -98,7 +98,7 @@ func (r *recorder) ingest(ctx context.Context, polls []*poll) ([]error, error) {
 	for i, p := range polls {
 		in[i] = p.Poll
 	}
-	got, err := r.store.Ingest(ctx, in...)
+	got, err := r.store.Inbox.Ingest(ctx, in...)
 	r.db.observe(err)
 	for i := range got {
 		polls[i].got = got[i]
@@ -137,7 +137,7 @@ func (r *recorder) recordMinimal(ctx context.Context, m sagastore.AttemptResult,
 	}
 	r.log.ErrorContext(ctx, "failed to store full result; storing a minimal one",
 		"destination", m.Dest, "saga", m.Saga.String(), "error", cause)
-	errs, err := r.store.Record(ctx, []sagastore.AttemptResult{m.Minimal()})
+	errs, err := r.store.Steps.Record(ctx, []sagastore.AttemptResult{m.Minimal()})
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 	require.Contains(t, note, "response not stored: status 200")
 	require.Equal(t, orders-1, b.count("SELECT count(*) FROM ebb.requests WHERE direction = 'undo'"), "other results keep their responses")
 
-	_, err = b.store.Ingest(t.Context(), sagastore.Poll{
+	_, err = b.store.Inbox.Ingest(t.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb.compensator.order"},
 		Records: []sagastore.Record{{
 			Position: sagastore.Position{Topic: "t"},
@@ -83,7 +83,7 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 		}},
 	})
 	require.NoError(t, err)
-	_, err = b.store.Sweep(t.Context(), 0, 10)
+	_, err = b.store.Compensations.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
 	b.until(func() (bool, string) {
 		return b.count("SELECT count(*) FROM ebb.sagas WHERE id = $1 AND state = 'COMPENSATING' AND attention <> ''",

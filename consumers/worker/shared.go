@@ -79,7 +79,7 @@ func (s *shared) join(ctx context.Context, dir saga.Direction) {
 	s.running = append(s.running, dir)
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout) // heartbeats wait for the lock
 	defer cancel()
-	seen, err := s.store.Heartbeat(ctx, s.worker, heartbeatTimeout, s.asCaller())
+	seen, err := s.store.Workers.Heartbeat(ctx, s.worker, heartbeatTimeout, s.asCaller())
 	if err != nil {
 		s.log.DebugContext(ctx, "failed to register process; the next heartbeat will retry", "error", err)
 		return
@@ -104,7 +104,7 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.grace)
 	defer cancel()
-	if err := s.store.DeregisterCaller(ctx, s.worker, s.name, dir); err != nil {
+	if err := s.store.Workers.DeregisterCaller(ctx, s.worker, s.name, dir); err != nil {
 		s.log.DebugContext(ctx, "failed to deregister process; its heartbeat will expire", "error", err)
 	}
 }

@@ -214,7 +214,7 @@ func TestG11_ReclaimsExpiredLease(t *testing.T) {
 			Payload: []byte("{}"), Body: []byte("{}"),
 		},
 	}}
-	got, err := b.store.Ingest(t.Context(), sagastore.Poll{
+	got, err := b.store.Inbox.Ingest(t.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "other", Destination: destination}, Records: records,
 		Claim: sagastore.ClaimRequest{
 			Destination: destination, Direction: saga.Do, Worker: "dead", Limit: 1, Lease: 50 * time.Millisecond, Prepare: b.fakeEndpoint.Prepare,

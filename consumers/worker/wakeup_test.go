@@ -61,8 +61,8 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 			if tc.listens {
 				ctx, stop := context.WithCancel(context.Background())
 				var both sync.WaitGroup
-				both.Go(func() { b.store.Listen(ctx) })
-				both.Go(func() { other.Listen(ctx) })
+				both.Go(func() { b.store.Workers.Listen(ctx) })
+				both.Go(func() { other.Workers.Listen(ctx) })
 				t.Cleanup(func() { stop(); both.Wait() })
 			}
 			b.fakeEndpoint.on(func(context.Context, sagastore.Claimed, int) sagastore.AttemptResult {
@@ -87,7 +87,7 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 			id, err := saga.ParseID(stream.EventID(1))
 			require.NoError(t, err)
 			parked := []sagastore.SelectedStep{{Saga: id, Dest: destination, Dir: saga.Do, Epoch: 1}}
-			require.NoError(t, other.RetryAll(t.Context(), parked, nil, 1, sagastore.Action{Who: "ops", Reason: "fixed"},
+			require.NoError(t, other.Operator.RetryAll(t.Context(), parked, nil, 1, sagastore.Action{Who: "ops", Reason: "fixed"},
 				func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error { return results[0].Err }))
 			b.awaitCompleted(1)
 			run.end()

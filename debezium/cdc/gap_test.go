@@ -94,7 +94,7 @@ func TestGaps_AreRestoredFromTheJournal(t *testing.T) {
 		})
 		require.NoError(t, err)
 		for _, e := range sagastore.Compact(entries) {
-			require.NoError(t, store.RestoreEntry(ctx, e))
+			require.NoError(t, store.Restorer.RestoreEntry(ctx, e))
 		}
 	}
 

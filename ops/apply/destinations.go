@@ -30,7 +30,7 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 	plan := destinations.NewPlan(cfg)
 	var registerErr error
 	if len(plan.Next) > 0 && !p.DryRun {
-		_, registerErr = p.Store.Register(ctx, plan.Next)
+		_, registerErr = p.Store.Registry.Register(ctx, plan.Next)
 	}
 	if err := ctx.Err(); err != nil {
 		return err
@@ -64,7 +64,7 @@ func (p *pass) planConfig(ctx context.Context) (destinations.PlanConfig, error) 
 	}
 	var versions []*sagastore.Version
 	if p.Store != nil {
-		versions, err = p.Store.Versions(ctx)
+		versions, err = p.Store.Registry.Versions(ctx)
 		if err != nil {
 			return destinations.PlanConfig{}, err
 		}

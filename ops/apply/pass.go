@@ -169,7 +169,7 @@ func (p *pass) registeredSources(ctx context.Context) (sources.Set, error) {
 	if p.Store == nil {
 		return nil, nil
 	}
-	return p.Store.Sources(ctx)
+	return p.Store.Registry.Sources(ctx)
 }
 
 // addUnreadableDir adds the failure of a directory that cannot be listed, if l has one.

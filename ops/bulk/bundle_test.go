@@ -131,12 +131,13 @@ func (b *bundle) read(dest string, first, end int) {
 			},
 		})
 	}
-	_, err := b.store.Ingest(b.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + dest, Destination: dest}, Records: records})
+	reader := sagastore.Reader{Name: "ebb." + dest, Destination: dest}
+	_, err := b.store.Inbox.Ingest(b.Context(), sagastore.Poll{Reader: reader, Records: records})
 	require.NoError(b, err)
 }
 
 func (b *bundle) claim(dest string, dir saga.Direction, p sagastore.Prepared) sagastore.ClaimBatch {
-	got, err := b.store.Claim(context.WithoutCancel(b.Context()), sagastore.ClaimRequest{
+	got, err := b.store.Steps.Claim(context.WithoutCancel(b.Context()), sagastore.ClaimRequest{
 		Destination: dest, Direction: dir, Worker: "w", Limit: 200, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared { return p },
 	})
@@ -167,7 +168,7 @@ func (b *bundle) respond(respond func(sagastore.Claimed) (saga.Result, []byte)) 
 	b.Cleanup(func() { cancel(); all.Wait() })
 	all.Go(func() {
 		for ctx.Err() == nil {
-			_, err := b.store.Sweep(context.WithoutCancel(ctx), 0, 100) // starts compensations, as the compensator does
+			_, err := b.store.Compensations.Sweep(context.WithoutCancel(ctx), 0, 100) // starts compensations, as the compensator does
 			require.NoError(b, err)
 			var results []sagastore.AttemptResult
 			var due []sagastore.Claimed
@@ -188,7 +189,7 @@ func (b *bundle) respond(respond func(sagastore.Claimed) (saga.Result, []byte)) 
 				sleep.For(ctx, 5*time.Millisecond)
 				continue
 			}
-			_, err = b.store.Record(context.WithoutCancel(ctx), results)
+			_, err = b.store.Steps.Record(context.WithoutCancel(ctx), results)
 			require.NoError(b, err)
 		}
 	})
@@ -210,9 +211,9 @@ func (b *bundle) cancel(order int) {
 		Version: 2, Body: []byte("{}"),
 	}
 	poll := sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.compensator.order"}, Records: []sagastore.Record{{Event: event}}}
-	_, err := b.store.Ingest(b.Context(), poll)
+	_, err := b.store.Inbox.Ingest(b.Context(), poll)
 	require.NoError(b, err)
-	_, err = b.store.Sweep(b.Context(), 0, 100)
+	_, err = b.store.Compensations.Sweep(b.Context(), 0, 100)
 	require.NoError(b, err)
 }
 

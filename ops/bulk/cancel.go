@@ -78,7 +78,7 @@ type skippedCancel struct {
 }
 
 func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (skippedCancel, error) {
-	err := i.cancel(ctx, r.cfg.Pool, r.cfg.Store, by)
+	err := i.cancel(ctx, r.cfg.Pool, r.cfg.Store.Operator, by)
 	switch {
 	case errors.Is(err, saga.ErrAlreadyCompensated): // possibly by this item, before a crash
 		return skippedCancel{}, nil
@@ -91,14 +91,14 @@ func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action
 }
 
 // cancel cancels the item's aggregate, or returns ErrChanged.
-func (i unsentCancel) cancel(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, by sagastore.Action) error {
+func (i unsentCancel) cancel(ctx context.Context, pool *pgxpool.Pool, operator *sagastore.Operator, by sagastore.Action) error {
 	if err := i.checkNotRecreated(ctx, pool); err != nil {
 		return err
 	}
 	by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
 		return i.check(results[0].Impact)
 	}
-	return store.CancelSaga(ctx, i.Saga, by)
+	return operator.CancelSaga(ctx, i.Saga, by)
 }
 
 // checkNotRecreated returns ErrChanged if the aggregate has been created again since the preview.
@@ -126,7 +126,7 @@ func (i unsentCancel) check(impact saga.Impact) error {
 }
 
 // CancelAggregate executes a saved Cancel plan for one aggregate at once, without an operation. It
-// may return ErrNoPlan, ErrInvalid, ErrChanged, or an error of sagastore.Store.CancelSaga.
+// may return ErrNoPlan, ErrInvalid, ErrChanged, or an error of sagastore.Operator.CancelSaga.
 func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastore.Key, plan string, by sagastore.Action) error {
 	_, items, err := loadFor[planItem](ctx, cfg.Pool, plan, Cancel, "")
 	if err != nil {
@@ -137,7 +137,7 @@ func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastor
 	}
 	for n, item := range items {
 		i := unsentCancel{Saga: item.Saga, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
-		err := i.cancel(ctx, cfg.Pool, cfg.Store, by)
+		err := i.cancel(ctx, cfg.Pool, cfg.Store.Operator, by)
 		if n > 0 && errors.Is(err, saga.ErrAlreadyCompensated) { // a second attempt is canceled with the first
 			continue
 		}
@@ -187,7 +187,7 @@ func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.Selecte
 		}
 		sagas = append(sagas, t.Saga)
 	}
-	impacts, err := p.cfg.Store.PreviewCancel(ctx, sagas)
+	impacts, err := p.cfg.Store.Operator.PreviewCancel(ctx, sagas)
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func (r *Runner) recordCancelOutcomes(ctx context.Context, o operation) error {
 	for i, item := range sent {
 		ids[i] = item.SagaID
 	}
-	views, err := r.cfg.Store.SagasByID(ctx, ids)
+	views, err := r.cfg.Store.Views.SagasByID(ctx, ids)
 	if err != nil {
 		return err
 	}

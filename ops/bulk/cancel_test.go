@@ -171,7 +171,7 @@ func TestCancel_ContinuesPastBlockedOrders(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, progress.WaitingFor, "for order 1: Waiting for a callback")
 
-	require.NoError(t, b.store.ResolveNotHappened(t.Context(), eventID(2), "shipping", saga.Do, by))
+	require.NoError(t, b.store.Operator.ResolveNotHappened(t.Context(), eventID(2), "shipping", saga.Do, by))
 	testkit.Eventually(t, func() (bool, string) { return charges.of(2)[0] == 0, "the answer has not released the refund" })
 }
 

@@ -17,12 +17,13 @@ import (
 // deliverSuccess reports by webhook that the charge for an order succeeded.
 func (b *bundle) deliverSuccess(order int, payload string) saga.Delivery {
 	b.Helper()
-	step, err := b.store.OpenStep(b.Context(), eventID(order), "billing", saga.Do)
+	step, err := b.store.Steps.OpenStep(b.Context(), eventID(order), "billing", saga.Do)
 	require.NoError(b, err)
 	key, err := saga.ParseID(step.Key)
 	require.NoError(b, err)
 	callback := sagastore.Callback{Dest: "billing", Dir: saga.Do, Key: key, Who: "hooks"}
-	delivered, err := b.store.Deliver(b.Context(), callback, func(_ context.Context, s sagastore.OpenStep) (*sagastore.AttemptResult, error) {
+	steps := b.store.Steps
+	delivered, err := steps.Deliver(b.Context(), callback, func(_ context.Context, s sagastore.OpenStep) (*sagastore.AttemptResult, error) {
 		response := sagastore.Exchange{Status: 200, Body: []byte(payload)}
 		return &sagastore.AttemptResult{Claimed: s.Claimed, Result: succeed(0), Exchange: response}, nil
 	})
@@ -64,7 +65,7 @@ func TestResolve_AcceptsDismissedConflictOnlyOnItsOwn(t *testing.T) {
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET doubt = '', reason_code = 'rejected'")
 	require.NoError(t, err)
 	require.Equal(t, saga.DeliveryConflict, b.deliverSuccess(1, `{"id":"TXN-9"}`))
-	require.NoError(t, b.store.DismissConflict(t.Context(), eventID(1), "billing", saga.Do, by))
+	require.NoError(t, b.store.Operator.DismissConflict(t.Context(), eventID(1), "billing", saga.Do, by))
 
 	accept := Decision{Saga: eventID(1), Request: resolve.Request{Action: explain.AcceptConflict}}
 	require.Zero(t, b.preview(Selection{

@@ -61,7 +61,7 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 	if err != nil {
 		return Plan{}, err
 	}
-	v, err := cfg.Store.SagaOf(ctx, d.Saga)
+	v, err := cfg.Store.Views.SagaOf(ctx, d.Saga)
 	if err != nil {
 		return Plan{}, err
 	}

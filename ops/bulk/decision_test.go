@@ -67,7 +67,7 @@ func (b *bundle) finish(plan Plan) Operation {
 	stop := b.run()
 	defer stop()
 	return b.await(id, func(o Operation) bool {
-		_, err := b.store.Sweep(context.WithoutCancel(b.Context()), 0, 100)
+		_, err := b.store.Compensations.Sweep(context.WithoutCancel(b.Context()), 0, 100)
 		require.NoError(b, err)
 		return finished(o)
 	})
@@ -302,7 +302,7 @@ func TestResolve_ManySteps(t *testing.T) {
 	require.Zero(t, b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Direction: "undo"}, Resolution: notHappened}).Items)
 
 	// The charge of order 3 is sent again and may take effect, so the finding no longer applies to it.
-	require.NoError(t, b.store.ResolveNotHappened(t.Context(), eventID(3), "billing", saga.Do, by))
+	require.NoError(t, b.store.Operator.ResolveNotHappened(t.Context(), eventID(3), "billing", saga.Do, by))
 	b.loseResponses()
 	charges := b.keepLedger()
 	o := b.finish(plan)
@@ -320,7 +320,7 @@ func TestResolve_ReportsStepsThatWereResolvedMeanwhile(t *testing.T) {
 	require.Equal(t, resolve.ErrUnconfirmed.Error(), unconfirmed.Steps[0].Reason)
 	manual.WithoutResponse = true
 	plan := b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: manual})
-	require.NoError(t, b.store.Skip(t.Context(), eventID(2), "billing", saga.Do, by))
+	require.NoError(t, b.store.Operator.Skip(t.Context(), eventID(2), "billing", saga.Do, by))
 
 	o := b.finish(plan)
 	require.Equal(t, 2, o.Succeeded)

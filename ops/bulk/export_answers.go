@@ -76,10 +76,10 @@ func (p *planner) setAnswers(ctx context.Context, steps []sagastore.SelectedStep
 	}
 	p.plan.Notes = p.export.Describe(unknown)
 	p.answers = map[sagastore.SelectedStep]answer{}
-	reviser := endpoint.NewReviser(p.cfg.Store)
+	reviser := endpoint.NewReviser(endpoint.StoreOf(p.cfg.Store))
 	calls := make([]export.Call, len(steps))
 	for i, selected := range steps {
-		step, err := p.cfg.Store.OpenStep(ctx, selected.Saga, selected.Dest, selected.Dir)
+		step, err := p.cfg.Store.Steps.OpenStep(ctx, selected.Saga, selected.Dest, selected.Dir)
 		if err != nil {
 			return err
 		}
@@ -195,7 +195,7 @@ func (p *planner) encryptAnswer(step sagastore.SelectedStep) []byte {
 		return nil
 	}
 	encoded, _ := json.Marshal(p.answers[step].Request) // strings, numbers and booleans always encode
-	return p.cfg.Store.EncryptBody(encoded, step.Saga)
+	return p.cfg.Store.Keys.EncryptBody(encoded, step.Saga)
 }
 
 // loadAnswer returns what an operation records for a pending item: the item's own answer, or else the operation's.
@@ -211,7 +211,7 @@ WHERE operation = $1 AND state = 'PENDING' AND saga_id = $2 AND destination = $3
 	if err != nil {
 		return request, fmt.Errorf("read resolution: %w", err)
 	}
-	encoded, err := r.cfg.Store.DecryptBody(stored, step.Saga)
+	encoded, err := r.cfg.Store.Keys.DecryptBody(stored, step.Saga)
 	if err != nil {
 		return request, err
 	}

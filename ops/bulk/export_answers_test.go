@@ -57,7 +57,7 @@ func (b *bundle) timeOutCalls(dest string) {
 		if len(results) == 0 {
 			return
 		}
-		_, err := b.store.Record(b.Context(), results)
+		_, err := b.store.Steps.Record(b.Context(), results)
 		require.NoError(b, err)
 	}
 }
@@ -147,7 +147,7 @@ func TestExport_StatusLeadsThroughDestinationsInOrder(t *testing.T) {
 	t.Parallel()
 	b := setupCharges(t, 5)
 	for order := 1; order <= 4; order++ {
-		require.NoError(t, b.store.ResolveHappened(t.Context(), eventID(order), "billing", saga.Do, sagastore.Resolution{}, by))
+		require.NoError(t, b.store.Operator.ResolveHappened(t.Context(), eventID(order), "billing", saga.Do, sagastore.Resolution{}, by))
 	}
 	b.timeOutCalls("label")
 	problems := b.problems(inspect.SagaParked)

@@ -27,7 +27,7 @@ const callIdentitySQL = `SELECT coalesce(e.published_id, ''), EXISTS (
 
 // identifyCall returns the references by which an export may name a step's call.
 func (p *planner) identifyCall(ctx context.Context, step sagastore.OpenStep) (export.Call, error) {
-	secret, err := p.cfg.Store.KeySecret(ctx)
+	secret, err := p.cfg.Store.Keys.KeySecret(ctx)
 	if err != nil {
 		return export.Call{}, err
 	}
@@ -69,7 +69,7 @@ UNION ALL SELECT ref FROM unnest($3::text[], $4::uuid[]) AS r (ref, id) JOIN ebb
 
 // knownReferences returns the references of the export that name an aggregate, an event or a call to dest.
 func (p *planner) knownReferences(ctx context.Context, dest string) (map[string]bool, error) {
-	secret, err := p.cfg.Store.KeySecret(ctx)
+	secret, err := p.cfg.Store.Keys.KeySecret(ctx)
 	if err != nil {
 		return nil, err
 	}

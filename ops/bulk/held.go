@@ -89,7 +89,7 @@ type heldSelection struct{ held, selected []sagastore.HeldEvent }
 
 // selectHeld returns the held events among the dead letters by aggregate, and the IDs of the other dead letters.
 func (r Redriver) selectHeld(ctx context.Context, ids []int64, how intent) (aggregates []heldSelection, others []int64, err error) {
-	events, err := r.Store.HeldWith(ctx, ids...)
+	events, err := r.Store.DeadLetters.HeldWith(ctx, ids...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -119,7 +119,7 @@ func (r Redriver) selectHeld(ctx context.Context, ids []int64, how intent) (aggr
 
 // applyHeld applies the action to the selected events of one aggregate, in one transaction.
 func (r Redriver) applyHeld(ctx context.Context, job redriveJob, a heldSelection) ([]RecordResult, error) {
-	set, err := r.Store.Sources(ctx)
+	set, err := r.Store.Registry.Sources(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +190,7 @@ func (r Redriver) decide(ctx context.Context, job redriveJob, a heldSelection) (
 	}
 	for _, e := range a.selected {
 		name := sagastore.EventName{Type: e.Type}
-		mentioned := r.Store.Handles(e.Aggregate.Type, name) || r.Store.Excuses(e.Aggregate.Type, name)
+		mentioned := r.Store.Registry.Handles(e.Aggregate.Type, name) || r.Store.Registry.Excuses(e.Aggregate.Type, name)
 		if job.action == Redrive && !mentioned { // the release would drop an event that may be a renamed cancel
 			return d, skipError("no file delivers or ignores type " + e.Type + "; first correct the files, or dismiss that event")
 		}
@@ -205,5 +205,5 @@ func (r Redriver) decide(ctx context.Context, job redriveJob, a heldSelection) (
 	if job.dryRun {
 		return d, nil
 	}
-	return d, r.Store.DecideHeld(ctx, d, job.by)
+	return d, r.Store.DeadLetters.DecideHeld(ctx, d, job.by)
 }

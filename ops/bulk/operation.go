@@ -224,7 +224,7 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	if err != nil {
 		return "", err
 	}
-	v, err := store.SagaOf(ctx, id)
+	v, err := store.Views.SagaOf(ctx, id)
 	if errors.Is(err, sagastore.ErrNoSaga) { // retention has deleted it
 		return "for " + item.Aggregate + " " + item.AggregateID, nil
 	}

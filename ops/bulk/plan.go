@@ -144,19 +144,19 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 // loadScope loads the sources and the aggregate types that the selection can match. aggregate is
 // the only such type, or "" for all.
 func (p *planner) loadScope(ctx context.Context, aggregate string) (err error) {
-	p.sources, err = p.cfg.Store.Sources(ctx)
+	p.sources, err = p.cfg.Store.Registry.Sources(ctx)
 	if err != nil {
 		return err
 	}
 	p.types = []string{aggregate}
 	if aggregate == "" {
-		p.types, err = inspect.AggregateTypes(ctx, p.cfg.Store)
+		p.types, err = inspect.AggregateTypes(ctx, p.cfg.Store.Registry)
 	}
 	return err
 }
 
 func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
-	versions, err := p.cfg.Store.Versions(ctx) // first, so that a change during the preview makes the plan stale
+	versions, err := p.cfg.Store.Registry.Versions(ctx) // first, so that a change during the preview makes the plan stale
 	if err != nil {
 		return err
 	}
@@ -169,7 +169,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err := p.countExcluded(ctx, args); err != nil {
 		return err
 	}
-	p.aggregates, err = p.cfg.Store.AggregatesOf(ctx, sagaIDs(steps))
+	p.aggregates, err = p.cfg.Store.Views.AggregatesOf(ctx, sagaIDs(steps))
 	if err != nil {
 		return err
 	}
@@ -345,7 +345,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	if rate > 0 {
 		minimum = time.Duration(items) * time.Second / time.Duration(rate)
 	}
-	versions, err := p.cfg.Store.Versions(ctx)
+	versions, err := p.cfg.Store.Registry.Versions(ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -120,11 +120,11 @@ func (r Redriver) Target(ctx context.Context, action Action) (string, error) {
 	if action == Dismiss {
 		return "", nil
 	}
-	set, err := r.Store.Sources(ctx)
+	set, err := r.Store.Registry.Sources(ctx)
 	if err != nil {
 		return "", err
 	}
-	versions, err := r.Store.Versions(ctx)
+	versions, err := r.Store.Registry.Versions(ctx)
 	return fmt.Sprintf("configuration revision %d", len(set)+len(versions)), err
 }
 
@@ -251,7 +251,7 @@ func (r Redriver) redriveTogether(ctx context.Context, job redriveJob, results [
 	if job.dryRun || len(letters) == 0 {
 		return nil
 	}
-	refusal := r.Store.Redrive(ctx, job.by, letters...)
+	refusal := r.Store.DeadLetters.Redrive(ctx, job.by, letters...)
 	for i := range results {
 		if err := results[i].skipFor(refusal); err != nil {
 			return err
@@ -311,7 +311,7 @@ func (r Redriver) apply(ctx context.Context, job redriveJob, id int64) (RecordRe
 	case action == Redrive:
 		err = r.prepareEvents(ctx, &result, record, job.how)
 	case !job.dryRun:
-		err = r.Store.CloseDeadLetter(ctx, id, "dismissed", job.by)
+		err = r.Store.DeadLetters.CloseDeadLetter(ctx, id, "dismissed", job.by)
 	}
 	return result, err
 }
@@ -326,7 +326,7 @@ func (r Redriver) dismissUnmatchedCancel(ctx context.Context, action Action, id 
 	case dryRun:
 		return result, nil
 	}
-	return result, r.Store.CloseDeadLetter(ctx, id, "dismissed", by)
+	return result, r.Store.DeadLetters.CloseDeadLetter(ctx, id, "dismissed", by)
 }
 
 type storedRecord struct {
@@ -359,7 +359,7 @@ func (s skipError) Error() string { return string(s) }
 
 // prepareEvents reads a source's record, and adds its events, aggregate and recipients to result.
 func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, record storedRecord, how intent) error {
-	set, err := r.Store.Sources(ctx)
+	set, err := r.Store.Registry.Sources(ctx)
 	if err != nil {
 		return err
 	}
@@ -405,7 +405,7 @@ func (r Redriver) hasUnreportedPriorRow(ctx context.Context, record storedRecord
 	if record.code == sagastore.DeadLetterDoubtfulEvent || record.code == sagastore.DeadLetterDoubtfulCancel {
 		return false, nil
 	}
-	return r.Store.MayPredateSource(ctx, e)
+	return r.Store.Inbox.MayPredateSource(ctx, e)
 }
 
 func (r *RecordResult) setEvent(set sources.Set, e *sagastore.Event) {
@@ -470,16 +470,16 @@ func manualCancelChoice(e *sagastore.Event) suggest.Choice {
 
 // preview returns the recipients of a redriven event, or "" if there are none.
 func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Record, e *sagastore.Event) (string, error) {
-	if err := r.Store.CheckRetention(ctx, e); err != nil {
+	if err := r.Store.DeadLetters.CheckRetention(ctx, e); err != nil {
 		return "", err
 	}
-	destinations, err := r.Store.DestinationsOf(ctx, e)
+	destinations, err := r.Store.Registry.DestinationsOf(ctx, e)
 	switch {
 	case err != nil:
 		return "", err
-	case r.Store.RedriveCancels(e) && r.Store.LacksPayload(e):
+	case r.Store.DeadLetters.RedriveCancels(e) && r.Store.DeadLetters.LacksPayload(e):
 		return "", cancelWithoutPayloadError(set.Get(e.Aggregate.Type), record, e)
-	case r.Store.RedriveCancels(e):
+	case r.Store.DeadLetters.RedriveCancels(e):
 		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
 	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:
 		return "", skipError("the cancel predates canceled_by. " + manualCancelChoice(e).String())
@@ -488,7 +488,7 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Reco
 	case e.NoPayload != nil:
 		return "", skipError(e.NoPayload.Error() + republishHint(set.Get(e.Aggregate.Type), record, e.NoPayload))
 	}
-	admission, err := r.Store.PreviewRedrive(ctx, e)
+	admission, err := r.Store.DeadLetters.PreviewRedrive(ctx, e)
 	to := strings.Join(destinations, ", ") + matchNotes[admission.Match]
 	if admission.Reordered {
 		to += " (after newer events from another partition)"

@@ -33,7 +33,7 @@ func (r Redriver) readOutcome(ctx context.Context, record *kgo.Record) (ref outc
 // publishes the outcome again, or makes it due if it is delayed, so it needs no credentials and the
 // outcome stays in order.
 func (r Redriver) redriveOutcome(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (string, error) {
-	set, err := r.Store.Sources(ctx)
+	set, err := r.Store.Registry.Sources(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -44,7 +44,7 @@ func (r Redriver) redriveOutcome(ctx context.Context, id int64, record storedRec
 	case hasWebhook && record.delayed && dryRun:
 		return webhook, nil
 	case hasWebhook && record.delayed:
-		return webhook, r.Store.RetryDelayedOutcome(ctx, id, by)
+		return webhook, r.Store.Outcomes.RetryDelayedOutcome(ctx, id, by)
 	case hasWebhook:
 		return webhook, r.republishOutcome(ctx, id, ref, dryRun, by)
 	case unreadable != nil:
@@ -55,9 +55,9 @@ func (r Redriver) redriveOutcome(ctx context.Context, id int64, record storedRec
 
 func (r Redriver) republishOutcome(ctx context.Context, id int64, ref outcomeRef, dryRun bool, by sagastore.Action) (err error) {
 	if dryRun {
-		_, err = r.Store.SagaOf(ctx, saga.ID(ref.SagaID))
+		_, err = r.Store.Views.SagaOf(ctx, saga.ID(ref.SagaID))
 	} else {
-		err = r.Store.RedriveOutcome(ctx, id, sagastore.Key{Type: ref.AggregateType, ID: ref.AggregateID}, saga.ID(ref.SagaID), by)
+		err = r.Store.Outcomes.RedriveOutcome(ctx, id, sagastore.Key{Type: ref.AggregateType, ID: ref.AggregateID}, saga.ID(ref.SagaID), by)
 	}
 	if errors.Is(err, sagastore.ErrNoSaga) {
 		return skipError("the outcome's saga has been deleted; check that the service knows the outcome, and then dismiss the record")

@@ -24,7 +24,7 @@ func (b *bundle) shopRedriver(at time.Time, events ...[2]string) Redriver {
 	spec, err := sources.Parse("shop.yaml", []byte(`{aggregate: order, topic: shop, created_by: OrderCreated, canceled_by: Gone,
 fields: {id: $.id, type: $.type}}`))
 	require.NoError(b, err)
-	_, err = b.store.RegisterSource(b.Context(), spec)
+	_, err = b.store.Registry.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 	for i, e := range events {
 		value := fmt.Appendf(nil, `{"id":%d,"type":%q}`, i+1, e[0])
@@ -83,6 +83,6 @@ func TestRedrive_LeavesEventPastRetentionOpenUntilItIsDismissed(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []RedriveResult{{Topic: "shop", Action: "skip", Result: sagastore.ErrPastRetention.Error(), Records: 1}}, plan.Results)
 
-	require.NoError(t, b.store.CloseDeadLetter(ctx, 1, "dismissed", by))
+	require.NoError(t, b.store.DeadLetters.CloseDeadLetter(ctx, 1, "dismissed", by))
 	require.Zero(t, countAfterPurge())
 }

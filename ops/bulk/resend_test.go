@@ -132,7 +132,7 @@ func TestPreview_ListsCallsBeforeRenameAsSkipped(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.eligible(Redo, 2)
-	old, err := b.store.Latest(t.Context(), "billing")
+	old, err := b.store.Inbox.Latest(t.Context(), "billing")
 	require.NoError(t, err)
 	renamed := old.Destination
 	renamed.Name = "payments"

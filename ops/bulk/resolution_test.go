@@ -19,10 +19,10 @@ func (b *bundle) loseRefunds(n int) {
 	b.Helper()
 	charged := sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: refund("TXN-1")}
 	for order := 1; order <= n; order++ {
-		require.NoError(b, b.store.ResolveHappened(b.Context(), eventID(order), "billing", saga.Do, charged, by))
-		require.NoError(b, b.store.CompensateSaga(b.Context(), eventID(order), by))
+		require.NoError(b, b.store.Operator.ResolveHappened(b.Context(), eventID(order), "billing", saga.Do, charged, by))
+		require.NoError(b, b.store.Operator.CompensateSaga(b.Context(), eventID(order), by))
 	}
-	_, err := b.store.Sweep(b.Context(), 0, 100)
+	_, err := b.store.Compensations.Sweep(b.Context(), 0, 100)
 	require.NoError(b, err)
 	var results []sagastore.AttemptResult
 	for _, c := range b.claim("billing", saga.Undo, sagastore.Prepared{}).Claimed {
@@ -30,7 +30,7 @@ func (b *bundle) loseRefunds(n int) {
 		results = append(results, sagastore.AttemptResult{Claimed: c, Worker: "w", Result: timeout, Exchange: sagastore.Exchange{Sent: true}})
 	}
 	require.Len(b, results, n)
-	_, err = b.store.Record(b.Context(), results)
+	_, err = b.store.Steps.Record(b.Context(), results)
 	require.NoError(b, err)
 }
 

@@ -117,7 +117,7 @@ func TestRetry_SurvivesKilledWorkers(t *testing.T) {
 	b.run()
 	for range 3 {
 		testkit.Eventually(t, func() (bool, string) {
-			got, err := b.store.Claim(t.Context(), sagastore.ClaimRequest{
+			got, err := b.store.Steps.Claim(t.Context(), sagastore.ClaimRequest{
 				Destination: "billing", Direction: saga.Do, Worker: "killed", Limit: 1, Lease: time.Millisecond,
 				Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 					return sagastore.Prepared{Content: []byte("charge")}
@@ -127,7 +127,7 @@ func TestRetry_SurvivesKilledWorkers(t *testing.T) {
 			return len(got.Claimed) == 1, "no step is due"
 		})
 		testkit.Eventually(t, func() (bool, string) {
-			ended, err := b.store.Expire(t.Context(), "billing", saga.Do, 1, time.Minute)
+			ended, err := b.store.Steps.Expire(t.Context(), "billing", saga.Do, 1, time.Minute)
 			require.NoError(t, err)
 			return len(ended) == 1, "no lease has expired"
 		})

@@ -129,7 +129,7 @@ func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	if err := s.CheckNames(ctx, cfg.Store); err != nil { // before the backfill, which can take long
 		return Plan{}, err
 	}
-	if err := s.backfill(ctx, cfg.Store, backfill); err != nil {
+	if err := s.backfill(ctx, cfg.Store.Inbox, backfill); err != nil {
 		return Plan{}, err
 	}
 	plan, err := NewPlan(ctx, cfg, s, rate)
@@ -140,7 +140,7 @@ func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 		return plan, nil
 	}
 	if plan.Items == 0 { // an empty hold still has to be lifted
-		backlog, err := cfg.Store.BacklogOf(ctx, s.Destination)
+		backlog, err := cfg.Store.Views.BacklogOf(ctx, s.Destination)
 		if err != nil {
 			return plan, err
 		}
@@ -207,7 +207,8 @@ func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Ac
 
 // ReleaseHold executes a saved Compensate plan. Sagas that failed or changed after the preview stay
 // on hold. See Start for the possible errors.
-func ReleaseHold(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, destination, plan string, by sagastore.Action,
+func ReleaseHold(
+	ctx context.Context, pool *pgxpool.Pool, compensations *sagastore.Compensations, destination, plan string, by sagastore.Action,
 ) (sagastore.HoldRelease, error) {
 	_, items, err := loadFor[planItem](ctx, pool, plan, Compensate, destination)
 	if err != nil {
@@ -217,5 +218,5 @@ func ReleaseHold(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 	for i, item := range items {
 		sagas[i] = sagastore.HeldSaga{ID: saga.ID(item.Saga), Fingerprint: item.Fingerprint}
 	}
-	return store.ReleaseHold(ctx, destination, sagas, by)
+	return compensations.ReleaseHold(ctx, destination, sagas, by)
 }

@@ -295,7 +295,7 @@ func TestStart_RejectsExpiredPlan(t *testing.T) {
 
 // key returns the idempotency key of a step's nth request.
 func (b *bundle) key(id saga.ID, dest string, dir saga.Direction, n int) string {
-	secret, err := b.store.KeySecret(b.Context())
+	secret, err := b.store.Keys.KeySecret(b.Context())
 	require.NoError(b, err)
 	return secret.Key(id, dest, dir, n)
 }
@@ -314,7 +314,7 @@ func (b *bundle) refunded(p *fakeVendor, n int) (orders []int) {
 func (b *bundle) awaitSagas(condition string, n int) {
 	b.Helper()
 	testkit.Eventually(b, func() (bool, string) {
-		_, err := b.store.Sweep(b.Context(), 0, 100)
+		_, err := b.store.Compensations.Sweep(b.Context(), 0, 100)
 		got := b.count("SELECT count(*) FROM ebb.sagas WHERE " + condition)
 		return err == nil && got == n, fmt.Sprintf("%d sagas with %s, sweep error: %v", got, condition, err)
 	})
@@ -351,7 +351,7 @@ func TestReleaseHold_KeepsLaterFailuresOnHold(t *testing.T) {
 	s := Selection{Action: Compensate, Filter: inspect.Filter{Destination: "shipping"}}
 	release := func(plan Plan, released, held int64) {
 		t.Helper()
-		got, err := ReleaseHold(t.Context(), b.pool, b.store, "shipping", plan.ID, by)
+		got, err := ReleaseHold(t.Context(), b.pool, b.store.Compensations, "shipping", plan.ID, by)
 		require.NoError(t, err)
 		require.Equal(t, sagastore.HoldRelease{Destination: "shipping", Released: released, Held: held}, got)
 	}
@@ -360,7 +360,7 @@ func TestReleaseHold_KeepsLaterFailuresOnHold(t *testing.T) {
 	require.Equal(t, "Release the hold and undo 2 orders", plan.Summary)
 	require.Len(t, undosOf(plan), 2)
 	b.fail(3, 6)
-	_, err := ReleaseHold(t.Context(), b.pool, b.store, "billing", plan.ID, by)
+	_, err := ReleaseHold(t.Context(), b.pool, b.store.Compensations, "billing", plan.ID, by)
 	require.ErrorIs(t, err, ErrInvalid)
 	_, err = Start(t.Context(), b.pool, plan.ID, by)
 	require.ErrorIs(t, err, ErrInvalid)
@@ -405,7 +405,7 @@ func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, 2, plan.Items)
 		add(3)
-		require.NoError(t, b.store.CloseDeadLetter(t.Context(), 2, "dismissed", by))
+		require.NoError(t, b.store.DeadLetters.CloseDeadLetter(t.Context(), 2, "dismissed", by))
 		_, err = r.Execute(t.Context(), other, plan.ID, by)
 		require.ErrorIs(t, err, ErrInvalid)
 		for range 2 {

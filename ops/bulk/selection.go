@@ -164,7 +164,7 @@ func validateResolution(r resolve.Request) error {
 type Backfill func(ctx context.Context, destination *sagastore.Version, from, until time.Time) error
 
 // backfill stores the events that a Replay of more than one aggregate may select.
-func (s Selection) backfill(ctx context.Context, store *sagastore.Store, backfill Backfill) error {
+func (s Selection) backfill(ctx context.Context, store *sagastore.Inbox, backfill Backfill) error {
 	if !s.Action.replays() { // the others are also valid for a removed destination
 		return nil
 	}
@@ -188,7 +188,7 @@ func (s Selection) compile(ctx context.Context, cfg inspect.StatusConfig) (inspe
 		return p, err
 	}
 	if s.ID != "" {
-		_, err = p.Target.Sagas(ctx, cfg.Store) // unlike a cancel, which reports why there is no saga
+		_, err = p.Target.Sagas(ctx, cfg.Store.Views) // unlike a cancel, which reports why there is no saga
 	}
 	return p, err
 }

@@ -22,7 +22,7 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 		return p.simulateResolutions(ctx, steps)
 	}
 	if p.action == Compensate {
-		return p.cfg.Store.PreviewRelease(ctx, p.plan.target, steps)
+		return p.cfg.Store.Compensations.PreviewRelease(ctx, p.plan.target, steps)
 	}
 	err = transitions(p.cfg.Store)[p.action](ctx, steps, len(steps), dryRunAction,
 		func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {

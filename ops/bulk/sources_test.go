@@ -26,7 +26,7 @@ func (b *bundle) addSource(file string) {
 	b.Helper()
 	spec, err := sources.Parse("source.yaml", []byte(file))
 	require.NoError(b, err)
-	_, err = b.store.RegisterSource(b.Context(), spec)
+	_, err = b.store.Registry.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 }
 
@@ -44,7 +44,7 @@ func (b *bundle) addBookings() {
 // book ingests event n, which must be above 100, and waits for its saga to finish.
 func (b *bundle) book(n int, eventType, id, body string) {
 	b.Helper()
-	_, err := b.store.Ingest(b.Context(), sagastore.Poll{
+	_, err := b.store.Inbox.Ingest(b.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb.shipping", Destination: "shipping"},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: "bookings", Offset: int64(n)}, Event: &sagastore.Event{
 			ID: eventID(n), Type: eventType, Aggregate: sagastore.Key{Type: "booking", ID: id}, Version: int64(n), Body: []byte(body),
@@ -93,7 +93,7 @@ func (b *bundle) drive(s Selection, runners ...Config) Operation {
 			_, err := New(cfg).RunOnce(ctx)
 			require.NoError(b, err)
 		}
-		_, err := b.store.Sweep(ctx, 0, 100)
+		_, err := b.store.Compensations.Sweep(ctx, 0, 100)
 		require.NoError(b, err)
 		return finished(o)
 	})
@@ -184,7 +184,7 @@ func TestCancel_RefusedBySource(t *testing.T) {
 		require.Zero(t, b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Since: time.Unix(1, 0)}}).Items)
 		_, err := Preview(t.Context(), b.config(), Selection{Action: Cancel, Filter: inspect.Filter{Source: "booking"}}, 0, nil)
 		require.ErrorContains(t, err, reason)
-		require.ErrorContains(t, b.store.CancelSaga(t.Context(), eventID(101), by), reason)
+		require.ErrorContains(t, b.store.Operator.CancelSaga(t.Context(), eventID(101), by), reason)
 	}
 	id, err := Start(t.Context(), b.pool, previewed.ID, by)
 	require.NoError(t, err)

@@ -21,9 +21,9 @@ type transition func(
 
 func transitions(store *sagastore.Store) map[Action]transition {
 	retry := func(ctx context.Context, steps []sagastore.SelectedStep, limit int, by sagastore.Action, then sagastore.BeforeCommitFunc) error {
-		return store.RetryAll(ctx, steps, endpoint.NewReviser(store), limit, by, then)
+		return store.Operator.RetryAll(ctx, steps, endpoint.NewReviser(endpoint.StoreOf(store)), limit, by, then)
 	}
-	return map[Action]transition{Retry: retry, Replay: store.JoinAll, Resend: store.ResendAll, Redo: store.RedoAll}
+	return map[Action]transition{Retry: retry, Replay: store.Operator.JoinAll, Resend: store.Operator.ResendAll, Redo: store.Operator.RedoAll}
 }
 
 func reclassifiedReason(outcome saga.Outcome) string {

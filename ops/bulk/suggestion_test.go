@@ -21,7 +21,7 @@ func (b *bundle) answerDue(result saga.Result) {
 	for _, c := range b.claim("billing", saga.Do, charge).Claimed {
 		results = append(results, sagastore.AttemptResult{Claimed: c, Worker: "w", Result: result, Exchange: sagastore.Exchange{Sent: true}})
 	}
-	_, err := b.store.Record(b.Context(), results)
+	_, err := b.store.Steps.Record(b.Context(), results)
 	require.NoError(b, err)
 }
 

@@ -31,7 +31,7 @@ const backfillBatchSize = 1000
 // Backfill stores the destination's missing events in the given time range so that Replay can
 // select them. It returns the number stored.
 func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, from, until time.Time) (stored int, err error) {
-	set, err := t.Store.Sources(ctx)
+	set, err := t.Store.Registry.Sources(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -96,7 +96,8 @@ func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagast
 		}
 		e.Origin.TopicID = mark.TopicID
 		e.Payload = nil
-		if known := latest[e.Aggregate]; t.Store.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
+		known := latest[e.Aggregate]
+		if t.Store.Registry.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
 			latest[e.Aggregate] = e
 		}
 		return nil
@@ -122,10 +123,10 @@ func readEvent(ctx context.Context, m inbox.Mapping, r *kgo.Record) (*sagastore.
 }
 
 func (t Topic) store(ctx context.Context, found []*sagastore.Event) (int, error) {
-	missing, err := t.Store.MissingEvents(ctx, found)
+	missing, err := t.Store.Inbox.MissingEvents(ctx, found)
 	if err != nil {
 		return 0, err
 	}
 	inbox.DecodeBodies(ctx, t.Decoder, missing)
-	return len(missing), t.Store.StoreEvents(ctx, missing)
+	return len(missing), t.Store.Inbox.StoreEvents(ctx, missing)
 }

@@ -55,7 +55,7 @@ func TestReplay_ReadsUnsubscribedEventsFromTopic(t *testing.T) {
 	topic := b.topic(n, updated)
 	b.events = []string{"OrderCreated", "OrderStatusUpdated"}
 	b.apply("billing", "shipping")
-	shipping, err := b.store.Latest(t.Context(), "shipping")
+	shipping, err := b.store.Inbox.Latest(t.Context(), "shipping")
 	require.NoError(t, err)
 	from := time.Now().Add(-time.Hour)
 	for _, want := range []int{updated, 0} {
@@ -93,7 +93,7 @@ func BenchmarkReplay(t *testing.B) {
 		return done == n, fmt.Sprintf("%d are completed", done)
 	})
 	topic := b.topic(n, 0)
-	billing, err := b.store.Latest(t.Context(), "billing")
+	billing, err := b.store.Inbox.Latest(t.Context(), "billing")
 	require.NoError(t, err)
 	t.ResetTimer()
 	stored, err := topic.Backfill(t.Context(), billing, time.Time{}, time.Time{})
@@ -120,12 +120,12 @@ func TestBackfill_ReadsHistoryOfExistingTopic(t *testing.T) {
 	spec, err := sources.Parse("shop.yaml", []byte(`{aggregate: order, topic: shop, created_by: OrderCreated, canceled_by: Gone,
 fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	require.NoError(t, err)
-	_, err = b.store.RegisterSource(t.Context(), spec)
+	_, err = b.store.Registry.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Brokers...), kgo.KeepControlRecords())
 	require.NoError(t, err)
 	defer client.Close()
-	billing, err := b.store.Latest(t.Context(), "billing")
+	billing, err := b.store.Inbox.Latest(t.Context(), "billing")
 	require.NoError(t, err)
 	n, err := Topic{Env: testkit.Env(b.pool), Client: client, Decoder: kafka.Codec, Store: b.store}.
 		Backfill(t.Context(), billing, time.Time{}, time.Time{})

@@ -102,15 +102,15 @@ func readSagaItems(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Sto
 		}
 		suspects[id] = &items[i]
 	}
-	return items, failBlockedItems(ctx, store, suspects)
+	return items, failBlockedItems(ctx, store.Views, suspects)
 }
 
 // failBlockedItems marks the items as failed whose sagas cannot finish without an operator.
-func failBlockedItems(ctx context.Context, store *sagastore.Store, items map[saga.ID]*Item) error {
+func failBlockedItems(ctx context.Context, views *sagastore.Views, items map[saga.ID]*Item) error {
 	if len(items) == 0 {
 		return nil
 	}
-	aggregates, _, err := store.Snapshot(ctx, slices.Collect(maps.Keys(items)))
+	aggregates, _, err := views.Snapshot(ctx, slices.Collect(maps.Keys(items)))
 	if err != nil {
 		return err
 	}

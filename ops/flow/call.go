@@ -40,7 +40,7 @@ func (p *player) newEndpoint(d *Destination) (*endpoint.HTTP, error) {
 	}
 	handler := gocall.Handler{Do: p.handlerFunc("request"), Undo: p.handlerFunc("undo"), Find: p.handlerFunc("lookup")}
 	return endpoint.New(endpoint.Config{
-		Live: d.Spec, Store: p.Store, Lookup: config.Lookup{Env: env}, Respond: p.respond,
+		Live: d.Spec, Store: endpoint.StoreOf(p.Store), Lookup: config.Lookup{Env: env}, Respond: p.respond,
 		Handler: &gocall.Caller{Handler: handler, Locks: noLocks{}},
 	})
 }
@@ -49,7 +49,7 @@ func (p *player) newEndpoint(d *Destination) (*endpoint.HTTP, error) {
 // reports whether a step was due.
 func (p *player) claimDueStep(ctx context.Context, d *Destination, dir saga.Direction) (sagastore.ClaimBatch, error) {
 	var prepared sagastore.Prepared
-	batch, err := p.Store.Claim(ctx, sagastore.ClaimRequest{
+	batch, err := p.Store.Steps.Claim(ctx, sagastore.ClaimRequest{
 		Destination: d.Name, Direction: dir, Worker: worker, Limit: 1, OldestFirst: true, Lease: d.Timeout,
 		Prepare: func(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
 			prepared = p.endpoints[d.Name].Prepare(ctx, withTestKeys(c), responses)
@@ -144,7 +144,7 @@ func (p *player) record(ctx context.Context, c sagastore.Claimed, result sagasto
 	result.Claimed = c
 	result.Worker = worker
 	dropRealTime(&result)
-	errs, err := p.Store.Record(ctx, []sagastore.AttemptResult{result})
+	errs, err := p.Store.Steps.Record(ctx, []sagastore.AttemptResult{result})
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func (p *player) deliver(ctx context.Context, want config.FlowCall) error {
 		err = p.deliverPayload(ctx, want, *request, &got)
 	} else {
 		want.Result = "" // the poll has it
-		_, err = p.Store.PollNow(ctx, sagastore.Callback{Dest: d.Name, VendorID: request.VendorID, Who: worker}, endpoint.HasCallback)
+		_, err = p.Store.Steps.PollNow(ctx, sagastore.Callback{Dest: d.Name, VendorID: request.VendorID, Who: worker}, endpoint.HasCallback)
 	}
 	p.calls = append(p.calls, Call{Destination: d.Name, Call: got, step: p.step})
 	if sagastore.IsRefusal(err) {
@@ -58,7 +58,7 @@ func (p *player) deliverPayload(ctx context.Context, want config.FlowCall, reque
 		return err
 	}
 	var delivered sagastore.AttemptResult
-	_, err = p.Store.Deliver(ctx, callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
+	_, err = p.Store.Steps.Deliver(ctx, callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
 		step.Claimed = withTestKeys(step.Claimed)
 		result, err := p.endpoints[want.Destination].ClassifyPayload(ctx, step, want.Response.Body)
 		if err != nil {

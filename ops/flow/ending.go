@@ -94,7 +94,7 @@ func (e *Engine) readSagas(ctx context.Context, key sagastore.Key) (Ending, erro
 	if len(summaries) == 0 {
 		return Ending{}, nil
 	}
-	sagas, err := e.Store.SagasOf(ctx, key)
+	sagas, err := e.Store.Views.SagasOf(ctx, key)
 	if err != nil {
 		return Ending{}, err
 	}

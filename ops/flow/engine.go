@@ -95,11 +95,11 @@ func (e *Engine) Close() { e.Pool.Close() }
 // replaces the engine's project, and must have all of its destinations.
 func (e *Engine) Apply(ctx context.Context, p Project) error {
 	for _, source := range p.Sources {
-		if _, err := e.Store.RegisterSource(ctx, source.Spec); err != nil {
+		if _, err := e.Store.Registry.RegisterSource(ctx, source.Spec); err != nil {
 			return err
 		}
 	}
-	versions, err := e.Store.Versions(ctx)
+	versions, err := e.Store.Registry.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (e *Engine) Apply(ctx context.Context, p Project) error {
 			next = append(next, &sagastore.Version{Destination: file, Version: previous.Version + 1})
 		}
 	}
-	if _, err := e.Store.Register(ctx, next); err != nil {
+	if _, err := e.Store.Registry.Register(ctx, next); err != nil {
 		return err
 	}
 	e.project = p
@@ -139,7 +139,7 @@ func (e *Engine) Heartbeat(ctx context.Context) error {
 	for _, d := range e.project.Destinations {
 		callers = append(callers, sagastore.Caller{Destination: d.Name, Directions: directions})
 	}
-	_, err := e.Store.Heartbeat(ctx, worker, 0, callers...)
+	_, err := e.Store.Workers.Heartbeat(ctx, worker, 0, callers...)
 	return err
 }
 
@@ -151,7 +151,7 @@ func (e *Engine) Ingest(ctx context.Context, key sagastore.Key, eventType string
 	if err != nil {
 		return err
 	}
-	subscriptions, err := e.Store.Subscriptions(ctx)
+	subscriptions, err := e.Store.Registry.Subscriptions(ctx)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (e *Engine) Ingest(ctx context.Context, key sagastore.Key, eventType string
 			polls = append(polls, sagastore.Poll{Reader: reader, Records: []sagastore.Record{record}})
 		}
 	}
-	_, err = e.Store.Ingest(ctx, polls...)
+	_, err = e.Store.Inbox.Ingest(ctx, polls...)
 	return err
 }
 

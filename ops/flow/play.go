@@ -320,7 +320,7 @@ func (p *player) takeTurn(ctx context.Context) (progressed bool, err error) {
 	if err := p.tick(ctx); err != nil {
 		return false, err
 	}
-	swept, err := p.Store.Sweep(ctx, 0, sweepLimit)
+	swept, err := p.Store.Compensations.Sweep(ctx, 0, sweepLimit)
 	if err != nil {
 		return false, err
 	}

@@ -77,7 +77,7 @@ func (b *bundle) addTableSource() {
 	b.exec(cdc.CreatePublicationSQL(spec.Stream(b.cfg.Slot).Publication, spec.Outbox.Table))
 	_, err = cdc.StartSource(ctx, b.pool, spec, b.cfg.DSN, b.cfg.Slot)
 	require.NoError(b.t, err)
-	_, err = b.cfg.Store.RegisterSource(ctx, spec)
+	_, err = b.cfg.Store.Registry.RegisterSource(ctx, spec)
 	require.NoError(b.t, err)
 	settings := connector.Settings{Slot: b.cfg.Slot}
 	applied, err := connector.ApplySource(ctx, b.cfg.Connect, settings, b.cfg.DSN, &sources.Version{Spec: spec}, connector.ApplyOptions{})

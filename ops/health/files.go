@@ -63,7 +63,7 @@ func (p *probe) reportMissingSources(ctx context.Context) error {
 	if len(p.sources) == 0 {
 		return nil
 	}
-	versions, err := p.Store.Versions(ctx)
+	versions, err := p.Store.Registry.Versions(ctx)
 	if err != nil {
 		return err
 	}

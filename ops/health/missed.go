@@ -25,7 +25,7 @@ const maxMissedExamples = 5
 
 // checkMissed reports the sagas that ran without a destination because its subscription was interrupted.
 func checkMissed(ctx context.Context, p *probe) error {
-	missed, err := p.Store.MissedEvents(ctx, maxMissedExamples)
+	missed, err := p.Store.Inbox.MissedEvents(ctx, maxMissedExamples)
 	for _, m := range missed {
 		p.report(missedFinding(m, missed))
 	}

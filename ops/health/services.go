@@ -43,7 +43,7 @@ func checkServices(ctx context.Context, p *probe) error {
 		}
 	}
 	p.summarize("%d of %d ready", ready, len(p.instances))
-	versions, err := p.Store.Versions(ctx)
+	versions, err := p.Store.Registry.Versions(ctx)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	for _, text := range files {
 		spec, err := sources.Parse("file.yaml", []byte(text))
 		require.NoError(t, err)
-		_, err = f.Store.RegisterSource(t.Context(), spec)
+		_, err = f.Store.Registry.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 	}
 	return f
@@ -169,7 +169,7 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 	const coverage = "not audited: it is an external topic, so Ebb has no table to compare it with"
 	lastEvent := record.Timestamp.UTC().Format(time.DateTime)
 	require.Equal(t, "topic Trips, last event "+lastEvent+"Z, "+coverage+" unhealthy=false\n", f.source("trip"))
-	snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store, f.KafkaClient)
+	snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store.Registry, f.KafkaClient)
 	require.NoError(t, err)
 	require.Empty(t, snapshot.Missing)
 	require.NotEmpty(t, snapshot.Lags)

@@ -192,7 +192,7 @@ func (r *round) isReportedAsService(destination string) bool {
 func (r *round) isAtUnmentionedLimit(ctx context.Context, group string) (bool, error) {
 	for _, source := range r.sources.Active() {
 		if group == r.Namespace.CancelGroup(source.Aggregate) {
-			return r.Store.AtUnmentionedLimit(ctx, source.Aggregate)
+			return r.Store.DeadLetters.AtUnmentionedLimit(ctx, source.Aggregate)
 		}
 	}
 	return false, nil
@@ -210,6 +210,6 @@ func (r *round) isDrainingBacklog(ctx context.Context, destination string) (bool
 	if !succeeding {
 		return false, nil
 	}
-	due, err := r.Store.CountDue(ctx, destination, worker.DefaultMaxDue)
+	due, err := r.Store.Workers.CountDue(ctx, destination, worker.DefaultMaxDue)
 	return due > worker.DefaultMaxDue*9/10, err
 }

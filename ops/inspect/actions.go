@@ -16,7 +16,7 @@ import (
 // steps, with the most useful first and Cancel last. It returns sagastore.ErrNoSaga if the saga
 // does not exist.
 func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]explain.AvailableAction, error) {
-	aggregates, env, err := cfg.Store.Snapshot(ctx, []saga.ID{id})
+	aggregates, env, err := cfg.Store.Views.Snapshot(ctx, []saga.ID{id})
 	if err != nil {
 		return nil, err
 	}
@@ -24,7 +24,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]expl
 	if a == nil {
 		return nil, fmt.Errorf("%w: %s", sagastore.ErrNoSaga, id)
 	}
-	labels, err := LabelsOf(ctx, cfg.Store)
+	labels, err := LabelsOf(ctx, cfg.Store.Registry)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]expl
 	}
 	actions := explain.AllowedActions(v, labels, stored)
 	s := v.Saga
-	set, err := cfg.Store.Sources(ctx)
+	set, err := cfg.Store.Registry.Sources(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]expl
 
 // CancelRejection returns why an operator cannot cancel an aggregate now, or "".
 func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (string, error) {
-	set, err := cfg.Store.Sources(ctx)
+	set, err := cfg.Store.Registry.Sources(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -80,7 +80,7 @@ func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (
 // actionsFromStore returns the actions that depend on stored responses, which the aggregate does not have.
 func actionsFromStore(ctx context.Context, store *sagastore.Store, v sagastore.SagaView, labels map[string]wording.Labels,
 ) ([]explain.AvailableAction, error) {
-	conflicts, err := conflictActions(ctx, store, v)
+	conflicts, err := conflictActions(ctx, store.Operator, v)
 	if err != nil {
 		return nil, err
 	}
@@ -92,14 +92,14 @@ func actionsFromStore(ctx context.Context, store *sagastore.Store, v sagastore.S
 }
 
 // conflictActions returns the actions for the open conflicts of a saga's steps.
-func conflictActions(ctx context.Context, store *sagastore.Store, view sagastore.SagaView) ([]explain.AvailableAction, error) {
+func conflictActions(ctx context.Context, operator *sagastore.Operator, view sagastore.SagaView) ([]explain.AvailableAction, error) {
 	s := view.Saga
 	var out []explain.AvailableAction
 	for _, t := range s.Steps {
 		if t.Conflict != saga.ConflictOpen {
 			continue
 		}
-		c, err := store.Conflict(ctx, s.ID, t.Dest, t.Dir)
+		c, err := operator.Conflict(ctx, s.ID, t.Dest, t.Dir)
 		erased := errors.Is(err, saga.ErrNoConflict)
 		if err != nil && !erased {
 			return nil, err

@@ -59,21 +59,22 @@ func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Sto
 			return err
 		}
 		firstError := func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error { return r[0].Err }
-		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, unchangedFile{}, 1, by, firstError)
+		return store.Operator.RetryAll(ctx, []sagastore.SelectedStep{step}, unchangedFile{}, 1, by, firstError)
 	case explain.Happened:
-		return store.ResolveHappened(ctx, id, m.Destination, dir, sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("undo")}, by)
+		resolution := sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("undo")}
+		return store.Operator.ResolveHappened(ctx, id, m.Destination, dir, resolution, by)
 	case explain.NotHappened:
-		return store.ResolveNotHappened(ctx, id, m.Destination, dir, by)
+		return store.Operator.ResolveNotHappened(ctx, id, m.Destination, dir, by)
 	case explain.Rejected:
-		return store.ResolveRejected(ctx, id, m.Destination, dir, by)
+		return store.Operator.ResolveRejected(ctx, id, m.Destination, dir, by)
 	case explain.Manual:
-		return store.ResolveManually(ctx, id, m.Destination, dir, "ticket 7", sagastore.Resolution{UndoMode: saga.UndoBroken}, by)
+		return store.Operator.ResolveManually(ctx, id, m.Destination, dir, "ticket 7", sagastore.Resolution{UndoMode: saga.UndoBroken}, by)
 	case explain.Skip:
-		return store.Skip(ctx, id, m.Destination, dir, by)
+		return store.Operator.Skip(ctx, id, m.Destination, dir, by)
 	case explain.Keep:
-		return store.KeepPastPivot(ctx, id, by)
+		return store.Operator.KeepPastPivot(ctx, id, by)
 	default:
-		return store.CompensateSaga(ctx, id, by)
+		return store.Operator.CompensateSaga(ctx, id, by)
 	}
 }
 
@@ -132,7 +133,7 @@ func (h *history) ingest(event sagastore.Event, names ...string) {
 	h.offset++
 	record := sagastore.Record{Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset}, Event: &event}
 	for _, name := range names {
-		_, err := h.store.Ingest(h.Context(),
+		_, err := h.store.Inbox.Ingest(h.Context(),
 			sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + name, Destination: name}, Records: []sagastore.Record{record}})
 		require.NoError(h, err)
 	}
@@ -142,7 +143,7 @@ func (h *history) ingest(event sagastore.Event, names ...string) {
 func (h *history) call(name string, result saga.Result) {
 	h.Helper()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-		got, err := h.store.Claim(h.Context(), sagastore.ClaimRequest{
+		got, err := h.store.Steps.Claim(h.Context(), sagastore.ClaimRequest{
 			Destination: name, Direction: dir, Worker: "w", Limit: 1, Lease: time.Minute,
 			Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 				return sagastore.Prepared{Content: []byte("call")}
@@ -150,7 +151,7 @@ func (h *history) call(name string, result saga.Result) {
 		})
 		require.NoError(h, err)
 		for _, c := range got.Claimed {
-			_, err := h.store.Record(h.Context(),
+			_, err := h.store.Steps.Record(h.Context(),
 				[]sagastore.AttemptResult{{Claimed: c, Worker: "w", Result: result, Undo: []byte("undo"), Exchange: sagastore.Exchange{Sent: true}}})
 			require.NoError(h, err)
 		}
@@ -161,7 +162,7 @@ func (h *history) call(name string, result saga.Result) {
 func (h *history) cancel(version int64) {
 	h.Helper()
 	h.offset++
-	_, err := h.store.Ingest(h.Context(), sagastore.Poll{
+	_, err := h.store.Inbox.Ingest(h.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb.compensator.order"},
 		Records: []sagastore.Record{{
 			Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset},
@@ -172,7 +173,7 @@ func (h *history) cancel(version int64) {
 		}},
 	})
 	require.NoError(h, err)
-	_, err = h.store.Sweep(h.Context(), 0, 10)
+	_, err = h.store.Compensations.Sweep(h.Context(), 0, 10)
 	require.NoError(h, err)
 }
 
@@ -247,7 +248,7 @@ func TestAvailableActions_MatchesStore(t *testing.T) {
 		}
 		for range 15 {
 			h.randomEvent()
-			views, err := h.store.SagasOf(t.Context(), h.key())
+			views, err := h.store.Views.SagasOf(t.Context(), h.key())
 			require.NoError(t, err)
 			if len(views) > 0 {
 				h.check(views[h.IntN(len(views))], seen)

@@ -38,7 +38,7 @@ func TestAmounts_SameInEffectsAndPlans(t *testing.T) {
 				}
 			}
 			require.Equal(t, tt.want, holding)
-			labels, err := inspect.LabelsOf(t.Context(), in.Store)
+			labels, err := inspect.LabelsOf(t.Context(), in.Store.Registry)
 			require.NoError(t, err)
 			for _, destination := range []string{"pay", "other"} {
 				whole, err := inspect.MovesWholeAmounts(t.Context(), in.Pool, []saga.ID{sagas[0].ID}, destination, labels)
@@ -53,7 +53,7 @@ func TestAmounts_RemainAfterAnotherCreate(t *testing.T) {
 	t.Parallel()
 	in := newIncident(t)
 	in.rejectRefund("a", 409, "low")
-	require.NoError(t, in.Store.Skip(t.Context(), in.sagas("a")[0].ID, "pay", saga.Undo, by))
+	require.NoError(t, in.Store.Operator.Skip(t.Context(), in.sagas("a")[0].ID, "pay", saga.Undo, by))
 	in.Play("a", wording.PartlyUndone, "{ event: placed, payload: { total: 8000 }, calls: ["+charge+"] }", event("canceled", refund))
 
 	order := in.list(inspect.Filter{})[0]

@@ -77,13 +77,13 @@ func brokenUndos(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding,
 // uncorrectedByDestination returns the calls whose undo the latest file does not build either. One call stands for all
 // that have the same version and error.
 func uncorrectedByDestination(ctx context.Context, store *sagastore.Store, calls []brokenUndo) (map[string][]brokenUndo, error) {
-	reviser := endpoint.NewReviser(store)
+	reviser := endpoint.NewReviser(endpoint.StoreOf(store))
 	corrected := map[brokenUndo]bool{}
 	uncorrected := map[string][]brokenUndo{}
 	for _, c := range calls {
 		kind := brokenUndo{Destination: c.Destination, Version: c.Version, Error: c.Error}
 		if _, known := corrected[kind]; !known {
-			renders, err := store.CanRenderUndo(ctx, c.Saga, c.Destination, reviser)
+			renders, err := store.Operator.CanRenderUndo(ctx, c.Saga, c.Destination, reviser)
 			if err != nil {
 				return nil, err
 			}
@@ -129,7 +129,7 @@ func correctedUndoActions(ctx context.Context, store *sagastore.Store, v sagasto
 		if !v.CanCorrectUndo(t) || v.Step(t.Dest, saga.Do).UndoMode != saga.UndoBroken {
 			continue
 		}
-		renders, err := store.CanRenderUndo(ctx, v.ID, t.Dest, endpoint.NewReviser(store))
+		renders, err := store.Operator.CanRenderUndo(ctx, v.ID, t.Dest, endpoint.NewReviser(endpoint.StoreOf(store)))
 		if err != nil {
 			return nil, err
 		}

@@ -80,7 +80,7 @@ func TestBrokenUndo_RetryIsOfferedExactlyIfItWorks(t *testing.T) {
 
 		steps := []sagastore.SelectedStep{{Saga: v.ID, Dest: "pay", Dir: saga.Undo}}
 		firstError := func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error { return r[0].Err }
-		err = in.Store.RetryAll(t.Context(), steps, endpoint.NewReviser(in.Store), 1, by, firstError)
+		err = in.Store.Operator.RetryAll(t.Context(), steps, endpoint.NewReviser(endpoint.StoreOf(in.Store)), 1, by, firstError)
 		require.Equal(t, want, err == nil, err)
 	}
 	requireRetry(false)

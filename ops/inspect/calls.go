@@ -155,11 +155,11 @@ func loadCallDetails(ctx context.Context, cfg StatusConfig, destination string, 
 			failed = append(failed, c.id)
 		}
 	}
-	owners, err := cfg.Store.AggregatesOf(ctx, ids)
+	owners, err := cfg.Store.Views.AggregatesOf(ctx, ids)
 	if err != nil {
 		return err
 	}
-	sagas, err := cfg.Store.SagasByID(ctx, failed)
+	sagas, err := cfg.Store.Views.SagasByID(ctx, failed)
 	if err != nil {
 		return err
 	}

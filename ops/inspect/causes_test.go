@@ -57,7 +57,7 @@ func TestCauses(t *testing.T) {
 		what, next string
 	}{
 		"paused": {func(in incident) {
-			require.NoError(in, in.Store.Pause(in.Context(), "pay", 0, sagastore.Action{Who: "kim", Reason: "it double-books"}))
+			require.NoError(in, in.Store.Operator.Pause(in.Context(), "pay", 0, sagastore.Action{Who: "kim", Reason: "it double-books"}))
 			in.Play("a", wording.Waiting, event("placed"))
 		}, inspect.DestinationPaused, `^Paused. kim paused pay: “it double-books”. 1 order affected`, "ebb destination resume pay"},
 
@@ -133,7 +133,7 @@ func TestCauses(t *testing.T) {
 			in.complete("a")
 			in.write("a", "canceled")
 			in.stopServices()
-			_, err := in.Store.Sweep(in.Context(), 0, 1)
+			_, err := in.Store.Compensations.Sweep(in.Context(), 0, 1)
 			require.NoError(in, err)
 		}, inspect.SagaUnattended, `No compensator is running for pay`, "ebb run compensator"},
 
@@ -160,7 +160,7 @@ func TestCauses(t *testing.T) {
 			in.addQuietDestination()
 			tt.history(in)
 
-			causes, err := inspect.Causes(t.Context(), in.Pool, in.Store)
+			causes, err := inspect.Causes(t.Context(), in.Pool, in.Store.Registry)
 			require.NoError(t, err)
 			require.Len(t, causes, 1)
 			require.Equal(t, "pay", causes[0].Impact.Destination)

@@ -86,7 +86,7 @@ func (m eventMasks) scanEvent(row pgx.CollectableRow, source string, decrypt boo
 		e.Note = "The event is encrypted. Reading it requires the operator role."
 		return e, nil
 	case encrypted:
-		content, err = m.store.DecryptEvent(content, id)
+		content, err = m.store.Keys.DecryptEvent(content, id)
 		if err != nil {
 			e.Note = "The event is encrypted, and this process cannot decrypt it. Check EBB_ENCRYPTION_KEY."
 			return e, nil

@@ -27,11 +27,11 @@ type eventMasks struct {
 }
 
 func loadEventMasks(ctx context.Context, store *sagastore.Store) (eventMasks, error) {
-	m, err := loadMasks(ctx, store)
+	m, err := loadMasks(ctx, store.Registry)
 	if err != nil {
 		return eventMasks{}, err
 	}
-	set, err := store.Sources(ctx)
+	set, err := store.Registry.Sources(ctx)
 	return eventMasks{masks: m, store: store, sources: set, paths: map[string][]config.Path{}}, err
 }
 
@@ -70,7 +70,7 @@ const maxExcerptLength = 120
 func (m eventMasks) excerpt(source string, body []byte) string {
 	var line bytes.Buffer
 	switch {
-	case m.store.EncryptsData():
+	case m.store.Keys.EncryptsData():
 		return "(encrypted)"
 	case json.Compact(&line, body) != nil:
 		return "(no readable payload)"
@@ -122,7 +122,7 @@ func (m eventMasks) visibleIDs(e storedEvent, field idField) []string {
 	content := e.body
 	if e.encrypted {
 		var err error
-		content, err = m.store.DecryptEvent(content, e.id)
+		content, err = m.store.Keys.DecryptEvent(content, e.id)
 		if err != nil {
 			return nil
 		}
@@ -144,7 +144,7 @@ func (m eventMasks) customer(e storedEvent, stored string) string {
 		return stored
 	}
 	for _, id := range m.visibleIDs(e, customerField) {
-		if m.store.IsStoredForm(stored, id) {
+		if m.store.Keys.IsStoredForm(stored, id) {
 			return id
 		}
 	}
@@ -185,7 +185,7 @@ func (f Filter) matchCustomer(ctx context.Context, cfg StatusConfig) (customerMa
 	if f.Customer == "" {
 		return customerMatch{}, nil
 	}
-	forms, err := cfg.Store.StoredForms(ctx, f.Customer)
+	forms, err := cfg.Store.Keys.StoredForms(ctx, f.Customer)
 	if err != nil {
 		return customerMatch{}, err
 	}

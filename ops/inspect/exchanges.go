@@ -11,15 +11,9 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// Bodies is the part of the saga store that is needed to show stored requests and responses.
-type Bodies interface {
-	Versions
-	DecryptBody(stored []byte, id saga.ID) ([]byte, error)
-}
-
 // Details adds attempts, with masked requests and responses, to the sagas' steps. If brief is set,
 // it omits the requests and responses that do not explain a failure.
-func Details(ctx context.Context, db Database, store Bodies, brief bool, sagas []sagastore.SagaView) error {
+func Details(ctx context.Context, db Database, store *sagastore.Store, brief bool, sagas []sagastore.SagaView) error {
 	ids := make([]saga.ID, len(sagas))
 	for i, v := range sagas {
 		ids[i] = v.ID
@@ -28,14 +22,14 @@ func Details(ctx context.Context, db Database, store Bodies, brief bool, sagas [
 	if err != nil {
 		return err
 	}
-	masked, err := loadMasks(ctx, store)
+	masked, err := loadMasks(ctx, store.Registry)
 	if err != nil {
 		return err
 	}
 	for _, v := range sagas {
 		for i := range v.Steps {
 			t := &v.Steps[i]
-			version, err := store.VersionOf(ctx, t.Dest, t.SpecVersion)
+			version, err := store.Registry.VersionOf(ctx, t.Dest, t.SpecVersion)
 			t.StepDetails = masked.show(stored[stepKey{v.ID, t.Dest, t.Dir.String()}], t.Dest, version)
 			if err == nil {
 				t.MaxAttempts = version.Rules.Attempts(t.Dir)
@@ -59,8 +53,8 @@ type exchange struct {
 }
 
 // decrypt returns the plaintext of one of the step's stored bodies, and records a failure in x.err.
-func (x *exchange) decrypt(store Bodies, stored []byte, id saga.ID) []byte {
-	content, err := store.DecryptBody(stored, id)
+func (x *exchange) decrypt(store *sagastore.Store, stored []byte, id saga.ID) []byte {
+	content, err := store.Keys.DecryptBody(stored, id)
 	if err != nil {
 		x.err = err
 	}
@@ -101,7 +95,7 @@ const requestsSQL = `SELECT saga_id, destination, direction, CASE WHEN length(co
 FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) ORDER BY since_epoch, spec_version, renewed_epoch`
 
 // exchanges reads the sagas' requests and responses, with attempts in claim order.
-func exchanges(ctx context.Context, db Database, store Bodies, ids []saga.ID) (map[stepKey]*exchange, error) {
+func exchanges(ctx context.Context, db Database, store *sagastore.Store, ids []saga.ID) (map[stepKey]*exchange, error) {
 	out := map[stepKey]*exchange{}
 	exchangeOf := func(key stepKey) *exchange {
 		if out[key] == nil {

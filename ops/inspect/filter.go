@@ -178,7 +178,7 @@ func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (P
 	if !f.selectsFailure() {
 		return p, nil
 	}
-	p.words, err = loadVocabulary(ctx, cfg.Store)
+	p.words, err = loadVocabulary(ctx, cfg.Store.Registry)
 	if err != nil {
 		return Predicate{}, err
 	}
@@ -381,7 +381,7 @@ func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, l
 	}
 	paged := after != saga.ID{}
 	if paged {
-		if _, err := cfg.Store.SagaOf(ctx, after); err != nil {
+		if _, err := cfg.Store.Views.SagaOf(ctx, after); err != nil {
 			return nil, err
 		}
 	}
@@ -398,7 +398,7 @@ func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, l
 
 // explained returns sagas with their wait reasons.
 func explained(ctx context.Context, cfg StatusConfig, ids []saga.ID) ([]sagastore.SagaView, error) {
-	sagas, err := cfg.Store.SagasByID(ctx, ids)
+	sagas, err := cfg.Store.Views.SagasByID(ctx, ids)
 	if err != nil {
 		return nil, err
 	}

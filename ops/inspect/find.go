@@ -124,7 +124,7 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 
 // whyTarget explains an aggregate or saga.
 func whyTarget(ctx context.Context, cfg StatusConfig, t Target) (Explanation, error) {
-	sagas, err := t.Sagas(ctx, cfg.Store)
+	sagas, err := t.Sagas(ctx, cfg.Store.Views)
 	if err != nil {
 		return Explanation{}, err
 	}
@@ -182,7 +182,7 @@ func withCreate(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaVie
 	if len(sagas) > 1 || v.Kind == saga.Create || !explain.IsUndoing(v) {
 		return sagas, nil
 	}
-	all, err := cfg.Store.SagasOf(ctx, v.Key())
+	all, err := cfg.Store.Views.SagasOf(ctx, v.Key())
 	if err != nil {
 		return nil, err
 	}
@@ -218,7 +218,7 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 // explainDeadLetter describes the latest open dead letter whose key is ref, or the ID in TYPE/ID.
 func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Explanation, err error) {
 	var l DeadLetter
-	set, err := cfg.Store.Sources(ctx)
+	set, err := cfg.Store.Registry.Sources(ctx)
 	if err != nil {
 		return a, err
 	}

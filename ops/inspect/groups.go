@@ -43,7 +43,7 @@ ORDER BY 2, 3, 4, 5, 6, 1 DESC`
 // stepGroups reports the aggregates that require operator action, and those whose calls keep failing or
 // stay in doubt. It omits those that one of the destinations' causes covers.
 func stepGroups(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Finding, error) {
-	words, err := loadVocabulary(ctx, cfg.Store)
+	words, err := loadVocabulary(ctx, cfg.Store.Registry)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func stepGroups(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Find
 
 // StoppedCauses returns the causes of the aggregates that need action, largest first.
 func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Finding, error) {
-	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Registry)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func describeGroups(ctx context.Context, cfg StatusConfig, causes, groups []Find
 	for i, c := range groups {
 		ids[i] = c.Impact.example
 	}
-	examples, err := cfg.Store.SagasByID(ctx, distinct(ids))
+	examples, err := cfg.Store.Views.SagasByID(ctx, distinct(ids))
 	if err != nil {
 		return err
 	}

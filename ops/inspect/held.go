@@ -71,7 +71,7 @@ func (a HeldAggregate) Advice() suggest.Fix {
 
 // addHeld sets Held and the value of a held event, unless it has been decided.
 func (l *FullDeadLetter) addHeld(ctx context.Context, store *sagastore.Store) error {
-	events, err := store.HeldWith(ctx, l.ID)
+	events, err := store.DeadLetters.HeldWith(ctx, l.ID)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (l *FullDeadLetter) addHeld(ctx context.Context, store *sagastore.Store) er
 			l.Size = len(e.Body)
 		}
 	}
-	set, err := store.Sources(ctx)
+	set, err := store.Registry.Sources(ctx)
 	if err != nil {
 		return err
 	}

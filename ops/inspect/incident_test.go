@@ -85,7 +85,7 @@ func (in incident) write(order, eventType string) {
 // claim claims the next due charge.
 func (in incident) claim() sagastore.Claimed {
 	in.Helper()
-	batch, err := in.Store.Claim(in.Context(), sagastore.ClaimRequest{
+	batch, err := in.Store.Steps.Claim(in.Context(), sagastore.ClaimRequest{
 		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 			return sagastore.Prepared{Content: []byte("{}")}
@@ -100,7 +100,7 @@ func (in incident) claim() sagastore.Claimed {
 // not come from a response.
 func (in incident) finishCall(result saga.Result) {
 	in.Helper()
-	errs, err := in.Store.Record(in.Context(), []sagastore.AttemptResult{{Claimed: in.claim(), Worker: "w", Result: result}})
+	errs, err := in.Store.Steps.Record(in.Context(), []sagastore.AttemptResult{{Claimed: in.claim(), Worker: "w", Result: result}})
 	require.NoError(in, errors.Join(append(errs, err)...))
 }
 
@@ -113,7 +113,7 @@ func (in incident) exec(sql string, args ...any) {
 // sagas returns the explained sagas of an order, oldest first.
 func (in incident) sagas(order string) []sagastore.SagaView {
 	in.Helper()
-	sagas, err := in.Store.SagasOf(in.Context(), sagastore.Key{Type: "order", ID: order})
+	sagas, err := in.Store.Views.SagasOf(in.Context(), sagastore.Key{Type: "order", ID: order})
 	require.NoError(in, err)
 	require.NoError(in, inspect.Explain(in.Context(), in.Pool, in.Store, sagas))
 	return sagas

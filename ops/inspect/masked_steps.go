@@ -20,7 +20,7 @@ type maskedStep struct {
 }
 
 // steps returns the masked steps of sagas. It omits steps that cannot be masked.
-func (m masks) steps(ctx context.Context, db Database, store Bodies, ids []saga.ID) (map[saga.ID][]maskedStep, error) {
+func (m masks) steps(ctx context.Context, db Database, store *sagastore.Store, ids []saga.ID) (map[saga.ID][]maskedStep, error) {
 	stored, err := exchanges(ctx, db, store, ids)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (m masks) steps(ctx context.Context, db Database, store Bodies, ids []saga.
 	for _, c := range calls {
 		files := []*sagastore.Version{m.latest[c.Destination]}
 		for _, n := range c.Versions {
-			pinned, err := store.VersionOf(ctx, c.Destination, n)
+			pinned, err := store.Registry.VersionOf(ctx, c.Destination, n)
 			if err != nil && !errors.Is(err, sagastore.ErrUnknownVersion) { // apply rejects a nil version
 				return nil, err
 			}

@@ -40,7 +40,7 @@ func TestStatus_ChangeRejected(t *testing.T) {
 		want[c.want] = append(want[c.want], order)
 	}
 	in.Play("change withdrawn", wording.Completed, placed, changed)
-	require.NoError(t, in.Store.CompensateSaga(t.Context(), in.sagas("change withdrawn")[1].ID, by))
+	require.NoError(t, in.Store.Operator.CompensateSaga(t.Context(), in.sagas("change withdrawn")[1].ID, by))
 	in.Play("change withdrawn", wording.Completed, "{ wait: 1s, calls: ["+refund+"] }")
 	want[wording.Completed] = append(want[wording.Completed], "change withdrawn")
 
@@ -72,7 +72,7 @@ func TestStatus_PartlyCompletedWithLongHistory(t *testing.T) {
 	in.Play("1", wording.Completed, event("placed", charge), changes[0])
 	in.write("1", "changed")
 	givenUp := in.sagas("1")[2].ID
-	require.NoError(t, in.Store.Skip(t.Context(), givenUp, "pay", saga.Do, by))
+	require.NoError(t, in.Store.Operator.Skip(t.Context(), givenUp, "pay", saga.Do, by))
 	in.Play("1", wording.PartlyCompleted, changes...)
 
 	listed := in.list(inspect.Filter{Status: wording.PartlyCompleted})

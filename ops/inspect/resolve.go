@@ -110,12 +110,12 @@ func storable(text string) bool { return utf8.ValidString(text) && !strings.Cont
 
 // AggregateTypes returns the sorted aggregate types of all past and present sources and
 // destinations.
-func AggregateTypes(ctx context.Context, store *sagastore.Store) ([]string, error) {
-	versions, err := store.Versions(ctx)
+func AggregateTypes(ctx context.Context, registry *sagastore.Registry) ([]string, error) {
+	versions, err := registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	set, err := store.Sources(ctx)
+	set, err := registry.Sources(ctx)
 	var types []string
 	for _, v := range versions {
 		types = append(types, v.Aggregate)
@@ -130,7 +130,7 @@ func AggregateTypes(ctx context.Context, store *sagastore.Store) ([]string, erro
 // CheckSource returns sagastore.ErrNoSource unless name is empty or a known aggregate type, so that
 // a typo in a filter is not reported as an empty result.
 func CheckSource(ctx context.Context, store *sagastore.Store, name string) error {
-	types, err := AggregateTypes(ctx, store)
+	types, err := AggregateTypes(ctx, store.Registry)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func CheckSource(ctx context.Context, store *sagastore.Store, name string) error
 
 // splitReference returns the types that a reference to an aggregate can have, and its ID.
 func splitReference(ctx context.Context, store *sagastore.Store, ref string) (types []string, id string, err error) {
-	types, err = AggregateTypes(ctx, store)
+	types, err = AggregateTypes(ctx, store.Registry)
 	if err != nil {
 		return nil, "", err
 	}
@@ -179,7 +179,7 @@ func bySagaID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, erro
 }
 
 func byEventID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, error) {
-	types, err := AggregateTypes(ctx, cfg.Store)
+	types, err := AggregateTypes(ctx, cfg.Store.Registry)
 	if err != nil {
 		return nil, err
 	}
@@ -206,11 +206,11 @@ func byCallKey(ctx context.Context, cfg StatusConfig, ref string) ([]Target, err
 	if err != nil {
 		return nil, nil
 	}
-	versions, err := cfg.Store.Versions(ctx)
+	versions, err := cfg.Store.Registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	secret, err := cfg.Store.KeySecret(ctx)
+	secret, err := cfg.Store.Keys.KeySecret(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -245,11 +245,11 @@ func Sagas(ctx context.Context, cfg StatusConfig, ref string) ([]sagastore.SagaV
 	if err != nil {
 		return nil, err
 	}
-	return t.Sagas(ctx, cfg.Store)
+	return t.Sagas(ctx, cfg.Store.Views)
 }
 
 // Sagas returns the target's sagas in version order, or sagastore.ErrNoSaga.
-func (t Target) Sagas(ctx context.Context, store *sagastore.Store) ([]sagastore.SagaView, error) {
+func (t Target) Sagas(ctx context.Context, store *sagastore.Views) ([]sagastore.SagaView, error) {
 	if t.Saga != (saga.ID{}) {
 		v, err := store.SagaOf(ctx, t.Saga)
 		return []sagastore.SagaView{v}, err

@@ -35,7 +35,7 @@ ORDER BY c.saga_id, c.destination, c.outcome, c.epoch DESC, c.recorded_at DESC`
 
 // StepResponses returns the latest success, rejection and pending response of each do step of the sagas.
 // Unlike in Details, bodies are not truncated.
-func StepResponses(ctx context.Context, db Database, store Bodies, ids []saga.ID) (map[StepResult]StepResponse, error) {
+func StepResponses(ctx context.Context, db Database, store *sagastore.Store, ids []saga.ID) (map[StepResult]StepResponse, error) {
 	rows, _ := db.Query(ctx, stepResponsesSQL, ids) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct {
 		Saga        [16]byte
@@ -49,13 +49,13 @@ func StepResponses(ctx context.Context, db Database, store Bodies, ids []saga.ID
 	if err != nil {
 		return nil, fmt.Errorf("read responses: %w", err)
 	}
-	m, err := loadMasks(ctx, store)
+	m, err := loadMasks(ctx, store.Registry)
 	if err != nil {
 		return nil, err
 	}
 	out := map[StepResult]StepResponse{}
 	for _, c := range calls {
-		pinned, err := store.VersionOf(ctx, c.Destination, c.Version)
+		pinned, err := store.Registry.VersionOf(ctx, c.Destination, c.Version)
 		if err != nil {
 			return nil, err
 		}

@@ -52,7 +52,7 @@ func (f *Finding) addErrorsBeforePause(ctx context.Context, cfg StatusConfig) er
 	if f.Code != DestinationPaused {
 		return nil
 	}
-	words, err := loadVocabulary(ctx, cfg.Store)
+	words, err := loadVocabulary(ctx, cfg.Store.Registry)
 	if err != nil {
 		return err
 	}

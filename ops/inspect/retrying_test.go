@@ -34,7 +34,7 @@ func (in incident) failQuery(status int) {
 	in.Helper()
 	claimed := in.claim()
 	require.True(in, claimed.LookingUp)
-	errs, err := in.Store.Record(in.Context(), []sagastore.AttemptResult{{
+	errs, err := in.Store.Steps.Record(in.Context(), []sagastore.AttemptResult{{
 		Claimed: claimed, Worker: "w", Exchange: sagastore.Exchange{Sent: true, Status: status},
 		Result: saga.Result{Outcome: saga.OutcomeUnknown, Code: saga.ReasonHTTPStatus},
 	}})
@@ -100,7 +100,7 @@ func TestStatus_NamesEveryErrorThatLastsFiveMinutes(t *testing.T) {
 
 		"the destination is paused": {func(in incident) {
 			in.forbidRefund("a")
-			require.NoError(in, in.Store.Pause(in.Context(), "pay", 0, by))
+			require.NoError(in, in.Store.Operator.Pause(in.Context(), "pay", 0, by))
 		}, []string{"before the pause, calls failed with 403"}},
 
 		"a poll fails": {func(in incident) {

@@ -187,7 +187,7 @@ const factsSQL = `SELECT e.aggregate_type, e.aggregate_id, e.kind FROM (
 
 // facts matches customer and search IDs.
 func (s *search) facts(ctx context.Context, masks eventMasks) error {
-	forms, err := s.Store.StoredForms(ctx, s.value)
+	forms, err := s.Store.Keys.StoredForms(ctx, s.value)
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
 		s.missingKey = err
 	} else if err != nil {
@@ -248,7 +248,7 @@ func firstID(t time.Time) (id saga.ID) {
 func (s *search) candidates(ctx context.Context, deadline time.Time, from, before saga.ID) (ids []saga.ID, next saga.ID, err error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	if s.Store.EncryptsData() {
+	if s.Store.Keys.EncryptsData() {
 		return s.scanDecrypted(ctx, from, before)
 	}
 	ids, err = s.scanInDatabase(ctx, from, before)
@@ -278,7 +278,7 @@ func (s *search) noteEncrypted(ctx context.Context, from, before saga.ID) error 
 	if err != nil {
 		return err
 	}
-	_, s.missingKey = s.Store.DecryptBody(stored, id)
+	_, s.missingKey = s.Store.Keys.DecryptBody(stored, id)
 	return nil
 }
 
@@ -306,7 +306,7 @@ func (s *search) scanDecrypted(ctx context.Context, from, before saga.ID) (ids [
 	var id saga.ID
 	var stored []byte
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &stored}, func() error {
-		data, err := s.Store.DecryptBody(stored, id)
+		data, err := s.Store.Keys.DecryptBody(stored, id)
 		if _, missing := errors.AsType[*keyring.KeyError](err); missing {
 			s.missingKey = err
 		}

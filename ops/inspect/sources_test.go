@@ -38,7 +38,7 @@ func newTwoSources(t *testing.T, key, redact string) twoSources {
 		spec, err := sources.Parse("source.yaml", fmt.Appendf(nil,
 			"{aggregate: %s, topic: %[1]ss, created_by: placed, amount: $.sum, currency: $.in, customer: $.guest, search: $.ref}", name))
 		require.NoError(t, err)
-		_, err = store.RegisterSource(t.Context(), spec)
+		_, err = store.Registry.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 		_, err = storetest.Add(t.Context(), store, []sagastore.Destination{{
 			Name: name, Hash: name, Aggregate: name, EventTypes: []string{"placed", "moved"}, Rules: saga.Rules{MaxAttempts: 1},
@@ -59,7 +59,7 @@ func (s twoSources) ingest(n int64, eventType, ref, body string) saga.ID {
 		Aggregate: sagastore.Key{Type: aggregate, ID: id}, Version: n,
 		Body: []byte(body),
 	}
-	_, err := s.Store.Ingest(s.Context(), sagastore.Poll{
+	_, err := s.Store.Inbox.Ingest(s.Context(), sagastore.Poll{
 		Reader:  sagastore.Reader{Name: "ebb." + aggregate, Destination: aggregate},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: aggregate + "s", Offset: n}, Event: e}},
 	})
@@ -118,7 +118,7 @@ func TestResolve_FindsCloudEventByID(t *testing.T) {
 	})
 	require.NoError(t, err)
 	e.Body = e.Payload
-	_, err = s.Store.Ingest(t.Context(), sagastore.Poll{
+	_, err = s.Store.Inbox.Ingest(t.Context(), sagastore.Poll{
 		Reader:  sagastore.Reader{Name: "ebb.booking", Destination: "booking"},
 		Records: []sagastore.Record{{Position: e.Origin.Position, Event: e}},
 	})
@@ -184,7 +184,7 @@ func TestStatus_TotalsCountUnknownAmounts(t *testing.T) {
 	s.ingest(3, "placed", "booking/b", `{"sum":"0.2","in":"EUR"}`)
 	s.ingest(4, "placed", "booking/c", `{"sum":"free","in":"EUR"}`)
 	s.ingest(5, "moved", "booking/d", `{}`)
-	require.NoError(t, s.Store.Pause(t.Context(), "booking", time.Duration(0), sagastore.Action{Who: "ops", Reason: "maintenance"}))
+	require.NoError(t, s.Store.Operator.Pause(t.Context(), "booking", time.Duration(0), sagastore.Action{Who: "ops", Reason: "maintenance"}))
 	status, err := inspect.ReadWork(t.Context(), s.StatusConfig)
 	require.NoError(t, err)
 	c := status.Blocked[len(status.Blocked)-1].Impact

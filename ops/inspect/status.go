@@ -61,7 +61,7 @@ type StatusConfig struct {
 // ReadWork returns the state of the unfinished sagas. It reads only open and recent data, so it is no
 // slower with ten million finished sagas.
 func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
-	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Registry)
 	if err != nil {
 		return w, err
 	}
@@ -76,7 +76,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		w.Blocked = append(w.Blocked, found...)
 	}
 	slices.SortStableFunc(w.Blocked, func(x, y Finding) int { return cmp.Compare(y.Impact.Aggregates, x.Impact.Aggregates) })
-	if err := sortDoubts(ctx, cfg.Store, w.Blocked); err != nil {
+	if err := sortDoubts(ctx, cfg.Store.Registry, w.Blocked); err != nil {
 		return w, err
 	}
 	w.Destinations, err = readDestinationStates(ctx, cfg, causes)
@@ -176,7 +176,7 @@ func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Finding) 
 
 // DestinationStates returns only [Work.Destinations].
 func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationState, error) {
-	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Registry)
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +186,7 @@ func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationStat
 // readDestinationStates returns the destinations that receive events or still have unfinished
 // steps.
 func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Finding) ([]DestinationState, error) {
-	versions, err := cfg.Store.Versions(ctx)
+	versions, err := cfg.Store.Registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

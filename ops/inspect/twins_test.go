@@ -74,7 +74,7 @@ func (h *history) leaveEffect() {
 	h.read(1, destinations...)
 	h.call("once", saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
 	h.cancel(2)
-	require.NoError(h, h.store.Skip(h.Context(), eventID(1), "once", saga.Undo, by))
+	require.NoError(h, h.store.Operator.Skip(h.Context(), eventID(1), "once", saga.Undo, by))
 }
 
 // giveUp makes the current order partly completed.
@@ -82,7 +82,7 @@ func (h *history) giveUp() {
 	h.Helper()
 	h.read(1, destinations...)
 	for _, name := range []string{"once", "twice", "pivot"} {
-		require.NoError(h, h.store.Skip(h.Context(), eventID(10*h.order+1), name, saga.Do, by))
+		require.NoError(h, h.store.Operator.Skip(h.Context(), eventID(10*h.order+1), name, saga.Do, by))
 	}
 }
 
@@ -103,7 +103,7 @@ func (h *history) repeatCreate() {
 	h.Helper()
 	spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+"unique_by: { OrderCreated: $.reference }"))
 	require.NoError(h, err)
-	_, err = h.store.RegisterSource(h.Context(), spec)
+	_, err = h.store.Registry.RegisterSource(h.Context(), spec)
 	require.NoError(h, err)
 	for version := int64(1); version <= 2; version++ {
 		h.ingest(sagastore.Event{
@@ -133,7 +133,7 @@ func (h *history) compareTwins(twins map[string]inspect.Twin, seen map[string]ma
 	}
 	require.NoError(h, rows.Err())
 
-	views, err := h.store.SagasByID(h.Context(), slices.Collect(maps.Keys(bySaga)))
+	views, err := h.store.Views.SagasByID(h.Context(), slices.Collect(maps.Keys(bySaga)))
 	require.NoError(h, err)
 	require.Len(h, views, len(bySaga))
 	for _, v := range views {

@@ -27,9 +27,9 @@ FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo'
 // Undos describes the undo request for each of the sagas' calls, such as "refund 467.48 USD
 // (TXN-1)". Calls without a known undo request are omitted. The requests in planned, which a dry
 // run has rendered, replace the stored ones.
-func Undos(ctx context.Context, db Database, store Bodies, sagas []saga.ID, planned map[Call]*sagastore.CorrectedUndo,
+func Undos(ctx context.Context, db Database, store *sagastore.Store, sagas []saga.ID, planned map[Call]*sagastore.CorrectedUndo,
 ) (map[Call]string, error) {
-	masked, err := loadMasks(ctx, store)
+	masked, err := loadMasks(ctx, store.Registry)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func Undos(ctx context.Context, db Database, store Bodies, sagas []saga.ID, plan
 	}
 	out := map[Call]string{}
 	for _, r := range list {
-		version, err := store.VersionOf(ctx, r.Destination, r.version)
+		version, err := store.Registry.VersionOf(ctx, r.Destination, r.version)
 		if err != nil {
 			return nil, err
 		}

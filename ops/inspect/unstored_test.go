@@ -38,9 +38,9 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 	apply := func(keys string) *sources.Version {
 		spec, err := sources.Parse("order.yaml", []byte("aggregate: order\noutbox: {table: public.messages}\ncreated_by: placed\n"+keys))
 		require.NoError(t, err)
-		_, err = store.RegisterSource(ctx, spec)
+		_, err = store.Registry.RegisterSource(ctx, spec)
 		require.NoError(t, err)
-		set, err := store.Sources(ctx)
+		set, err := store.Registry.Sources(ctx)
 		require.NoError(t, err)
 		return set.Get("order")
 	}
@@ -67,14 +67,14 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 	require.NoError(t, err)
 	records, err := inbox.NewMapping(names.Default, source.Spec, kafka.Codec).Records(ctx, []*kgo.Record{publish("101", "placed", "paid")})
 	require.NoError(t, err)
-	_, err = store.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.billing", Destination: "billing"}, Records: records})
+	_, err = store.Inbox.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.billing", Destination: "billing"}, Records: records})
 	require.NoError(t, err)
 	records, err = inbox.NewMapping(names.Default, source.Spec, kafka.Codec).Cancels(ctx, []*kgo.Record{publish("102", "Canceled", "paid")})
 	require.NoError(t, err)
 	mark, err := inbox.Watermark(ctx, kafka.Client, testkit.TopicOrder)
 	require.NoError(t, err)
 	compensator := sagastore.Reader{Name: "compensator", TopicIDs: map[string][16]byte{testkit.TopicOrder: mark.TopicID}}
-	_, err = store.Ingest(ctx, sagastore.Poll{Reader: compensator, Records: records, Source: source, RejectUnmentioned: true})
+	_, err = store.Inbox.Ingest(ctx, sagastore.Poll{Reader: compensator, Records: records, Source: source, RejectUnmentioned: true})
 	require.NoError(t, err)
 	publish("103", "viewed", "")
 	publish("104", "placed", "queued")

@@ -116,21 +116,21 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 	}
 	switch r.Action {
 	case explain.Keep:
-		return store.KeepPastPivot(ctx, id, by)
+		return store.Operator.KeepPastPivot(ctx, id, by)
 	case explain.Compensate:
-		return store.CompensateSaga(ctx, id, by)
+		return store.Operator.CompensateSaga(ctx, id, by)
 	case explain.NotHappened:
-		return store.ResolveNotHappened(ctx, id, r.Destination, dir, by)
+		return store.Operator.ResolveNotHappened(ctx, id, r.Destination, dir, by)
 	case explain.Rejected:
-		return store.ResolveRejected(ctx, id, r.Destination, dir, by)
+		return store.Operator.ResolveRejected(ctx, id, r.Destination, dir, by)
 	case explain.AcceptConflict:
-		return store.AcceptConflict(ctx, id, r.Destination, dir, endpoint.NewReviser(store), by)
+		return store.Operator.AcceptConflict(ctx, id, r.Destination, dir, endpoint.NewReviser(endpoint.StoreOf(store)), by)
 	case explain.Skip:
-		return store.Skip(ctx, id, r.Destination, dir, by)
+		return store.Operator.Skip(ctx, id, r.Destination, dir, by)
 	case explain.NotNeeded:
-		return store.ResolveNotNeeded(ctx, id, r.Destination, dir, by)
+		return store.Operator.ResolveNotNeeded(ctx, id, r.Destination, dir, by)
 	case explain.DismissConflict:
-		return store.DismissConflict(ctx, id, r.Destination, dir, by)
+		return store.Operator.DismissConflict(ctx, id, r.Destination, dir, by)
 	case explain.Happened, explain.Manual:
 		return markSucceeded(ctx, store, id, dir, r, by)
 	default:
@@ -139,7 +139,7 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 }
 
 func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir saga.Direction, r Request, by sagastore.Action) error {
-	step, err := store.OpenStep(ctx, id, r.Destination, dir)
+	step, err := store.Steps.OpenStep(ctx, id, r.Destination, dir)
 	if err != nil {
 		return err
 	}
@@ -150,9 +150,9 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 	case resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse:
 		return ErrUnconfirmed
 	case r.Action == explain.Manual:
-		err = store.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
+		err = store.Operator.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
 	default:
-		err = store.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
+		err = store.Operator.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
 	}
 	if foreign, ok := errors.AsType[*sagastore.ForeignResponseError](err); ok {
 		return foreign // the console shows its text, which needs no context
@@ -163,14 +163,14 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 // resolutionOf renders the step's undo from the response in r, and identifies that response.
 func resolutionOf(ctx context.Context, store *sagastore.Store, step sagastore.OpenStep, r Request) (sagastore.Resolution, error) {
 	if r.Response == "" {
-		return endpoint.ResolutionOf(ctx, store, step, nil)
+		return endpoint.ResolutionOf(ctx, endpoint.StoreOf(store), step, nil)
 	}
 	response := sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
-	resolution, err := endpoint.ResolutionOf(ctx, store, step, &response)
+	resolution, err := endpoint.ResolutionOf(ctx, endpoint.StoreOf(store), step, &response)
 	if err != nil {
 		return resolution, err
 	}
-	review, err := endpoint.NewReviser(store).ReviewResponse(ctx, step, response)
+	review, err := endpoint.NewReviser(endpoint.StoreOf(store)).ReviewResponse(ctx, step, response)
 	if err != nil {
 		return resolution, err
 	}

@@ -20,15 +20,15 @@ func TestErase_WaitsForHeldEvents(t *testing.T) {
 	e := oldEvent("1", 1, 2)
 	e.Body = []byte(`{"customerId":"c-1"}`)
 	e.Origin.HoldReason = "order unknown"
-	require.NoError(t, store.Hold(t.Context(), [16]byte{}, []sagastore.Record{{Event: e}}))
+	require.NoError(t, store.DeadLetters.Hold(t.Context(), [16]byte{}, []sagastore.Record{{Event: e}}))
 	plan, err := retention.Eraser{Env: testkit.Env(b.pool)}.Plan(t.Context(), retention.Selection{Customer: "c-1"})
 	require.NoError(t, err)
 	require.Contains(t, plan.Aggregates[0].SkipReason, "ebb dlq list")
 
-	held, err := store.HeldEvents(t.Context(), "order")
+	held, err := store.DeadLetters.HeldEvents(t.Context(), "order")
 	require.NoError(t, err)
 	decision := sagastore.HeldDecision{Aggregate: e.Aggregate, Dismiss: []sagastore.HeldID{held[0].HeldID}}
-	require.NoError(t, store.DecideHeld(t.Context(), decision, sagastore.Action{Who: "ops", Reason: "test"}))
+	require.NoError(t, store.DeadLetters.DecideHeld(t.Context(), decision, sagastore.Action{Who: "ops", Reason: "test"}))
 	require.Empty(t, b.texts("SELECT type FROM ebb.held_events WHERE content IS NOT NULL OR customer IS NOT NULL"))
 }
 
@@ -62,7 +62,7 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	other := oldEvent("77", 2, 1)
 	note.Type = "OrderNoted"
 	other.Type = "OrderNoted" // no destination subscribes to it
-	missing, err := store.MissingEvents(t.Context(), []*sagastore.Event{note, other})
+	missing, err := store.Inbox.MissingEvents(t.Context(), []*sagastore.Event{note, other})
 	require.NoError(t, err)
 	require.Equal(t, []*sagastore.Event{other}, missing, "a replay from the topic must skip erased events")
 	const outbox = `outbox WHERE position('u-1' in payload) > 0

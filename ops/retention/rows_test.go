@@ -66,7 +66,7 @@ func (b *bundle) read(store *sagastore.Store, events ...*sagastore.Event) int {
 			return sagastore.Prepared{Content: []byte("charge")}
 		},
 	}
-	got, err := store.Ingest(b.t.Context(),
+	got, err := store.Inbox.Ingest(b.t.Context(),
 		sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.billing", Destination: "billing"}, Records: records, Claim: claim})
 	require.NoError(b.t, err)
 	var results []sagastore.AttemptResult
@@ -75,7 +75,7 @@ func (b *bundle) read(store *sagastore.Store, events ...*sagastore.Event) int {
 			Claimed: c, Result: saga.Result{Outcome: saga.OutcomeSucceeded}, Exchange: sagastore.Exchange{Sent: true, Status: 200},
 		})
 	}
-	_, err = store.Record(b.t.Context(), results)
+	_, err = store.Steps.Record(b.t.Context(), results)
 	require.NoError(b.t, err)
 	return len(results)
 }
@@ -193,7 +193,7 @@ func TestCleaner_DeletesNonUUIDv7Sagas(t *testing.T) {
 	foreign.ID = saga.ID(uuid.MustParse("f0000000-0000-8000-8000-000000000001"))
 	require.Equal(t, 1, b.read(store, foreign))
 	b.age("foreign", 20)
-	require.NoError(t, store.StoreEvents(t.Context(), []*sagastore.Event{oldEvent("without a saga", 2, 20)}))
+	require.NoError(t, store.Inbox.StoreEvents(t.Context(), []*sagastore.Event{oldEvent("without a saga", 2, 20)}))
 	require.EqualValues(t, 1, b.run()["ebb.sagas"].Rows)
 	require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb.events"))
 	require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb.calls"))

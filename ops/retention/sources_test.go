@@ -52,7 +52,7 @@ func (b *team) source(name, keys string) {
 		VALUES ($1, 1, '', '', $1, '{placed,changed}', '{"Idempotency":"same_response"}', 'epoch') ON CONFLICT DO NOTHING`, name)
 	spec, err := sources.Parse(name+".yaml", fmt.Appendf(nil, "aggregate: %s\ntopic: %[1]s.events\n%s", name, keys))
 	require.NoError(b.t, err)
-	_, err = b.store.RegisterSource(b.t.Context(), spec)
+	_, err = b.store.Registry.RegisterSource(b.t.Context(), spec)
 	require.NoError(b.t, err)
 }
 
@@ -79,7 +79,7 @@ func (b *team) ingest(e *sagastore.Event, limit int) []sagastore.Claimed {
 	b.t.Helper()
 	name := e.Aggregate.Type
 	b.offset++
-	got, err := b.store.Ingest(b.t.Context(), sagastore.Poll{
+	got, err := b.store.Inbox.Ingest(b.t.Context(), sagastore.Poll{
 		Reader:  sagastore.Reader{Name: "ebb." + name, Destination: name},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: name + ".events", Offset: b.offset}, Event: e}},
 		Claim: sagastore.ClaimRequest{
@@ -98,7 +98,7 @@ func (b *team) deliver(events ...*sagastore.Event) (calls int) {
 	b.t.Helper()
 	for _, e := range events {
 		for _, c := range b.ingest(e, 1) {
-			_, err := b.store.Record(b.t.Context(), []sagastore.AttemptResult{{
+			_, err := b.store.Steps.Record(b.t.Context(), []sagastore.AttemptResult{{
 				Claimed: c, Result: saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}, Undo: e.Body,
 				Exchange: sagastore.Exchange{Sent: true, Status: 200, Body: e.Body},
 			}})
@@ -152,7 +152,7 @@ func TestErase_RemovesCopiesAndKeepsAggregateAlive(t *testing.T) {
 	unrouted := event("booking/77", 3, 7)
 	unrouted.Type = "noted"
 	require.Equal(t, 3, b.deliver(placed, changed, event("booking/78", 1, 8)))
-	require.NoError(t, b.store.StoreEvents(t.Context(), []*sagastore.Event{unrouted}))
+	require.NoError(t, b.store.Inbox.StoreEvents(t.Context(), []*sagastore.Event{unrouted}))
 	deadLetters := func() {
 		b.deadLetter(event("booking/79", 1, 7), 100)
 		b.deadLetter(event("booking/80", 1, 8), 101)
@@ -174,7 +174,7 @@ func TestErase_RemovesCopiesAndKeepsAggregateAlive(t *testing.T) {
 	older := event("booking/77", 3, 7)
 	older.Type = "noted"
 	older.CreatedAt = unrouted.CreatedAt
-	missing, err := b.store.MissingEvents(t.Context(), []*sagastore.Event{unrouted, older})
+	missing, err := b.store.Inbox.MissingEvents(t.Context(), []*sagastore.Event{unrouted, older})
 	require.NoError(t, err)
 	require.Empty(t, missing)
 	require.Empty(t, b.tablesWithSecret(), "redelivery must not restore the data")
@@ -185,7 +185,7 @@ func TestErase_RemovesCopiesAndKeepsAggregateAlive(t *testing.T) {
 	canceled.Type = "dropped"
 	b.deliver(canceled)
 	request := sagastore.Signal{Begin: &sagastore.Begin{Saga: placed.ID}}
-	require.NoError(t, b.store.Compensate(t.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{request}))
+	require.NoError(t, b.store.Compensations.Compensate(t.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{request}))
 	require.Equal(t, []string{"PARKED"}, b.texts("SELECT state FROM ebb.steps WHERE direction = 'undo'"),
 		"an erased step must be undone by an operator")
 	require.Equal(t, []string{saga.ReasonUndoErased}, b.texts("SELECT reason FROM ebb.steps WHERE direction = 'undo'"))
@@ -312,7 +312,7 @@ func TestErasure_SurvivesRestore(t *testing.T) {
 	entry, err := sagastore.ParseEntry(saga.ID{1}, string(sagastore.AggregateErased), []byte(payloads[0]))
 	require.NoError(t, err)
 	for range 2 {
-		require.NoError(t, restored.store.RestoreEntry(t.Context(), entry))
+		require.NoError(t, restored.store.Restorer.RestoreEntry(t.Context(), entry))
 	}
 	require.Zero(t, restored.deliver(placed, lost))
 	require.Empty(t, restored.tablesWithSecret())

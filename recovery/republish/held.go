@@ -48,7 +48,7 @@ func (c *comparison) storeHeld(ctx context.Context, cfg Config, since time.Time)
 			return err
 		}
 		batch = nil
-		return cfg.Store.Hold(ctx, mark.TopicID, records)
+		return cfg.Store.DeadLetters.Hold(ctx, mark.TopicID, records)
 	}
 	err = readTopics(ctx, cfg, since.Add(-sagastore.MaxSkew), []string{topic}, func(r *kgo.Record) error {
 		if topicread.Header(r, schemas.HeaderHoldReason) != nil {
@@ -71,8 +71,8 @@ const holdBatchSize = 100
 // ListHeld adds the stored held events of a source to the plan, before any that it has yet to hold.
 // published reports whether the plan was carried out, so that its own are among them. It returns a
 // [*HeldError] if any are stored.
-func (p *Plan) ListHeld(ctx context.Context, store *sagastore.Store, source string, published bool) error {
-	events, err := store.HeldEvents(ctx, source)
+func (p *Plan) ListHeld(ctx context.Context, deadLetters *sagastore.DeadLetters, source string, published bool) error {
+	events, err := deadLetters.HeldEvents(ctx, source)
 	if err != nil {
 		return err
 	}

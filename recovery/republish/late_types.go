@@ -66,7 +66,7 @@ func firstUses(source string, versions []*sagastore.Version, set sources.Set) (l
 
 // findLateTypes returns the event types whose first use followed records that Kafka may no longer have.
 func (s *sourceStream) findLateTypes(ctx context.Context) (lateTypes, error) {
-	versions, err := s.cfg.Store.Versions(ctx)
+	versions, err := s.cfg.Store.Registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}

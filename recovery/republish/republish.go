@@ -302,7 +302,7 @@ func (s *Stream) excludeChanges(ctx context.Context, conn *pgx.Conn) error {
 // reads the open gaps, which are those that this run deals with.
 func (s *Stream) recordGaps(ctx context.Context) error {
 	for _, loss := range s.expired {
-		if err := loss.Record(ctx, s.cfg.Store); err != nil {
+		if err := loss.Record(ctx, s.cfg.Store.Inbox); err != nil {
 			return err
 		}
 	}

@@ -130,12 +130,12 @@ func (c Config) lostPeriod(ctx context.Context, source string) (sagastore.LostPe
 	if period, found := c.LostPeriods[source]; found {
 		return period, nil
 	}
-	return c.Store.LostPeriod(ctx, source)
+	return c.Store.Restorer.LostPeriod(ctx, source)
 }
 
 // usedTypes returns the event types that a destination or a rule of the source names.
 func (s *sourceStream) usedTypes(ctx context.Context) ([]string, error) {
-	versions, err := s.cfg.Store.Versions(ctx)
+	versions, err := s.cfg.Store.Registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -283,7 +283,7 @@ func (c *comparison) send(ctx context.Context, cfg Config, stream relay.Config, 
 			return err
 		}
 	}
-	return cfg.Store.MarkRepublished(ctx, c.outbox.Spec.Aggregate)
+	return cfg.Store.Restorer.MarkRepublished(ctx, c.outbox.Spec.Aggregate)
 }
 
 func (c *comparison) publish(ctx context.Context, stream relay.Config) error {

@@ -205,7 +205,7 @@ func (s *sourceStream) resend(ctx context.Context) (err error) {
 	if !since.IsZero() {
 		since = since.Add(-commitMargin)
 	}
-	r.Outcomes, err = s.cfg.Store.ResendOutcomes(ctx, s.spec.Aggregate, since)
+	r.Outcomes, err = s.cfg.Store.Outcomes.ResendOutcomes(ctx, s.spec.Aggregate, since)
 	return err
 }
 

@@ -64,7 +64,7 @@ var errAnnouncerClosed = errors.New("the process has already reported which reco
 func (c *Checker) NewAnnouncer(store *sagastore.Store) *Announcer {
 	a := &Announcer{checker: c, store: store, reach: Reach{}, undosLock: make(chan struct{}, 1), announcedUndos: map[announcedUndo]bool{}}
 	a.undosCtx, a.cancelUndos = context.WithCancel(context.Background())
-	store.SetAnnouncer(a)
+	store.Inbox.SetAnnouncer(a)
 	return a
 }
 
@@ -230,7 +230,7 @@ func (a *Announcer) ReplaceEarlier(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	stored, err := a.store.FenceAnnouncements(ctx, offset)
+	stored, err := a.store.Inbox.FenceAnnouncements(ctx, offset)
 	if err != nil {
 		return err
 	}

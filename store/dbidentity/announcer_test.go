@@ -53,7 +53,7 @@ func (b *bundle) consumerOf(guard *dbidentity.Checker) consumer {
 }
 
 func (c consumer) ingest(offset int64) error {
-	_, err := c.store.Ingest(c.t.Context(), sagastore.Poll{
+	_, err := c.store.Inbox.Ingest(c.t.Context(), sagastore.Poll{
 		Reader:  sagastore.Reader{Name: "ebb.taxi", TopicIDs: map[string][16]byte{bookings.Topic: bookingsID}},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: bookings.Topic, Offset: offset}, Skip: true}},
 	})
@@ -200,7 +200,7 @@ func TestAnnounce_DeletesItsOwnInvalidAnnouncement(t *testing.T) {
 	require.NoError(t, c.ingest(4))
 	offset, err := c.Announce(t.Context())
 	require.NoError(t, err)
-	_, err = c.store.FenceAnnouncements(t.Context(), offset+1)
+	_, err = c.store.Inbox.FenceAnnouncements(t.Context(), offset+1)
 	require.NoError(t, err)
 	require.NoError(t, c.ingest(5))
 	c.Close()

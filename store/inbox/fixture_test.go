@@ -59,7 +59,7 @@ func (h *hotel) applySource(keys string) {
 	h.t.Helper()
 	spec, err := sources.Parse("booking.yaml", []byte(hotelSource+keys))
 	require.NoError(h.t, err)
-	_, err = h.store.RegisterSource(h.t.Context(), spec)
+	_, err = h.store.Registry.RegisterSource(h.t.Context(), spec)
 	require.NoError(h.t, err)
 }
 
@@ -95,7 +95,7 @@ func (h *hotel) client() *kgo.Client {
 func (h *hotel) read(name string) {
 	h.t.Helper()
 	ctx := h.t.Context()
-	set, err := h.store.Sources(ctx)
+	set, err := h.store.Registry.Sources(ctx)
 	require.NoError(h.t, err)
 	records, err := topicread.All(ctx, h.client(), h.topic)
 	require.NoError(h.t, err)
@@ -112,7 +112,7 @@ func (h *hotel) read(name string) {
 		poll.Records, err = mapping.Records(ctx, records)
 	}
 	require.NoError(h.t, err)
-	_, err = h.store.Ingest(ctx, poll)
+	_, err = h.store.Inbox.Ingest(ctx, poll)
 	require.NoError(h.t, err)
 }
 
@@ -132,7 +132,7 @@ func (h *hotel) gaps() cdc.Gaps {
 	losses, err := inbox.FindLosses(h.t.Context(), h.store, h.client())
 	require.NoError(h.t, err)
 	for _, loss := range losses {
-		require.NoError(h.t, loss.Record(h.t.Context(), h.store))
+		require.NoError(h.t, loss.Record(h.t.Context(), h.store.Inbox))
 	}
 	gaps, err := cdc.OpenGaps(h.t.Context(), h.pool)
 	require.NoError(h.t, err)

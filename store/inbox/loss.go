@@ -16,14 +16,14 @@ type Losses struct {
 	Group string
 }
 
-// SkipExpired calls [sagastore.Store.SkipExpired].
+// SkipExpired calls [sagastore.Inbox.SkipExpired].
 func (l Losses) SkipExpired(ctx context.Context, p topics.TopicPartition, start topics.Position) error {
-	return l.Store.SkipExpired(ctx, l.Group, p, start)
+	return l.Store.Inbox.SkipExpired(ctx, l.Group, p, start)
 }
 
-// Invalidate calls [sagastore.Store.InvalidateOffset].
+// Invalidate calls [sagastore.Inbox.InvalidateOffset].
 func (l Losses) Invalidate(ctx context.Context, p topics.TopicPartition, stored topics.Position) error {
-	return l.Store.InvalidateOffset(ctx, l.Group, p, stored)
+	return l.Store.Inbox.InvalidateOffset(ctx, l.Group, p, stored)
 }
 
 // Loss is a partition in which a consumer group cannot resume at its stored offset. Equal values
@@ -42,7 +42,7 @@ type Loss struct {
 }
 
 // Record stores the loss as a gap, unless that has been done or the group has read the records.
-func (l Loss) Record(ctx context.Context, store *sagastore.Store) error {
+func (l Loss) Record(ctx context.Context, store *sagastore.Inbox) error {
 	if l.deleted {
 		return store.RecordMissingTopic(ctx, l.Source, l.Partition.Topic)
 	}
@@ -55,7 +55,7 @@ func (l Loss) Record(ctx context.Context, store *sagastore.Store) error {
 // FindLosses returns the losses that the consumer groups would store if they started now. A running
 // consumer may have fetched the records of a loss, and be about to store them.
 func FindLosses(ctx context.Context, store *sagastore.Store, client *kgo.Client) ([]Loss, error) {
-	subs, err := store.Subscriptions(ctx)
+	subs, err := store.Registry.Subscriptions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func FindLosses(ctx context.Context, store *sagastore.Store, client *kgo.Client)
 		names = append(names, sub.Topic)
 	}
 	// The stored offsets are read first, so that one beyond its end offset always means lost records.
-	stored, err := store.OffsetsOf(ctx, groups...)
+	stored, err := store.Inbox.OffsetsOf(ctx, groups...)
 	if err != nil {
 		return nil, err
 	}

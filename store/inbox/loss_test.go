@@ -36,14 +36,14 @@ func TestLosses_StoresUnreadRecordsOnce(t *testing.T) {
 	require.Equal(t, []string{"7"}, gaps[0].Aggregates)
 
 	sweep := func() []string {
-		_, err := h.store.Sweep(t.Context(), 0, 10)
+		_, err := h.store.Compensations.Sweep(t.Context(), 0, 10)
 		require.NoError(t, err)
 		return h.steps()
 	}
 	require.Equal(t, []string{"7 payment EXPECTED", "7 room READY"}, sweep(), "a recovery may send earlier events again")
 	require.NoError(t, cdc.CloseGaps(t.Context(), h.pool, gaps, cdc.Accepted))
 	require.Equal(t, []string{"7 payment READY", "7 room READY"}, sweep(), "the stored event needs no record")
-	require.NoError(t, late[0].Record(t.Context(), h.store), "another process sees the same loss")
+	require.NoError(t, late[0].Record(t.Context(), h.store.Inbox), "another process sees the same loss")
 	require.Empty(t, h.gaps())
 
 	h.publish("booking", "Placed", "8")
@@ -60,7 +60,7 @@ func TestLosses_StartAtTheLastRecordOfABatch(t *testing.T) {
 	h := newHotel(t)
 	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: hotel\nfields: {id: $.id, type: $.type, time: $.at}\n"))
 	require.NoError(t, err)
-	_, err = h.store.RegisterSource(t.Context(), spec)
+	_, err = h.store.Registry.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	h.applyDestinations("Placed", "room")
 
@@ -131,7 +131,7 @@ func TestLosses_StoresDeletionAndRecreationOfTopic(t *testing.T) {
 	gaps := h.gaps()
 	require.Len(t, gaps, 1)
 	require.Equal(t, gaps, h.gaps(), "the gap does not widen, so a recovery can close it")
-	offsets, err := h.store.Offsets(t.Context(), "ebb.room")
+	offsets, err := h.store.Inbox.Offsets(t.Context(), "ebb.room")
 	require.NoError(t, err)
 	require.Len(t, offsets, 1)
 	for _, offset := range offsets {

@@ -33,7 +33,7 @@ func WatchLosses(ctx context.Context, env process.Env, store *sagastore.Store) e
 			if !slices.Contains(previous, loss) {
 				continue
 			}
-			if err := loss.Record(ctx, store); err != nil {
+			if err := loss.Record(ctx, store.Inbox); err != nil {
 				return err
 			}
 		}

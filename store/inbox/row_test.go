@@ -54,7 +54,7 @@ func newOutboxHotelWithRules(t *testing.T, fields, rules string) outboxHotel {
 	h.insert(2, "old", "Canceled", time.Now())
 	_, err = cdc.StartSource(ctx, h.pool, spec, dsn, slot)
 	require.NoError(t, err)
-	_, err = h.store.RegisterSource(ctx, spec)
+	_, err = h.store.Registry.RegisterSource(ctx, spec)
 	require.NoError(t, err)
 	h.applyDestinations("Placed", "payment")
 	return h
@@ -183,7 +183,7 @@ func TestMayPredateSource_FindsPriorRowOfAnyType(t *testing.T) {
 			},
 		})
 		require.NoError(t, err)
-		got, err := h.store.MayPredateSource(t.Context(), e)
+		got, err := h.store.Inbox.MayPredateSource(t.Context(), e)
 		require.NoError(t, err)
 		require.Equal(t, want, got, id)
 	}

@@ -21,9 +21,9 @@ var operator = sagastore.Action{Who: "test", Reason: "renamed"}
 // unmentioned describes the open dead letters of unmentioned events.
 func (h *hotel) unmentioned() (described []string) {
 	h.t.Helper()
-	set, err := h.store.Sources(h.t.Context())
+	set, err := h.store.Registry.Sources(h.t.Context())
 	require.NoError(h.t, err)
-	counts, err := h.store.CountUnmentioned(h.t.Context())
+	counts, err := h.store.DeadLetters.CountUnmentioned(h.t.Context())
 	require.NoError(h.t, err)
 	for _, c := range counts {
 		described = append(described, fmt.Sprintf("%d with %s", c.Events, c.Describe(set.Get(c.Source).Spec)))
@@ -35,7 +35,7 @@ func (h *hotel) unmentioned() (described []string) {
 func (h *hotel) retryAll() {
 	h.t.Helper()
 	ctx := h.t.Context()
-	set, err := h.store.Sources(ctx)
+	set, err := h.store.Registry.Sources(ctx)
 	require.NoError(h.t, err)
 	rows, _ := h.pool.Query(ctx, `SELECT id, record_offset, key, value, record_time FROM ebb.dead_letters
 		WHERE code = 'unmentioned' AND resolution = '' ORDER BY record_offset`)
@@ -45,7 +45,7 @@ func (h *hotel) retryAll() {
 		records, err := inbox.NewMapping(names.Default, set.Get("booking").Spec, h.kafka.Codec).Records(ctx, []*kgo.Record{r})
 		require.NoError(h.t, err)
 		letter := sagastore.Redriven{ID: id, Position: inbox.PositionOf(r), Events: []*sagastore.Event{records[0].Event}}
-		return h.store.Redrive(ctx, operator, letter)
+		return h.store.DeadLetters.Redrive(ctx, operator, letter)
 	})
 	require.NoError(h.t, err)
 }
@@ -145,7 +145,7 @@ func TestRedrive_SendsNoRenamedCreateThatWasCanceledMeanwhile(t *testing.T) {
 	h.applyDestinations("Renamed", "room")
 	h.retryAll()
 	require.Equal(t, []string{"1 room ABANDONED"}, h.steps())
-	letters, err := h.store.CountDeadLetters(t.Context())
+	letters, err := h.store.DeadLetters.CountDeadLetters(t.Context())
 	require.NoError(t, err)
 	require.Zero(t, letters, "the cancel has found its create")
 }
@@ -177,7 +177,7 @@ func TestRedrive_StartsInDoubtIfARestoreHasLostAnEarlierOne(t *testing.T) {
 	var closed json.RawMessage
 	require.NoError(t, h.pool.QueryRow(ctx, `SELECT to_jsonb(d) || jsonb_build_object('resolution', 'redriven',
 		'digest', sha256(headers || key || value)) FROM ebb.dead_letters d`).Scan(&closed))
-	require.NoError(t, h.store.RestoreEntry(ctx, sagastore.Entry{Kind: sagastore.DeadLetterClosed, Seq: 1, Data: &closed}))
+	require.NoError(t, h.store.Restorer.RestoreEntry(ctx, sagastore.Entry{Kind: sagastore.DeadLetterClosed, Seq: 1, Data: &closed}))
 	_, err := h.pool.Exec(ctx, `INSERT INTO ebb.database_identities
 			(number, token, system_id, timeline, kafka, lost_from, lost_until, finished_at)
 		VALUES (2, gen_random_uuid(), '', 1, gen_random_uuid(), now(), now(), now())`)
@@ -195,13 +195,13 @@ var holdHeader = kgo.RecordHeader{Key: schemas.HeaderHoldReason, Value: []byte("
 // release releases the held events with the given indexes, in that order.
 func (h *hotel) release(indexes ...int) {
 	h.t.Helper()
-	held, err := h.store.HeldEvents(h.t.Context(), "booking")
+	held, err := h.store.DeadLetters.HeldEvents(h.t.Context(), "booking")
 	require.NoError(h.t, err)
 	d := sagastore.HeldDecision{Aggregate: held[0].Aggregate}
 	for _, i := range indexes {
 		d.Release = append(d.Release, held[i].HeldID)
 	}
-	require.NoError(h.t, h.store.DecideHeld(h.t.Context(), d, operator))
+	require.NoError(h.t, h.store.DeadLetters.DecideHeld(h.t.Context(), d, operator))
 }
 
 // A recovery has published a renamed cancel before the event that it follows.
@@ -234,7 +234,7 @@ func TestRedrive_WaitsBehindAHeldEvent(t *testing.T) {
 	h.read(sourceReader)
 	h.applySource("created_by: Placed\ncanceled_by: Voided")
 	h.retryAll()
-	held, err := h.store.HeldEvents(t.Context(), "booking")
+	held, err := h.store.DeadLetters.HeldEvents(t.Context(), "booking")
 	require.NoError(t, err)
 	require.Len(t, held, 2)
 
@@ -259,7 +259,7 @@ func TestUnmentioned_OmitsNamesThatAFileMentions(t *testing.T) {
 
 	invoices, err := sources.Parse("invoice.yaml", []byte("{aggregate: invoice, topic: hotel, fields: {aggregate: $.of}}"))
 	require.NoError(t, err)
-	_, err = h.store.RegisterSource(t.Context(), invoices)
+	_, err = h.store.Registry.RegisterSource(t.Context(), invoices)
 	require.NoError(t, err)
 	h.applySource("ignore: ['audit.*', Viewed, Guest]")
 	require.Empty(t, h.unmentioned())
@@ -267,7 +267,7 @@ func TestUnmentioned_OmitsNamesThatAFileMentions(t *testing.T) {
 	h.applySource("ignore: '*'")
 	h.publish("booking", "Placed", "")
 	h.read("room")
-	letters, err := h.store.CountDeadLetters(t.Context())
+	letters, err := h.store.DeadLetters.CountDeadLetters(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 1, letters, "only the subscribed event needs a key")
 }

@@ -30,7 +30,7 @@ func (r role) needsBody() bool { return r.starts || r.cancels || r.held }
 //
 // A service may create an aggregate again after a rejection or a cancel. Every destination's consumer
 // therefore applies creates and cancels even if it does not subscribe to them, so that it knows them
-// before the events that follow. See also [Store.SpansEvents].
+// before the events that follow. See also [Registry.SpansEvents].
 func (c *catalog) roleOf(e *Event, destination string, subscribed, hasPlan bool) role {
 	kind := c.kindOf(e)
 	startsForOthers := kind == saga.Create && destination != "" || c.spansEvents(e.Aggregate.Type)
@@ -55,19 +55,6 @@ func (c *catalog) roles(p Poll, plans [][]saga.Planned) []role {
 		}
 	}
 	return out
-}
-
-// NeedsBody reports whether a destination's consumer may have a role for an event. Otherwise Ingest
-// skips the event, and its body need not be decoded. It uses the cached versions.
-func (s *Store) NeedsBody(destination string, e *Event) bool {
-	return s.catalog.roleOf(e, destination, s.catalog.everSubscribed(destination, e.Type), true).needsBody()
-}
-
-// MaySubscribe reports whether any version of a destination subscribes to an event type. If none does,
-// its consumer has nothing to add once another destination's consumer has stored such an event. It uses
-// the cached versions.
-func (s *Store) MaySubscribe(destination, eventType string) bool {
-	return s.catalog.everSubscribed(destination, eventType)
 }
 
 // priorEvents holds what is known about the IDs and aggregates of incoming events.
@@ -95,7 +82,7 @@ func queuePriorEvents(b *pgx.Batch, events []*Event, canceled []Key) priorEvents
 // admit returns a copy of a poll's records in which only the events and cancels to apply are left,
 // with their final versions. The others are skipped or become dead letters.
 func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior priorEvents) ([]Record, error) {
-	if slices.ContainsFunc(p.OmittedTypes, func(t string) bool { return u.store.MaySubscribe(p.Reader.Destination, t) }) {
+	if slices.ContainsFunc(p.OmittedTypes, func(t string) bool { return u.store.registry.MaySubscribe(p.Reader.Destination, t) }) {
 		return nil, ErrBodyOmitted
 	}
 	out := slices.Clone(p.Records)
@@ -152,7 +139,7 @@ func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Pl
 	if e.NoPayload != nil {
 		return rec.reject(e.NoPayload)
 	}
-	m, stored, err := u.store.match(ctx, u.tx, prior.byID[e.ID], e)
+	m, stored, err := u.store.inbox.match(ctx, u.tx, prior.byID[e.ID], e)
 	undecided := errors.Is(err, ErrNotComparable)
 	switch {
 	case err != nil && !undecided:

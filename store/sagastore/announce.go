@@ -15,7 +15,7 @@ type Announcer interface {
 	// Announce announces the process unless it has a valid announcement, and returns that announcement's
 	// offset.
 	Announce(ctx context.Context) (offset int64, err error)
-	// Invalidate reports that [Store.FenceAnnouncements] has invalidated the announcement at an offset.
+	// Invalidate reports that [Inbox.FenceAnnouncements] has invalidated the announcement at an offset.
 	Invalidate(offset int64)
 	// NoteCommit is called before polls are committed, because a commit can succeed without an
 	// acknowledgment. They are not committed if it returns an error.
@@ -27,7 +27,7 @@ type Announcer interface {
 
 // SetAnnouncer makes Ingest store records only under a valid announcement, and makes the store announce the undos
 // that need an [UndoNotice]. Call it before the store is used.
-func (s *Store) SetAnnouncer(a Announcer) { s.announcer = a }
+func (in *Inbox) SetAnnouncer(a Announcer) { in.announcer = a }
 
 // fenceTimeout limits the wait for a stalled ingestion, because all others queue behind that wait.
 const fenceTimeout = "500ms"
@@ -35,9 +35,9 @@ const fenceTimeout = "500ms"
 // FenceAnnouncements invalidates the announcements before an offset, and returns the offsets of all consumers.
 // Nothing more is stored under one of those announcements, so the offsets cover what was, unless a repair has
 // deleted them since.
-func (s *Store) FenceAnnouncements(ctx context.Context, before int64) (map[string]map[topics.TopicPartition]topics.Position, error) {
+func (in *Inbox) FenceAnnouncements(ctx context.Context, before int64) (map[string]map[topics.TopicPartition]topics.Position, error) {
 	var stored map[string]map[topics.TopicPartition]topics.Position
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) (err error) {
+	err := pgx.BeginFunc(ctx, in.pool, func(tx pgx.Tx) (err error) {
 		b := &pgx.Batch{}
 		b.Queue("SELECT set_config('lock_timeout', $1, true)", fenceTimeout)
 		b.Queue("SELECT pg_advisory_xact_lock($1)", int64(configLock))
@@ -64,15 +64,15 @@ type announcement struct {
 	validFrom int64
 }
 
-func (s *Store) announce(ctx context.Context) (*announcement, error) {
-	if s.announcer == nil {
+func (in *Inbox) announce(ctx context.Context) (*announcement, error) {
+	if in.announcer == nil {
 		return &announcement{}, nil
 	}
-	offset, err := s.announcer.Announce(ctx)
+	offset, err := in.announcer.Announce(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &announcement{announcer: s.announcer, offset: offset}, nil
+	return &announcement{announcer: in.announcer, offset: offset}, nil
 }
 
 // queue queues the statement that loads validFrom. The transaction must hold configLock by then.

@@ -2,7 +2,6 @@ package sagastore
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -16,8 +15,8 @@ import (
 // show the undo, and a later cancel would send it again.
 //
 // Most undos need no notice, because they start when the compensator has read their request from Kafka. The
-// compensations that [Store.Sweep] starts have one, and so do redos. The undos of a compensated saga that is reopened
-// have neither a request nor a notice; see [Store.OpenAggregates].
+// compensations that [Compensations.Sweep] starts have one, and so do redos. The undos of a compensated saga that is reopened
+// have neither a request nor a notice; see [Restorer.OpenAggregates].
 type UndoNotice struct {
 	Saga uuid.UUID `json:"saga"`
 	// Redo is the destination of the step that is redone. It is empty if the saga is being compensated.
@@ -30,11 +29,11 @@ type UndoNotice struct {
 	CancelLimit int64  `json:"cancelLimit,omitempty"`
 }
 
-func (s *Store) announceUndos(ctx context.Context, notices []UndoNotice) error {
-	if s.announcer == nil || len(notices) == 0 {
+func (comp *Compensations) announceUndos(ctx context.Context, notices []UndoNotice) error {
+	if comp.announcer == nil || len(notices) == 0 {
 		return nil
 	}
-	return s.announcer.AnnounceUndos(ctx, notices)
+	return comp.announcer.AnnounceUndos(ctx, notices)
 }
 
 // lateCompensationsSQL selects the notices of sagas that have been FAILING for $1. If $3 is true, it selects those that
@@ -46,8 +45,10 @@ const lateCompensationsSQL = `SELECT id, cause, timed_out, cancel_limit FROM ebb
 	AND failing_since NOT BETWEEN statement_timestamp() - $1::interval AND statement_timestamp() + $1::interval
 ORDER BY failing_since LIMIT $2`
 
-func (s *Store) lateCompensations(ctx context.Context, failingFor time.Duration, limit int, causedByStep bool) ([]UndoNotice, error) {
-	rows, _ := s.pool.Query(ctx, lateCompensationsSQL, failingFor, limit, causedByStep) // CollectRows returns the error
+func (comp *Compensations) lateCompensations(
+	ctx context.Context, failingFor time.Duration, limit int, causedByStep bool,
+) ([]UndoNotice, error) {
+	rows, _ := comp.pool.Query(ctx, lateCompensationsSQL, failingFor, limit, causedByStep) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (UndoNotice, error) {
 		var n UndoNotice
 		err := row.Scan((*[16]byte)(&n.Saga), &n.Cause, &n.TimedOut, &n.CancelLimit)
@@ -60,24 +61,24 @@ const sweepAnnounceTimeout = 2 * time.Second
 
 // announceCompensations announces late compensations, and returns those that may start, even with an error. The failed
 // ones always may. They are announced separately, so that a steady flow of them cannot keep the canceled ones waiting.
-func (s *Store) announceCompensations(ctx context.Context, canceled, failed []UndoNotice) ([]UndoNotice, error) {
+func (comp *Compensations) announceCompensations(ctx context.Context, canceled, failed []UndoNotice) ([]UndoNotice, error) {
 	ctx, cancel := context.WithTimeout(ctx, sweepAnnounceTimeout)
 	defer cancel()
-	if err := s.announceUndos(ctx, canceled); err != nil {
+	if err := comp.announceUndos(ctx, canceled); err != nil {
 		return failed, err
 	}
-	return slices.Concat(canceled, failed), s.announceUndos(ctx, failed)
+	return slices.Concat(canceled, failed), comp.announceUndos(ctx, failed)
 }
 
 // AnnounceRedos announces the claims that have Claimed.Redo set. If it returns an error, they must not be sent.
-func (s *Store) AnnounceRedos(ctx context.Context, claims []Claimed) error {
+func (comp *Compensations) AnnounceRedos(ctx context.Context, claims []Claimed) error {
 	var notices []UndoNotice
 	for _, c := range claims {
 		if c.Redo != nil {
 			notices = append(notices, *c.Redo)
 		}
 	}
-	return s.announceUndos(ctx, notices)
+	return comp.announceUndos(ctx, notices)
 }
 
 // redoNotice returns the notice that step t of s needs before it is sent, or nil.
@@ -101,20 +102,3 @@ WHERE CASE WHEN n.redo IS NULL THEN s.state IN ('RUNNING', 'COMPLETED')
 	ELSE NOT EXISTS (SELECT FROM ebb.steps t
 		WHERE (t.saga_id, t.destination, t.direction) = (n.saga, n.redo, 'undo') AND t.since_epoch >= coalesce(n.since, 0)) END
 ORDER BY 2, 3, 1`
-
-// LostUndos returns the notices whose compensation or redo the database lacks. It omits unknown sagas.
-func (s *Store) LostUndos(ctx context.Context, notices []UndoNotice) ([]LostUndo, error) {
-	if len(notices) == 0 {
-		return nil, nil
-	}
-	rows, _ := s.pool.Query(ctx, lostUndosSQL, notices) // CollectRows returns the error
-	lost, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (LostUndo, error) {
-		var u LostUndo
-		err := row.Scan(&u.UndoNotice, &u.Aggregate.Type, &u.Aggregate.ID)
-		return u, err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("compare the announced undos with the sagas: %w", err)
-	}
-	return lost, nil
-}

@@ -20,8 +20,8 @@ func (silentKafka) AnnounceUndos(ctx context.Context, _ []UndoNotice) error {
 // sweepWithoutKafka returns the event types of the sagas that still wait after a sweep.
 func (b *testBundle) sweepWithoutKafka() []string {
 	b.t.Helper()
-	b.SetAnnouncer(silentKafka{})
-	_, err := b.Sweep(b.t.Context(), 0, 10)
+	b.Inbox.SetAnnouncer(silentKafka{})
+	_, err := b.Compensations.Sweep(b.t.Context(), 0, 10)
 	require.ErrorIs(b.t, err, context.DeadlineExceeded)
 	return b.texts("SELECT event_type FROM ebb.sagas WHERE state = 'FAILING'")
 }
@@ -33,7 +33,7 @@ func TestSweep_CancelBesideARejectionWaitsForKafka(t *testing.T) {
 	b.do("book", saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone})
 	b.read("ship", event(2, "OrderStatusUpdated", "1", 2))
 	b.do("ship", saga.Result{Outcome: saga.OutcomeRejected})
-	require.NoError(t, b.CancelSaga(t.Context(), eventID(1), Action{Who: "test", Reason: "fraud"}))
+	require.NoError(t, b.Operator.CancelSaga(t.Context(), eventID(1), Action{Who: "test", Reason: "fraud"}))
 
 	require.Equal(t, []string{"OrderCreated"}, b.sweepWithoutKafka())
 }

@@ -15,12 +15,12 @@ import (
 
 // MissingEvents returns those of the events that are not stored and had no destination when they were created. The
 // others are left to their consumers. It omits events from before the retention horizon or an erasure of their
-// aggregate, those that are held or were dismissed, and those for which [Store.MayPredateSource] is true.
-func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, error) {
-	if err := s.refresh(ctx); err != nil {
+// aggregate, those that are held or were dismissed, and those for which [Inbox.MayPredateSource] is true.
+func (in *Inbox) MissingEvents(ctx context.Context, events []*Event) ([]*Event, error) {
+	if err := in.registry.refresh(ctx); err != nil {
 		return nil, err
 	}
-	events = slices.DeleteFunc(slices.Clone(events), func(e *Event) bool { return len(s.catalog.plan(e)) > 0 })
+	events = slices.DeleteFunc(slices.Clone(events), func(e *Event) bool { return len(in.catalog.plan(e)) > 0 })
 	if len(events) == 0 {
 		return nil, nil
 	}
@@ -30,21 +30,21 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 	}
 	known := map[saga.ID]bool{}
 	var since time.Time
-	rows, _ := s.pool.Query(ctx, `SELECT r.horizon, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
+	rows, _ := in.pool.Query(ctx, `SELECT r.horizon, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
 	var id pgtype.UUID
 	if _, err := pgx.ForEachRow(rows, []any{&since, &id}, func() error { known[id.Bytes] = true; return nil }); err != nil {
 		return nil, fmt.Errorf("find events: %w", err)
 	}
-	prior, err := s.findPriorRows(ctx, events...)
+	prior, err := in.findPriorRows(ctx, events...)
 	if err != nil {
 		return nil, err
 	}
-	holds, err := s.findHolds(ctx, events)
+	holds, err := in.deadLetters.findHolds(ctx, events)
 	if err != nil {
 		return nil, err
 	}
 	events = slices.DeleteFunc(events, holds.withholds)
-	erased, err := s.erasedUntil(ctx, events)
+	erased, err := in.erasedUntil(ctx, events)
 	return slices.DeleteFunc(events, func(e *Event) bool {
 		return known[e.ID] || prior.has(e) || e.CreatedAt.Before(erased[e.Aggregate]) || e.CreatedAt.Before(since)
 	}), err
@@ -52,11 +52,11 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 
 // StoreEvents stores events without starting sagas. Only JoinAll triggers calls for them. It omits,
 // with a warning, unversioned events that cannot be ordered among those already stored.
-func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
+func (in *Inbox) StoreEvents(ctx context.Context, events []*Event) error {
 	if len(events) == 0 {
 		return nil
 	}
-	if err := s.CheckKey(ctx); err != nil {
+	if err := in.keys.CheckKey(ctx); err != nil {
 		return err
 	}
 	var needs []loadScope
@@ -65,7 +65,7 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 			needs = append(needs, scopeForSaga(e.Aggregate, e.ID))
 		}
 	}
-	return s.transact(ctx, "store events", needs, func(u *unitOfWork) error {
+	return in.transact(ctx, "store events", needs, func(u *unitOfWork) error {
 		lines := timelines{}
 		b := &pgx.Batch{}
 		lines.queue(b, events)
@@ -76,12 +76,12 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 			at := saga.At(events[i].CreatedAt)
 			e, ordered := lines.place(events[i], at)
 			if !ordered {
-				s.log.WarnContext(ctx, "skipped an unversioned event that is older than its aggregate's events in another partition",
+				in.log.WarnContext(ctx, "skipped an unversioned event that is older than its aggregate's events in another partition",
 					"event", e.ID, "partition", e.Origin.Partition, "offset", e.Origin.Offset)
 				continue
 			}
 			lines.add(e, at)
-			u.saveEvent(e, at, u.identify(s.catalog.asRedriven(e)).hash) // it is compared once a replay starts its saga
+			u.saveEvent(e, at, u.identify(in.catalog.asRedriven(e)).hash) // it is compared once a replay starts its saga
 		}
 		return nil
 	})
@@ -101,7 +101,7 @@ func (u *unitOfWork) loadStoredEvent(ctx context.Context, k Key, ev *saga.Event)
 	if err != nil {
 		return err
 	}
-	body, err = u.store.decryptEvent(body, isEncrypted, ev.ID)
+	body, err = u.store.keys.decryptEvent(body, isEncrypted, ev.ID)
 	if err != nil {
 		return err
 	}

@@ -53,8 +53,8 @@ var ErrStaleSelection = errors.New("step has been attempted since it was selecte
 // JoinAll is like RetryAll but adds steps to sagas whose plans lack them, and starts sagas for
 // events stored by Learn. It also restarts unsent notices. Errors from saga.Aggregate.Join and Resend are
 // reported in the results.
-func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
-	return s.releaseAll(ctx, "replay", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+func (o *Operator) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
+	return o.releaseAll(ctx, "replay", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		ev := saga.Event{ID: p.Saga}
 		found := a.Find(p.Saga)
 		if found != nil {
@@ -86,16 +86,16 @@ var ErrVersionUnchanged = errors.New("destination file has not changed, so the r
 
 // ResendAll is like RetryAll but resends succeeded steps that their destinations may have lost.
 // Errors from saga.Aggregate.Resend are reported in the results.
-func (s *Store) ResendAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
-	return s.releaseAll(ctx, "resend", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+func (o *Operator) ResendAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
+	return o.releaseAll(ctx, "resend", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		return a.Resend(u.env, p.Saga, p.Dest, p.Dir)
 	})
 }
 
 // RedoAll is like RetryAll but undoes steps and reruns them with the latest destination version.
 // Errors from saga.Aggregate.Redo are reported in the results.
-func (s *Store) RedoAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
-	return s.releaseAll(ctx, "redo", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+func (o *Operator) RedoAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
+	return o.releaseAll(ctx, "redo", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		t := step(a, p.Saga, p.Dest, saga.Do)
 		if t == nil {
 			return saga.ErrNoStep
@@ -108,17 +108,17 @@ func (s *Store) RedoAll(ctx context.Context, steps []SelectedStep, limit int, by
 	})
 }
 
-func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc,
+func (o *Operator) releaseAll(ctx context.Context, action string, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc,
 	transition func(*unitOfWork, *saga.Aggregate, SelectedStep) error,
 ) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
-	owners, err := s.AggregatesOf(ctx, sagaIDsOf(steps))
+	owners, err := o.views.AggregatesOf(ctx, sagaIDsOf(steps))
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
-	return s.transactAndNotify(ctx, "operate", fullScopes(owners), func(u *unitOfWork) error {
+	return o.transactAndNotify(ctx, "operate", fullScopes(owners), func(u *unitOfWork) error {
 		u.byOperator = true
 		var results []Released
 		var done actions
@@ -164,8 +164,8 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 
 // PreviewCancel is a dry run of canceling the aggregates of create sagas, in order. It returns the
 // impact for each saga that can be canceled.
-func (s *Store) PreviewCancel(ctx context.Context, sagas []saga.ID) (map[saga.ID]saga.Impact, error) {
-	u, owners, err := s.loadSnapshot(ctx, sagas)
+func (o *Operator) PreviewCancel(ctx context.Context, sagas []saga.ID) (map[saga.ID]saga.Impact, error) {
+	u, owners, err := o.loadSnapshot(ctx, sagas)
 	if err != nil {
 		return nil, fmt.Errorf("plan cancellations: %w", err)
 	}

@@ -12,6 +12,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+// Workers tracks the processes that make calls, and wakes them when steps are due.
+type Workers struct{ *core }
+
 // Caller describes the calls that a process makes to one destination.
 type Caller struct {
 	Destination string
@@ -67,7 +70,7 @@ ORDER BY i`
 
 // Heartbeat records a heartbeat of worker for each of callers, in one statement. For each, it
 // counts the destination's callers that sent a heartbeat within the given duration.
-func (s *Store) Heartbeat(ctx context.Context, worker string, within time.Duration, callers ...Caller) ([]Callers, error) {
+func (w *Workers) Heartbeat(ctx context.Context, worker string, within time.Duration, callers ...Caller) ([]Callers, error) {
 	var destinations, directions []string
 	var running []bool
 	var maxWork []int
@@ -82,7 +85,7 @@ func (s *Store) Heartbeat(ctx context.Context, worker string, within time.Durati
 	host, _ := os.Hostname()
 	var at time.Time
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, heartbeatSQL, worker, destinations, directions, running, maxWork, host, os.Getpid(), within.Microseconds())
+	rows, _ := w.pool.Query(ctx, heartbeatSQL, worker, destinations, directions, running, maxWork, host, os.Getpid(), within.Microseconds())
 	counts, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (n CallerCount, err error) {
 		return n, row.Scan(&n.Index, &n.Workers, &n.Work, &at)
 	})
@@ -97,8 +100,8 @@ func (s *Store) Heartbeat(ctx context.Context, worker string, within time.Durati
 }
 
 // DeregisterCaller deregisters worker as a caller of a destination in one direction.
-func (s *Store) DeregisterCaller(ctx context.Context, worker, destination string, dir saga.Direction) error {
-	if _, err := s.pool.Exec(ctx, `DELETE FROM ebb.workers WHERE id = $1`, worker+" "+dir.String()+" "+destination); err != nil {
+func (w *Workers) DeregisterCaller(ctx context.Context, worker, destination string, dir saga.Direction) error {
+	if _, err := w.pool.Exec(ctx, `DELETE FROM ebb.workers WHERE id = $1`, worker+" "+dir.String()+" "+destination); err != nil {
 		return fmt.Errorf("remove worker %s: %w", worker, err)
 	}
 	return nil
@@ -108,8 +111,8 @@ func (s *Store) DeregisterCaller(ctx context.Context, worker, destination string
 // sending a transaction, and returns how many it terminated. Otherwise the server would hold their
 // locks for as long as the connection stays open, because the idle transaction timeout (see package
 // pgsession) applies only between statements.
-func (s *Store) TerminateStalledSessions(ctx context.Context, after time.Duration) (n int, err error) {
-	conn, release, err := s.acquireOrConnect(ctx)
+func (w *Workers) TerminateStalledSessions(ctx context.Context, after time.Duration) (n int, err error) {
+	conn, release, err := w.acquireOrConnect(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("terminate stalled sessions: %w", err)
 	}
@@ -126,13 +129,13 @@ func (s *Store) TerminateStalledSessions(ctx context.Context, after time.Duratio
 
 // acquireOrConnect returns a pooled connection, or a new one if none becomes free, because all may
 // be waiting for the locks of a stalled session.
-func (s *Store) acquireOrConnect(ctx context.Context) (conn *pgx.Conn, release func(), err error) {
+func (w *Workers) acquireOrConnect(ctx context.Context) (conn *pgx.Conn, release func(), err error) {
 	brief, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 	defer cancel()
-	if pooled, err := s.pool.Acquire(brief); err == nil {
+	if pooled, err := w.pool.Acquire(brief); err == nil {
 		return pooled.Conn(), pooled.Release, nil
 	}
-	cfg := s.pool.Config()
+	cfg := w.pool.Config()
 	if cfg.BeforeConnect != nil {
 		if err := cfg.BeforeConnect(ctx, cfg.ConnConfig); err != nil {
 			return nil, nil, err
@@ -140,4 +143,24 @@ func (s *Store) acquireOrConnect(ctx context.Context) (conn *pgx.Conn, release f
 	}
 	conn, err = pgx.ConnectConfig(ctx, cfg.ConnConfig)
 	return conn, func() { _ = conn.Close(ctx) }, err
+}
+
+// CountDue counts the destination's do steps that can be claimed now, up to limit.
+func (w *Workers) CountDue(ctx context.Context, destination string, limit int) (int, error) {
+	var n int
+	if err := w.pool.QueryRow(ctx, dueSQL, destination, limit, w.starts.get(queue{destination, saga.Do})).Scan(&n); err != nil {
+		return 0, fmt.Errorf("read backlog of %s: %w", destination, err)
+	}
+	return n, nil
+}
+
+// ReportBackpressure records that the destination's consumer has stopped reading because too many
+// steps are due. Events that it has not read are then not overdue for another consumeTimeout.
+func (w *Workers) ReportBackpressure(ctx context.Context, destination string) error {
+	_, err := w.pool.Exec(ctx, `INSERT INTO ebb.backpressure VALUES ($1, clock_timestamp() + $2::interval)
+ON CONFLICT (destination) DO UPDATE SET until = excluded.until`, destination, consumeTimeout)
+	if err != nil {
+		return fmt.Errorf("report backpressure of %s: %w", destination, err)
+	}
+	return nil
 }

@@ -15,7 +15,7 @@ func TestHeartbeat_CountsCallers(t *testing.T) {
 	b := setup(t, dest("a"), dest("b"))
 	beat := func(worker, destination string, directions ...saga.Direction) [2]CallerCount {
 		c := Caller{destination, directions, 2}
-		all, err := b.Heartbeat(t.Context(), worker, time.Minute, Caller{"other", []saga.Direction{saga.Do}, 9}, c, c)
+		all, err := b.Workers.Heartbeat(t.Context(), worker, time.Minute, Caller{"other", []saga.Direction{saga.Do}, 9}, c, c)
 		require.NoError(t, err)
 		require.Equal(t, all[1], all[2], "two versions of a destination overlap while one drains")
 		got := all[1]
@@ -35,6 +35,6 @@ func TestHeartbeat_CountsCallers(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, [2]CallerCount{{0, 1, 2}, {}}, beat("w2", "a", saga.Do), "a worker with a stale heartbeat is not counted")
 	require.Equal(t, 2, beat("w1", "a", saga.Do)[0].Workers)
-	require.NoError(t, b.DeregisterCaller(t.Context(), "w1", "a", saga.Do))
+	require.NoError(t, b.Workers.DeregisterCaller(t.Context(), "w1", "a", saga.Do))
 	require.Equal(t, 1, beat("w2", "a", saga.Do)[0].Workers)
 }

@@ -51,7 +51,7 @@ func (h *hotel) register(aggregate, keys string) {
 	h.t.Helper()
 	spec, err := sources.Parse("source.yaml", []byte("aggregate: "+aggregate+"\ntopic: "+h.topic+"\n"+keys))
 	require.NoError(h.t, err)
-	_, err = h.RegisterSource(h.t.Context(), spec)
+	_, err = h.Registry.RegisterSource(h.t.Context(), spec)
 	require.NoError(h.t, err)
 }
 
@@ -106,7 +106,7 @@ func (h *hotel) poll(dest, aggregate string) Poll {
 // compensator. It returns the number of dead letters.
 func (h *hotel) consume(dest string) int {
 	h.t.Helper()
-	got, err := h.Ingest(h.t.Context(), h.poll(dest, "booking"))
+	got, err := h.Inbox.Ingest(h.t.Context(), h.poll(dest, "booking"))
 	require.NoError(h.t, err)
 	return got[0].DeadLetters
 }
@@ -125,7 +125,8 @@ func (h *hotel) placeAndCharge(n int, booking string) {
 
 func (h *hotel) startCompensation(n int) {
 	h.t.Helper()
-	require.NoError(h.t, h.Compensate(h.t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{Begin: &Begin{Saga: eventID(n)}}}))
+	signals := []Signal{{Begin: &Begin{Saga: eventID(n)}}}
+	require.NoError(h.t, h.Compensations.Compensate(h.t.Context(), Reader{Name: "ebb.compensator"}, signals))
 }
 
 func TestCancel_FirstPositionCounts(t *testing.T) {
@@ -228,7 +229,7 @@ func TestCancel_AppliesFromRegistration(t *testing.T) {
 	old := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	h.register("booking", bookingLifecycle)
 	require.Zero(t, h.consume("")+h.consume("pay"))
-	require.True(t, h.RedriveCancels(old), "no file mentioned it, so only an operator's retry applies it")
+	require.True(t, h.DeadLetters.RedriveCancels(old), "no file mentioned it, so only an operator's retry applies it")
 
 	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"}).Origin.RowTime = time.Now().Add(-time.Minute)
 	require.Equal(t, 1, h.consume(""), "a republished old cancel")
@@ -256,16 +257,16 @@ func TestIngest_SkipsRecordsThatPredateSource(t *testing.T) {
 		p := h.poll("pay", "booking")
 		p.Source = h.catalog.sourceSet().Get("booking")
 		p.Records = append(p.Records, Record{Position: old.Origin.Position, DeadLetter: &DeadLetter{Reason: "invalid"}})
-		got, err := h.Ingest(t.Context(), p)
+		got, err := h.Inbox.Ingest(t.Context(), p)
 		require.NoError(t, err)
 		require.Zero(t, got[0].DeadLetters)
 		require.Equal(t, eventID(2), h.do("pay", succeeded).Saga)
-		missing, err := h.MissingEvents(t.Context(), h.log)
+		missing, err := h.Inbox.MissingEvents(t.Context(), h.log)
 		require.NoError(t, err)
 		require.Equal(t, []*Event{old}, missing, "it can be backfilled")
 
 		h.register("booking", "created_by: Other")
-		_, err = h.Ingest(t.Context(), p)
+		_, err = h.Inbox.Ingest(t.Context(), p)
 		require.ErrorIs(t, err, ErrSourceChanged)
 	}
 }
@@ -280,7 +281,7 @@ func TestIngest_KeepsBacklogWhenSourceGetsFirstFile(t *testing.T) {
 	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "unread"})
 	invalid := h.publish(hotelEvent{id: 3, eventType: "Canceled", booking: "unread"})
 	h.register("booking", bookingLifecycle)
-	_, err := h.RemoveSource(t.Context(), "booking")
+	_, err := h.Registry.RemoveSource(t.Context(), "booking")
 	require.NoError(t, err)
 	h.publish(hotelEvent{id: 4, eventType: "Placed", booking: "while removed"})
 	h.register("booking", bookingLifecycle)
@@ -288,7 +289,7 @@ func TestIngest_KeepsBacklogWhenSourceGetsFirstFile(t *testing.T) {
 	p := h.poll("pay", "booking")
 	p.Source = h.catalog.sourceSet().Get("booking")
 	p.Records = append(p.Records, Record{Position: invalid.Origin.Position, DeadLetter: &DeadLetter{Reason: "invalid"}})
-	got, err := h.Ingest(t.Context(), p)
+	got, err := h.Inbox.Ingest(t.Context(), p)
 	require.NoError(t, err)
 	require.Equal(t, []string{"unread RUNNING"}, h.texts("SELECT aggregate_id || ' ' || state FROM ebb.sagas"))
 	require.Equal(t, 1, got[0].DeadLetters)
@@ -334,7 +335,7 @@ func TestErase_KeepsOutcomeOfRejectedCreate(t *testing.T) {
 	b := &pgx.Batch{}
 	QueueErase(b, Erasure{Type: key.Type, ID: key.ID, Events: []uuid.UUID{uuid.UUID(eventID(1)), uuid.UUID(eventID(2))}, At: time.Now()})
 	require.NoError(t, h.pool.SendBatch(t.Context(), b).Close())
-	states, err := h.SagaStates(t.Context(), key)
+	states, err := h.Outcomes.SagaStates(t.Context(), key)
 	require.NoError(t, err)
 	require.Len(t, states, 2)
 	require.Empty(t, states[0].Reason)
@@ -363,7 +364,7 @@ func TestIngest_KeepsSourcesApart(t *testing.T) {
 	h := startHotel(t)
 	h.register("invoice", bookingLifecycle)
 	consumeInvoices := func() int {
-		got, err := h.Ingest(t.Context(), h.poll("books", "invoice"))
+		got, err := h.Inbox.Ingest(t.Context(), h.poll("books", "invoice"))
 		require.NoError(t, err)
 		return got[0].DeadLetters
 	}
@@ -392,12 +393,12 @@ func TestRestore_AppliesDeferredCancels(t *testing.T) {
 	h.publish(hotelEvent{id: 4, eventType: "Canceled", booking: "lost"})
 	p := h.poll("pay", "booking")
 	p.DeferCancels = true
-	_, err := h.Ingest(t.Context(), p)
+	_, err := h.Inbox.Ingest(t.Context(), p)
 	require.NoError(t, err)
-	open, err := h.OpenAggregates(t.Context(), Key{}, 10)
+	open, err := h.Restorer.OpenAggregates(t.Context(), Key{}, 10)
 	require.NoError(t, err)
 	require.Len(t, open, 2)
-	_, err = h.Restore(t.Context(), Loss{From: time.Now().Add(-time.Minute), Until: time.Now()},
+	_, err = h.Restorer.Restore(t.Context(), Loss{From: time.Now().Add(-time.Minute), Until: time.Now()},
 		[]*Lost{{Aggregate: open[0]}, {Aggregate: open[1]}})
 	require.NoError(t, err)
 	require.Equal(t, []string{"FAILING", "FAILING"}, h.states())
@@ -411,10 +412,10 @@ func TestRestore_AppliesCancelWithItsOwnReason(t *testing.T) {
 	key := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"}).Aggregate
 	p := h.poll("pay", "booking")
 	p.DeferCancels = true
-	_, err := h.Ingest(t.Context(), p)
+	_, err := h.Inbox.Ingest(t.Context(), p)
 	require.NoError(t, err)
 
-	_, err = h.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: key}})
+	_, err = h.Restorer.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: key}})
 	require.NoError(t, err)
 	require.Equal(t, "canceled: sick", h.saga(1).Reason)
 

@@ -21,7 +21,7 @@ func (b *testBundle) dismissUnmatched() {
 	b.t.Helper()
 	var id int64
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(), "SELECT id FROM ebb.dead_letters").Scan(&id))
-	require.NoError(b.t, b.CloseDeadLetter(b.t.Context(), id, "dismissed", byHand))
+	require.NoError(b.t, b.DeadLetters.CloseDeadLetter(b.t.Context(), id, "dismissed", byHand))
 }
 
 // purgeAll runs retention as if all that is stored had expired.
@@ -129,8 +129,10 @@ func TestUnmatchedCancel_LaterCreateIsLeftToOperator(t *testing.T) {
 		want   string
 	}{
 		"new order":   {func(b *testBundle) error { return b.Retry(b.t.Context(), eventID(2), "pay", saga.Do, byHand) }, "order/1 open"},
-		"compensated": {func(b *testBundle) error { return b.CompensateSaga(b.t.Context(), eventID(2), byHand) }, "order/1 matched"},
-		"skipped":     {func(b *testBundle) error { return b.Skip(b.t.Context(), eventID(2), "pay", saga.Do, byHand) }, "order/1 matched"},
+		"compensated": {func(b *testBundle) error { return b.Operator.CompensateSaga(b.t.Context(), eventID(2), byHand) }, "order/1 matched"},
+		"skipped": {func(b *testBundle) error {
+			return b.Operator.Skip(b.t.Context(), eventID(2), "pay", saga.Do, byHand)
+		}, "order/1 matched"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -160,12 +162,12 @@ func TestUnmatchedCancel_DismissalSurvivesRestore(t *testing.T) {
 	for _, readFirst := range []bool{true, false} {
 		restored := setup(t, dest("pay"))
 		if readFirst {
-			_, err = restored.Ingest(t.Context(), poll)
+			_, err = restored.Inbox.Ingest(t.Context(), poll)
 			require.NoError(t, err)
 			require.Equal(t, []string{"order/1 open"}, restored.unmatched())
 		}
-		require.NoError(t, restored.RestoreEntry(t.Context(), entry))
-		_, err = restored.Ingest(t.Context(), poll)
+		require.NoError(t, restored.Restorer.RestoreEntry(t.Context(), entry))
+		_, err = restored.Inbox.Ingest(t.Context(), poll)
 		require.NoError(t, err)
 		require.Equal(t, []string{"dismissed"}, restored.texts("SELECT resolution FROM ebb.dead_letters"))
 	}

@@ -59,7 +59,7 @@ type catalog struct {
 	revision       int64
 	names          []string              // sorted
 	versions       map[string][]*Version // by name, ascending
-	spanning       map[string]bool       // see Store.SpansEvents
+	spanning       map[string]bool       // see Registry.SpansEvents
 	sources        sources.Set
 	sourceVersions map[sourceTopic][]sourceVersion
 	withPriorRows  []string // the sources that have rows from before them
@@ -75,8 +75,8 @@ func newCatalog(ns names.Namespace) *catalog {
 }
 
 // refresh reloads the catalog. The store's transactions do this automatically.
-func (s *Store) refresh(ctx context.Context) error {
-	return s.catalog.refresh(ctx, s.pool, s.catalog.at())
+func (r *Registry) refresh(ctx context.Context) error {
+	return r.catalog.refresh(ctx, r.pool, r.catalog.at())
 }
 
 // refresh replaces the stale revision, even with a lower one. If a concurrent refresh has replaced
@@ -123,7 +123,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 }
 
 // Latest returns the latest version of each destination, keyed by name. The input must be in
-// ascending order, as returned by [Store.Versions].
+// ascending order, as returned by [Registry.Versions].
 func Latest(versions []*Version) map[string]*Version {
 	out := map[string]*Version{}
 	for _, v := range versions {
@@ -173,24 +173,24 @@ func (c *catalog) successor(name string) *Version {
 
 // Versions returns all registered versions, sorted by name and then version. It reloads them only
 // when the catalog has changed, so it is cheap to call often.
-func (s *Store) Versions(ctx context.Context) ([]*Version, error) {
+func (r *Registry) Versions(ctx context.Context) ([]*Version, error) {
 	var n int64
-	if err := s.pool.QueryRow(ctx, "SELECT "+revisionSQL).Scan(&n); err != nil {
+	if err := r.pool.QueryRow(ctx, "SELECT "+revisionSQL).Scan(&n); err != nil {
 		return nil, fmt.Errorf("count destinations: %w", err)
 	}
-	if n != s.catalog.at() {
-		if err := s.refresh(ctx); err != nil {
+	if n != r.catalog.at() {
+		if err := r.refresh(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return s.catalog.list(), nil
+	return r.catalog.list(), nil
 }
 
 // DestinationCount returns the number of destinations in the cached versions, including removed ones.
-func (s *Store) DestinationCount() int {
-	s.catalog.mu.RLock()
-	defer s.catalog.mu.RUnlock()
-	return len(s.catalog.names)
+func (r *Registry) DestinationCount() int {
+	r.catalog.mu.RLock()
+	defer r.catalog.mu.RUnlock()
+	return len(r.catalog.names)
 }
 
 func readVersions(ctx context.Context, from pgsession.Database) ([]*Version, error) {
@@ -218,14 +218,14 @@ func scanVersion(row pgx.CollectableRow) (*Version, error) {
 }
 
 // VersionOf returns a registered version, or ErrUnknownVersion.
-func (s *Store) VersionOf(ctx context.Context, name string, version int) (*Version, error) {
-	if v := s.catalog.find(name, version); v != nil {
+func (r *Registry) VersionOf(ctx context.Context, name string, version int) (*Version, error) {
+	if v := r.catalog.find(name, version); v != nil {
 		return v, nil
 	}
-	if err := s.refresh(ctx); err != nil {
+	if err := r.refresh(ctx); err != nil {
 		return nil, err
 	}
-	if v := s.catalog.find(name, version); v != nil {
+	if v := r.catalog.find(name, version); v != nil {
 		return v, nil
 	}
 	return nil, unknownVersion(name, version)

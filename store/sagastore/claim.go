@@ -91,11 +91,11 @@ type Claimed struct {
 	LookingUp bool
 	// Aborting indicates that the step's pending request must be aborted. It implies LookingUp.
 	Aborting bool
-	// Redo is set for the undo of a redo, which must not be sent before Store.AnnounceRedos has succeeded.
+	// Redo is set for the undo of a redo, which must not be sent before Compensations.AnnounceRedos has succeeded.
 	Redo *UndoNotice
 	// Credential is the ClaimRequest's. The request must not be sent with another credential.
 	Credential string
-	// Stored refers to the step's pending or provisional response. See Store.StoredResponse.
+	// Stored refers to the step's pending or provisional response. See Steps.StoredResponse.
 	Stored saga.StoredResponse
 	// Deadline is the monotonic time by which the first byte must be sent. It is set by the process
 	// that makes the call.
@@ -177,7 +177,7 @@ type candidate struct {
 
 // Claim moves a destination's due steps to CALLING, skipping locked aggregates. A step for which
 // rendering produces no request is resolved or parked immediately.
-func (s *Store) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, err error) {
+func (s *Steps) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, err error) {
 	err = reloading(func(additional []loadScope) (err error) {
 		out, err = s.claim(ctx, req, additional)
 		return err
@@ -185,7 +185,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, er
 	return out, err
 }
 
-func (s *Store) claim(ctx context.Context, req ClaimRequest, additional []loadScope) (ClaimBatch, error) {
+func (s *Steps) claim(ctx context.Context, req ClaimRequest, additional []loadScope) (ClaimBatch, error) {
 	conn, err := s.acquire(ctx)
 	if err != nil {
 		return ClaimBatch{}, fmt.Errorf("claim: %w", err)
@@ -226,7 +226,7 @@ func (s *Store) claim(ctx context.Context, req ClaimRequest, additional []loadSc
 	return out, nil
 }
 
-func (s *Store) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candidate, out *ClaimBatch) {
+func (s *Steps) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candidate, out *ClaimBatch) {
 	// Query the next due time first. In this order, a step that becomes due between the two queries
 	// is seen by both; in the reverse order, both would miss it.
 	b.Queue(nextDueSQL, req.Destination, req.Direction.String()).QueryRow(func(row pgx.Row) error {

@@ -41,8 +41,8 @@ type requestInput struct {
 }
 
 // decrypt returns the plaintext of a stored body. A failure is recorded in m.err, because it must delay only this step.
-func (m *requestInput) decrypt(s *Store, stored []byte, id saga.ID) []byte {
-	body, err := s.DecryptBody(stored, id)
+func (m *requestInput) decrypt(s *Steps, stored []byte, id saga.ID) []byte {
+	body, err := s.keys.DecryptBody(stored, id)
 	if err != nil {
 		m.err = err
 	}
@@ -80,9 +80,9 @@ func (u *unitOfWork) loadForClaim(
 	u.lockKeys(append(needs, additional...))
 	b := &pgx.Batch{}
 	l := u.queueLoad(b, nowSQL)
-	u.store.queueInputs(b, req, ids, inputs)
+	u.store.steps.queueInputs(b, req, ids, inputs)
 	if req.Direction == saga.Do { // undo requests are already rendered
-		u.store.queueResponses(b, ids, inputs)
+		u.store.steps.queueResponses(b, ids, inputs)
 	}
 	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (u *unitOfWork) loadForClaim(
 	return inputs, u.finish(ctx, l)
 }
 
-func (s *Store) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
+func (s *Steps) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
 	b.Queue(inputEventsSQL, ids).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
 			var sagaID saga.ID
@@ -103,7 +103,7 @@ func (s *Store) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, i
 			at.at = m.at.UTC()
 			at.traceparent = m.traceparent
 			at.unread = m.unread
-			at.body, at.err = s.decryptEvent(m.body, isEncrypted, sagaID)
+			at.body, at.err = s.keys.decryptEvent(m.body, isEncrypted, sagaID)
 		}
 		return rows.Err()
 	})
@@ -127,7 +127,7 @@ func (s *Store) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, i
 	})
 }
 
-func (s *Store) queueResponses(b *pgx.Batch, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
+func (s *Steps) queueResponses(b *pgx.Batch, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
 	order := func(x, y pgtype.UUID) int { return bytes.Compare(x.Bytes[:], y.Bytes[:]) }
 	b.Queue(inputResponsesSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)).Query(func(rows pgx.Rows) error {
 		for rows.Next() {

@@ -34,7 +34,7 @@ type StepAfter struct {
 // RecordAndClaimNext is like Record but also claims the steps that the results unblock, up to the
 // number of slots that offer reserves. This saves dependent steps a separate claim transaction.
 // Steps that cannot be rendered without another query are left to Claim.
-func (s *Store) RecordAndClaimNext(ctx context.Context, results []AttemptResult, reserve ReserveFunc) (RecordResult, error) {
+func (s *Steps) RecordAndClaimNext(ctx context.Context, results []AttemptResult, reserve ReserveFunc) (RecordResult, error) {
 	var out RecordResult
 	var u *unitOfWork
 	errs, err := applyEach(ctx, s, "record", results, recordedClaim, (*unitOfWork).record, func(of *unitOfWork) {

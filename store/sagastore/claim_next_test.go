@@ -40,7 +40,7 @@ func success(c Claimed) AttemptResult {
 
 func (b *testBundle) recordAndClaim(o *fakeReserver, members ...AttemptResult) []Claimed {
 	b.t.Helper()
-	got, err := b.RecordAndClaimNext(b.t.Context(), members, o.reserve)
+	got, err := b.Steps.RecordAndClaimNext(b.t.Context(), members, o.reserve)
 	require.NoError(b.t, err)
 	for _, err := range got.Errs {
 		require.NoError(b.t, err)
@@ -97,7 +97,7 @@ func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 	require.NoError(t, b.finish(starts[1], succeeded))
 	var byClaim []Claimed
 	var responses map[string]Response
-	_, err := b.Claim(t.Context(), ClaimRequest{
+	_, err := b.Steps.Claim(t.Context(), ClaimRequest{
 		Destination: "c", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
 		Prepare: func(_ context.Context, c Claimed, of map[string]Response) Prepared {
 			byClaim = append(byClaim, c)

@@ -29,8 +29,8 @@ FROM locked l WHERE (t.saga_id, t.destination, t.direction, t.updated_at) = (l.s
 // written before the database's clock was set back. Each runs for its full duration again instead
 // of until the clock catches up. It returns the number of steps changed, at most 1000 times
 // the number of destinations.
-func (s *Store) RebaseTimers(ctx context.Context, destinations ...string) (int64, error) {
-	tag, err := s.pool.Exec(ctx, rebaseSQL, destinations)
+func (w *Workers) RebaseTimers(ctx context.Context, destinations ...string) (int64, error) {
+	tag, err := w.pool.Exec(ctx, rebaseSQL, destinations)
 	if err != nil {
 		return 0, fmt.Errorf("rebase timers: %w", err)
 	}

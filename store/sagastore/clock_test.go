@@ -53,7 +53,7 @@ func TestPlan_IndependentOfClockSkew(t *testing.T) {
 		for _, name := range []string{"old", "new"} {
 			r := reader(name)
 			r.TopicIDs = map[string][16]byte{"orders": tc.topicID}
-			_, err := b.Ingest(t.Context(), Poll{Reader: r, Records: []Record{{Position: e.Origin.Position, Event: e}}})
+			_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: r, Records: []Record{{Position: e.Origin.Position, Event: e}}})
 			require.NoError(t, err)
 			called += strings.Repeat(name, len(b.claim(name)))
 		}
@@ -73,7 +73,7 @@ func TestRebaseTimers_AfterClockSetBack(t *testing.T) {
 	require.Empty(t, b.claim("a"))
 
 	for _, want := range []int64{2, 0} {
-		n, err := b.RebaseTimers(t.Context(), "other", "a")
+		n, err := b.Workers.RebaseTimers(t.Context(), "other", "a")
 		require.NoError(t, err)
 		require.Equal(t, want, n)
 	}

@@ -12,6 +12,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+// Compensations starts the compensation of sagas, and releases compensation holds.
+type Compensations struct{ *core }
+
 // Signal is a record of the compensation topic.
 type Signal struct {
 	Position
@@ -52,8 +55,8 @@ var ErrNotVisible = errors.New("saga to compensate is not visible yet")
 
 // Compensate applies a poll's signals in order and advances the offsets past them, in one
 // transaction (G2). It is idempotent (G11).
-func (s *Store) Compensate(ctx context.Context, r Reader, signals []Signal) error {
-	owners, err := s.AggregatesOf(ctx, requestedSagaIDs(signals))
+func (comp *Compensations) Compensate(ctx context.Context, r Reader, signals []Signal) error {
+	owners, err := comp.views.AggregatesOf(ctx, requestedSagaIDs(signals))
 	if err != nil {
 		return fmt.Errorf("compensate: %w", err)
 	}
@@ -61,7 +64,7 @@ func (s *Store) Compensate(ctx context.Context, r Reader, signals []Signal) erro
 	for v, k := range owners {
 		needs = append(needs, scopeForSaga(k, v))
 	}
-	return s.transact(ctx, "compensate", needs, func(u *unitOfWork) error {
+	return comp.transact(ctx, "compensate", needs, func(u *unitOfWork) error {
 		records := make([]Record, len(signals))
 		for i, sig := range signals {
 			records[i] = Record{Position: sig.Position}
@@ -131,22 +134,6 @@ func (r *rows) cancelMarker(c *Cancel) {
 	w.text(c.Reason)
 }
 
-// AggregatesOf returns the aggregate of each saga. Unknown sagas are omitted.
-func (s *Store) AggregatesOf(ctx context.Context, ids []saga.ID) (map[saga.ID]Key, error) {
-	out := map[saga.ID]Key{}
-	if len(ids) == 0 {
-		return out, nil
-	}
-	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])", uuidsOf(ids))
-	var v saga.ID
-	var k Key
-	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&v), &k.Type, &k.ID}, func() error {
-		out[v] = k
-		return nil
-	})
-	return out, err
-}
-
 // SweepResult counts the results of a Sweep.
 type SweepResult struct {
 	Started int // FAILING sagas whose message was late
@@ -177,30 +164,30 @@ WHERE t.state IN ('READY', 'RESOLVING') AND t.doubt <> '' AND t.next_attempt_at 
 // Sweep announces the compensations before it starts them; see [UndoNotice]. If that fails, it does its other work and
 // returns the error. It then starts only the compensations that a rejection or a timeout has caused, because their
 // aggregates were open, and a recovery puts the undos of such an aggregate in doubt.
-func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) (SweepResult, error) {
+func (comp *Compensations) Sweep(ctx context.Context, failingFor time.Duration, limit int) (SweepResult, error) {
 	var got SweepResult
-	if err := s.resumeDue(ctx); err != nil {
+	if err := comp.operator.resumeDue(ctx); err != nil {
 		return got, fmt.Errorf("resume destinations: %w", err)
 	}
-	if err := s.endRecoveredHolds(ctx); err != nil {
+	if err := comp.endRecoveredHolds(ctx); err != nil {
 		return got, fmt.Errorf("end compensation holds: %w", err)
 	}
-	if err := s.releaseStranded(ctx, failingFor, limit); err != nil {
+	if err := comp.inbox.releaseStranded(ctx, failingFor, limit); err != nil {
 		return got, fmt.Errorf("release steps whose records were lost: %w", err)
 	}
-	failed, err := s.lateCompensations(ctx, failingFor, limit, true)
+	failed, err := comp.lateCompensations(ctx, failingFor, limit, true)
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
-	canceled, err := s.lateCompensations(ctx, failingFor, limit, false)
+	canceled, err := comp.lateCompensations(ctx, failingFor, limit, false)
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
-	aged, err := s.sagaIDs(ctx, overdueSQL, limit)
+	aged, err := comp.sagaIDs(ctx, overdueSQL, limit)
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
-	notices, announceErr := s.announceCompensations(ctx, canceled, failed)
+	notices, announceErr := comp.announceCompensations(ctx, canceled, failed)
 	if announceErr != nil {
 		announceErr = fmt.Errorf("announce compensations: %w", announceErr)
 	}
@@ -208,17 +195,17 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	for i, n := range notices {
 		late[i] = saga.ID(n.Saga)
 	}
-	got, err = s.advanceStalled(ctx, late, aged)
+	got, err = comp.advanceStalled(ctx, late, aged)
 	return got, errors.Join(announceErr, err)
 }
 
 // advanceStalled starts the compensation of the late sagas, and applies the expired deadlines of the aged ones.
-func (s *Store) advanceStalled(ctx context.Context, late, aged []saga.ID) (SweepResult, error) {
+func (comp *Compensations) advanceStalled(ctx context.Context, late, aged []saga.ID) (SweepResult, error) {
 	var got SweepResult
 	if len(late)+len(aged) == 0 {
 		return got, nil
 	}
-	owners, err := s.AggregatesOf(ctx, slices.Concat(late, aged))
+	owners, err := comp.views.AggregatesOf(ctx, slices.Concat(late, aged))
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
@@ -226,7 +213,7 @@ func (s *Store) advanceStalled(ctx context.Context, late, aged []saga.ID) (Sweep
 	for v, k := range owners {
 		needs = append(needs, scopeForSaga(k, v))
 	}
-	err = s.transact(ctx, "sweep", needs, func(u *unitOfWork) error {
+	err = comp.transact(ctx, "sweep", needs, func(u *unitOfWork) error {
 		for _, v := range late {
 			if l := u.aggs[owners[v]]; l != nil && l.err == nil {
 				l.agg.StartCompensation(u.env, v)
@@ -244,8 +231,8 @@ func (s *Store) advanceStalled(ctx context.Context, late, aged []saga.ID) (Sweep
 	return got, err
 }
 
-func (s *Store) sagaIDs(ctx context.Context, sql string, args ...any) ([]saga.ID, error) {
-	rows, _ := s.pool.Query(ctx, sql, args...) // CollectRows returns the error
+func (comp *Compensations) sagaIDs(ctx context.Context, sql string, args ...any) ([]saga.ID, error) {
+	rows, _ := comp.pool.Query(ctx, sql, args...) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (v saga.ID, err error) {
 		return v, row.Scan((*[16]byte)(&v))
 	})

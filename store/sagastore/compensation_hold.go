@@ -44,16 +44,16 @@ WHERE t.spec_version > h.version OR t.spec_version = h.version AND NOT EXISTS (S
 
 // endRecoveredHolds ends the holds of the destinations that succeed again. It first looks for an active hold, because
 // there is rarely one, and the update is expensive to plan.
-func (s *Store) endRecoveredHolds(ctx context.Context) error {
+func (comp *Compensations) endRecoveredHolds(ctx context.Context) error {
 	var anyActive bool
-	err := s.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.compensation_holds WHERE active)").Scan(&anyActive)
+	err := comp.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.compensation_holds WHERE active)").Scan(&anyActive)
 	if err != nil {
 		return err
 	}
 	if !anyActive {
 		return nil
 	}
-	_, err = s.pool.Exec(ctx, endRecoveredHoldsSQL)
+	_, err = comp.pool.Exec(ctx, endRecoveredHoldsSQL)
 	return err
 }
 
@@ -146,19 +146,19 @@ const releaseChunk = 200
 // ReleaseHold compensates those of the sagas that have a held step at the destination and have not
 // changed since their preview, and ends the hold if it holds no other saga. It is idempotent, and
 // must be repeated after an error other than ErrNoReason.
-func (s *Store) ReleaseHold(ctx context.Context, dest string, sagas []HeldSaga, by Action) (HoldRelease, error) {
+func (comp *Compensations) ReleaseHold(ctx context.Context, dest string, sagas []HeldSaga, by Action) (HoldRelease, error) {
 	out := HoldRelease{Destination: dest}
 	if by.Who == "" || by.Reason == "" {
 		return out, ErrNoReason
 	}
 	for chunk := range slices.Chunk(sagas, releaseChunk) {
-		n, err := s.compensateHeld(ctx, dest, chunk, by)
+		n, err := comp.compensateHeld(ctx, dest, chunk, by)
 		if err != nil {
 			return HoldRelease{}, fmt.Errorf("release hold on %s: %w", dest, err)
 		}
 		out.Released += int64(n)
 	}
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err := pgx.BeginFunc(ctx, comp.pool, func(tx pgx.Tx) error {
 		ended, err := tx.Exec(ctx, endEmptyHoldsSQL+" AND destination = $1", dest)
 		if err != nil {
 			return err
@@ -179,17 +179,17 @@ func (s *Store) ReleaseHold(ctx context.Context, dest string, sagas []HeldSaga, 
 }
 
 // compensateHeld compensates the sagas that have a held step at dest, and returns their number.
-func (s *Store) compensateHeld(ctx context.Context, dest string, sagas []HeldSaga, by Action) (int, error) {
+func (comp *Compensations) compensateHeld(ctx context.Context, dest string, sagas []HeldSaga, by Action) (int, error) {
 	ids := make([]saga.ID, len(sagas))
 	for i, held := range sagas {
 		ids[i] = held.ID
 	}
-	owners, err := s.AggregatesOf(ctx, ids)
+	owners, err := comp.views.AggregatesOf(ctx, ids)
 	if err != nil {
 		return 0, err
 	}
 	var done actions
-	err = s.transact(ctx, "operate", fullScopes(owners), func(u *unitOfWork) error {
+	err = comp.transact(ctx, "operate", fullScopes(owners), func(u *unitOfWork) error {
 		u.byOperator = true
 		done = actions{}
 		for _, held := range sagas {
@@ -229,8 +229,8 @@ func (u *unitOfWork) heldAggregate(k Key, id saga.ID, dest string) *saga.Aggrega
 
 // PreviewRelease is a dry run of ReleaseHold for the sagas of the items. It returns a result for
 // each saga that is still held.
-func (s *Store) PreviewRelease(ctx context.Context, dest string, items []SelectedStep) ([]Released, error) {
-	u, owners, err := s.loadSnapshot(ctx, sagaIDsOf(items))
+func (comp *Compensations) PreviewRelease(ctx context.Context, dest string, items []SelectedStep) ([]Released, error) {
+	u, owners, err := comp.loadSnapshot(ctx, sagaIDsOf(items))
 	if err != nil {
 		return nil, fmt.Errorf("plan hold release: %w", err)
 	}

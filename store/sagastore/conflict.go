@@ -36,8 +36,8 @@ WHERE NOT EXISTS (
 
 // Conflict returns a step's latest conflicting result, or saga.ErrNoConflict if none is stored or
 // it has been accepted.
-func (s *Store) Conflict(ctx context.Context, id saga.ID, dest string, dir saga.Direction) (Conflict, error) {
-	return scanConflict(s.pool.QueryRow(ctx, conflictSQL, [16]byte(id), dest, dir.String()), stepKey{id, dest, dir})
+func (o *Operator) Conflict(ctx context.Context, id saga.ID, dest string, dir saga.Direction) (Conflict, error) {
+	return scanConflict(o.pool.QueryRow(ctx, conflictSQL, [16]byte(id), dest, dir.String()), stepKey{id, dest, dir})
 }
 
 func scanConflict(row pgx.Row, k stepKey) (Conflict, error) {
@@ -81,24 +81,26 @@ type UndoRenderer interface {
 // AcceptConflict replaces a step's recorded result with the conflicting one that was delivered. It
 // returns ErrNoSaga, ErrNoReason, an error of [Conflict.Accept], or ErrStaleSelection if the step
 // changed during the call.
-func (s *Store) AcceptConflict(ctx context.Context, id saga.ID, dest string, dir saga.Direction, renderer UndoRenderer, by Action) error {
-	open, err := s.OpenStep(ctx, id, dest, dir)
+func (o *Operator) AcceptConflict(
+	ctx context.Context, id saga.ID, dest string, dir saga.Direction, renderer UndoRenderer, by Action,
+) error {
+	open, err := o.steps.OpenStep(ctx, id, dest, dir)
 	if err != nil {
 		return err
 	}
-	c, err := s.Conflict(ctx, id, dest, dir)
+	c, err := o.Conflict(ctx, id, dest, dir)
 	if err != nil {
 		return err
 	}
 	x := acceptance{Conflict: c, open: open}
-	if err := s.renderAcceptance(ctx, &x, renderer); err != nil {
+	if err := o.renderAcceptance(ctx, &x, renderer); err != nil {
 		return err
 	}
 	what := "accept late failure of "
 	if c.Outcome == saga.OutcomeSucceeded {
 		what = "accept late success of "
 	}
-	return s.operate(ctx, id, what+dest+" "+dir.String(), by, func(ctx context.Context, u *unitOfWork, a *saga.Aggregate) error {
+	return o.operate(ctx, id, what+dest+" "+dir.String(), by, func(ctx context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return u.accept(ctx, a, x, by)
 	})
 }
@@ -115,16 +117,16 @@ type acceptance struct {
 	renewed  *CorrectedUndo
 }
 
-func (s *Store) renderAcceptance(ctx context.Context, x *acceptance, renderer UndoRenderer) (err error) {
-	x.payload, err = s.decryptExchange(x.payload, x.step.saga)
+func (o *Operator) renderAcceptance(ctx context.Context, x *acceptance, renderer UndoRenderer) (err error) {
+	x.payload, err = o.keys.decryptExchange(x.payload, x.step.saga)
 	if err != nil {
 		return err
 	}
 	switch {
 	case x.Outcome == saga.OutcomeRejected && x.step.dir == saga.Undo:
-		x.renewed, err = s.renderUndo(ctx, SelectedStep{Saga: x.step.saga, Dest: x.step.dest}, renderer.RenewUndo)
+		x.renewed, err = o.renderUndo(ctx, SelectedStep{Saga: x.step.saga, Dest: x.step.dest}, renderer.RenewUndo)
 	case x.Outcome == saga.OutcomeSucceeded && x.step.dir == saga.Do:
-		x.open, err = s.withRequestOf(ctx, x.open, x.reference)
+		x.open, err = o.withRequestOf(ctx, x.open, x.reference)
 		if err != nil {
 			return err
 		}
@@ -142,13 +144,13 @@ FROM ebb.requests r WHERE ` + ofStep + ` ORDER BY since_epoch, spec_version`
 
 // withRequestOf returns a do step with the request that a key or vendor ID refers to. An undo that
 // reads the request must not name a later one.
-func (s *Store) withRequestOf(ctx context.Context, do OpenStep, reference string) (OpenStep, error) {
-	secret, err := s.KeySecret(ctx)
+func (o *Operator) withRequestOf(ctx context.Context, do OpenStep, reference string) (OpenStep, error) {
+	secret, err := o.keys.KeySecret(ctx)
 	if err != nil {
 		return do, err
 	}
 	// ForEachRow returns the error.
-	rows, _ := s.pool.Query(ctx, requestsBeforeSQL, [16]byte(do.Saga), do.Dest, saga.Do.String(), reference)
+	rows, _ := o.pool.Query(ctx, requestsBeforeSQL, [16]byte(do.Saga), do.Dest, saga.Do.String(), reference)
 	var r request
 	var precedes bool
 	n := 0
@@ -158,7 +160,7 @@ func (s *Store) withRequestOf(ctx context.Context, do OpenStep, reference string
 		if !precedes && key != reference {
 			return nil
 		}
-		content, err := s.DecryptBody(r.content, do.Saga)
+		content, err := o.keys.DecryptBody(r.content, do.Saga)
 		if err != nil {
 			return err
 		}
@@ -244,8 +246,8 @@ func (u *unitOfWork) saveAcceptedSuccess(x acceptance, t *saga.Step, was saga.St
 
 // DismissConflict records that an operator has dealt with a step's conflicting result. It returns
 // ErrNoSaga, ErrNoReason, saga.ErrNoStep or saga.ErrNoConflict.
-func (s *Store) DismissConflict(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return s.operate(ctx, id, "dismiss conflict of "+dest+" "+dir.String(), by,
+func (o *Operator) DismissConflict(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return o.operate(ctx, id, "dismiss conflict of "+dest+" "+dir.String(), by,
 		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			return a.DismissConflict(u.env, id, dest, dir)
 		})

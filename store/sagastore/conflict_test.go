@@ -15,7 +15,7 @@ func (sameFile) RenderUndo(_ context.Context, do OpenStep, response Exchange) (s
 }
 
 func (b *testBundle) acceptConflict(dir saga.Direction) error {
-	return b.AcceptConflict(b.t.Context(), eventID(1), "pay", dir, sameFile{}, operatorKim)
+	return b.Operator.AcceptConflict(b.t.Context(), eventID(1), "pay", dir, sameFile{}, operatorKim)
 }
 
 // retriedPayment returns the two requests of a payment that was rejected during a hold and retried.
@@ -41,7 +41,7 @@ func TestAcceptConflict_UndoesTheRequestThatSucceeded(t *testing.T) {
 			require.ErrorIs(t, b.acceptConflict(saga.Do), saga.ErrInProgress)
 
 			b.requireDelivery(byID("psp-2"), saga.OutcomeRejected, saga.DeliveryApplied)
-			require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
+			require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), operatorKim))
 			b.startCompensation()
 			require.NoError(t, b.acceptConflict(saga.Do))
 			require.ErrorIs(t, b.acceptConflict(saga.Do), saga.ErrNoConflict)
@@ -64,7 +64,7 @@ func TestAcceptConflict_RefusesAfterSuccessUnderAnotherKey(t *testing.T) {
 	b.requireDelivery(byID("psp-2"), saga.OutcomeSucceeded, saga.DeliveryApplied)
 	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryConflict)
 	require.ErrorIs(t, b.acceptConflict(saga.Do), saga.ErrOtherSuccess)
-	require.NoError(t, b.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, operatorKim))
+	require.NoError(t, b.Operator.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, operatorKim))
 
 	b.requireDelivery(byID("psp-2"), saga.OutcomeRejected, saga.DeliveryConflict)
 	require.ErrorIs(t, b.acceptConflict(saga.Do), saga.ErrOtherSuccess, "psp-1 may still stand")
@@ -74,10 +74,10 @@ func TestAcceptConflict_DoesNotRepeatManualRefund(t *testing.T) {
 	t.Parallel()
 	b := setup(t, pay())
 	b.requireDelivery(byKey(b.pendingOrder(1, "psp-1")), saga.OutcomeSucceeded, saga.DeliveryApplied)
-	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), operatorKim))
 	b.startCompensation()
 	refund := b.accept("psp-2")
-	require.NoError(t, b.ResolveManually(t.Context(), eventID(1), "pay", saga.Undo, "wire 7", Resolution{}, operatorKim))
+	require.NoError(t, b.Operator.ResolveManually(t.Context(), eventID(1), "pay", saga.Undo, "wire 7", Resolution{}, operatorKim))
 	b.requireDelivery(byKey(refund), saga.OutcomeRejected, saga.DeliveryConflict)
 	require.ErrorIs(t, b.acceptConflict(saga.Undo), saga.ErrOtherSuccess)
 }
@@ -92,7 +92,7 @@ func TestAcceptConflict_FailureSurvivesRestore(t *testing.T) {
 
 	b = b.restored(pay())
 	success := LostStep{PublishedStep: saga.PublishedStep{Saga: c.Saga, Dest: "pay", Kind: saga.StepSucceeded, Seq: 1}}
-	result, err := b.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: c.Aggregate, Steps: []LostStep{success}}})
+	result, err := b.Restorer.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: c.Aggregate, Steps: []LostStep{success}}})
 	require.NoError(t, err)
 	require.Empty(t, result.Unapplied)
 	require.Equal(t, "PARKED", b.saga(1).state("pay", "do"))
@@ -103,7 +103,7 @@ func TestAcceptConflict_FailureSurvivesRestore(t *testing.T) {
 // reportFailure delivers a failure with the given payload.
 func (b *testBundle) reportFailure(c Callback, payload string) saga.Delivery {
 	b.t.Helper()
-	got, err := b.Deliver(b.t.Context(), c, func(context.Context, OpenStep) (*AttemptResult, error) {
+	got, err := b.Steps.Deliver(b.t.Context(), c, func(context.Context, OpenStep) (*AttemptResult, error) {
 		return &AttemptResult{Result: saga.Result{Outcome: saga.OutcomeRejected}, Exchange: Exchange{Status: 200, Body: []byte(payload)}}, nil
 	})
 	require.NoError(b.t, err)
@@ -115,7 +115,7 @@ func (b *testBundle) paidOrder() Claimed {
 	b.t.Helper()
 	b.read("pay", event(1, "OrderCreated", "1", 1))
 	c := b.claim("pay")[0]
-	errs, err := b.Record(b.t.Context(), []AttemptResult{{
+	errs, err := b.Steps.Record(b.t.Context(), []AttemptResult{{
 		Claimed: c, Result: saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}, Undo: []byte("refund"), VendorID: "psp-1",
 		Exchange: Exchange{Sent: true, Status: 200, Body: []byte("paid")},
 	}})
@@ -152,16 +152,16 @@ func TestDeliver_SuccessAfterManualResolutionIsConflict(t *testing.T) {
 	b := setup(t, pay())
 	b.pendingOrder(1, "psp-1")
 	charged := Resolution{UndoMode: saga.UndoPinned, Undo: []byte("refund")}
-	require.NoError(t, b.ResolveManually(t.Context(), eventID(1), "pay", saga.Do, "invoice 7", charged, operatorKim))
+	require.NoError(t, b.Operator.ResolveManually(t.Context(), eventID(1), "pay", saga.Do, "invoice 7", charged, operatorKim))
 	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryConflict)
 	require.ErrorIs(t, b.acceptConflict(saga.Do), saga.ErrOtherSuccess)
-	require.NoError(t, b.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, operatorKim))
+	require.NoError(t, b.Operator.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, operatorKim))
 
-	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), operatorKim))
 	b.startCompensation()
 	refund := byKey(b.accept("psp-2"))
 	b.requireDelivery(refund, saga.OutcomeRejected, saga.DeliveryApplied)
-	require.NoError(t, b.ResolveManually(t.Context(), eventID(1), "pay", saga.Undo, "wire 7", Resolution{}, operatorKim))
+	require.NoError(t, b.Operator.ResolveManually(t.Context(), eventID(1), "pay", saga.Undo, "wire 7", Resolution{}, operatorKim))
 	b.requireDelivery(refund, saga.OutcomeRejected, saga.DeliveryDuplicate)
 	require.Empty(t, b.saga(1).Attention)
 	b.requireDelivery(refund, saga.OutcomeSucceeded, saga.DeliveryConflict)
@@ -176,7 +176,7 @@ func TestDismissConflict_MutesOnlyItsPayload(t *testing.T) {
 	for _, payload := range []string{"failed", "reversed"} {
 		b.reportFailure(byID("psp-1"), payload)
 		require.Contains(t, b.saga(1).Attention, "contradicts")
-		require.NoError(t, b.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, operatorKim))
+		require.NoError(t, b.Operator.DismissConflict(t.Context(), eventID(1), "pay", saga.Do, operatorKim))
 		b.reportFailure(byID("psp-1"), payload)
 		require.Empty(t, b.saga(1).Attention)
 	}

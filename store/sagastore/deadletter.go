@@ -13,6 +13,10 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+// DeadLetters keeps the records that cannot start a saga until an operator retries or dismisses them.
+// That includes the events that a recovery holds.
+type DeadLetters struct{ *core }
+
 // DeadLetter is a verbatim copy of a record that cannot be accepted as an event, for example because
 // its ID is unreadable or reused. A record yields one dead letter no matter how many consumers read
 // it.
@@ -146,8 +150,8 @@ func DecodeHeaders(column []byte) ([]kgo.RecordHeader, error) {
 var ErrDeadLetterClosed = errors.New("no such open dead letter")
 
 // CloseDeadLetter closes a dead letter. action is a human-readable resolution, such as "dismissed".
-func (s *Store) CloseDeadLetter(ctx context.Context, id int64, action string, by Action) error {
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error { return closeDeadLetter(ctx, tx, id, action, by) })
+func (dl *DeadLetters) CloseDeadLetter(ctx context.Context, id int64, action string, by Action) error {
+	return pgx.BeginFunc(ctx, dl.pool, func(tx pgx.Tx) error { return closeDeadLetter(ctx, tx, id, action, by) })
 }
 
 func closeDeadLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by Action) error {
@@ -170,23 +174,13 @@ func (c *catalog) asRedriven(e *Event) *Event {
 }
 
 // RedriveCancels reports whether Redrive would apply an event as a cancel.
-func (s *Store) RedriveCancels(e *Event) bool {
-	return s.catalog.kindOf(s.catalog.asRedriven(e)) == saga.Canceling
+func (dl *DeadLetters) RedriveCancels(e *Event) bool {
+	return dl.catalog.kindOf(dl.catalog.asRedriven(e)) == saga.Canceling
 }
 
 // LacksPayload reports whether an event cannot be redriven, because it needs a payload and has none.
-func (s *Store) LacksPayload(e *Event) bool { return s.catalog.lacksPayload(s.catalog.asRedriven(e)) }
-
-// DestinationsOf returns the destinations of a dead letter's event.
-func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) {
-	if err := s.refresh(ctx); err != nil {
-		return nil, err
-	}
-	var out []string
-	for _, d := range s.catalog.plan(s.catalog.asRedriven(e)) {
-		out = append(out, d.Dest)
-	}
-	return out, nil
+func (dl *DeadLetters) LacksPayload(e *Event) bool {
+	return dl.catalog.lacksPayload(dl.catalog.asRedriven(e))
 }
 
 // ErrPastRetention is returned for the redrive of an event that predates the retention horizon.
@@ -194,8 +188,8 @@ var ErrPastRetention = errors.New("the event is older than the retention period,
 	"since; settle it at the destinations, then dismiss it")
 
 // CheckRetention returns ErrPastRetention if Redrive would.
-func (s *Store) CheckRetention(ctx context.Context, e *Event) error {
-	return checkRetention(ctx, s.pool, e)
+func (dl *DeadLetters) CheckRetention(ctx context.Context, e *Event) error {
+	return checkRetention(ctx, dl.pool, e)
 }
 
 func checkRetention(ctx context.Context, db eventReader, e *Event) error {
@@ -223,8 +217,8 @@ type Redriven struct {
 // Offsets are unchanged; a consumer that reaches a record later treats it as a duplicate. An event that reuses an ID gets a
 // new one, and an unversioned event that fits nowhere else becomes its aggregate's latest. Redrive may return
 // ErrNotComparable, ErrPastRetention, ErrDeadLetterClosed or the error of CheckKey.
-func (s *Store) Redrive(ctx context.Context, by Action, letters ...Redriven) error {
-	if err := s.CheckKey(ctx); err != nil {
+func (dl *DeadLetters) Redrive(ctx context.Context, by Action, letters ...Redriven) error {
+	if err := dl.keys.CheckKey(ctx); err != nil {
 		return err
 	}
 	var events []*Event
@@ -237,7 +231,7 @@ func (s *Store) Redrive(ctx context.Context, by Action, letters ...Redriven) err
 			needs = append(needs, loadScope{key: e.Aggregate, saga: e.ID, from: wholeHistory})
 		}
 	}
-	return s.transactAndNotify(ctx, "redrive", needs, func(u *unitOfWork) error {
+	return dl.transactAndNotify(ctx, "redrive", needs, func(u *unitOfWork) error {
 		u.byOperator = true
 		b := &pgx.Batch{}
 		prior := queuePriorEvents(b, events, keys)
@@ -287,19 +281,21 @@ type Admission struct {
 }
 
 // PreviewRedrive reports how Redrive would treat an event. It may return ErrNotComparable.
-func (s *Store) PreviewRedrive(ctx context.Context, e *Event) (Admission, error) {
+func (dl *DeadLetters) PreviewRedrive(ctx context.Context, e *Event) (Admission, error) {
 	b := &pgx.Batch{}
 	prior := queuePriorEvents(b, []*Event{e}, nil)
-	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
+	if err := dl.pool.SendBatch(ctx, b).Close(); err != nil {
 		return Admission{}, fmt.Errorf("find events: %w", err)
 	}
-	_, a, err := s.readmit(ctx, s.pool, e, saga.At(e.CreatedAt), prior)
+	_, a, err := dl.readmit(ctx, dl.pool, e, saga.At(e.CreatedAt), prior)
 	return a, err
 }
 
 // readmit returns the event to apply for a dead letter or a held event, or nil if there is none. It adds a new event to prior.
-func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.Instant, prior priorEvents) (*Event, Admission, error) {
-	m, stored, err := s.match(ctx, db, prior.byID[e.ID], e)
+func (dl *DeadLetters) readmit(
+	ctx context.Context, db eventReader, e *Event, at saga.Instant, prior priorEvents,
+) (*Event, Admission, error) {
+	m, stored, err := dl.inbox.match(ctx, db, prior.byID[e.ID], e)
 	switch {
 	case err != nil:
 		return nil, Admission{}, err
@@ -329,7 +325,7 @@ func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, prior pr
 	if e.NoPayload != nil || len(u.store.catalog.plan(e)) == 0 {
 		return nil
 	}
-	e, _, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e), prior)
+	e, _, err := u.store.deadLetters.readmit(ctx, u.tx, e, u.createdAt(e), prior)
 	if e == nil {
 		return err
 	}
@@ -346,8 +342,8 @@ func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, prior pr
 }
 
 // CountDeadLetters counts the dead letters that were neither redriven nor dismissed.
-func (s *Store) CountDeadLetters(ctx context.Context) (n int64, err error) {
-	if err := s.pool.QueryRow(ctx, "SELECT count(*) FROM "+DeadLettersSQL+" WHERE resolution = ''").Scan(&n); err != nil {
+func (dl *DeadLetters) CountDeadLetters(ctx context.Context) (n int64, err error) {
+	if err := dl.pool.QueryRow(ctx, "SELECT count(*) FROM "+DeadLettersSQL+" WHERE resolution = ''").Scan(&n); err != nil {
 		return 0, fmt.Errorf("count dead letters: %w", err)
 	}
 	return n, nil

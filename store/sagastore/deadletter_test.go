@@ -19,9 +19,10 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 		Reason: "header id is missing", Key: []byte("1"), Value: []byte("avro"),
 		Headers: []kgo.RecordHeader{{Key: "a", Value: []byte("b")}, {Key: "a"}, {Key: "\xff", Value: []byte{}}},
 	}}
-	_, err := b.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{letter}}, Poll{Reader: reader("b"), Records: []Record{letter}})
+	records := []Record{letter}
+	_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("a"), Records: records}, Poll{Reader: reader("b"), Records: records})
 	require.NoError(t, err)
-	_, err = b.Ingest(t.Context(), Poll{Reader: Reader{Name: "ebb.compensator.order"}, Records: []Record{letter}})
+	_, err = b.Inbox.Ingest(t.Context(), Poll{Reader: Reader{Name: "ebb.compensator.order"}, Records: []Record{letter}})
 	require.NoError(t, err)
 	var id int64
 	var column []byte
@@ -34,21 +35,21 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 	e := event(1, "OrderCreated", "1", 1)
 	e.Body = nil // decoded by the consumers
 	by := Action{Who: "anna", Reason: "wrong header name"}
-	require.ErrorIs(t, b.Redrive(t.Context(), Action{}, Redriven{id, letter.Position, []*Event{e}}), ErrNoReason)
+	require.ErrorIs(t, b.DeadLetters.Redrive(t.Context(), Action{}, Redriven{id, letter.Position, []*Event{e}}), ErrNoReason)
 	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "an error rolls back the change")
-	require.NoError(t, b.Redrive(t.Context(), by, Redriven{id, letter.Position, []*Event{e}}))
-	require.ErrorIs(t, b.Redrive(t.Context(), by, Redriven{id, letter.Position, []*Event{e}}), ErrDeadLetterClosed)
-	require.ErrorIs(t, b.CloseDeadLetter(t.Context(), id, "dismissed", by), ErrDeadLetterClosed)
+	require.NoError(t, b.DeadLetters.Redrive(t.Context(), by, Redriven{id, letter.Position, []*Event{e}}))
+	require.ErrorIs(t, b.DeadLetters.Redrive(t.Context(), by, Redriven{id, letter.Position, []*Event{e}}), ErrDeadLetterClosed)
+	require.ErrorIs(t, b.DeadLetters.CloseDeadLetter(t.Context(), id, "dismissed", by), ErrDeadLetterClosed)
 	require.Len(t, b.actions(), 1)
 
 	e = event(1, "OrderCreated", "1", 1)
-	_, err = b.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{{Position: letter.Position, Event: e}}})
+	_, err = b.Inbox.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{{Position: letter.Position, Event: e}}})
 	require.NoError(t, err)
 	for _, name := range []string{"a", "b"} {
 		unread := b.unread(name)
 		require.Equal(t, []byte("avro"), unread.Payload)
 		unread.Body = e.Body
-		require.NoError(t, b.StoreDecoded(t.Context(), []UndecodedStep{unread}))
+		require.NoError(t, b.Inbox.StoreDecoded(t.Context(), []UndecodedStep{unread}))
 		require.Equal(t, e.Body, b.do(name, succeeded).EventBody)
 	}
 	require.Equal(t, "COMPLETED", b.saga(1).State)
@@ -60,7 +61,7 @@ func (b *testBundle) unread(dest string) UndecodedStep {
 	if _, err := b.pool.Exec(b.t.Context(), "UPDATE ebb.events SET payload = 'avro', body = NULL"); err != nil {
 		b.t.Fatal(err)
 	}
-	got, err := b.Claim(b.t.Context(), ClaimRequest{Destination: dest, Direction: saga.Do, Worker: "w1", Limit: 9,
+	got, err := b.Steps.Claim(b.t.Context(), ClaimRequest{Destination: dest, Direction: saga.Do, Worker: "w1", Limit: 9,
 		Lease: 1, Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 			b.t.Error("no body to render a request from")
 			return Prepared{}

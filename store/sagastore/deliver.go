@@ -74,7 +74,7 @@ type PayloadClassifier func(ctx context.Context, step OpenStep) (*AttemptResult,
 // The error is saga.ErrTooEarly if the result must be delivered again later, which includes an
 // unknown vendor ID. Other errors are ErrNoDestination, ErrErased, ErrOutOfScope,
 // ErrForeignPayload, those of classify and those declared above.
-func (s *Store) Deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
+func (s *Steps) Deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
 	out, err := s.deliver(ctx, c, classify)
 	if err != nil {
 		return Delivered{}, cmp.Or(s.auditRefusal(ctx, c, out.Saga, err), err)
@@ -83,8 +83,8 @@ func (s *Store) Deliver(ctx context.Context, c Callback, classify PayloadClassif
 }
 
 // deliver returns the saga, if it was found, even with an error.
-func (s *Store) deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
-	versions, err := s.Versions(ctx)
+func (s *Steps) deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
+	versions, err := s.registry.Versions(ctx)
 	if err != nil {
 		return Delivered{}, err
 	}
@@ -235,7 +235,7 @@ type deliveryTarget struct {
 // request only from a new version of its destination or from an operator.
 const maxKeyedRequests = 100
 
-func (s *Store) findDeliveryTarget(ctx context.Context, c Callback, latest map[string]*Version) (deliveryTarget, error) {
+func (s *Steps) findDeliveryTarget(ctx context.Context, c Callback, latest map[string]*Version) (deliveryTarget, error) {
 	names, err := c.requireDestinations(latest)
 	if err != nil {
 		return deliveryTarget{}, err
@@ -258,7 +258,7 @@ func (s *Store) findDeliveryTarget(ctx context.Context, c Callback, latest map[s
 	return found[0], nil
 }
 
-func (s *Store) findByVendorID(ctx context.Context, c Callback, names []string) ([]deliveryTarget, error) {
+func (s *Steps) findByVendorID(ctx context.Context, c Callback, names []string) ([]deliveryTarget, error) {
 	// CollectRows returns the error. The join skips calls that outlive their purged saga.
 	rows, _ := s.pool.Query(ctx, `SELECT DISTINCT saga_id, destination FROM ebb.calls JOIN ebb.steps USING (saga_id, destination, direction)
 WHERE vendor_id = $1 AND NOT delivered AND destination = ANY ($2) AND direction = $3 LIMIT 2`, c.VendorID, names, c.Dir.String())
@@ -269,8 +269,8 @@ WHERE vendor_id = $1 AND NOT delivered AND destination = ANY ($2) AND direction 
 }
 
 // findByKey tries each name and request number, because the saga ID follows from them and the key.
-func (s *Store) findByKey(ctx context.Context, c Callback, names []string) ([]deliveryTarget, error) {
-	secret, err := s.KeySecret(ctx)
+func (s *Steps) findByKey(ctx context.Context, c Callback, names []string) ([]deliveryTarget, error) {
+	secret, err := s.keys.KeySecret(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -301,7 +301,7 @@ const ofStep = "saga_id = $1 AND destination = $2 AND direction = $3"
 
 // withAcceptedResponse points Stored at the response that returned the vendor ID, or else at the
 // latest pending one. Rules that read it then classify a redelivery as they did the first delivery.
-func (s *Store) withAcceptedResponse(ctx context.Context, step OpenStep, vendorID string) (OpenStep, error) {
+func (s *Steps) withAcceptedResponse(ctx context.Context, step OpenStep, vendorID string) (OpenStep, error) {
 	var epoch *int64
 	err := s.pool.QueryRow(ctx, `SELECT coalesce(min(epoch) FILTER (WHERE vendor_id = $4), nullif($5::bigint, 0),
 	min(epoch) FILTER (WHERE outcome = 'PENDING' AND epoch >= (SELECT sent_epoch FROM ebb.steps WHERE `+ofStep+`)))
@@ -380,7 +380,7 @@ func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *sa
 	}
 	h.Succeeded = h.Succeeded && !row.Failed
 	for i, stored := range row.Payloads { // the database cannot compare them, because their ciphertexts differ
-		payload, err := u.store.DecryptBody(stored, d.saga)
+		payload, err := u.store.keys.DecryptBody(stored, d.saga)
 		if err != nil {
 			return h, err
 		}

@@ -103,7 +103,7 @@ func refusalIn(err error) error {
 
 // auditRefusal records a delivery that Deliver refused with cause. It ignores other errors. The
 // entry has only the kind of refusal, because the details may quote the payload.
-func (s *Store) auditRefusal(ctx context.Context, c Callback, id saga.ID, cause error) error {
+func (s *Steps) auditRefusal(ctx context.Context, c Callback, id saga.ID, cause error) error {
 	if refusal := refusalIn(cause); refusal != nil {
 		return c.audit(ctx, s.pool, id, "refused: "+refusal.Error())
 	}

@@ -32,7 +32,7 @@ type Polled struct {
 // polled even then. hasCallback reports whether a version's responses can have a vendor ID.
 //
 // Other errors are ErrNoDestination, ErrOutOfScope and saga.ErrNoPoll.
-func (s *Store) PollNow(ctx context.Context, c Callback, hasCallback func(*Version) bool) (Polled, error) {
+func (s *Steps) PollNow(ctx context.Context, c Callback, hasCallback func(*Version) bool) (Polled, error) {
 	c.Dir = 0
 	out, err := s.pollNow(ctx, c, hasCallback)
 	if err != nil {
@@ -42,8 +42,8 @@ func (s *Store) PollNow(ctx context.Context, c Callback, hasCallback func(*Versi
 }
 
 // pollNow returns a saga, if one was found, even with an error.
-func (s *Store) pollNow(ctx context.Context, c Callback, hasCallback func(*Version) bool) (Polled, error) {
-	versions, err := s.Versions(ctx)
+func (s *Steps) pollNow(ctx context.Context, c Callback, hasCallback func(*Version) bool) (Polled, error) {
+	versions, err := s.registry.Versions(ctx)
 	if err != nil {
 		return Polled{}, err
 	}

@@ -34,7 +34,7 @@ func (b *testBundle) accept(vendorID string) Claimed {
 
 func (b *testBundle) recordPending(c Claimed, vendorID string) {
 	b.t.Helper()
-	errs, err := b.Record(b.t.Context(), []AttemptResult{{
+	errs, err := b.Steps.Record(b.t.Context(), []AttemptResult{{
 		Claimed: c, Result: saga.Result{Outcome: saga.OutcomePending, Callback: true}, VendorID: vendorID,
 		Exchange: Exchange{Sent: true, Status: 202, Header: []byte("header"), Body: []byte("accepted")},
 	}})
@@ -56,7 +56,7 @@ func byKey(c Claimed) Callback {
 }
 
 func (b *testBundle) deliver(c Callback, outcome saga.Outcome) (Delivered, error) {
-	return b.Deliver(b.t.Context(), c, func(context.Context, OpenStep) (*AttemptResult, error) {
+	return b.Steps.Deliver(b.t.Context(), c, func(context.Context, OpenStep) (*AttemptResult, error) {
 		return &AttemptResult{
 			Result: saga.Result{Outcome: outcome, UndoMode: saga.UndoPinned}, Undo: []byte("refund"),
 			Exchange: Exchange{Status: 200, Body: []byte("payload " + outcome.String())},
@@ -104,7 +104,7 @@ func TestDeliver_AppliesResultOnce(t *testing.T) {
 	require.Equal(t, before, b.writes())
 	require.Equal(t, []string{"SagaPending", "StepSucceeded", "SagaCompleted"}, b.published())
 
-	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), operatorKim))
 	b.startCompensation()
 	undo := b.accept("psp-1") // the directions have separate IDs
 	require.Equal(t, "refund", string(undo.Content))
@@ -129,8 +129,8 @@ func TestDeliver_ClassifiesRedeliveryWithAcceptedResponse(t *testing.T) {
 	c := b.pendingOrder(1, "psp-1")
 	b.requireDelivery(byKey(c), saga.OutcomeSucceeded, saga.DeliveryApplied)
 	for _, callback := range []Callback{byKey(c), byID("psp-1")} {
-		_, err := b.Deliver(t.Context(), callback, func(ctx context.Context, step OpenStep) (*AttemptResult, error) {
-			x, err := b.StoredResponse(ctx, step.Claimed)
+		_, err := b.Steps.Deliver(t.Context(), callback, func(ctx context.Context, step OpenStep) (*AttemptResult, error) {
+			x, err := b.Steps.StoredResponse(ctx, step.Claimed)
 			require.Equal(t, "accepted", string(x.Body))
 			return &AttemptResult{Result: succeeded}, err
 		})
@@ -172,7 +172,7 @@ func TestDeliver_ChecksPayloadOfRequestWithoutID(t *testing.T) {
 	second := b.pendingOrder(2, "")
 	third := b.pendingOrder(3, "")
 	deliver := func(to Claimed, payloadID string) error {
-		_, err := b.Deliver(t.Context(), byKey(to), func(context.Context, OpenStep) (*AttemptResult, error) {
+		_, err := b.Steps.Deliver(t.Context(), byKey(to), func(context.Context, OpenStep) (*AttemptResult, error) {
 			return &AttemptResult{Result: succeeded, Undo: []byte("refund"), VendorID: payloadID}, nil
 		})
 		return err
@@ -206,7 +206,7 @@ func TestDeliver_ConflictAlertsAndOverwritesNothing(t *testing.T) {
 	t.Parallel()
 	b := setup(t, pay())
 	c := b.pendingOrder(1, "psp-1")
-	require.ErrorIs(t, b.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim), saga.ErrNoConflict)
+	require.ErrorIs(t, b.Operator.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim), saga.ErrNoConflict)
 	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
 	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
@@ -219,7 +219,7 @@ func TestDeliver_ConflictAlertsAndOverwritesNothing(t *testing.T) {
 	}
 	require.Zero(t, purge())
 
-	require.NoError(t, b.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim))
+	require.NoError(t, b.Operator.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim))
 	before := b.writes()
 	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
 	require.Equal(t, before, b.writes())
@@ -237,7 +237,7 @@ func TestDeliver_StaleResultNeverFinishesCurrentRequest(t *testing.T) {
 			b := setup(t, pay())
 			first := b.pendingOrder(1, "psp-1")
 			stale := byID("psp-1")
-			require.NoError(t, b.ResolveNotHappened(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
+			require.NoError(t, b.Operator.ResolveNotHappened(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
 			if fileChanges {
 				corrected := pay()
 				corrected.Hash = "corrected"
@@ -255,7 +255,7 @@ func TestDeliver_StaleResultNeverFinishesCurrentRequest(t *testing.T) {
 
 			b.requireDelivery(byID("psp-2"), saga.OutcomeSucceeded, saga.DeliveryApplied)
 			require.Contains(t, b.saga(1).Attention, "a second request is now also reported as succeeded")
-			require.NoError(t, b.DismissConflict(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
+			require.NoError(t, b.Operator.DismissConflict(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
 			b.requireDelivery(stale, saga.OutcomeSucceeded, saga.DeliveryConflict)
 			require.Empty(t, b.saga(1).Attention)
 			b.requireDelivery(byID("psp-2"), saga.OutcomeRejected, saga.DeliveryConflict)
@@ -273,7 +273,7 @@ func TestDeliver_SuccessUndoneByRedoIsDuplicate(t *testing.T) {
 	corrected.Hash = "corrected"
 	_, err := b.replace(t.Context(), []Destination{corrected})
 	require.NoError(t, err)
-	require.NoError(t, b.RedoAll(t.Context(), []SelectedStep{{first.Saga, "pay", saga.Do, first.Epoch}}, 1, operatorKim,
+	require.NoError(t, b.Operator.RedoAll(t.Context(), []SelectedStep{{first.Saga, "pay", saga.Do, first.Epoch}}, 1, operatorKim,
 		func(_ context.Context, _ pgx.Tx, results []Released) error { return results[0].Err }))
 	b.do("pay", succeeded) // the undo
 	b.requireDelivery(byKey(first), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
@@ -299,7 +299,7 @@ func TestDeliver_ResultOfRejectedRequestDoesNotFinishRetry(t *testing.T) {
 			first := b.pendingOrder(1, "psp-1")
 			if dir == saga.Undo {
 				b.requireDelivery(byKey(first), saga.OutcomeSucceeded, saga.DeliveryApplied)
-				require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
+				require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), operatorKim))
 				b.startCompensation()
 				first = b.accept("psp-1")
 			}
@@ -351,7 +351,7 @@ func (b *testBundle) restoreCheckpoints(from *testBundle) {
 	for i, value := range from.texts("SELECT convert_from(payload, 'UTF8') FROM ebb.outbox WHERE type = 'SagaCheckpoint' ORDER BY id") {
 		e, err := ParseEntry(eventID(i), string(SagaCheckpoint), []byte(value))
 		require.NoError(b.t, err)
-		require.NoError(b.t, b.RestoreEntry(b.t.Context(), e))
+		require.NoError(b.t, b.Restorer.RestoreEntry(b.t.Context(), e))
 	}
 }
 
@@ -360,7 +360,7 @@ func (b *testBundle) restored(d Destination) *testBundle {
 	b.t.Helper()
 	r := setup(b.t, d)
 	r.restoreCheckpoints(b)
-	_, err := r.Restore(b.t.Context(), Loss{From: time.Now().Add(-time.Hour), Until: time.Now().Add(time.Hour)},
+	_, err := r.Restorer.Restore(b.t.Context(), Loss{From: time.Now().Add(-time.Hour), Until: time.Now().Add(time.Hour)},
 		[]*Lost{{Aggregate: Key{"order", "1"}}})
 	require.NoError(b.t, err)
 	return r
@@ -375,9 +375,9 @@ func TestDeliver_PendingStepAndConflictSurviveRestore(t *testing.T) {
 
 	b = b.restored(d)
 	require.Empty(t, b.claim("pay"), "a pending request is not resent")
-	open, err := b.OpenStep(t.Context(), eventID(1), "pay", saga.Do)
+	open, err := b.Steps.OpenStep(t.Context(), eventID(1), "pay", saga.Do)
 	require.NoError(t, err)
-	response, err := b.StoredResponse(t.Context(), open.Claimed)
+	response, err := b.Steps.StoredResponse(t.Context(), open.Claimed)
 	require.NoError(t, err)
 	require.Equal(t, Exchange{Status: 202, Header: []byte("header"), Body: []byte("accepted")}, response)
 	b.requireDeliveryError(byID("psp-1"), saga.OutcomeRejected, ErrUnverifiable)

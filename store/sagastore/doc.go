@@ -3,6 +3,25 @@
 //
 // Numbers such as G2 refer to the guarantees in docs/guarantees.md.
 //
+// # Parts
+//
+// A [Store] has one part for each subject. The name of a file begins with that of its part.
+//
+//   - [Registry] has the versions of sources and destinations.
+//   - [Inbox] turns records into sagas, and stores the consumers' offsets.
+//   - [Steps] claims steps and records their results.
+//   - [Workers] tracks and wakes the processes that make calls.
+//   - [Compensations] starts compensations, and releases compensation holds.
+//   - [Operator] resolves, retries, cancels, replays and pauses.
+//   - [DeadLetters] has the records that started no saga, including the events that a recovery holds.
+//   - [Outcomes] serves the outcomes that services receive.
+//   - [Views] reads sagas and backlogs.
+//   - [Restorer] rebuilds lost data.
+//   - [Keys] encrypts stored data.
+//
+// [Purger] deletes expired data, and needs no Store. The files named core have what the parts share. Start with
+// core_unit_of_work.go, which runs every transition.
+//
 // # Model
 //
 // An aggregate's transition is a single transaction with three phases and two or three round trips:
@@ -20,19 +39,19 @@
 //
 // # Transitions
 //
-//   - Ingest (consumer) stores a record's saga and offset and moves the destination's step to
+//   - [Inbox.Ingest] (consumer) stores a record's saga and offset and moves the destination's step to
 //     WAITING or READY (G2).
-//   - Claim (consumer, compensator) moves a READY or RESOLVING step to CALLING with its stored
+//   - [Steps.Claim] (consumer, compensator) moves a READY or RESOLVING step to CALLING with its stored
 //     request (G3, G4).
-//   - Record (consumer, compensator) stores the call and undo request, and moves the step to a
+//   - [Steps.Record] (consumer, compensator) stores the call and undo request, and moves the step to a
 //     terminal state or schedules a retry (G5, G6). On shutdown, it returns the step to READY
 //     without counting the attempt (G10). RecordAndClaimNext also claims unblocked steps in the
 //     same transaction.
-//   - Expire (consumer, compensator) marks a step whose lease has expired as in doubt (G3).
+//   - [Steps.Expire] (consumer, compensator) marks a step whose lease has expired as in doubt (G3).
 //   - Cancel (compensator) stores a cancel marker for a cancel event and moves the affected sagas
 //     to FAILING.
 //   - Begin (compensator) moves a saga to COMPENSATING on CompensationRequested.
-//   - Sweep (compensator) handles late messages, deadlines and in-doubt steps at paused
+//   - [Compensations.Sweep] (compensator) handles late messages, deadlines and in-doubt steps at paused
 //     destinations.
 //   - RetryAll, ResolveHappened, ResolveManually, ResolveNotHappened, Skip and CompensateSaga
 //     (operators) resume or resolve a stuck step, or compensate a saga.

@@ -13,6 +13,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+// Keys encrypts and decrypts stored data, and holds the secret from which idempotency keys are derived.
+type Keys struct{ *core }
+
 // encryptEvent encrypts event data for storage. It returns data unchanged if the keyring is empty.
 func encryptEvent(keys keyring.Keyring, data []byte, event saga.ID) []byte {
 	if data == nil {
@@ -27,11 +30,11 @@ func encryptEvent(keys keyring.Keyring, data []byte, event saga.ID) []byte {
 
 // decryptEvent returns the plaintext of stored event data. It returns a *keyring.KeyError if the
 // key is missing.
-func (s *Store) decryptEvent(data []byte, isEncrypted bool, event saga.ID) ([]byte, error) {
+func (k *Keys) decryptEvent(data []byte, isEncrypted bool, event saga.ID) ([]byte, error) {
 	if !isEncrypted || data == nil {
 		return data, nil
 	}
-	plain, err := s.cfg.Keyring.Decrypt(string(data), event.String())
+	plain, err := k.cfg.Keyring.Decrypt(string(data), event.String())
 	if err != nil {
 		return nil, fmt.Errorf("decrypt stored event: %w", err)
 	}
@@ -40,8 +43,8 @@ func (s *Store) decryptEvent(data []byte, isEncrypted bool, event saga.ID) ([]by
 
 // DecryptEvent returns the plaintext of an encrypted ebb.events.body. It returns a *keyring.KeyError if the
 // key is missing.
-func (s *Store) DecryptEvent(body []byte, event saga.ID) ([]byte, error) {
-	return s.decryptEvent(body, true, event)
+func (k *Keys) DecryptEvent(body []byte, event saga.ID) ([]byte, error) {
+	return k.decryptEvent(body, true, event)
 }
 
 // DecryptionFailure returns the result of an attempt that was not sent, because its data could not be decrypted.
@@ -54,17 +57,17 @@ func DecryptionFailure(err error) saga.Result {
 }
 
 // EncryptsData reports whether new events, requests and responses are stored encrypted.
-func (s *Store) EncryptsData() bool { return !s.cfg.Keyring.IsZero() }
+func (k *Keys) EncryptsData() bool { return !k.cfg.Keyring.IsZero() }
 
 // CheckKey returns an error that wraps a *keyring.KeyError if this process lacks the key of the newest stored event.
 //
 // A command calls it before it stores events. It may run in a shell without the services' keys, and would then store
 // them unencrypted, or with a key that the services lack.
-func (s *Store) CheckKey(ctx context.Context) error {
+func (k *Keys) CheckKey(ctx context.Context) error {
 	var id [16]byte
 	var body []byte
 	var isEncrypted bool
-	err := s.pool.QueryRow(ctx, "SELECT id, body, encrypted FROM ebb.events WHERE body IS NOT NULL ORDER BY created_at DESC, id DESC LIMIT 1").
+	err := k.pool.QueryRow(ctx, "SELECT id, body, encrypted FROM ebb.events WHERE body IS NOT NULL ORDER BY created_at DESC, id DESC LIMIT 1").
 		Scan(&id, &body, &isEncrypted)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil
@@ -72,7 +75,7 @@ func (s *Store) CheckKey(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the newest event: %w", err)
 	}
-	_, err = s.decryptEvent(body, isEncrypted, saga.ID(id))
+	_, err = k.decryptEvent(body, isEncrypted, saga.ID(id))
 	if missing, ok := errors.AsType[*keyring.KeyError](err); ok {
 		return fmt.Errorf("cannot store events, because the newest one is %w. "+
 			"If the services no longer use it, try again once they have stored a new event", missing)
@@ -106,12 +109,12 @@ func (u *unitOfWork) encryptBody(body []byte, id saga.ID) []byte {
 	if len(body) == 0 || u.rows.restored && bytes.HasPrefix(body, []byte(bodyMarker)) { // see DecryptStep
 		return body
 	}
-	return u.store.EncryptBody(body, id)
+	return u.store.keys.EncryptBody(body, id)
 }
 
 // EncryptBody is the inverse of DecryptBody.
-func (s *Store) EncryptBody(body []byte, id saga.ID) []byte {
-	sealed, err := s.cfg.Keyring.Seal(body, bodyRow(id))
+func (k *Keys) EncryptBody(body []byte, id saga.ID) []byte {
+	sealed, err := k.cfg.Keyring.Seal(body, bodyRow(id))
 	switch {
 	case err == nil:
 		return slices.Concat([]byte(bodyMarker), sealed)
@@ -123,7 +126,7 @@ func (s *Store) EncryptBody(body []byte, id saga.ID) []byte {
 
 // DecryptBody returns the plaintext of a saga's stored request, response header or response body, which need not be
 // encrypted. It returns a *keyring.KeyError if the key is missing.
-func (s *Store) DecryptBody(stored []byte, id saga.ID) ([]byte, error) {
+func (k *Keys) DecryptBody(stored []byte, id saga.ID) ([]byte, error) {
 	if body, isEscaped := bytes.CutPrefix(stored, []byte(escapeMarker)); isEscaped {
 		return body, nil
 	}
@@ -131,7 +134,7 @@ func (s *Store) DecryptBody(stored []byte, id saga.ID) ([]byte, error) {
 	if !isEncrypted {
 		return stored, nil
 	}
-	body, err := s.cfg.Keyring.Open(sealed, bodyRow(id))
+	body, err := k.cfg.Keyring.Open(sealed, bodyRow(id))
 	if err != nil {
 		return nil, fmt.Errorf("decrypt stored request or response: %w", err)
 	}
@@ -139,21 +142,21 @@ func (s *Store) DecryptBody(stored []byte, id saga.ID) ([]byte, error) {
 }
 
 // decryptExchange returns x with its header and body decrypted.
-func (s *Store) decryptExchange(x Exchange, id saga.ID) (Exchange, error) {
+func (k *Keys) decryptExchange(x Exchange, id saga.ID) (Exchange, error) {
 	var err error
-	x.Header, err = s.DecryptBody(x.Header, id)
+	x.Header, err = k.DecryptBody(x.Header, id)
 	if err != nil {
 		return Exchange{}, err
 	}
-	x.Body, err = s.DecryptBody(x.Body, id)
+	x.Body, err = k.DecryptBody(x.Body, id)
 	return x, err
 }
 
 // DecryptStep returns p with the bodies of its step event decrypted. A key that is lost for good must not cost a result,
 // so a body that cannot be decrypted stays as it is, and Restore stores it unchanged.
-func (s *Store) DecryptStep(p LostStep) LostStep {
+func (k *Keys) DecryptStep(p LostStep) LostStep {
 	decrypt := func(stored []byte) []byte {
-		body, err := s.DecryptBody(stored, p.Saga)
+		body, err := k.DecryptBody(stored, p.Saga)
 		if err != nil {
 			return stored
 		}
@@ -165,4 +168,14 @@ func (s *Store) DecryptStep(p LostStep) LostStep {
 		p.Response = &Response{Status: p.Response.Status, Body: decrypt(p.Response.Body)}
 	}
 	return p
+}
+
+// StoredForms calls the function StoredForms with the store's database and keyring.
+func (k *Keys) StoredForms(ctx context.Context, id string) ([]string, error) {
+	return StoredForms(ctx, k.pool, k.cfg.Keyring, id)
+}
+
+// IsStoredForm reports whether a value of ebb.events.customer or ebb.events.search stands for id.
+func (k *Keys) IsStoredForm(stored, id string) bool {
+	return slices.Contains(storedForms(k.cfg.Keyring, id), stored)
 }

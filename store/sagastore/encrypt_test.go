@@ -28,7 +28,7 @@ func TestStore_EncryptsEvents(t *testing.T) {
 	waiting := b.saga(1).Steps[0]
 	require.Equal(t, "READY", waiting.State)
 	require.Contains(t, waiting.Reason, "not in EBB_ENCRYPTION_KEY")
-	_, err := b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
+	_, err := b.Steps.OpenStep(t.Context(), eventID(1), "a", saga.Do)
 	require.ErrorContains(t, err, "not in EBB_ENCRYPTION_KEY")
 
 	b.cfg.Keyring = keys
@@ -62,25 +62,25 @@ func TestStore_EncryptsBodiesAcrossRotation(t *testing.T) {
 		UNION ALL SELECT type FROM ebb.outbox WHERE position(convert_to(encode('payload ', 'hex'), 'UTF8') in payload) > 0`))
 
 	b.cfg.Keyring = testKeys(t, "b", "a")
-	require.NoError(t, b.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim))
+	require.NoError(t, b.Operator.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim))
 	before := b.writes()
 	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
 	require.Equal(t, before, b.writes(), "a redelivered payload is recognized")
-	step, _, err := b.FindSucceededCall(t.Context(), "pay", saga.Do, time.Hour)
+	step, _, err := b.Steps.FindSucceededCall(t.Context(), "pay", saga.Do, time.Hour)
 	require.NoError(t, err)
 	require.Equal(t, "payload SUCCEEDED", string(step.Response))
 
 	b.cfg.Keyring = testKeys(t, "b")
-	_, _, err = b.FindSucceededCall(t.Context(), "pay", saga.Do, time.Hour)
+	_, _, err = b.Steps.FindSucceededCall(t.Context(), "pay", saga.Do, time.Hour)
 	require.ErrorAs(t, err, new(*keyring.KeyError))
 }
 
 func TestEncryptBody_RoundTrips(t *testing.T) {
 	t.Parallel()
 	for _, keys := range []keyring.Keyring{{}, testKeys(t, "a")} {
-		u := &unitOfWork{store: &Store{cfg: Config{Keyring: keys}}, rows: &rows{}}
+		u := &unitOfWork{store: newCore(Config{Keyring: keys}), rows: &rows{}}
 		for _, body := range []string{"", "{}", bodyMarker + "0badc0de:forged", escapeMarker + "x"} {
-			got, err := u.store.DecryptBody(u.encryptBody([]byte(body), eventID(1)), eventID(1))
+			got, err := u.store.keys.DecryptBody(u.encryptBody([]byte(body), eventID(1)), eventID(1))
 			require.NoError(t, err)
 			require.Equal(t, body, string(got))
 		}
@@ -89,13 +89,13 @@ func TestEncryptBody_RoundTrips(t *testing.T) {
 
 func TestDecryptStep_RestoresBodiesWithOrWithoutKey(t *testing.T) {
 	t.Parallel()
-	writer := &unitOfWork{store: &Store{cfg: Config{Keyring: testKeys(t, "a")}}, rows: &rows{}}
+	writer := &unitOfWork{store: newCore(Config{Keyring: testKeys(t, "a")}), rows: &rows{}}
 	published := LostStep{PublishedStep: saga.PublishedStep{Saga: eventID(1)}, Undo: writer.encryptBody([]byte("refund"), eventID(1))}
 	for _, keys := range []keyring.Keyring{{}, testKeys(t, "a"), testKeys(t, "b")} {
-		recovery := &unitOfWork{store: &Store{cfg: Config{Keyring: keys}}, rows: &rows{restored: true}}
-		stored := recovery.encryptBody(recovery.store.DecryptStep(published).Undo, eventID(1))
+		recovery := &unitOfWork{store: newCore(Config{Keyring: keys}), rows: &rows{restored: true}}
+		stored := recovery.encryptBody(recovery.store.keys.DecryptStep(published).Undo, eventID(1))
 		require.NotContains(t, string(stored), "refund")
-		got, err := writer.store.DecryptBody(stored, eventID(1))
+		got, err := writer.store.keys.DecryptBody(stored, eventID(1))
 		require.NoError(t, err)
 		require.Equal(t, "refund", string(got))
 	}
@@ -106,7 +106,7 @@ func TestCheckpoint_KeepsEncryptedResponseAtLimit(t *testing.T) {
 	b := setup(t, pay())
 	c := b.pendingOrder(1, "psp-1")
 	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
-	writer := &unitOfWork{store: &Store{cfg: Config{Keyring: testKeys(t, "a")}}, rows: &rows{}}
+	writer := &unitOfWork{store: newCore(Config{Keyring: testKeys(t, "a")}), rows: &rows{}}
 	stored := writer.encryptBody(make([]byte, maxEventBody), c.Saga)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.calls SET response_body = $1 WHERE settled", stored)
 	require.NoError(t, err)
@@ -120,20 +120,20 @@ func TestStore_CommandsRequireKeyOfNewestEvent(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	ctx := t.Context()
-	require.NoError(t, b.CheckKey(ctx), "no event is stored")
+	require.NoError(t, b.Keys.CheckKey(ctx), "no event is stored")
 	b.cfg.Keyring = testKeys(t, "a")
 	b.read("a", event(1, "OrderCreated", "first", 1))
 
 	for _, keys := range []keyring.Keyring{{}, testKeys(t, "b")} {
 		b.cfg.Keyring = keys
-		require.ErrorAs(t, b.StoreEvents(ctx, []*Event{{}}), new(*keyring.KeyError))
-		require.ErrorAs(t, b.Redrive(ctx, operatorKim, Redriven{}), new(*keyring.KeyError))
-		require.ErrorAs(t, b.DecideHeld(ctx, HeldDecision{Release: []HeldID{{}}}, operatorKim), new(*keyring.KeyError))
+		require.ErrorAs(t, b.Inbox.StoreEvents(ctx, []*Event{{}}), new(*keyring.KeyError))
+		require.ErrorAs(t, b.DeadLetters.Redrive(ctx, operatorKim, Redriven{}), new(*keyring.KeyError))
+		require.ErrorAs(t, b.DeadLetters.DecideHeld(ctx, HeldDecision{Release: []HeldID{{}}}, operatorKim), new(*keyring.KeyError))
 	}
 	b.cfg.Keyring = testKeys(t, "b", "a")
-	require.NoError(t, b.CheckKey(ctx), "the key was rotated")
+	require.NoError(t, b.Keys.CheckKey(ctx), "the key was rotated")
 
 	b.cfg.Keyring = keyring.Keyring{}
 	b.read("a", event(2, "OrderCreated", "second", 1))
-	require.NoError(t, b.CheckKey(ctx), "the services have turned encryption off")
+	require.NoError(t, b.Keys.CheckKey(ctx), "the services have turned encryption off")
 }

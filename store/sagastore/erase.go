@@ -67,29 +67,6 @@ func QueueErasureAudit(b *pgx.Batch, e Erasure, by Action) {
 // ErasedDeadLetter is the resolution of a dead letter whose content was erased.
 const ErasedDeadLetter = "erased"
 
-// restoreErasure repeats an erasure after a database restore. It does not check that the sagas have finished,
-// because their restored state may be stale. It is idempotent. No service may be running.
-func (s *Store) restoreErasure(ctx context.Context, entry Entry) error {
-	var e Erasure
-	if entry.Data == nil || json.Unmarshal(*entry.Data, &e) != nil {
-		return &UnrestorableError{"the entry is incomplete; run ebb admin erase again"}
-	}
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		var customer string
-		err := tx.QueryRow(ctx, "SELECT coalesce(min(customer), '') FROM ebb.events WHERE id = ANY ($1) AND NOT encrypted", e.Events).
-			Scan(&customer)
-		if err != nil {
-			return err
-		}
-		b := &pgx.Batch{}
-		if customer != "" {
-			QueueEraseMentions(b, customer)
-		}
-		QueueErase(b, e)
-		return tx.SendBatch(ctx, b).Close()
-	})
-}
-
 // QueueEraseDeadLetters queues the removal of the dead letters' content, which also closes them.
 // The remaining digest keeps a redelivered record from being stored again.
 func QueueEraseDeadLetters(b *pgx.Batch, ids []int64) {

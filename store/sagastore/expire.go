@@ -31,7 +31,7 @@ var errDatabaseStalled = fmt.Errorf("expire leases: database stalled: %w", conte
 // still hold responses that they could not record. A frozen server is indistinguishable from a slow
 // one, so if the database does not respond within the given duration, Expire revokes no further
 // claims and returns a retryable error.
-func (s *Store) Expire(ctx context.Context, destination string, dir saga.Direction, limit int, within time.Duration) ([]Claimed, error) {
+func (s *Steps) Expire(ctx context.Context, destination string, dir saga.Direction, limit int, within time.Duration) ([]Claimed, error) {
 	found, err := s.expired(ctx, destination, dir, limit, within)
 	if err != nil {
 		return nil, fmt.Errorf("expire leases: %w", err)
@@ -60,7 +60,7 @@ func (s *Store) Expire(ctx context.Context, destination string, dir saga.Directi
 	return out, err
 }
 
-func (s *Store) expired(ctx context.Context, destination string, dir saga.Direction, limit int, within time.Duration) ([]expired, error) {
+func (s *Steps) expired(ctx context.Context, destination string, dir saga.Direction, limit int, within time.Duration) ([]expired, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	rows, _ := s.pool.Query(ctx, expiredSQL, destination, dir.String(), limit) // CollectRows returns the error

@@ -26,17 +26,17 @@ type facts struct {
 }
 
 // factsOf returns the facts in the body of a create event, in their stored form.
-func (s *Store) factsOf(aggregate string, body []byte) (f facts) {
-	found := s.catalog.sourceSet().Get(aggregate).Facts(body)
+func (in *Inbox) factsOf(aggregate string, body []byte) (f facts) {
+	found := in.catalog.sourceSet().Get(aggregate).Facts(body)
 	if found.Amount != "" {
 		_ = f.amount.Scan(found.Amount) // a valid decimal
 	}
 	f.currency = pgtype.Text{String: found.Currency, Valid: found.Currency != ""}
 	if found.Customer != "" {
-		f.customer = pgtype.Text{String: storedForms(s.cfg.Keyring, found.Customer)[0], Valid: true}
+		f.customer = pgtype.Text{String: storedForms(in.cfg.Keyring, found.Customer)[0], Valid: true}
 	}
 	for _, id := range found.Search {
-		f.search = append(f.search, storedForms(s.cfg.Keyring, id)[0])
+		f.search = append(f.search, storedForms(in.cfg.Keyring, id)[0])
 	}
 	return f
 }
@@ -46,7 +46,7 @@ func (u *unitOfWork) writeFacts(w *table, e *Event) {
 	var f facts
 	isCreate := u.store.catalog.kindOf(e) == saga.Create
 	if isCreate {
-		f = u.store.factsOf(e.Aggregate.Type, e.Body)
+		f = u.store.inbox.factsOf(e.Aggregate.Type, e.Body)
 	}
 	w.bool(isCreate)
 	w.numeric(f.amount)
@@ -88,14 +88,4 @@ func StoredForms(ctx context.Context, db pgsession.Database, keys keyring.Keyrin
 		}
 		after = hashPrefix + key + ";"
 	}
-}
-
-// StoredForms calls the function StoredForms with the store's database and keyring.
-func (s *Store) StoredForms(ctx context.Context, id string) ([]string, error) {
-	return StoredForms(ctx, s.pool, s.cfg.Keyring, id)
-}
-
-// IsStoredForm reports whether a value of ebb.events.customer or ebb.events.search stands for id.
-func (s *Store) IsStoredForm(stored, id string) bool {
-	return slices.Contains(storedForms(s.cfg.Keyring, id), stored)
 }

@@ -17,7 +17,7 @@ func setupBookings(t *testing.T) *testBundle {
 	spec, err := sources.Parse("bookings.yaml", []byte(`{aggregate: booking, topic: bookings, created_by: placed,
 amount: $.price.cents, amount_unit: minor, currency: $.price.in, customer: $.guest, search: [$.ref, $.room]}`))
 	require.NoError(t, err)
-	_, err = b.RegisterSource(t.Context(), spec)
+	_, err = b.Registry.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)
 	pay := dest("pay").on("placed", "moved")
 	pay.Aggregate = "booking"
@@ -41,7 +41,7 @@ func TestFacts_StoredForCreateEvents(t *testing.T) {
 	b := setupBookings(t)
 	b.read("pay", bookingEvent(1, "placed", "a", bookingBody), bookingEvent(2, "moved", "a", bookingBody),
 		bookingEvent(3, "placed", "b", `{"price":"free"}`), bookingEvent(4, "placed", "c", ""), bookingEvent(5, "moved", "d", ""))
-	require.NoError(t, b.StoreDecoded(t.Context(), []UndecodedStep{
+	require.NoError(t, b.Inbox.StoreDecoded(t.Context(), []UndecodedStep{
 		{Saga: eventID(4), Aggregate: Key{"booking", "c"}, Dest: "pay", Body: []byte(bookingBody)},
 		{Saga: eventID(5), Aggregate: Key{"booking", "d"}, Dest: "pay", Body: []byte(bookingBody)},
 	}))
@@ -65,7 +65,7 @@ func TestFacts_HashedAcrossKeyRotation(t *testing.T) {
 	}
 	require.Equal(t, []string{"a"}, b.texts("SELECT aggregate_id FROM ebb.events WHERE customer = 'ada' OR 'R-1' = ANY (search)"))
 	for id, column := range map[string]string{"ada": "ARRAY[customer]", "R-1": "search"} {
-		forms, err := b.StoredForms(t.Context(), id)
+		forms, err := b.Keys.StoredForms(t.Context(), id)
 		require.NoError(t, err)
 		var n int
 		require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT count(*) FROM ebb.events WHERE "+column+" && $1", forms).Scan(&n))
@@ -73,7 +73,7 @@ func TestFacts_HashedAcrossKeyRotation(t *testing.T) {
 	}
 	for _, keys := range []string{"", first, second} {
 		use(keys)
-		_, err := b.StoredForms(t.Context(), "ada")
+		_, err := b.Keys.StoredForms(t.Context(), "ada")
 		require.ErrorAs(t, err, new(*keyring.KeyError))
 	}
 }

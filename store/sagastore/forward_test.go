@@ -24,7 +24,7 @@ func (b *testBundle) cancelBelow(order string, version int64) {
 	cancel := event(900+int(version), "OrderCanceled", order, version-1)
 	cancel.Body = []byte(`{"reason":"changed their mind"}`)
 	records := []Record{{Position: Position{"orders", 0, b.offset.Add(1)}, Event: cancel}}
-	_, err := b.Ingest(b.t.Context(), Poll{Reader: Reader{Name: "ebb.compensator.order"}, Records: records})
+	_, err := b.Inbox.Ingest(b.t.Context(), Poll{Reader: Reader{Name: "ebb.compensator.order"}, Records: records})
 	require.NoError(b.t, err)
 }
 
@@ -35,7 +35,7 @@ func (b *testBundle) beginAll(sagas ...int) {
 	for _, n := range sagas {
 		signals = append(signals, Signal{Position: Position{"comp", 0, b.offset.Add(1)}, Begin: &Begin{Saga: eventID(n)}})
 	}
-	require.NoError(b.t, b.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, signals))
+	require.NoError(b.t, b.Compensations.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, signals))
 }
 
 func TestG09_CancelAfterPivotRequiresDecision(t *testing.T) {
@@ -58,9 +58,9 @@ func TestG09_CancelAfterPivotRequiresDecision(t *testing.T) {
 	b.do("bill", succeeded)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 
-	require.ErrorIs(t, b.KeepPastPivot(t.Context(), eventID(1), Action{}), ErrNoReason)
-	require.NoError(t, b.KeepPastPivot(t.Context(), eventID(1), by))
-	require.ErrorIs(t, b.KeepPastPivot(t.Context(), eventID(1), by), saga.ErrNoPendingDecision)
+	require.ErrorIs(t, b.Operator.KeepPastPivot(t.Context(), eventID(1), Action{}), ErrNoReason)
+	require.NoError(t, b.Operator.KeepPastPivot(t.Context(), eventID(1), by))
+	require.ErrorIs(t, b.Operator.KeepPastPivot(t.Context(), eventID(1), by), saga.ErrNoPendingDecision)
 	require.Empty(t, b.saga(1).Attention)
 	published := b.published()
 	require.Equal(t, []string{"SagaKept", "SagaCompleted", "SagaResumed"}, published[len(published)-3:], "the order service gets both")
@@ -77,7 +77,7 @@ func TestG09_OperatorCompensatesPastPivot(t *testing.T) {
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	b.cancelBelow("o-1", 2)
 	require.NotEmpty(t, b.saga(1).Attention)
-	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), by))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), by))
 	b.beginAll(1)
 	b.do("ship", saga.Result{Outcome: saga.OutcomeSucceeded})
 	v := b.saga(1)
@@ -113,7 +113,7 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 		require.Equal(t, "b do needs action: rejected: no (held by compensation_hold)", b.saga(n).Attention)
 	}
 	activeHolds := func() []string {
-		_, err := b.Sweep(t.Context(), 0, 100)
+		_, err := b.Compensations.Sweep(t.Context(), 0, 100)
 		require.NoError(t, err)
 		return b.texts("SELECT destination FROM ebb.compensation_holds WHERE active")
 	}
@@ -125,11 +125,11 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	require.Equal(t, "REJECTED", b.saga(13).state("b", "do"))
 
 	held := []HeldSaga{{ID: eventID(11)}, {ID: eventID(12)}, {ID: eventID(13)}}
-	changed, err := b.ReleaseHold(t.Context(), "b", []HeldSaga{{ID: eventID(11), Fingerprint: "of another preview"}}, by)
+	changed, err := b.Compensations.ReleaseHold(t.Context(), "b", []HeldSaga{{ID: eventID(11), Fingerprint: "of another preview"}}, by)
 	require.NoError(t, err)
 	require.Equal(t, HoldRelease{Destination: "b", Held: 2}, changed)
 	for _, want := range []HoldRelease{{Destination: "a"}, {Destination: "b", Released: 2}} {
-		released, err := b.ReleaseHold(t.Context(), want.Destination, held, by)
+		released, err := b.Compensations.ReleaseHold(t.Context(), want.Destination, held, by)
 		require.NoError(t, err)
 		require.Equal(t, want, released)
 	}
@@ -188,7 +188,7 @@ func TestG09_UndoByKey(t *testing.T) {
 		r.UndoByKey = true
 	}))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	got, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
+	got, err := b.Steps.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 			return Prepared{Content: []byte("call a"), Undo: []byte("undo a by key")}
 		}})

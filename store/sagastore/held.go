@@ -155,8 +155,8 @@ func readHeld(ctx context.Context, db pgsession.Database, condition string, args
 }
 
 // eventOf decodes the event of an undecided row, as a release would apply it.
-func (s *Store) eventOf(h heldRow) (*Event, error) {
-	plain, err := s.decryptEvent(h.content, h.encrypted, h.Event)
+func (dl *DeadLetters) eventOf(h heldRow) (*Event, error) {
+	plain, err := dl.keys.decryptEvent(h.content, h.encrypted, h.Event)
 	if err != nil {
 		return nil, err
 	}
@@ -169,41 +169,41 @@ func (s *Store) eventOf(h heldRow) (*Event, error) {
 	}
 	e := &content.Event
 	label := &Label{EventName: EventName{Type: e.Type}, CreatedAt: e.CreatedAt, Origin: e.Origin}
-	e.unmentioned = s.IsUnmentioned(e.Aggregate.Type, label, e.Origin.TopicID) // a release applies it under the latest files
+	e.unmentioned = dl.registry.IsUnmentioned(e.Aggregate.Type, label, e.Origin.TopicID) // a release applies it under the latest files
 	// An event that is dated before its source precedes every destination, so none would receive it. An operator who
 	// releases it wants it sent anyway.
-	misdated := e.Origin.HoldReason != "" && s.catalog.datedBeforeSource(e)
+	misdated := e.Origin.HoldReason != "" && dl.catalog.datedBeforeSource(e)
 	e.redriven = e.unmentioned || misdated
 	return e, nil
 }
 
 // HeldEvents returns the undecided events of a source, grouped by aggregate and in the order of their records.
 // See [OrderKnown] for whether that order means anything.
-func (s *Store) HeldEvents(ctx context.Context, source string) ([]HeldEvent, error) {
-	return s.readUndecided(ctx, "aggregate_type = $1", source)
+func (dl *DeadLetters) HeldEvents(ctx context.Context, source string) ([]HeldEvent, error) {
+	return dl.readUndecided(ctx, "aggregate_type = $1", source)
 }
 
 // HeldWith takes the IDs of dead letters, and returns the undecided events of their aggregates in the order of
-// [Store.HeldEvents]. It ignores an ID that is not that of an undecided event.
-func (s *Store) HeldWith(ctx context.Context, deadLetters ...int64) ([]HeldEvent, error) {
-	return s.readUndecided(ctx, `(aggregate_type, aggregate_id) IN
+// [DeadLetters.HeldEvents]. It ignores an ID that is not that of an undecided event.
+func (dl *DeadLetters) HeldWith(ctx context.Context, deadLetters ...int64) ([]HeldEvent, error) {
+	return dl.readUndecided(ctx, `(aggregate_type, aggregate_id) IN
 		(SELECT aggregate_type, aggregate_id FROM ebb.held_events WHERE id = ANY ($1) AND resolution = '')`, deadLetters)
 }
 
-func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([]HeldEvent, error) {
-	subs, err := s.Subscriptions(ctx)
+func (dl *DeadLetters) readUndecided(ctx context.Context, condition string, arg any) ([]HeldEvent, error) {
+	subs, err := dl.registry.Subscriptions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := AllOffsets(ctx, s.pool) // before the rows, so that a record that is read in between counts as unread
+	offsets, err := AllOffsets(ctx, dl.pool) // before the rows, so that a record that is read in between counts as unread
 	if err != nil {
 		return nil, err
 	}
-	rows, err := readHeld(ctx, s.pool, condition+" AND resolution = ''", arg)
+	rows, err := readHeld(ctx, dl.pool, condition+" AND resolution = ''", arg)
 	if err != nil {
 		return nil, err
 	}
-	horizon, err := readHorizon(ctx, s.pool)
+	horizon, err := readHorizon(ctx, dl.pool)
 	if err != nil {
 		return nil, err
 	}
@@ -211,7 +211,7 @@ func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([
 	for i, h := range rows {
 		out[i] = h.HeldEvent
 		out[i].MayBeOvertaken = h.Version == 0 && (h.followsRead || h.followsUnread(subs, offsets))
-		e, err := s.eventOf(h)
+		e, err := dl.eventOf(h)
 		if _, lacksKey := errors.AsType[*keyring.KeyError](err); lacksKey { // only a release requires the key
 			continue
 		}
@@ -219,7 +219,7 @@ func (s *Store) readUndecided(ctx context.Context, condition string, arg any) ([
 			return nil, err
 		}
 		e.renewIfExpired(horizon, time.Now())
-		out[i].NoDestination = h.Reason != "" && s.catalog.kindOf(e) != saga.Canceling && len(s.catalog.plan(e)) == 0
+		out[i].NoDestination = h.Reason != "" && dl.catalog.kindOf(e) != saga.Canceling && len(dl.catalog.plan(e)) == 0
 		if !h.encrypted {
 			out[i].Body = e.Body
 		}
@@ -237,7 +237,7 @@ func (e *Event) renewIfExpired(horizon, now time.Time) {
 
 // Hold stores the events among records that have a hold reason, and ignores the rest. Consumers do
 // the same once they read the records. Hold is idempotent.
-func (s *Store) Hold(ctx context.Context, topicID [16]byte, records []Record) error {
+func (dl *DeadLetters) Hold(ctx context.Context, topicID [16]byte, records []Record) error {
 	var events []Event
 	var needs []loadScope
 	for _, rec := range records {
@@ -252,9 +252,9 @@ func (s *Store) Hold(ctx context.Context, topicID [16]byte, records []Record) er
 	if len(events) == 0 {
 		return nil
 	}
-	return s.transact(ctx, "hold", needs, func(u *unitOfWork) error {
+	return dl.transact(ctx, "hold", needs, func(u *unitOfWork) error {
 		for _, e := range events {
-			if s.catalog.lacksPayload(&e) {
+			if dl.catalog.lacksPayload(&e) {
 				continue // it becomes a dead letter
 			}
 			if err := u.saveHeld(ctx, &e); err != nil {
@@ -306,7 +306,7 @@ func (u *unitOfWork) saveHeld(ctx context.Context, e *Event) error {
 			content, encrypted, customer, topic_id, partition, record_offset, topic, version, occurred_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, [16]byte(e.ID), e.digest(), sanitize(e.PublishedID), e.Type, sanitize(e.Origin.HoldReason),
-		encryptEvent(keys, plain, e.ID), !keys.IsZero(), u.store.factsOf(e.Aggregate.Type, e.Body).customer,
+		encryptEvent(keys, plain, e.ID), !keys.IsZero(), u.store.inbox.factsOf(e.Aggregate.Type, e.Body).customer,
 		[16]byte(e.Origin.TopicID), e.Origin.Partition, e.Origin.Offset, e.Origin.Topic, version, zeronull.Timestamptz(e.OccurredAt))
 	if err != nil {
 		return fmt.Errorf("save held event: %w", err)
@@ -349,7 +349,7 @@ JOIN ebb.held_events ON aggregate_type = k.t AND aggregate_id = k.i`, types, ids
 }
 
 // findHolds loads the held events of the aggregates of events outside a transaction.
-func (s *Store) findHolds(ctx context.Context, events []*Event) (knownHolds, error) {
+func (dl *DeadLetters) findHolds(ctx context.Context, events []*Event) (knownHolds, error) {
 	needs := make([]loadScope, len(events))
 	for i, e := range events {
 		needs[i] = loadScope{key: e.Aggregate}
@@ -357,7 +357,7 @@ func (s *Store) findHolds(ctx context.Context, events []*Event) (knownHolds, err
 	var b pgx.Batch
 	holds := knownHolds{}
 	holds.queue(&b, needs)
-	if err := s.pool.SendBatch(ctx, &b).Close(); err != nil {
+	if err := dl.pool.SendBatch(ctx, &b).Close(); err != nil {
 		return nil, fmt.Errorf("find held events: %w", err)
 	}
 	return holds, nil

@@ -29,17 +29,17 @@ type HeldDecision struct {
 var ErrHeldChanged = errors.New("the decision does not match the aggregate's held events")
 
 // DecideHeld applies a decision atomically. It may return ErrNoReason, ErrHeldChanged, ErrNotComparable or the error of CheckKey.
-func (s *Store) DecideHeld(ctx context.Context, d HeldDecision, by Action) error {
+func (dl *DeadLetters) DecideHeld(ctx context.Context, d HeldDecision, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
 	if len(d.Release) > 0 {
-		if err := s.CheckKey(ctx); err != nil {
+		if err := dl.keys.CheckKey(ctx); err != nil {
 			return err
 		}
 	}
 	data, _ := json.Marshal(d) // all of its fields encode
-	return s.transactAndNotify(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
+	return dl.transactAndNotify(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
 		if err := u.decideHeld(ctx, d, false); err != nil {
 			return err
 		}
@@ -54,12 +54,12 @@ func (s *Store) DecideHeld(ctx context.Context, d HeldDecision, by Action) error
 
 // restoreHeldDecision repeats a decision once the topic has been read again. Like that ingestion, it
 // leaves cancels to Restore.
-func (s *Store) restoreHeldDecision(ctx context.Context, data []byte) error {
+func (dl *DeadLetters) restoreHeldDecision(ctx context.Context, data []byte) error {
 	var d HeldDecision
 	if err := json.Unmarshal(data, &d); err != nil {
 		return &UnrestorableError{"invalid data: " + err.Error()}
 	}
-	err := s.transact(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
+	err := dl.transact(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
 		return u.decideHeld(ctx, d, true)
 	})
 	if errors.Is(err, ErrHeldChanged) {
@@ -151,7 +151,7 @@ func (u *unitOfWork) arrangeHeld(ctx context.Context, d HeldDecision, rows []hel
 		if slices.Contains(d.Dismiss, h.HeldID) {
 			continue
 		}
-		e, err := u.store.eventOf(h)
+		e, err := u.store.deadLetters.eventOf(h)
 		if err != nil {
 			return nil, err
 		}
@@ -206,7 +206,7 @@ func (u *unitOfWork) releaseEvent(ctx context.Context, e *Event, prior priorEven
 
 // startReleased starts the saga of a released event, unless it is a copy of a stored one.
 func (u *unitOfWork) startReleased(ctx context.Context, e *Event, plan []saga.Planned, prior priorEvents) error {
-	e, admission, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e), prior)
+	e, admission, err := u.store.deadLetters.readmit(ctx, u.tx, e, u.createdAt(e), prior)
 	if err != nil {
 		return err
 	}

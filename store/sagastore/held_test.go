@@ -20,7 +20,7 @@ func (h *hotel) publishHeld(id int, eventType string) HeldID {
 
 func (h *hotel) heldTypes() []string {
 	h.t.Helper()
-	events, err := h.HeldEvents(h.t.Context(), "booking")
+	events, err := h.DeadLetters.HeldEvents(h.t.Context(), "booking")
 	require.NoError(h.t, err)
 	var types []string
 	for _, e := range events {
@@ -36,7 +36,7 @@ func (h *hotel) holdReversedCancel() HeldDecision {
 	h.placeAndCharge(1, "bk")
 	placed := h.publishHeld(3, "Placed")
 	canceled := h.publishHeld(2, "Canceled")
-	require.NoError(h.t, h.Hold(h.t.Context(), hotelTopicID, h.poll("", "booking").Records))
+	require.NoError(h.t, h.DeadLetters.Hold(h.t.Context(), hotelTopicID, h.poll("", "booking").Records))
 	h.publish(hotelEvent{id: 4, eventType: "Moved", booking: "bk"})
 	h.publish(hotelEvent{id: 5, eventType: "Placed", booking: "other"})
 	require.Zero(h.t, h.consume("pay")+h.consume("crm")+h.consume(""))
@@ -52,8 +52,8 @@ func TestHeld_StopOnlyTheirAggregateAndRunInTheChosenOrder(t *testing.T) {
 	require.Empty(t, h.claim("crm"))
 
 	partial := HeldDecision{Aggregate: heldBooking, Release: decision.Release[:1]}
-	require.ErrorIs(t, h.DecideHeld(t.Context(), partial, by), ErrHeldChanged)
-	require.NoError(t, h.DecideHeld(t.Context(), decision, by))
+	require.ErrorIs(t, h.DeadLetters.DecideHeld(t.Context(), partial, by), ErrHeldChanged)
+	require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), decision, by))
 	h.publish(hotelEvent{id: 6, eventType: "Moved", booking: "bk"})
 	require.Zero(t, h.consume("pay")+h.consume("crm")+h.consume(""))
 	require.Empty(t, h.heldTypes())
@@ -75,7 +75,7 @@ func TestHeld_DismissedEventNeverRuns(t *testing.T) {
 	h.consume("crm")
 	require.Equal(t, eventID(1), h.do("crm", succeeded).Saga, "it precedes the hold")
 
-	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{placed}}, by))
+	require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{placed}}, by))
 	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "bk"})
 	require.Zero(t, h.consume("pay"))
 	require.Empty(t, h.claim("pay"))
@@ -93,12 +93,12 @@ func TestHeld_ReleasedEventRunsAlthoughItIsDatedBeforeItsSource(t *testing.T) {
 			e.Origin.Timestamp = time.Now()
 			e.Origin.RowTime = time.Now().AddDate(0, 0, -10)
 			e.CreatedAt = e.Origin.RowTime
-			require.NoError(t, h.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
+			require.NoError(t, h.DeadLetters.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
 			if readFirst {
 				h.consume("pay")
 			}
 
-			require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{heldIDOf(e)}}, by))
+			require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{heldIDOf(e)}}, by))
 			h.consume("pay")
 			require.Equal(t, eventID(1), h.do("pay", succeeded).Saga)
 		})
@@ -127,13 +127,13 @@ func TestHeld_ListSaysWhetherAReleaseMakesACall(t *testing.T) {
 			e.Origin.HoldReason = "order unknown"
 			e.Origin.RowTime = time.Now().Add(-c.age)
 			e.CreatedAt = e.Origin.RowTime
-			require.NoError(t, h.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
+			require.NoError(t, h.DeadLetters.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
 			h.consume("pay")
 
-			held, err := h.HeldEvents(t.Context(), "booking")
+			held, err := h.DeadLetters.HeldEvents(t.Context(), "booking")
 			require.NoError(t, err)
 			require.Equal(t, c.calls == 0, held[0].NoDestination)
-			require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{heldIDOf(e)}}, by))
+			require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{heldIDOf(e)}}, by))
 			require.Len(t, h.claim("pay"), c.calls)
 		})
 	}
@@ -155,7 +155,7 @@ func TestHeld_OneOfSeveralIsDismissedAlone(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
 	canceled := h.holdReversedCancel().Release[0]
-	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{canceled}}, by))
+	require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{canceled}}, by))
 	require.Equal(t, []string{"Placed", "Moved"}, h.heldTypes())
 }
 
@@ -166,10 +166,10 @@ func TestHeld_ReleaseFailsIfTheEventsHaveChanged(t *testing.T) {
 	second := h.publishHeld(2, "Moved")
 	h.consume("crm")
 	release := func(ids ...HeldID) error {
-		return h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: ids}, by)
+		return h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: ids}, by)
 	}
 	require.ErrorIs(t, release(first), ErrHeldChanged, "the second was held after the operator looked")
-	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{second}}, by))
+	require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Dismiss: []HeldID{second}}, by))
 	require.ErrorIs(t, release(first, second), ErrHeldChanged, "another operator has dismissed the second")
 	require.Empty(t, h.claim("crm"))
 	require.NoError(t, release(first))
@@ -195,7 +195,7 @@ func TestHeld_OrderIsUnknownAfterAnotherEvent(t *testing.T) {
 			h := startHotel(t)
 			h.publish(hotelEvent{id: 1, eventType: c.eventType, booking: c.booking})
 			h.publishHeld(2, "Moved")
-			require.NoError(t, h.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
+			require.NoError(t, h.DeadLetters.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
 			h.readAs(c.readers...)
 			require.Equal(t, c.known, h.heldOrderKnown())
 		})
@@ -236,7 +236,7 @@ func (h *hotel) readAs(groups ...string) {
 		if group == "compensator.booking" {
 			p.Reader.Destination = ""
 		}
-		_, err := h.Ingest(h.t.Context(), p)
+		_, err := h.Inbox.Ingest(h.t.Context(), p)
 		require.NoError(h.t, err)
 	}
 }
@@ -244,7 +244,7 @@ func (h *hotel) readAs(groups ...string) {
 // heldOrderKnown returns OrderKnown for the only held event.
 func (h *hotel) heldOrderKnown() bool {
 	h.t.Helper()
-	events, err := h.HeldEvents(h.t.Context(), "booking")
+	events, err := h.DeadLetters.HeldEvents(h.t.Context(), "booking")
 	require.NoError(h.t, err)
 	require.Len(h.t, events, 1)
 	return OrderKnown(events)
@@ -258,7 +258,7 @@ func TestHeld_WaitingEventKeepsItsPlace(t *testing.T) {
 	h.publish(hotelEvent{id: 2, eventType: "Moved", booking: "bk"})
 	last := h.publishHeld(3, "Moved")
 	h.consume("crm")
-	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{first, last}}, by))
+	require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{first, last}}, by))
 	for id := 1; id <= 3; id++ {
 		require.Equal(t, eventID(id), h.do("crm", succeeded).Saga)
 	}
@@ -269,8 +269,8 @@ func TestHeld_ReleasedEventWaitsForALaggingConsumer(t *testing.T) {
 	h := startHotel(t)
 	h.publish(hotelEvent{id: 1, eventType: "Moved", booking: "bk"})
 	moved := h.publishHeld(2, "Moved")
-	require.NoError(t, h.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
-	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{moved}}, by))
+	require.NoError(t, h.DeadLetters.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
+	require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{moved}}, by))
 	require.Empty(t, h.claim("crm"))
 	h.consume("crm")
 	require.Equal(t, eventID(1), h.do("crm", succeeded).Saga)
@@ -280,16 +280,16 @@ func TestHeld_ReleasedEventWaitsForALaggingConsumer(t *testing.T) {
 func TestHeld_DecisionSurvivesRestore(t *testing.T) {
 	t.Parallel()
 	lost := startHotel(t)
-	require.NoError(t, lost.DecideHeld(t.Context(), lost.holdReversedCancel(), by))
+	require.NoError(t, lost.DeadLetters.DecideHeld(t.Context(), lost.holdReversedCancel(), by))
 	payloads := lost.texts("SELECT convert_from(payload, 'UTF8') FROM ebb.outbox WHERE type = 'HeldEventsDecided'")
 	entry, err := ParseEntry(eventID(99), string(HeldEventsDecided), []byte(payloads[0]))
 	require.NoError(t, err)
 
 	h := startHotel(t)
-	require.ErrorContains(t, h.RestoreEntry(t.Context(), entry), "the held events are missing")
+	require.ErrorContains(t, h.Restorer.RestoreEntry(t.Context(), entry), "the held events are missing")
 	h.holdReversedCancel()
-	require.NoError(t, h.RestoreEntry(t.Context(), entry))
-	_, err = h.Restore(t.Context(), Loss{From: time.Now().Add(-time.Minute), Until: time.Now()}, []*Lost{{Aggregate: heldBooking}})
+	require.NoError(t, h.Restorer.RestoreEntry(t.Context(), entry))
+	_, err = h.Restorer.Restore(t.Context(), Loss{From: time.Now().Add(-time.Minute), Until: time.Now()}, []*Lost{{Aggregate: heldBooking}})
 	require.NoError(t, err)
 	require.Empty(t, h.heldTypes())
 	require.Equal(t, lost.states(), h.states())
@@ -304,7 +304,7 @@ func TestHeld_ReleaseAfterRestoreIsInDoubt(t *testing.T) {
 	_, err := h.pool.Exec(t.Context(), `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, lost_from, lost_until,
 		finished_at) VALUES (1, gen_random_uuid(), '', 1, gen_random_uuid(), now(), now(), now())`)
 	require.NoError(t, err)
-	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{placed}}, by))
+	require.NoError(t, h.DeadLetters.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{placed}}, by))
 	require.Equal(t, []string{"bk do"}, h.inDoubt())
 }
 
@@ -319,7 +319,7 @@ func TestLostPeriod_StartsItsEventsInDoubt(t *testing.T) {
 	h.placeAndCharge(1, "canceled")
 	end := time.Now().Add(-time.Minute).Truncate(time.Second)
 	lost := LostPeriod{Source: "booking", Loss: Loss{From: end.Add(-time.Hour), Until: end}, To: end}
-	require.NoError(t, h.SaveLostPeriod(t.Context(), lost))
+	require.NoError(t, h.Restorer.SaveLostPeriod(t.Context(), lost))
 	place := func(id int, booking string) *Event {
 		e := h.publish(hotelEvent{id: id, eventType: "Placed", booking: booking})
 		e.ID[6] = 0x40 // version 4 has no time

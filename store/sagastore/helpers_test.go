@@ -64,7 +64,7 @@ func setupAt(t *testing.T, dsn string, dests ...Destination) *testBundle {
 // versionOf returns a registered version.
 func (b *testBundle) versionOf(name string, version int) *Version {
 	b.t.Helper()
-	v, err := b.VersionOf(b.t.Context(), name, version)
+	v, err := b.Registry.VersionOf(b.t.Context(), name, version)
 	require.NoError(b.t, err)
 	return v
 }
@@ -101,7 +101,7 @@ func (b *testBundle) read(dest string, events ...*Event) IngestResult {
 	for _, e := range events {
 		records = append(records, Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: e})
 	}
-	got, err := b.Ingest(b.t.Context(), Poll{Reader: reader(dest), Records: records})
+	got, err := b.Inbox.Ingest(b.t.Context(), Poll{Reader: reader(dest), Records: records})
 	require.NoError(b.t, err)
 	return got[0]
 }
@@ -113,7 +113,7 @@ func (b *testBundle) claim(dest string) []Claimed {
 	b.t.Helper()
 	var out []Claimed
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-		got, err := b.Claim(b.t.Context(), ClaimRequest{
+		got, err := b.Steps.Claim(b.t.Context(), ClaimRequest{
 			Destination: dest, Direction: dir, Worker: "w1", Limit: 100, Lease: time.Minute,
 			Prepare: func(_ context.Context, c Claimed, _ map[string]Response) Prepared {
 				return Prepared{Content: []byte("call " + c.Dest)}
@@ -135,7 +135,7 @@ func (b *testBundle) finish(c Claimed, r saga.Result) error {
 	if r.UndoMode == saga.UndoPinned {
 		m.Undo = []byte("undo " + c.Dest)
 	}
-	errs, err := b.Record(b.t.Context(), []AttemptResult{m})
+	errs, err := b.Steps.Record(b.t.Context(), []AttemptResult{m})
 	require.NoError(b.t, err)
 	return errs[0]
 }
@@ -158,7 +158,7 @@ func (b *testBundle) saga(n int) SagaJSON {
 
 func (b *testBundle) view(n int) SagaView {
 	b.t.Helper()
-	v, err := b.SagaOf(b.t.Context(), eventID(n))
+	v, err := b.Views.SagaOf(b.t.Context(), eventID(n))
 	require.NoError(b.t, err)
 	return v
 }
@@ -203,7 +203,7 @@ func (b *testBundle) Retry(ctx context.Context, id saga.ID, dest string, dir sag
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return err
 	}
-	return b.RetryAll(ctx, []SelectedStep{selected}, sameFile{}, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error {
+	return b.Operator.RetryAll(ctx, []SelectedStep{selected}, sameFile{}, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error {
 		return results[0].Err
 	})
 }
@@ -224,8 +224,8 @@ func (sameFile) RenewUndo(_ context.Context, undo, _ OpenStep, _ Exchange) (*Cor
 }
 
 // replace registers the destinations that are new or changed, and removes all others.
-func (s *Store) replace(ctx context.Context, set []Destination) ([]Change, error) {
-	versions, err := s.Versions(ctx)
+func (c *core) replace(ctx context.Context, set []Destination) ([]Change, error) {
+	versions, err := c.registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -243,5 +243,5 @@ func (s *Store) replace(ctx context.Context, set []Destination) ([]Change, error
 			next = append(next, &Version{Destination: v.Destination, Version: v.Version + 1, Removed: true})
 		}
 	}
-	return s.Register(ctx, next)
+	return c.registry.Register(ctx, next)
 }

@@ -35,7 +35,7 @@ func (w *twin) both(f func(b *testBundle)) {
 // shape formats all of an aggregate's saga state that transitions determine.
 func shape(t *testing.T, b *testBundle) string {
 	t.Helper()
-	list, err := b.SagasOf(t.Context(), Key{"order", "o-1"})
+	list, err := b.Views.SagasOf(t.Context(), Key{"order", "o-1"})
 	require.NoError(t, err)
 	out := ""
 	for _, v := range list {
@@ -125,7 +125,7 @@ func (w *twin) applyRandom(t *testing.T, r *rand.Rand) {
 		})
 	default:
 		w.both(func(b *testBundle) {
-			_, err := b.Sweep(t.Context(), -time.Minute, 100)
+			_, err := b.Compensations.Sweep(t.Context(), -time.Minute, 100)
 			require.NoError(t, err)
 		})
 	}
@@ -188,7 +188,7 @@ func TestG07_CompletionOrderSpansUnloadedSagas(t *testing.T) {
 	b.read("c", event(2, "OrderStatusUpdated", "o-1", 2))
 	b.do("c", succeeded)
 	b.cancelBelow("o-1", 9)
-	_, err := b.Sweep(t.Context(), -time.Minute, 10)
+	_, err := b.Compensations.Sweep(t.Context(), -time.Minute, 10)
 	require.NoError(t, err)
 	require.Empty(t, b.claim("a"), "undo order does not depend on which sagas were loaded")
 	b.do("c", saga.Result{Outcome: saga.OutcomeSucceeded})

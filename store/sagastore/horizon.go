@@ -63,14 +63,14 @@ func AdvanceOutboxHorizon(ctx context.Context, tx pgx.Tx, until time.Time) error
 }
 
 // erasedUntil returns the time up to which the events of each erased aggregate were erased.
-func (s *Store) erasedUntil(ctx context.Context, events []*Event) (map[Key]time.Time, error) {
+func (in *Inbox) erasedUntil(ctx context.Context, events []*Event) (map[Key]time.Time, error) {
 	keys := make([]Key, len(events))
 	for i, e := range events {
 		keys[i] = e.Aggregate
 	}
 	types, ids := columnsOf(keys)
 	// ForEachRow returns the error
-	rows, _ := s.pool.Query(ctx, `SELECT aggregate_type, aggregate_id, max(erased_at) FROM ebb.erased_payloads
+	rows, _ := in.pool.Query(ctx, `SELECT aggregate_type, aggregate_id, max(erased_at) FROM ebb.erased_payloads
 		WHERE (aggregate_type, aggregate_id) IN (SELECT * FROM unnest($1::text[], $2::text[])) GROUP BY 1, 2`, types, ids)
 	out := map[Key]time.Time{}
 	var k Key

@@ -23,7 +23,7 @@ func (b *testBundle) receive(n int, eventType, order string, values ...string) {
 	b.t.Helper()
 	b.read("labels", event(n, eventType, order, int64(n)))
 	result := saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone}
-	_, err := b.Record(b.t.Context(), []AttemptResult{{Claimed: b.claim("labels")[0], Result: result, Identity: Identity{values}}})
+	_, err := b.Steps.Record(b.t.Context(), []AttemptResult{{Claimed: b.claim("labels")[0], Result: result, Identity: Identity{values}}})
 	require.NoError(b.t, err)
 }
 
@@ -36,7 +36,7 @@ func (b *testBundle) lose(n int, eventType, order string) {
 
 func (b *testBundle) paste(n int, by Action, values ...string) error {
 	p := Resolution{Response: &Response{Status: 200, Body: []byte("{}")}, UndoMode: saga.UndoNone, Identity: Identity{values}}
-	return b.ResolveHappened(b.t.Context(), eventID(n), "labels", saga.Do, p, by)
+	return b.Operator.ResolveHappened(b.t.Context(), eventID(n), "labels", saga.Do, p, by)
 }
 
 func TestResolveHappened_AcceptsValuesThatOrdersShare(t *testing.T) {

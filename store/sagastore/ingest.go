@@ -15,6 +15,9 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
+// Inbox turns the records that a consumer has read into sagas, and stores its offsets with them.
+type Inbox struct{ *core }
+
 // Record is a Kafka record to ingest. Exactly one of Event, DeadLetter and Skip is set.
 type Record struct {
 	Position
@@ -59,7 +62,7 @@ type Event struct {
 	// NoPayload is the reason why the record has no payload where its source expects one. The record
 	// becomes a dead letter if the event has a destination.
 	NoPayload error
-	// BodyOmitted is set if the payload was not decoded because of Store.NeedsBody.
+	// BodyOmitted is set if the payload was not decoded because of Registry.NeedsBody.
 	BodyOmitted bool
 	// Origin is zero for an event that was not read from Kafka.
 	Origin Origin
@@ -127,7 +130,7 @@ type Poll struct {
 	// DeferCancels stores cancels without applying them. Restore applies them once it has marked the
 	// steps that may have been sent, and only then parks extra creates.
 	DeferCancels bool
-	// RejectUnmentioned stores a dead letter for each record that [Store.IsUnmentioned] selects. It
+	// RejectUnmentioned stores a dead letter for each record that [Registry.IsUnmentioned] selects. It
 	// requires Source, and Reject in every record that has a Label.
 	RejectUnmentioned bool
 	// Claim requests claims on steps that are due immediately and depend on no other destination. A
@@ -137,9 +140,9 @@ type Poll struct {
 
 // Ingest stores polls from one or more consumers in one transaction. It applies each poll in offset
 // order and advances the offsets past its records (G2). It is idempotent (G11).
-func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, error) {
+func (in *Inbox) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, error) {
 	for races := 0; ; {
-		got, err := s.ingest(ctx, polls)
+		got, err := in.ingest(ctx, polls)
 		if lostIDRace(err) && races < maxIDRaces {
 			races++
 			continue // the next attempt sees the other event
@@ -147,34 +150,34 @@ func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, erro
 		if !errors.Is(err, errStale) {
 			return got, err
 		}
-		if err := s.refresh(ctx); err != nil {
+		if err := in.registry.refresh(ctx); err != nil {
 			return nil, err
 		}
 	}
 }
 
-func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error) {
-	announced, err := s.announce(ctx)
+func (in *Inbox) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error) {
+	announced, err := in.announce(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
-	conn, err := s.acquire(ctx)
+	conn, err := in.acquire(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
 	defer conn.Release()
-	revision := s.catalog.at()
+	revision := in.catalog.at()
 	plans := make([][][]saga.Planned, len(polls))
 	var needs []loadScope
 	var events, mayBePrior []*Event
 	var canceled []Key
 	roles := make([][]role, len(polls))
 	for i, p := range polls {
-		plans[i], err = s.planAll(ctx, conn, p)
+		plans[i], err = in.registry.planAll(ctx, conn, p)
 		if err != nil {
 			return nil, fmt.Errorf("ingest: %w", err)
 		}
-		roles[i] = s.catalog.roles(p, plans[i])
+		roles[i] = in.catalog.roles(p, plans[i])
 		for j, rec := range p.Records {
 			if roles[i][j].cancels {
 				needs = append(needs, loadScope{key: rec.Event.Aggregate, from: wholeHistory})
@@ -184,16 +187,16 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 				needs = append(needs, scopeForSaga(rec.Event.Aggregate, rec.Event.ID))
 			}
 			if roles[i][j].starts {
-				needs = append(needs, s.scopeForEvent(rec.Event, p.Reader))
+				needs = append(needs, in.scopeForEvent(rec.Event, p.Reader))
 				events = append(events, rec.Event)
 			}
-			if (roles[i][j].starts || roles[i][j].cancels) && s.catalog.hasPriorRows(rec.Event.Aggregate.Type) {
+			if (roles[i][j].starts || roles[i][j].cancels) && in.catalog.hasPriorRows(rec.Event.Aggregate.Type) {
 				mayBePrior = append(mayBePrior, rec.Event)
 			}
 		}
 	}
 	var prior priorEvents
-	u, err := s.begin(ctx, conn, needs, func(b *pgx.Batch) {
+	u, err := in.begin(ctx, conn, needs, func(b *pgx.Batch) {
 		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
 	}, announced.queue, func(b *pgx.Batch) {
 		prior = queuePriorEvents(b, events, canceled)
@@ -210,7 +213,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 		u.rollback(ctx)
 		return nil, errStale
 	}
-	if set := s.catalog.sourceSet(); slices.ContainsFunc(polls, func(p Poll) bool { return p.Source != nil && !set.IsLatest(p.Source) }) {
+	if set := in.catalog.sourceSet(); slices.ContainsFunc(polls, func(p Poll) bool { return p.Source != nil && !set.IsLatest(p.Source) }) {
 		u.rollback(ctx)
 		return nil, ErrSourceChanged
 	}
@@ -246,15 +249,15 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	if err := u.commit(ctx, "ingest"); err != nil {
 		return nil, err
 	}
-	s.texts.add(u.waiting)
+	in.texts.add(u.waiting)
 	return got, nil
 }
 
 // scopeForEvent returns the sagas that ingesting an event requires. A create needs all later ones,
 // because it may be rejected at once.
-func (s *Store) scopeForEvent(e *Event, r Reader) loadScope {
+func (in *Inbox) scopeForEvent(e *Event, r Reader) loadScope {
 	scope := loadScope{key: e.Aggregate, saga: e.ID, from: e.Version}
-	if s.catalog.kindOf(e) != saga.Create {
+	if in.catalog.kindOf(e) != saga.Create {
 		scope.claimedAt = r.Destination
 	}
 	return scope

@@ -221,21 +221,21 @@ func checkpointRows(table string) string {
 }
 
 // RestoreEntry applies a lost journal entry at most once. Apply destination versions before lost
-// events are ingested, and all other entries between that and [Store.Restore]. It returns an
+// events are ingested, and all other entries between that and [Restorer.Restore]. It returns an
 // *UnrestorableError, and changes no row, if the entry cannot be applied.
-func (s *Store) RestoreEntry(ctx context.Context, e Entry) error {
+func (rs *Restorer) RestoreEntry(ctx context.Context, e Entry) error {
 	r, known := restorers[e.Kind]
 	switch {
 	case e.Kind == HeldEventsDecided && e.Data != nil:
-		return s.restoreHeldDecision(ctx, *e.Data)
+		return rs.deadLetters.restoreHeldDecision(ctx, *e.Data)
 	case e.Kind == AggregateErased:
-		return s.restoreErasure(ctx, e)
+		return rs.restoreErasure(ctx, e)
 	case !known:
 		return &UnrestorableError{"unknown entry type"}
 	case e.Data == nil:
 		return &UnrestorableError{"change was too large to publish"}
 	}
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err := pgx.BeginFunc(ctx, rs.pool, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, "INSERT INTO ebb.restored_entries (id) VALUES ($1) ON CONFLICT DO NOTHING", [16]byte(e.ID))
 		if err != nil {
 			return err
@@ -306,4 +306,27 @@ func (u *unitOfWork) queueCheckpoints(b *pgx.Batch) {
 	if len(u.checkpoints) > 0 {
 		b.Queue("SELECT ebb.checkpoint(id) FROM unnest($1::uuid[]) AS id", u.checkpoints)
 	}
+}
+
+// restoreErasure repeats an erasure after a database restore. It does not check that the sagas have finished,
+// because their restored state may be stale. It is idempotent. No service may be running.
+func (rs *Restorer) restoreErasure(ctx context.Context, entry Entry) error {
+	var e Erasure
+	if entry.Data == nil || json.Unmarshal(*entry.Data, &e) != nil {
+		return &UnrestorableError{"the entry is incomplete; run ebb admin erase again"}
+	}
+	return pgx.BeginFunc(ctx, rs.pool, func(tx pgx.Tx) error {
+		var customer string
+		err := tx.QueryRow(ctx, "SELECT coalesce(min(customer), '') FROM ebb.events WHERE id = ANY ($1) AND NOT encrypted", e.Events).
+			Scan(&customer)
+		if err != nil {
+			return err
+		}
+		b := &pgx.Batch{}
+		if customer != "" {
+			QueueEraseMentions(b, customer)
+		}
+		QueueErase(b, e)
+		return tx.SendBatch(ctx, b).Close()
+	})
 }

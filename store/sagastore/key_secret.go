@@ -19,18 +19,18 @@ func ReadKeySecret(ctx context.Context, db pgsession.Database) (saga.KeySecret, 
 
 // KeySecret is like ReadKeySecret but reads the secret only once. Only the start of a recovery can
 // change it, and no service outlives that.
-func (s *Store) KeySecret(ctx context.Context) (saga.KeySecret, error) {
-	return s.loadKeySecret(ctx, s.pool)
+func (k *Keys) KeySecret(ctx context.Context) (saga.KeySecret, error) {
+	return k.loadKeySecret(ctx, k.pool)
 }
 
-func (s *Store) loadKeySecret(ctx context.Context, db pgsession.Database) (saga.KeySecret, error) {
-	if cached := s.keySecret.Load(); cached != nil {
+func (k *Keys) loadKeySecret(ctx context.Context, db pgsession.Database) (saga.KeySecret, error) {
+	if cached := k.keySecret.Load(); cached != nil {
 		return *cached, nil
 	}
 	secret, err := ReadKeySecret(ctx, db)
 	if err != nil {
 		return secret, err
 	}
-	s.keySecret.Store(&secret)
+	k.keySecret.Store(&secret)
 	return secret, nil
 }

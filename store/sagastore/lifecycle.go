@@ -11,11 +11,6 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// SpansEvents reports whether a source has ever had a pivot or a destination that depends on an earlier event,
-// or has cancels that name an attempt. Each of its consumers then starts the saga of every event, so that neither
-// a cancel nor such a step overtakes an event that a slower consumer has yet to read. It uses the cached versions.
-func (s *Store) SpansEvents(source string) bool { return s.catalog.spansEvents(source) }
-
 func (c *catalog) spansEvents(source string) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -149,7 +144,7 @@ func (u *unitOfWork) addEarlierResponses(ctx context.Context, k Key, s *saga.Sag
 		if err != nil {
 			return err
 		}
-		response.Body = to.decrypt(u.store, response.Body, from.ID)
+		response.Body = to.decrypt(u.store.steps, response.Body, from.ID)
 		to.responses[name] = response
 	}
 	return nil
@@ -188,14 +183,14 @@ func readResponse(ctx context.Context, db eventReader, s *saga.Saga, t *saga.Ste
 
 // Responses returns the responses that a step's expressions can read, by destination. They are those that
 // finished the do steps of its saga, and those from earlier events that it depends on.
-func (s *Store) Responses(ctx context.Context, c Claimed) (map[string]Response, error) {
+func (s *Steps) Responses(ctx context.Context, c Claimed) (map[string]Response, error) {
 	b := &pgx.Batch{}
 	in := &requestInput{responses: map[string]Response{}}
 	s.queueResponses(b, uuidsOf([]saga.ID{c.Saga}), map[saga.ID]*requestInput{c.Saga: in})
 	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
 		return nil, fmt.Errorf("load responses: %w", err)
 	}
-	if !s.SpansEvents(c.Aggregate.Type) {
+	if !s.registry.SpansEvents(c.Aggregate.Type) {
 		return in.responses, in.err
 	}
 	if err := s.readEarlierResponses(ctx, c, in); err != nil {
@@ -205,7 +200,7 @@ func (s *Store) Responses(ctx context.Context, c Claimed) (map[string]Response, 
 }
 
 // readEarlierResponses is like addEarlierResponses, in a transaction of its own.
-func (s *Store) readEarlierResponses(ctx context.Context, c Claimed, to *requestInput) error {
+func (s *Steps) readEarlierResponses(ctx context.Context, c Claimed, to *requestInput) error {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return err

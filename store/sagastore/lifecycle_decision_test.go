@@ -35,7 +35,7 @@ func TestCancel_ArrivesAfterLaterPivot(t *testing.T) {
 		require.Equal(t, []string{"COMPLETED", "COMPLETED"}, b.sagaStates())
 		require.Contains(t, b.saga(1).Attention, "after the pivot")
 
-		require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), by))
+		require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), by))
 		require.Equal(t, []string{"FAILING", "FAILING"}, b.sagaStates())
 	})
 }
@@ -45,15 +45,15 @@ func TestCancelSaga_CoversEventsAfterKeptCancel(t *testing.T) {
 	b := setup(t, checkout()...)
 	b.ship(2)
 	b.read("", orderEvent(3, "OrderCanceled"))
-	require.NoError(t, b.KeepPastPivot(t.Context(), eventID(1), by))
+	require.NoError(t, b.Operator.KeepPastPivot(t.Context(), eventID(1), by))
 	b.authorize(orderEvent(4, "OrderChanged"), "second")
 
-	require.NoError(t, b.CancelSaga(t.Context(), eventID(1), by))
-	require.NoError(t, b.KeepPastPivot(t.Context(), eventID(1), by))
+	require.NoError(t, b.Operator.CancelSaga(t.Context(), eventID(1), by))
+	require.NoError(t, b.Operator.KeepPastPivot(t.Context(), eventID(1), by))
 	require.Empty(t, b.saga(1).Attention, "the kept cancel is not asked about again")
 
-	require.NoError(t, b.CancelSaga(t.Context(), eventID(1), by))
-	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), by))
+	require.NoError(t, b.Operator.CancelSaga(t.Context(), eventID(1), by))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), by))
 	require.Equal(t, []string{"FAILING", "FAILING", "FAILING"}, b.sagaStates())
 }
 

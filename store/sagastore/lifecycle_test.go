@@ -45,7 +45,7 @@ func (b *testBundle) addToSource(keys string) {
 	b.t.Helper()
 	spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+keys))
 	require.NoError(b.t, err)
-	_, err = b.RegisterSource(b.t.Context(), spec)
+	_, err = b.Registry.RegisterSource(b.t.Context(), spec)
 	require.NoError(b.t, err)
 }
 
@@ -55,7 +55,7 @@ func (b *testBundle) authorize(e *Event, response string) {
 	b.read("authorize", e)
 	claimed := b.claim("authorize")
 	require.Len(b.t, claimed, 1)
-	errs, err := b.Record(b.t.Context(), []AttemptResult{{
+	errs, err := b.Steps.Record(b.t.Context(), []AttemptResult{{
 		Claimed: claimed[0], Result: succeeded, Undo: []byte("void"), Exchange: Exchange{Sent: true, Status: 200, Body: []byte(response)},
 	}})
 	require.NoError(b.t, err)
@@ -66,7 +66,7 @@ func (b *testBundle) authorize(e *Event, response string) {
 func (b *testBundle) claimCapture() (Claimed, map[string]Response) {
 	b.t.Helper()
 	var read map[string]Response
-	got, err := b.Claim(b.t.Context(), ClaimRequest{
+	got, err := b.Steps.Claim(b.t.Context(), ClaimRequest{
 		Destination: "capture", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 		Prepare: func(_ context.Context, _ Claimed, responses map[string]Response) Prepared {
 			read = responses
@@ -84,7 +84,7 @@ func TestClaim_ReadsLatestEarlierSuccess(t *testing.T) {
 		b.authorize(orderEvent(1, "OrderCreated"), "first")
 		b.authorize(orderEvent(2, "OrderChanged"), "second")
 		b.authorize(orderEvent(3, "OrderChanged"), "undone")
-		require.NoError(t, b.CompensateSaga(t.Context(), eventID(3), by))
+		require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(3), by))
 		b.read("capture", orderEvent(4, "OrderShipped"))
 		require.Empty(t, b.claim("capture"), "an earlier event is being compensated")
 		b.compensate()
@@ -94,7 +94,7 @@ func TestClaim_ReadsLatestEarlierSuccess(t *testing.T) {
 		claimed, read := b.claimCapture()
 		want := map[string]Response{"authorize": {Status: 200, Body: []byte("second")}}
 		require.Equal(t, want, read)
-		forLookup, err := b.Responses(t.Context(), claimed)
+		forLookup, err := b.Steps.Responses(t.Context(), claimed)
 		require.NoError(t, err)
 		require.Equal(t, want, forLookup)
 	})
@@ -122,7 +122,7 @@ func TestResponses_DoesNotLoadHistory(t *testing.T) {
 	b.read("capture", orderEvent(20, "OrderShipped"))
 	claimed, _ := b.claimCapture()
 	before := b.loadedRows.Load()
-	read, err := b.Responses(t.Context(), claimed)
+	read, err := b.Steps.Responses(t.Context(), claimed)
 	require.NoError(t, err)
 	require.Equal(t, "first", string(read["authorize"].Body))
 	require.Less(t, b.loadedRows.Load()-before, int64(5))
@@ -202,7 +202,7 @@ func TestCancel_WaitsForPivotOfUnreadEvent(t *testing.T) {
 			require.NoError(t, b.finish(start(b), succeeded))
 			require.Equal(t, []string{"COMPLETED", "COMPLETED", "COMPLETED"}, states(b))
 			require.Equal(t, []string{"canceled, after the pivot"}, b.texts("SELECT attention FROM ebb.sagas WHERE attention <> ''"))
-			require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), by))
+			require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), by))
 			require.Equal(t, []string{"FAILING", "FAILING", "FAILING"}, states(b))
 		})
 	})
@@ -237,10 +237,10 @@ func TestIngest_RejectsOmittedTypeOfNewSubscription(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("stock"), dest("notify").on("OrderNoted"))
 	poll := Poll{Reader: Reader{Name: "ebb.notify", Destination: "notify"}, OmittedTypes: []string{"OrderCreated"}}
-	_, err := b.Store.Ingest(t.Context(), poll)
+	_, err := b.Store.Inbox.Ingest(t.Context(), poll)
 	require.NoError(t, err)
 	b.applyVersions(dest("stock"), dest("notify").on("OrderCreated"))
-	_, err = b.Store.Ingest(t.Context(), poll)
+	_, err = b.Store.Inbox.Ingest(t.Context(), poll)
 	require.ErrorIs(t, err, ErrBodyOmitted)
 }
 
@@ -292,11 +292,11 @@ func TestRestore_TellsExtraCreatesFromSecondAttempts(t *testing.T) {
 			t.Parallel()
 			b := setup(t, checkout()...)
 			records := []Record{{Event: orderEvent(1, "OrderCreated")}, {Event: orderEvent(2, "OrderCreated")}}
-			_, err := b.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: records, DeferCancels: true})
+			_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: records, DeferCancels: true})
 			require.NoError(t, err)
 			published := saga.PublishedStep{Saga: eventID(1), Dest: "authorize", Kind: result, Seq: 1, UndoMode: saga.UndoNone}
 			lost := &Lost{Aggregate: Key{"order", "o-1"}, Steps: []LostStep{{PublishedStep: published}}}
-			_, err = b.Restore(t.Context(), Loss{From: time.Now().Add(-time.Hour), Until: time.Now()}, []*Lost{lost})
+			_, err = b.Restorer.Restore(t.Context(), Loss{From: time.Now().Add(-time.Hour), Until: time.Now()}, []*Lost{lost})
 			require.NoError(t, err)
 			require.Equal(t, want, b.view(2).Kind.String())
 		})

@@ -51,7 +51,7 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	var queried []bool
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT array_agg(queried ORDER BY epoch) FROM ebb.calls").Scan(&queried))
 	require.Equal(t, []bool{false, true, true, false, true}, queried)
-	undo, err := b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
+	undo, err := b.Steps.OpenStep(t.Context(), eventID(1), "a", saga.Do)
 	require.NoError(t, err)
 	require.True(t, undo.Sent)
 }
@@ -68,7 +68,7 @@ func TestG09_ParksStepThatKillsItsWorkers(t *testing.T) {
 		require.Len(t, b.claim("a"), 1)
 		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET lease_until = clock_timestamp() - interval '1s'")
 		require.NoError(t, err)
-		expired, err := b.Expire(t.Context(), "a", saga.Do, 10, time.Minute)
+		expired, err := b.Steps.Expire(t.Context(), "a", saga.Do, 10, time.Minute)
 		require.NoError(t, err)
 		require.Len(t, expired, 1)
 		require.Empty(t, b.claim("a"), "the step backs off")

@@ -21,15 +21,15 @@ import (
 //
 // Both changes are atomic, so a loss is stored once, however many processes see it and even if they
 // see it after a recovery has closed the gap.
-func (s *Store) SkipExpired(ctx context.Context, group string, p topics.TopicPartition, start topics.Position) error {
-	sub, subscribed, err := s.subscription(ctx, group, p.Topic)
+func (in *Inbox) SkipExpired(ctx context.Context, group string, p topics.TopicPartition, start topics.Position) error {
+	sub, subscribed, err := in.subscription(ctx, group, p.Topic)
 	if err != nil {
 		return err
 	}
 	if !subscribed {
 		return nil
 	}
-	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err = pgx.BeginFunc(ctx, in.pool, func(tx pgx.Tx) error {
 		stored, err := lockOffset(ctx, tx, group, p)
 		if err != nil {
 			return err
@@ -41,7 +41,7 @@ func (s *Store) SkipExpired(ctx context.Context, group string, p topics.TopicPar
 		reason := fmt.Sprintf(
 			"Kafka deleted records of %s before they were read, such as offsets %d to %d of partition %d, which %s had not read",
 			p.Topic, from, until-1, p.Partition, group)
-		if err := s.recordLoss(ctx, tx, sub, unread{p, start.TopicID, from, until}, reason); err != nil {
+		if err := in.recordLoss(ctx, tx, sub, unread{p, start.TopicID, from, until}, reason); err != nil {
 			return err
 		}
 		_, err = tx.Exec(ctx, `INSERT INTO ebb.offsets AS o (consumer_group, topic, topic_id, partition, next_offset) VALUES ($1, $2, $3, $4, $5)
@@ -77,15 +77,15 @@ func (s Subscription) Expired(partition int32, stored *topics.Position, start to
 // InvalidateOffset marks a stored offset whose topic was recreated or truncated, and stores a gap,
 // because records that the group had not read may have been lost as well. The group stays stopped
 // until a recovery deletes the offset. It does nothing if the offset is invalid or was reset already.
-func (s *Store) InvalidateOffset(ctx context.Context, group string, p topics.TopicPartition, stored topics.Position) error {
-	sub, subscribed, err := s.subscription(ctx, group, p.Topic)
+func (in *Inbox) InvalidateOffset(ctx context.Context, group string, p topics.TopicPartition, stored topics.Position) error {
+	sub, subscribed, err := in.subscription(ctx, group, p.Topic)
 	if err != nil {
 		return err
 	}
 	if !subscribed || !sub.Active() {
 		return nil
 	}
-	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err = pgx.BeginFunc(ctx, in.pool, func(tx pgx.Tx) error {
 		marked, err := tx.Exec(ctx, `UPDATE ebb.offsets SET invalid = true
 			WHERE (consumer_group, topic, topic_id, partition) = ($1, $2, $3, $4) AND next_offset >= $5 AND NOT invalid`,
 			group, p.Topic, stored.TopicID, p.Partition, stored.Next)
@@ -95,7 +95,7 @@ func (s *Store) InvalidateOffset(ctx context.Context, group string, p topics.Top
 		if marked.RowsAffected() == 0 {
 			return nil
 		}
-		return s.recordLoss(ctx, tx, sub, unread{p, stored.TopicID, stored.Next, math.MaxInt64}, fmt.Sprintf(
+		return in.recordLoss(ctx, tx, sub, unread{p, stored.TopicID, stored.Next, math.MaxInt64}, fmt.Sprintf(
 			"topic %s was recreated or truncated after %s had read partition %d up to offset %d", p.Topic, group, p.Partition, stored.Next))
 	})
 	if err != nil {
@@ -106,12 +106,12 @@ func (s *Store) InvalidateOffset(ctx context.Context, group string, p topics.Top
 
 // RecordMissingTopic stores a gap for a deleted topic of a source, or of Ebb's own outbox if source is "".
 // The gap stops the stream, so that new rows cannot overtake the lost ones if someone recreates the topic.
-func (s *Store) RecordMissingTopic(ctx context.Context, source, topic string) error {
-	return cdc.RecordGap(ctx, s.pool, cdc.Gap{Source: source, Cause: cdc.TopicLost, Reason: "topic " + topic + " is missing"})
+func (in *Inbox) RecordMissingTopic(ctx context.Context, source, topic string) error {
+	return cdc.RecordGap(ctx, in.pool, cdc.Gap{Source: source, Cause: cdc.TopicLost, Reason: "topic " + topic + " is missing"})
 }
 
-func (s *Store) subscription(ctx context.Context, group, topic string) (Subscription, bool, error) {
-	subs, err := s.Subscriptions(ctx)
+func (in *Inbox) subscription(ctx context.Context, group, topic string) (Subscription, bool, error) {
+	subs, err := in.registry.Subscriptions(ctx)
 	if err != nil {
 		return Subscription{}, false, err
 	}
@@ -164,7 +164,7 @@ type unread struct {
 
 // recordLoss stores the gap for lost records. It names the aggregates of those that another group has
 // read. It must precede the update of the stored offset.
-func (s *Store) recordLoss(ctx context.Context, tx pgx.Tx, sub Subscription, lost unread, reason string) error {
+func (in *Inbox) recordLoss(ctx context.Context, tx pgx.Tx, sub Subscription, lost unread, reason string) error {
 	gap := cdc.Gap{Source: sub.Source, Cause: cdc.RecordsExpired, Key: lost.Topic, Reason: reason, From: sub.Since}
 	var from pgtype.Timestamptz
 	err := tx.QueryRow(ctx, lossSQL, pgx.NamedArgs{
@@ -177,7 +177,7 @@ func (s *Store) recordLoss(ctx context.Context, tx pgx.Tx, sub Subscription, los
 	if from.Valid {
 		gap.From = from.Time
 	}
-	s.log.ErrorContext(ctx, "records were lost before they were read; see `ebb status`", "reason", reason)
+	in.log.ErrorContext(ctx, "records were lost before they were read; see `ebb status`", "reason", reason)
 	return cdc.RecordGap(ctx, tx, gap)
 }
 
@@ -195,9 +195,9 @@ ORDER BY s.aggregate_version LIMIT $3`
 // releaseStranded lets the steps proceed whose event another group stored, but whose own group will
 // never read it. They wait until the gap is closed, and for another grace period, so that they do not
 // overtake the events that the recovery has sent again.
-func (s *Store) releaseStranded(ctx context.Context, grace time.Duration, limit int) error {
+func (in *Inbox) releaseStranded(ctx context.Context, grace time.Duration, limit int) error {
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, strandedSQL, grace, consumeTimeout, limit, string(cdc.RecordsExpired), string(cdc.TopicLost))
+	rows, _ := in.pool.Query(ctx, strandedSQL, grace, consumeTimeout, limit, string(cdc.RecordsExpired), string(cdc.TopicLost))
 	steps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (t SelectedStep, err error) {
 		err = row.Scan((*[16]byte)(&t.Saga), &t.Dest)
 		return t, err
@@ -208,11 +208,11 @@ func (s *Store) releaseStranded(ctx context.Context, grace time.Duration, limit 
 	if len(steps) == 0 {
 		return nil
 	}
-	owners, err := s.AggregatesOf(ctx, sagaIDsOf(steps))
+	owners, err := in.views.AggregatesOf(ctx, sagaIDsOf(steps))
 	if err != nil {
 		return err
 	}
-	return s.transact(ctx, "release stranded steps", fullScopes(owners), func(u *unitOfWork) error {
+	return in.transact(ctx, "release stranded steps", fullScopes(owners), func(u *unitOfWork) error {
 		for _, t := range steps {
 			if l := u.aggs[owners[t.Saga]]; l != nil && l.err == nil && l.agg.Find(t.Saga) != nil {
 				l.agg.Ingest(u.env, saga.Event{ID: t.Saga}, nil, t.Dest, 0)

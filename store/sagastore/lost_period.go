@@ -50,8 +50,8 @@ func (p LostPeriod) coversEvent(e *Event) bool {
 
 // SaveLostPeriod stores a source's lost period as not yet republished. It extends an earlier period whose rows have
 // not been republished, and replaces any other.
-func (s *Store) SaveLostPeriod(ctx context.Context, period LostPeriod) error {
-	_, err := s.pool.Exec(ctx, `INSERT INTO ebb.lost_periods AS p (source, lost_from, lost_to, lost_until) VALUES ($1, $2, $3, $4)
+func (rs *Restorer) SaveLostPeriod(ctx context.Context, period LostPeriod) error {
+	_, err := rs.pool.Exec(ctx, `INSERT INTO ebb.lost_periods AS p (source, lost_from, lost_to, lost_until) VALUES ($1, $2, $3, $4)
 		ON CONFLICT (source) DO UPDATE SET lost_from = CASE WHEN p.republished THEN $2 ELSE least(p.lost_from, $2) END,
 			lost_to = $3, lost_until = $4, republished = false`, period.Source, period.From, period.To, period.Until)
 	if err != nil {
@@ -61,8 +61,8 @@ func (s *Store) SaveLostPeriod(ctx context.Context, period LostPeriod) error {
 }
 
 // MarkRepublished sets [LostPeriod.Republished], if the source has a lost period.
-func (s *Store) MarkRepublished(ctx context.Context, source string) error {
-	_, err := s.pool.Exec(ctx, "UPDATE ebb.lost_periods SET republished = true WHERE source = $1", source)
+func (rs *Restorer) MarkRepublished(ctx context.Context, source string) error {
+	_, err := rs.pool.Exec(ctx, "UPDATE ebb.lost_periods SET republished = true WHERE source = $1", source)
 	if err != nil {
 		return fmt.Errorf("update lost period of source %s: %w", source, err)
 	}
@@ -70,8 +70,8 @@ func (s *Store) MarkRepublished(ctx context.Context, source string) error {
 }
 
 // LostPeriod returns a source's lost period, which is zero if it has none.
-func (s *Store) LostPeriod(ctx context.Context, source string) (LostPeriod, error) {
-	periods, err := readLostPeriods(ctx, s.pool)
+func (rs *Restorer) LostPeriod(ctx context.Context, source string) (LostPeriod, error) {
+	periods, err := readLostPeriods(ctx, rs.pool)
 	return periods[source], err
 }
 

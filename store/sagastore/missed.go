@@ -27,12 +27,12 @@ type Missed struct {
 
 // MissedEvents returns what the active destinations have missed, with up to limit aggregate IDs each. An event is
 // no longer missed once it is replayed, its aggregate is compensated, or [AcceptLoss] is called for the destination.
-func (s *Store) MissedEvents(ctx context.Context, limit int) ([]Missed, error) {
-	versions, err := s.Versions(ctx)
+func (in *Inbox) MissedEvents(ctx context.Context, limit int) ([]Missed, error) {
+	versions, err := in.registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return findMissed(ctx, s.pool, versions, limit)
+	return findMissed(ctx, in.pool, versions, limit)
 }
 
 func findMissed(ctx context.Context, db pgsession.Database, versions []*Version, limit int) (all []Missed, err error) {

@@ -32,7 +32,7 @@ func (b *testBundle) poll(list ...located) int {
 		p.Reader.TopicIDs = map[string][16]byte{"orders": e.Origin.TopicID}
 		p.Records = append(p.Records, recordAt(e.Origin.Position, e))
 	}
-	got, err := b.Ingest(b.t.Context(), p)
+	got, err := b.Inbox.Ingest(b.t.Context(), p)
 	require.NoError(b.t, err)
 	return got[0].DeadLetters
 }
@@ -85,7 +85,7 @@ func TestIngest_DeadLettersEventOfUnknownOrder(t *testing.T) {
 	b.requireSent()
 
 	e := first.event(b.versionOf("a", 1).AppliedAt)
-	preview, err := b.PreviewRedrive(t.Context(), e)
+	preview, err := b.DeadLetters.PreviewRedrive(t.Context(), e)
 	require.NoError(t, err)
 	require.True(t, preview.Reordered)
 	require.NoError(t, b.redriveOldest(e))
@@ -98,7 +98,8 @@ func TestStoreEvents_OrdersEventsAcrossPartitions(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 	start := b.versionOf("a", 1).AppliedAt
-	require.NoError(t, b.StoreEvents(t.Context(), []*Event{located{n: 2, partition: 1}.event(start), located{n: 1, offset: 70}.event(start)}))
+	backfilled := []*Event{located{n: 2, partition: 1}.event(start), located{n: 1, offset: 70}.event(start)}
+	require.NoError(t, b.Inbox.StoreEvents(t.Context(), backfilled))
 	b.poll(located{n: 3, partition: 1, offset: 1})
 	require.Equal(t, []string{eventID(1).String(), eventID(2).String(), eventID(3).String()},
 		b.texts("SELECT id::text FROM ebb.events ORDER BY aggregate_version"))

@@ -12,14 +12,14 @@ import (
 )
 
 // Offsets returns the offsets up to which the consumer's records are durable, by partition.
-func (s *Store) Offsets(ctx context.Context, reader string) (map[topics.TopicPartition]topics.Position, error) {
-	all, err := s.OffsetsOf(ctx, reader)
+func (in *Inbox) Offsets(ctx context.Context, reader string) (map[topics.TopicPartition]topics.Position, error) {
+	all, err := in.OffsetsOf(ctx, reader)
 	return all[reader], err
 }
 
 // OffsetsOf returns the Offsets of several consumers by name, in one statement.
-func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]map[topics.TopicPartition]topics.Position, error) {
-	return readOffsets(ctx, s.pool, "WHERE consumer_group = ANY ($1)", readers)
+func (in *Inbox) OffsetsOf(ctx context.Context, readers ...string) (map[string]map[topics.TopicPartition]topics.Position, error) {
+	return readOffsets(ctx, in.pool, "WHERE consumer_group = ANY ($1)", readers)
 }
 
 // AllOffsets returns the Offsets of every consumer that has any, by name.
@@ -92,13 +92,13 @@ func DeleteOffsets(ctx context.Context, pool *pgxpool.Pool, groups, lost []strin
 
 // Latest returns a destination's latest version, or ErrUnknownVersion if it was never applied or
 // has been removed.
-func (s *Store) Latest(ctx context.Context, destination string) (*Version, error) {
-	if err := s.refresh(ctx); err != nil {
+func (in *Inbox) Latest(ctx context.Context, destination string) (*Version, error) {
+	if err := in.registry.refresh(ctx); err != nil {
 		return nil, err
 	}
-	s.catalog.mu.RLock()
-	defer s.catalog.mu.RUnlock()
-	all := s.catalog.versions[destination]
+	in.catalog.mu.RLock()
+	defer in.catalog.mu.RUnlock()
+	all := in.catalog.versions[destination]
 	if len(all) == 0 || all[len(all)-1].Removed {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownVersion, destination)
 	}

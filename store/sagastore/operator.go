@@ -14,6 +14,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+// Operator applies the decisions of operators, and records them in the audit log.
+type Operator struct{ *core }
+
 // Action records who performed an operator action and why. It is stored in ebb.operator_actions.
 type Action struct {
 	Who    string
@@ -70,13 +73,13 @@ func (u *unitOfWork) newerVersion(eventType string, t *saga.Step) *Version {
 }
 
 // operate runs an operator action on a saga's aggregate and records the changes in an audit entry.
-func (s *Store) operate(
+func (o *Operator) operate(
 	ctx context.Context, id saga.ID, what string, by Action, transition func(context.Context, *unitOfWork, *saga.Aggregate) error,
 ) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
-	owners, err := s.AggregatesOf(ctx, []saga.ID{id})
+	owners, err := o.views.AggregatesOf(ctx, []saga.ID{id})
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
@@ -84,7 +87,7 @@ func (s *Store) operate(
 	if !known {
 		return fmt.Errorf("%s: %w: %s", what, ErrNoSaga, id)
 	}
-	return s.transactAndNotify(ctx, "operate", []loadScope{{key: key, saga: id, from: wholeHistory}}, func(u *unitOfWork) error {
+	return o.transactAndNotify(ctx, "operate", []loadScope{{key: key, saga: id, from: wholeHistory}}, func(u *unitOfWork) error {
 		u.byOperator = true
 		l := u.aggs[key]
 		if l.err != nil {
@@ -109,11 +112,11 @@ func (s *Store) operate(
 
 // RecordAction records an operator action that another service performs, such as canceling an
 // order. target identifies its subject, for example "order 21".
-func (s *Store) RecordAction(ctx context.Context, action, target string, by Action) error {
-	return RecordActionIn(ctx, s.pool, action, target, by)
+func (o *Operator) RecordAction(ctx context.Context, action, target string, by Action) error {
+	return RecordActionIn(ctx, o.pool, action, target, by)
 }
 
-// RecordActionIn is like [Store.RecordAction], but runs in the action's own transaction.
+// RecordActionIn is like [Operator.RecordAction], but runs in the action's own transaction.
 func RecordActionIn(ctx context.Context, db pgsession.Execer, action, target string, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason

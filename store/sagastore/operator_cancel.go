@@ -30,9 +30,9 @@ func CancelRejection(source *sources.Version) string {
 // CancelSaga cancels a create saga and the sagas that follow it; see
 // saga.Aggregate.CancelByOperator, whose errors it returns. It also returns ErrNoSaga, ErrNoReason
 // and ErrCancelRejected.
-func (s *Store) CancelSaga(ctx context.Context, id saga.ID, by Action) error {
-	return s.operate(ctx, id, "cancel", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
-		if reason := CancelRejection(s.catalog.sourceSet().Get(a.Type)); reason != "" {
+func (o *Operator) CancelSaga(ctx context.Context, id saga.ID, by Action) error {
+	return o.operate(ctx, id, "cancel", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		if reason := CancelRejection(o.catalog.sourceSet().Get(a.Type)); reason != "" {
 			return fmt.Errorf("%w: %s", ErrCancelRejected, reason)
 		}
 		return a.CancelByOperator(u.env, id, by.Reason)

@@ -27,18 +27,18 @@ func TestCancelSaga_DefersPastPivot(t *testing.T) {
 	b.read("pay", bookingEvent(1, "placed", "7", "{}"))
 	b.do("pay", succeeded)
 
-	require.NoError(t, b.CancelSaga(t.Context(), eventID(1), canceler))
+	require.NoError(t, b.Operator.CancelSaga(t.Context(), eventID(1), canceler))
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	require.NotEmpty(t, b.saga(1).Attention)
-	require.NoError(t, b.KeepPastPivot(t.Context(), eventID(1), canceler))
+	require.NoError(t, b.Operator.KeepPastPivot(t.Context(), eventID(1), canceler))
 	require.Empty(t, b.saga(1).Attention)
 
-	require.NoError(t, b.CancelSaga(t.Context(), eventID(1), canceler), "a kept saga can be canceled again")
+	require.NoError(t, b.Operator.CancelSaga(t.Context(), eventID(1), canceler), "a kept saga can be canceled again")
 	b.read("mail", bookingEvent(2, "moved", "7", "{}"))
 	b.do("mail", succeeded)
-	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), canceler))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), canceler))
 	require.Equal(t, []string{"FAILING", "FAILING"}, []string{b.saga(1).State, b.saga(2).State})
-	require.ErrorIs(t, b.CancelSaga(t.Context(), eventID(1), canceler), saga.ErrAlreadyCompensated)
+	require.ErrorIs(t, b.Operator.CancelSaga(t.Context(), eventID(1), canceler), saga.ErrAlreadyCompensated)
 }
 
 // A recovery ingests events before it applies the journal, including one that the lost database had
@@ -51,7 +51,7 @@ func TestCancelSaga_SurvivesRestore(t *testing.T) {
 		b.read("pay", bookingEvent(1, "placed", "7", bookingBody))
 		b.do("pay", succeeded)
 	}
-	require.NoError(t, lost.CancelSaga(t.Context(), eventID(1), canceler))
+	require.NoError(t, lost.Operator.CancelSaga(t.Context(), eventID(1), canceler))
 
 	restored.read("pay", bookingEvent(2, "moved", "7", "{}"))
 	for n, kind := range []EntryKind{ActionRecorded, SagaCheckpoint} {
@@ -59,9 +59,9 @@ func TestCancelSaga_SurvivesRestore(t *testing.T) {
 		require.Len(t, values, 1)
 		entry, err := ParseEntry(eventID(n), string(kind), []byte(values[0]))
 		require.NoError(t, err)
-		require.NoError(t, restored.RestoreEntry(t.Context(), entry))
+		require.NoError(t, restored.Restorer.RestoreEntry(t.Context(), entry))
 	}
-	_, err := restored.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: booking}})
+	_, err := restored.Restorer.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: booking}})
 	require.NoError(t, err)
 	restored.read("pay", bookingEvent(3, "moved", "7", "{}"))
 

@@ -12,17 +12,20 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
+// Outcomes reads the outcomes of sagas for their services, and schedules those that have to be sent again.
+type Outcomes struct{ *core }
+
 // SagaStates returns the current state of an aggregate's sagas, in version order, as a saga event
 // would report it. The events have no Type. The list is empty for an unknown aggregate.
-func (s *Store) SagaStates(ctx context.Context, k Key) ([]schemas.SagaEvent, error) {
-	needs, err := s.findSagas(ctx, "aggregate_type = $1 AND aggregate_id = $2 LIMIT 1", k.Type, k.ID)
+func (outcomes *Outcomes) SagaStates(ctx context.Context, k Key) ([]schemas.SagaEvent, error) {
+	needs, err := outcomes.findSagas(ctx, "aggregate_type = $1 AND aggregate_id = $2 LIMIT 1", k.Type, k.ID)
 	if err != nil {
 		return nil, err
 	}
 	if len(needs) == 0 {
 		return nil, nil
 	}
-	u, _, err := s.loadSnapshot(ctx, []saga.ID{needs[0].saga})
+	u, _, err := outcomes.loadSnapshot(ctx, []saga.ID{needs[0].saga})
 	if err != nil {
 		return nil, fmt.Errorf("read sagas of %s: %w", k, err)
 	}
@@ -40,9 +43,9 @@ func (s *Store) SagaStates(ctx context.Context, k Key) ([]schemas.SagaEvent, err
 }
 
 // findSagas returns a scope for each saga that matches an SQL condition.
-func (s *Store) findSagas(ctx context.Context, where string, args ...any) ([]loadScope, error) {
+func (outcomes *Outcomes) findSagas(ctx context.Context, where string, args ...any) ([]loadScope, error) {
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.sagas WHERE "+where, args...)
+	rows, _ := outcomes.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.sagas WHERE "+where, args...)
 	needs, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (loadScope, error) {
 		var id [16]byte
 		var k Key
@@ -58,9 +61,9 @@ func (s *Store) findSagas(ctx context.Context, where string, args ...any) ([]loa
 // AwaitCommits waits for the transactions that are changing the aggregates. PostgreSQL can stream a
 // transaction before other sessions see its commit, but it releases the transaction's locks only
 // afterward. Once AwaitCommits returns, the rows written with any event already read are visible.
-func (s *Store) AwaitCommits(ctx context.Context, keys []Key) error {
+func (outcomes *Outcomes) AwaitCommits(ctx context.Context, keys []Key) error {
 	_, locks := lockOrder(keys)
-	if _, err := s.pool.Exec(ctx, "SELECT pg_advisory_xact_lock_shared(k) FROM unnest($1::bigint[]) AS k", locks); err != nil {
+	if _, err := outcomes.pool.Exec(ctx, "SELECT pg_advisory_xact_lock_shared(k) FROM unnest($1::bigint[]) AS k", locks); err != nil {
 		return fmt.Errorf("wait for commits: %w", err)
 	}
 	return nil
@@ -76,9 +79,9 @@ const resendPage = 10_000
 // since the given time, and returns their number. Revisions stay the same, so it is safe to repeat.
 // Sagas that are in progress are omitted unless a step is pending, because they publish an outcome when
 // they finish.
-func (s *Store) ResendOutcomes(ctx context.Context, aggregate string, since time.Time) (n int, err error) {
+func (outcomes *Outcomes) ResendOutcomes(ctx context.Context, aggregate string, since time.Time) (n int, err error) {
 	for after := ""; ; {
-		needs, err := s.findSagas(ctx, `aggregate_type = $1 AND updated_at >= $2 AND aggregate_id IN (
+		needs, err := outcomes.findSagas(ctx, `aggregate_type = $1 AND updated_at >= $2 AND aggregate_id IN (
 			SELECT DISTINCT aggregate_id FROM ebb.sagas WHERE aggregate_type = $1 AND updated_at >= $2 AND aggregate_id > $3 ORDER BY 1 LIMIT $4
 		) ORDER BY aggregate_id, `+SagaOrderSQL, aggregate, since, after, resendPage)
 		if err != nil {
@@ -87,7 +90,7 @@ func (s *Store) ResendOutcomes(ctx context.Context, aggregate string, since time
 		if len(needs) == 0 {
 			return n, nil
 		}
-		sent, err := s.resendOutcomesOf(ctx, needs)
+		sent, err := outcomes.resendOutcomesOf(ctx, needs)
 		n += sent
 		if err != nil {
 			return n, err
@@ -96,10 +99,10 @@ func (s *Store) ResendOutcomes(ctx context.Context, aggregate string, since time
 	}
 }
 
-func (s *Store) resendOutcomesOf(ctx context.Context, needs []loadScope) (n int, err error) {
+func (outcomes *Outcomes) resendOutcomesOf(ctx context.Context, needs []loadScope) (n int, err error) {
 	for batch := range slices.Chunk(needs, resendBatch) {
 		var sent int
-		if err := s.transact(ctx, "resend-outcomes", batch, func(u *unitOfWork) (err error) {
+		if err := outcomes.transact(ctx, "resend-outcomes", batch, func(u *unitOfWork) (err error) {
 			sent, err = u.reemit(batch)
 			return err
 		}); err != nil {
@@ -112,9 +115,9 @@ func (s *Store) resendOutcomesOf(ctx context.Context, needs []loadScope) (n int,
 
 // RedriveOutcome atomically closes the dead letter of an outcome and publishes the saga's current
 // outcome, as ResendOutcomes does. It returns ErrNoSaga if the saga has been deleted.
-func (s *Store) RedriveOutcome(ctx context.Context, letter int64, k Key, id saga.ID, by Action) error {
+func (outcomes *Outcomes) RedriveOutcome(ctx context.Context, letter int64, k Key, id saga.ID, by Action) error {
 	needs := []loadScope{{key: k, saga: id, from: wholeHistory}}
-	return s.transact(ctx, "redrive-outcome", needs, func(u *unitOfWork) error {
+	return outcomes.transact(ctx, "redrive-outcome", needs, func(u *unitOfWork) error {
 		if _, err := u.reemit(needs); err != nil {
 			return err
 		}

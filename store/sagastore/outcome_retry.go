@@ -22,9 +22,9 @@ type DelayedOutcome struct {
 }
 
 // DelayedAggregates returns those of the record keys that have a delayed outcome in a source.
-func (s *Store) DelayedAggregates(ctx context.Context, source string, keys [][]byte) ([][]byte, error) {
+func (outcomes *Outcomes) DelayedAggregates(ctx context.Context, source string, keys [][]byte) ([][]byte, error) {
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, "SELECT DISTINCT key FROM ebb.dead_letters WHERE "+isDelayed+" AND webhook = $1 AND key = ANY ($2)",
+	rows, _ := outcomes.pool.Query(ctx, "SELECT DISTINCT key FROM ebb.dead_letters WHERE "+isDelayed+" AND webhook = $1 AND key = ANY ($2)",
 		source, keys)
 	delayed, err := pgx.CollectRows(rows, pgx.RowTo[[]byte])
 	if err != nil {
@@ -35,9 +35,11 @@ func (s *Store) DelayedAggregates(ctx context.Context, source string, keys [][]b
 
 // ClaimDelayedOutcomes leases up to limit due outcomes of a source, each the oldest of its
 // aggregate. An outcome is due again when its lease expires.
-func (s *Store) ClaimDelayedOutcomes(ctx context.Context, source string, limit int, lease time.Duration) ([]DelayedOutcome, error) {
+func (outcomes *Outcomes) ClaimDelayedOutcomes(
+	ctx context.Context, source string, limit int, lease time.Duration,
+) ([]DelayedOutcome, error) {
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, `WITH due AS MATERIALIZED (
+	rows, _ := outcomes.pool.Query(ctx, `WITH due AS MATERIALIZED (
 	SELECT id FROM ebb.dead_letters d WHERE `+isDelayed+` AND webhook = $1 AND retry_at <= statement_timestamp()
 		AND NOT EXISTS (SELECT FROM ebb.dead_letters WHERE `+isDelayed+` AND webhook = $1 AND key = d.key AND id < d.id)
 	ORDER BY retry_at LIMIT $2 FOR UPDATE SKIP LOCKED
@@ -65,12 +67,12 @@ const maxOutcomeBackoff = 30 * time.Second
 // RecordDelayedOutcome stores the result of another attempt. If letter is nil, the outcome needs no
 // further attempt and is deleted. If it has a Webhook, the outcome is due again after half its age,
 // within limits, and not before its RetryAfter. Otherwise it becomes an ordinary dead letter.
-func (s *Store) RecordDelayedOutcome(ctx context.Context, id int64, letter *DeadLetter) error {
+func (outcomes *Outcomes) RecordDelayedOutcome(ctx context.Context, id int64, letter *DeadLetter) error {
 	var err error
 	if letter == nil {
-		_, err = s.pool.Exec(ctx, "DELETE FROM ebb.dead_letters WHERE id = $1 AND resolution = ''", id)
+		_, err = outcomes.pool.Exec(ctx, "DELETE FROM ebb.dead_letters WHERE id = $1 AND resolution = ''", id)
 	} else {
-		_, err = s.pool.Exec(ctx, `UPDATE ebb.dead_letters SET reason = $2, webhook = $3, code = $6,
+		_, err = outcomes.pool.Exec(ctx, `UPDATE ebb.dead_letters SET reason = $2, webhook = $3, code = $6,
 	retry_at = statement_timestamp() + greatest($4::interval, least((statement_timestamp() - created_at) / 2, $5::interval))
 WHERE id = $1 AND resolution = ''`, id, sanitize(letter.Reason), letter.Webhook, letter.RetryAfter, maxOutcomeBackoff, letter.Code)
 	}
@@ -82,8 +84,8 @@ WHERE id = $1 AND resolution = ''`, id, sanitize(letter.Reason), letter.Webhook,
 
 // RetryDelayedOutcome makes a delayed outcome due now. It keeps its place among those of its
 // aggregate. The error is ErrDeadLetterClosed if it is no longer delayed.
-func (s *Store) RetryDelayedOutcome(ctx context.Context, id int64, by Action) error {
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+func (outcomes *Outcomes) RetryDelayedOutcome(ctx context.Context, id int64, by Action) error {
+	return pgx.BeginFunc(ctx, outcomes.pool, func(tx pgx.Tx) error {
 		done, err := tx.Exec(ctx, "UPDATE ebb.dead_letters SET retry_at = statement_timestamp() WHERE id = $1 AND "+isDelayed, id)
 		if err != nil {
 			return fmt.Errorf("retry dead letter %d: %w", id, err)

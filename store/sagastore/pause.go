@@ -17,12 +17,12 @@ import (
 //
 // Pause replaces any existing pause. Pause and Resume apply to every name in the [Lineage]. Errors:
 // ErrUnknownVersion, ErrNoReason.
-func (s *Store) Pause(ctx context.Context, name string, duration time.Duration, by Action) error {
-	names, err := s.lineage(ctx, name)
+func (o *Operator) Pause(ctx context.Context, name string, duration time.Duration, by Action) error {
+	names, err := o.registry.lineage(ctx, name)
 	if err != nil {
 		return fmt.Errorf("pause %s: %w", name, err)
 	}
-	return s.setPaused(ctx, "pause", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) {
+	return o.setPaused(ctx, "pause", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) {
 		if tag, err := tx.Exec(ctx, resumeSQL, names); err != nil {
 			return tag, err
 		}
@@ -36,47 +36,47 @@ const resumeSQL = "DELETE FROM ebb.paused_destinations WHERE name = ANY ($1)"
 
 // Resume allows a destination's steps to be claimed again. It does nothing if the destination is
 // not paused. Errors: ErrUnknownVersion, ErrNoReason.
-func (s *Store) Resume(ctx context.Context, name string, by Action) error {
-	names, err := s.lineage(ctx, name)
+func (o *Operator) Resume(ctx context.Context, name string, by Action) error {
+	names, err := o.registry.lineage(ctx, name)
 	if err != nil {
 		return fmt.Errorf("resume %s: %w", name, err)
 	}
-	err = s.setPaused(ctx, "resume", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) { return tx.Exec(ctx, resumeSQL, names) })
+	err = o.setPaused(ctx, "resume", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) { return tx.Exec(ctx, resumeSQL, names) })
 	if err == nil {
-		s.wakeResumed(ctx, names...)
+		o.wakeResumed(ctx, names...)
 	}
 	return err
 }
 
 // wakeResumed wakes the destinations' workers.
-func (s *Store) wakeResumed(ctx context.Context, names ...string) {
+func (o *Operator) wakeResumed(ctx context.Context, names ...string) {
 	for _, name := range names {
-		s.hub.ready(map[queue]bool{{name, saga.Do}: true, {name, saga.Undo}: true})
+		o.hub.ready(map[queue]bool{{name, saga.Do}: true, {name, saga.Undo}: true})
 	}
 	if len(names) > 0 {
-		s.notifyNow(ctx)
+		o.workers.notifyNow(ctx)
 	}
 }
 
 // resumeDue resumes destinations whose pause has expired.
-func (s *Store) resumeDue(ctx context.Context) error {
-	rows, _ := s.pool.Query(ctx, `WITH ended AS (DELETE FROM ebb.paused_destinations WHERE until <= statement_timestamp() RETURNING *)
+func (o *Operator) resumeDue(ctx context.Context) error {
+	rows, _ := o.pool.Query(ctx, `WITH ended AS (DELETE FROM ebb.paused_destinations WHERE until <= statement_timestamp() RETURNING *)
 INSERT INTO ebb.operator_actions (who, action, target, reason)
 	SELECT who, 'resume destination', name, 'pause expired: ' || reason FROM ended RETURNING target`) // CollectRows returns the error
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	s.wakeResumed(ctx, names...)
+	o.wakeResumed(ctx, names...)
 	return err
 }
 
 // setPaused runs change, and records the operator's action if it affected a row.
-func (s *Store) setPaused(ctx context.Context, action, name string, by Action, change func(pgx.Tx) (pgconn.CommandTag, error)) error {
+func (o *Operator) setPaused(ctx context.Context, action, name string, by Action, change func(pgx.Tx) (pgconn.CommandTag, error)) error {
 	if by.Who == "" || by.Reason == "" {
 		return fmt.Errorf("%s %s: %w", action, name, ErrNoReason)
 	}
-	if _, err := s.VersionOf(ctx, name, 1); err != nil {
+	if _, err := o.registry.VersionOf(ctx, name, 1); err != nil {
 		return fmt.Errorf("%s %s: %w", action, name, err)
 	}
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err := pgx.BeginFunc(ctx, o.pool, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended('ebb pause', 0))"); err != nil {
 			return err
 		}

@@ -14,16 +14,16 @@ import (
 func TestPause_BlocksClaims(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("c", "a"), dest("b"))
-	require.NoError(t, b.Pause(t.Context(), "b", 0, by))
-	require.NoError(t, b.Pause(t.Context(), "c", 0, by))
-	require.ErrorIs(t, b.Resume(t.Context(), "x", by), ErrUnknownVersion)
-	require.ErrorIs(t, b.Pause(t.Context(), "x", 0, by), ErrUnknownVersion)
-	require.ErrorIs(t, b.Pause(t.Context(), "a", 0, Action{}), ErrNoReason)
-	require.NoError(t, b.Resume(t.Context(), "a", by))
+	require.NoError(t, b.Operator.Pause(t.Context(), "b", 0, by))
+	require.NoError(t, b.Operator.Pause(t.Context(), "c", 0, by))
+	require.ErrorIs(t, b.Operator.Resume(t.Context(), "x", by), ErrUnknownVersion)
+	require.ErrorIs(t, b.Operator.Pause(t.Context(), "x", 0, by), ErrUnknownVersion)
+	require.ErrorIs(t, b.Operator.Pause(t.Context(), "a", 0, Action{}), ErrNoReason)
+	require.NoError(t, b.Operator.Resume(t.Context(), "a", by))
 	require.Len(t, b.actions(), 2, "resuming an unpaused destination records nothing")
 
 	o := &fakeReserver{slots: 9}
-	got, err := b.Ingest(t.Context(), Poll{
+	got, err := b.Inbox.Ingest(t.Context(), Poll{
 		Reader: reader("b"), Claim: o.reserve("b", 1),
 		Records: []Record{{Position: Position{"orders", 0, 1}, Event: event(1, "OrderCreated", "7", 1)}},
 	})
@@ -35,12 +35,12 @@ func TestPause_BlocksClaims(t *testing.T) {
 	require.Empty(t, b.recordAndClaim(o, success(b.claim("a")[0])))
 	require.Equal(t, "READY", b.saga(1).state("c", "do"))
 
-	wakes, stop := b.Subscribe("b", saga.Do)
+	wakes, stop := b.Workers.Subscribe("b", saga.Do)
 	defer stop()
-	require.NoError(t, b.Resume(t.Context(), "b", by))
+	require.NoError(t, b.Operator.Resume(t.Context(), "b", by))
 	testkit.Receive(t, wakes, "a wake-up")
 	require.Len(t, b.claim("b"), 1)
-	require.NoError(t, b.Resume(t.Context(), "c", by))
+	require.NoError(t, b.Operator.Resume(t.Context(), "c", by))
 	require.Len(t, b.claim("c"), 1)
 	require.Equal(t, "operator: resume destination: seen at the destination", b.actions()[3])
 }
@@ -48,21 +48,21 @@ func TestPause_BlocksClaims(t *testing.T) {
 func TestPause_Expires(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
-	require.NoError(t, b.Pause(t.Context(), "a", 0, by))
-	require.NoError(t, b.Pause(t.Context(), "b", time.Hour, by))
+	require.NoError(t, b.Operator.Pause(t.Context(), "a", 0, by))
+	require.NoError(t, b.Operator.Pause(t.Context(), "b", time.Hour, by))
 	// The second pause of each destination replaces the first.
-	require.NoError(t, b.Pause(t.Context(), "a", time.Hour, by))
-	require.NoError(t, b.Pause(t.Context(), "b", 0, by))
+	require.NoError(t, b.Operator.Pause(t.Context(), "a", time.Hour, by))
+	require.NoError(t, b.Operator.Pause(t.Context(), "b", 0, by))
 	b.read("a", event(1, "OrderCreated", "7", 1))
-	_, err := b.Sweep(t.Context(), time.Hour, 10)
+	_, err := b.Compensations.Sweep(t.Context(), time.Hour, 10)
 	require.NoError(t, err)
 	require.Empty(t, b.claim("a"), "not yet")
 
 	_, err = b.pool.Exec(t.Context(), "UPDATE ebb.paused_destinations SET until = until - interval '1 hour'")
 	require.NoError(t, err)
-	wakes, stop := b.Subscribe("a", saga.Do)
+	wakes, stop := b.Workers.Subscribe("a", saga.Do)
 	defer stop()
-	_, err = b.Sweep(t.Context(), time.Hour, 10)
+	_, err = b.Compensations.Sweep(t.Context(), time.Hour, 10)
 	require.NoError(t, err)
 	testkit.Receive(t, wakes, "a wake-up")
 	require.Len(t, b.claim("a"), 1)
@@ -95,9 +95,9 @@ func TestG09_ParksInDoubtStepWhilePaused(t *testing.T) {
 			if tc.end != nil {
 				b.do("a", *tc.end)
 			}
-			require.NoError(t, b.Pause(t.Context(), "a", 0, by))
+			require.NoError(t, b.Operator.Pause(t.Context(), "a", 0, by))
 			sweep := func() int {
-				got, err := b.Sweep(t.Context(), time.Hour, 10)
+				got, err := b.Compensations.Sweep(t.Context(), time.Hour, 10)
 				require.NoError(t, err)
 				return got.Overdue
 			}

@@ -16,10 +16,10 @@ func TestBacklog_ExcludesPendingSteps(t *testing.T) {
 	b.read("a", event(1, "OrderCreated", "7", 1))
 	b.do("a", saga.Result{Outcome: saga.OutcomePending, RetryAfter: time.Hour})
 	require.Equal(t, "RESOLVING", b.saga(1).state("a", "do"))
-	due, err := b.CountDue(t.Context(), "a", 9)
+	due, err := b.Workers.CountDue(t.Context(), "a", 9)
 	require.NoError(t, err)
 	require.Zero(t, due)
-	backlog, err := b.BacklogOf(t.Context(), "a")
+	backlog, err := b.Views.BacklogOf(t.Context(), "a")
 	require.NoError(t, err)
 	require.Zero(t, backlog)
 }

@@ -47,8 +47,8 @@ func (h *hub) subscribed() (queues []queue, destinations, directions []string) {
 
 // WakeDue signals the subscribers of every unpaused destination that has a step due within the given
 // duration. It makes up for lost notifications, with one statement for all destinations.
-func (s *Store) WakeDue(ctx context.Context, within time.Duration) error {
-	queues, destinations, directions := s.hub.subscribed()
+func (w *Workers) WakeDue(ctx context.Context, within time.Duration) error {
+	queues, destinations, directions := w.hub.subscribed()
 	if len(queues) == 0 {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (s *Store) WakeDue(ctx context.Context, within time.Duration) error {
 	var head time.Time
 	var isDue bool
 	heads := make(map[queue]time.Time, len(queues))
-	rows, _ := s.pool.Query(ctx, dueQueuesSQL, destinations, directions, within.Microseconds()) // ForEachRow returns the error
+	rows, _ := w.pool.Query(ctx, dueQueuesSQL, destinations, directions, within.Microseconds()) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&i, &head, &isDue}, func() error {
 		heads[queues[i-1]] = head
 		if isDue {
@@ -65,14 +65,14 @@ func (s *Store) WakeDue(ctx context.Context, within time.Duration) error {
 		}
 		return nil
 	})
-	s.starts.reset(heads) // a queue that was not checked is scanned in full
+	w.starts.reset(heads) // a queue that was not checked is scanned in full
 	if err != nil {
 		return fmt.Errorf("find due steps: %w", err)
 	}
-	s.hub.mu.Lock()
-	defer s.hub.mu.Unlock()
+	w.hub.mu.Lock()
+	defer w.hub.mu.Unlock()
 	for _, q := range due {
-		s.hub.wake(q)
+		w.hub.wake(q)
 	}
 	return nil
 }
@@ -90,11 +90,11 @@ func (l Leases) Expired(destination string, dir saga.Direction) bool {
 }
 
 // CheckLeases finds the destinations with subscribers for which Expire has work, in one statement.
-func (s *Store) CheckLeases(ctx context.Context) (Leases, error) {
-	queues, destinations, directions := s.hub.subscribed()
+func (w *Workers) CheckLeases(ctx context.Context) (Leases, error) {
+	queues, destinations, directions := w.hub.subscribed()
 	out := Leases{expired: map[queue]bool{}}
 	var expired []int
-	if err := s.pool.QueryRow(ctx, expiredQueuesSQL, destinations, directions).Scan(&out.At, &expired); err != nil {
+	if err := w.pool.QueryRow(ctx, expiredQueuesSQL, destinations, directions).Scan(&out.At, &expired); err != nil {
 		return Leases{}, fmt.Errorf("check leases: %w", err)
 	}
 	for _, i := range expired {

@@ -21,7 +21,7 @@ func TestPoll_FindsOnlyQueuesWithWork(t *testing.T) {
 		b.read(name, event(1, "OrderCreated", "1", 1))
 	}
 	require.Len(t, append(b.claim("calling"), b.claim("expired")...), 2)
-	require.NoError(t, b.Pause(t.Context(), "paused", 0, Action{Who: "ops", Reason: "test"}))
+	require.NoError(t, b.Operator.Pause(t.Context(), "paused", 0, Action{Who: "ops", Reason: "test"}))
 	b.mustExec(`UPDATE ebb.steps SET next_attempt_at = now() + '30 min' WHERE destination = 'soon';
 		UPDATE ebb.steps SET next_attempt_at = now() + '2h' WHERE destination = 'later';
 		UPDATE ebb.steps SET lease_until = now() + '1h' WHERE destination = 'calling';
@@ -29,12 +29,12 @@ func TestPoll_FindsOnlyQueuesWithWork(t *testing.T) {
 	wakeups := map[queue]<-chan struct{}{}
 	for _, name := range all {
 		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-			wakeups[queue{name, dir}], _ = b.Subscribe(name, dir)
+			wakeups[queue{name, dir}], _ = b.Workers.Subscribe(name, dir)
 		}
 	}
 
-	require.NoError(t, b.WakeDue(t.Context(), time.Hour))
-	leases, err := b.CheckLeases(t.Context())
+	require.NoError(t, b.Workers.WakeDue(t.Context(), time.Hour))
+	leases, err := b.Workers.CheckLeases(t.Context())
 	require.NoError(t, err)
 	for q, woken := range wakeups {
 		require.Equal(t, q == queue{"due", saga.Do} || q == queue{"soon", saga.Do}, len(woken) == 1, q)

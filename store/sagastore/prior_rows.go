@@ -82,21 +82,21 @@ func (p priorRows) queue(b *pgx.Batch, events []*Event) {
 func (p priorRows) has(e *Event) bool { return p[e.Origin.Position] }
 
 // findPriorRows looks up the rows of events outside a transaction.
-func (s *Store) findPriorRows(ctx context.Context, events ...*Event) (priorRows, error) {
+func (in *Inbox) findPriorRows(ctx context.Context, events ...*Event) (priorRows, error) {
 	var b pgx.Batch
 	rows := priorRows{}
 	rows.queue(&b, events)
 	if b.Len() == 0 {
 		return rows, nil
 	}
-	if err := s.pool.SendBatch(ctx, &b).Close(); err != nil {
+	if err := in.pool.SendBatch(ctx, &b).Close(); err != nil {
 		return nil, fmt.Errorf("find rows that predate the source: %w", err)
 	}
 	return rows, nil
 }
 
 // MayPredateSource reports whether the outbox row of an event may predate its source.
-func (s *Store) MayPredateSource(ctx context.Context, e *Event) (bool, error) {
-	rows, err := s.findPriorRows(ctx, e)
+func (in *Inbox) MayPredateSource(ctx context.Context, e *Event) (bool, error) {
+	rows, err := in.findPriorRows(ctx, e)
 	return rows.has(e), err
 }

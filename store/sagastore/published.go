@@ -32,10 +32,10 @@ ORDER BY s.aggregate_version DESC LIMIT 1`
 
 // FindEventSaga returns the saga of the aggregate's event that the service published as eventID. It
 // returns ErrNoSaga if there is none. It needs one query and no lock, so it is cheap to call often.
-func (s *Store) FindEventSaga(ctx context.Context, k Key, eventID string) (EventSaga, error) {
+func (outcomes *Outcomes) FindEventSaga(ctx context.Context, k Key, eventID string) (EventSaga, error) {
 	asUUID, _ := saga.ParseID(eventID) // no saga has the zero ID
 	var found EventSaga
-	row := s.pool.QueryRow(ctx, eventSagaSQL, k.Type, k.ID, eventID, [16]byte(asUUID))
+	row := outcomes.pool.QueryRow(ctx, eventSagaSQL, k.Type, k.ID, eventID, [16]byte(asUUID))
 	err := row.Scan((*[16]byte)(&found.ID), &found.Revision, &found.IsRepeat, &found.RepeatOf)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return EventSaga{}, ErrNoSaga

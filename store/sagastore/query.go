@@ -6,14 +6,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/ebbline/ebb/saga"
 )
 
 // Unfinished counts the sagas that are progressing automatically and those that require operator
 // action.
-func (s *Store) Unfinished(ctx context.Context) (open, parked int64, err error) {
-	err = s.pool.QueryRow(ctx,
+func (vs *Views) Unfinished(ctx context.Context) (open, parked int64, err error) {
+	err = vs.pool.QueryRow(ctx,
 		`SELECT (SELECT count(*) FROM ebb.sagas WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') AND attention = ''),
 	(SELECT count(*) FROM ebb.sagas WHERE attention <> '')`).Scan(&open, &parked)
 	if err != nil {
@@ -39,38 +37,18 @@ const dueSQL = `SELECT count(*) FROM (
 	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND state IN ('READY', 'RESOLVING')
 		AND next_attempt_at BETWEEN least($3, statement_timestamp()) - ` + scanMarginSQL + ` AND statement_timestamp() LIMIT $2) AS due`
 
-// CountDue counts the destination's do steps that can be claimed now, up to limit.
-func (s *Store) CountDue(ctx context.Context, destination string, limit int) (int, error) {
-	var n int
-	if err := s.pool.QueryRow(ctx, dueSQL, destination, limit, s.starts.get(queue{destination, saga.Do})).Scan(&n); err != nil {
-		return 0, fmt.Errorf("read backlog of %s: %w", destination, err)
-	}
-	return n, nil
-}
-
-// ReportBackpressure records that the destination's consumer has stopped reading because too many
-// steps are due. Events that it has not read are then not overdue for another consumeTimeout.
-func (s *Store) ReportBackpressure(ctx context.Context, destination string) error {
-	_, err := s.pool.Exec(ctx, `INSERT INTO ebb.backpressure VALUES ($1, clock_timestamp() + $2::interval)
-ON CONFLICT (destination) DO UPDATE SET until = excluded.until`, destination, consumeTimeout)
-	if err != nil {
-		return fmt.Errorf("report backpressure of %s: %w", destination, err)
-	}
-	return nil
-}
-
 // BacklogOf returns a destination's backlog.
-func (s *Store) BacklogOf(ctx context.Context, destination string) (Backlog, error) {
-	all, err := s.Backlogs(ctx, destination)
+func (vs *Views) BacklogOf(ctx context.Context, destination string) (Backlog, error) {
+	all, err := vs.Backlogs(ctx, destination)
 	return all[destination], err
 }
 
 // Backlogs returns the backlogs of the destinations by name, in one statement.
-func (s *Store) Backlogs(ctx context.Context, destinations ...string) (map[string]Backlog, error) {
+func (vs *Views) Backlogs(ctx context.Context, destinations ...string) (map[string]Backlog, error) {
 	// A pending step waits for the destination, possibly for days, and not for Ebb.
 	const own = `FROM ebb.steps WHERE destination = d.name AND response_kind NOT IN ('polled', 'awaited') AND state `
 	// ForEachRow returns the error
-	rows, _ := s.pool.Query(ctx, `SELECT d.name,
+	rows, _ := vs.pool.Query(ctx, `SELECT d.name,
 	(SELECT count(*) `+own+`IN ('READY', 'RESOLVING')),
 	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'CALLING'),
 	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'PARKED'),

@@ -77,7 +77,7 @@ func TestRejectedCreate_FailsWholeQueue(t *testing.T) {
 			b.recordAndClaim(&fakeReserver{}, success(update))
 			req := (&fakeReserver{slots: 1, result: noRoute}).reserve("a", 1)
 			req.Direction = saga.Do
-			got, err := b.Claim(b.t.Context(), req)
+			got, err := b.Steps.Claim(b.t.Context(), req)
 			require.NoError(b.t, err)
 			require.Equal(b.t, 1, got.Settled)
 		},
@@ -151,10 +151,10 @@ func TestSweep_IgnoresEventsUnreadBecauseOfBackpressure(t *testing.T) {
 	exec := func(sql string) {
 		_, err := b.pool.Exec(t.Context(), sql)
 		require.NoError(t, err)
-		_, err = b.Sweep(t.Context(), time.Minute, 10)
+		_, err = b.Compensations.Sweep(t.Context(), time.Minute, 10)
 		require.NoError(t, err)
 	}
-	require.NoError(t, b.ReportBackpressure(t.Context(), "b"))
+	require.NoError(t, b.Workers.ReportBackpressure(t.Context(), "b"))
 	exec("UPDATE ebb.steps SET expect_by = now() - interval '1h' WHERE state = 'EXPECTED'")
 	b.do("a", succeeded)
 	require.NotContains(t, b.published(), "SagaParked")

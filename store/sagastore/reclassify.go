@@ -11,23 +11,6 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// StoredResponse returns the exchange that c.Stored refers to. Its header and body are masked, and
-// Err is set if the body is incomplete. The error is saga.ErrNoResponse if the exchange is missing,
-// as after a restore.
-func (s *Store) StoredResponse(ctx context.Context, c Claimed) (Exchange, error) {
-	var x Exchange
-	err := s.pool.QueryRow(ctx, `SELECT status, response_header, response_body, error FROM ebb.calls
-WHERE saga_id = $1 AND destination = $2 AND direction = $3 AND epoch = $4 AND NOT fenced AND NOT delivered AND status <> 0
-ORDER BY recorded_at DESC LIMIT 1`, [16]byte(c.Saga), c.Dest, c.Dir.String(), c.Stored.Epoch).Scan(&x.Status, &x.Header, &x.Body, &x.Err)
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return x, saga.ErrNoResponse
-	case err != nil:
-		return x, fmt.Errorf("load stored response: %w", err)
-	}
-	return s.decryptExchange(x, c.Saga)
-}
-
 // Reviser applies a destination's latest file to a parked step.
 type Reviser interface {
 	// Reclassify classifies the step's stored response. It returns nil if no rule matches, and
@@ -55,10 +38,10 @@ type CorrectedUndo struct {
 // result instead of being retried, and an undo that had no effect is retried with the corrected
 // request. A step that was answered without effect gets a new key even if its file is unchanged.
 // If reviser is nil, no stored response is reclassified and no rejected undo is retried.
-func (s *Store) RetryAll(
+func (o *Operator) RetryAll(
 	ctx context.Context, steps []SelectedStep, reviser Reviser, limit int, by Action, beforeCommit BeforeCommitFunc,
 ) error {
-	results, err := s.revise(ctx, steps, reviser)
+	results, err := o.revise(ctx, steps, reviser)
 	if err != nil {
 		return fmt.Errorf("retry: %w", err)
 	}
@@ -70,7 +53,7 @@ func (s *Store) RetryAll(
 		}
 		return beforeCommit(ctx, tx, released)
 	}
-	return s.releaseAll(ctx, "retry", steps, limit, by, annotate, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+	return o.releaseAll(ctx, "retry", steps, limit, by, annotate, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		r := results[p]
 		switch {
 		case r.err != nil:
@@ -107,11 +90,11 @@ type revision struct {
 }
 
 // revise calls the reviser for the steps, before their aggregates are locked.
-func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Reviser) (map[SelectedStep]revision, error) {
+func (o *Operator) revise(ctx context.Context, steps []SelectedStep, reviser Reviser) (map[SelectedStep]revision, error) {
 	if reviser == nil {
 		return nil, nil
 	}
-	u, owners, err := s.loadSnapshot(ctx, sagaIDsOf(steps))
+	u, owners, err := o.loadSnapshot(ctx, sagaIDsOf(steps))
 	if err != nil {
 		return nil, err
 	}
@@ -124,14 +107,14 @@ func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Revise
 		t := step(l.agg, p.Saga, p.Dest, p.Dir)
 		r := revision{unmatched: t.Unmatched()}
 		if t.Reclassifiable() {
-			r.result, r.err = s.reclassifyOne(ctx, p, reviser)
+			r.result, r.err = o.reclassifyOne(ctx, p, reviser)
 		}
 		if r.result == nil && r.err == nil && l.agg.Find(p.Saga).CanCorrectUndo(t) {
-			r.undo, r.err = s.renderUndo(ctx, p, reviser.CorrectUndo)
+			r.undo, r.err = o.renderUndo(ctx, p, reviser.CorrectUndo)
 		}
 		renews := t.Dir == saga.Undo && t.NeedsNewKey()
 		if renews && r.result == nil && r.undo == nil && !IsTransient(r.err) {
-			r.renewed, r.err = s.renderUndo(ctx, p, reviser.RenewUndo)
+			r.renewed, r.err = o.renderUndo(ctx, p, reviser.RenewUndo)
 		}
 		switch {
 		case IsTransient(r.err), ctx.Err() != nil:
@@ -143,12 +126,12 @@ func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Revise
 	return results, nil
 }
 
-func (s *Store) reclassifyOne(ctx context.Context, p SelectedStep, reviser Reviser) (*AttemptResult, error) {
-	open, err := s.OpenStep(ctx, p.Saga, p.Dest, p.Dir)
+func (o *Operator) reclassifyOne(ctx context.Context, p SelectedStep, reviser Reviser) (*AttemptResult, error) {
+	open, err := o.steps.OpenStep(ctx, p.Saga, p.Dest, p.Dir)
 	if err != nil {
 		return nil, err
 	}
-	response, err := s.StoredResponse(ctx, open.Claimed)
+	response, err := o.steps.StoredResponse(ctx, open.Claimed)
 	if errors.Is(err, saga.ErrNoResponse) {
 		return nil, nil
 	} else if err != nil {
@@ -165,16 +148,16 @@ func (s *Store) reclassifyOne(ctx context.Context, p SelectedStep, reviser Revis
 type renderUndoFunc func(ctx context.Context, undo, do OpenStep, response Exchange) (*CorrectedUndo, error)
 
 // renderUndo calls render with the step, its do step and the response that finished the latter.
-func (s *Store) renderUndo(ctx context.Context, p SelectedStep, render renderUndoFunc) (*CorrectedUndo, error) {
-	undo, err := s.OpenStep(ctx, p.Saga, p.Dest, saga.Undo)
+func (o *Operator) renderUndo(ctx context.Context, p SelectedStep, render renderUndoFunc) (*CorrectedUndo, error) {
+	undo, err := o.steps.OpenStep(ctx, p.Saga, p.Dest, saga.Undo)
 	if err != nil {
 		return nil, err
 	}
-	do, err := s.OpenStep(ctx, p.Saga, p.Dest, saga.Do)
+	do, err := o.steps.OpenStep(ctx, p.Saga, p.Dest, saga.Do)
 	if err != nil {
 		return nil, err
 	}
-	response, err := s.finalResponse(ctx, p.Saga, p.Dest)
+	response, err := o.finalResponse(ctx, p.Saga, p.Dest)
 	if err != nil {
 		return nil, err
 	}
@@ -182,20 +165,20 @@ func (s *Store) renderUndo(ctx context.Context, p SelectedStep, render renderUnd
 }
 
 // finalResponse returns the response that finished a do step, or the zero Exchange if there is none.
-func (s *Store) finalResponse(ctx context.Context, id saga.ID, dest string) (Exchange, error) {
+func (o *Operator) finalResponse(ctx context.Context, id saga.ID, dest string) (Exchange, error) {
 	var x Exchange
-	err := s.pool.QueryRow(ctx, `SELECT status, response_header, response_body FROM ebb.calls WHERE `+ofStep+` AND settled
+	err := o.pool.QueryRow(ctx, `SELECT status, response_header, response_body FROM ebb.calls WHERE `+ofStep+` AND settled
 ORDER BY epoch DESC, recorded_at DESC LIMIT 1`, [16]byte(id), dest, saga.Do.String()).Scan(&x.Status, &x.Header, &x.Body)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) { // the undo may not need a response
 		return Exchange{}, fmt.Errorf("load response: %w", err)
 	}
-	return s.decryptExchange(x, id)
+	return o.keys.decryptExchange(x, id)
 }
 
 // CanRenderUndo reports whether the latest destination file renders an undo for a do step that has saga.UndoBroken.
 // If so, RetryAll sends that undo once it has parked. The result is false if the step's data is erased or unreadable.
-func (s *Store) CanRenderUndo(ctx context.Context, id saga.ID, dest string, reviser Reviser) (bool, error) {
-	undo, err := s.renderMissingUndo(ctx, id, dest, reviser)
+func (o *Operator) CanRenderUndo(ctx context.Context, id saga.ID, dest string, reviser Reviser) (bool, error) {
+	undo, err := o.renderMissingUndo(ctx, id, dest, reviser)
 	if IsTransient(err) || ctx.Err() != nil {
 		return false, fmt.Errorf("render undo: %w", cmp.Or(ctx.Err(), err))
 	}
@@ -203,19 +186,19 @@ func (s *Store) CanRenderUndo(ctx context.Context, id saga.ID, dest string, revi
 }
 
 // renderMissingUndo is like renderUndo for an undo step that has no request, and need not exist yet.
-func (s *Store) renderMissingUndo(ctx context.Context, id saga.ID, dest string, reviser Reviser) (*CorrectedUndo, error) {
+func (o *Operator) renderMissingUndo(ctx context.Context, id saga.ID, dest string, reviser Reviser) (*CorrectedUndo, error) {
 	var erased bool
-	if err := s.pool.QueryRow(ctx, isErasedSQL, [16]byte(id)).Scan(&erased); err != nil {
+	if err := o.pool.QueryRow(ctx, isErasedSQL, [16]byte(id)).Scan(&erased); err != nil {
 		return nil, err
 	}
 	if erased {
 		return nil, ErrErased
 	}
-	do, err := s.OpenStep(ctx, id, dest, saga.Do)
+	do, err := o.steps.OpenStep(ctx, id, dest, saga.Do)
 	if err != nil {
 		return nil, err
 	}
-	response, err := s.finalResponse(ctx, id, dest)
+	response, err := o.finalResponse(ctx, id, dest)
 	if err != nil {
 		return nil, err
 	}

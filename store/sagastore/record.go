@@ -31,7 +31,7 @@ type AttemptResult struct {
 	// shutdown. The attempt is not counted (G10) and Result is ignored. If the request was sent,
 	// the step may have taken effect.
 	Released bool
-	// VendorID is the value of callback.id for the response, or "". See Store.Deliver.
+	// VendorID is the value of callback.id for the response, or "". See Steps.Deliver.
 	VendorID string
 	// Identity keeps an operator from supplying the response for another step.
 	Identity Identity
@@ -79,7 +79,7 @@ func (m *AttemptResult) TruncateResponse() {
 //
 // It returns one error per member: nil, saga.ErrFenced if the result arrived too late to be applied
 // (its exchange is still stored), or the error that prevented updating its aggregate.
-func (s *Store) Record(ctx context.Context, results []AttemptResult) ([]error, error) {
+func (s *Steps) Record(ctx context.Context, results []AttemptResult) ([]error, error) {
 	return applyEach(ctx, s, "record", results, recordedClaim, (*unitOfWork).record, nil)
 }
 
@@ -88,7 +88,7 @@ func recordedClaim(m *AttemptResult) *Claimed { return &m.Claimed }
 // applyEach runs one transition per member in a single transaction and returns one error per
 // member. If after is non-nil, it runs last in the same transaction.
 func applyEach[T any](
-	ctx context.Context, s *Store, name string, results []T, of func(*T) *Claimed,
+	ctx context.Context, s *Steps, name string, results []T, of func(*T) *Claimed,
 	transition func(*unitOfWork, *T) error, after func(*unitOfWork),
 ) ([]error, error) {
 	needs := make([]loadScope, len(results))

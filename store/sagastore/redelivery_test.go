@@ -29,7 +29,7 @@ func TestG11_RepublishedEventKeepsOriginalPlan(t *testing.T) {
 		{at("late", 1, 1, 12), at("old", 1, 1, 5), at("other", 1, 1, 5), at("new", 2, 1, 0)},
 		{at("old", 1, 2, 6), at("other", 1, 2, 13), at("late", 2, 2, 1), at("new", 2, 2, 1)},
 	} {
-		_, err := b.Ingest(t.Context(), reads...)
+		_, err := b.Inbox.Ingest(t.Context(), reads...)
 		require.NoError(t, err)
 		v := b.saga(n + 1)
 		require.Len(t, v.Steps, 2)
@@ -38,7 +38,7 @@ func TestG11_RepublishedEventKeepsOriginalPlan(t *testing.T) {
 		b.do("old", succeeded)
 		b.do("other", succeeded)
 		for _, dest := range []string{"old", "other", "new", "late"} {
-			_, err := b.Ingest(t.Context(), at(dest, 3, n+1, int64(n)))
+			_, err := b.Inbox.Ingest(t.Context(), at(dest, 3, n+1, int64(n)))
 			require.NoError(t, err)
 			require.Empty(t, b.claim(dest))
 		}

@@ -16,6 +16,9 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
+// Registry holds the registered versions of sources and destinations, and decides which destinations receive an event.
+type Registry struct{ *core }
+
 // Change describes the result of registering one destination.
 type Change struct {
 	Name    string
@@ -54,9 +57,9 @@ const lockConfigSQL = "SELECT clock_timestamp() FROM pg_advisory_xact_lock($1)"
 // Register registers versions for subsequent events in one transaction. Each version number must be
 // one greater than the latest that the caller read. For a removal, only the name and number are
 // used. Other destinations are unchanged.
-func (s *Store) Register(ctx context.Context, next []*Version) ([]Change, error) {
+func (r *Registry) Register(ctx context.Context, next []*Version) ([]Change, error) {
 	var changes []Change
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err := pgx.BeginFunc(ctx, r.pool, func(tx pgx.Tx) error {
 		var at time.Time // shared by all changes
 		if err := tx.QueryRow(ctx, lockConfigSQL, int64(configLock)).Scan(&at); err != nil {
 			return err
@@ -87,7 +90,7 @@ func (s *Store) Register(ctx context.Context, next []*Version) ([]Change, error)
 		if err := CheckPlans(affected, activeAfter(next, latest), latest); err != nil {
 			return err
 		}
-		watermarks := s.watermarks(ctx, registered, next)
+		watermarks := r.watermarks(ctx, registered, next)
 		for _, v := range next {
 			if v.Aggregate == "" {
 				return fmt.Errorf("%s: aggregate is required", v.Name)
@@ -113,7 +116,7 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
 	if err != nil {
 		return nil, fmt.Errorf("register destinations: %w", err)
 	}
-	return changes, s.refresh(ctx)
+	return changes, r.refresh(ctx)
 }
 
 // follow verifies that each of next succeeds the latest version, and gives a removal the content of

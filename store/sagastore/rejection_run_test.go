@@ -72,7 +72,7 @@ func (s *shop) send(n int, guest string) []Claimed {
 func (s *shop) claimCalls() []Claimed {
 	s.t.Helper()
 	s.mustExec("UPDATE ebb.steps SET next_attempt_at = now() + interval '1 day' WHERE state = 'RESOLVING'")
-	got, err := s.Claim(s.t.Context(), ClaimRequest{
+	got, err := s.Steps.Claim(s.t.Context(), ClaimRequest{
 		Destination: "pay", Direction: saga.Do, Worker: "w1", Limit: 200, Lease: time.Hour,
 		Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 			return Prepared{Content: []byte("charge")}
@@ -93,7 +93,7 @@ func (s *shop) record(calls []Claimed, next func() saga.Result) error {
 	for _, c := range calls {
 		results = append(results, AttemptResult{Claimed: c, Result: next(), Undo: []byte("refund"), Exchange: Exchange{Sent: true}})
 	}
-	errs, err := s.Record(s.t.Context(), results)
+	errs, err := s.Steps.Record(s.t.Context(), results)
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (s *shop) heldSagas() (held []HeldSaga) {
 // state describes what has become of the rejected bookings, once the compensator has had its turn to end the hold.
 func (s *shop) state() string {
 	s.t.Helper()
-	_, err := s.Sweep(s.t.Context(), time.Hour, 1)
+	_, err := s.Compensations.Sweep(s.t.Context(), time.Hour, 1)
 	require.NoError(s.t, err)
 	return s.texts(`SELECT concat_ws(', ', (SELECT count(*) FROM ebb.sagas WHERE cause <> '') || ' undone',
 		(SELECT nullif(count(*), 0) FROM (` + HeldStepsSQL + `) AS held) || ' held',
@@ -331,7 +331,7 @@ func TestHold_UndoStartsNewRun(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
 	s.answer(s.send(20, ""), declined)
-	_, err := s.ReleaseHold(t.Context(), "pay", s.heldSagas(), by)
+	_, err := s.Compensations.ReleaseHold(t.Context(), "pay", s.heldSagas(), by)
 	require.NoError(t, err)
 	require.Equal(t, "20 undone", s.state())
 

@@ -237,9 +237,9 @@ func (u *unitOfWork) compareCancel(e *Event, stored []*knownCancel) comparison {
 
 // CountRepeats returns the number of repeats that were read in the given period up to now, by source. It does not
 // count repeated cancels, which have no saga.
-func (s *Store) CountRepeats(ctx context.Context, period time.Duration) (map[string]int64, error) {
+func (in *Inbox) CountRepeats(ctx context.Context, period time.Duration) (map[string]int64, error) {
 	// ForEachRow returns the error
-	rows, _ := s.pool.Query(ctx, `SELECT aggregate, (SELECT count(*) FROM ebb.sagas
+	rows, _ := in.pool.Query(ctx, `SELECT aggregate, (SELECT count(*) FROM ebb.sagas
 	WHERE `+RepeatSQL+` AND aggregate_type = aggregate AND created_at > statement_timestamp() - $1::interval)
 FROM ebb.sources GROUP BY aggregate`, period)
 	counts := map[string]int64{}

@@ -34,7 +34,7 @@ func undecodedRow(n int, eventType string) *Event {
 func (b *testBundle) decode(n int, ref string) {
 	b.t.Helper()
 	decoded := UndecodedStep{Saga: eventID(n), Aggregate: Key{"order", "o-1"}, Dest: "notify", Body: row(n, "", ref).Body}
-	require.NoError(b.t, b.StoreDecoded(b.t.Context(), []UndecodedStep{decoded}))
+	require.NoError(b.t, b.Inbox.StoreDecoded(b.t.Context(), []UndecodedStep{decoded}))
 }
 
 func (b *testBundle) kinds() []string {
@@ -66,7 +66,7 @@ func TestIngest_RepeatMakesNoCalls(t *testing.T) {
 
 		require.Equal(t, []string{"create", "repeat", "change", "repeat", "change", "change"}, b.kinds())
 		require.Len(t, b.texts("SELECT type FROM ebb.events WHERE is_create"), 1)
-		outcomes, err := b.SagaStates(t.Context(), Key{"order", "o-1"})
+		outcomes, err := b.Outcomes.SagaStates(t.Context(), Key{"order", "o-1"})
 		require.NoError(t, err)
 		require.Len(t, outcomes, 3)
 		require.Len(t, b.texts("SELECT type FROM ebb.outbox WHERE type = 'SagaCompleted'"), 3)
@@ -97,7 +97,7 @@ func TestIngest_RepeatedCancelSparesNextAttempt(t *testing.T) {
 		b.read("authorize", row(4, "OrderCanceled", "a"))
 		b.read("capture", row(4, "OrderCanceled", "a"))
 		require.Equal(t, "COMPLETED", b.saga(3).State)
-		open, err := b.OpenAggregates(t.Context(), Key{}, 10)
+		open, err := b.Restorer.OpenAggregates(t.Context(), Key{}, 10)
 		require.NoError(t, err)
 		require.Empty(t, open, "a recovery must not take the repeat for a deferred cancel")
 
@@ -116,7 +116,7 @@ func TestIngest_CancelSparesAttemptsAfterTheOneItNames(t *testing.T) {
 		b.read("authorize", row(3, "OrderCanceled", "a"))
 		b.read("capture", row(3, "OrderCanceled", "a"))
 		require.Equal(t, "COMPLETED", b.saga(2).State)
-		open, err := b.OpenAggregates(t.Context(), Key{}, 10)
+		open, err := b.Restorer.OpenAggregates(t.Context(), Key{}, 10)
 		require.NoError(t, err)
 		require.Empty(t, open, "a recovery must not take it for a deferred cancel")
 
@@ -136,7 +136,7 @@ func TestIngest_UndecodedCancelNeverLiftsItsLimit(t *testing.T) {
 
 	record := Record{Position: Position{"orders", 0, 100}, Event: undecodedRow(3, "OrderCanceled")}
 	record.Reject = func(reason string) *DeadLetter { return &DeadLetter{Reason: reason} }
-	got, err := b.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{record}})
+	got, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{record}})
 	require.NoError(t, err)
 	require.Equal(t, 1, got[0].DeadLetters, "the first reader cannot tell which attempt it names")
 	require.NoError(t, b.redriveOldest(row(3, "OrderCanceled", "a")))
@@ -156,7 +156,7 @@ func TestIngest_CancelOfFirstAttemptReleasesSecond(t *testing.T) {
 	for i, e := range rows {
 		poll.Records = append(poll.Records, Record{Position: Position{"orders", 0, int64(i)}, Event: e})
 	}
-	_, err := b.Ingest(t.Context(), poll)
+	_, err := b.Inbox.Ingest(t.Context(), poll)
 	require.NoError(t, err)
 	b.compensate()
 	b.read("pay", rows...)
@@ -170,9 +170,9 @@ func TestIngest_DeferredCancelKeepsItsLimit(t *testing.T) {
 	b := setup(t, dest("pay"))
 	b.addToSource(uniqueByRef)
 	records := []Record{{Event: row(1, "OrderCreated", "a")}, {Event: row(2, "OrderCreated", "b")}, {Event: row(3, "OrderCanceled", "a")}}
-	_, err := b.Ingest(t.Context(), Poll{Reader: reader("pay"), Records: records, DeferCancels: true})
+	_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("pay"), Records: records, DeferCancels: true})
 	require.NoError(t, err)
-	_, err = b.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: Key{"order", "o-1"}}})
+	_, err = b.Restorer.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: Key{"order", "o-1"}}})
 	require.NoError(t, err)
 	require.NotEqual(t, "RUNNING", b.saga(1).State)
 	require.Equal(t, "RUNNING", b.saga(2).State)
@@ -190,7 +190,7 @@ func TestIngest_CancelWithoutValue(t *testing.T) {
 	second := row(4, "OrderCanceled", "")
 	record := Record{Position: Position{"orders", 0, 100}, Event: second}
 	record.Reject = func(reason string) *DeadLetter { return &DeadLetter{Reason: reason} }
-	_, err := b.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{record}})
+	_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{record}})
 	require.NoError(t, err)
 	require.Equal(t, "COMPLETED", b.saga(3).State)
 	require.NoError(t, b.redriveOldest(second))
@@ -206,7 +206,7 @@ func TestIngest_RowWithoutValueParks(t *testing.T) {
 
 		require.NoError(t, b.Retry(t.Context(), eventID(1), "notify", saga.Do, by))
 		require.Equal(t, eventID(1), b.do("notify", succeeded).Saga)
-		require.NoError(t, b.Skip(t.Context(), eventID(2), "notify", saga.Do, by))
+		require.NoError(t, b.Operator.Skip(t.Context(), eventID(2), "notify", saga.Do, by))
 		require.Equal(t, eventID(3), b.do("notify", succeeded).Saga)
 		require.Equal(t, []string{"change", "repeat", "change"}, b.kinds())
 		require.Empty(t, b.saga(2).Attention)
@@ -246,7 +246,7 @@ func TestRedrive_RecognizesRepeats(t *testing.T) {
 	b.authorize(row(3, "OrderCreated", "b"), "second")
 	for i, e := range []*Event{row(4, "OrderCanceled", "a"), row(5, "OrderCreated", "a")} {
 		letter := Record{Position: Position{"orders", 0, int64(100 + i)}, DeadLetter: &DeadLetter{Reason: "unreadable"}}
-		_, err := b.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{letter}})
+		_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{letter}})
 		require.NoError(t, err)
 		require.NoError(t, b.redriveOldest(e))
 	}
@@ -264,8 +264,8 @@ func TestJoinAll_RecognizesRepeats(t *testing.T) {
 		e.CreatedAt = time.Now()
 		steps = append(steps, SelectedStep{Saga: e.ID, Dest: "notify", Dir: saga.Do})
 	}
-	require.NoError(t, b.StoreEvents(t.Context(), events))
-	require.NoError(t, b.JoinAll(t.Context(), steps, len(steps), by, func(_ context.Context, _ pgx.Tx, results []Released) error {
+	require.NoError(t, b.Inbox.StoreEvents(t.Context(), events))
+	require.NoError(t, b.Operator.JoinAll(t.Context(), steps, len(steps), by, func(_ context.Context, _ pgx.Tx, results []Released) error {
 		require.NoError(t, results[0].Err)
 		require.ErrorIs(t, results[1].Err, saga.ErrRepeat)
 		require.Equal(t, saga.Parked, results[2].State)
@@ -283,7 +283,7 @@ func TestRestore_RepeatStaysOne(t *testing.T) {
 	backup := setup(t, dest("pay"))
 	backup.addToSource(uniqueByRef)
 	records := []Record{{Event: row(2, "OrderCreated", "a")}}
-	_, err := backup.Ingest(t.Context(), Poll{Reader: reader("pay"), Records: records, DeferCancels: true})
+	_, err := backup.Inbox.Ingest(t.Context(), Poll{Reader: reader("pay"), Records: records, DeferCancels: true})
 	require.NoError(t, err)
 	backup.restoreCheckpoints(b)
 
@@ -302,7 +302,8 @@ func TestIngest_DoesNotClaimEventBeforeItIsCompared(t *testing.T) {
 	claim.Prepare = func(context.Context, Claimed, map[string]Response) Prepared {
 		return Prepared{Content: []byte("reserve")}
 	}
-	got, err := b.Ingest(t.Context(), Poll{Reader: reader("stock"), Records: []Record{{Event: row(1, "OrderCreated", "a")}}, Claim: claim})
+	claiming := Poll{Reader: reader("stock"), Records: []Record{{Event: row(1, "OrderCreated", "a")}}, Claim: claim}
+	got, err := b.Inbox.Ingest(t.Context(), claiming)
 	require.NoError(t, err)
 	require.Empty(t, got[0].Claimed)
 }
@@ -315,12 +316,12 @@ func TestRedrive_RunsOneOfTwoStoredCopies(t *testing.T) {
 	for _, e := range events {
 		e.CreatedAt = time.Now()
 	}
-	require.NoError(t, b.StoreEvents(t.Context(), events))
+	require.NoError(t, b.Inbox.StoreEvents(t.Context(), events))
 	for i, e := range events {
 		at := Position{Topic: "orders", Offset: int64(i)}
-		_, err := b.Ingest(t.Context(), Poll{Reader: reader("stock"), Records: []Record{{Position: at, DeadLetter: &DeadLetter{}}}})
+		_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("stock"), Records: []Record{{Position: at, DeadLetter: &DeadLetter{}}}})
 		require.NoError(t, err)
-		require.NoError(t, b.Redrive(t.Context(), Action{Who: "test", Reason: "corrected"}, Redriven{int64(i + 1), at, []*Event{e}}))
+		require.NoError(t, b.DeadLetters.Redrive(t.Context(), Action{Who: "test", Reason: "corrected"}, Redriven{int64(i + 1), at, []*Event{e}}))
 	}
 	require.Equal(t, []string{"change", "repeat"}, b.kinds())
 }

@@ -2,11 +2,7 @@ package sagastore
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -63,80 +59,11 @@ type openStepRow struct {
 	UndoRequests  int
 }
 
-// OpenStep loads a step for an operator action. It returns saga.ErrNoStep if the saga or step does
-// not exist.
-func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.Direction) (OpenStep, error) {
-	rows, _ := s.pool.Query(ctx, openStepSQL, [16]byte(id), dest, dir.String()) // CollectOneRow returns the error
-	row, err := pgx.CollectOneRow(rows, pgx.RowToStructByNameLax[openStepRow])
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return OpenStep{}, fmt.Errorf("saga %s: %w: %s %s", id, saga.ErrNoStep, dest, dir)
-	case err != nil:
-		return OpenStep{}, fmt.Errorf("saga %s: %w", id, err)
-	}
-	kind, err := saga.ParseResponseKind(row.ResponseKind)
-	if err != nil {
-		return OpenStep{}, fmt.Errorf("saga %s: %w", id, err)
-	}
-	secret, err := s.KeySecret(ctx)
-	if err != nil {
-		return OpenStep{}, err
-	}
-	out := OpenStep{Claimed: row.Claimed, Sent: row.Requests > 0}
-	out.Saga = id
-	out.Dest = dest
-	out.Dir = dir
-	out.Aggregate = Key{Type: row.AggregateType, ID: row.AggregateID}
-	out.Stored = saga.StoredResponse{Kind: kind, Epoch: row.ResponseEpoch}
-	out.Successor = s.catalog.successor(dest)
-	out.Key = secret.Key(id, dest, dir, row.Requests)
-	out.UndoKey = secret.Key(id, dest, saga.Undo, row.UndoRequests+1)
-	out.EventBody, err = s.decryptEvent(row.EventBody, row.Encrypted, id)
-	if err != nil {
-		return out, err
-	}
-	out.Content, err = s.DecryptBody(row.Content, id)
-	return out, err
-}
-
-// FindSucceededCall returns a call to dest that is known to have succeeded and has not been undone.
-// It returns the earliest such call within the last period and sets later, or else falls back to
-// the latest call. It returns saga.ErrNoStep if there is none.
-func (s *Store) FindSucceededCall(
-	ctx context.Context, dest string, dir saga.Direction, period time.Duration,
-) (step OpenStep, later bool, err error) {
-	// The direction is inlined so that the planner can use the per-direction index.
-	from := `FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
-	WHERE destination = $1 AND direction = '` + dir.String() +
-		`' AND c.outcome = 'SUCCEEDED' AND c.settled AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL
-	AND (direction = 'undo'
-		OR NOT EXISTS (SELECT FROM ebb.steps u WHERE u.saga_id = c.saga_id AND u.destination = $1 AND u.direction = 'undo'))`
-	var id saga.ID
-	var response []byte
-	err = s.pool.QueryRow(ctx,
-		`(SELECT saga_id, c.response_body, true AS later `+from+` AND c.recorded_at > statement_timestamp() - $2::interval
-	AND t.first_sent_at > statement_timestamp() - $2::interval ORDER BY c.recorded_at LIMIT 1)
-UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_at DESC LIMIT 1) ORDER BY later DESC LIMIT 1`,
-		dest, period).Scan((*[16]byte)(&id), &response, &later)
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return OpenStep{}, false, saga.ErrNoStep
-	case err != nil:
-		return OpenStep{}, false, fmt.Errorf("find successful call to %s: %w", dest, err)
-	}
-	step, err = s.OpenStep(ctx, id, dest, dir)
-	if err != nil {
-		return step, later, err
-	}
-	step.Response, err = s.DecryptBody(response, id)
-	return step, later, err
-}
-
 // ResolveHappened resolves a step that an operator has verified took effect. Like the methods that
 // follow, it returns ErrNoSaga, ErrNoReason or an error from the corresponding saga.Aggregate
 // method. It returns a *ForeignResponseError if the response belongs to another step.
-func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) error {
-	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by,
+func (o *Operator) ResolveHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) error {
+	return o.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by,
 		func(ctx context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			u.saveResolution(a, id, dest, dir, p, by)
 			if err := a.ResolveHappened(u.env, id, dest, dir, p.UndoMode); err != nil {
@@ -148,11 +75,11 @@ func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, di
 
 // ResolveManually resolves a step that an operator performed manually, outside Ebb. reference
 // identifies where that work is recorded. Its errors are those of ResolveHappened.
-func (s *Store) ResolveManually(
+func (o *Operator) ResolveManually(
 	ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action,
 ) error {
 	p.VendorID = "" // a webhook for the operator's work would pass for a second effect of Ebb's request
-	return s.operate(ctx, id, "complete "+dest+" "+dir.String()+" manually, "+reference, by,
+	return o.operate(ctx, id, "complete "+dest+" "+dir.String()+" manually, "+reference, by,
 		func(ctx context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			u.saveResolution(a, id, dest, dir, p, by)
 			if err := a.ResolveManually(u.env, id, dest, dir, p.UndoMode, reference); err != nil {
@@ -163,45 +90,45 @@ func (s *Store) ResolveManually(
 }
 
 // ResolveNotHappened resumes or abandons a step that an operator has verified had no effect.
-func (s *Store) ResolveNotHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not happened", by,
+func (o *Operator) ResolveNotHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return o.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not happened", by,
 		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			return a.ResolveNotHappened(u.env, id, dest, dir)
 		})
 }
 
 // ResolveRejected rejects a step that an operator has verified the destination declined.
-func (s *Store) ResolveRejected(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as rejected", by,
+func (o *Operator) ResolveRejected(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return o.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as rejected", by,
 		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			return a.ResolveRejected(u.env, id, dest, dir, "confirmed by an operator: "+by.Reason)
 		})
 }
 
 // ResolveNotNeeded records that a call which an operator has given up on is no longer needed.
-func (s *Store) ResolveNotNeeded(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not needed", by,
+func (o *Operator) ResolveNotNeeded(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return o.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not needed", by,
 		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			return a.ResolveNotNeeded(u.env, id, dest, dir)
 		})
 }
 
 // Skip ends a step without doing or undoing anything at the destination.
-func (s *Store) Skip(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return s.operate(ctx, id, "skip "+dest+" "+dir.String(), by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+func (o *Operator) Skip(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return o.operate(ctx, id, "skip "+dest+" "+dir.String(), by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return a.SkipStep(u.env, id, dest, dir, by.Reason)
 	})
 }
 
 // CompensateSaga compensates a running or completed saga. It returns ErrCancelRejected if the
 // source forbids that; see CompensateRejection.
-func (s *Store) CompensateSaga(ctx context.Context, id saga.ID, by Action) error {
-	return s.operate(ctx, id, "compensate", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+func (o *Operator) CompensateSaga(ctx context.Context, id saga.ID, by Action) error {
+	return o.operate(ctx, id, "compensate", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		found := a.Find(id)
 		if found == nil {
 			return ErrNoSaga
 		}
-		if reason := CompensateRejection(s.catalog.sourceSet().Get(a.Type), found); reason != "" {
+		if reason := CompensateRejection(o.catalog.sourceSet().Get(a.Type), found); reason != "" {
 			return fmt.Errorf("%w: %s", ErrCancelRejected, reason)
 		}
 		return a.Compensate(u.env, id, by.Reason)
@@ -210,8 +137,8 @@ func (s *Store) CompensateSaga(ctx context.Context, id saga.ID, by Action) error
 
 // KeepPastPivot records the decision not to compensate a saga that is past its pivot, despite a
 // cancel. Errors: saga.ErrNoPendingDecision, ErrNoSaga, ErrNoReason.
-func (s *Store) KeepPastPivot(ctx context.Context, id saga.ID, by Action) error {
-	return s.operate(ctx, id, "keep", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+func (o *Operator) KeepPastPivot(ctx context.Context, id saga.ID, by Action) error {
+	return o.operate(ctx, id, "keep", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return a.Keep(u.env, id)
 	})
 }

@@ -29,13 +29,13 @@ func inDoubtAt(t *testing.T, name string) *testBundle {
 func (b *testBundle) compensator(n int) {
 	b.t.Helper()
 	s := Signal{Position: Position{"comp", 0, int64(n)}, Begin: &Begin{Saga: eventID(n)}}
-	require.NoError(b.t, b.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, []Signal{s}))
+	require.NoError(b.t, b.Compensations.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, []Signal{s}))
 }
 
 func TestResolveHappened_UsesSuppliedResponse(t *testing.T) {
 	t.Parallel()
 	b := inDoubtAt(t, "a")
-	u, err := b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
+	u, err := b.Steps.OpenStep(t.Context(), eventID(1), "a", saga.Do)
 	require.NoError(t, err)
 	require.True(t, u.Sent)
 	require.True(t, u.InDoubt)
@@ -43,11 +43,11 @@ func TestResolveHappened_UsesSuppliedResponse(t *testing.T) {
 	require.Equal(t, int64(1), u.Epoch)
 
 	proof := Resolution{Response: &Response{Status: 201, Body: []byte("what it made")}, UndoMode: saga.UndoPinned, Undo: []byte("undo a")}
-	require.NoError(t, b.ResolveHappened(t.Context(), eventID(1), "a", saga.Do, proof, by))
+	require.NoError(t, b.Operator.ResolveHappened(t.Context(), eventID(1), "a", saga.Do, proof, by))
 	require.Equal(t, []string{"operator: resolve a do as happened: seen at the destination"}, b.actions())
 	require.Contains(t, b.published(), "StepSucceeded")
 	o := &fakeReserver{slots: 1}
-	got, err := b.Claim(t.Context(), o.reserve("z", 1))
+	got, err := b.Steps.Claim(t.Context(), o.reserve("z", 1))
 	require.NoError(t, err)
 	require.Len(t, got.Claimed, 1)
 	require.Equal(t, map[string]Response{"a": *proof.Response}, o.responses[0])
@@ -62,25 +62,26 @@ func TestResolveHappened_UsesSuppliedResponse(t *testing.T) {
 func TestResolveNotHappened_ResendsStep(t *testing.T) {
 	t.Parallel()
 	b := inDoubtAt(t, "a")
-	require.NoError(t, b.ResolveNotHappened(t.Context(), eventID(1), "a", saga.Do, by))
+	require.NoError(t, b.Operator.ResolveNotHappened(t.Context(), eventID(1), "a", saga.Do, by))
 	again := b.claim("a")
 	require.Len(t, again, 1)
 	require.Equal(t, 1, again[0].Attempt)
 	require.Equal(t, int64(2), again[0].Epoch)
-	require.ErrorIs(t, b.ResolveNotHappened(t.Context(), eventID(1), "a", saga.Do, by), saga.ErrInProgress)
+	require.ErrorIs(t, b.Operator.ResolveNotHappened(t.Context(), eventID(1), "a", saga.Do, by), saga.ErrInProgress)
 	require.Len(t, b.actions(), 1, "a rejected action is not recorded")
 }
 
 func TestResolveByHand_ParksUndoWithoutRequest(t *testing.T) {
 	t.Parallel()
 	b := inDoubtAt(t, "a")
-	require.NoError(t, b.ResolveManually(t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{UndoMode: saga.UndoBroken}, by))
+	withoutUndo := Resolution{UndoMode: saga.UndoBroken}
+	require.NoError(t, b.Operator.ResolveManually(t.Context(), eventID(1), "a", saga.Do, "ticket 7", withoutUndo, by))
 	require.Equal(t, "SUCCEEDED", b.saga(1).state("a", "do"))
-	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), by))
-	require.ErrorIs(t, b.CompensateSaga(t.Context(), eventID(1), by), saga.ErrAlreadyCompensated)
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(1), by))
+	require.ErrorIs(t, b.Operator.CompensateSaga(t.Context(), eventID(1), by), saga.ErrAlreadyCompensated)
 	b.compensator(1)
 	require.Equal(t, "PARKED", b.saga(1).state("a", "undo"))
-	require.NoError(t, b.ResolveManually(t.Context(), eventID(1), "a", saga.Undo, "ticket 8", Resolution{}, by))
+	require.NoError(t, b.Operator.ResolveManually(t.Context(), eventID(1), "a", saga.Undo, "ticket 8", Resolution{}, by))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 	require.Equal(t, "operator: complete a undo manually, ticket 8: seen at the destination", b.actions()[2])
 }
@@ -88,12 +89,12 @@ func TestResolveByHand_ParksUndoWithoutRequest(t *testing.T) {
 func TestSkip_ParksDependents(t *testing.T) {
 	t.Parallel()
 	b := inDoubtAt(t, "a")
-	require.NoError(t, b.Skip(t.Context(), eventID(1), "a", saga.Do, by))
+	require.NoError(t, b.Operator.Skip(t.Context(), eventID(1), "a", saga.Do, by))
 	require.Equal(t, "SKIPPED", b.saga(1).state("a", "do"))
 	require.Equal(t, "PARKED", b.saga(1).state("z", "do"))
 	require.NoError(t, b.Retry(t.Context(), eventID(1), "z", saga.Do, by))
 	b.do("z", succeeded)
-	view, err := b.SagaOf(t.Context(), eventID(1))
+	view, err := b.Views.SagaOf(t.Context(), eventID(1))
 	require.NoError(t, err)
 	require.Equal(t, saga.PartiallyCompleted, view.ReportedState())
 }
@@ -101,10 +102,10 @@ func TestSkip_ParksDependents(t *testing.T) {
 func TestOperatorActions_ValidateInput(t *testing.T) {
 	t.Parallel()
 	b := inDoubtAt(t, "a")
-	require.ErrorIs(t, b.Skip(t.Context(), eventID(1), "a", saga.Do, Action{Who: "operator"}), ErrNoReason)
-	require.ErrorIs(t, b.Skip(t.Context(), eventID(9), "a", saga.Do, by), ErrNoSaga)
-	require.ErrorIs(t, b.Skip(t.Context(), eventID(1), "x", saga.Do, by), saga.ErrNoStep)
-	_, err := b.OpenStep(t.Context(), eventID(1), "x", saga.Do)
+	require.ErrorIs(t, b.Operator.Skip(t.Context(), eventID(1), "a", saga.Do, Action{Who: "operator"}), ErrNoReason)
+	require.ErrorIs(t, b.Operator.Skip(t.Context(), eventID(9), "a", saga.Do, by), ErrNoSaga)
+	require.ErrorIs(t, b.Operator.Skip(t.Context(), eventID(1), "x", saga.Do, by), saga.ErrNoStep)
+	_, err := b.Steps.OpenStep(t.Context(), eventID(1), "x", saga.Do)
 	require.ErrorIs(t, err, saga.ErrNoStep)
 }
 
@@ -134,21 +135,21 @@ func TestSagaOf_OrdersSteps(t *testing.T) {
 func TestKnownDone(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	_, _, err := b.FindSucceededCall(t.Context(), "a", saga.Do, time.Hour)
+	_, _, err := b.Steps.FindSucceededCall(t.Context(), "a", saga.Do, time.Hour)
 	require.ErrorIs(t, err, saga.ErrNoStep)
 	for n := 1; n <= 2; n++ {
 		b.read("a", event(n, "OrderCreated", strconv.Itoa(n), 1))
 		b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned})
 	}
-	step, later, err := b.FindSucceededCall(t.Context(), "a", saga.Do, time.Hour)
+	step, later, err := b.Steps.FindSucceededCall(t.Context(), "a", saga.Do, time.Hour)
 	require.NoError(t, err)
 	require.True(t, later)
 	require.Equal(t, eventID(1), step.Saga)
 	require.Equal(t, "call a", string(step.Content))
-	step, later, err = b.FindSucceededCall(t.Context(), "a", saga.Do, 0)
+	step, later, err = b.Steps.FindSucceededCall(t.Context(), "a", saga.Do, 0)
 	require.NoError(t, err)
 	require.False(t, later)
 	require.Equal(t, eventID(2), step.Saga, "the latest")
-	_, _, err = b.FindSucceededCall(t.Context(), "a", saga.Undo, time.Hour)
+	_, _, err = b.Steps.FindSucceededCall(t.Context(), "a", saga.Undo, time.Hour)
 	require.ErrorIs(t, err, saga.ErrNoStep)
 }

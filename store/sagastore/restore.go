@@ -12,6 +12,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+// Restorer rebuilds what the database has lost from the events that it had published.
+type Restorer struct{ *core }
+
 // Lost is the published history of one aggregate, used to restore it after the saga store loses
 // data.
 type Lost struct {
@@ -66,15 +69,15 @@ type RestoreResult struct {
 
 // Restore repairs aggregates after partial data loss, in one transaction; see
 // saga.Aggregate.Restore. It is idempotent and reports the same unapplied events on every call.
-func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreResult, error) {
+func (rs *Restorer) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreResult, error) {
 	needs := make([]loadScope, len(lost))
 	for i, l := range lost {
 		needs[i] = loadScope{key: l.Aggregate, from: wholeHistory}
 	}
 	out := RestoreResult{Manual: map[Key][]saga.ManualStep{}, Unapplied: map[saga.ID]string{}}
-	err := s.transact(ctx, "recall", needs, func(u *unitOfWork) error {
+	err := rs.transact(ctx, "recall", needs, func(u *unitOfWork) error {
 		u.rows.restored = true
-		versions := s.catalog.list()
+		versions := rs.catalog.list()
 		for _, l := range lost {
 			at := u.aggs[l.Aggregate]
 			if at.err != nil {
@@ -202,8 +205,8 @@ func (r *RestoreResult) countInDoubt(a *saga.Aggregate) {
 // OpenAggregates returns a page of aggregates that have an unfinished or reopened saga or a
 // deferred cancel, in key order, starting after the given key. A compensated saga with an open
 // conflict counts as unfinished, because accepting the conflict sends an undo.
-func (s *Store) OpenAggregates(ctx context.Context, after Key, limit int) ([]Key, error) {
-	rows, err := s.pool.Query(ctx, `SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas
+func (rs *Restorer) OpenAggregates(ctx context.Context, after Key, limit int) ([]Key, error) {
+	rows, err := rs.pool.Query(ctx, `SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas
 WHERE (state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR reopened OR state = 'COMPENSATED' AND attention <> '')
 	AND (aggregate_type, aggregate_id) > ($1, $2)
 UNION SELECT aggregate_type, aggregate_id FROM ebb.cancels c WHERE (aggregate_type, aggregate_id) > ($1, $2) AND `+deferredCancelSQL+`
@@ -212,4 +215,21 @@ ORDER BY aggregate_type, aggregate_id LIMIT $3`, after.Type, after.ID, limit)
 		return nil, fmt.Errorf("list open aggregates: %w", err)
 	}
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (k Key, err error) { return k, row.Scan(&k.Type, &k.ID) })
+}
+
+// LostUndos returns the notices whose compensation or redo the database lacks. It omits unknown sagas.
+func (rs *Restorer) LostUndos(ctx context.Context, notices []UndoNotice) ([]LostUndo, error) {
+	if len(notices) == 0 {
+		return nil, nil
+	}
+	rows, _ := rs.pool.Query(ctx, lostUndosSQL, notices) // CollectRows returns the error
+	lost, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (LostUndo, error) {
+		var u LostUndo
+		err := row.Scan(&u.UndoNotice, &u.Aggregate.Type, &u.Aggregate.ID)
+		return u, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("compare the announced undos with the sagas: %w", err)
+	}
+	return lost, nil
 }

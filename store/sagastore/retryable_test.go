@@ -45,12 +45,12 @@ func TestClaim_SkipsLockedAggregates(t *testing.T) {
 	_, err = holder.Exec(t.Context(), "SELECT pg_advisory_lock(lock_key) FROM ebb.sagas WHERE aggregate_id = 'o-1'")
 	require.NoError(t, err)
 	one := offered("a", 1)
-	got, err := b.Claim(t.Context(), one)
+	got, err := b.Steps.Claim(t.Context(), one)
 	require.NoError(t, err)
 	require.Empty(t, got.Claimed)
 	require.True(t, got.More)
 	one.MaxCandidates = 8
-	got, err = b.Claim(t.Context(), one)
+	got, err = b.Steps.Claim(t.Context(), one)
 	require.NoError(t, err)
 	require.Len(t, got.Claimed, 1)
 	require.Equal(t, eventID(2), got.Claimed[0].Saga)
@@ -76,7 +76,7 @@ END $$;
 CREATE VIEW ebb.paused_destinations AS SELECT * FROM ebb.paused_once_due();
 UPDATE ebb.steps SET next_attempt_at = clock_timestamp() + interval '1 s'`)
 	require.NoError(t, err)
-	got, err := b.Claim(t.Context(), offered("a", 1))
+	got, err := b.Steps.Claim(t.Context(), offered("a", 1))
 	require.NoError(t, err)
 	require.True(t, len(got.Claimed) == 1 || got.Next >= 0, "%+v", got)
 }

@@ -115,7 +115,7 @@ type eventReader interface {
 
 // match compares e with the known events. For a Duplicate, it also returns the stored event.
 // It may return ErrNotComparable.
-func (s *Store) match(ctx context.Context, db eventReader, known []knownEvent, e *Event) (Match, knownEvent, error) {
+func (in *Inbox) match(ctx context.Context, db eventReader, known []knownEvent, e *Event) (Match, knownEvent, error) {
 	if len(known) == 0 {
 		return NewID, knownEvent{}, nil
 	}
@@ -124,7 +124,7 @@ func (s *Store) match(ctx context.Context, db eventReader, known []knownEvent, e
 		if k.aggregate != e.Aggregate || k.eventType != e.Type && k.eventType != "" {
 			continue
 		}
-		switch same, err := s.samePayload(ctx, db, k, e); {
+		switch same, err := in.samePayload(ctx, db, k, e); {
 		case errors.Is(err, ErrNotComparable):
 			undecided = err
 		case err != nil:
@@ -136,7 +136,7 @@ func (s *Store) match(ctx context.Context, db eventReader, known []knownEvent, e
 	return ReusedID, knownEvent{}, undecided
 }
 
-func (s *Store) samePayload(ctx context.Context, db eventReader, k knownEvent, e *Event) (bool, error) {
+func (in *Inbox) samePayload(ctx context.Context, db eventReader, k knownEvent, e *Event) (bool, error) {
 	if k.erased || bytes.Equal(k.digest, e.digest()) {
 		return true, nil
 	}
@@ -149,7 +149,7 @@ func (s *Store) samePayload(ctx context.Context, db eventReader, k knownEvent, e
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return false, fmt.Errorf("read stored event: %w", err)
 	}
-	body, err = s.decryptEvent(body, encrypted, k.id)
+	body, err = in.keys.decryptEvent(body, encrypted, k.id)
 	if err != nil {
 		return false, ErrNotComparable
 	}

@@ -31,7 +31,7 @@ func (b *testBundle) offer(events ...*Event) int {
 	for _, e := range events {
 		p.Records = append(p.Records, recordAt(Position{"orders", 0, b.offset.Add(1)}, e))
 	}
-	got, err := b.Ingest(b.t.Context(), p)
+	got, err := b.Inbox.Ingest(b.t.Context(), p)
 	require.NoError(b.t, err)
 	return got[0].DeadLetters
 }
@@ -44,7 +44,7 @@ func (b *testBundle) redriveOldest(e *Event) error {
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(),
 		"SELECT id, topic, partition, record_offset FROM ebb.dead_letters WHERE resolution = '' ORDER BY id LIMIT 1").
 		Scan(&id, &p.Topic, &p.Partition, &p.Offset))
-	return b.Redrive(b.t.Context(), Action{Who: "anna", Reason: "test"}, Redriven{id, p, []*Event{e}})
+	return b.DeadLetters.Redrive(b.t.Context(), Action{Who: "anna", Reason: "test"}, Redriven{id, p, []*Event{e}})
 }
 
 func TestIngest_ComparesEventsWithKnownID(t *testing.T) {

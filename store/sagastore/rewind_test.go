@@ -27,7 +27,7 @@ func TestRewind_ResetsToEndOffsets(t *testing.T) {
 			letter := Record{Position: Position{"orders", 0, 10}, DeadLetter: &DeadLetter{Reason: "no key", Value: []byte("first")}}
 			take := func() {
 				t.Helper()
-				_, err := b.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{letter}})
+				_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{letter}})
 				require.NoError(t, err)
 			}
 			take()
@@ -44,7 +44,7 @@ func TestRewind_ResetsToEndOffsets(t *testing.T) {
 			observed := topics.Observation{"orders": {Exists: true, Partitions: map[int32]topics.Bounds{0: {End: tc.end}}}}
 			_, err = Rewind(t.Context(), conn, observed, tc.republishing)
 			require.NoError(t, err)
-			places, err := b.Offsets(t.Context(), "ebb.a")
+			places, err := b.Inbox.Offsets(t.Context(), "ebb.a")
 			require.NoError(t, err)
 			require.Equal(t, tc.want, places[topics.TopicPartition{Topic: "orders"}].Next)
 			require.Equal(t, tc.invalid, places[topics.TopicPartition{Topic: "orders"}].Invalid)

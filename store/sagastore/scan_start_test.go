@@ -12,21 +12,21 @@ import (
 func TestClaim_SkipsOldIndexEntriesUntilPollFindsStep(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	wakeups, unsubscribe := b.Subscribe("a", saga.Do)
+	wakeups, unsubscribe := b.Workers.Subscribe("a", saga.Do)
 	defer unsubscribe()
 	due := func() int {
-		n, err := b.CountDue(t.Context(), "a", 9)
+		n, err := b.Workers.CountDue(t.Context(), "a", 9)
 		require.NoError(t, err)
 		return n
 	}
-	require.NoError(t, b.WakeDue(t.Context(), 0))
+	require.NoError(t, b.Workers.WakeDue(t.Context(), 0))
 	b.read("a", event(1, "OrderCreated", "late", 1))
 	<-wakeups
 	b.mustExec("UPDATE ebb.steps SET next_attempt_at = next_attempt_at - interval '1 hour'") // as if it took that long to commit
 	require.Empty(t, b.claim("a"))
 	require.Zero(t, due())
 
-	require.NoError(t, b.WakeDue(t.Context(), 0))
+	require.NoError(t, b.Workers.WakeDue(t.Context(), 0))
 	require.Len(t, wakeups, 1)
 	require.Equal(t, 1, due())
 	require.Len(t, b.claim("a"), 1)
@@ -39,15 +39,15 @@ func TestClaim_SkipsOldIndexEntriesUntilPollFindsStep(t *testing.T) {
 func TestClaim_FindsStepsAfterPause(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	_, unsubscribe := b.Subscribe("a", saga.Do)
+	_, unsubscribe := b.Workers.Subscribe("a", saga.Do)
 	defer unsubscribe()
 	by := Action{Who: "ops", Reason: "maintenance"}
-	require.NoError(t, b.Pause(t.Context(), "a", 0, by))
+	require.NoError(t, b.Operator.Pause(t.Context(), "a", 0, by))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	b.mustExec("UPDATE ebb.steps SET next_attempt_at = next_attempt_at - interval '1 hour'")
-	require.NoError(t, b.WakeDue(t.Context(), 0))
+	require.NoError(t, b.Workers.WakeDue(t.Context(), 0))
 	require.Empty(t, b.claim("a"))
-	require.NoError(t, b.Resume(t.Context(), "a", by))
+	require.NoError(t, b.Operator.Resume(t.Context(), "a", by))
 	require.Len(t, b.claim("a"), 1)
 }
 

@@ -17,7 +17,7 @@ import (
 // compensate starts all requested compensations.
 func (b *testBundle) compensate() {
 	b.t.Helper()
-	_, err := b.Sweep(b.t.Context(), 0, 100)
+	_, err := b.Compensations.Sweep(b.t.Context(), 0, 100)
 	require.NoError(b.t, err)
 }
 
@@ -106,7 +106,7 @@ func TestG05_ClaimsAreExclusive(t *testing.T) {
 		store := []*Store{b.Store, other}[w%2]
 		name := fmt.Sprint("w", w)
 		for all := false; !all; {
-			got, err := store.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: name, Limit: 5, Lease: time.Minute,
+			got, err := store.Steps.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: name, Limit: 5, Lease: time.Minute,
 				Prepare: func(_ context.Context, c Claimed, _ map[string]Response) Prepared {
 					return Prepared{Content: []byte(c.Dest)}
 				}})

@@ -42,12 +42,12 @@ func TestTransitions_UseOneConnection(t *testing.T) {
 		require.Len(t, claimed, 1)
 		require.NoError(t, b.newSingleConnStore().finish(claimed[0], step.result))
 	}
-	require.NoError(t, b.newSingleConnStore().Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{
+	require.NoError(t, b.newSingleConnStore().Compensations.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{
 		{Position: Position{"comp", 0, 0}, Begin: &Begin{Saga: eventID(1)}},
 	}))
 	undo := b.newSingleConnStore().claim("a")
 	require.Len(t, undo, 1)
-	errs, err := b.newSingleConnStore().Record(t.Context(), []AttemptResult{{Claimed: undo[0], Worker: "w1", Released: true}})
+	errs, err := b.newSingleConnStore().Steps.Record(t.Context(), []AttemptResult{{Claimed: undo[0], Worker: "w1", Released: true}})
 	require.NoError(t, err)
 	require.NoError(t, errs[0])
 	b.newSingleConnStore().do("a", saga.Result{Outcome: saga.OutcomeSucceeded})

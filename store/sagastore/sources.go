@@ -19,15 +19,15 @@ import (
 var ErrNoSource = errors.New("no such source")
 
 // Sources returns all registered source versions. Like Versions, it is cheap to call often.
-func (s *Store) Sources(ctx context.Context) (sources.Set, error) {
-	if _, err := s.Versions(ctx); err != nil {
+func (r *Registry) Sources(ctx context.Context) (sources.Set, error) {
+	if _, err := r.Versions(ctx); err != nil {
 		return nil, err
 	}
-	return s.catalog.sourceSet(), nil
+	return r.catalog.sourceSet(), nil
 }
 
 // SourceFollower returns the follower that all users of the store share.
-func (s *Store) SourceFollower() *sources.Follower { return s.follower }
+func (r *Registry) SourceFollower() *sources.Follower { return r.follower }
 
 func (c *catalog) sourceSet() sources.Set {
 	c.mu.RLock()
@@ -36,19 +36,19 @@ func (c *catalog) sourceSet() sources.Set {
 }
 
 // RegisterSource registers a source file for subsequent events. It is idempotent.
-func (s *Store) RegisterSource(ctx context.Context, spec *sources.Spec) (Change, error) {
-	return s.registerSource(ctx, spec.Aggregate, spec)
+func (r *Registry) RegisterSource(ctx context.Context, spec *sources.Spec) (Change, error) {
+	return r.registerSource(ctx, spec.Aggregate, spec)
 }
 
 // RemoveSource removes a source. Its stored events and sagas remain.
-func (s *Store) RemoveSource(ctx context.Context, aggregate string) (Change, error) {
-	return s.registerSource(ctx, aggregate, nil)
+func (r *Registry) RemoveSource(ctx context.Context, aggregate string) (Change, error) {
+	return r.registerSource(ctx, aggregate, nil)
 }
 
 // registerSource stores the next version of a source, which is a removal if spec is nil.
-func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sources.Spec) (Change, error) {
+func (r *Registry) registerSource(ctx context.Context, aggregate string, spec *sources.Spec) (Change, error) {
 	change := Change{Name: aggregate, Action: Changed}
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	err := pgx.BeginFunc(ctx, r.pool, func(tx pgx.Tx) error {
 		next := &sources.Version{Spec: spec}
 		if err := tx.QueryRow(ctx, lockConfigSQL, int64(configLock)).Scan(&next.AppliedAt); err != nil {
 			return err
@@ -77,36 +77,36 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 		if !next.AppliedAt.After(latest.AppliedAt) { // the clock was set back
 			next.AppliedAt = latest.AppliedAt.Add(time.Microsecond)
 		}
-		next.Watermark, err = s.sourceWatermark(ctx, next.Spec)
+		next.Watermark, err = r.sourceWatermark(ctx, next.Spec)
 		if err != nil {
 			return err
 		}
-		return sources.Insert(ctx, tx, s.cfg.Namespace, next)
+		return sources.Insert(ctx, tx, r.cfg.Namespace, next)
 	})
 	if err != nil {
 		return Change{}, fmt.Errorf("register source %s: %w", aggregate, err)
 	}
-	return change, s.DeleteExcused(ctx)
+	return change, r.deadLetters.DeleteExcused(ctx)
 }
 
 // sourceWatermark has no fallback to timestamps, because a topic's history must never be mistaken
 // for new events.
-func (s *Store) sourceWatermark(ctx context.Context, source *sources.Spec) (json.RawMessage, error) {
-	if s.cfg.Watermark == nil {
+func (r *Registry) sourceWatermark(ctx context.Context, source *sources.Spec) (json.RawMessage, error) {
+	if r.cfg.Watermark == nil {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, watermarkTimeout)
 	defer cancel()
-	topic := source.Topic(s.cfg.Namespace)
-	w, err := s.cfg.Watermark(ctx, topic)
+	topic := source.Topic(r.cfg.Namespace)
+	w, err := r.cfg.Watermark(ctx, topic)
 	if err != nil {
 		return nil, fmt.Errorf("read end offsets of %s: %w", topic, err)
 	}
 	if w == nil || source.Outcomes == nil {
 		return json.Marshal(w)
 	}
-	topic = s.cfg.Namespace.Topic(schemas.AggregateSaga)
-	w.Outcomes, err = s.cfg.Watermark(ctx, topic)
+	topic = r.cfg.Namespace.Topic(schemas.AggregateSaga)
+	w.Outcomes, err = r.cfg.Watermark(ctx, topic)
 	if err != nil {
 		return nil, fmt.Errorf("read end offsets of %s: %w", topic, err)
 	}

@@ -13,7 +13,7 @@ func TestStore_RecoversFromRecreatedTypes(t *testing.T) {
 	b.mustExec(`DROP TYPE ebb.new_offset;
 		CREATE TYPE ebb.new_offset AS (consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint)`)
 	e := event(1, "OrderCreated", "o-1", 1)
-	_, err := b.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{{Event: e}}})
+	_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{{Event: e}}})
 	require.True(t, Retryable(err), err)
 	b.read("a", e)
 	b.do("a", succeeded)
@@ -24,7 +24,7 @@ func TestStore_ReloadsRestoredCatalog(t *testing.T) {
 	b := setup(t, dest("a"))
 	b.applyVersions(dest("b"))
 	b.mustExec("ALTER TABLE ebb.destinations DISABLE TRIGGER immutable; DELETE FROM ebb.destinations WHERE (name, version) <> ('a', 1)")
-	versions, err := b.Versions(t.Context())
+	versions, err := b.Registry.Versions(t.Context())
 	require.NoError(t, err)
 	require.Len(t, versions, 1)
 	b.read("a", event(1, "OrderCreated", "o-1", 1))

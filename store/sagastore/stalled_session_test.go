@@ -32,7 +32,7 @@ func TestEndFrozen_TerminatesStalledSessions(t *testing.T) {
 		return got
 	}
 	testkit.Eventually(t, func() (bool, string) { return !free(), "the lock is not taken" })
-	n, err := b.TerminateStalledSessions(t.Context(), time.Hour)
+	n, err := b.Workers.TerminateStalledSessions(t.Context(), time.Hour)
 	require.NoError(t, err)
 	require.Zero(t, n)
 	exhausted := b.newSingleConnStore().Store
@@ -40,7 +40,7 @@ func TestEndFrozen_TerminatesStalledSessions(t *testing.T) {
 	require.NoError(t, err)
 	defer busy.Release()
 	testkit.Eventually(t, func() (bool, string) {
-		n, err := exhausted.TerminateStalledSessions(t.Context(), 20*time.Millisecond)
+		n, err := exhausted.Workers.TerminateStalledSessions(t.Context(), 20*time.Millisecond)
 		return free(), fmt.Sprint(n, " sessions terminated, ", err)
 	})
 }

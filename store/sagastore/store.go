@@ -4,21 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"math/rand/v2"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/outbox"
-	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 )
 
 // Encoder encodes the payload of a published event, which is one of the types in package schemas.
@@ -77,26 +71,22 @@ func (c Config) validate() error {
 	return errors.Join(problems...)
 }
 
-// Store runs the step protocol on PostgreSQL. It is safe for concurrent use.
+// Store runs the step protocol on PostgreSQL. It has one part for each subject; pass on only the parts that a caller
+// needs. All of them are safe for concurrent use.
 type Store struct {
-	loadedRows atomic.Int64 // step rows loaded for transitions
-	// keySecret is set before acquire first returns a connection.
-	keySecret atomic.Pointer[saga.KeySecret]
+	Registry      *Registry
+	Inbox         *Inbox
+	Steps         *Steps
+	Workers       *Workers
+	Compensations *Compensations
+	Operator      *Operator
+	DeadLetters   *DeadLetters
+	Outcomes      *Outcomes
+	Views         *Views
+	Restorer      *Restorer
+	Keys          *Keys
 
-	cfg            Config
-	pool           *pgxpool.Pool
-	log            *slog.Logger
-	catalog        *catalog
-	hub            *hub
-	starts         scanStarts
-	follower       *sources.Follower
-	announcer      Announcer    // nil unless the process reads topics as a service
-	listenFailures loop.Failure // Listen's connection failures
-	// histories caches which aggregates are loaded partially.
-	histories *longHistories
-	// responses and texts cache the data needed to render requests for later steps.
-	responses *recentCache[responseKey, Response]
-	texts     *recentCache[saga.ID, eventData]
+	*core
 }
 
 // Open returns a store for a migrated database; it does not connect.
@@ -104,36 +94,21 @@ func Open(cfg Config) (*Store, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	c := newCore(cfg)
 	return &Store{
-		cfg: cfg, pool: cfg.Pool, log: cfg.Logger, catalog: newCatalog(cfg.Namespace), hub: newHub(), histories: newHistories(),
-		follower:  sources.NewFollower(cfg.Pool, sources.FollowInterval, cfg.Logger),
-		responses: newRecent[responseKey, Response](), texts: newRecent[saga.ID, eventData](),
+		Registry:      c.registry,
+		Inbox:         c.inbox,
+		Steps:         c.steps,
+		Workers:       c.workers,
+		Compensations: &Compensations{c},
+		Operator:      c.operator,
+		DeadLetters:   c.deadLetters,
+		Outcomes:      &Outcomes{c},
+		Views:         c.views,
+		Restorer:      &Restorer{c},
+		Keys:          c.keys,
+		core:          c,
 	}, nil
-}
-
-// jitter returns a random duration of at most d, to spread retries.
-func (s *Store) jitter(d time.Duration) time.Duration {
-	if d <= 0 || s.cfg.DisableJitter {
-		return 0
-	}
-	return rand.N(d)
-}
-
-// acquire returns a connection with the table codecs registered, and loads the key secret.
-func (s *Store) acquire(ctx context.Context) (*pgxpool.Conn, error) {
-	conn, err := s.pool.Acquire(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := registerTypes(ctx, conn.Conn()); err != nil {
-		conn.Release()
-		return nil, err
-	}
-	if _, err := s.loadKeySecret(ctx, conn); err != nil {
-		conn.Release()
-		return nil, err
-	}
-	return conn, nil
 }
 
 // Maintain creates upcoming daily partitions. Call it at least once a week.

@@ -30,7 +30,7 @@ func TestForwardAndCompensate(t *testing.T) {
 	b.do("c", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no such street"})
 	require.Equal(t, "FAILING", b.saga(1).State)
 
-	require.NoError(t, b.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{
+	require.NoError(t, b.Compensations.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{
 		{Position: Position{"comp", 0, 0}, Begin: &Begin{Saga: eventID(1)}},
 		{Position: Position{"comp", 0, 1}, Begin: &Begin{Saga: eventID(1)}},
 	}))
@@ -43,7 +43,7 @@ func TestForwardAndCompensate(t *testing.T) {
 	require.Equal(t, []string{
 		"StepSucceeded", "StepSucceeded", "StepFailed", "CompensationRequested", "StepUndone", "StepUndone", "SagaCompensated",
 	}, b.published())
-	offsets, err := b.Offsets(t.Context(), "ebb.compensator")
+	offsets, err := b.Inbox.Offsets(t.Context(), "ebb.compensator")
 	require.NoError(t, err)
 	require.Equal(t, int64(2), offsets[topics.TopicPartition{Topic: "comp"}].Next)
 }
@@ -66,7 +66,7 @@ func TestG04_RetrySendsStoredRequest(t *testing.T) {
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	first := b.do("a", saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"})
-	got, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w2", Limit: 1, Lease: time.Minute,
+	got, err := b.Steps.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w2", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 			t.Error("a second attempt must not be rendered again")
 			return Prepared{Content: []byte("other")}
@@ -85,7 +85,7 @@ func TestClaim_SetsRenderedOnFirstClaimOnly(t *testing.T) {
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	for _, memo := range []any{"of the endpoint", nil} {
-		got, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
+		got, err := b.Steps.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 			Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 				return Prepared{Content: []byte("call a"), Rendered: "of the endpoint"}
 			}})
@@ -103,7 +103,7 @@ func TestG05_LateResults(t *testing.T) {
 	got := b.claim("a")
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET lease_until = clock_timestamp() - interval '1 second'")
 	require.NoError(t, err)
-	lost, err := b.Expire(t.Context(), "a", saga.Do, 10, time.Minute)
+	lost, err := b.Steps.Expire(t.Context(), "a", saga.Do, 10, time.Minute)
 	require.NoError(t, err)
 	require.Len(t, lost, 1)
 	again := b.claim("a")
@@ -133,7 +133,7 @@ func TestClaim_ResolvesStepsWithoutRequest(t *testing.T) {
 			t.Parallel()
 			b := setup(t, dest("a"))
 			b.read("a", event(1, "OrderCreated", "o-1", 1))
-			got, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
+			got, err := b.Steps.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 				Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 					return Prepared{Outcome: tc.outcome, Reason: "because"}
 				}})
@@ -150,7 +150,7 @@ func TestCancel_BeforeDuringAndAfterCall(t *testing.T) {
 	t.Parallel()
 	cancel := func(b *testBundle, order string) {
 		b.cancelBelow(order, 2)
-		_, err := b.Sweep(b.t.Context(), 0, 10)
+		_, err := b.Compensations.Sweep(b.t.Context(), 0, 10)
 		require.NoError(b.t, err)
 	}
 	t.Run("before", func(t *testing.T) {
@@ -195,7 +195,7 @@ func TestG09_FlagsUnconsumedEvent(t *testing.T) {
 	b.do("a", succeeded)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET expect_by = clock_timestamp() - interval '1 second' WHERE expect_by IS NOT NULL")
 	require.NoError(t, err)
-	got, err := b.Sweep(t.Context(), time.Minute, 10)
+	got, err := b.Compensations.Sweep(t.Context(), time.Minute, 10)
 	require.NoError(t, err)
 	require.Equal(t, SweepResult{Overdue: 1}, got)
 	require.Contains(t, b.saga(1).Attention, "b has not consumed")
@@ -210,7 +210,7 @@ func TestRetry_PinsUnsentStepToLatestVersion(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	_, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
+	_, err := b.Steps.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 			return Prepared{Outcome: saga.OutcomeParked, Reason: "bad template"}
 		}})
@@ -300,7 +300,7 @@ func TestRecord_SerializesOnAggregateLock(t *testing.T) {
 	require.NoError(t, err)
 	results := make(chan error, 2)
 	record := func(c Claimed) {
-		_, err := b.Record(t.Context(), []AttemptResult{success(c)})
+		_, err := b.Steps.Record(t.Context(), []AttemptResult{success(c)})
 		results <- err
 	}
 	go record(claims[0])
@@ -333,12 +333,12 @@ func TestRecord_Concurrent(t *testing.T) {
 	}
 	require.Len(t, claims, 4*orders)
 	errs := make([]error, len(claims))
-	testkit.Concurrently(t, len(claims), func(i int) { _, errs[i] = b.Record(t.Context(), []AttemptResult{success(claims[i])}) })
+	testkit.Concurrently(t, len(claims), func(i int) { _, errs[i] = b.Steps.Record(t.Context(), []AttemptResult{success(claims[i])}) })
 	require.NoError(t, errors.Join(errs...))
 	for n := range orders {
 		require.Equal(t, "COMPLETED", b.saga(n+1).State)
 	}
-	open, parked, err := b.Unfinished(t.Context())
+	open, parked, err := b.Views.Unfinished(t.Context())
 	require.NoError(t, err)
 	require.Zero(t, open+parked)
 }
@@ -352,7 +352,7 @@ func TestIngest_ClaimsDueSteps(t *testing.T) {
 			records = append(records,
 				Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: event(i, "OrderCreated", fmt.Sprint("o-", i), 1)})
 		}
-		got, err := b.Ingest(t.Context(), Poll{Reader: reader(d), Records: records, Claim: ClaimRequest{
+		got, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader(d), Records: records, Claim: ClaimRequest{
 			Destination: d, Worker: "w1", Limit: limit, Lease: time.Minute,
 			Prepare: func(_ context.Context, c Claimed, _ map[string]Response) Prepared {
 				if c.Aggregate.ID == "o-2" {
@@ -421,7 +421,7 @@ func TestG06_CommitsUndoAndEventsAtomically(t *testing.T) {
 		return undo, calls
 	}
 
-	_, err = b.Record(t.Context(), success)
+	_, err = b.Steps.Record(t.Context(), success)
 	require.ErrorContains(t, err, "cannot encode")
 	undo, calls := kept()
 	require.Zero(t, undo+calls)
@@ -429,7 +429,7 @@ func TestG06_CommitsUndoAndEventsAtomically(t *testing.T) {
 	require.Equal(t, "CALLING", b.saga(1).state("a", "do"))
 
 	encoder.fails = ""
-	_, err = b.Record(t.Context(), success)
+	_, err = b.Steps.Record(t.Context(), success)
 	require.NoError(t, err)
 	undo, calls = kept()
 	require.Equal(t, 1, undo)
@@ -441,12 +441,12 @@ func TestCompensate_FreshRequestWaitsForSaga(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	ask := func(fresh bool, offset int64) error {
-		return b.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{
+		return b.Compensations.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{
 			{Position: Position{"comp", 0, offset}, Begin: &Begin{Saga: eventID(1), Fresh: fresh}},
 		})
 	}
 	require.ErrorIs(t, ask(true, 0), ErrNotVisible)
-	offsets, err := b.Offsets(t.Context(), "ebb.compensator")
+	offsets, err := b.Inbox.Offsets(t.Context(), "ebb.compensator")
 	require.NoError(t, err)
 	require.Empty(t, offsets, "the offset does not advance")
 	require.NoError(t, ask(false, 0), "an old request for a missing saga is skipped")
@@ -470,13 +470,13 @@ func TestIngest_BatchesConsumers(t *testing.T) {
 			},
 		}}
 	}
-	got, err := b.Ingest(t.Context(), poll("b"), poll("a"))
+	got, err := b.Inbox.Ingest(t.Context(), poll("b"), poll("a"))
 	require.NoError(t, err)
 	require.Equal(t, 3, got[0].Events)
 	require.Empty(t, got[0].Claimed)
 	require.Len(t, got[1].Claimed, 3)
 	for _, d := range []string{"a", "b"} {
-		offsets, err := b.Offsets(t.Context(), "ebb."+d)
+		offsets, err := b.Inbox.Offsets(t.Context(), "ebb."+d)
 		require.NoError(t, err)
 		require.Equal(t, int64(4), offsets[topics.TopicPartition{Topic: "orders"}].Next)
 	}

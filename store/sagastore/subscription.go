@@ -61,13 +61,13 @@ func (s Subscription) Range(topicID uuid.UUID, partition int32) (first, limit in
 
 // Subscriptions returns the subscriptions of the destinations, the compensator and the outcome
 // webhooks.
-func (s *Store) Subscriptions(ctx context.Context) ([]Subscription, error) {
-	versions, err := s.Versions(ctx)
+func (r *Registry) Subscriptions(ctx context.Context) ([]Subscription, error) {
+	versions, err := r.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ns := s.cfg.Namespace
-	set := s.catalog.sourceSet()
+	ns := r.cfg.Namespace
+	set := r.catalog.sourceSet()
 	var subs []Subscription
 	latest := Latest(versions)
 	for _, name := range slices.Sorted(maps.Keys(latest)) {

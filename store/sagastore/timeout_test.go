@@ -60,7 +60,7 @@ func TestTimeout_MissingCallbacksAreHeld(t *testing.T) {
 	by := Action{Who: "test", Reason: "the webhook works"}
 	held := saga.ID{}
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT saga_id FROM ("+HeldStepsSQL+") h").Scan((*[16]byte)(&held)))
-	require.NoError(t, b.CompensateSaga(t.Context(), held, by))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), held, by))
 	require.Equal(t, []string{"FAILING true pay", "FAILING true pay"}, b.texts(timeoutsSQL))
 	require.Equal(t, []string{"RESOLVING", "RESOLVING"}, b.texts("SELECT state FROM ebb.steps"))
 }
@@ -76,11 +76,11 @@ func TestTimeout_IsNotReportedAsRejection(t *testing.T) {
 	require.Empty(t, b.claim("pay"))
 	held := saga.ID{}
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT saga_id FROM ("+HeldStepsSQL+") h").Scan((*[16]byte)(&held)))
-	require.NoError(t, b.CompensateSaga(t.Context(), held, Action{Who: "test", Reason: "the webhook works"}))
+	require.NoError(t, b.Operator.CompensateSaga(t.Context(), held, Action{Who: "test", Reason: "the webhook works"}))
 
 	for n := 1; n <= 2; n++ {
 		b.read("ship", event(20+n, "OrderStatusUpdated", fmt.Sprint(n), 3))
-		sagas, err := b.SagasOf(t.Context(), Key{"order", fmt.Sprint(n)})
+		sagas, err := b.Views.SagasOf(t.Context(), Key{"order", fmt.Sprint(n)})
 		require.NoError(t, err)
 		require.Len(t, sagas, 3)
 		require.True(t, sagas[0].TimedOut)
@@ -119,7 +119,7 @@ func TestCancel_StepsThatAreUndoneLaterBlockNothing(t *testing.T) {
 	for n := 2; n <= 5; n++ {
 		b.read("pay", orderEvent(n, "OrderChanged"))
 		b.do("pay", saga.Result{Outcome: saga.OutcomePending, Callback: true, Abort: saga.AbortUndoLater})
-		require.NoError(t, b.CompensateSaga(t.Context(), eventID(n), by))
+		require.NoError(t, b.Operator.CompensateSaga(t.Context(), eventID(n), by))
 		b.compensate()
 	}
 	b.read("pay", orderEvent(6, "OrderChanged"), orderEvent(7, "OrderChanged"))

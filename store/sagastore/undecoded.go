@@ -48,24 +48,24 @@ WHERE id = $1 AND body IS NULL`
 
 // StoreDecoded stores the results of decoding the steps' events. A step with a Body becomes
 // claimable, unless its event proves to be a repeat. Any other step is retried later or parked, with its Reason.
-func (s *Store) StoreDecoded(ctx context.Context, list []UndecodedStep) error {
+func (in *Inbox) StoreDecoded(ctx context.Context, list []UndecodedStep) error {
 	needs := make([]loadScope, len(list))
 	for i, r := range list {
 		needs[i] = scopeForSaga(r.Aggregate, r.Saga)
-		if r.Body != nil && len(s.catalog.sourceSet().Get(r.Aggregate.Type).UniqueBy) > 0 {
+		if r.Body != nil && len(in.catalog.sourceSet().Get(r.Aggregate.Type).UniqueBy) > 0 {
 			needs[i].from = wholeHistory // any later saga may prove to be a repeat
 		}
 	}
-	return s.transact(ctx, "read", needs, func(u *unitOfWork) error {
+	return in.transact(ctx, "read", needs, func(u *unitOfWork) error {
 		for _, r := range list {
 			u.addScope(r.Dest)
 			if r.Body == nil {
 				u.postpone(r)
 				continue
 			}
-			f := s.factsOf(r.Aggregate.Type, r.Body)
-			if _, err := u.tx.Exec(ctx, storeDecodedSQL, pgtype.UUID{Bytes: r.Saga, Valid: true}, encryptEvent(s.cfg.Keyring, r.Body, r.Saga),
-				!s.cfg.Keyring.IsZero(), r.SchemaID, f.amount, f.currency, f.customer, f.search); err != nil {
+			f := in.factsOf(r.Aggregate.Type, r.Body)
+			if _, err := u.tx.Exec(ctx, storeDecodedSQL, pgtype.UUID{Bytes: r.Saga, Valid: true}, encryptEvent(in.cfg.Keyring, r.Body, r.Saga),
+				!in.cfg.Keyring.IsZero(), r.SchemaID, f.amount, f.currency, f.customer, f.search); err != nil {
 				return err
 			}
 			if err := u.compareDecoded(ctx, r.Aggregate, r.Saga, r.Body); err != nil {

@@ -17,7 +17,7 @@ import (
 
 // unitOfWork is one transaction over locked aggregates.
 type unitOfWork struct {
-	store *Store
+	store *core
 	tx    pgx.Tx
 	env   saga.Env
 	aggs  map[Key]*loaded
@@ -108,9 +108,9 @@ type stepKey struct {
 
 // begin starts a transaction, runs the statements queued by first, and then locks and loads the
 // aggregates, all in one round trip. The statements queued by locked run under the locks.
-func (s *Store) begin(ctx context.Context, conn *pgxpool.Conn, needs []loadScope, first func(*pgx.Batch), locked ...func(*pgx.Batch),
+func (c *core) begin(ctx context.Context, conn *pgxpool.Conn, needs []loadScope, first func(*pgx.Batch), locked ...func(*pgx.Batch),
 ) (*unitOfWork, error) {
-	u := s.newUnitOfWork()
+	u := c.newUnitOfWork()
 	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{})
 	if first != nil {
@@ -144,17 +144,17 @@ func (u *unitOfWork) load(ctx context.Context, conn *pgxpool.Conn, b *pgx.Batch,
 
 // loadSnapshot loads a consistent snapshot of the sagas' entire aggregates without locking them.
 // Changes to the snapshot are not stored.
-func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork, map[saga.ID]Key, error) {
-	owners, err := s.AggregatesOf(ctx, sagas)
+func (c *core) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork, map[saga.ID]Key, error) {
+	owners, err := c.views.AggregatesOf(ctx, sagas)
 	if err != nil {
 		return nil, nil, err
 	}
-	conn, err := s.pool.Acquire(ctx)
+	conn, err := c.pool.Acquire(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer conn.Release()
-	u, err := s.beginSnapshot(ctx, conn, fullScopes(owners))
+	u, err := c.beginSnapshot(ctx, conn, fullScopes(owners))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -172,8 +172,8 @@ func (u *unitOfWork) detachedEnv() saga.Env {
 }
 
 // beginSnapshot loads aggregates in a read-only transaction, which the caller must roll back.
-func (s *Store) beginSnapshot(ctx context.Context, conn *pgxpool.Conn, needs []loadScope) (*unitOfWork, error) {
-	u := s.newUnitOfWork()
+func (c *core) beginSnapshot(ctx context.Context, conn *pgxpool.Conn, needs []loadScope) (*unitOfWork, error) {
+	u := c.newUnitOfWork()
 	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
 	u.lockKeys(needs)
@@ -192,47 +192,30 @@ func fullScopes(owners map[saga.ID]Key) []loadScope {
 	return needs
 }
 
-// Snapshot returns the sagas' aggregates and their transition environment, for dry runs of
-// transitions. Nothing is stored. Sagas that are unknown or use an unregistered destination version
-// are omitted.
-func (s *Store) Snapshot(ctx context.Context, sagas []saga.ID) (map[saga.ID]*saga.Aggregate, saga.Env, error) {
-	u, owners, err := s.loadSnapshot(ctx, sagas)
-	if err != nil {
-		return nil, saga.Env{}, fmt.Errorf("read aggregates: %w", err)
-	}
-	out := map[saga.ID]*saga.Aggregate{}
-	for id, key := range owners {
-		if l := u.aggs[key]; l.err == nil && l.agg.Find(id) != nil {
-			out[id] = l.agg
-		}
-	}
-	return out, u.env, nil
-}
-
 // transact locks and loads the aggregates, calls decide, and writes the changes. It rolls back if
 // decide returns an error. If decide rejects a create, it may be called again in a new transaction.
-func (s *Store) transact(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
+func (c *core) transact(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
 	return reloading(func(additional []loadScope) error {
-		return s.transactOnce(ctx, name, slices.Concat(needs, additional), decide)
+		return c.transactOnce(ctx, name, slices.Concat(needs, additional), decide)
 	})
 }
 
 // transactAndNotify is like transact, and then wakes the workers of other processes. See notifyNow.
-func (s *Store) transactAndNotify(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
-	if err := s.transact(ctx, name, needs, decide); err != nil {
+func (c *core) transactAndNotify(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
+	if err := c.transact(ctx, name, needs, decide); err != nil {
 		return err
 	}
-	s.notifyNow(ctx)
+	c.workers.notifyNow(ctx)
 	return nil
 }
 
-func (s *Store) transactOnce(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
-	conn, err := s.acquire(ctx)
+func (c *core) transactOnce(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
+	conn, err := c.acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	defer conn.Release()
-	u, err := s.begin(ctx, conn, needs, nil)
+	u, err := c.begin(ctx, conn, needs, nil)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -243,9 +226,9 @@ func (s *Store) transactOnce(ctx context.Context, name string, needs []loadScope
 	return u.commit(ctx, name)
 }
 
-func (s *Store) newUnitOfWork() *unitOfWork {
+func (c *core) newUnitOfWork() *unitOfWork {
 	return &unitOfWork{
-		store: s, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{},
+		store: c, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{},
 		waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{}, loadedFrom: map[Key]int64{},
 		identities: map[saga.ID]comparison{}, originals: map[string]original{},
 	}

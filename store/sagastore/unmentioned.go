@@ -28,7 +28,7 @@ func (u *unitOfWork) rejectUnmentioned(p Poll) (rejected int) {
 	for _, rec := range p.Records {
 		topicID := p.Reader.TopicIDs[rec.Topic]
 		held := rec.Event != nil && rec.Event.Origin.HoldReason != ""
-		if held || rec.Label == nil || !u.store.IsUnmentioned(p.Source.Aggregate, rec.Label, topicID) {
+		if held || rec.Label == nil || !u.store.registry.IsUnmentioned(p.Source.Aggregate, rec.Label, topicID) {
 			continue
 		}
 		letter := rec.Reject("no file delivers or ignores " + rec.Label.Describe(p.Source.Spec))
@@ -51,9 +51,10 @@ type Unmentioned struct {
 }
 
 // CountUnmentioned returns the counts of all sources, earliest first.
-func (s *Store) CountUnmentioned(ctx context.Context) ([]Unmentioned, error) {
+func (dl *DeadLetters) CountUnmentioned(ctx context.Context) ([]Unmentioned, error) {
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, `SELECT source, aggregate_value AS aggregate, event_type AS type, count(*) AS events, min(created_at) AS since
+	rows, _ := dl.pool.Query(ctx, `SELECT source, aggregate_value AS aggregate, event_type AS type,
+			count(*) AS events, min(created_at) AS since
 		FROM ebb.dead_letters WHERE `+openUnmentionedSQL+` GROUP BY 1, 2, 3 ORDER BY min(id)`)
 	counts, err := pgx.CollectRows(rows, pgx.RowToStructByName[Unmentioned])
 	if err != nil {
@@ -63,8 +64,8 @@ func (s *Store) CountUnmentioned(ctx context.Context) ([]Unmentioned, error) {
 }
 
 // AtUnmentionedLimit reports whether a source has reached [MaxUnmentioned].
-func (s *Store) AtUnmentionedLimit(ctx context.Context, source string) (reached bool, err error) {
-	err = s.pool.QueryRow(ctx, "SELECT count(*) >= $2 FROM ebb.dead_letters WHERE source = $1 AND "+openUnmentionedSQL,
+func (dl *DeadLetters) AtUnmentionedLimit(ctx context.Context, source string) (reached bool, err error) {
+	err = dl.pool.QueryRow(ctx, "SELECT count(*) >= $2 FROM ebb.dead_letters WHERE source = $1 AND "+openUnmentionedSQL,
 		source, MaxUnmentioned).Scan(&reached)
 	if err != nil {
 		return false, fmt.Errorf("count unmentioned events: %w", err)
@@ -74,19 +75,19 @@ func (s *Store) AtUnmentionedLimit(ctx context.Context, source string) (reached 
 
 // DeleteExcused deletes the open dead letters of the unmentioned events that the latest files excuse. Closing them would
 // keep copies of data that is none of Ebb's business. The deletion is not journaled, because it follows from the files.
-func (s *Store) DeleteExcused(ctx context.Context) error {
-	if _, err := s.Versions(ctx); err != nil {
+func (dl *DeadLetters) DeleteExcused(ctx context.Context) error {
+	if _, err := dl.registry.Versions(ctx); err != nil {
 		return err
 	}
-	counts, err := s.CountUnmentioned(ctx)
+	counts, err := dl.CountUnmentioned(ctx)
 	if err != nil {
 		return err
 	}
 	for _, c := range counts {
-		if !s.Excuses(c.Source, c.EventName) {
+		if !dl.registry.Excuses(c.Source, c.EventName) {
 			continue
 		}
-		_, err := s.pool.Exec(ctx, "DELETE FROM ebb.dead_letters WHERE (source, aggregate_value, event_type) = ($1, $2, $3) AND "+
+		_, err := dl.pool.Exec(ctx, "DELETE FROM ebb.dead_letters WHERE (source, aggregate_value, event_type) = ($1, $2, $3) AND "+
 			openUnmentionedSQL, c.Source, c.Aggregate, c.Type)
 		if err != nil {
 			return fmt.Errorf("delete the dead letters of ignored events: %w", err)

@@ -53,7 +53,7 @@ func TestClaim_UnsentStepsUseLatestVersion(t *testing.T) {
 
 	// A step with a request keeps its version. Its dependents, and unsent steps of events that
 	// predate the change, use the new one.
-	got, err := b.RecordAndClaimNext(t.Context(),
+	got, err := b.Steps.RecordAndClaimNext(t.Context(),
 		[]AttemptResult{{Claimed: sent[0], Worker: "w1", Result: saga.Result{Outcome: saga.OutcomeSucceeded}}},
 		func(d string, n int) ClaimRequest { return offered(d, n) })
 	require.NoError(t, err)
@@ -64,7 +64,7 @@ func TestClaim_UnsentStepsUseLatestVersion(t *testing.T) {
 
 	late := Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: event(2, "OrderCreated", "o-2", 1)}
 	late.Event.CreatedAt = b.versionOf("a", 1).AppliedAt
-	read, err := b.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{late}, Claim: offered("a", 1)})
+	read, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{late}, Claim: offered("a", 1)})
 	require.NoError(t, err)
 	require.Empty(t, read[0].Claimed)
 	fresh := b.claim("a")

@@ -10,6 +10,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+// Views reads sagas and backlogs without changing them.
+type Views struct{ *core }
+
 // SagaView is a saga as the state machine sees it, together with what an operator is told about it. Changes to a
 // view are never stored.
 type SagaView struct {

@@ -33,13 +33,13 @@ const SagaOrderSQL = "aggregate_version, kind NOT IN ('create', 'extra_create'),
 const UnfinishedSQL = "(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened)"
 
 // SagasOf returns an aggregate's sagas, ordered by version.
-func (s *Store) SagasOf(ctx context.Context, k Key) ([]SagaView, error) {
-	return s.views(ctx, "WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY "+SagaOrderSQL, k.Type, k.ID)
+func (vs *Views) SagasOf(ctx context.Context, k Key) ([]SagaView, error) {
+	return vs.views(ctx, "WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY "+SagaOrderSQL, k.Type, k.ID)
 }
 
 // SagaOf returns one saga, or ErrNoSaga.
-func (s *Store) SagaOf(ctx context.Context, id saga.ID) (SagaView, error) {
-	list, err := s.SagasByID(ctx, []saga.ID{id})
+func (vs *Views) SagaOf(ctx context.Context, id saga.ID) (SagaView, error) {
+	list, err := vs.SagasByID(ctx, []saga.ID{id})
 	switch {
 	case err != nil:
 		return SagaView{}, err
@@ -51,14 +51,14 @@ func (s *Store) SagaOf(ctx context.Context, id saga.ID) (SagaView, error) {
 
 // SagasByID returns the sagas that exist, in the order of ids. It reads them together, and reads no events, requests or
 // responses.
-func (s *Store) SagasByID(ctx context.Context, ids []saga.ID) ([]SagaView, error) {
-	return s.views(ctx, "JOIN unnest($1::uuid[]) WITH ORDINALITY AS page (id, n) USING (id) ORDER BY n", uuidsOf(ids))
+func (vs *Views) SagasByID(ctx context.Context, ids []saga.ID) ([]SagaView, error) {
+	return vs.views(ctx, "JOIN unnest($1::uuid[]) WITH ORDINALITY AS page (id, n) USING (id) ORDER BY n", uuidsOf(ids))
 }
 
 // views returns the sagas that a clause selects from ebb.sagas, in its order.
-func (s *Store) views(ctx context.Context, clause string, args ...any) ([]SagaView, error) {
+func (vs *Views) views(ctx context.Context, clause string, args ...any) ([]SagaView, error) {
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id, "+UnfinishedSQL+" OR lacks_call FROM ebb.sagas "+clause, args...)
+	rows, _ := vs.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id, "+UnfinishedSQL+" OR lacks_call FROM ebb.sagas "+clause, args...)
 	scopes, err := pgx.CollectRows(rows, scanViewScope)
 	if err != nil {
 		return nil, fmt.Errorf("select sagas: %w", err)
@@ -66,7 +66,7 @@ func (s *Store) views(ctx context.Context, clause string, args ...any) ([]SagaVi
 	if len(scopes) == 0 {
 		return nil, nil
 	}
-	views, err := s.loadViews(ctx, scopes)
+	views, err := vs.loadViews(ctx, scopes)
 	if err != nil {
 		return nil, fmt.Errorf("read sagas: %w", err)
 	}
@@ -86,17 +86,17 @@ func scanViewScope(row pgx.CollectableRow) (loadScope, error) {
 }
 
 // loadViews returns a view of each scope's saga, all as of one moment. It omits those that have been deleted.
-func (s *Store) loadViews(ctx context.Context, scopes []loadScope) ([]SagaView, error) {
-	secret, err := s.KeySecret(ctx)
+func (vs *Views) loadViews(ctx context.Context, scopes []loadScope) ([]SagaView, error) {
+	secret, err := vs.keys.KeySecret(ctx)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := s.pool.Acquire(ctx)
+	conn, err := vs.pool.Acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Release()
-	u, err := s.beginSnapshot(ctx, conn, scopes)
+	u, err := vs.beginSnapshot(ctx, conn, scopes)
 	if err != nil {
 		return nil, err
 	}
@@ -183,4 +183,37 @@ func (f storedFacts) addTo(v *SagaView, secret saga.KeySecret) error {
 	t.UpdatedAt = f.StepUpdatedAt
 	t.Reported = reportedOutcome(f.Reported)
 	return nil
+}
+
+// Snapshot returns the sagas' aggregates and their transition environment, for dry runs of
+// transitions. Nothing is stored. Sagas that are unknown or use an unregistered destination version
+// are omitted.
+func (vs *Views) Snapshot(ctx context.Context, sagas []saga.ID) (map[saga.ID]*saga.Aggregate, saga.Env, error) {
+	u, owners, err := vs.loadSnapshot(ctx, sagas)
+	if err != nil {
+		return nil, saga.Env{}, fmt.Errorf("read aggregates: %w", err)
+	}
+	out := map[saga.ID]*saga.Aggregate{}
+	for id, key := range owners {
+		if l := u.aggs[key]; l.err == nil && l.agg.Find(id) != nil {
+			out[id] = l.agg
+		}
+	}
+	return out, u.env, nil
+}
+
+// AggregatesOf returns the aggregate of each saga. Unknown sagas are omitted.
+func (vs *Views) AggregatesOf(ctx context.Context, ids []saga.ID) (map[saga.ID]Key, error) {
+	out := map[saga.ID]Key{}
+	if len(ids) == 0 {
+		return out, nil
+	}
+	rows, _ := vs.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])", uuidsOf(ids))
+	var v saga.ID
+	var k Key
+	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&v), &k.Type, &k.ID}, func() error {
+		out[v] = k
+		return nil
+	})
+	return out, err
 }

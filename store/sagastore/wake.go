@@ -45,10 +45,10 @@ func newHub() *hub {
 
 // Subscribe returns a channel that is signaled whenever the destination may have steps to claim in
 // the given direction, and a function that unsubscribes.
-func (s *Store) Subscribe(destination string, dir saga.Direction) (<-chan struct{}, func()) {
+func (w *Workers) Subscribe(destination string, dir saga.Direction) (<-chan struct{}, func()) {
 	q := queue{destination, dir}
 	ch := make(chan struct{}, 1)
-	h := s.hub
+	h := w.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.waiting[q] = append(h.waiting[q], ch)
@@ -96,12 +96,12 @@ func signal(ch chan struct{}) {
 
 // Listen receives wake-ups from other processes until ctx is canceled. It reconnects automatically
 // and then wakes all workers, because notifications are lost while it is disconnected.
-func (s *Store) Listen(ctx context.Context) {
+func (w *Workers) Listen(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { s.notifyLoop(ctx) })
+	wg.Go(func() { w.notifyLoop(ctx) })
 	for ctx.Err() == nil {
-		s.listenFailures.Observe(ctx, s.log, s.listen(ctx), msgListenFailed)
+		w.listenFailures.Observe(ctx, w.log, w.listen(ctx), msgListenFailed)
 		sleep.For(ctx, 250*time.Millisecond)
 	}
 }
@@ -110,8 +110,8 @@ func (s *Store) Listen(ctx context.Context) {
 // poll.
 const msgListenFailed = "failed to listen for notifications"
 
-func (s *Store) listen(ctx context.Context) error {
-	pooled, err := s.pool.Acquire(ctx)
+func (w *Workers) listen(ctx context.Context) error {
+	pooled, err := w.pool.Acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
@@ -120,8 +120,8 @@ func (s *Store) listen(ctx context.Context) error {
 	if _, err := conn.Exec(ctx, "LISTEN "+ReadyChannel); err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
-	s.listenFailures.Observe(ctx, s.log, nil, msgListenFailed)
-	s.hub.wakeAll()
+	w.listenFailures.Observe(ctx, w.log, nil, msgListenFailed)
+	w.hub.wakeAll()
 	for {
 		n, err := awaitNotification(ctx, conn)
 		if err != nil {
@@ -133,12 +133,12 @@ func (s *Store) listen(ctx context.Context) error {
 		if err != nil {
 			continue
 		}
-		if token == s.hub.token {
+		if token == w.hub.token {
 			continue // sent by this process
 		}
-		s.hub.mu.Lock()
-		s.hub.wake(queue{destination, dir})
-		s.hub.mu.Unlock()
+		w.hub.mu.Lock()
+		w.hub.wake(queue{destination, dir})
+		w.hub.mu.Unlock()
 	}
 }
 
@@ -164,15 +164,15 @@ const notifyInterval = 10 * time.Millisecond
 
 // notifyLoop notifies other processes of new work. It runs outside the transactions that created
 // the work, because a NOTIFY inside them would serialize commits across the database.
-func (s *Store) notifyLoop(ctx context.Context) {
+func (w *Workers) notifyLoop(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.hub.remote:
+		case <-w.hub.remote:
 		}
-		if err := s.hub.notify(ctx, s.pool); err != nil && ctx.Err() == nil {
-			s.log.DebugContext(ctx, "NOTIFY failed; other processes will poll", "error", err)
+		if err := w.hub.notify(ctx, w.pool); err != nil && ctx.Err() == nil {
+			w.log.DebugContext(ctx, "NOTIFY failed; other processes will poll", "error", err)
 		}
 		sleep.For(ctx, notifyInterval) // coalesce notifications
 	}
@@ -180,9 +180,9 @@ func (s *Store) notifyLoop(ctx context.Context) {
 
 // notifyNow synchronously notifies other processes of an operator action, because the command exits
 // before notifyLoop would run.
-func (s *Store) notifyNow(ctx context.Context) {
-	if err := s.hub.notify(ctx, s.pool); err != nil {
-		s.log.DebugContext(ctx, "NOTIFY failed; other processes will poll", "error", err)
+func (w *Workers) notifyNow(ctx context.Context) {
+	if err := w.hub.notify(ctx, w.pool); err != nil {
+		w.log.DebugContext(ctx, "NOTIFY failed; other processes will poll", "error", err)
 	}
 }
 

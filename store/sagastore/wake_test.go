@@ -19,19 +19,21 @@ func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 		wakes  string
 		action func(*testBundle) error
 	}{
-		"retry":          {rejected, "a", func(b *testBundle) error { return b.Retry(b.t.Context(), eventID(1), "a", saga.Do, by) }},
-		"did not happen": {lost, "a", func(b *testBundle) error { return b.ResolveNotHappened(b.t.Context(), eventID(1), "a", saga.Do, by) }},
+		"retry": {rejected, "a", func(b *testBundle) error { return b.Retry(b.t.Context(), eventID(1), "a", saga.Do, by) }},
+		"did not happen": {lost, "a", func(b *testBundle) error {
+			return b.Operator.ResolveNotHappened(b.t.Context(), eventID(1), "a", saga.Do, by)
+		}},
 		"happened": {lost, "z", func(b *testBundle) error {
-			return b.ResolveHappened(b.t.Context(), eventID(1), "a", saga.Do, Resolution{}, by)
+			return b.Operator.ResolveHappened(b.t.Context(), eventID(1), "a", saga.Do, Resolution{}, by)
 		}},
 		"completed manually": {lost, "z", func(b *testBundle) error {
-			return b.ResolveManually(b.t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{}, by)
+			return b.Operator.ResolveManually(b.t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{}, by)
 		}},
 		"not needed": {lost, "z", func(b *testBundle) error {
-			require.NoError(b.t, b.Skip(b.t.Context(), eventID(1), "a", saga.Do, by))
-			return b.ResolveNotNeeded(b.t.Context(), eventID(1), "a", saga.Do, by)
+			require.NoError(b.t, b.Operator.Skip(b.t.Context(), eventID(1), "a", saga.Do, by))
+			return b.Operator.ResolveNotNeeded(b.t.Context(), eventID(1), "a", saga.Do, by)
 		}},
-		"resume": {paused, "z", func(b *testBundle) error { return b.Resume(b.t.Context(), "z", by) }},
+		"resume": {paused, "z", func(b *testBundle) error { return b.Operator.Resume(b.t.Context(), "z", by) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -60,7 +62,7 @@ func rejected(t *testing.T) *testBundle {
 func paused(t *testing.T) *testBundle {
 	t.Helper()
 	b := inDoubtAt(t, "a")
-	require.NoError(t, b.Pause(t.Context(), "z", 0, by))
+	require.NoError(t, b.Operator.Pause(t.Context(), "z", 0, by))
 	return b
 }
 
@@ -70,10 +72,10 @@ func (b *testBundle) otherProcess(dest string) <-chan struct{} {
 	b.t.Helper()
 	other, err := Open(Config{Env: testkit.Env(b.pool), Encoder: typeEncoder{}})
 	require.NoError(b.t, err)
-	woken, _ := other.Subscribe(dest, saga.Do)
+	woken, _ := other.Workers.Subscribe(dest, saga.Do)
 	ctx, stop := context.WithCancel(context.Background())
 	var listening sync.WaitGroup
-	listening.Go(func() { other.Listen(ctx) })
+	listening.Go(func() { other.Workers.Listen(ctx) })
 	b.t.Cleanup(func() { stop(); listening.Wait() })
 	testkit.Receive(b.t, woken, "the first wake-up") // Listen wakes all workers on connect
 	return woken

@@ -65,18 +65,18 @@ func (e *Event) republished() bool {
 
 // watermarks returns the watermarks of new versions by aggregate type. The caller holds configLock,
 // so no record beyond them is ingested under the old versions.
-func (s *Store) watermarks(ctx context.Context, registered sources.Set, next []*Version) map[string]*Watermark {
+func (r *Registry) watermarks(ctx context.Context, registered sources.Set, next []*Version) map[string]*Watermark {
 	ctx, cancel := context.WithTimeout(ctx, watermarkTimeout)
 	defer cancel()
 	marks := map[string]*Watermark{}
 	for _, v := range next {
-		if _, done := marks[v.Aggregate]; done || s.cfg.Watermark == nil {
+		if _, done := marks[v.Aggregate]; done || r.cfg.Watermark == nil {
 			continue
 		}
 		var err error
-		marks[v.Aggregate], err = s.cfg.Watermark(ctx, registered.Get(v.Aggregate).Topic(s.cfg.Namespace))
+		marks[v.Aggregate], err = r.cfg.Watermark(ctx, registered.Get(v.Aggregate).Topic(r.cfg.Namespace))
 		if err != nil {
-			s.log.WarnContext(ctx, "failed to read end offsets; falling back to event timestamps", "aggregate", v.Aggregate, "error", err)
+			r.log.WarnContext(ctx, "failed to read end offsets; falling back to event timestamps", "aggregate", v.Aggregate, "error", err)
 		}
 	}
 	return marks
@@ -118,7 +118,7 @@ func (c *catalog) planTime(e *Event) time.Time {
 }
 
 // planAll returns each record's plan, or nil for a record without an event.
-func (s *Store) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]saga.Planned, error) {
+func (r *Registry) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]saga.Planned, error) {
 	plans := make([][]saga.Planned, len(p.Records))
 	var now time.Time
 	for i, rec := range p.Records {
@@ -135,18 +135,18 @@ func (s *Store) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]sa
 			}
 			e.Origin.recent = now.Sub(e.CreatedAt) <= MaxSkew
 		}
-		plans[i] = s.catalog.plan(&e)
+		plans[i] = r.catalog.plan(&e)
 	}
-	return plans, s.keepStoredPlans(ctx, conn, p, plans)
+	return plans, r.keepStoredPlans(ctx, conn, p, plans)
 }
 
 // keepStoredPlans adds the consumer's destination to the plans of events whose sagas already expect
 // it. Another copy of the event, with a different timestamp and offset, may have created the saga.
-func (s *Store) keepStoredPlans(ctx context.Context, conn *pgxpool.Conn, p Poll, plans [][]saga.Planned) error {
+func (r *Registry) keepStoredPlans(ctx context.Context, conn *pgxpool.Conn, p Poll, plans [][]saga.Planned) error {
 	dest := p.Reader.Destination
 	skipped := map[[16]byte]int{}
 	for i, rec := range p.Records {
-		if rec.Event != nil && !planned(plans[i], dest) && s.catalog.everSubscribed(dest, rec.Event.Type) {
+		if rec.Event != nil && !planned(plans[i], dest) && r.catalog.everSubscribed(dest, rec.Event.Type) {
 			skipped[rec.Event.ID] = i
 		}
 	}
@@ -158,7 +158,7 @@ WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND state = 'EXPECTED'`, s
 	var id [16]byte
 	var version int
 	_, err := pgx.ForEachRow(rows, []any{&id, &version}, func() error {
-		if v := s.catalog.find(dest, version); v != nil {
+		if v := r.catalog.find(dest, version); v != nil {
 			plans[skipped[id]] = []saga.Planned{{Dest: dest, SpecVersion: version, Rules: &v.Rules}}
 		}
 		return nil

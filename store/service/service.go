@@ -84,7 +84,7 @@ func (v Service) runSession(ctx context.Context, conns int32, setup Setup, g *li
 		return err
 	}
 	g.Add("wake-ups", func(ctx context.Context) error {
-		s.Store.Listen(ctx)
+		s.Store.Workers.Listen(ctx)
 		return nil
 	})
 	return v.RunGroup(ctx, s.Env, g, ops)

@@ -138,7 +138,7 @@ func (o *Orders) readSagas(ctx context.Context, id string) ([]sagastore.SagaJSON
 	if err != nil {
 		return nil, err
 	}
-	views, err := store.SagasOf(ctx, sagastore.Key{Type: "order", ID: id})
+	views, err := store.Views.SagasOf(ctx, sagastore.Key{Type: "order", ID: id})
 	if err != nil {
 		return nil, err
 	}

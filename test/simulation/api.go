@@ -250,7 +250,7 @@ func (w *world) sendCallback(ctx context.Context, r *record) error {
 		err = w.deliverResult(ctx, r)
 	case "hint":
 		w.tick()
-		_, err = w.Store.PollNow(ctx, sagastore.Callback{Dest: r.At, VendorID: r.ID, Who: workerName}, endpoint.HasCallback)
+		_, err = w.Store.Steps.PollNow(ctx, sagastore.Callback{Dest: r.At, VendorID: r.ID, Who: workerName}, endpoint.HasCallback)
 	default:
 		return errImpossible
 	}
@@ -270,7 +270,7 @@ func (w *world) deliverResult(ctx context.Context, r *record) error {
 		return err
 	}
 	callback := sagastore.Callback{Dest: r.At, Dir: directionOf(r.Call), Key: key, Who: workerName}
-	_, err = w.Store.Deliver(ctx, callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
+	_, err = w.Store.Steps.Deliver(ctx, callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
 		result, err := w.endpoints[r.At].ClassifyPayload(ctx, step, r.response().Body)
 		if err != nil {
 			return nil, err

@@ -37,7 +37,7 @@ func (w *world) observe(ctx context.Context, o *order) error {
 	for _, e := range o.Events {
 		ids = append(ids, w.sagaID(o.Number, e.Number))
 	}
-	aggregates, env, err := w.Store.Snapshot(ctx, ids)
+	aggregates, env, err := w.Store.Views.Snapshot(ctx, ids)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (w *world) readStatus(ctx context.Context) error {
 	for _, d := range w.project.Destinations {
 		callers = append(callers, sagastore.Caller{Destination: d.Name, Directions: []saga.Direction{saga.Do, saga.Undo}})
 	}
-	if _, err := w.Store.Heartbeat(ctx, workerName, 0, callers...); err != nil {
+	if _, err := w.Store.Workers.Heartbeat(ctx, workerName, 0, callers...); err != nil {
 		return err
 	}
 	work, err := inspect.ReadWork(ctx, w.StatusConfig)

@@ -86,7 +86,7 @@ func (w *world) examine(ctx context.Context, c story.Call, page *oracle.Page) er
 	if !w.project.Destination(c.At).IsNotice() {
 		return nil
 	}
-	views, err := w.Store.SagasByID(ctx, []saga.ID{w.sagaID(c.Order, c.Event)})
+	views, err := w.Store.Views.SagasByID(ctx, []saga.ID{w.sagaID(c.Order, c.Event)})
 	if err != nil {
 		return err
 	}
@@ -253,7 +253,7 @@ func (w *world) releaseHold(ctx context.Context, destination string) error {
 	w.tick()
 	w.touchOpenOrders()
 	w.run.Reached["action release"] = true
-	_, err = bulk.ReleaseHold(ctx, w.Pool, w.Store, destination, plan.ID, byOperator)
+	_, err = bulk.ReleaseHold(ctx, w.Pool, w.Store.Compensations, destination, plan.ID, byOperator)
 	return err
 }
 
@@ -264,8 +264,8 @@ func (w *world) setPaused(ctx context.Context, destination string, paused bool) 
 	w.touchOpenOrders()
 	if paused {
 		w.paused[destination] = true
-		return w.Store.Pause(ctx, destination, 0, byOperator)
+		return w.Store.Operator.Pause(ctx, destination, 0, byOperator)
 	}
 	delete(w.paused, destination)
-	return w.Store.Resume(ctx, destination, byOperator)
+	return w.Store.Operator.Resume(ctx, destination, byOperator)
 }

@@ -68,10 +68,10 @@ func (w *world) applyFiles(ctx context.Context) error {
 		return err
 	}
 	w.tick()
-	if _, err := w.Store.RegisterSource(ctx, parsed.Sources[0].Spec); err != nil {
+	if _, err := w.Store.Registry.RegisterSource(ctx, parsed.Sources[0].Spec); err != nil {
 		return err
 	}
-	versions, err := w.Store.Versions(ctx)
+	versions, err := w.Store.Registry.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -85,12 +85,13 @@ func (w *world) applyFiles(ctx context.Context) error {
 			continue
 		}
 		next = append(next, &sagastore.Version{Destination: file, Version: previous.Version + 1})
-		w.endpoints[d.Name], err = endpoint.New(endpoint.Config{Live: d.Spec, Store: w.Store, Lookup: noEnv, Respond: w.respond})
+		cfg := endpoint.Config{Live: d.Spec, Store: endpoint.StoreOf(w.Store), Lookup: noEnv, Respond: w.respond}
+		w.endpoints[d.Name], err = endpoint.New(cfg)
 		if err != nil {
 			return err
 		}
 	}
-	_, err = w.Store.Register(ctx, next)
+	_, err = w.Store.Registry.Register(ctx, next)
 	w.now = w.now.Add(time.Second)
 	return err
 }

@@ -132,7 +132,7 @@ func (w *world) start(ctx context.Context, j job) (progressed bool, err error) {
 	case j.Kind == "claim" && !w.paused[j.Destination]:
 		return true, w.claimAndSend(ctx, j.Destination, dir) // a step may park instead of being claimed
 	case j.Kind == "expire":
-		_, err := w.Store.Expire(ctx, j.Destination, dir, everything, time.Hour)
+		_, err := w.Store.Steps.Expire(ctx, j.Destination, dir, everything, time.Hour)
 		return true, err
 	case j.Kind == "compensate" && !w.reader("").stalled:
 		var signals []sagastore.Signal
@@ -140,7 +140,7 @@ func (w *world) start(ctx context.Context, j job) (progressed bool, err error) {
 			position := sagastore.Position{Topic: "compensation", Offset: int64(w.nextMoment())}
 			signals = append(signals, sagastore.Signal{Position: position, Begin: &sagastore.Begin{Saga: id}})
 		}
-		return true, w.Store.Compensate(ctx, sagastore.Reader{Name: w.Namespace.CompensatorGroup()}, signals)
+		return true, w.Store.Compensations.Compensate(ctx, sagastore.Reader{Name: w.Namespace.CompensatorGroup()}, signals)
 	case j.Kind == "operate":
 		return w.operations.RunOnce(ctx)
 	}
@@ -149,7 +149,7 @@ func (w *world) start(ctx context.Context, j job) (progressed bool, err error) {
 
 // claimAndSend claims the due steps of a queue, and lets their API answer.
 func (w *world) claimAndSend(ctx context.Context, destination string, dir saga.Direction) error {
-	batch, err := w.Store.Claim(ctx, sagastore.ClaimRequest{
+	batch, err := w.Store.Steps.Claim(ctx, sagastore.ClaimRequest{
 		Destination: destination, Direction: dir, Worker: workerName, Limit: everything, OldestFirst: true, Lease: lease,
 		Prepare: w.endpoints[destination].Prepare,
 	})
@@ -199,7 +199,7 @@ func (w *world) record(ctx context.Context, a *attempt) error {
 	w.judgeHealth(a)
 	a.result.Exchange.Duration = w.now.Sub(a.started)
 	a.result.Result.Age = a.result.Exchange.Duration
-	refusals, err := w.Store.Record(ctx, []sagastore.AttemptResult{a.result})
+	refusals, err := w.Store.Steps.Record(ctx, []sagastore.AttemptResult{a.result})
 	if err != nil {
 		return err
 	}
@@ -250,7 +250,7 @@ func (w *world) arrive(c story.Call) error {
 // wait moves the clock in one jump, so that each step which is retrying gets one more attempt.
 func (w *world) wait(ctx context.Context, d time.Duration) error {
 	w.now = w.now.Add(d)
-	swept, err := w.Store.Sweep(ctx, time.Minute, everything)
+	swept, err := w.Store.Compensations.Sweep(ctx, time.Minute, everything)
 	if swept.Started+swept.Overdue > 0 {
 		w.touchOpenOrders()
 	}

@@ -21,7 +21,7 @@ type reader struct {
 }
 
 func (w *world) startReaders(ctx context.Context) error {
-	subscriptions, err := w.Store.Subscriptions(ctx)
+	subscriptions, err := w.Store.Registry.Subscriptions(ctx)
 	for _, s := range subscriptions {
 		if s.Source == story.SourceName {
 			w.readers = append(w.readers, &reader{Subscription: s})
@@ -121,7 +121,7 @@ func (w *world) readTopic(ctx context.Context) error {
 		})
 		w.order(event.Order).changed = true
 		w.tick()
-		if _, err := w.Store.Ingest(ctx, polls...); err != nil {
+		if _, err := w.Store.Inbox.Ingest(ctx, polls...); err != nil {
 			return err
 		}
 	}

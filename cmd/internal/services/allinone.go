@@ -130,7 +130,7 @@ func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http
 	if err := AddConsole(mux, s, a.Gate); err != nil {
 		return err
 	}
-	streams := RelayConfig{Env: s.Env, Follower: s.Store.SourceFollower(), Guard: s.Guard}
+	streams := RelayConfig{Env: s.Env, Follower: s.Store.Registry.SourceFollower(), Guard: s.Guard}
 	if err := AddRelay(g, ops, streams); err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http
 	}
 	host.Add(g, ops, s, p, host.Config{Worker: "up", Lookup: addresses})
 	g.Add("wake-ups", func(ctx context.Context) error {
-		s.Store.Listen(ctx)
+		s.Store.Workers.Listen(ctx)
 		return nil
 	})
 	return nil

@@ -65,7 +65,7 @@ func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error
 func addConnectorWatchers(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) {
 	g.Add("source connectors", func(ctx context.Context) error {
 		return monitor.WatchSources(ctx, monitor.SourcesConfig{
-			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Sources, Rules: cfg.Rules, Registerer: ops.Registry,
+			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Registry.Sources, Rules: cfg.Rules, Registerer: ops.Registry,
 		})
 	})
 }
@@ -83,7 +83,7 @@ func addAudit(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
 	ops.Registry.MustRegister(audit.Collector{DB: cfg.Pool})
 	g.Add("audit", func(ctx context.Context) error {
 		defer registry.Close()
-		auditor.Run(ctx, cfg.Store.SourceFollower())
+		auditor.Run(ctx, cfg.Store.Registry.SourceFollower())
 		return nil
 	})
 	return nil

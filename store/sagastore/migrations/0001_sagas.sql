@@ -79,7 +79,7 @@ CREATE TABLE ebb.steps (
 	queue_version    bigint      NOT NULL DEFAULT 0,
 	spec_version     int         NOT NULL, -- destination version
 	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REJECTED, ABANDONED
-	doubt            text        NOT NULL DEFAULT '', -- attempt, success, resend: the effect that is unconfirmed (G3); see saga.Doubt
+	doubt            text        NOT NULL DEFAULT '', -- attempt, success, resend, history: what is unconfirmed (G3); see saga.Doubt
 	attempt          int         NOT NULL DEFAULT 0, -- attempts counted toward the limit
 	epoch            bigint      NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
 	expired_leases   int         NOT NULL DEFAULT 0, -- claims in a row that ended without a result
@@ -211,7 +211,7 @@ CREATE TABLE ebb.requests (
 	spec_version  int         NOT NULL,
 	renewed_epoch bigint      NOT NULL DEFAULT 0, -- since_epoch of an undo step whose request was rendered again
 	route         int         NOT NULL, -- index of the route in the destination file
-	content       bytea       NOT NULL, -- encrypted if there is a key; see sagastore.Store.DecryptBody
+	content       bytea       NOT NULL, -- encrypted if there is a key; see sagastore.Keys.DecryptBody
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (saga_id, destination, direction, since_epoch, spec_version, renewed_epoch)
 );
@@ -761,14 +761,14 @@ COMMENT ON TABLE ebb.verified_topics IS 'The topics that this database was last 
 -- a type that a running release may use: add a new type, and drop the old one in the next release.
 CREATE TYPE ebb.saga_row AS (
 	aggregate_type text, aggregate_id text, lock_key bigint, topic text, partition int, record_offset bigint, reopened boolean, lacks_call boolean,
-	-- The rest follows sagaColumns in saga_columns.go.
+	-- The rest follows sagaColumns in core_saga_columns.go.
 	id uuid, event_type text, kind text, aggregate_version bigint, state text, revision bigint, attention text, reason text,
 	cancel_limit bigint, failing_since timestamptz, cause text, pending_decision text, pending_cancel_limit bigint,
 	lost_from timestamptz, lost_until timestamptz, timed_out boolean, failed_with_create boolean, outlives_create boolean
 );
 CREATE TYPE ebb.step_row AS (
 	saga_id uuid, plan_position smallint, queue_type text, queue_id text, queue_version bigint,
-	-- The rest follows stepColumns in step_columns.go.
+	-- The rest follows stepColumns in core_step_columns.go.
 	destination text, direction text, state text, doubt text, attempt int, epoch bigint, expired_leases int, credential text,
 	since_epoch bigint, worker text, lease_until timestamptz, looking_up boolean, sent_until timestamptz, next_attempt_at timestamptz,
 	first_attempt_at timestamptz, first_sent_at timestamptz, expect_by timestamptz, seq bigint, spec_version int, superseded boolean,

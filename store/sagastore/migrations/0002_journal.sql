@@ -1,7 +1,7 @@
 
 -- The journal publishes state that cannot be derived from source, step and saga events, so that
 -- `ebb recover` can restore it. Entries are outbox rows, written in the transaction that makes the
--- change. journal.go applies them.
+-- change. restorer_journal.go applies them.
 
 CREATE TABLE ebb.restored_entries (
 	id          uuid        PRIMARY KEY,

@@ -13,6 +13,6 @@ import (
 func SaveDeadLetter(t testing.TB, store *sagastore.Store, at sagastore.Position, letter *sagastore.DeadLetter) {
 	t.Helper()
 	records := []sagastore.Record{{Position: at, DeadLetter: letter}}
-	_, err := store.Ingest(t.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "storetest"}, Records: records})
+	_, err := store.Inbox.Ingest(t.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "storetest"}, Records: records})
 	require.NoError(t, err)
 }
