@@ -83,10 +83,10 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 	case "redo":
 		return b.release((*sagastore.Operator).RedoAll, "billing", dir)
 	case "retry":
-		retry := func(s *sagastore.Store, _ context.Context, steps []sagastore.SelectedStep, limit int, by sagastore.Action,
+		retry := func(s *sagastore.Operator, _ context.Context, steps []sagastore.SelectedStep, limit int, by sagastore.Action,
 			f sagastore.BeforeCommitFunc,
 		) error {
-			return s.Operator.RetryAll(ctx, steps, sameFile{}, limit, by, f)
+			return s.RetryAll(ctx, steps, sameFile{}, limit, by, f)
 		}
 		return b.release(retry, "billing", dir)
 	case "happened":

@@ -92,7 +92,7 @@ func TestAdvice_IsSafeForEveryReasonCode(t *testing.T) {
 
 func TestAdvice_IsSafeForEveryDeadLetterCode(t *testing.T) {
 	t.Parallel()
-	for _, code := range declaredCodes[sagastore.DeadLetterCode](t, "../../store/sagastore/deadletter.go", "DeadLetterCode") {
+	for _, code := range declaredCodes[sagastore.DeadLetterCode](t, "../../store/sagastore/deadletters.go", "DeadLetterCode") {
 		one := DeadLetterAdvice(7, code)
 		if code == sagastore.DeadLetterHeld {
 			require.Equal(t, "ebb dlq show 7", one.String())

@@ -20,7 +20,7 @@ import (
 // outcome webhook.
 var jsonFiles = []string{
 	"cmd/ebb/*.go", "console/*.go", "ops/*/*.go", "outcomes/*.go", "recovery/*.go", "recovery/*/*.go",
-	"internal/suggest/choice.go", "internal/suggest/fix.go", "store/sagastore/view_json.go", "store/sagastore/details.go",
+	"internal/suggest/choice.go", "internal/suggest/fix.go", "store/sagastore/views_json.go", "store/sagastore/views_details.go",
 }
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.

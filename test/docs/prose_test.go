@@ -41,13 +41,13 @@ var proseExemptions = map[string][]string{
 		"debezium/relay/relay.go:Serve",
 		"ops/explain/headline_notes.go:missingCallNotes",
 		"ops/health/summary.go:Summary",
-		"store/sagastore/deliver_guard.go:audit",
+		"store/sagastore/steps_deliver_guard.go:audit",
 	},
 	"it looks for text that a user has supplied": {
 		"console/timeline.go:addCanceled",      // the reason in a cancel event, after its label
 		"consumers/dryrun/testfile.go:Compare", // the reason that a test file expects
 		"ops/inspect/audit.go:MaskSelection",   // a customer's ID, after its label
-		"store/sagastore/erase.go:QueueEraseMentions",
+		"store/sagastore/purger_erase.go:QueueEraseMentions",
 	},
 }
 

@@ -35,8 +35,8 @@ const position = `(aggregate_version|queue_version|Version|[sS]eq)(\[[\w.]+\]|, 
 // waitExemptions gives the reason why a declaration, named "file:name", may have both halves.
 var waitExemptions = map[string]string{
 	"ops/inspect/amounts.go:wholeAmountsSQL":  "it asks whether a later call may have moved an amount",
-	"store/sagastore/ingest.go:claimIngested": "it leaves a ready step to a normal claim if the step reads earlier responses",
-	"store/sagastore/load.go:queuedCondition": "it selects the sagas to load, on which Waits then decides",
+	"store/sagastore/inbox.go:claimIngested": "it leaves a ready step to a normal claim if the step reads earlier responses",
+	"store/sagastore/core_load.go:queuedCondition": "it selects the sagas to load, on which Waits then decides",
 }
 
 // A second statement of the ordering rules would soon explain a wait that the scheduler does not impose.
