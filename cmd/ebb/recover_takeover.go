@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/store/dbidentity"
@@ -16,10 +17,13 @@ func (c *recoverCmd) kafkaOwner(e *env) (string, error) {
 	return dbidentity.Owner(e.ctx, dbidentity.Config{Env: env})
 }
 
+// solvedByTakeover lists the rejections that a takeover overrides.
+var solvedByTakeover = []dbidentity.Code{dbidentity.OtherDatabase, dbidentity.OtherAddress, dbidentity.InUse}
+
 // withTakeoverHint explains when a takeover is right, if cause says that the database does not own Kafka.
 func (c *recoverCmd) withTakeoverHint(e *env, cause error) error {
 	rejected, ok := errors.AsType[*dbidentity.RejectedError](cause)
-	if !ok || rejected.Code == dbidentity.OtherOwner {
+	if !ok || !slices.Contains(solvedByTakeover, rejected.Code) {
 		return cause
 	}
 	owner, err := c.kafkaOwner(e)
@@ -43,7 +47,10 @@ func takeoverChoice(rejected *dbidentity.RejectedError, owner string) suggest.Ch
 			preview.If("it must replace the other one").WithTakeover(owner))
 	}
 	return suggest.Ask(question, isCopy,
-		suggest.Answer{If: "it is, and any service keeps its address", Note: "run this command with that service's EBB_DSN and EBB_DEPLOYMENT"},
+		suggest.Answer{
+			If:   "it is, and a service still uses its old address",
+			Note: "run this command with that service's EBB_DSN and EBB_DEPLOYMENT",
+		},
 		preview.If("it has moved for good").WithTakeover(owner),
 		suggest.RecoverNothingLost().DryRun().If("it has moved, and you are certain that it has every commit").
 			WithNote("no step is then in doubt").WithTakeover(owner))
