@@ -111,11 +111,12 @@ func certificateFix(err error, authority, name, clientCert string) string {
 }
 
 // ExplainPostgres wraps a PostgreSQL connection error in a *RejectedError or *UnreachableError as
-// appropriate. Other errors are returned unchanged.
+// appropriate. Other errors are returned unchanged, including a server's own refusal, as at its connection limit.
 func ExplainPostgres(err error) error {
 	fix := postgresFix(err)
 	_, failed := errors.AsType[*pgconn.ConnectError](err)
-	if fix == "" && (failed || errors.Is(err, context.DeadlineExceeded)) {
+	_, answered := errors.AsType[*pgconn.PgError](err)
+	if fix == "" && !answered && (failed || errors.Is(err, context.DeadlineExceeded)) {
 		return &UnreachableError{Server: "PostgreSQL", Err: err}
 	}
 	return wrapRejected("PostgreSQL", fix, err)

@@ -1,8 +1,10 @@
 package auth_test
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -142,4 +144,16 @@ func TestReference_ListsAllVariables(t *testing.T) {
 	} {
 		require.Contains(t, string(text), "`"+name+"`")
 	}
+}
+
+func TestExplainPostgres_ServerThatRefusesIsNotUnreachable(t *testing.T) {
+	t.Parallel()
+	cfg, err := pgconn.ParseConfig("host=127.0.0.1")
+	require.NoError(t, err)
+	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+		return nil, &pgconn.PgError{Code: "53300", Message: "too many clients"}
+	}
+	_, err = pgconn.ConnectConfig(t.Context(), cfg)
+	require.ErrorContains(t, err, "too many clients")
+	require.NotContains(t, auth.ExplainPostgres(err).Error(), "unreachable")
 }
