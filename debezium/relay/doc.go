@@ -53,7 +53,9 @@
 // and takes over once the slot is free. Any other reader is reported by [Relay.Healthy].
 //
 // A frozen relay loses its slot after wal_sender_timeout. If it wakes, it may still publish the rows that
-// it had received, which are duplicates, and store an outdated position, which is ignored.
+// it had received, which are duplicates, and store an outdated position. That position is ignored while the
+// topic has a later one. But compaction keeps only the last record, so it can leave the outdated position as
+// the only one. Until a relay stores another, the checks below compare the slot with that position.
 //
 // # Safety checks
 //
