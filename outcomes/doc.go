@@ -13,7 +13,7 @@
 // its outcome cannot be sent, and becomes a dead letter.
 //
 // A service is owed every outcome since its source first had that section. The webhook therefore outlasts the
-// removal of its source. While a file lacks the section, the outcomes wait in Kafka.
+// removal of its source. While a file lacks the section, the outcomes wait in Kafka. `outcomes: none` gives them up.
 //
 // Offsets are stored in the saga store after the calls, which makes delivery at least once. A
 // restored database therefore sends the outcomes of the lost period again.

@@ -45,8 +45,15 @@ func (p *fileParser) readDocument() {
 	s.Customer = p.field(m.Get("customer"), "customer")
 	s.Search = listOf(m.Get("search"), "search", p.field)
 	s.Retention = p.retention(m.Get("retention"))
-	s.Outcomes = m.Get("outcomes")
+	outcomes := m.Get("outcomes")
+	s.DeclinesOutcomes = IsNone(outcomes)
+	if !s.DeclinesOutcomes {
+		s.Outcomes = outcomes
+	}
 }
+
+// IsNone reports whether a section, which may be nil, is the word none.
+func IsNone(section *yamlfile.Node) bool { return section != nil && section.Text == "none" }
 
 func (p *fileParser) outbox(n *yamlfile.Node) *Outbox {
 	if n == nil {

@@ -156,14 +156,21 @@ func (s Set) LastAdded(ns names.Namespace, latest *Version) *Version {
 	return added
 }
 
-// WebhookSince returns when a source first had an outcome webhook. Its service is owed every outcome since then,
-// including those of a period without a webhook. enabled is false if the source's latest file has none.
+// WebhookSince returns the time from which a source's service is owed every outcome, or zero if it is owed none. That
+// begins with the first webhook, and ends only with `outcomes: none`. enabled reports whether the latest file has a webhook.
 func (s Set) WebhookSince(aggregate string) (since time.Time, enabled bool) {
-	if s.Get(aggregate).Outcomes == nil {
-		return time.Time{}, false
+	for _, v := range slices.Backward(s) {
+		if v.Aggregate != aggregate {
+			continue
+		}
+		if v.DeclinesOutcomes {
+			break
+		}
+		if v.Outcomes != nil {
+			since = v.AppliedAt
+		}
 	}
-	first := s.First(aggregate, func(spec *Spec) bool { return spec.Outcomes != nil })
-	return first.AppliedAt, true
+	return since, s.Get(aggregate).Outcomes != nil
 }
 
 // Unchanged reports whether spec is the active version of its source.

@@ -63,6 +63,8 @@ type Spec struct {
 	// Outcomes is the webhook section, or nil. It has the syntax of a destination file, so package
 	// consumers/config parses it from Text.
 	Outcomes *yamlfile.Node
+	// DeclinesOutcomes is set by `outcomes: none`, which says that the service is owed no outcomes.
+	DeclinesOutcomes bool
 
 	createdByPos  yamlfile.Pos
 	canceledByPos yamlfile.Pos

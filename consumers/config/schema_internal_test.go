@@ -324,7 +324,7 @@ func sourceSchema(t *testing.T, destination schema) schema {
 	}
 	webhook["url"] = schema{"type": "string", "description": "Path below base_url."}
 	types := map[string]schema{
-		"outcomes": objectOf(webhook, "base_url"), "format": enum(string(sources.CloudEvents)),
+		"outcomes": anyOf(objectOf(webhook, "base_url"), enum("none")), "format": enum(string(sources.CloudEvents)),
 		"amount_unit": enum(string(sources.Major), string(sources.Minor)), "outbox.rows": enum("kept", "deleted"),
 		"outbox.failover": enum("lossy", "lossless"), "cancel_after_pivot": enum("ask", "keep"),
 		"unique_by": mapOf(anyOf(enum(sources.UniqueOnce, sources.UniqueID), schema{"type": "string", "pattern": `^\$`})),
@@ -363,7 +363,9 @@ var wordStart = regexp.MustCompile(`([a-z])([A-Z])`)
 
 // sourceKey returns the key that sets a field of a source, or "" if there is none.
 func sourceKey(field string) string {
-	irregular := map[string]string{"File": "", "Text": "", "Sample": "", "ExternalTopic": "topic", "TraceParent": "traceparent"}
+	irregular := map[string]string{
+		"File": "", "Text": "", "Sample": "", "DeclinesOutcomes": "", "ExternalTopic": "topic", "TraceParent": "traceparent",
+	}
 	if key, ok := irregular[field]; ok {
 		return key
 	}

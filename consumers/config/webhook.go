@@ -29,6 +29,9 @@ func ParseWebhook(name string, data []byte) (*Webhook, error) {
 	p := &fileParser{Reader: r, spec: &Spec{Name: key, File: name}}
 	root := p.Parse(data)
 	section := root.Get(key)
+	if sources.IsNone(section) {
+		return nil, yamlfile.AsError(p.Problems)
+	}
 	m := p.Fields(section, key, webhookKeys...)
 	if section == nil || section.Kind != yamlfile.Map {
 		return nil, yamlfile.AsError(p.Problems)

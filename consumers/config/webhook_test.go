@@ -17,6 +17,10 @@ func TestParseWebhook(t *testing.T) {
 	require.NoError(t, err)
 	require.Nil(t, w)
 
+	w, err = config.ParseWebhook("b.yaml", []byte(head+"outcomes: none\n"))
+	require.NoError(t, err)
+	require.Nil(t, w)
+
 	w, err = config.ParseWebhook("b.yaml", []byte(head+`outcomes:
   base_url: "${env:URL}"
   url: /outcomes?v=2

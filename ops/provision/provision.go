@@ -124,8 +124,8 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 		if err != nil {
 			return change, err
 		}
-		if spec.Outcomes == nil && j.previous.Outcomes != nil {
-			j.warnings = append(j.warnings, "it no longer has an `outcomes` section, so its webhook gets no outcomes until you restore that")
+		if spec.Outcomes == nil && !spec.DeclinesOutcomes && j.previous.Outcomes != nil {
+			j.warnings = append(j.warnings, "it no longer has an `outcomes` section, so its outcomes wait; restore it, or write `outcomes: none`")
 		}
 		if spec.HasStream() && j.previous.Removed {
 			j.warnings = append(j.warnings, "it was removed before, and the rows written since then are not sent; see `ebb status`")

@@ -96,6 +96,7 @@ func omitPaymentFile(in *installation) func() {
 func omitOutcomes(in *installation) func() {
 	in.editFiles("sources/*", "outcomes:\n  base_url: \"${env:API_URL}\"\n  url: /outcomes\n", "")
 	require.Contains(in.t, in.runAndRecord("apply").Output(), "`outcomes`")
+	in.awaitFinding("webhook.missing", "")
 	in.stopServices(compensator)() // it would otherwise switch at an unknown time
 	return func() {
 		in.awaitCompletion(in.hotel.bookings[len(in.hotel.bookings)-1])
