@@ -358,6 +358,7 @@ paths:
                 where: { type: array, items: { type: string }, description: "The rows that the resolution is for, each as COLUMN=VALUE" }
                 field: { type: array, items: { type: string }, description: "The fields of the response, each as NAME=COLUMN. Defaults to the whole row." }
                 complete: { type: integer, minimum: 1, description: The number of rows that the destination reports. Confirms that calls without a row did not happen. }
+                exportedAt: { type: string, format: date-time, description: When the export was taken. Required with `complete`. Later calls stay in doubt. }
                 responseStatus: { type: integer, description: The HTTP status of the responses. Defaults to 200. }
                 withoutResponse: { type: boolean, description: Accepts rows that lack what the undo or a later step reads }
       responses:

@@ -21,13 +21,15 @@ func TestPlan_AnswersFromExport(t *testing.T) {
 
 	page := b.post("/api/plan/export", url.Values{
 		"destination": {"inventory"}, "direction": {"do"}, "resolution": {"happened"}, "withoutResponse": {"true"},
-		"export": {"order,id\r\n" + strings.Repeat("1,R-1\r\n", 10_000)}, "match": {"order"}, "where": {""}, "field": {""}, "complete": {""},
+		"exportedAt": {"2100-01-01T00:00:00.123Z"},
+		"export":     {"order,id\r\n" + strings.Repeat("1,R-1\r\n", 10_000)}, "match": {"order"}, "where": {""}, "field": {""}, "complete": {""},
 	})
-	require.Contains(t, page.text, "(1 in the export, 0 to send if still needed), and leave 1 in doubt")
+	require.Contains(t, page.text, "until 2100-01-01")
+	require.Contains(t, page.text, "(1 answered by a row, 0 to send if still needed), and leave 1 in doubt")
 	require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {planIn(t, page.text)}, "reason": {"see the export"}}).status)
 
 	const body = `{"destination":"inventory","direction":"do","resolution":"happened","withoutResponse":true,"match":"order",` +
-		`"export":"order\n1\n","complete":`
+		`"export":"order\n1\n","exportedAt":"2100-01-01T00:00:00Z","complete":`
 	require.Contains(t, b.sendAs(signin.Operator, "POST", "/api/plan/export", body+"1}").text, `"items":2`)
 	require.Equal(t, 400, b.sendAs(signin.Operator, "POST", "/api/plan/export", body+"2}").status)
 }

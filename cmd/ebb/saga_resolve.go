@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -136,13 +137,30 @@ func (c *sagaResolveCmd) resolveFromExport(e *env, r resolve.Request) error {
 	if err != nil {
 		return cmderr.Usage(err)
 	}
-	file, err := export.Parse(data, c.ExportOptions)
+	options := c.ExportOptions
+	options.ExportedAt = modificationTime(c.Export)
+	file, err := export.Parse(data, options)
 	if err != nil {
 		return err
 	}
 	s := bulk.Selection{Action: bulk.Resolve, Filter: c.filter(), Resolution: r, Export: file}
 	s.Direction = cmp.Or(s.Direction, "do")
 	return c.startOperation(e, c.dbFlags, s, nil)
+}
+
+// modificationTime returns when an input file was last written. It is zero if that is unknown, as for a pipe.
+func modificationTime(path string) time.Time {
+	info, err := os.Stat(path)
+	if path == "-" {
+		info, err = os.Stdin.Stat()
+	}
+	if err != nil {
+		return time.Time{}
+	}
+	if !info.Mode().IsRegular() {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 func (c *sagaResolveCmd) action() explain.Action {

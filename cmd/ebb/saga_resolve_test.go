@@ -2,9 +2,11 @@ package main
 
 import (
 	"encoding/binary"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -165,6 +167,9 @@ func TestSagaResolve_FollowsExportAsInGuide(t *testing.T) {
 		requireExit(t, exit, append([]string{"saga", "resolve", "--destination", "crm", "--export", file, "--match", "Order",
 			"--yes", "--reason", "see the export", "--dsn", c.dsn, "--registry", c.kafka.Registry()}, flags...)...)
 	}
+	exportedAt := time.Now().Add(time.Minute).Truncate(time.Second) // a file's clock may lag behind the database's
+	require.NoError(t, os.Chtimes(file, exportedAt, exportedAt))
+	require.True(t, exportedAt.Equal(modificationTime(file)))
 	resolve(exitUsage, "--not-happened", "--where", "Status=paid")
 	resolve(exitUsage, "--happened")
 	resolve(exitOK, "--happened", "--where", "Status=paid", "--field", "id=Charge ID", "--complete", "3")

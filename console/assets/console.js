@@ -103,7 +103,9 @@
 
   // Puts the chosen export into its form, because the console accepts no multipart uploads.
   document.getElementById("export-file")?.addEventListener("change", async ({ target }) => {
-    target.form.elements.export.value = (await target.files[0]?.text()) ?? "";
+    const [file] = target.files;
+    target.form.elements.exportedAt.value = file ? new Date(file.lastModified).toISOString() : "";
+    target.form.elements.export.value = (await file?.text()) ?? "";
   });
 
   // The button executes the previewed plan, so it must not appear to apply edited filters.

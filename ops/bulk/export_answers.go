@@ -117,6 +117,8 @@ func (p *planner) findAnswer(step sagastore.OpenStep, call export.Call, unknown 
 		found.Response = response
 	case p.export.HasExcludedRow(call): // one attempt was declined, but another may have succeeded
 		return answer{refusal: export.ErrSeveralRows}
+	case p.export.Predates(call): // the declined attempt is not the latest
+		return answer{refusal: export.ErrSentLater}
 	}
 	return found
 }
@@ -185,7 +187,7 @@ func (p *planner) summarizeAnswers(steps []sagastore.SelectedStep) string {
 			absent++
 		}
 	}
-	return fmt.Sprintf(" (%d in the export, %d to send if still needed), and leave %d in doubt",
+	return fmt.Sprintf(" (%d answered by a row, %d to send if still needed), and leave %d in doubt",
 		len(steps)-absent, absent, len(p.answers)-len(steps))
 }
 

@@ -1,12 +1,17 @@
 package bulk
 
 import (
+	"encoding/base64"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/export"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -21,6 +26,7 @@ import (
 func (b *bundle) fromExport(csv string, o export.Options) Selection {
 	b.Helper()
 	o.Complete = new(strings.Count(csv, "\n") - 1)
+	require.NoError(b, b.pool.QueryRow(b.Context(), "SELECT clock_timestamp()").Scan(&o.ExportedAt))
 	file, err := export.Parse([]byte(csv), o)
 	require.NoError(b, err)
 	return Selection{
@@ -78,7 +84,7 @@ func TestExport_AnswersFor700Orders(t *testing.T) {
 		csv += fmt.Sprintf("%s,%d,ok\n", strings.ToUpper(key), firstID+order)
 	}
 	plan := b.preview(b.fromExport(csv, export.Options{Match: "Key", Field: []string{"id=Charge ID", "code=Code"}}))
-	require.Equal(t, "Resolve 700 steps (600 in the export, 100 to send if still needed), and leave 0 in doubt", plan.Summary)
+	require.Equal(t, "Resolve 700 steps (600 answered by a row, 100 to send if still needed), and leave 0 in doubt", plan.Summary)
 	require.Equal(t, n, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED'"))
 
 	vendor := &fakeVendor{responses: map[string]string{}}
@@ -121,6 +127,7 @@ func TestExport_WrongFileSendsNothing(t *testing.T) {
 	b.read("billing", 4, 5)
 	for csv, want := range map[string]string{
 		"order,id,code\n4,ch_4,ok\n":               "confirms none",
+		"order,id,code\n1,a,ok\n,b,ok\n":           "row 2 has no value",
 		"order,parcel\n1,p_1\n":                    "confirms none",
 		"order,id,code\nch_1,1,ok\n":               "no idempotency key or ID",
 		"order,id,code\n1,2,ok\n4,3,ok\n":          "names more of the calls",
@@ -155,4 +162,72 @@ func TestExport_StatusLeadsThroughDestinationsInOrder(t *testing.T) {
 	require.Equal(t, "billing", problems[0].Impact.Destination)
 	require.NotContains(t, problems[0].Fix.String(), "--export")
 	require.Contains(t, problems[1].Fix.Choice.Answers[0].Args, "--export")
+}
+
+func TestExport_SaysNothingAboutLaterCalls(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 3)
+	s := b.fromExport("order,id,code\n1,ch_1,ok\n", export.Options{Match: "order"})
+	resend := resolve.Request{Action: explain.NotHappened, Destination: "billing", Direction: "do"}
+	require.NoError(t, resolve.Apply(t.Context(), b.store, eventID(2), resend, by))
+	b.read("billing", 4, 5)
+	b.timeOutCalls("billing")
+
+	want := map[string]string{"1": "took effect", "2": "take a new export", "3": "had no effect", "4": "take a new export"}
+	plan := b.preview(s)
+	require.Len(t, plan.Aggregates, len(want))
+	for _, order := range plan.Aggregates {
+		require.Contains(t, order.Steps[0].Reason, want[order.AggregateID])
+	}
+}
+
+func TestExport_RecordedRejectionsAreNotFailures(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 5)
+	file, err := export.Parse([]byte("order\n1\n2\n3\n4\n5\n"), export.Options{Match: "order"})
+	require.NoError(t, err)
+	id, err := b.start(Selection{
+		Action: Resolve, Filter: inspect.Filter{Destination: "billing", Direction: "do"},
+		Resolution: resolve.Request{Action: explain.Rejected}, Export: file,
+	}, 0)
+	require.NoError(t, err)
+	b.run()
+	require.Equal(t, 5, b.await(id, finished).Succeeded)
+}
+
+func TestExport_DeclinedCallsDoNotStopTheOperation(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 5) // too few for a compensation hold
+	id, err := b.start(b.fromExport("order,id,code\n5,ch_5,ok\n", export.Options{Match: "order"}), 0)
+	require.NoError(t, err)
+	b.serve(reject)
+	b.run()
+	done := b.await(id, finished)
+	require.Equal(t, 4, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'REJECTED' AND destination = 'billing'"))
+	require.Equal(t, 5, done.Succeeded)
+}
+
+func TestExport_StoredRowsAreEncryptedAndErased(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 2)
+	keys, err := keyring.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
+	require.NoError(t, err)
+	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: encoder{}, Keyring: keys})
+	require.NoError(t, err)
+	s := b.fromExport("order,id,code\n1,secret_1,ok\n2,secret_2,ok\n", export.Options{Match: "order"})
+	b.preview(s) // leaves a plan that never starts
+	id, err := b.start(s, 0)
+	require.NoError(t, err)
+	require.Equal(t, 2, b.count("SELECT count(*) FROM ebb.operation_items WHERE position('secret' IN answer) = 0"))
+
+	var erase pgx.Batch
+	sagastore.QueueErase(&erase, sagastore.Erasure{Type: "order", ID: "1", Events: []uuid.UUID{uuid.UUID(eventID(1))}, At: time.Now()})
+	require.NoError(t, b.pool.SendBatch(t.Context(), &erase).Close())
+	require.Equal(t, 1, b.count("SELECT count(answer) FROM ebb.operation_items"))
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.plans"))
+
+	b.run()
+	require.Equal(t, 1, b.await(id, finished).Succeeded)
+	undos := undosOf(b.plan(Selection{Action: Cancel, Filter: inspect.Filter{ID: "2"}}))
+	require.Contains(t, undos["order/2"][0], "secret_2")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -17,13 +18,17 @@ import (
 // recognizedKeys is the number of a step's successive idempotency keys that are recognized in an export, besides its current one.
 const recognizedKeys = 3
 
-// callIdentitySQL selects the ID under which a step's event was published, and whether its aggregate may have made
-// another call to the same destination in the same direction.
+// callIdentitySQL selects the ID under which a step's event was published, whether its aggregate may have made
+// another call to the same destination in the same direction, and [export.Call.SentAt]. The step's sent_until
+// would not do for that, because it is the end of a lease or of a lost period, which may be in the future.
 const callIdentitySQL = `SELECT coalesce(e.published_id, ''), EXISTS (
 	SELECT FROM ebb.sagas o JOIN ebb.steps t ON t.saga_id = o.id
 	WHERE o.aggregate_type = e.aggregate_type AND o.aggregate_id = e.aggregate_id AND o.id <> e.id
 		AND t.destination = ANY ($2) AND t.direction = $3 AND (t.first_sent_at IS NOT NULL OR t.state IN ('SUCCEEDED', 'REJECTED'))
-) FROM ebb.events e WHERE e.id = $1`
+), greatest(e.created_at, (
+	SELECT max(started_at + duration_us * interval '1 microsecond') FROM ebb.calls
+	WHERE saga_id = $1 AND destination = ANY ($2) AND direction = $3 AND (sent OR outcome = 'UNKNOWN') AND NOT queried AND NOT delivered
+)) FROM ebb.events e WHERE e.id = $1`
 
 // identifyCall returns the references by which an export may name a step's call.
 func (p *planner) identifyCall(ctx context.Context, step sagastore.OpenStep) (export.Call, error) {
@@ -33,8 +38,9 @@ func (p *planner) identifyCall(ctx context.Context, step sagastore.OpenStep) (ex
 	}
 	var publishedID string
 	var hasOtherCalls bool
+	var sentAt time.Time
 	row := p.cfg.Pool.QueryRow(ctx, callIdentitySQL, [16]byte(step.Saga), sagastore.Lineage(p.latest, step.Dest), step.Dir.String())
-	if err := row.Scan(&publishedID, &hasOtherCalls); err != nil {
+	if err := row.Scan(&publishedID, &hasOtherCalls, &sentAt); err != nil {
 		return export.Call{}, fmt.Errorf("identify the call of saga %s: %w", step.Saga, err)
 	}
 	aggregateIDs := []string{step.Aggregate.ID, step.Aggregate.String()}
@@ -42,7 +48,7 @@ func (p *planner) identifyCall(ctx context.Context, step sagastore.OpenStep) (ex
 	if _, err := uuid.Parse(publishedID); err == nil { // a number could also be the ID of another order
 		eventIDs = append(eventIDs, publishedID)
 	}
-	call := export.Call{Key: step.Key, Undo: step.Dir == saga.Undo}
+	call := export.Call{Key: step.Key, Undo: step.Dir == saga.Undo, SentAt: sentAt}
 	hasEarlierRequest := step.Key != secret.Key(step.Saga, step.Dest, step.Dir, 1)
 	switch {
 	case hasEarlierRequest:

@@ -55,11 +55,13 @@ const (
 	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
 	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
 	// succeeds. A resend has done its part once its step awaits confirmation, with one of the codes $3.
+	// With $4, a rejection is a success: a resolution only lets a call proceed, and a declined card is an ordinary result.
 	stepOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason, blocked = x.blocked
 FROM (
 	SELECT i.number, coalesce(nullif(i.response, ''), c.response, '') AS response,
 		CASE WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
 			WHEN t.state = 'SUCCEEDED' OR t.state = 'PARKED' AND t.reason_code = ANY ($3::text[]) THEN 'SUCCEEDED'
+			WHEN $4 AND t.state = 'REJECTED' THEN 'SUCCEEDED'
 			WHEN t.state IN ('PARKED', 'REJECTED') THEN 'FAILED'
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') OR t.state IS NULL THEN 'SKIPPED' ELSE 'RELEASED' END AS state,
 		CASE WHEN u.state IN ('PARKED', 'SKIPPED') THEN u.reason WHEN t.state IN ('PARKED', 'REJECTED') THEN t.reason
@@ -96,7 +98,7 @@ func (r *Runner) recordStepOutcomes(ctx context.Context, o operation) error {
 	if o.action == Resend {
 		expected = saga.UnsafeResendCodes
 	}
-	_, err := r.cfg.Pool.Exec(ctx, stepOutcomesSQL, o.id, o.action == Redo, expected)
+	_, err := r.cfg.Pool.Exec(ctx, stepOutcomesSQL, o.id, o.action == Redo, expected, o.action == Resolve)
 	return err
 }
 

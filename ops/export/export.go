@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // MaxBytes is the maximum size of an export.
@@ -35,6 +36,9 @@ type Options struct {
 	Field []string `json:"field,omitempty" help:"Build the response from these columns instead of the whole row, such as 'id=Charge ID'. Repeat it for each field." placeholder:"NAME=COLUMN" sep:"none"`
 
 	Complete *int `json:"complete,omitempty" help:"Confirm that the export is complete, with the number of rows that the destination reports. Calls without a row did not happen, and are sent." placeholder:"ROWS"`
+
+	// ExportedAt is when the export was taken. Complete requires it. The CLI uses the file's modification time.
+	ExportedAt time.Time `json:"exportedAt,omitzero" kong:"-"`
 }
 
 // IsZero reports whether no option is set.
@@ -51,6 +55,8 @@ type File struct {
 	fields  map[string]string   // the column, by name in the response
 
 	byReference map[string][]row
+	// mixedTypeColumn is a type column with several values, among which Options.Where does not choose, or "".
+	mixedTypeColumn string
 }
 
 // Parse reads CSV with a header, a JSON array of objects, or JSON lines. Its errors wrap ErrInvalid.
@@ -64,6 +70,9 @@ func Parse(data []byte, o Options) (*File, error) {
 	}
 	if o.Complete != nil && *o.Complete != len(rows) {
 		return nil, invalid("it has %d rows instead of %d, so it may be cut off or be another file", len(rows), *o.Complete)
+	}
+	if o.Complete != nil && o.ExportedAt.IsZero() {
+		return nil, invalid("a complete export needs the time at which it was taken; use a saved file, or set exportedAt in the API")
 	}
 	f := &File{options: o, rows: rows, where: map[string][]string{}, fields: map[string]string{}, byReference: map[string][]row{}}
 	columns := map[string]any{}
@@ -79,6 +88,7 @@ func Parse(data []byte, o Options) (*File, error) {
 	if err := f.checkStatuses(); err != nil {
 		return nil, err
 	}
+	f.mixedTypeColumn = f.findMixedTypeColumn()
 	return f, nil
 }
 

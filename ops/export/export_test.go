@@ -2,6 +2,7 @@ package export
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -40,7 +41,7 @@ func TestParse_RejectsUnusableFiles(t *testing.T) {
 		"order,order\n1,2\n3,4\n":          "two columns",
 		"order,Status\n1,paid\n2,failed\n": "several values",
 	} {
-		_, err := Parse([]byte(data), Options{Match: "order", Complete: new(2)})
+		_, err := Parse([]byte(data), Options{Match: "order", Complete: new(2), ExportedAt: time.Now()})
 		require.ErrorIs(t, err, ErrInvalid, data)
 		require.ErrorContains(t, err, want, data)
 	}
@@ -56,6 +57,9 @@ func TestFind_DoesNotGuess(t *testing.T) {
 3,refund,pending,e
 Order #004,charge,done,f
 ,charge,done,for order 5
+ORD1041,charge,done,g
+7,partial_refund,done,h
+8,Refund,done,i
 `
 	charges := []string{"type=charge", "status=done"}
 	refunds := []string{"type=refund", "status=done"}
@@ -71,6 +75,10 @@ Order #004,charge,done,f
 		{charges, Call{IDs: []string{"4"}}, ErrSimilarID},
 		{charges, Call{IDs: []string{"5"}}, ErrSimilarID},
 		{charges, Call{IDs: []string{"6"}}, ErrNoRow},
+		{charges, Call{IDs: []string{"1041"}}, ErrSimilarID},
+		{[]string{"status=done"}, Call{IDs: []string{"7"}}, ErrMixedTypes},
+		{refunds, Call{IDs: []string{"7"}, Undo: true}, ErrExcluded},
+		{refunds, Call{IDs: []string{"8"}, Undo: true}, ErrExcluded},
 		{refunds, Call{IDs: []string{"1"}, Undo: true}, nil},
 		{refunds, Call{IDs: []string{"2"}, Undo: true}, ErrNoRow},
 		{refunds, Call{IDs: []string{"3"}, Undo: true}, ErrExcluded},
@@ -81,4 +89,24 @@ Order #004,charge,done,f
 		_, err = f.Find(c.call, f.UnknownRows(map[string]bool{"1": true, "2": true, "3": true}))
 		require.ErrorIs(t, err, c.want, "%+v", c)
 	}
+}
+
+func TestFind_UndoNeedsTypeOrID(t *testing.T) {
+	t.Parallel()
+	const data = "Order,Currency,Card Type,Transaction,Type,Refund ID\n1,usd,visa,a,refund,re_1\n2,usd,amex,b,refund,re_2\n"
+	for where, want := range map[string]error{
+		"Currency=usd": ErrMayBeCall, "Card Type=visa": ErrMayBeCall, "Transaction=a": ErrMayBeCall, "Type=*": ErrMayBeCall,
+		"Type=refund": nil, "Refund ID=*": nil,
+	} {
+		f, err := Parse([]byte(data), Options{Match: "Order", Where: []string{where}})
+		require.NoError(t, err)
+		_, err = f.Find(Call{Key: "key", IDs: []string{"1"}, Undo: true}, Unknown{})
+		require.ErrorIs(t, err, want, where)
+	}
+}
+
+func TestParse_CompleteExportNeedsItsTime(t *testing.T) {
+	t.Parallel()
+	_, err := Parse([]byte("order\n1\n"), Options{Match: "order", Complete: new(1)})
+	require.ErrorContains(t, err, "needs the time")
 }

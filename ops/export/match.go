@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
+	"time"
 
 	"github.com/google/uuid"
 )
@@ -21,6 +21,8 @@ type Call struct {
 	// SharedIDs may also name another call, or an earlier request of the same step.
 	SharedIDs []string
 	Undo      bool
+	// SentAt is when its latest known request ended. It is never before the time of its event.
+	SentAt time.Time
 }
 
 func (c Call) references() []string { return slices.Concat([]string{c.Key}, c.IDs, c.SharedIDs) }
@@ -31,7 +33,9 @@ var (
 	ErrExcluded    = errors.New("its rows do not match --where")
 	ErrSeveralRows = errors.New("it has several different rows, so it may have taken effect twice")
 	ErrSharedID    = errors.New("its row may be about another call or attempt for the same order; match the idempotency key instead")
-	ErrMayBeCall   = errors.New("its row may be about the call instead of the undo; select undos by their type or ID with --where")
+	ErrMayBeCall   = errors.New("its row may be about the call instead of the undo; select undos with --where Type=refund or 'Refund ID=*'")
+	ErrMixedTypes  = errors.New("its row may be about another type of call")
+	ErrSentLater   = errors.New("it is more recent than the export; take a new export")
 	ErrSimilarID   = errors.New("a row has a similar reference, which may be meant for it")
 )
 
@@ -59,8 +63,10 @@ func (f *File) Find(c Call, unknown Unknown) (string, error) {
 	if len(rows) == 0 {
 		return "", f.explainAbsence(c, unknown)
 	}
-	if c.Undo && len(f.byReference[c.Key]) == 0 && !f.selectsUndos() {
-		return "", ErrMayBeCall
+	if len(f.byReference[c.Key]) == 0 {
+		if err := f.checkType(c); err != nil {
+			return "", err
+		}
 	}
 	rows = slices.DeleteFunc(rows, func(r row) bool { return len(f.unmetColumns(r)) > 0 })
 	if len(rows) == 0 {
@@ -73,14 +79,9 @@ func (f *File) Find(c Call, unknown Unknown) (string, error) {
 	return f.response(rows[0]), nil
 }
 
-// selectsUndos reports whether Options.Where can tell undos from calls. A status such as "succeeded" fits both.
-func (f *File) selectsUndos() bool {
-	for column := range f.where {
-		if !statusColumn.MatchString(column) {
-			return true
-		}
-	}
-	return false
+// Predates reports whether the export is known to be older than the call's latest request.
+func (f *File) Predates(c Call) bool {
+	return !f.options.ExportedAt.IsZero() && f.options.ExportedAt.Before(c.SentAt)
 }
 
 // HasExcludedRow reports whether a row that names the call does not match Options.Where.
@@ -93,8 +94,8 @@ func (f *File) rowsOf(c Call, references []string) (rows []row) {
 	for _, reference := range references {
 		for _, r := range f.byReference[canonical(reference)] {
 			// With type=refund, the row of a charge says nothing about its refund. The reverse does not hold.
-			isOtherType := slices.ContainsFunc(f.unmetColumns(r), typeColumn.MatchString)
-			if !c.Undo || !isOtherType || reference == c.Key {
+			isCharge := slices.ContainsFunc(f.excludedTypes(r), chargeType.MatchString)
+			if !c.Undo || !isCharge || reference == c.Key {
 				rows = append(rows, r)
 			}
 		}
@@ -102,15 +103,14 @@ func (f *File) rowsOf(c Call, references []string) (rows []row) {
 	return rows
 }
 
-// typeColumn matches the name of a column that tells calls from undos, such as "Transaction Type".
-var typeColumn = regexp.MustCompile(`(?i)(type|kind|object|category|operation|action)$`)
-
 func (f *File) explainAbsence(c Call, unknown Unknown) error {
 	switch {
 	case len(f.rowsOf(c, c.SharedIDs)) > 0:
 		return ErrSharedID
 	case slices.ContainsFunc(c.references(), unknown.resembles):
 		return ErrSimilarID
+	case f.Predates(c):
+		return ErrSentLater
 	}
 	return ErrNoRow
 }
@@ -130,6 +130,9 @@ func (f *File) UnknownRows(known map[string]bool) Unknown {
 			continue
 		}
 		unknown.references = append(unknown.references, reference)
+		if uuid.Validate(reference) == nil { // its digits would resemble short IDs by chance
+			continue
+		}
 		if reference != "" {
 			lines = append(lines, wordsOf(reference))
 			continue
@@ -147,9 +150,12 @@ func (u Unknown) resembles(reference string) bool {
 	return strings.Contains(u.words, wordsOf(reference))
 }
 
+// wordPattern matches a run of letters or of digits, so ORD1041 has two words.
+var wordPattern = regexp.MustCompile(`\pL+|\p{Nd}+`)
+
 // wordsOf returns the words of text in lowercase and without leading zeros, with a space around each.
 func wordsOf(text string) string {
-	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	words := wordPattern.FindAllString(strings.ToLower(text), -1)
 	for i, word := range words {
 		words[i] = strings.TrimLeft(word, "0")
 	}
@@ -159,6 +165,9 @@ func wordsOf(text string) string {
 // Describe returns sentences about the export, by which an operator can tell whether it is the right one.
 func (f *File) Describe(unknown Unknown) []string {
 	notes := []string{fmt.Sprintf("Rows in the export: %d.", len(f.rows))}
+	if at := f.options.ExportedAt; !at.IsZero() {
+		notes = append(notes, fmt.Sprintf("The export is assumed to cover calls until %s.", at.UTC().Format(time.RFC3339)))
+	}
 	if n := len(unknown.references); n > 0 {
 		notes = append(notes, fmt.Sprintf("Rows that name nothing that Ebb knows: %d, such as %q.", n, examples(unknown.references)))
 	}
@@ -190,6 +199,11 @@ func (f *File) CheckComplete(calls []Call, unknown Unknown) error {
 	}
 	if i := slices.IndexFunc(unknown.references, roundedNumber.MatchString); i >= 0 {
 		return invalid("the unknown ID %s may have been rounded by a spreadsheet; %s", unknown.references[i], advice)
+	}
+	for i, r := range f.rows {
+		if r.text(f.options.Match) == "" && len(f.excludedTypes(r)) == 0 {
+			return invalid("row %d has no value in column %q, so it may be about any call; %s", i+1, f.options.Match, advice)
+		}
 	}
 	matched := f.countNamed(calls, f.options.Match)
 	for _, column := range f.columns {

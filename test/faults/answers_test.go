@@ -43,7 +43,7 @@ func failZone(in *installation) func() {
 		o.awaitParkedCalls()
 		in.answerFromExport("payment", func(a account) int { return a.charges })
 
-		// No voucher in doubt was issued, so an export has nothing to confirm. The exit code is 1 if a voucher is declined.
+		// No voucher in doubt was issued, so an export has nothing to confirm.
 		in.runAndRecord("saga", "resolve", "--destination", "voucher", "--not-happened", "--yes", "--wait", "--reason", "none was issued")
 		for _, parked := range o.awaitParkedCalls() {
 			require.Equal(in.t, refundStep, parked.step, "a call is still in doubt: %v", parked)
