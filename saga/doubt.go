@@ -39,6 +39,9 @@ func ParseDoubt(s string) (Doubt, error) {
 // InDoubt reports whether the step may have an effect that no definitive response confirms (G3).
 func (t *Step) InDoubt() bool { return t.Doubt != NoDoubt }
 
+// hasAttemptInDoubt reports whether the step is in doubt because of a request that is known to have been made.
+func (t *Step) hasAttemptInDoubt() bool { return t.InDoubt() && t.Doubt != HistoryInDoubt }
+
 // HasPriorSuccess reports whether Resend has reopened the step. That lasts until the step finishes, or a lookup
 // or an operator shows that its recorded effect is gone. Such a step is always in doubt.
 func (t *Step) HasPriorSuccess() bool { return t.Doubt == SuccessInDoubt || t.Doubt == ResendInDoubt }

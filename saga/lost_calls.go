@@ -21,11 +21,23 @@ func (a *Aggregate) clearDoubtAfter(s *Saga, t *Step) {
 		return
 	}
 	for _, later := range s.Steps {
-		if later.mayBeBlockedByLostCall() && s.runsAfter(later, t) {
+		if later.awaitsTurnInDoubt() && s.isBlockedBy(later, t) {
 			s.markNeverSent(later)
 		}
 	}
 	a.clearDoubtAfterCreate(s)
+}
+
+// isBlockedBy reports whether do step t cannot start before another one succeeds. Unlike runsAfter, it is false if an
+// operator has skipped the step between them.
+func (s *Saga) isBlockedBy(t, earlier *Step) bool {
+	return slices.ContainsFunc(t.Rules.After, func(name string) bool {
+		dependency := s.Step(name, Do)
+		if dependency == nil || dependency.unblocksDependents() {
+			return false
+		}
+		return dependency == earlier || s.isBlockedBy(dependency, earlier)
+	})
 }
 
 // clearDoubtAfterCreate ends the doubt of the later events' calls that had to wait for s. The caller has learned that s
@@ -33,7 +45,7 @@ func (a *Aggregate) clearDoubtAfter(s *Saga, t *Step) {
 func (a *Aggregate) clearDoubtAfterCreate(s *Saga) {
 	for _, later := range a.Sagas {
 		for _, t := range later.Steps {
-			if t.mayBeBlockedByLostCall() && a.requiredCreate(later, t) == s {
+			if t.awaitsTurnInDoubt() && a.requiredCreate(later, t) == s {
 				later.markNeverSent(t)
 			}
 		}
@@ -57,7 +69,12 @@ func (a *Aggregate) clearDoubtAfterAbsence(s *Saga, t *Step) {
 	if !t.Rules.Conditional {
 		a.clearDoubtAfter(s, t)
 	}
-	// An undo can have been sent only after its call succeeded.
+	s.clearLostPeriodIfNothingSucceeded()
+}
+
+// clearLostPeriodIfNothingSucceeded keeps the saga's future undos out of doubt. An undo can have been sent only after its
+// call succeeded.
+func (s *Saga) clearLostPeriodIfNothingSucceeded() {
 	mayHaveSucceeded := func(t *Step) bool { return t.mayTakeEffect() || t.Seq != 0 || t.EffectRemains() }
 	if !slices.ContainsFunc(s.Steps, mayHaveSucceeded) {
 		s.LostFrom = 0
@@ -65,14 +82,14 @@ func (a *Aggregate) clearDoubtAfterAbsence(s *Saga, t *Step) {
 	}
 }
 
-// isBarrier reports whether the steps after t have always needed a success of its current request. They have not if its
+// isBarrier reports whether the steps after t can have run only if its current request succeeded. That is not so if its
 // rejections are ignored, if it has succeeded before, or if an operator may have added it later.
 func (t *Step) isBarrier() bool {
 	return t.Dir == Do && !t.Rules.IgnoreRejections && t.Seq == 0 && t.Conflict == 0 && !t.ParkRejection
 }
 
-// mayBeBlockedByLostCall reports whether t has HistoryInDoubt, and is not known to have had its turn.
-func (t *Step) mayBeBlockedByLostCall() bool {
+// awaitsTurnInDoubt reports whether t has HistoryInDoubt, and is not known to have had its turn.
+func (t *Step) awaitsTurnInDoubt() bool {
 	awaitsTurn := t.State == Expected || t.State == Waiting
 	return t.Doubt == HistoryInDoubt && awaitsTurn && t.Epoch == 0 && !t.ParkRejection
 }
@@ -105,6 +122,7 @@ func (a *Aggregate) requiredCreate(s *Saga, t *Step) *Saga {
 }
 
 // isUnwanted reports whether t has HistoryInDoubt, and must not be sent because its saga has failed or was canceled.
+// While a cancel waits for a lost pivot, that is true only of the calls that decide it. The others may yet be wanted.
 func (a *Aggregate) isUnwanted(s *Saga, t *Step) bool {
 	if t.Doubt != HistoryInDoubt {
 		return false
@@ -113,8 +131,14 @@ func (a *Aggregate) isUnwanted(s *Saga, t *Step) bool {
 		return true
 	}
 	_, isDelayed := a.lostPivotDelayingCancel(s)
-	return isDelayed && slices.Contains(a.UndecidedSagas(), s)
+	undecided := a.UndecidedSagas()
+	decidesPivotOf := func(e *Saga) bool {
+		return slices.ContainsFunc(e.Steps, func(p *Step) bool { return p.isLostPivot() && (p == t || e.runsAfter(p, t)) })
+	}
+	return isDelayed && slices.Contains(undecided, s) && slices.ContainsFunc(undecided, decidesPivotOf)
 }
+
+func (t *Step) isLostPivot() bool { return t.isPivot() && t.Doubt == HistoryInDoubt }
 
 // lostPivotDelayingCancel returns a pivot with HistoryInDoubt, if the cancel of the lifecycle of s waits for one. Unless
 // that pivot was sent, the cancel should already have stopped the lifecycle, so no call may start in the meantime.
@@ -128,7 +152,7 @@ func (a *Aggregate) lostPivotDelayingCancel(s *Saga) (Wait, bool) {
 	isUndecided := func(e *Saga) bool { return slices.Contains(undecided, e) }
 	for _, e := range undecided {
 		for _, t := range e.Steps {
-			if t.isPivot() && t.Doubt == HistoryInDoubt {
+			if t.isLostPivot() {
 				return Wait{ForStep, e, t}, slices.ContainsFunc(a.cancelScopeOf(s), isUndecided)
 			}
 		}
@@ -139,7 +163,7 @@ func (a *Aggregate) lostPivotDelayingCancel(s *Saga) (Wait, bool) {
 // yieldLostPivot yields the result of lostPivotDelayingCancel. A call that is known to have been attempted does not wait,
 // because the pivot may depend on its result.
 func (a *Aggregate) yieldLostPivot(s *Saga, t *Step, yield func(Wait) bool) bool {
-	if t.InDoubt() && t.Doubt != HistoryInDoubt {
+	if t.hasAttemptInDoubt() {
 		return true
 	}
 	pivot, isDelayed := a.lostPivotDelayingCancel(s)

@@ -65,3 +65,25 @@ func TestLostCalls_ConditionalCall(t *testing.T) {
 		o.run(wording.Completed, "do customs", "do export")
 	})
 }
+
+func TestLostCalls_KeptOrderSendsItsOtherCalls(t *testing.T) {
+	t.Parallel()
+	o, s := restoredOrder(t, "charge", "ticket", "points")
+	o.Policy.KeepAfterPivot = true
+	o.Cancel(o.env, CancelLimit(2), "canceled")
+	for _, dest := range []string{"charge", "points"} {
+		_, err := o.Claim(o.env, s.ID, dest, Do, "worker", o.env.Now)
+		require.ErrorIs(t, err, ErrNotClaimable)
+	}
+	require.NoError(t, o.ResolveHappened(o.env, s.ID, "charge", Do, UndoPinned))
+	require.NoError(t, o.ResolveHappened(o.env, s.ID, "ticket", Do, UndoPinned))
+	o.run(wording.Completed, "do points")
+}
+
+func TestLostCalls_CallAfterSkippedStepStaysInDoubt(t *testing.T) {
+	t.Parallel()
+	o, s := restoredOrder(t, "pay", "receipt", "ship")
+	s.Step("receipt", Do).finish(Skipped, "skipped")
+	require.NoError(t, o.ResolveNotHappened(o.env, s.ID, "pay", Do))
+	require.True(t, s.Step("ship", Do).InDoubt())
+}

@@ -121,7 +121,9 @@ func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 
 // doAllowed checks the order of the aggregate's events at one destination (G8).
 func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
-	if t := stepOf(s, me.d, do); !t.InDoubt() && !t.ParkRejection && w.heldUpTo(s) {
+	t := stepOf(s, me.d, do)
+	mayBeFirst := !t.InDoubt() || t.Doubt == saga.HistoryInDoubt
+	if mayBeFirst && !t.ParkRejection && w.heldUpTo(s) {
 		return "G10: " + me.String() + " is claimed while a rejection is held"
 	}
 	if why := w.checkEarlierEvents(s, me); why != "" {

@@ -176,7 +176,7 @@ func (w *world) checkUndoAllowed(e, d int) {
 	for x := e; x < end; x++ {
 		for _, y := range w.b.plans[x] {
 			// An operator may settle a shipment while an undo from the lost period is still in flight.
-			isRecordedLate := w.saga(x).OutlivesCreate && w.loss == lossHappened && w.resolutions > 0
+			isRecordedLate := w.loss == lossHappened && w.resolutions > 0 && w.saga(x) != nil && w.saga(x).OutlivesCreate
 			if !w.isLive(x, y) || w.skippedByOperator(x, y) || isRecordedLate {
 				continue
 			}

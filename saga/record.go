@@ -96,7 +96,8 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 // applyResponse applies the result of the request that was sent at epoch.
 func (a *Aggregate) applyResponse(env Env, s *Saga, t *Step, epoch int64, r Result) {
 	if r.Outcome == OutcomeSucceeded {
-		if s.LostUntil != 0 && t.State == Calling && !t.InDoubt() { // its first success shows that its condition is true
+		if s.LostUntil != 0 && t.State == Calling && !t.InDoubt() {
+			// The call was not made in the lost period, and its condition is true, so the calls after it were still waiting.
 			a.clearDoubtAfter(s, t)
 		}
 		a.succeed(env, s, t, r)
@@ -232,7 +233,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		t.Failure = r.failure()
 	}
 	consistent := env.Now >= t.consistentAt()
-	if r.Outcome == OutcomePending && consistent {
+	if r.Outcome == OutcomePending && consistent { // it has not succeeded yet, so nothing after it was sent
 		a.clearDoubtAfter(s, t)
 	}
 	switch {

@@ -20,6 +20,7 @@ var shopRules = map[string]*Rules{
 	"voucher": {},
 	"charge":  {After: []string{"voucher"}, Idempotency: Idempotent},
 	"ticket":  {After: []string{"charge"}, Idempotency: Idempotent, Pivot: true},
+	"points":  {Idempotency: Idempotent},
 	"customs": {Conditional: true, Lookup: true},
 	"export":  {After: []string{"customs"}},
 }
