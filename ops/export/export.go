@@ -127,6 +127,9 @@ func (f *File) parseOptions() error {
 // statusColumn matches the name of a column that probably tells a success from a failure, such as "Payment Status".
 var statusColumn = regexp.MustCompile(`(?i)^([^.]*(status|result|result.?code|outcome)|state|success)$`)
 
+// failureValue matches a value that makes any column a status, whatever its name.
+var failureValue = regexp.MustCompile(`(?i)^(\w+_)?(declined?|denied|error|failed|failure|refused|rejected)$`)
+
 // checkStatuses requires the operator to choose among the statuses of the rows, because exports list declined calls too.
 func (f *File) checkStatuses() error {
 	selected := slices.DeleteFunc(slices.Clone(f.rows), func(r row) bool { return len(f.unmetColumns(r)) > 0 })
@@ -137,10 +140,9 @@ func (f *File) checkStatuses() error {
 		return nil
 	}
 	for _, column := range f.columns {
-		if !statusColumn.MatchString(column) {
-			continue
-		}
-		if values := valuesOf(selected, column); len(values) > 1 {
+		values := valuesOf(selected, column)
+		isStatus := statusColumn.MatchString(column) || slices.ContainsFunc(values, failureValue.MatchString)
+		if isStatus && len(values) > 1 && f.where[column] == nil {
 			return invalid("column %q has several values, such as %q; say which of them your answer is for, with --where", column, examples(values))
 		}
 	}

@@ -40,6 +40,7 @@ func TestParse_RejectsUnusableFiles(t *testing.T) {
 		"id\n1\n2\n":                       `no column "order"`,
 		"order,order\n1,2\n3,4\n":          "two columns",
 		"order,Status\n1,paid\n2,failed\n": "several values",
+		"order,st\n1,ok\n2,declined\n":     "several values",
 	} {
 		_, err := Parse([]byte(data), Options{Match: "order", Complete: new(2), ExportedAt: time.Now()})
 		require.ErrorIs(t, err, ErrInvalid, data)

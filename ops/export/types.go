@@ -13,6 +13,9 @@ var typeColumn = regexp.MustCompile(
 // chargeType matches the types that are certainly not an undo. Any other might be one, such as void or partial_refund.
 var chargeType = regexp.MustCompile(`(?i)^(authori[sz]ation|capture|charge|payment|purchase|sale)$`)
 
+// undoType matches the values that mean an undo in any column.
+var undoType = regexp.MustCompile(`(?i)^(refund|reversal|undo|void)$`)
+
 func (f *File) findMixedTypeColumn() string {
 	for _, column := range f.columns {
 		if typeColumn.MatchString(column) && f.where[column] == nil && len(valuesOf(f.rows, column)) > 1 {
@@ -39,7 +42,7 @@ func (f *File) selectsUndos() bool {
 	for column, accepted := range f.where {
 		isType := typeColumn.MatchString(column)
 		acceptsAny := slices.Contains(accepted, "*")
-		namesType := isType && !acceptsAny
+		namesType := isType && !acceptsAny || len(accepted) == 1 && undoType.MatchString(accepted[0])
 		requiresID := !isType && acceptsAny && !statusColumn.MatchString(column)
 		if namesType || requiresID {
 			return true
