@@ -1,6 +1,9 @@
 package saga
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // After a loss of data, Ebb has no record of whether an open call was sent, so its step has HistoryInDoubt. This
 // file has the two rules for such a call.
@@ -13,6 +16,20 @@ import "slices"
 
 // reasonUnwanted is the reason for parking a call that is no longer wanted, and may have been sent in a lost period.
 const reasonUnwanted = "in doubt after a failover or restore, and not resent because it is no longer wanted"
+
+// catchUpTime is how long the relay and the consumers are given to read the events of an outage.
+const catchUpTime = 15 * time.Second
+
+// delayLostCalls keeps the saga's lost calls from being resent at once. The order may have been canceled during the
+// outage, and the workers resume before that cancel has been read. The delay never outlasts the lost period.
+func (s *Saga) delayLostCalls(env Env) {
+	for _, t := range s.Steps {
+		awaitsTurn := t.State == Expected || t.State == Waiting
+		if t.Doubt == HistoryInDoubt && awaitsTurn && t.Rules.canResend(Do) {
+			t.Due = min(env.Now.Add(catchUpTime), s.LostUntil)
+		}
+	}
+}
 
 // clearDoubtAfter ends the doubt of the calls that had to wait for step t. The caller has learned that t did not
 // succeed in the lost period, and was not skipped.
@@ -99,6 +116,7 @@ func (s *Saga) markNeverSent(t *Step) {
 	t.Doubt = NoDoubt
 	t.FirstSent = 0
 	t.SentUntil = 0
+	t.Due = 0
 	if s.State.BeingCompensated() {
 		t.finish(Abandoned, "saga was aborted")
 	}

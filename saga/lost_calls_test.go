@@ -2,6 +2,7 @@ package saga
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -86,4 +87,15 @@ func TestLostCalls_CallAfterSkippedStepStaysInDoubt(t *testing.T) {
 	s.Step("receipt", Do).finish(Skipped, "skipped")
 	require.NoError(t, o.ResolveNotHappened(o.env, s.ID, "pay", Do))
 	require.True(t, s.Step("ship", Do).InDoubt())
+}
+
+func TestLostCalls_LetCancelsOfTheOutageArrive(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	s := o.write(Create, 1, "charge")
+	o.Restore(o.env, PublishedHistory{Lost: LostPeriod{From: 1, Until: o.env.Now.Add(time.Hour)}})
+	_, err := o.Claim(o.env, s.ID, "charge", Do, "worker", o.env.Now)
+	require.ErrorIs(t, err, ErrNotClaimable)
+	o.env.Now = o.env.Now.Add(catchUpTime)
+	o.run(wording.Completed, "do charge")
 }

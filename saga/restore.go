@@ -372,6 +372,7 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
 			t.park(ReasonHistoryLost, reasonHistoryLost)
 		}
 	}
+	s.delayLostCalls(env)
 }
 
 // markInDoubt records that the step may have been sent in the lost period.

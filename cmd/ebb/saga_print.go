@@ -169,16 +169,17 @@ func printAttempts(w io.Writer, start time.Time, attempts []sagastore.AttemptVie
 // absolute time.
 func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView) {
 	latency := time.Duration(a.Micros) * time.Microsecond
+	offset := roundMillis(max(0, a.StartedAt.Sub(start))) // a recovery starts a saga after its restored attempts
 	outcome := wording.ForCode(a.Outcome)
 	status := "no response"
 	if a.Status > 0 {
 		status = fmt.Sprintf("status %d", a.Status)
 	}
 	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s",
-		a.Attempt, formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), outcome, status,
+		a.Attempt, formatTime(a.StartedAt), offset, outcome, status,
 		latency.Round(100*time.Microsecond))
 	if a.Delivered {
-		line = fmt.Sprintf("      delivered  %s  +%s  %s", formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), outcome)
+		line = fmt.Sprintf("      delivered  %s  +%s  %s", formatTime(a.StartedAt), offset, outcome)
 	} else if !a.Sent && a.Outcome != saga.OutcomeNotSent.String() {
 		line += "  not sent"
 	}

@@ -52,6 +52,8 @@ func (f stepFacts) describe() (wording.Status, wording.Headline) {
 		return wording.NeedsAction, f.stopped()
 	case f.State.Terminal():
 		return f.finished()
+	case f.State == saga.Waiting && f.Doubt == saga.HistoryInDoubt:
+		return "", wording.Headline{Title: titleUnknown, Detail: f.blocker.describe(f.Dest)}
 	case f.State == saga.Waiting:
 		return "", wording.Headline{Title: "Not started", Detail: f.blocker.describe(f.Dest)}
 	case f.overdue:
