@@ -35,6 +35,8 @@ func MarkOf(t sagastore.StepView) wording.Mark {
 		return wording.MarkNotSent
 	case t.State == saga.Rejected:
 		return wording.MarkRejected
+	case t.State == saga.Waiting && t.Doubt == saga.HistoryInDoubt:
+		return wording.MarkWaiting
 	case t.State == saga.Skipped, t.InDoubt():
 		return wording.MarkSkipped
 	}

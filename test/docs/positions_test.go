@@ -38,11 +38,11 @@ func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
 		},
 		boundsComparison: {},
 		topicIDComparison: {
-			"store/dbidentity/offsets.go",      // compares a stored offset with a committed one, to detect a restore
+			"store/dbidentity/offsets.go",                  // compares a stored offset with a committed one, to detect a restore
 			"store/sagastore/deadletters_held_decision.go", // checks whether a consumer will still read one record
-			"store/sagastore/inbox_offset_order.go",  // orders two records
-			"store/sagastore/core_rows.go",          // advances a stored offset
-			"store/sagastore/registry_watermark.go",     // orders a record and the registration of a file
+			"store/sagastore/inbox_offset_order.go",        // orders two records
+			"store/sagastore/core_rows.go",                 // advances a stored offset
+			"store/sagastore/registry_watermark.go",        // orders a record and the registration of a file
 		},
 	}
 	scanned := 0

@@ -34,8 +34,8 @@ const position = `(aggregate_version|queue_version|Version|[sS]eq)(\[[\w.]+\]|, 
 
 // waitExemptions gives the reason why a declaration, named "file:name", may have both halves.
 var waitExemptions = map[string]string{
-	"ops/inspect/amounts.go:wholeAmountsSQL":  "it asks whether a later call may have moved an amount",
-	"store/sagastore/inbox.go:claimIngested": "it leaves a ready step to a normal claim if the step reads earlier responses",
+	"ops/inspect/amounts.go:wholeAmountsSQL":       "it asks whether a later call may have moved an amount",
+	"store/sagastore/inbox.go:claimIngested":       "it leaves a ready step to a normal claim if the step reads earlier responses",
 	"store/sagastore/core_load.go:queuedCondition": "it selects the sagas to load, on which Waits then decides",
 }
 
