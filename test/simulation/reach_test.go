@@ -40,7 +40,7 @@ func checkReach(t *testing.T, s *Simulator, reached map[string]bool) {
 	for _, code := range constantsOf(t, "../../saga", "ReasonCode") {
 		all = append(all, "code "+code)
 	}
-	for _, action := range constantsOf(t, "../../ops/inspect", "Action") {
+	for _, action := range constantsOf(t, "../../ops/explain", "Action") {
 		all = append(all, "action "+action)
 	}
 	for _, name := range all {
