@@ -81,3 +81,18 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 	require.Equal(t, orders, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'REJECTED'"), "%+v", b.step(1))
 	require.Equal(t, orders, b.fakeEndpoint.count())
 }
+
+func TestRecorder_ReportsResultsThatCannotBeStored(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := b.pool.Exec(t.Context(), `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE disk_full; END $$;
+		CREATE TRIGGER refuse BEFORE INSERT ON ebb.calls FOR EACH ROW EXECUTE FUNCTION refuse()`)
+	require.NoError(t, err)
+	b.start()
+	b.createOrders(1, 1)
+	b.until(func() (bool, string) { return b.logged("failed to store results") > 0, "the failure is not reported" })
+
+	_, err = b.pool.Exec(t.Context(), "CREATE OR REPLACE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NEW; END $$")
+	require.NoError(t, err)
+	b.awaitCompleted(1)
+}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -19,6 +20,8 @@ type recorder struct {
 	results *sagastore.BatchWriter[sagastore.AttemptResult]
 	polls   *sagastore.BatchWriter[*poll]
 	db      *dbConnectivity
+	// failure reports results that cannot be stored. On a full disk, heartbeats may succeed while those fail.
+	failure loop.Failure
 	// callers may claim the steps that stored results unblock.
 	callers *callerSet
 	// lastPoll is the time of each consumer's last poll with events. Only the polls writer uses it.
@@ -74,6 +77,9 @@ func (r *recorder) recordResults(ctx context.Context, results []sagastore.Attemp
 	slots := r.callers.newReservation()
 	got, err := r.store.Steps.RecordAndClaimNext(ctx, results, slots.reserve)
 	r.db.observe(err)
+	if err == nil || sagastore.IsTransient(err) { // other errors are not retried
+		r.failure.Observe(ctx, r.log, err, "failed to store results")
+	}
 	slots.start(got.Claimed)
 	for i := range got.StepsAfter {
 		logResult(ctx, r.log, &results[i], got.StepsAfter[i], got.Errs[i])
