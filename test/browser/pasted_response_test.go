@@ -14,17 +14,23 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-func TestConsole_ChecksPastedResponse(t *testing.T) {
-	t.Parallel()
+// loseSecondResponse places two orders, and leaves the charge of the second in doubt.
+func loseSecondResponse(t *testing.T) (s stack, paid, lost string) {
 	file := strings.NewReplacer("aggregate: booking\n", "", "after: room\n", "", "on: placed", "on: OrderCreated",
 		"event.price", "event.totalAmount", "idempotent: true", "idempotent: false").Replace(paymentFile)
-	s := startWith(t, harness.WriteDestinations(t, map[string]string{"payment": file}))
+	s = startWith(t, harness.WriteDestinations(t, map[string]string{"payment": file}))
 	s.sim.AddFaults(simulator.Fault{ID: "lost", Aggregate: "2", Direction: simulator.Do, Action: simulator.DropResponse})
 	orders := s.Orders()
-	paid := orders.Create(harness.ClientKey("order", 1), harness.Order{})
+	paid = orders.Create(harness.ClientKey("order", 1), harness.Order{})
 	orders.Await(paid, "confirmed", func(v harness.OrderView) bool { return v.Status == "CONFIRMED" })
-	lost := orders.Create(harness.ClientKey("order", 2), harness.Order{})
+	lost = orders.Create(harness.ClientKey("order", 2), harness.Order{})
 	orders.Await(lost, "in doubt", func(v harness.OrderView) bool { return v.Attention != nil })
+	return s, paid, lost
+}
+
+func TestConsole_ChecksPastedResponse(t *testing.T) {
+	t.Parallel()
+	s, paid, lost := loseSecondResponse(t)
 	chargeOf := func(order string) string { return s.sim.Effects(simulator.Filter{Aggregate: order})[0].Resource }
 
 	b := openTab(t, s.API())
@@ -45,5 +51,33 @@ func TestConsole_ChecksPastedResponse(t *testing.T) {
 	b.fill("#confirm [name=reason]", "found in the dashboard")
 	b.click("#start")
 	b.waitText("h1 .pill", "Completed")
+	require.Len(t, s.sim.Effects(simulator.Filter{Aggregate: lost}), 1)
+}
+
+func TestConsole_AnswersFromExport(t *testing.T) {
+	t.Parallel()
+	s, _, lost := loseSecondResponse(t)
+	charge := s.sim.Effects(simulator.Filter{Aggregate: lost})[0].Resource
+
+	b := openTab(t, s.API())
+	b.open("/operations/export")
+	b.until(fmt.Sprintf(`(() => {
+		const chosen = new DataTransfer(), input = document.getElementById("export-file");
+		chosen.items.add(new File([%q], "charges.csv"));
+		input.files = chosen.files;
+		return input.dispatchEvent(new Event("change"));
+	})()`, "Order,Charge\n"+lost+","+charge+"\n"), "the file is chosen")
+	b.until("document.querySelector('[name=export]').value !== ''", "the file is read")
+	b.fill("[name=match]", "Order")
+	b.fill("[name=field]", "transaction.id=Charge")
+	b.fill("[name=complete]", "1")
+	b.checkPage("export")
+	b.click("main .button.primary")
+	b.waitText("main", "1 answered by a row")
+	b.checkPage("export-preview")
+	b.fill("#confirm [name=reason]", "the provider's export")
+	b.click("#start")
+
+	s.Orders().Await(lost, "confirmed", func(v harness.OrderView) bool { return v.Status == "CONFIRMED" })
 	require.Len(t, s.sim.Effects(simulator.Filter{Aggregate: lost}), 1)
 }
