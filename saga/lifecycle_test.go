@@ -309,7 +309,7 @@ func TestT04_DoubtFollowsAfter(t *testing.T) {
 		"the payment is skipped":         ticketed(once, skipped(1)),
 		"the voucher is optional":        ticketed(once, ignoreRejections(0), resolutions(2)),
 		"lookups":                        ticketed(once, lookup, undoLookup, pivot(2), resolutions(0)),
-		"a hold":                         orders(independent, loss, hold, cancelAt(0), func(b *bounds) { b.rules[0].Idempotency = saga.Idempotent }),
+		"a hold":                         orders(independent, loss, hold, cancelAt(0), idempotency(saga.Idempotent)),
 		"topics are lost":                ticketed(lossOfTopics, once, resolutions(2)),
 		"the pivot is a later event's":   checkout(loss, once, answers(2)),
 		"a shipment outlives its create": checkout(loss, once, pivotEvent, debts, answers(2), cancelAt(0)),

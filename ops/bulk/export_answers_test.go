@@ -108,7 +108,7 @@ func TestExport_AnswersFor700Orders(t *testing.T) {
 func TestExport_LeavesUnusableRowsInDoubt(t *testing.T) {
 	t.Parallel()
 	b := setupCharges(t, 7)
-	const csv = "order,id,code,error\n1,ch_1,ok,\n2,,ok,\n3,ch_3,,\n4,ch_4,ok,declined\n5,ch_5,ok,\n6,ch_5,ok,\n"
+	const csv = "order,id,code,error\n1,ch_1,ok,\n2,,ok,\n3,ch_3,,\n4,ch_4,ok,expired_card\n5,ch_5,ok,\n6,ch_5,ok,\n"
 	want := map[string]string{
 		"1": "took effect", "2": "lacks response.id", "3": "which label reads", "4": "not a success",
 		"5": "same object", "6": "same object", "7": "had no effect",
