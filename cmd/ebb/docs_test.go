@@ -30,6 +30,8 @@ func (p *pipeline) testOperatorGuides(t *testing.T) {
 				continue // run by test/contract/compose
 			}
 			ran++
+			// A redirection is for the shell.
+			command, _, _ = strings.Cut(command, " >")
 			command = strings.Replace(command, "--source booking", "--source order", 1) // the guide's source, and this pipeline's
 			switch args := splitArgs(command); args[0] {
 			case "status", "recover":
