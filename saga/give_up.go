@@ -191,6 +191,9 @@ func (a *Aggregate) latestCallBefore(s *Saga, name string) *Step {
 	return nil
 }
 
+// awaitsTurn reports whether the step waits for its event or for other steps.
+func (t *Step) awaitsTurn() bool { return t.State == Expected || t.State == Waiting }
+
 // start makes a do step READY now that it is its turn, or parks it if it depends on a call that was given up. An
 // unwanted call is only resolved.
 func (a *Aggregate) start(env Env, s *Saga, t *Step) {

@@ -24,8 +24,7 @@ const catchUpTime = 15 * time.Second
 // outage, and the workers resume before that cancel has been read. The delay never outlasts the lost period.
 func (s *Saga) delayLostCalls(env Env) {
 	for _, t := range s.Steps {
-		awaitsTurn := t.State == Expected || t.State == Waiting
-		if t.Doubt == HistoryInDoubt && awaitsTurn && t.Rules.canResend(Do) {
+		if t.Doubt == HistoryInDoubt && t.awaitsTurn() && t.Rules.canResend(Do) {
 			t.Due = min(env.Now.Add(catchUpTime), s.LostUntil)
 		}
 	}
@@ -107,8 +106,7 @@ func (t *Step) isBarrier() bool {
 
 // awaitsTurnInDoubt reports whether t has HistoryInDoubt, and is not known to have had its turn.
 func (t *Step) awaitsTurnInDoubt() bool {
-	awaitsTurn := t.State == Expected || t.State == Waiting
-	return t.Doubt == HistoryInDoubt && awaitsTurn && t.Epoch == 0 && !t.ParkRejection
+	return t.Doubt == HistoryInDoubt && t.awaitsTurn() && t.Epoch == 0 && !t.ParkRejection
 }
 
 // markNeverSent ends the doubt of a call that cannot have been sent in the lost period.

@@ -295,7 +295,7 @@ func (a *Aggregate) wouldHideDebt(s *Saga) bool {
 // owesCall reports whether a step with Rules.ParkRejections has had its turn, and its call is still missing.
 func (s *Saga) owesCall() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool {
-		isUnderway := t.State != Expected && t.State != Waiting && !t.State.Terminal()
+		isUnderway := !t.awaitsTurn() && !t.State.Terminal()
 		return t.Rules.ParkRejections && (s.Lacks(t) || isUnderway && s.SkipGivesUp(t))
 	})
 }
