@@ -1,8 +1,6 @@
 package faults
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -52,7 +50,7 @@ func promoteMidVoucher(in *installation) func() {
 
 	return func() {
 		in.awaitCancel(canceled)
-		in.resolveWhenParked(declined, "voucher", "--happened", "--response", in.writeResponse(declined))
+		in.resolveWhenParked(declined, "voucher", "--happened", "--response", in.writeResponse(declined.reference))
 		in.resolveWhenParked(declined, "payment", "--rejected")
 		in.waitFor("the operator could not end the bookings", (&operator{installation: in}).work)
 		for _, b := range []*booking{declined, canceled} {
@@ -86,11 +84,4 @@ func (in *installation) resolveWhenParked(b *booking, destination string, verdic
 		}
 		return destination + " of " + b.reference
 	})
-}
-
-// writeResponse returns the path of a file with the API's response for a booking.
-func (in *installation) writeResponse(b *booking) string {
-	path := filepath.Join(in.dir, b.reference+".json")
-	require.NoError(in.t, os.WriteFile(path, successBody(b.reference), 0o600))
-	return path
 }

@@ -403,9 +403,14 @@ func (o *operator) answer(v sagaView, step stepView) []string {
 	if step.Direction == "undo" {
 		return append(resolve, "--happened")
 	}
-	response := filepath.Join(o.dir, "response.json")
-	require.NoError(o.t, os.WriteFile(response, successBody(v.Reference), 0o600))
-	return append(resolve, "--happened", "--response", response)
+	return append(resolve, "--happened", "--response", o.writeResponse(v.Reference))
+}
+
+// writeResponse returns the path of a file with the API's response for a booking.
+func (in *installation) writeResponse(reference string) string {
+	path := filepath.Join(in.dir, "response.json")
+	require.NoError(in.t, os.WriteFile(path, successBody(reference), 0o600))
+	return path
 }
 
 var (
