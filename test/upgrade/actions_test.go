@@ -64,6 +64,21 @@ func confirm(destination string) func(*installation, *order) {
 	}
 }
 
+// doubtPayment marks a waiting payment as a recovery does. A real recovery would also change the orders of the other scenarios.
+func doubtPayment(in *installation, o *order) {
+	in.awaitStates(o, "do READY", "do WAITING")
+	_, err := in.db.Exec(in.t.Context(), `
+		UPDATE ebb.steps SET doubt = 'history', first_sent_at = now(), sent_until = now()
+		WHERE destination = 'payment' AND saga_id = (SELECT id FROM ebb.sagas WHERE aggregate_id = $1)`, o.id)
+	require.NoError(in.t, err)
+}
+
+// denyPayment has the operator report that a payment in doubt was never made, once its step has parked.
+func denyPayment(in *installation, o *order) {
+	in.awaitStates(o, "do PARKED")
+	in.operate("saga", "resolve", o.id, "payment", "--not-happened")
+}
+
 // deliverReview forwards a webhook of the review API to the console.
 func (in *installation) deliverReview(o *order, status string) {
 	in.t.Helper()

@@ -45,6 +45,13 @@ var scenarios = []scenario{
 		effects: "stock payment", outcomes: "COMPLETED",
 	},
 	{
+		name: "history-lost", answers: answers{"stock": busy}, events: []string{placed},
+		open:    doubtPayment,
+		states:  []string{"doubt history"},
+		finish:  denyPayment,
+		effects: "stock payment", outcomes: "COMPLETED",
+	},
+	{
 		name: "parked-unmatched", answers: answers{"payment": garbled}, events: []string{placed},
 		states:  []string{"do PARKED", "response provisional"},
 		finish:  resolve("payment", "--not-happened"),
