@@ -2,6 +2,7 @@ package faults
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,7 @@ func sendEmails(in *installation) {
 	acceptDeclines(in)
 	in.addFile("consumers/email.yaml")
 	in.editFiles("consumers/voucher.yaml", "timeout: 5s", "timeout: 30s") // a withheld response must outlast the primary
+	in.editFiles("consumers/payment.yaml", "timeout: 5s", "timeout: 30s")
 	in.editFiles("consumers/payment.yaml", "idempotent: { same_response: true }", "idempotent: true\nafter: voucher")
 	in.editFiles("consumers/email.yaml", "undo: none", "undo: none\nafter: payment")
 }
@@ -57,6 +59,30 @@ func promoteMidVoucher(in *installation) func() {
 			got := in.api.ledger()[b.reference]
 			require.Zero(in.t, got.charges+got.emails, "%s has %s", b.reference, got)
 		}
+	}
+}
+
+// promoteMidCharge promotes a standby while a charge is open that the API never processes. The booking is canceled during
+// the outage. Ebb must read that cancel before it resends the charge.
+func promoteMidCharge(in *installation) func() {
+	crashed := make(chan struct{})
+	var b *booking
+	in.hotel.commit(func(tx pgx.Tx) {
+		b = in.hotel.place(tx, false)
+		in.api.InjectOnce(b.reference, stepRoutes[chargeStep], fakeapi.Respond(fakeapi.Response{Lost: true, Hold: crashed}))
+	})
+	in.waitFor("the charge was not sent", func() string { return strings.Join(in.api.Unapplied(), " ") })
+	standby := in.detachStandby()
+	in.own.cluster.Crash()
+	close(crashed)
+	in.hotel.commit(func(tx pgx.Tx) { in.hotel.cancel(tx, b) })
+	standby.Promote()
+
+	return func() {
+		in.awaitCancel(b)
+		in.waitFor("the operator could not end the booking", (&operator{installation: in}).work)
+		got := in.api.ledger()[b.reference]
+		require.Zero(in.t, got.charges+got.emails, "%s has %s", b.reference, got)
 	}
 }
 

@@ -104,6 +104,7 @@ var otherFaults = []fault{
 	{name: "own base backup restored after an outage", begin: restoreAfterOutage, harm: unattended, alone: true},
 	{name: "own standby promoted before a ticket", prepare: sellTickets, begin: promoteMidVoucher, harm: unattended, alone: true},
 	{name: "own standby promoted before an email", prepare: sendEmails, begin: promoteMidVoucher, harm: unattended, alone: true},
+	{name: "own standby promoted before a charge", prepare: sendEmails, begin: promoteMidCharge, harm: unattended, alone: true},
 	{name: "own standby promoted after its zone fails", prepare: forbidResends, begin: failZone, harm: unattended, alone: true},
 	{name: "address points at a sandbox", prepare: makeVoucherVoidable, begin: callSandbox, alone: true},
 	{name: "Kafka lost", begin: loseKafka, destroys: sourceRecords},
