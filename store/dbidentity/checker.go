@@ -111,7 +111,7 @@ func (c *Checker) GuardPool(cfg *pgxpool.Config) {
 	}
 }
 
-// checkServer requests a check if the server is not the admitted one.
+// checkServer requests a check if the server is not the admitted one. Its error then says why the last check failed.
 func (c *Checker) checkServer(s Server) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +122,11 @@ func (c *Checker) checkServer(s Server) error {
 	case c.recheck <- struct{}{}:
 	default:
 	}
-	return ErrNotVerified
+	if c.last == nil || errors.Is(c.last, ErrNotVerified) {
+		return ErrNotVerified
+	}
+	// The cause is not wrapped, or callers would take its SQLSTATE for that of their own statement.
+	return fmt.Errorf("%w: %s", ErrNotVerified, c.last.Error())
 }
 
 // Start enables the pool guard and runs the first check. It returns an error only if the database
@@ -220,6 +224,7 @@ func (c *Checker) Verify(ctx context.Context) error {
 	server, id, err := c.verifyOrClaim(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.last = err
 	var rejected *RejectedError
 	switch {
 	case err == nil:
@@ -231,17 +236,13 @@ func (c *Checker) Verify(ctx context.Context) error {
 			c.cfg.Logger.Info("database identity verified", "server", server.String(), "identity", c.number)
 		}
 		c.verified = &server
-		c.last = nil
 		select {
 		case <-c.firstVerified:
 		default:
 			close(c.firstVerified)
 		}
-	case errors.As(err, &rejected), c.conn == nil:
+	case errors.As(err, &rejected), c.conn == nil: // after any other error, an admitted server stays admitted
 		c.verified = nil
-		c.last = err
-	default:
-		c.last = err // an admitted server stays admitted
 	}
 	return err
 }

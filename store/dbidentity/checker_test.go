@@ -210,6 +210,26 @@ func TestG12_PoolIsFenced(t *testing.T) {
 	require.Error(t, g.Verified())
 }
 
+// Start does not report an inconclusive check, so a refused connection has to.
+func TestGuardPool_NamesCauseOfFailedCheck(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	g := b.guard()
+	cfg, err := pgxpool.ParseConfig(b.cfg.DSN)
+	require.NoError(t, err)
+	g.GuardPool(cfg)
+	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+
+	b.exec("ALTER TABLE ebb.database_identities RENAME COLUMN addresses TO hosts")
+	require.NoError(t, g.Start(t.Context()))
+	err = pool.Ping(t.Context())
+	require.ErrorIs(t, err, dbidentity.ErrNotVerified)
+	require.ErrorContains(t, err, `column "addresses" does not exist`)
+	require.True(t, sagastore.Retryable(err), "the cause must not be blamed on the caller's statement")
+}
+
 // A recovery makes running services stop and waits for them, and new services wait for the recovery.
 func TestG12_RecoveryExcludesServices(t *testing.T) {
 	t.Parallel()
