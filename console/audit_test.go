@@ -34,7 +34,7 @@ func TestAudit_ListsWhoDidWhatAndWhy(t *testing.T) {
 	}
 	for i := range 25 {
 		byKim := sagastore.Action{Who: "kim", Reason: fmt.Sprint(i)}
-		require.NoError(t, b.sagas.Operator.RecordAction(t.Context(), "ship", "booking done", byKim))
+		require.NoError(t, sagastore.RecordAction(t.Context(), b.pool, "ship", "booking done", byKim))
 	}
 	require.Equal(t, "kim Ship booking/done 24", b.auditRows("/audit")[0])
 	require.Equal(t, []string{
@@ -114,7 +114,7 @@ func TestAudit_FiltersAndLinksTargets(t *testing.T) {
 	require.Equal(t, 303, b.post("/api/aggregates/booking/done/cancel", b.cancelForm("/aggregates/booking/done", "called")).status)
 	require.Equal(t, 303, b.post("/api/destinations/to-visit/pause", url.Values{"reason": {"maintenance"}}).status)
 	const deleted = "0198c5f0-0000-7000-8000-000000000001"
-	require.NoError(t, b.sagas.Operator.RecordAction(t.Context(), "skip pay do", deleted, sagastore.Action{Who: "Kim", Reason: "old"}))
+	require.NoError(t, sagastore.RecordAction(t.Context(), b.pool, "skip pay do", deleted, sagastore.Action{Who: "Kim", Reason: "old"}))
 	b.exec("UPDATE ebb.operator_actions SET at = at - interval '3 days' WHERE who = 'Kim'")
 	const (
 		pause  = "operator-1 Pause destination to-visit maintenance"

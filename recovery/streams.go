@@ -123,7 +123,7 @@ func (p *streamPlan) recordRepair(ctx context.Context, d Decisions) error {
 		target = cdc.OwnOutbox
 	}
 	by := sagastore.Action{Who: cmp.Or(d.Who, "unknown"), Reason: cmp.Or(d.Reason, "no reason given")}
-	if err := p.cfg.Store.Operator.RecordAction(ctx, action, target, by); err != nil {
+	if err := sagastore.RecordAction(ctx, p.cfg.Pool, action, target, by); err != nil {
 		return fmt.Errorf("the stream was recovered, but the audit log does not show it: %w", err)
 	}
 	return nil

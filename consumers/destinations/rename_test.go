@@ -65,9 +65,9 @@ func TestRename_CarriesLineagePauseAndHold(t *testing.T) {
 			require.Equal(t, inherits, Serves(latest, "pay", current))
 			expect := func(paused bool) {
 				t.Helper()
-				backlog, err := store.Views.BacklogOf(ctx, current)
+				backlogs, err := store.Views.Backlogs(ctx, current)
 				require.NoError(t, err)
-				require.Equal(t, []bool{paused, inherits}, []bool{backlog.Paused, backlog.OnHold})
+				require.Equal(t, []bool{paused, inherits}, []bool{backlogs[current].Paused, backlogs[current].OnHold})
 			}
 			expect(inherits)
 			require.NoError(t, store.Operator.Resume(ctx, "pay", by))

@@ -331,7 +331,7 @@ func changeState(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by
 			return fmt.Errorf("operation %d is %s: %w", id, strings.ToLower(string(current)), ErrState)
 		}
 		action := map[State]string{Paused: "pause", Running: "resume", Stopped: "stop"}[to] + " operation"
-		if err := sagastore.RecordActionIn(ctx, tx, action, fmt.Sprint("operation ", id), by); err != nil {
+		if err := sagastore.RecordAction(ctx, tx, action, fmt.Sprint("operation ", id), by); err != nil {
 			return err
 		}
 		return setState(ctx, tx, id, to, by.Reason+" ("+by.Who+")")

@@ -140,11 +140,11 @@ func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 		return plan, nil
 	}
 	if plan.Items == 0 { // an empty hold still has to be lifted
-		backlog, err := cfg.Store.Views.BacklogOf(ctx, s.Destination)
+		backlogs, err := cfg.Store.Views.Backlogs(ctx, s.Destination)
 		if err != nil {
 			return plan, err
 		}
-		if !backlog.OnHold {
+		if !backlogs[s.Destination].OnHold {
 			return plan, nil
 		}
 	}

@@ -142,7 +142,7 @@ func (a *Announcer) write(ctx context.Context) (offset int64, err error) {
 	}
 	key := newAnnouncementKey()
 	a.keys = append(a.keys, key)
-	offset, err = a.kafka.writeAnnouncement(ctx, key, announcement{Identity: number, Process: a.processName()})
+	offset, err = a.kafka.write(ctx, key, announcement{Identity: number, Process: a.processName()})
 	if err != nil {
 		return 0, err
 	}

@@ -78,9 +78,9 @@ func reachOf(list []storedAnnouncement) Reach {
 	return reach
 }
 
-// writeAnnouncement writes an announcement or a report, and returns its offset.
-func (k *kafka) writeAnnouncement(ctx context.Context, key string, a announcement) (int64, error) {
-	value, err := json.Marshal(a)
+// write writes a record whose value is v as JSON, and returns its offset.
+func (k *kafka) write(ctx context.Context, key string, v any) (int64, error) {
+	value, err := json.Marshal(v)
 	if err != nil {
 		return 0, err
 	}
@@ -93,7 +93,7 @@ func (k *kafka) writeAnnouncement(ctx context.Context, key string, a announcemen
 
 // writeReport writes a report, which replaces the announcement that has its key.
 func (k *kafka) writeReport(ctx context.Context, key string, reach Reach) error {
-	_, err := k.writeAnnouncement(ctx, key, announcement{Process: process.Name(), Reported: true, Reach: reach})
+	_, err := k.write(ctx, key, announcement{Process: process.Name(), Reported: true, Reach: reach})
 	return err
 }
 

@@ -2,7 +2,6 @@ package dbidentity
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // identityPrefix starts the key of an identity's record. The token follows, so that compaction keeps every identity.
@@ -71,23 +71,6 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 	}
 }
 
-// identities returns the published identities in the order of their records.
-func (k *kafka) identities(ctx context.Context) ([]identityRecord, error) {
-	records, err := k.identityRecords(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var out []identityRecord
-	for _, r := range records {
-		var p identityRecord
-		if json.Unmarshal(r.Value, &p) != nil {
-			continue // not an identity
-		}
-		out = append(out, p)
-	}
-	return out, nil
-}
-
 // latest returns the latest published identity, or nil if there is none.
 func (k *kafka) latest(ctx context.Context) (*identityRecord, error) {
 	published, err := k.identities(ctx)
@@ -109,20 +92,13 @@ func latestOf(published []identityRecord) *identityRecord {
 
 // publish writes id to the topic, with the key secret of db.
 func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity, address string) error {
-	var secret []byte
-	if err := db.QueryRow(ctx, "SELECT secret FROM ebb.key_secret").Scan(&secret); err != nil {
-		return fmt.Errorf("read ebb.key_secret: %w", err)
-	}
-	value, err := json.Marshal(identityRecord{
-		Number: id.Number, Token: id.Token, Installation: id.Installation, SystemID: id.Server.SystemID, Timeline: id.Server.Timeline,
-		At: time.Now().UTC(), Address: address, Automatic: id.Automatic, KeySecret: secret,
-	})
+	secret, err := sagastore.ReadKeySecret(ctx, db)
 	if err != nil {
 		return err
 	}
-	key := identityPrefix + id.Token.String()
-	if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(key), Value: value}); err != nil {
-		return fmt.Errorf("write to topic %s: %w", k.topic, err)
-	}
-	return nil
+	_, err = k.write(ctx, identityPrefix+id.Token.String(), identityRecord{
+		Number: id.Number, Token: id.Token, Installation: id.Installation, SystemID: id.Server.SystemID, Timeline: id.Server.Timeline,
+		At: time.Now().UTC(), Address: address, Automatic: id.Automatic, KeySecret: secret[:],
+	})
+	return err
 }

@@ -3,6 +3,8 @@ package dbidentity
 import (
 	"bytes"
 	"context"
+	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,14 +16,14 @@ import (
 // and announcements pile up until Kafka compacts them, so a check reads only the new records.
 type topicCache struct {
 	// identities lists the records whose key is that of an identity.
-	identities []*kgo.Record
+	identities []identityRecord
 	// start is the topic's start offset, and last is its last record or nil.
 	start int64
 	last  *kgo.Record
 }
 
-// identityRecords returns the records of the identities, oldest first. It is not safe for concurrent use.
-func (k *kafka) identityRecords(ctx context.Context) ([]*kgo.Record, error) {
+// identities returns the published identities in the order of their records. It is not safe for concurrent use.
+func (k *kafka) identities(ctx context.Context) ([]identityRecord, error) {
 	cached := k.cache
 	var start int64
 	from := func(_ string, _ int32, first, _ int64) int64 {
@@ -39,18 +41,19 @@ func (k *kafka) identityRecords(ctx context.Context) ([]*kgo.Record, error) {
 		// The last record is read again, which shows whether the topic was recreated or truncated.
 		if start != cached.start || len(records) == 0 || !sameRecord(records[0], cached.last) {
 			k.cache = topicCache{}
-			return k.identityRecords(ctx)
+			return k.identities(ctx)
 		}
 		records = records[1:]
 	}
 	k.cache.start = start
 	for _, r := range records {
 		k.cache.last = r
-		if strings.HasPrefix(string(r.Key), identityPrefix) {
-			k.cache.identities = append(k.cache.identities, r)
+		var published identityRecord
+		if strings.HasPrefix(string(r.Key), identityPrefix) && json.Unmarshal(r.Value, &published) == nil {
+			k.cache.identities = append(k.cache.identities, published)
 		}
 	}
-	return k.cache.identities, nil
+	return slices.Clone(k.cache.identities), nil
 }
 
 func sameRecord(a, b *kgo.Record) bool {

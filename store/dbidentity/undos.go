@@ -3,14 +3,11 @@ package dbidentity
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -126,10 +123,8 @@ func (k *kafka) writeUndos(ctx context.Context, undos undosRecord) error {
 		return err
 	}
 	key := undosPrefix + uuid.NewSHA1(uuid.Nil, value).String()
-	if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(key), Value: value}); err != nil {
-		return fmt.Errorf("write to topic %s: %w", k.topic, err)
-	}
-	return nil
+	_, err = k.write(ctx, key, json.RawMessage(value))
+	return err
 }
 
 func (k *kafka) deleteExpiredUndos(ctx context.Context) error {

@@ -183,7 +183,8 @@ func (comp *Compensations) Sweep(ctx context.Context, failingFor time.Duration, 
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
-	aged, err := comp.sagaIDs(ctx, overdueSQL, limit)
+	rows, _ := comp.pool.Query(ctx, overdueSQL, limit) // CollectRows returns the error
+	aged, err := pgx.CollectRows(rows, pgx.RowTo[saga.ID])
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
@@ -229,11 +230,4 @@ func (comp *Compensations) advanceStalled(ctx context.Context, late, aged []saga
 		return nil
 	})
 	return got, err
-}
-
-func (comp *Compensations) sagaIDs(ctx context.Context, sql string, args ...any) ([]saga.ID, error) {
-	rows, _ := comp.pool.Query(ctx, sql, args...) // CollectRows returns the error
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (v saga.ID, err error) {
-		return v, row.Scan((*[16]byte)(&v))
-	})
 }

@@ -38,7 +38,7 @@ func (comp *Compensations) announceUndos(ctx context.Context, notices []UndoNoti
 
 // lateCompensationsSQL selects the notices of sagas that have been FAILING for $1. If $3 is true, it selects those that
 // a rejection or a timeout has caused, and otherwise the others. Sagas that fail with a timed-out create have no cause.
-const lateCompensationsSQL = `SELECT id, cause, timed_out, cancel_limit FROM ebb.sagas s WHERE state = 'FAILING'
+const lateCompensationsSQL = `SELECT id AS saga, cause, timed_out, cancel_limit FROM ebb.sagas s WHERE state = 'FAILING'
 	AND $3 = (cause <> '' OR timed_out OR failed_with_create AND EXISTS (SELECT FROM ebb.sagas o
 		WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id)
 			AND o.timed_out AND o.state IN ('FAILING', 'COMPENSATING')))
@@ -49,11 +49,7 @@ func (comp *Compensations) lateCompensations(
 	ctx context.Context, failingFor time.Duration, limit int, causedByStep bool,
 ) ([]UndoNotice, error) {
 	rows, _ := comp.pool.Query(ctx, lateCompensationsSQL, failingFor, limit, causedByStep) // CollectRows returns the error
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (UndoNotice, error) {
-		var n UndoNotice
-		err := row.Scan((*[16]byte)(&n.Saga), &n.Cause, &n.TimedOut, &n.CancelLimit)
-		return n, err
-	})
+	return pgx.CollectRows(rows, pgx.RowToStructByNameLax[UndoNotice])
 }
 
 // sweepAnnounceTimeout is how long an unreachable Kafka can delay a sweep.

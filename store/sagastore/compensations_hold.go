@@ -170,7 +170,7 @@ func (comp *Compensations) ReleaseHold(ctx context.Context, dest string, sagas [
 		if out.Released+ended.RowsAffected() == 0 {
 			return nil
 		}
-		return RecordActionIn(ctx, tx, "release the hold of destination", dest, by)
+		return RecordAction(ctx, tx, "release the hold of destination", dest, by)
 	})
 	if err != nil {
 		return HoldRelease{}, fmt.Errorf("release hold on %s: %w", dest, err)

@@ -79,7 +79,7 @@ var (
 	asName = codec[string]{(*table).name, (*record).text}
 	asID   = codec[saga.ID]{
 		write: func(w *table, id saga.ID) { w.uuid(id) },
-		read:  func(r *record) saga.ID { return r.uuid() },
+		read:  func(r *record) saga.ID { return saga.ID(r.next()) },
 	}
 	asCode = codec[saga.ReasonCode]{
 		write: func(w *table, code saga.ReasonCode) { w.name(string(code)) },

@@ -65,9 +65,7 @@ func (u *unitOfWork) nextID() uuid.UUID {
 	var id uuid.UUID
 	us := int64(u.env.Now) + u.emitted
 	u.emitted++
-	var head [8]byte
-	binary.BigEndian.PutUint64(head[:], uint64(us/1000)<<16|0x7000|uint64(us%1000*4096/1000))
-	copy(id[:8], head[:])
+	binary.BigEndian.PutUint64(id[:8], uint64(us/1000)<<16|0x7000|uint64(us%1000*4096/1000))
 	binary.BigEndian.PutUint64(id[8:], rand.Uint64()&0x3fff_ffff_ffff_ffff|0x8000_0000_0000_0000)
 	return id
 }

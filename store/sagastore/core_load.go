@@ -322,7 +322,7 @@ const keyColumns = 2
 // assemble builds the environment and the aggregates from the results of the load statements.
 func (u *unitOfWork) assemble(l *load) {
 	u.env = saga.Env{
-		Now: instant(l.now), Jitter: u.store.jitter, Paused: func(dest string) bool { return u.paused[dest] },
+		Now: saga.At(l.now.Time), Jitter: u.store.jitter, Paused: func(dest string) bool { return u.paused[dest] },
 		Backlogged: func(dest string) bool { return slices.Contains(l.backlogged, dest) },
 	}
 	u.revision = l.revision
@@ -381,13 +381,6 @@ func snapshotOf(s *saga.Saga) sagaSnapshot {
 		img.steps[i] = *t
 	}
 	return img
-}
-
-func instant(t pgtype.Timestamptz) saga.Instant {
-	if !t.Valid {
-		return 0
-	}
-	return saga.At(t.Time)
 }
 
 // longHistories caches which aggregates have long histories, so that the right query is used first.

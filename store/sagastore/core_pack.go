@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -190,9 +189,6 @@ func sanitize(s string) string {
 	if len(s) > maxText {
 		s = s[:maxText]
 	}
-	if utf8.ValidString(s) && strings.IndexByte(s, 0) < 0 {
-		return s
-	}
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
 }
 
@@ -250,16 +246,13 @@ type packed struct {
 // PlanEncode implements pgtype.Codec.
 func (p packed) PlanEncode(_ *pgtype.Map, _ uint32, format int16, value any) pgtype.EncodePlan {
 	if t, ok := value.(*table); ok && format == pgtype.BinaryFormatCode && t.of == p.name {
-		return packedPlan{p.element}
+		return p
 	}
 	return nil
 }
 
-// packedPlan encodes a one-dimensional, 1-based array without NULLs.
-type packedPlan struct{ element uint32 }
-
-// Encode implements pgtype.EncodePlan.
-func (p packedPlan) Encode(value any, buf []byte) ([]byte, error) {
+// Encode implements pgtype.EncodePlan. It encodes a one-dimensional, 1-based array without NULLs.
+func (p packed) Encode(value any, buf []byte) ([]byte, error) {
 	t := value.(*table)
 	t.end()
 	buf = slices.Grow(buf, 20+len(t.rows))

@@ -39,7 +39,7 @@ type unitOfWork struct {
 	paused map[string]bool
 	// callData holds the call data for published step events, by step.
 	callData map[stepKey]callData
-	// reported caches the outcomes that the conflicts of steps report.
+	// reported caches the outcomes that the conflicts of steps report, including those whose calls are not stored yet.
 	reported map[stepKey]saga.Outcome
 	// byOperator marks an operator's action. checkpoints are the sagas to publish to the journal.
 	byOperator  bool
@@ -149,18 +149,13 @@ func (c *core) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork, 
 	if err != nil {
 		return nil, nil, err
 	}
-	conn, err := c.pool.Acquire(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer conn.Release()
-	u, err := c.beginSnapshot(ctx, conn, fullScopes(owners))
-	if err != nil {
-		return nil, nil, err
-	}
-	u.rollback(ctx)
-	u.env = u.detachedEnv()
-	return u, owners, nil
+	var detached *unitOfWork
+	err = c.readSnapshot(ctx, fullScopes(owners), func(u *unitOfWork) error {
+		u.env = u.detachedEnv()
+		detached = u
+		return nil
+	})
+	return detached, owners, err
 }
 
 // detachedEnv returns the environment without the functions that need the transaction.
@@ -171,16 +166,22 @@ func (u *unitOfWork) detachedEnv() saga.Env {
 	return env
 }
 
-// beginSnapshot loads aggregates in a read-only transaction, which the caller must roll back.
-func (c *core) beginSnapshot(ctx context.Context, conn *pgxpool.Conn, needs []loadScope) (*unitOfWork, error) {
+// readSnapshot loads aggregates without locking them, and calls read in the same read-only transaction.
+func (c *core) readSnapshot(ctx context.Context, needs []loadScope, read func(u *unitOfWork) error) error {
+	conn, err := c.pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
 	u := c.newUnitOfWork()
 	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
 	u.lockKeys(needs)
 	if err := u.load(ctx, conn, b, snapshotSQL); err != nil {
-		return nil, err
+		return err
 	}
-	return u, nil
+	defer u.rollback(ctx)
+	return read(u)
 }
 
 // fullScopes returns needs that load each aggregate's entire history.
@@ -230,7 +231,7 @@ func (c *core) newUnitOfWork() *unitOfWork {
 	return &unitOfWork{
 		store: c, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{},
 		waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{}, loadedFrom: map[Key]int64{},
-		identities: map[saga.ID]comparison{}, originals: map[string]original{},
+		identities: map[saga.ID]comparison{}, originals: map[string]original{}, reported: map[stepKey]saga.Outcome{},
 	}
 }
 

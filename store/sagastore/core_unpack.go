@@ -45,11 +45,6 @@ func (r *record) int32() int { return int(int32(binary.BigEndian.Uint32(r.next()
 
 func (r *record) int64() int64 { return int64(binary.BigEndian.Uint64(r.next())) }
 
-func (r *record) uuid() (id [16]byte) {
-	copy(id[:], r.next())
-	return id
-}
-
 // time returns zero for NULL.
 func (r *record) time() saga.Instant {
 	v := r.next()

@@ -162,7 +162,7 @@ func closeDeadLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by
 	if done.RowsAffected() == 0 {
 		return ErrDeadLetterClosed
 	}
-	return RecordActionIn(ctx, tx, action, fmt.Sprint("dead letter ", id), by)
+	return RecordAction(ctx, tx, action, fmt.Sprint("dead letter ", id), by)
 }
 
 // asRedriven returns a copy of a dead letter's event.
@@ -318,7 +318,7 @@ func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, prior pr
 		}
 	}
 	if u.store.catalog.kindOf(e) == saga.Canceling {
-		if err := u.redriveCancel(ctx, e, prior); err != nil {
+		if err := u.approveCancel(ctx, e, prior); err != nil {
 			return err
 		}
 	}

@@ -145,7 +145,7 @@ func readHeld(ctx context.Context, db pgsession.Database, condition string, args
 			&h.followsRead, &from, &until)
 		copy(h.Digest[:], digest)
 		h.OccurredAt = occurredAt.Time.UTC()
-		h.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
+		h.lost = saga.LostPeriod{From: saga.At(from.Time), Until: saga.At(until.Time)}
 		return h, err
 	})
 	if err != nil {
@@ -346,21 +346,6 @@ JOIN ebb.held_events ON aggregate_type = k.t AND aggregate_id = k.i`, types, ids
 		})
 		return err
 	})
-}
-
-// findHolds loads the held events of the aggregates of events outside a transaction.
-func (dl *DeadLetters) findHolds(ctx context.Context, events []*Event) (knownHolds, error) {
-	needs := make([]loadScope, len(events))
-	for i, e := range events {
-		needs[i] = loadScope{key: e.Aggregate}
-	}
-	var b pgx.Batch
-	holds := knownHolds{}
-	holds.queue(&b, needs)
-	if err := dl.pool.SendBatch(ctx, &b).Close(); err != nil {
-		return nil, fmt.Errorf("find held events: %w", err)
-	}
-	return holds, nil
 }
 
 // find returns the row of an event, or nil.

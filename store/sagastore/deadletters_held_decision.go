@@ -44,7 +44,7 @@ func (dl *DeadLetters) DecideHeld(ctx context.Context, d HeldDecision, by Action
 			return err
 		}
 		action := fmt.Sprintf("release %d and dismiss %d held events", len(d.Release), len(d.Dismiss))
-		if err := RecordActionIn(ctx, u.tx, action, d.Aggregate.Type+" "+d.Aggregate.ID, by); err != nil {
+		if err := RecordAction(ctx, u.tx, action, d.Aggregate.Type+" "+d.Aggregate.ID, by); err != nil {
 			return err
 		}
 		_, err := u.tx.Exec(ctx, "SELECT ebb.journal($1, $2, $3::text::jsonb)", string(HeldEventsDecided), d.Aggregate.String(), string(data))
@@ -101,7 +101,7 @@ func (u *unitOfWork) decideHeld(ctx context.Context, d HeldDecision, restoring b
 		return err
 	}
 	for _, e := range events {
-		if err := u.releaseEvent(ctx, e, prior, horizon, restoring); err != nil {
+		if err := u.releaseEvent(ctx, e, prior, horizon); err != nil {
 			return err
 		}
 	}
@@ -181,20 +181,14 @@ func (u *unitOfWork) arrangeHeld(ctx context.Context, d HeldDecision, rows []hel
 }
 
 // releaseEvent applies a held event for all of its destinations.
-func (u *unitOfWork) releaseEvent(ctx context.Context, e *Event, prior priorEvents, horizon time.Time, deferCancel bool) error {
+func (u *unitOfWork) releaseEvent(ctx context.Context, e *Event, prior priorEvents, horizon time.Time) error {
 	if u.store.catalog.lacksPayload(e) { // it had no destination when it was held
 		return fmt.Errorf("event %s can only be dismissed: %w", e.PublishedID, e.NoPayload)
 	}
 	e.renewIfExpired(horizon, u.env.Now.Time())
 	if u.store.catalog.kindOf(e) == saga.Canceling {
-		cancel, err := u.approveCancel(ctx, e, prior)
-		if err != nil {
+		if err := u.approveCancel(ctx, e, prior); err != nil {
 			return err
-		}
-		if cancel != nil && !deferCancel {
-			if err := u.applyCancel(cancel); err != nil {
-				return err
-			}
 		}
 	}
 	plan := u.store.catalog.plan(e)

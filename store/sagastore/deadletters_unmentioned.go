@@ -116,7 +116,7 @@ func (u *unitOfWork) holdOrAdmit(ctx context.Context, e *Event, holds knownHolds
 	if err != nil {
 		return false, fmt.Errorf("find restores: %w", err)
 	}
-	e.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
+	e.lost = saga.LostPeriod{From: saga.At(from.Time), Until: saga.At(until.Time)}
 	return true, nil
 }
 

@@ -99,9 +99,7 @@ type IngestResult struct {
 	Skipped     int // null values and events not planned for the destination
 	DeadLetters int
 	// Claimed lists steps that were due immediately and were claimed in the same transaction.
-	// Settled counts those that needed no call.
 	Claimed []Claimed
-	Settled int
 }
 
 // errStale indicates that an ingestion must start over, because its plans or its announcement are out of date.
@@ -350,7 +348,6 @@ func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, record
 		u.claim(ctx, req, candidate{e.ID, e.Aggregate}, &requestInput{body: e.Body, at: u.eventTime(e), traceparent: e.TraceParent}, &out)
 	}
 	got.Claimed = out.Claimed
-	got.Settled = out.Settled
 }
 
 func planned(plan []saga.Planned, dest string) bool {

@@ -25,7 +25,9 @@ func (in *Inbox) MissingEvents(ctx context.Context, events []*Event) ([]*Event, 
 		return nil, nil
 	}
 	ids := make([]pgtype.UUID, len(events))
+	needs := make([]loadScope, len(events))
 	for i, e := range events {
+		needs[i] = loadScope{key: e.Aggregate}
 		ids[i] = pgtype.UUID{Bytes: e.ID, Valid: true}
 	}
 	known := map[saga.ID]bool{}
@@ -35,13 +37,13 @@ func (in *Inbox) MissingEvents(ctx context.Context, events []*Event) ([]*Event, 
 	if _, err := pgx.ForEachRow(rows, []any{&since, &id}, func() error { known[id.Bytes] = true; return nil }); err != nil {
 		return nil, fmt.Errorf("find events: %w", err)
 	}
-	prior, err := in.findPriorRows(ctx, events...)
-	if err != nil {
-		return nil, err
-	}
-	holds, err := in.deadLetters.findHolds(ctx, events)
-	if err != nil {
-		return nil, err
+	b := &pgx.Batch{}
+	prior := priorRows{}
+	prior.queue(b, events)
+	holds := knownHolds{}
+	holds.queue(b, needs)
+	if err := in.pool.SendBatch(ctx, b).Close(); err != nil {
+		return nil, fmt.Errorf("find held events and rows that predate the source: %w", err)
 	}
 	events = slices.DeleteFunc(events, holds.withholds)
 	erased, err := in.erasedUntil(ctx, events)

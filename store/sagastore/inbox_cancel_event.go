@@ -237,37 +237,28 @@ func (u *unitOfWork) applyCancel(c *Cancel) error {
 	return nil
 }
 
-// redriveCancel applies a cancel that an operator has approved, even if its version is doubtful.
-func (u *unitOfWork) redriveCancel(ctx context.Context, e *Event, prior priorEvents) error {
-	cancel, err := u.approveCancel(ctx, e, prior)
-	if err != nil {
-		return err
-	}
-	if cancel == nil {
-		return nil
-	}
-	return u.applyCancel(cancel)
-}
-
-// approveCancel stores a cancel event whatever its version, and returns the cancel to apply. That is nil for
-// a repeat.
-func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEvents) (*Cancel, error) {
+// approveCancel stores and applies a cancel that an operator has approved, even if its version is doubtful. It does not
+// apply a repeat. During a recovery, it leaves the application to Restore.
+func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEvents) error {
 	e, isNew, _ := prior.placeCancel(e, u.createdAt(e), u.aggs[e.Aggregate].agg.Sagas)
 	if isNew {
 		if err := u.saveCancel(ctx, e, u.compareCancel(e, prior.cancels[e.Aggregate]), prior); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	stored := prior.cancels.find(e)
 	if stored.repeats {
-		return nil, nil
+		return nil
 	}
 	cancel := u.cancelOf(e, stored, isNew)
 	if err := u.limitToAttempt(ctx, cancel); err != nil {
-		return nil, err
+		return err
 	}
 	u.cancelsToMatch = append(u.cancelsToMatch, cancel)
-	return cancel, nil
+	if u.env.Restoring {
+		return nil
+	}
+	return u.applyCancel(cancel)
 }
 
 // deferredCancelSQL matches the rows of ebb.cancels that were stored with Poll.DeferCancels and have

@@ -183,7 +183,7 @@ func (in *Inbox) recordLoss(ctx context.Context, tx pgx.Tx, sub Subscription, lo
 
 // strandedSQL selects the steps that have waited for their consumer since before a loss of records was
 // repaired or accepted, at least $1 ago. The bound on expect_by lets it skip an ordinary backlog.
-const strandedSQL = `SELECT t.saga_id, t.destination
+const strandedSQL = `SELECT t.saga_id AS saga, t.destination AS dest
 FROM (
 	SELECT source, max(closed_at) AS closed_at FROM ebb.gaps WHERE cause IN ($4, $5) GROUP BY source
 	HAVING every(closed_at IS NOT NULL) AND max(closed_at) <= statement_timestamp() - $1::interval
@@ -198,10 +198,7 @@ ORDER BY s.aggregate_version LIMIT $3`
 func (in *Inbox) releaseStranded(ctx context.Context, grace time.Duration, limit int) error {
 	// CollectRows returns the error
 	rows, _ := in.pool.Query(ctx, strandedSQL, grace, consumeTimeout, limit, string(cdc.RecordsExpired), string(cdc.TopicLost))
-	steps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (t SelectedStep, err error) {
-		err = row.Scan((*[16]byte)(&t.Saga), &t.Dest)
-		return t, err
-	})
+	steps, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[SelectedStep])
 	if err != nil {
 		return err
 	}

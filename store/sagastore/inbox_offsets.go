@@ -96,11 +96,9 @@ func (in *Inbox) Latest(ctx context.Context, destination string) (*Version, erro
 	if err := in.registry.refresh(ctx); err != nil {
 		return nil, err
 	}
-	in.catalog.mu.RLock()
-	defer in.catalog.mu.RUnlock()
-	all := in.catalog.versions[destination]
-	if len(all) == 0 || all[len(all)-1].Removed {
+	v := Latest(in.catalog.list())[destination]
+	if v == nil || v.Removed {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownVersion, destination)
 	}
-	return all[len(all)-1], nil
+	return v, nil
 }

@@ -81,22 +81,16 @@ func (p priorRows) queue(b *pgx.Batch, events []*Event) {
 // has reports whether the row of an event may predate its source.
 func (p priorRows) has(e *Event) bool { return p[e.Origin.Position] }
 
-// findPriorRows looks up the rows of events outside a transaction.
-func (in *Inbox) findPriorRows(ctx context.Context, events ...*Event) (priorRows, error) {
-	var b pgx.Batch
-	rows := priorRows{}
-	rows.queue(&b, events)
-	if b.Len() == 0 {
-		return rows, nil
-	}
-	if err := in.pool.SendBatch(ctx, &b).Close(); err != nil {
-		return nil, fmt.Errorf("find rows that predate the source: %w", err)
-	}
-	return rows, nil
-}
-
 // MayPredateSource reports whether the outbox row of an event may predate its source.
 func (in *Inbox) MayPredateSource(ctx context.Context, e *Event) (bool, error) {
-	rows, err := in.findPriorRows(ctx, e)
-	return rows.has(e), err
+	var b pgx.Batch
+	rows := priorRows{}
+	rows.queue(&b, []*Event{e})
+	if b.Len() == 0 {
+		return false, nil
+	}
+	if err := in.pool.SendBatch(ctx, &b).Close(); err != nil {
+		return false, fmt.Errorf("find rows that predate the source: %w", err)
+	}
+	return rows.has(e), nil
 }

@@ -104,20 +104,15 @@ func (o *Operator) operate(
 				return err
 			}
 		}
-		_, err = u.tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason, before, after) VALUES ($1, $2, $3, $4, $5, $6)`,
-			sanitize(by.Who), what, id.String(), sanitize(by.Reason), before, snapshot(l.agg, id))
-		return err
+		var done actions
+		done.add(what, id, before, snapshot(l.agg, id))
+		return done.save(ctx, u.tx, by)
 	})
 }
 
-// RecordAction records an operator action that another service performs, such as canceling an
-// order. target identifies its subject, for example "order 21".
-func (o *Operator) RecordAction(ctx context.Context, action, target string, by Action) error {
-	return RecordActionIn(ctx, o.pool, action, target, by)
-}
-
-// RecordActionIn is like [Operator.RecordAction], but runs in the action's own transaction.
-func RecordActionIn(ctx context.Context, db pgsession.Execer, action, target string, by Action) error {
+// RecordAction records an operator action in db, which should be the action's own transaction if it has one.
+// target identifies its subject, for example "order 21".
+func RecordAction(ctx context.Context, db pgsession.Execer, action, target string, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}

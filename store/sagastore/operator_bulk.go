@@ -139,7 +139,7 @@ func (o *Operator) releaseAll(ctx context.Context, action string, steps []Select
 				result.Err = l.err
 			} else if t != nil && t.Epoch != p.Epoch {
 				result.Err = ErrStaleSelection
-			} else if erased, err := u.isErased(ctx, p.Saga); err != nil {
+			} else if erased, err := isErased(ctx, u.tx, p.Saga); err != nil {
 				return err
 			} else if erased {
 				result.Err = ErrErased

@@ -35,15 +35,7 @@ func (u *unitOfWork) conflictReports(ctx context.Context) func(saga.ID, string, 
 		if err != nil {
 			u.fail(fmt.Errorf("load conflicting result: %w", err))
 		}
-		u.setReported(k, reportedOutcome(name))
+		u.reported[k] = reportedOutcome(name)
 		return u.reported[k]
 	}
-}
-
-// setReported sets the outcome that a conflict of the step reports, whose call may not be stored yet.
-func (u *unitOfWork) setReported(k stepKey, outcome saga.Outcome) {
-	if u.reported == nil {
-		u.reported = map[stepKey]saga.Outcome{}
-	}
-	u.reported[k] = outcome
 }

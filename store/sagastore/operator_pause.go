@@ -87,9 +87,7 @@ func (o *Operator) setPaused(ctx context.Context, action, name string, by Action
 		if tag.RowsAffected() == 0 {
 			return nil
 		}
-		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)`,
-			sanitize(by.Who), action+" destination", name, sanitize(by.Reason))
-		return err
+		return RecordAction(ctx, tx, action+" destination", name, by)
 	})
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", action, name, err)

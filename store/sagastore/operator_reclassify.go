@@ -187,8 +187,8 @@ func (o *Operator) CanRenderUndo(ctx context.Context, id saga.ID, dest string, r
 
 // renderMissingUndo is like renderUndo for an undo step that has no request, and need not exist yet.
 func (o *Operator) renderMissingUndo(ctx context.Context, id saga.ID, dest string, reviser Reviser) (*CorrectedUndo, error) {
-	var erased bool
-	if err := o.pool.QueryRow(ctx, isErasedSQL, [16]byte(id)).Scan(&erased); err != nil {
+	erased, err := isErased(ctx, o.pool, id)
+	if err != nil {
 		return nil, err
 	}
 	if erased {

@@ -18,28 +18,20 @@ type Outcomes struct{ *core }
 // SagaStates returns the current state of an aggregate's sagas, in version order, as a saga event
 // would report it. The events have no Type. The list is empty for an unknown aggregate.
 func (outcomes *Outcomes) SagaStates(ctx context.Context, k Key) ([]schemas.SagaEvent, error) {
-	needs, err := outcomes.findSagas(ctx, "aggregate_type = $1 AND aggregate_id = $2 LIMIT 1", k.Type, k.ID)
-	if err != nil {
-		return nil, err
-	}
-	if len(needs) == 0 {
-		return nil, nil
-	}
-	u, _, err := outcomes.loadSnapshot(ctx, []saga.ID{needs[0].saga})
+	var states []schemas.SagaEvent
+	err := outcomes.readSnapshot(ctx, []loadScope{{key: k, from: wholeHistory}}, func(u *unitOfWork) error {
+		l := u.aggs[k]
+		for _, x := range l.agg.Sagas {
+			if x.Kind != saga.Repeat {
+				states = append(states, sagaEvent(k, saga.Emission{Saga: *x}))
+			}
+		}
+		return l.err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read sagas of %s: %w", k, err)
 	}
-	l := u.aggs[k]
-	if l == nil { // erased in the meantime
-		return nil, nil
-	}
-	var states []schemas.SagaEvent
-	for _, x := range l.agg.Sagas {
-		if x.Kind != saga.Repeat {
-			states = append(states, sagaEvent(k, saga.Emission{Saga: *x}))
-		}
-	}
-	return states, l.err
+	return states, nil
 }
 
 // findSagas returns a scope for each saga that matches an SQL condition.

@@ -19,7 +19,7 @@ func TestBacklog_ExcludesPendingSteps(t *testing.T) {
 	due, err := b.Workers.CountDue(t.Context(), "a", 9)
 	require.NoError(t, err)
 	require.Zero(t, due)
-	backlog, err := b.Views.BacklogOf(t.Context(), "a")
+	backlogs, err := b.Views.Backlogs(t.Context(), "a")
 	require.NoError(t, err)
-	require.Zero(t, backlog)
+	require.Zero(t, backlogs["a"])
 }

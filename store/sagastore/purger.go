@@ -3,8 +3,6 @@ package sagastore
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -146,17 +144,16 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned int, err error) {
 	// ForEachRow returns the error
 	rows, _ := tx.Query(ctx, oldEventsSQL, p.since, p.seconds, p.lastTime, p.lastID, purgeAggregates)
-	events := map[Key][]pgtype.UUID{}
 	var k Key
 	var locked bool
 	_, err = pgx.ForEachRow(rows, []any{&p.lastTime, &p.lastID, &k.Type, &k.ID, &locked}, func() error {
 		scanned++
 		if locked && !p.unsettled[k] {
-			events[k] = append(events[k], p.lastID)
+			ids = append(ids, p.lastID)
 		}
 		return nil
 	})
-	return slices.Concat(slices.Collect(maps.Values(events))...), scanned, err
+	return ids, scanned, err
 }
 
 // expiredOperation matches an operation that finished before $1, and has no skipped cancel to report.

@@ -34,9 +34,6 @@ type Erasure struct {
 	At     time.Time   `json:"at"`
 }
 
-// Key returns the erased aggregate.
-func (e Erasure) Key() Key { return Key{Type: e.Type, ID: e.ID} }
-
 // LockAggregate takes the lock that serializes the aggregate's transitions, until tx finishes.
 func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
 	_, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock($1)", k.hash())
@@ -60,7 +57,7 @@ var keptCodes = []string{
 // QueueErasureAudit queues the journal entry and the audit entry for an erasure.
 func QueueErasureAudit(b *pgx.Batch, e Erasure, by Action) {
 	data, _ := json.Marshal(e) // all of its fields encode
-	b.Queue("SELECT ebb.journal($1, $2, $3::text::jsonb)", string(AggregateErased), e.Key().String(), string(data))
+	b.Queue("SELECT ebb.journal($1, $2, $3::text::jsonb)", string(AggregateErased), Key{e.Type, e.ID}.String(), string(data))
 	b.Queue("INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, 'erase', $2, $3)", by.Who, e.Type+" "+e.ID, by.Reason)
 }
 
@@ -158,11 +155,9 @@ var eraseCopiesSQL = erasedEventsSQL + `, requests AS (DELETE FROM ebb.requests 
 		AND position(convert_to(gone.id::text, 'UTF8') in o.payload) > 0 RETURNING o.id
 )` + recordErasedSQL
 
-const isErasedSQL = "SELECT EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)"
-
 // isErased reports whether the event's payload was erased.
-func (u *unitOfWork) isErased(ctx context.Context, event [16]byte) (erased bool, err error) {
-	if err := u.tx.QueryRow(ctx, isErasedSQL, event).Scan(&erased); err != nil {
+func isErased(ctx context.Context, db eventReader, event [16]byte) (erased bool, err error) {
+	if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)", event).Scan(&erased); err != nil {
 		return false, fmt.Errorf("check whether event was erased: %w", err)
 	}
 	return erased, nil

@@ -18,7 +18,7 @@ const acceptLoss = "accept loss"
 // AcceptLoss records that an operator gives up on what a destination, source or operation has left undone so far.
 // kind is one of those three words, and name is a name or an ID. The error is ErrNoReason if by is incomplete.
 func AcceptLoss(ctx context.Context, db pgsession.Execer, kind, name string, by Action) error {
-	return RecordActionIn(ctx, db, acceptLoss, kind+" "+name, by)
+	return RecordAction(ctx, db, acceptLoss, kind+" "+name, by)
 }
 
 // LossAcceptedAt returns when [AcceptLoss] was last called for any of the names, or the zero time.

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -87,7 +86,7 @@ func (r *Registry) Register(ctx context.Context, next []*Version) ([]Change, err
 				return v.Aggregate == source.Aggregate || latest[v.Name] != nil && latest[v.Name].Aggregate == source.Aggregate
 			})
 		})
-		if err := CheckPlans(affected, activeAfter(next, latest), latest); err != nil {
+		if err := CheckPlans(affected, activeAfter(next, known), latest); err != nil {
 			return err
 		}
 		watermarks := r.watermarks(ctx, registered, next)
@@ -95,14 +94,10 @@ func (r *Registry) Register(ctx context.Context, next []*Version) ([]Change, err
 			if v.Aggregate == "" {
 				return fmt.Errorf("%s: aggregate is required", v.Name)
 			}
-			rules, err := json.Marshal(v.Rules)
-			if err != nil {
-				return fmt.Errorf("%s: %w", v.Name, err)
-			}
-			_, err = tx.Exec(ctx, `INSERT INTO ebb.destinations
+			_, err := tx.Exec(ctx, `INSERT INTO ebb.destinations
 	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
-				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed,
+				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, v.Rules, v.Removed,
 				at, allFormerNames(v, latest), watermarks[v.Aggregate])
 			if err == nil {
 				err = inherit(ctx, tx, v, latest[v.Name])
@@ -161,13 +156,9 @@ func changesOf(next []*Version, latest map[string]*Version) []Change {
 }
 
 // activeAfter returns the destinations that will be active once next is registered.
-func activeAfter(next []*Version, latest map[string]*Version) []Destination {
-	after := maps.Clone(latest)
-	for _, v := range next {
-		after[v.Name] = v
-	}
+func activeAfter(next, known []*Version) []Destination {
 	var set []Destination
-	for _, v := range after {
+	for _, v := range Latest(slices.Concat(known, next)) {
 		if !v.Removed {
 			set = append(set, v.Destination)
 		}

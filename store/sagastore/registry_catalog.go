@@ -2,7 +2,6 @@ package sagastore
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -194,27 +193,14 @@ func (r *Registry) DestinationCount() int {
 }
 
 func readVersions(ctx context.Context, from pgsession.Database) ([]*Version, error) {
-	rows, _ := from.Query(ctx, `SELECT d.name, d.version, d.hash, d.spec, d.aggregate, d.event_types, d.rules, d.removed,
+	rows, _ := from.Query(ctx, `SELECT d.name, d.version, d.hash, d.spec AS source, d.aggregate, d.event_types, d.rules, d.removed,
 	d.applied_at, d.former_names, d.watermark
 FROM ebb.destinations d ORDER BY d.name, d.version`) // CollectRows returns the error
-	versions, err := pgx.CollectRows(rows, scanVersion)
+	versions, err := pgx.CollectRows(rows, pgx.RowToAddrOfStructByName[Version])
 	if err != nil {
 		return nil, fmt.Errorf("read destinations: %w", err)
 	}
 	return versions, nil
-}
-
-func scanVersion(row pgx.CollectableRow) (*Version, error) {
-	v := &Version{}
-	var rules []byte
-	if err := row.Scan(&v.Name, &v.Version, &v.Hash, &v.Source, &v.Aggregate, &v.EventTypes, &rules, &v.Removed,
-		&v.AppliedAt, &v.FormerNames, &v.Watermark); err != nil {
-		return nil, err
-	}
-	if err := json.Unmarshal(rules, &v.Rules); err != nil {
-		return nil, fmt.Errorf("decode rules of %s version %d: %w", v.Name, v.Version, err)
-	}
-	return v, nil
 }
 
 // VersionOf returns a registered version, or ErrUnknownVersion.
@@ -250,12 +236,8 @@ func (c *catalog) find(name string, version int) *Version {
 func (c *catalog) latest(name, eventType string) *Version {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	all := c.versions[name]
-	if len(all) == 0 {
-		return nil
-	}
-	v := all[len(all)-1]
-	if v.Removed || !slices.Contains(v.EventTypes, eventType) {
+	v := activeAt(c.versions[name], time.Time{})
+	if v == nil || v.Removed || !slices.Contains(v.EventTypes, eventType) {
 		return nil
 	}
 	return v

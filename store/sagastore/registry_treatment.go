@@ -162,14 +162,16 @@ func (r *Registry) Excuses(source string, name EventName) bool {
 // NeedsBody reports whether a destination's consumer may have a role for an event. Otherwise Ingest
 // skips the event, and its body need not be decoded. It uses the cached versions.
 func (r *Registry) NeedsBody(destination string, e *Event) bool {
-	return r.catalog.roleOf(e, destination, r.catalog.everSubscribed(destination, e.Type), true).needsBody()
+	return r.catalog.roleOf(e, destination, r.MaySubscribe(destination, e.Type), true).needsBody()
 }
 
 // MaySubscribe reports whether any version of a destination subscribes to an event type. If none does,
 // its consumer has nothing to add once another destination's consumer has stored such an event. It uses
 // the cached versions.
 func (r *Registry) MaySubscribe(destination, eventType string) bool {
-	return r.catalog.everSubscribed(destination, eventType)
+	r.catalog.mu.RLock()
+	defer r.catalog.mu.RUnlock()
+	return slices.ContainsFunc(r.catalog.versions[destination], func(v *Version) bool { return slices.Contains(v.EventTypes, eventType) })
 }
 
 // SpansEvents reports whether a source has ever had a pivot or a destination that depends on an earlier event,

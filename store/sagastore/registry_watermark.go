@@ -146,7 +146,7 @@ func (r *Registry) keepStoredPlans(ctx context.Context, conn *pgxpool.Conn, p Po
 	dest := p.Reader.Destination
 	skipped := map[[16]byte]int{}
 	for i, rec := range p.Records {
-		if rec.Event != nil && !planned(plans[i], dest) && r.catalog.everSubscribed(dest, rec.Event.Type) {
+		if rec.Event != nil && !planned(plans[i], dest) && r.MaySubscribe(dest, rec.Event.Type) {
 			skipped[rec.Event.ID] = i
 		}
 	}
@@ -164,10 +164,4 @@ WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND state = 'EXPECTED'`, s
 		return nil
 	})
 	return err
-}
-
-func (c *catalog) everSubscribed(name, eventType string) bool {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return slices.ContainsFunc(c.versions[name], func(v *Version) bool { return slices.Contains(v.EventTypes, eventType) })
 }

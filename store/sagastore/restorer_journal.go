@@ -128,7 +128,9 @@ var restorers = map[EntryKind]restorer{
 		`DELETE FROM ebb.compensation_holds WHERE destination = $1::jsonb ->> 'destination'`,
 		`INSERT INTO ebb.compensation_holds SELECT * FROM jsonb_populate_record(NULL::ebb.compensation_holds, $1)`,
 	}},
-	SessionRevoked: insertRow("revoked_sessions"),
+	SessionRevoked: {apply: []string{
+		`INSERT INTO ebb.revoked_sessions SELECT * FROM jsonb_populate_record(NULL::ebb.revoked_sessions, $1) ON CONFLICT DO NOTHING`,
+	}},
 	// If the same gap was found again after the restore, the two are merged.
 	GapChanged: {apply: []string{
 		`UPDATE ebb.gaps g SET (revision, reason, period, aggregates, lost, resolution, closed_at)
@@ -208,12 +210,6 @@ const (
 	operationEntry = `jsonb_to_record($1) AS j (id bigint, created_at timestamptz, state text, gave_up boolean, pending boolean)`
 	sameOperation  = `(o.id, o.created_at) = (j.id, j.created_at)`
 )
-
-// insertRow restores an entry whose data is a new row of the table.
-func insertRow(table string) restorer {
-	const sql = "INSERT INTO ebb.%s SELECT * FROM jsonb_populate_record(NULL::ebb.%[1]s, $1) ON CONFLICT DO NOTHING"
-	return restorer{apply: []string{fmt.Sprintf(sql, table)}}
-}
 
 // checkpointRows returns a FROM item named j with the rows of a table in a checkpoint.
 func checkpointRows(table string) string {

@@ -170,7 +170,7 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		return saga.DeliveryConflict, nil
 	}
 	if t.Conflict != saga.ConflictOpen { // Deliver may open one, and publishes its description
-		u.setReported(stepKey{d.saga, d.dest, d.Dir}, outcome)
+		u.reported[stepKey{d.saga, d.dest, d.Dir}] = outcome
 	}
 	was := *t
 	effect, err := l.agg.Deliver(u.env, d.saga, d.dest, d.Dir, d.result.describedResult())
@@ -211,7 +211,7 @@ func (u *unitOfWork) saveConflict(a *saga.Aggregate, d *delivery, t *saga.Step, 
 		m.Epoch = max(t.Since-1, 0) // so that it cannot be accepted as the failure of a later request
 	}
 	u.saveCall(u.env.Now, m, false, true)
-	u.setReported(stepKey{d.saga, d.dest, d.Dir}, m.Result.Outcome)
+	u.reported[stepKey{d.saga, d.dest, d.Dir}] = m.Result.Outcome
 	a.OpenConflict(u.env, d.saga, d.dest, d.Dir)
 	u.checkpoint(d.saga)
 }

@@ -201,23 +201,15 @@ func (s *Steps) Responses(ctx context.Context, c Claimed) (map[string]Response, 
 
 // readEarlierResponses is like addEarlierResponses, in a transaction of its own.
 func (s *Steps) readEarlierResponses(ctx context.Context, c Claimed, to *requestInput) error {
-	conn, err := s.pool.Acquire(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Release()
-	u, err := s.beginSnapshot(ctx, conn, []loadScope{scopeForSaga(c.Aggregate, c.Saga)})
-	if err != nil {
-		return err
-	}
-	defer u.rollback(ctx)
-	l := u.aggs[c.Aggregate]
-	if l.err != nil {
-		return l.err
-	}
-	t := step(l.agg, c.Saga, c.Dest, saga.Do)
-	if t == nil {
-		return saga.ErrNoStep
-	}
-	return u.addEarlierResponses(ctx, c.Aggregate, l.agg.Find(c.Saga), t, to)
+	return s.readSnapshot(ctx, []loadScope{scopeForSaga(c.Aggregate, c.Saga)}, func(u *unitOfWork) error {
+		l := u.aggs[c.Aggregate]
+		if l.err != nil {
+			return l.err
+		}
+		t := step(l.agg, c.Saga, c.Dest, saga.Do)
+		if t == nil {
+			return saga.ErrNoStep
+		}
+		return u.addEarlierResponses(ctx, c.Aggregate, l.agg.Find(c.Saga), t, to)
+	})
 }

@@ -37,12 +37,6 @@ const dueSQL = `SELECT count(*) FROM (
 	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND state IN ('READY', 'RESOLVING')
 		AND next_attempt_at BETWEEN least($3, statement_timestamp()) - ` + scanMarginSQL + ` AND statement_timestamp() LIMIT $2) AS due`
 
-// BacklogOf returns a destination's backlog.
-func (vs *Views) BacklogOf(ctx context.Context, destination string) (Backlog, error) {
-	all, err := vs.Backlogs(ctx, destination)
-	return all[destination], err
-}
-
 // Backlogs returns the backlogs of the destinations by name, in one statement.
 func (vs *Views) Backlogs(ctx context.Context, destinations ...string) (map[string]Backlog, error) {
 	// A pending step waits for the destination, possibly for days, and not for Ebb.

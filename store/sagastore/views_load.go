@@ -66,7 +66,11 @@ func (vs *Views) views(ctx context.Context, clause string, args ...any) ([]SagaV
 	if len(scopes) == 0 {
 		return nil, nil
 	}
-	views, err := vs.loadViews(ctx, scopes)
+	var views []SagaView
+	err = vs.readSnapshot(ctx, scopes, func(u *unitOfWork) (err error) {
+		views, err = u.loadViews(ctx, scopes)
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read sagas: %w", err)
 	}
@@ -86,22 +90,11 @@ func scanViewScope(row pgx.CollectableRow) (loadScope, error) {
 }
 
 // loadViews returns a view of each scope's saga, all as of one moment. It omits those that have been deleted.
-func (vs *Views) loadViews(ctx context.Context, scopes []loadScope) ([]SagaView, error) {
-	secret, err := vs.keys.KeySecret(ctx)
+func (u *unitOfWork) loadViews(ctx context.Context, scopes []loadScope) ([]SagaView, error) {
+	secret, err := u.store.keys.loadKeySecret(ctx, u.tx)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := vs.pool.Acquire(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Release()
-	u, err := vs.beginSnapshot(ctx, conn, scopes)
-	if err != nil {
-		return nil, err
-	}
-	defer u.rollback(ctx)
-
 	loaded := u.views()
 	ids := make([]saga.ID, len(scopes))
 	for i, scope := range scopes {

@@ -84,14 +84,7 @@ func (w *SchemaWaiter) Check(context.Context) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return waitingError{w.err}
+	return errors.New("waiting for the schema registry: " + w.err.Error())
 }
 
 const schemaRefreshInterval = 10 * time.Second
-
-// waitingError reports that the service is waiting for the registry.
-type waitingError struct{ error }
-
-func (e waitingError) Error() string {
-	return "waiting for the schema registry: " + e.error.Error()
-}
