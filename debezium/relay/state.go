@@ -68,12 +68,10 @@ const recentPositions = 100
 // freezes at 100, another takes over and stores 200, and then the first wakes and stores 110. Compared
 // with 110, the slot would seem to have skipped rows.
 func (s *state) load(ctx context.Context, slot string) (*Position, error) {
-	records, err := topicread.All(ctx, s.client, s.topic)
+	recent, err := s.readRecent(ctx, slot)
 	if err != nil {
 		return nil, err
 	}
-	records = slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Value == nil || string(r.Key) != slot })
-	recent := records[max(0, len(records)-recentPositions):]
 	var highest *Position
 	for _, r := range slices.Backward(recent) {
 		var p Position
@@ -88,6 +86,34 @@ func (s *state) load(ctx context.Context, slot string) (*Position, error) {
 		}
 	}
 	return highest, nil
+}
+
+// firstWindow is how many offsets at the end of the topic readRecent tries first.
+const firstWindow = 10 * recentPositions
+
+// readRecent returns the slot's last records, oldest first. It reads only as far back as it must, because a busy relay
+// writes millions of them in the week for which Kafka leaves a segment uncompacted by default (segment.ms).
+func (s *state) readRecent(ctx context.Context, slot string) ([]*kgo.Record, error) {
+	for window := int64(firstWindow); ; window *= 10 {
+		var recent []*kgo.Record
+		var hasEarlier bool
+		from := func(_ string, _ int32, start, end int64) int64 {
+			hasEarlier = hasEarlier || end-window > start
+			return max(start, end-window)
+		}
+		keep := func(r *kgo.Record) {
+			if r.Value != nil && string(r.Key) == slot {
+				recent = append(recent, r)
+				recent = recent[max(0, len(recent)-recentPositions):]
+			}
+		}
+		if err := topicread.Each(ctx, s.client, from, keep, s.topic); err != nil {
+			return nil, err
+		}
+		if len(recent) == recentPositions || !hasEarlier {
+			return recent, nil
+		}
+	}
 }
 
 // store writes a position and waits until Kafka acknowledges it.
