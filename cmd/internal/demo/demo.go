@@ -87,9 +87,14 @@ func (d *Demo) Run(ctx context.Context) error {
 	return nil
 }
 
+// distinctAmounts is the number of orders after which amounts repeat. That keeps them valid after a recovery, which
+// advances the order numbers to about 10^15.
+const distinctAmounts = 1_000_000
+
 func demoOrder(n int) NewOrder {
+	dollars := 10 * (1 + (n-1)%distinctAmounts)
 	o := NewOrder{
-		CustomerID: fmt.Sprintf("customer-%d", n), TotalAmount: json.Number(fmt.Sprintf("%d.%02d", 10*n, n%100)),
+		CustomerID: fmt.Sprintf("customer-%d", n), TotalAmount: json.Number(fmt.Sprintf("%d.%02d", dollars, n%100)),
 		Currency: "USD", ShippingType: "domestic",
 	}
 	if n%3 == 0 {
