@@ -45,6 +45,7 @@ linters:
     #   cmd, console, outcomes, ops, recovery, compensator, consumers, store, saga, debezium, producer, sources, kafka,
     #   embedded, schemas, internal
     # Each rule lists the allowed importers of a directory. deploy/ and examples/ hold programs; test/ may import anything.
+    # consumers/consumertest runs `ebb test` for other modules, so it imports what that command does.
     depguard:
       rules:
         cmd:
@@ -57,7 +58,7 @@ linters:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/outcomes, desc: imports go down}]
         ops:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,consumers/consumertest}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/ops, desc: imports go down}]
         recovery:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery}/**", "!$test"]
@@ -87,7 +88,7 @@ linters:
           files: ["${base-path}/{embedded,schemas,internal}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/kafka, desc: imports go down}]
         embedded:
-          files: ["!${base-path}/{cmd,test,embedded}/**", "!$test"]
+          files: ["!${base-path}/{cmd,test,embedded,consumers/consumertest}/**", "!$test"]
           deny:
             - {pkg: github.com/ebbline/ebb/embedded/kafkaserver, desc: only commands and tests start servers}
             - {pkg: github.com/ebbline/ebb/embedded/pgserver, desc: only commands and tests start servers}
@@ -108,6 +109,10 @@ linters:
           deny:
             - {pkg: github.com/ebbline/ebb/producer, desc: the engine knows the sample only as a source}
             - {pkg: github.com/ebbline/ebb/embedded/simulator, desc: the engine knows the simulator only as a destination}
+        sample-handler-uses-the-public-api:
+          files: ["${base-path}/consumers/inventory/**", "!$test"]
+          list-mode: strict
+          allow: [$gostd, github.com/ebbline/ebb/consumers$, github.com/ebbline/ebb/consumers/inventory$]
         pure:
           files: ["${base-path}/saga/**", "${base-path}/producer/order/*.go", "!$test"]
           list-mode: strict

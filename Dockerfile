@@ -25,6 +25,16 @@ FROM gcr.io/distroless/static-debian12:nonroot AS secure
 COPY --from=build-secure /out/secure /usr/local/bin/secure
 ENTRYPOINT ["/usr/local/bin/secure"]
 
+# The sample's Go handler. The ebb binary provides its health check.
+FROM build AS build-inventory
+RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
+    CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/inventory ./consumers/inventory/cmd/inventory
+
+FROM gcr.io/distroless/static-debian12:nonroot AS inventory
+COPY --from=build-inventory /out/ebb /out/inventory /usr/local/bin/
+USER 65532:65532
+ENTRYPOINT ["/usr/local/bin/inventory"]
+
 # The Go handler of examples/compose.yml. The ebb binary provides its health check.
 FROM build AS build-ledger
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
@@ -40,8 +50,8 @@ COPY --from=build /src/LICENSE /out/THIRD_PARTY_LICENSES.txt /usr/share/doc/ebb/
 # The only writable directory. It holds the simulator's ledger and the schema cache, which lets
 # services start while the registry is down.
 COPY --from=build --chown=65532:65532 /out/data /var/lib/ebb
-# Source files are mounted at sources, destination files at consumers and ${file:secrets/NAME} files
-# at secrets, so relative paths resolve as they do in a checkout.
+# Source files are mounted at sources, destination files at consumers and secret files below
+# secrets, so relative paths resolve as they do in a checkout.
 WORKDIR /etc/ebb
 USER 65532:65532
 ENTRYPOINT ["/usr/local/bin/ebb"]

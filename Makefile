@@ -53,7 +53,7 @@ image: ## Build the container image ebb:local
 
 .PHONY: run
 run: build ## Run the whole pipeline in one process, with a demo of 20 orders
-	@set -ae; for f in secrets/destinations.env secrets/encryption.env; do [ ! -f $$f ] || . ./$$f; done; \
+	@set -ae; for f in secrets/destinations.env secrets/handlers/inventory.env secrets/encryption.env; do [ ! -f $$f ] || . ./$$f; done; \
 	exec ./bin/ebb up --demo $(DEMO) $(UP_FLAGS)
 
 .PHONY: checkout

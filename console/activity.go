@@ -32,6 +32,7 @@ func (c *Console) activity(r *http.Request) (inspect.Activity, error) {
 // activityView is the activity in a time range, as charts and as a table.
 type activityView struct {
 	inspect.Activity
+	scope
 	Range  inspect.Range
 	Ranges []inspect.Range
 	Charts []chart
@@ -47,6 +48,10 @@ type activityRow struct {
 
 func (c *Console) activityView(ctx context.Context, period inspect.Range) (v activityView, err error) {
 	v.Activity, err = inspect.ReadActivity(ctx, c.StatusConfig, period)
+	if err != nil {
+		return v, err
+	}
+	v.scope, err = c.readScope(ctx)
 	if err != nil {
 		return v, err
 	}
@@ -91,10 +96,18 @@ func (v *activityView) count(s statusSeries, b inspect.Bucket) figure {
 	return figure{Text: v.approximate(wording.Number(s.count(b))), Path: list.path()}
 }
 
+// emptyText returns the text of an empty chart, which has no room for several nouns.
+func (v *activityView) emptyText(verb string) string {
+	if v.MixesSources() {
+		return "Nothing " + verb
+	}
+	return v.None() + " " + verb
+}
+
 func (v *activityView) countChart(s statusSeries, class string) chart {
 	c := chart{
-		ID: s.name, Title: wording.Capitalize(s.name), Total: v.count(s, v.Total), Empty: "No orders " + s.name,
-		Caption: wording.Agree(s.count(v.Total), "order", "orders"), Range: v.Range, From: v.Total.From,
+		ID: s.name, Title: wording.Capitalize(s.name), Total: v.count(s, v.Total), Empty: v.emptyText(s.name),
+		Caption: wording.Agree(s.count(v.Total), v.Noun(), v.Nouns()), Range: v.Range, From: v.Total.From,
 	}
 	bars := barSeries{Name: s.name, Class: class}
 	for _, b := range v.Buckets {
@@ -117,7 +130,7 @@ func (v *activityView) undoneChart() chart {
 
 func (v *activityView) latencyChart() chart {
 	c := chart{
-		ID: "latency", Title: "Time to finish", Total: figure{Text: "–"}, Empty: "No orders finished",
+		ID: "latency", Title: "Time to finish", Total: figure{Text: "–"}, Empty: v.emptyText("finished"),
 		Range: v.Range, From: v.Total.From,
 	}
 	if l := v.Total.Latency; l != nil {

@@ -23,6 +23,7 @@ const (
 
 // aggregateView is an aggregate with its events.
 type aggregateView struct {
+	scope
 	inspect.Summary
 	Explanation inspect.Explanation
 	// Step is the step that the headline is about, or nil.
@@ -37,9 +38,6 @@ type aggregateView struct {
 
 	changeUndone bool // the headline is about an event that was compensated
 }
-
-// Noun returns what to call the aggregate, such as "booking".
-func (v aggregateView) Noun() string { return explain.Noun([]string{v.Aggregate}) }
 
 // ListPath and CustomerPath return the lists of the source and of the customer.
 func (v aggregateView) ListPath() string     { return listPath(v.Aggregate, "") }
@@ -98,6 +96,10 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	ctx := r.Context()
 	key := keyOf(r)
 	v.Summary, err = c.summary(ctx, key)
+	if err != nil {
+		return v, err
+	}
+	v.scope, err = c.readScope(ctx, key.Type)
 	if err != nil {
 		return v, err
 	}

@@ -120,7 +120,7 @@ func TestAudit_FiltersAndLinksTargets(t *testing.T) {
 		pause  = "operator-1 Pause destination to-visit maintenance"
 		cancel = "operator-1 Cancel booking/done called"
 		retry  = "operator-1 Start retry Operation 1 blocked steps for customer *** fixed"
-		skip   = "Kim Skip pay call A deleted order old"
+		skip   = "Kim Skip pay call A deleted saga old"
 	)
 	for query, want := range map[string][]string{
 		"": {pause, cancel, retry, skip}, "who=kim": {skip}, "action=RETRY": {retry}, "since=1d": {pause, cancel, retry}, "until=1d": {skip},

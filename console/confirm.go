@@ -36,6 +36,8 @@ func (v confirmView) Button() string {
 	transfer := v.Table.Transfer.Noun
 	titleNamesTransfer := transfer != "" && v.Action.Resends == transfer
 	switch {
+	case len(v.Table.Totals) == 0:
+		return v.Action.Title
 	case titleNamesTransfer && v.Table.Totals[0].Currency != "": // as in "Retry refund of 612.50 EUR"
 		return v.Action.Title + " of " + inspect.DescribeTotals(v.Table.Totals)
 	case transfer != "", v.Action.Action == explain.Cancel:

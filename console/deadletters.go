@@ -94,6 +94,9 @@ type deadLetterView struct {
 // Question returns the question that decides between redriving and dismissing the record.
 func (v deadLetterView) Question() explain.DeadLetterQuestion { return explain.QuestionAbout(v.Code) }
 
+// CanceledNoun returns what to call the aggregate of an unmatched cancel.
+func (v deadLetterView) CanceledNoun() string { return explain.Noun(sourcesOf([]string{v.Canceled()})) }
+
 // maxOrderChoices is the most held events that the page lets an operator put in order. The form has one drop-down
 // list for each.
 const maxOrderChoices = 20
@@ -137,6 +140,7 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 
 // redriveView previews both redriving and dismissing the selected dead letters.
 type redriveView struct {
+	scope
 	Chips            []chip
 	Redrive, Dismiss bulk.DeadLetterPlan
 	// Totals covers the records that can be redriven, and DismissedTotals those that can be dismissed.
@@ -216,8 +220,18 @@ func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
 	if err != nil {
 		return v, err
 	}
+	var types []string
+	for _, record := range v.Redrive.Records {
+		types = append(types, record.Aggregate.Type)
+	}
+	v.scope, err = c.readScope(r.Context(), types...)
+	if err != nil {
+		return v, err
+	}
+	hasNoTotal := func(record bulk.RecordResult) bool { return !v.HasTotal(record.Aggregate.Type) }
+	withTotals := slices.DeleteFunc(slices.Clone(v.Redrive.Records), hasNoTotal)
 	skipped := func(record bulk.RecordResult) bool { return record.Action == string(bulk.Skip) }
-	v.Totals, err = bulk.SumRecords(r.Context(), c.Pool, slices.DeleteFunc(slices.Clone(v.Redrive.Records), skipped))
+	v.Totals, err = bulk.SumRecords(r.Context(), c.Pool, slices.DeleteFunc(slices.Clone(withTotals), skipped))
 	if err != nil {
 		return v, err
 	}
@@ -227,7 +241,7 @@ func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
 	}
 	kept := func(record bulk.RecordResult) bool { return !dismissed[record.ID] }
 	// Only the preview of a redrive reads the amounts.
-	v.DismissedTotals, err = bulk.SumRecords(r.Context(), c.Pool, slices.DeleteFunc(slices.Clone(v.Redrive.Records), kept))
+	v.DismissedTotals, err = bulk.SumRecords(r.Context(), c.Pool, slices.DeleteFunc(withTotals, kept))
 	return v, err
 }
 

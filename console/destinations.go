@@ -38,10 +38,9 @@ type destinationView struct {
 	Rate        string `json:"rate,omitempty"`
 	// Recent describes the calls in recentRange. It is set only in the list.
 	Recent inspect.CallStats `json:"recentCalls,omitzero"`
+	// Retired reports whether the destination's file is gone and its work is done.
+	Retired bool `json:"-"`
 }
-
-// Retired reports whether the destination's file is gone and its work is done.
-func (v destinationView) Retired() bool { return v.Removed && v.Waiting+v.Parked == 0 }
 
 // CanRetry reports whether a bulk retry would solve one of the destination's problems.
 func (v destinationView) CanRetry() bool {
@@ -73,6 +72,7 @@ func (c *Console) describeDestinations(r *http.Request, latest map[string]*sagas
 		v.OnHold = backlogs[name].OnHold
 		v.Findings = findingsAbout(name, status.Findings)
 		at := slices.IndexFunc(status.Destinations, func(d inspect.DestinationState) bool { return d.Name == name })
+		v.Retired = at < 0
 		if at >= 0 {
 			v.Health = status.Destinations[at].Health
 			v.Waiting = status.Destinations[at].Waiting
@@ -182,7 +182,7 @@ func destinationPath(name string) string { return "/destinations/" + url.PathEsc
 // destinationPageView is the data of a destination's page.
 type destinationPageView struct {
 	fileView
-	Problems []problemGroup
+	Problems problemTable
 	Calls    callsView
 }
 

@@ -14,16 +14,22 @@ import (
 
 // Sizes in pixels. They must match .flow in status.css.
 const (
-	graphRow      = 60 // height of a node and its margins
-	graphTypedRow = 78 // the same, if nodes name their event types
-	graphGap      = 36 // between columns
-	graphPadding  = 32 // above and below a graph, together
+	graphRow     = 60 // height of a node and its margins
+	graphLine    = 18 // added by each further line of text in a node
+	graphGap     = 36 // between columns
+	graphPadding = 32 // above and below a graph, together
 )
 
 // A fan-out to more than maxStacked destinations is drawn as a block, of about blockColumns columns.
 const (
 	maxStacked   = 3
 	blockColumns = 4
+)
+
+// A graph with more columns or rows than these does not fit a laptop's screen, and is folded.
+const (
+	maxGraphColumns = 4
+	maxGraphRows    = 6
 )
 
 // graph is a source and its destinations, in columns such that each destination is to the right of
@@ -33,6 +39,8 @@ type graph struct {
 	Audit   health.Indicator // zero if no source file is registered for the aggregate type
 	Height  int
 	Columns []graphColumn
+	// Folded reports that all destinations are in one block, and name their dependencies in place of edges.
+	Folded bool
 }
 
 type graphColumn struct {
@@ -76,6 +84,7 @@ func graphsOf(s health.Status, latest map[string]*sagastore.Version) []graph {
 	var out []graph
 	for name, nodes := range bySource {
 		g := graph{Source: name, Audit: audits[name], Columns: columnsOf(nodes)}
+		g.fit()
 		g.connect()
 		out = append(out, g)
 	}
@@ -112,21 +121,73 @@ func (g graph) Typed() bool {
 }
 
 func (g graph) rowHeight() int {
+	height := graphRow
 	if g.Typed() {
-		return graphTypedRow
+		height += graphLine
 	}
-	return graphRow
+	if g.Folded {
+		height += graphLine
+	}
+	return height
+}
+
+// rows estimates the number of rows that the graph has on a laptop's screen.
+func (g graph) rows() int {
+	rows := 1
+	for i, c := range g.Columns {
+		perRow := 1
+		if c.Block {
+			perRow = max(blockColumns-i, 1)
+		}
+		rows = max(rows, (len(c.Nodes)+perRow-1)/perRow)
+	}
+	return rows
 }
 
 // outerHeight estimates the height that the graph takes on a laptop's screen.
-func (g graph) outerHeight() int {
-	height := g.Height
-	if last := len(g.Columns) - 1; last >= 0 && g.Columns[last].Block {
-		perRow := max(blockColumns-last, 1)
-		rows := (len(g.Columns[last].Nodes) + perRow - 1) / perRow
-		height = max(height, rows*g.rowHeight())
+func (g graph) outerHeight() int { return g.rows()*g.rowHeight() + graphPadding }
+
+// fit makes a block of a final fan-out, or of the whole graph if that is still too large. A block starts with the
+// destinations that have problems, so that they are in view however many others there are.
+func (g *graph) fit() {
+	if len(g.Columns) == 0 {
+		return
 	}
-	return height + graphPadding
+	last := &g.Columns[len(g.Columns)-1]
+	last.Block = last.isFanOut()
+	tooLarge := len(g.Columns) > maxGraphColumns || g.rows() > maxGraphRows
+	if tooLarge && !g.Columns[0].Block {
+		g.fold()
+	}
+	for _, c := range g.Columns {
+		if c.Block {
+			slices.SortStableFunc(c.Nodes, func(a, b graphNode) int { return cmp.Compare(b.urgency(), a.urgency()) })
+		}
+	}
+}
+
+// fold replaces the columns with one block, in which each destination follows its dependencies.
+func (g *graph) fold() {
+	var nodes []graphNode
+	for _, c := range g.Columns {
+		nodes = append(nodes, c.Nodes...)
+	}
+	nodes = slices.DeleteFunc(nodes, func(n graphNode) bool { return n.Through })
+	g.Columns = []graphColumn{{Nodes: nodes, Block: true}}
+	g.Folded = true
+}
+
+// urgency is 0 for a destination without problems, and higher for worse ones.
+func (n graphNode) urgency() int {
+	switch {
+	case n.Health == wording.Down:
+		return 3
+	case n.Parked > 0:
+		return 2
+	case n.Health == wording.Slow, n.Health == wording.Paused:
+		return 1
+	}
+	return 0
 }
 
 // isFanOut reports whether the column has many nodes, all with the same dependencies.
@@ -191,9 +252,6 @@ func columnsOf(nodes []graphNode) (columns []graphColumn) {
 // connect orders each column by the position of its dependencies, which avoids most crossings, and
 // draws the edges. Columns are centered vertically.
 func (g *graph) connect() {
-	if last := len(g.Columns) - 1; last >= 0 {
-		g.Columns[last].Block = g.Columns[last].isFanOut()
-	}
 	rowHeight := g.rowHeight()
 	g.Height = rowHeight
 	for _, c := range g.Columns {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
@@ -90,6 +91,25 @@ func TestGraph_LargeOnesMakeWayForProblems(t *testing.T) {
 	require.False(t, view(1, 7, true).ProblemsFirst())
 	require.True(t, view(2, 15, false).ProblemsFirst())
 	require.True(t, view(5, 1, false).ProblemsFirst())
+}
+
+func TestGraph_FoldsALongChain(t *testing.T) {
+	t.Parallel()
+	status := health.Status{Destinations: []inspect.DestinationState{
+		{Name: "a", Health: wording.Down}, {Name: "b", Parked: 1}, {Name: "c"}, {Name: "d"}, {Name: "e"},
+	}}
+	latest := map[string]*sagastore.Version{}
+	for name, after := range map[string][]string{"e": nil, "d": {"e"}, "c": {"d"}, "b": {"c"}, "a": {"b", "e"}} {
+		latest[name] = &sagastore.Version{Destination: sagastore.Destination{Rules: saga.Rules{After: after}}}
+	}
+	g := graphsOf(status, latest)[0]
+	require.True(t, g.Folded)
+	require.Len(t, g.Columns, 1)
+	var names []string
+	for _, n := range g.Columns[0].Nodes {
+		names = append(names, n.Name)
+	}
+	require.Equal(t, []string{"a", "b", "e", "d", "c"}, names, "problems come first")
 }
 
 func TestAxisTop_RoundsUp(t *testing.T) {

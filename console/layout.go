@@ -33,6 +33,9 @@ func (f layoutData) Initial() string { return strings.ToUpper(fmt.Sprintf("%.1s"
 // Operator reports whether the user may perform operator actions.
 func (f layoutData) Operator() bool { return f.User.Role >= signin.Operator }
 
+// All returns the scope of all sources.
+func (f layoutData) All() scope { return f.Sidebar.scope }
+
 // link is an entry of the main navigation.
 type link struct {
 	Path, Text, Icon string
@@ -44,10 +47,10 @@ type link struct {
 // Navigation returns the groups of links in the sidebar.
 func (f layoutData) Navigation() [][]link {
 	work := []link{{Path: "/", Text: "Status", Icon: "pulse", Current: f.Path == "/"}}
-	for _, source := range f.Sidebar.Sources {
+	for _, source := range f.Sidebar.types {
 		work = append(work, f.listLink(source))
 	}
-	if len(f.Sidebar.Sources) == 0 {
+	if len(f.Sidebar.types) == 0 {
 		work = append(work, f.listLink(""))
 	}
 	system := []link{
@@ -72,7 +75,7 @@ func (f layoutData) listLink(source string) link {
 		list.Status = wording.NeedsAction
 	}
 	listed := f.Query.Get("source")
-	onList := f.Path == "/aggregates" && (listed == source || listed == "" && len(f.Sidebar.Sources) == 1)
+	onList := f.Path == "/aggregates" && (listed == source || listed == "" && len(f.Sidebar.types) == 1)
 	return link{
 		Path: list.path(), Text: wording.Capitalize(explain.Nouns([]string{source})), Icon: "orders", Tallied: true, Tally: tally,
 		Current: onList || strings.HasPrefix(f.Path, "/aggregates/"+source+"/"),
@@ -81,7 +84,7 @@ func (f layoutData) listLink(source string) link {
 
 // sidebar is what the navigation shows of the database.
 type sidebar struct {
-	Sources []string
+	scope // of all sources
 	inspect.ToDo
 	Known bool // false if ToDo could not be read
 }
@@ -93,15 +96,15 @@ const sidebarTimeout = time.Second
 func (c *Console) readSidebar(r *http.Request) sidebar {
 	ctx, cancel := context.WithTimeout(r.Context(), sidebarTimeout)
 	defer cancel()
-	sources, err := inspect.AggregateTypes(ctx, c.Store.Registry)
+	all, err := c.readScope(ctx)
 	if err != nil {
 		return sidebar{}
 	}
 	todo, err := inspect.ReadToDo(ctx, c.StatusConfig)
 	if err != nil {
-		return sidebar{Sources: sources}
+		return sidebar{scope: all}
 	}
-	return sidebar{Sources: sources, ToDo: todo, Known: true}
+	return sidebar{scope: all, ToDo: todo, Known: true}
 }
 
 // look is how a state is shown: a word, and a tone class and an icon of the theme. The theme itself has the looks

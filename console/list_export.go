@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -37,7 +36,11 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	nouns := explain.Nouns([]string{in.Source})
+	listed, err := c.readScope(r.Context(), in.Source)
+	if err != nil {
+		return err
+	}
+	nouns := listed.Nouns()
 	if len(list) > maxExport {
 		return &inputError{fmt.Errorf("more than %s %s match; narrow the time range to export them", wording.Number(maxExport), nouns)}
 	}
@@ -54,7 +57,8 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 	if err := csv.NewWriter(&b).WriteAll(rows); err != nil {
 		return err
 	}
-	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", strings.ReplaceAll(nouns, " ", "-")+".csv"))
+	name := strings.NewReplacer(", ", "-", " ", "-").Replace(nouns) + ".csv"
+	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", name))
 	write(w, http.StatusOK, "text/csv; charset=utf-8", b.Bytes())
 	return nil
 }

@@ -8,13 +8,12 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/sources"
 )
 
 // listView is one page of the list.
 type listView struct {
+	scope
 	listFilter                     // without the cursor
 	Sources, Destinations []string // filter choices
 	Rows                  []listRow
@@ -22,8 +21,7 @@ type listView struct {
 	Chips                 []chip // the filters, unless one of Problems stands for them
 	Pager                 pager
 
-	counts  map[wording.Status]inspect.Tally
-	sources sources.Set
+	counts map[wording.Status]inspect.Tally
 }
 
 func (c *Console) list(r *http.Request) (v listView, err error) {
@@ -55,7 +53,7 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 	if err != nil {
 		return v, err
 	}
-	v.sources, err = c.Store.Registry.Sources(r.Context())
+	v.scope, err = c.readScope(r.Context(), v.Source)
 	if err != nil {
 		return v, err
 	}
@@ -74,24 +72,9 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 
 // allowsCancel reports whether operators may cancel the aggregates of a source.
 func (v listView) allowsCancel(source string) bool {
-	registered := v.sources.Get(source)
+	registered := v.files.Get(source)
 	return registered.Number == 0 || registered.OperatorsCancel
 }
-
-// types returns the sources whose aggregates the list may contain.
-func (v listView) types() []string {
-	if v.Source != "" {
-		return []string{v.Source}
-	}
-	return v.Sources
-}
-
-// Noun and Nouns return what to call the listed aggregates.
-func (v listView) Noun() string  { return explain.Noun(v.types()) }
-func (v listView) Nouns() string { return explain.Nouns(v.types()) }
-
-// SpansSources reports whether each row must name its source.
-func (v listView) SpansSources() bool { return len(v.types()) > 1 }
 
 // Total returns the number of aggregates on all pages.
 func (v listView) Total() inspect.Tally { return v.counts[v.Status] }
@@ -143,7 +126,7 @@ func (v listView) BulkActions() []bulkLink {
 	// Nobody means to cancel the whole history of a source.
 	narrowed := v.OldestFirst() || v.Filtered()
 	undone := v.Status == wording.Undone || v.Status == wording.PartlyUndone
-	if narrowed && !undone && slices.ContainsFunc(v.types(), v.allowsCancel) {
+	if narrowed && !undone && slices.ContainsFunc(v.types, v.allowsCancel) {
 		actions = append(actions, bulk.Cancel)
 	}
 	var links []bulkLink
@@ -169,5 +152,5 @@ func (v listView) Empty() string {
 		wording.Completed: "have completed", wording.Undone: "have been undone", wording.PartlyUndone: "are partly undone",
 		wording.ChangeRejected: "have a rejected change", wording.PartlyCompleted: "are partly completed",
 	}
-	return "No " + v.Nouns() + " " + predicates[v.Status]
+	return v.None() + " " + predicates[v.Status]
 }

@@ -122,7 +122,7 @@ func TestList_GivesEachOrderOneStatus(t *testing.T) {
 
 	require.Equal(t, 303, b.post("/api/destinations/to-booking/pause", url.Values{"reason": {"maintenance"}}).status)
 	require.Equal(t, "retrying queued", b.ids("/aggregates?status=waiting"))
-	require.Contains(t, b.get("/aggregates?status=in-progress").text, "No orders are in progress")
+	require.Contains(t, b.get("/aggregates?status=in-progress").text, "No bookings or visits are in progress")
 }
 
 func TestList_PagesThroughWorkQueueOldestFirst(t *testing.T) {

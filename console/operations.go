@@ -109,7 +109,7 @@ func (c *Console) operation(r *http.Request) (p bulk.Progress, err error) {
 type operationView struct {
 	bulk.Progress
 	Groups []itemGroup
-	Rows   []itemRow
+	Table  itemTable
 }
 
 // maxSampleItems is the number of items in each state that an operation's page lists.
@@ -129,8 +129,14 @@ func (c *Console) operationPage(r *http.Request) (v operationView, err error) {
 		}
 		items = append(items, sample...)
 	}
-	v.Rows, err = c.itemRows(r.Context(), items, v.Groups)
+	v.Table, err = c.newItemTable(r.Context(), items, v.Groups)
 	return v, err
+}
+
+// itemTable lists items of an operation.
+type itemTable struct {
+	scope
+	Rows []itemRow
 }
 
 // itemRow is an item with the current state of its order, which is zero if the order has no saga.
@@ -148,14 +154,16 @@ func (row itemRow) Headline() wording.Headline {
 	return wording.Headline{}
 }
 
-func (c *Console) itemRows(ctx context.Context, items []bulk.Item, groups []itemGroup) ([]itemRow, error) {
+func (c *Console) newItemTable(ctx context.Context, items []bulk.Item, groups []itemGroup) (itemTable, error) {
+	types := make([]string, len(items))
 	keys := make([]sagastore.Key, len(items))
 	for i, item := range items {
+		types[i] = item.Aggregate
 		keys[i] = sagastore.Key{Type: item.Aggregate, ID: item.AggregateID}
 	}
 	summaries, err := c.explainedSummaries(ctx, keys)
 	if err != nil {
-		return nil, err
+		return itemTable{}, err
 	}
 	looks := map[string]look{}
 	for _, group := range groups {
@@ -165,7 +173,8 @@ func (c *Console) itemRows(ctx context.Context, items []bulk.Item, groups []item
 	for i, item := range items {
 		rows[i] = itemRow{Item: item, Result: looks[item.State], Order: summaries[keys[i]]}
 	}
-	return rows, nil
+	listed, err := c.readScope(ctx, types...)
+	return itemTable{scope: listed, Rows: rows}, err
 }
 
 // itemsView is one page of the items of an operation that are in one state.
@@ -173,7 +182,7 @@ type itemsView struct {
 	ID     int64
 	State  string
 	Groups []itemGroup
-	Rows   []itemRow
+	Table  itemTable
 	Pager  pager
 }
 
@@ -200,7 +209,7 @@ func (c *Console) operationItems(r *http.Request) (v itemsView, err error) {
 		return v, err
 	}
 	items, v.Pager = paginate(r.URL, items, func(item bulk.Item) any { return item.Number })
-	v.Rows, err = c.itemRows(r.Context(), items, v.Groups)
+	v.Table, err = c.newItemTable(r.Context(), items, v.Groups)
 	return v, err
 }
 

@@ -34,21 +34,21 @@ type choice struct {
 	Text   string
 }
 
-// choices returns the actions of an operation on a source, or on all sources if it is "".
-func choices(source string) []choice {
+// choices returns the actions of an operation on the sources of a scope.
+func choices(s scope) []choice {
 	return []choice{
 		{bulk.Retry, "Retry blocked steps"},
 		{bulk.Resolve, "Resolve blocked steps"},
 		{bulk.Replay, "Replay missed events"},
 		{bulk.Resend, "Resend events that a destination lost"},
 		{bulk.Redo, "Undo and redo with the latest destination file"},
-		{bulk.Cancel, "Cancel " + explain.Nouns([]string{source})},
+		{bulk.Cancel, "Cancel " + s.Nouns()},
 	}
 }
 
 // selection converts in to a bulk.Selection.
 func (in selectionInput) selection() (bulk.Selection, error) {
-	if !slices.ContainsFunc(choices(in.Source), func(c choice) bool { return c.Action == in.Action }) {
+	if !slices.ContainsFunc(choices(scope{}), func(c choice) bool { return c.Action == in.Action }) {
 		return bulk.Selection{}, &inputError{errors.New("action must be retry, resolve, replay, resend, redo or cancel")}
 	}
 	filter := in.Filter
@@ -75,6 +75,7 @@ func (c *Console) plan(r *http.Request) (bulk.Plan, error) {
 // selectionForm is the form that chooses an action and its filters.
 type selectionForm struct {
 	selectionInput
+	scope
 	Sources, Destinations []string
 	// Kept has the filters that have no field, so that changing another does not drop them.
 	Kept url.Values
@@ -89,7 +90,7 @@ var selectionFields = []string{
 }
 
 // The choices of the form's fields.
-func (f selectionForm) Actions() []choice            { return choices(f.Source) }
+func (f selectionForm) Actions() []choice            { return choices(f.scope) }
 func (selectionForm) Statuses() []wording.Status     { return wording.Statuses }
 func (selectionForm) Steps() []string                { return inspect.FilterSteps }
 func (selectionForm) Resolutions() []resolve.Request { return resolve.Resolutions() }
@@ -160,6 +161,10 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 		form.Kept.Del(name)
 	}
 	form.Sources, form.Destinations, err = c.filterChoices(r)
+	if err != nil {
+		return v, err
+	}
+	form.scope, err = c.readScope(r.Context(), form.Source)
 	if err != nil {
 		return v, err
 	}

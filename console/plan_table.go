@@ -10,7 +10,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -22,7 +21,8 @@ const maxPlanRows = 25
 // planTable is a plan as the templates "plan-totals" and "plan-table" show it. Its rows are bounded, but
 // its counts and totals cover the whole plan.
 type planTable struct {
-	Plan bulk.Plan
+	scope // of the listed orders
+	Plan  bulk.Plan
 	// Affected and Skipped count the orders that the plan changes, and those that it matches but leaves alone.
 	Affected, Skipped int
 	Columns           []planColumn
@@ -33,7 +33,6 @@ type planTable struct {
 	Transfer bulk.Transfer
 	Calls    callCount
 
-	types  []string // of the listed orders
 	labels map[string]wording.Labels
 }
 
@@ -56,9 +55,17 @@ func (c *Console) newPlanTable(ctx context.Context, plan bulk.Plan, leftOut ...i
 		return planTable{}, err
 	}
 	t := planTable{Plan: plan, Totals: plan.Totals, labels: labels}
+	t.scope, err = c.readScope(ctx, listedTypes(plan, leftOut)...)
+	if err != nil {
+		return t, err
+	}
 	t.Transfer, err = plan.Transfer(ctx, c.Pool, labels)
 	if err != nil {
 		return t, err
+	}
+	hasNoTotal := func(key sagastore.Key) bool { return !t.HasTotal(key.Type) }
+	if slices.ContainsFunc(slices.Collect(maps.Keys(t.Transfer.Sagas)), hasNoTotal) {
+		t.Transfer = bulk.Transfer{}
 	}
 	if t.Transfer.Noun != "" {
 		t.Totals, err = inspect.Totals(ctx, c.Pool, slices.Concat(slices.Collect(maps.Values(t.Transfer.Sagas))...))
@@ -73,11 +80,21 @@ func (c *Console) newPlanTable(ctx context.Context, plan bulk.Plan, leftOut ...i
 	return t, err
 }
 
+// listedTypes returns the aggregate type of each order that a table may list.
+func listedTypes(plan bulk.Plan, leftOut []inspect.Summary) (types []string) {
+	for _, order := range plan.Aggregates {
+		types = append(types, order.Aggregate)
+	}
+	for _, order := range leftOut {
+		types = append(types, order.Aggregate)
+	}
+	return types
+}
+
 // addRows lists the affected orders, and then the skipped ones.
 func (t *planTable) addRows(leftOut []inspect.Summary) {
 	var affected, skipped []bulk.PlannedAggregate
 	for _, order := range t.Plan.Aggregates {
-		t.types = append(t.types, order.Aggregate)
 		if len(order.Sagas) > 0 {
 			affected = append(affected, order)
 		} else {
@@ -85,12 +102,9 @@ func (t *planTable) addRows(leftOut []inspect.Summary) {
 		}
 	}
 	for _, order := range leftOut {
-		t.types = append(t.types, order.Aggregate)
 		step := bulk.PlannedStep{Effect: bulk.Skip, Reason: whyLeftOut(t.Plan.Action, order)}
 		skipped = append(skipped, bulk.PlannedAggregate{Aggregate: order.Aggregate, AggregateID: order.ID, Steps: []bulk.PlannedStep{step}})
 	}
-	slices.Sort(t.types)
-	t.types = slices.Compact(t.types)
 	t.Affected = len(affected)
 	t.Skipped = len(skipped)
 	for _, order := range affected[:min(len(affected), maxPlanRows)] {
@@ -143,7 +157,7 @@ func (c *Console) loadRowDetails(ctx context.Context, t *planTable) error {
 		if t.Transfer.Noun != "" {
 			sagas = t.Transfer.Sagas[row.Key()]
 		}
-		if len(sagas) == 0 {
+		if len(sagas) == 0 || !t.HasTotal(row.Aggregate) {
 			continue
 		}
 		row.Totals, err = inspect.Totals(ctx, c.Pool, sagas)
@@ -154,15 +168,6 @@ func (c *Console) loadRowDetails(ctx context.Context, t *planTable) error {
 	return nil
 }
 
-// Noun returns what to call one of the plan's orders.
-func (t planTable) Noun() string { return explain.Noun(t.types) }
-
-// Count formats a number of the plan's orders, such as "9 bookings".
-func (t planTable) Count(n int) string { return explain.Count(n, t.types) }
-
-// MixesSources reports whether an ID alone would be ambiguous.
-func (t planTable) MixesSources() bool { return len(t.types) > 1 }
-
 // Unlisted returns the number of affected orders without a row.
 func (t planTable) Unlisted() int { return max(t.Affected-maxPlanRows, 0) }
 
@@ -172,9 +177,9 @@ func (t planTable) MoreSkipped() bool { return t.Skipped > maxPlanRows }
 // Span returns the number of columns between a row's status and its amount.
 func (t planTable) Span() int { return max(len(t.Columns), 1) }
 
-// AmountTitle says what the amounts are.
+// AmountTitle says what the amounts are. It returns "" if the table has none.
 func (t planTable) AmountTitle() string {
-	return wording.Capitalize(cmp.Or(t.Transfer.Noun, "order total"))
+	return cmp.Or(wording.Capitalize(t.Transfer.Noun), t.TotalHeading())
 }
 
 // Duration returns the minimum duration under the rate limits, or "" if there is none.
@@ -196,7 +201,7 @@ func (t planTable) HasUndos() bool {
 }
 
 // Amount completes the label of the button that confirms the plan, as in "worth 612.50 EUR" or "with
-// 612.50 EUR in refunds". It returns "" if the plan affects no order.
+// 612.50 EUR in refunds". It returns "" if the plan affects no order that has a total.
 func (t planTable) Amount() string {
 	if t.Transfer.Noun == "" {
 		return worth(t.Totals)

@@ -112,7 +112,7 @@ func TestPlan_NamesNoRefundIfPartWasPaidOrRefundedElsewhere(t *testing.T) {
 	b.exec(addSuccess + "event_type = 'returned'")
 	page := plan("2")
 	require.Equal(t, []string{"Cancel 1 booking worth 20.00 EUR"}, textsOf(page, confirmButton), "a partial refund")
-	require.Contains(t, textsOf(page, anyRow)[0], "Order total", "the total is not called a refund")
+	require.Contains(t, textsOf(page, anyRow)[0], "Booking total", "the total is not called a refund")
 }
 
 func TestPlan_TotalsCoverUnlistedOrders(t *testing.T) {

@@ -12,6 +12,22 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
+// problemTable is the groups of problems, most urgent first.
+type problemTable []problemGroup
+
+// TotalHeading returns the heading of the column of amounts, or "" if no row has a total.
+func (t problemTable) TotalHeading() string {
+	var types []string
+	for _, group := range t {
+		for _, row := range group.Rows {
+			if row.Affected.Text != "" && row.Impact.HasTotal {
+				types = append(types, row.Impact.Source)
+			}
+		}
+	}
+	return totalHeading(types)
+}
+
 // problemGroup is a group of rows on the Status page.
 type problemGroup struct {
 	inspect.Group
@@ -46,8 +62,8 @@ type problemRow struct {
 type remedy struct{ Title, Path string }
 
 // problemGroups returns the findings of s, most urgent first.
-func problemGroups(s health.Status, operator bool) []problemGroup {
-	var groups []problemGroup
+func problemGroups(s health.Status, operator bool) problemTable {
+	var groups problemTable
 	seen := map[string]int{}
 	for _, section := range health.Sections(s.Findings) {
 		group := problemGroup{Group: section.Group, Look: groupLooks[section.Group]}

@@ -43,16 +43,16 @@ func TestSummary_CountsTheOrdersOfItsRows(t *testing.T) {
 	}
 	b.consume("booking/parked", 1, `{"price":100}`, saga.OutcomeParked)
 	b.consume("booking/both", 1, `{"price":20}`, saga.OutcomeParked)
-	require.Contains(t, summary(), "2 bookings need action , with an order total of 120.00 CHF")
+	require.Contains(t, summary(), "2 bookings need action , with a booking total of 120.00 CHF")
 
 	b.consume("booking/unauthorized", 1, `{"price":3}`, saga.OutcomeMisconfigured)
-	require.Contains(t, summary(), "3 bookings need action , with an order total of 123.00 CHF")
+	require.Contains(t, summary(), "3 bookings need action , with a booking total of 123.00 CHF")
 	require.Contains(t, summary(), "1 of them continues once the cause is fixed.")
 	require.NotContains(t, summary(), "more than one row")
 
 	b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, next_attempt_at)
 		SELECT id, 'to-booking', 'undo', 1, 'READY', 1, now() FROM ebb.sagas WHERE aggregate_id = 'both'`)
-	require.Contains(t, summary(), "3 bookings need action , with an order total of 123.00 CHF")
+	require.Contains(t, summary(), "3 bookings need action , with a booking total of 123.00 CHF")
 	require.Contains(t, summary(), "1 booking appears in more than one row.")
 }
 

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 
-	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -15,6 +13,7 @@ import (
 // searchView lists the aggregates that match a value, or explains why there are none.
 type searchView struct {
 	inspect.Explanation
+	scope   // of the matches
 	Value   string
 	Results []searchResult
 }
@@ -38,6 +37,10 @@ func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	case v.Only(inspect.MatchID) && !v.Ambiguous():
 		http.Redirect(w, r, aggregatePath(v.Matches[0].Aggregate, v.Matches[0].AggregateID), http.StatusSeeOther)
 		return nil
+	}
+	v.scope, err = c.readScope(r.Context(), v.matchedTypes()...)
+	if err != nil {
+		return err
 	}
 	v.Results, err = c.searchResults(r.Context(), v.Matches)
 	if err != nil {
@@ -65,24 +68,13 @@ func (c *Console) searchResults(ctx context.Context, matches []inspect.Match) ([
 	return results, nil
 }
 
-// types returns the aggregate types of the matches.
-func (v searchView) types() (out []string) {
+// matchedTypes returns the aggregate type of each match.
+func (v searchView) matchedTypes() (types []string) {
 	for _, m := range v.Matches {
-		if !slices.Contains(out, m.Aggregate) {
-			out = append(out, m.Aggregate)
-		}
+		types = append(types, m.Aggregate)
 	}
-	return out
+	return types
 }
-
-// Noun returns what to call one of the matches.
-func (v searchView) Noun() string { return explain.Noun(v.types()) }
-
-// Count returns the number of matches with their noun, such as "2 bookings".
-func (v searchView) Count() string { return explain.Count(len(v.Results), v.types()) }
-
-// MixesSources reports whether an ID alone would be ambiguous.
-func (v searchView) MixesSources() bool { return len(v.types()) > 1 }
 
 // MayBeMistaken reports whether the best match is an event ID, which may look like an aggregate's.
 func (v searchView) MayBeMistaken() bool { return v.Matches[0].Kind == inspect.MatchEventID }

@@ -67,7 +67,7 @@ func (b fixture) consume(ref string, version int64, body string, outcome saga.Ou
 }
 
 var (
-	listRow = regexp.MustCompile(`(?s)<tr>\n<td class="pick">.*? value="([^"]*)".*?</th>(.*?)<td class="steps">.*?customer">(.*?)<time`)
+	listRow = regexp.MustCompile(`(?s)<tr>\n<td class="pick">.*? value="([^"]*)".*?</th>(.*?)<td class="steps">.*?"grow".*?</td>(.*?)<time`)
 	tag     = regexp.MustCompile(`<[^>]*>`)
 )
 
@@ -99,7 +99,7 @@ func TestList_ShowsEverySource(t *testing.T) {
 	b.consume("booking/9", 2, `{}`, saga.OutcomeParked)
 	const (
 		bob   = "booking/10 Completed bob 3.00 CHF"
-		visit = "visit/9 Completed Unknown Unknown"
+		visit = "visit/9 Completed"
 		ann   = "booking/9 Needs action ann 12.50 CHF"
 	)
 	for query, want := range map[string][]string{

@@ -19,7 +19,7 @@ func (c *Console) status(r *http.Request) (health.Status, error) {
 // statusView is the data of the Status page.
 type statusView struct {
 	health.Status
-	Problems []problemGroup
+	Problems problemTable
 	Graphs   []graph
 	// History is nil if it could not be read.
 	History *historyView
@@ -28,7 +28,13 @@ type statusView struct {
 // historyView is what has happened recently.
 type historyView struct {
 	Activity activityView
-	Undone   []inspect.Summary
+	Undone   undoneTable
+}
+
+// undoneTable lists the newest undone aggregates.
+type undoneTable struct {
+	scope
+	Rows []inspect.Summary
 }
 
 const (
@@ -82,7 +88,15 @@ func (c *Console) history(r *http.Request, period inspect.Range) (v historyView,
 	if err != nil {
 		return v, err
 	}
-	v.Undone, err = c.aggregates(r, inspect.ListFilter{Filter: inspect.Filter{Status: wording.Undone}, Limit: newestUndone})
+	v.Undone.Rows, err = c.aggregates(r, inspect.ListFilter{Filter: inspect.Filter{Status: wording.Undone}, Limit: newestUndone})
+	if err != nil {
+		return v, err
+	}
+	var types []string
+	for _, row := range v.Undone.Rows {
+		types = append(types, row.Aggregate)
+	}
+	v.Undone.scope, err = c.readScope(r.Context(), types...)
 	return v, err
 }
 

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +39,10 @@ type Config struct {
 	PoolSize int32
 	// Brokers are the Kafka addresses, as host:port (EBB_BROKERS, comma-separated).
 	Brokers []string
+	// AWSCredentials returns the current credentials for Amazon MSK, and is required if EBB_KAFKA_SASL
+	// is AWS_MSK_IAM. It is called concurrently, whenever a connection authenticates. This package does
+	// not link the AWS SDK, so pass on the result of the SDK's Credentials.Retrieve.
+	AWSCredentials func(ctx context.Context) (accessKeyID, secretAccessKey, sessionToken string, err error)
 	// RegistryURLs are the schema registry URLs (EBB_REGISTRY_URL, comma-separated).
 	RegistryURLs []string
 	// Namespace is the namespace of the installation (EBB_NAMESPACE). Run fails if the database
@@ -71,18 +74,17 @@ func NewClient(cfg Config) *Client { return &Client{cfg: cfg, handlers: map[stri
 
 // Add registers h for the named destination. It must be called before [Client.Run], and is not safe
 // for concurrent use. Run returns an error if name is empty or already registered, h is nil, In or
-// Out is a struct with only unexported fields, or h has a Find method that does not match [Finder].
+// Out is a struct with only unexported fields, or an optional method such as Find has the wrong signature.
 func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 	_, duplicate := c.handlers[name]
-	_, finder := h.(Finder[Out])
-	err := errors.Join(checkFields(reflect.TypeFor[In]()), checkFields(reflect.TypeFor[Out]()))
+	var err error
 	switch {
 	case name == "" || h == nil:
 		err = errors.New("name and handler are required")
 	case duplicate:
 		err = errors.New("already registered")
-	case !finder && reflect.ValueOf(h).MethodByName("Find").IsValid():
-		err = fmt.Errorf("method Find must be func(context.Context, string) (%s, error)", reflect.TypeFor[Out]())
+	default:
+		err = checkHandler(h)
 	}
 	if err != nil {
 		c.err = errors.Join(c.err, fmt.Errorf("consumers: handler %q: %w", name, err))
@@ -96,7 +98,8 @@ func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 //
 // Run waits out PostgreSQL, Kafka and registry outages, and the recovery after a failover or restore.
 // It returns an error if the configuration is invalid, credentials are rejected, or the database
-// needs `ebb admin migrate`. Exit the process after an error.
+// needs `ebb admin migrate`. It also does so, at any time, unless this module has the installation's
+// minor release or the one before it. Exit the process after an error.
 func (c *Client) Run(ctx context.Context) error {
 	if c.err != nil {
 		return c.err
@@ -122,7 +125,7 @@ func (c Config) service() (svc service.Service, err error) {
 		Config: service.Config{
 			DSN: cmp.Or(c.DSN, os.Getenv("EBB_DSN")), DSNSource: "Config.DSN or EBB_DSN",
 			Brokers: listOrEnv(c.Brokers, "EBB_BROKERS"), Registry: listOrEnv(c.RegistryURLs, "EBB_REGISTRY_URL"),
-			SchemaFile: os.Getenv("EBB_SCHEMA_FILE"), Logger: cmp.Or(c.Logger, slog.Default()),
+			SchemaFile: os.Getenv("EBB_SCHEMA_FILE"), AWSCredentials: c.AWSCredentials, Logger: cmp.Or(c.Logger, slog.Default()),
 		},
 		Ops: cmp.Or(c.OpsAddr, os.Getenv("EBB_OPS"), "127.0.0.1:0"), Hosts: listOrEnv(nil, "EBB_HOSTS"), Grace: c.Grace,
 	}

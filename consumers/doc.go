@@ -5,8 +5,9 @@
 // idempotency key, stored results, retries, rate limits, compensation in reverse order, replay and
 // the console.
 //
-// Only this package is a supported API. Its subpackages are Ebb's implementation, and can change in
-// any release. The YAML files in its directory are the destinations of the sample.
+// Ebb's supported Go APIs are this package, [github.com/ebbline/ebb/consumers/consumertest], which
+// tests handlers, and [github.com/ebbline/ebb/producer/outbox]. The other packages are its
+// implementation, and can change in any release.
 //
 // # Getting started
 //
@@ -73,7 +74,8 @@
 //   - [Reject]: it had no effect and will never succeed. If Do returns it, Ebb compensates the saga,
 //     unless the file's on_rejected says otherwise. If Undo returns it, Ebb parks the step, which
 //     means that it waits for an operator.
-//   - [RetryAfter] or [Unavailable]: it had no effect and is retried.
+//   - [RetryAfter], [Unavailable] or [Misconfigured]: it had no effect and is retried.
+//   - [ErrPending] or [PendingUndo]: it was accepted, and its result will be known later.
 //   - Any other error, a panic, a timeout or a crash: it is in doubt. So is any error that wraps a
 //     context error or is returned after the context is done, and any error that wraps several
 //     errors ([errors.Join], or more than one %w) unless all of them are classified alike.
@@ -81,37 +83,66 @@
 // A call that is still running 15 seconds after its timeout fails the readiness check and appears
 // in "ebb status".
 //
+// Turn off an SDK's own retries. Otherwise, its last error can hide an earlier attempt that took
+// effect.
+//
+// # Pending results
+//
+// If the external system answers later, return an output that identifies the work, with
+// [ErrPending]. Implement [Poller] to report the result, and [Aborter] if the work can be stopped.
+// The file declares both, and may set a deadline:
+//
+//	poll: true
+//	abort: true
+//	pending_timeout: 30m
+//	on_timeout: compensate
+//	callback: {id: response.id} # optional: a webhook with this ID causes a poll
+//
+// With callback.result, a webhook's payload decides the step and becomes its output, so the handler
+// needs no Poll. An Undo can be pending too: see [PendingUndo] and [UndoPoller].
+//
 // # Calls in doubt
 //
 // With "idempotent: true", Ebb retries an in-doubt call with the same key. This is safe only if the
 // external system receives the key and deduplicates by it. With a [Finder], Ebb calls Find and,
 // unless the handler is idempotent, retries Do only after [ErrNotFound]. With neither, the step
-// parks until an operator runs `ebb saga resolve`. Find does not apply to Undo: an in-doubt Undo is
-// retried if the handler is idempotent or sets "undo: {idempotent: true}", and parks otherwise. A
-// call during which the process dies five times in a row parks too. With "undo: none", Ebb never
-// calls Undo, and a call in doubt does not hold up a compensation.
+// parks until an operator runs `ebb saga resolve`. A call during which the process dies five times
+// in a row parks too.
+//
+// The same holds for an in-doubt Undo, with [UndoFinder] in place of Finder. Set
+// "undo: {idempotent: true}" if only Undo is safe to repeat. With "undo: none", Ebb never calls
+// Undo, and a call in doubt does not hold up a compensation.
 //
 // A rejected retry does not prove that the in-doubt attempt failed, so Ebb calls Find or parks. Set
 // "idempotent: {same_response: true}" if a retry always returns the result of the first attempt.
 //
+// Ebb cannot see a handler's credentials. Before you move it to another account, wait until no call is
+// in doubt, because that account knows none of the keys.
+//
 // Each running Do or Undo holds a database lock on its key, even past its timeout, so no replica
-// starts a second attempt or calls Find for it. ErrNotFound counts only after the lock has been
-// free for 30 seconds. Set "find: {consistency_delay: 2m}" to the longest time that the external
-// system may take to apply a request and show it to Find. A process that cannot reach PostgreSQL
-// loses its locks, so honor the context: a Do that ignores it throughout such an outage may be
-// duplicated.
+// starts a second attempt or calls Find for it. ErrNotFound counts only 30 seconds after the
+// attempt's timeout has passed and its lock is free. Set "find: {consistency_delay: 2m}" to the
+// longest time that the external system may take to apply a request and show it to Find. undo.find
+// takes the same setting.
+//
+// A process that cannot reach PostgreSQL loses its locks, so honor the context: a Do that ignores it
+// throughout such an outage may be duplicated.
 //
 // # The contract of Find
 //
-//   - Return an output only if the Do with this key took full effect. An empty output is an error.
+//   - Return an output with a nil error only if this Do took full effect. An empty output is an
+//     error. Return ErrPending with the output if the work is unfinished.
 //   - Return ErrNotFound only if that Do had no effect and never will. Read from a source that
 //     shows every effect within find.consistency_delay: Ebb does not detect a lagging replica or
 //     search index. A wrong ErrNotFound duplicates the effect, or leaves it in place when the saga
 //     is compensated.
-//   - Accept any key. Ebb trusts an output or a rejection only if Find also returns ErrNotFound for
-//     a key that was never used. It trusts ErrNotFound only if Find also locates a successful call
-//     that has not been undone. If there is none, as on the first event, ErrNotFound is trusted
-//     unchecked.
+//   - Search by the idempotency key if you can, and accept any key. Ebb trusts a record once Find
+//     has also returned ErrNotFound for a key that was never used.
+//   - If you search by something else, such as an order number, ignore records that were undone, and
+//     put the record's ID in the output. Ebb trusts a record once Find has also returned the right ID
+//     for another order. The step therefore waits until some other call has succeeded.
+//   - Find old calls too. Ebb trusts ErrNotFound only if Find also locates a successful call that has
+//     not been undone. If there is none, as on the first event, ErrNotFound is trusted unchecked.
 //   - Honor the context. Each Find has the full timeout. An overdue one occupies a concurrency slot
 //     until it returns, and its result is discarded.
 //
@@ -129,8 +160,27 @@
 // undone manually.
 //
 // Paths under redact.body apply to both input and output. Their values are encrypted at rest and
-// masked in the console. The handler receives them unmasked. Error and panic messages could quote
-// them, so with redact.body Ebb stores and logs only the kind of error. Log details in the handler.
+// masked in the console. The handler receives them unmasked, except that Poll and Abort receive a
+// pending output without them. Error and panic messages could quote them, so with redact.body Ebb
+// stores and logs only the kind of error. Log details in the handler. Ebb and your program both need
+// EBB_ENCRYPTION_KEY.
+//
+// # Wiring
+//
+// A field is required unless it is a pointer, or its JSON tag has omitempty or omitzero. When the
+// handler starts, and whenever its file changes, Ebb checks that:
+//
+//   - Every key of "input" is a field of the input type, and every required field has a key.
+//   - Each value whose type is known without an event fits its field.
+//   - The file declares each optional method that the handler has, and no other.
+//   - Each path under redact.body can select a value of the input or output.
+//   - The output type has the fields that callback.id reads.
+//
+// If not, the destination's steps wait, the process is not ready, and `ebb status` names the key. It
+// also reports another file that reads a field which the output type lacks, but that stops no step.
+//
+// Only an event shows which fields it has. If the input is the whole event, or an object copied from
+// it, extra keys are ignored. A required field that is missing or null parks the step without a call.
 //
 // # Changing a handler
 //
@@ -138,9 +188,15 @@
 // once to the refunds of existing charges. A change to "input" in the destination file does not:
 // Undo receives the input that Do received.
 //
-// Undo may thus receive values that an earlier release stored, or a later one after a rollback. Add
-// fields freely, but do not rename them: an output that has an unknown field and also lacks a known
-// one parks the Undo. A field with the omitempty option may be absent, so Ebb may miss its renaming.
+// Undo may thus receive values that an earlier release stored, or a later one after a rollback. Do not
+// rename fields: a stored value that has an unknown key and also lacks a required field parks the
+// Undo. Ebb may miss the renaming of an optional field.
+//
+// Add a field as an optional one, because older steps lack it. Deploy the code before the file that
+// supplies the field. In the other order, steps wait until the code has arrived.
+//
+// Older steps keep using the optional methods of their version of the file. To retire one, set its key
+// to false, as in "poll: false". Remove the method once no such step can be pending or be undone.
 //
 // To rename a destination, set renamed_from in its file. A handler under either name serves both. A
 // file that merges several destinations needs a handler under the new name.

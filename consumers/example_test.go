@@ -45,8 +45,8 @@ func (p *Payments) Undo(_ context.Context, call consumers.Call[Order], charge Ch
 	return nil
 }
 
-func (p *Payments) Find(_ context.Context, key string) (Charge, error) {
-	if charge, ok := p.charges.Load(key); ok {
+func (p *Payments) Find(_ context.Context, call consumers.Call[Order]) (Charge, error) {
+	if charge, ok := p.charges.Load(call.IdempotencyKey); ok {
 		return charge.(Charge), nil
 	}
 	return Charge{}, consumers.ErrNotFound
@@ -86,8 +86,54 @@ func ExampleHandler() {
 }
 
 func ExampleFinder() {
-	var finder consumers.Finder[Charge] = &Payments{}
-	_, err := finder.Find(context.Background(), "never-sent")
+	var finder consumers.Finder[Order, Charge] = &Payments{}
+	_, err := finder.Find(context.Background(), consumers.Call[Order]{IdempotencyKey: "never-sent"})
 	fmt.Println(errors.Is(err, consumers.ErrNotFound))
 	// Output: true
+}
+
+// Transfers stands in for a bank that settles a transfer some time after it has accepted it.
+type Transfers struct{ states sync.Map }
+
+func (t *Transfers) Do(_ context.Context, call consumers.Call[Order]) (Charge, error) {
+	t.states.LoadOrStore(call.IdempotencyKey, "accepted")
+	return Charge{ID: call.IdempotencyKey}, consumers.ErrPending
+}
+
+func (t *Transfers) Poll(_ context.Context, _ consumers.Call[Order], pending Charge) (Charge, error) {
+	state, _ := t.states.Load(pending.ID)
+	switch state {
+	case "settled":
+		return pending, nil
+	case "recalled":
+		return Charge{}, consumers.Reject(errors.New("recalled"))
+	}
+	return pending, consumers.ErrPending
+}
+
+func (t *Transfers) Abort(_ context.Context, _ consumers.Call[Order], pending Charge) error {
+	t.states.CompareAndSwap(pending.ID, "accepted", "recalled")
+	return nil
+}
+
+func (t *Transfers) Undo(_ context.Context, _ consumers.Call[Order], settled Charge) error {
+	t.states.Store(settled.ID, "returned")
+	return nil
+}
+
+// Ebb makes these calls if an order is canceled while its transfer is pending, given "poll: true" and
+// "abort: true" in the destination file.
+func ExamplePoller() {
+	transfers := &Transfers{}
+	ctx := context.Background()
+	call := consumers.Call[Order]{IdempotencyKey: "do-7"}
+
+	pending, err := transfers.Do(ctx, call)
+	fmt.Println("Do:", err)
+	_ = transfers.Abort(ctx, call, pending)
+	_, err = transfers.Poll(ctx, call, pending)
+	fmt.Println("Poll:", err)
+	// Output:
+	// Do: pending
+	// Poll: recalled
 }

@@ -1,6 +1,7 @@
 package consumers
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,7 +33,7 @@ func TestImports_ExcludeConsoleAndEmbeddedServers(t *testing.T) {
 
 type record struct {
 	ID  int64 `json:"id"`
-	PIN any   `json:"pin"`
+	PIN any   `json:"pin,omitempty"`
 }
 
 // fake is a handler whose Do calls a function and whose Undo records its arguments.
@@ -48,7 +49,7 @@ func (f *fake) Undo(_ context.Context, call Call[record], output record) error {
 	return nil
 }
 
-func (*fake) Find(context.Context, string) (record, error) { return record{}, ErrNotFound }
+func (*fake) Find(context.Context, Call[record]) (record, error) { return record{}, ErrNotFound }
 
 const file = "{ destination: vault, on: E, handler: go, find: true, redact: { body: [$.pin] } }"
 
@@ -59,18 +60,26 @@ type fixture struct {
 	file           string
 	step           sagastore.Claimed
 	idle           bool
+	known          *sagastore.OpenStep // the step itself by default
+	stored         sagastore.Exchange
 	knownErr       error
 	lockErr        error
 }
 
-func (f *fixture) VersionOf(context.Context, string, int) (*sagastore.Version, error) {
-	return &sagastore.Version{Destination: sagastore.Destination{Source: []byte(f.file)}}, nil
+func (f *fixture) VersionOf(_ context.Context, _ string, n int) (*sagastore.Version, error) {
+	return &sagastore.Version{Version: n, Destination: sagastore.Destination{Source: []byte(f.file)}}, nil
 }
 
-func (*fixture) Versions(context.Context) ([]*sagastore.Version, error) { return nil, nil }
+func (f *fixture) Versions(context.Context) ([]*sagastore.Version, error) {
+	return []*sagastore.Version{{Destination: sagastore.Destination{Name: "vault", Source: []byte(f.file)}}}, nil
+}
 
 func (f *fixture) FindSucceededCall(context.Context, string, saga.Direction, time.Duration) (sagastore.OpenStep, bool, error) {
-	return sagastore.OpenStep{}, false, f.knownErr
+	return *cmp.Or(f.known, &sagastore.OpenStep{Claimed: f.step, Sent: true}), false, f.knownErr
+}
+
+func (f *fixture) StoredResponse(context.Context, sagastore.Claimed) (sagastore.Exchange, error) {
+	return f.stored, nil
 }
 
 func (f *fixture) Acquire(string) (func(), error) { return func() {}, f.lockErr }
@@ -109,6 +118,8 @@ func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
 		"nil rejection":     {func() error { return Reject(nil) }, saga.OutcomeRejected},
 		"retry":             {func() error { return RetryAfter(time.Second, cause) }, saga.OutcomeRetry},
 		"unavailable":       {func() error { return Unavailable(cause) }, saga.OutcomeNotSent},
+		"misconfigured":     {func() error { return Misconfigured(cause) }, saga.OutcomeMisconfigured},
+		"pending":           {func() error { return fmt.Errorf("4711: %w", ErrPending) }, saga.OutcomePending},
 		"unclassified":      {func() error { return cause }, saga.OutcomeUnknown},
 		"rejected timeout":  {func() error { return Reject(context.DeadlineExceeded) }, saga.OutcomeUnknown},
 		"joined alike":      {func() error { return errors.Join(Unavailable(cause), Unavailable(nil)) }, saga.OutcomeNotSent},
@@ -200,12 +211,14 @@ func (findFunc[Out]) Do(context.Context, Call[record]) (Out, error) { panic("pin
 
 func (findFunc[Out]) Undo(context.Context, Call[record], Out) error { return nil }
 
-func (f findFunc[Out]) Find(_ context.Context, key string) (Out, error) { return f(key) }
+func (f findFunc[Out]) Find(_ context.Context, call Call[record]) (Out, error) {
+	return f(call.IdempotencyKey)
+}
 
 func TestDo_WithholdsPanicOnlyIfSensitive(t *testing.T) {
 	t.Parallel()
 	caller := gocall.Caller{Handler: adapt(findFunc[record](nil)), Locks: &fixture{}}
-	call := gocall.Call{Input: []byte("{}"), Timeout: time.Hour}
+	call := gocall.Call{Input: []byte(`{"id":1}`), Timeout: time.Hour}
 	require.Equal(t, "panic: pin 4711", caller.Do(t.Context(), call).Reason)
 	call.Sensitive = true
 	got := caller.Do(t.Context(), call)
@@ -220,8 +233,9 @@ func TestDecodeOutput_AcceptsAddedFieldsButNotRenamedOnes(t *testing.T) {
 		SKU string `json:"sku,omitempty"`
 	}
 	type charge struct {
-		ID    string `json:"id"`
-		Lines []line `json:"lines,omitempty"`
+		ID    string  `json:"id"`
+		Lines []line  `json:"lines,omitempty"`
+		Note  *string `json:"note"`
 	}
 	for stored, accepted := range map[string]bool{
 		`{"id":"ch_1","fee":30}`:                         true,
@@ -255,7 +269,7 @@ func TestUndo_RejectsNilPointer(t *testing.T) {
 func TestFind_RejectsEmptyOutput(t *testing.T) {
 	t.Parallel()
 	find := func(output any) error {
-		_, err := adapt(findFunc[any](func(string) (any, error) { return output, nil })).Find(t.Context(), gocall.Call{})
+		_, err := adapt(findFunc[any](func(string) (any, error) { return output, nil })).Find(t.Context(), gocall.Call{Input: []byte("{}")})
 		return err
 	}
 	for _, output := range []any{nil, record{}, &record{}, (*record)(nil), "", 0, []record{}} {
@@ -311,7 +325,8 @@ func TestFind_WaitsForOverdueCall(t *testing.T) {
 			returned = true
 			return 1, nil
 		}))}
-		require.Equal(t, saga.OutcomeUnknown, caller.Find(t.Context(), gocall.Call{Timeout: time.Second}).Outcome)
+		call := gocall.Call{Input: []byte("{}"), Timeout: time.Second}
+		require.Equal(t, saga.OutcomeUnknown, caller.Find(t.Context(), saga.Do, call).Outcome)
 		require.True(t, returned)
 	})
 }
@@ -319,6 +334,12 @@ func TestFind_WaitsForOverdueCall(t *testing.T) {
 type wrongFinder struct{ *fake }
 
 func (wrongFinder) Find(string) {}
+
+type pointerPoller struct{ *fake }
+
+func (*pointerPoller) Poll(context.Context, Call[record], record) (record, error) {
+	return record{}, ErrPending
+}
 
 func TestRun_RejectsInvalidRegistrations(t *testing.T) {
 	t.Parallel()
@@ -328,7 +349,8 @@ func TestRun_RejectsInvalidRegistrations(t *testing.T) {
 	Add(c, "a", &fake{})
 	Add(c, "b", wrongFinder{})
 	Add(c, "c", struct{ Handler[record, fake] }{})
-	for _, want := range []string{"already registered", "method Find must be", "no exported fields"} {
+	Add(c, "d", pointerPoller{})
+	for _, want := range []string{"already registered", "Poll has a pointer receiver", "method Find must be", "no exported fields"} {
 		require.ErrorContains(t, c.Run(t.Context()), want)
 	}
 }
@@ -342,12 +364,52 @@ func TestUndo_None(t *testing.T) {
 	require.Equal(t, saga.UndoNone, got.UndoMode)
 }
 
-func TestHandlerFile_RejectsHTTPKeys(t *testing.T) {
+func TestDo_ParksEventWithoutRequiredField(t *testing.T) {
 	t.Parallel()
-	for _, key := range []string{
-		"base_url: x", "undo: {}", "result: []", "poll: {}", "callback: {}", "pending_timeout: 1h", "lookup: {}", "redact: { headers: [A] }",
+	f := setup(t, &fake{})
+	f.step.EventBody = []byte(`{"ident":7}`)
+	f.step.Content = f.Prepare(t.Context(), f.step, nil).Content
+	got := f.Attempt(t.Context(), f.step).Result
+	require.Equal(t, saga.OutcomeParked, got.Outcome)
+	require.Contains(t, got.Reason, "input.id is missing")
+}
+
+func TestDo_RefusesMiswiredVersionThatIsNotLive(t *testing.T) {
+	t.Parallel()
+	f := setup(t, &fake{})
+	f.file = "{ destination: vault, on: E, handler: go, find: true, input: { id: 1, pim: 2 } }"
+	f.step.SpecVersion = 2
+	f.step.LatestVersion = 2
+	require.True(t, f.Attempt(t.Context(), f.step).Released)
+	f.step.LatestVersion = 3
+	require.Contains(t, f.Attempt(t.Context(), f.step).Result.Reason, `did you mean "pin"?`)
+}
+
+// inputFinder is a handler whose Find ignores the key, and derives its record from the input.
+type inputFinder struct {
+	*fake
+	recordOf func(input int64) int64
+}
+
+func (f inputFinder) Find(_ context.Context, call Call[record]) (record, error) {
+	return record{ID: f.recordOf(call.Input.ID)}, nil
+}
+
+func TestFind_MaySearchByInput(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		recordOf func(int64) int64
+		want     saga.Outcome
+	}{
+		"the order's record":   {func(input int64) int64 { return input + 100 }, saga.OutcomeSucceeded},
+		"always the known one": {func(int64) int64 { return 101 }, saga.OutcomeUnknown},
+		"always another":       {func(int64) int64 { return 102 }, saga.OutcomeUnknown},
 	} {
-		_, err := config.Parse("a.yaml", []byte("destination: a\non: E\nhandler: go\n"+key))
-		require.ErrorContains(t, err, "does not apply to a Go handler", key)
+		f := setup(t, inputFinder{recordOf: c.recordOf})
+		f.known = &sagastore.OpenStep{Claimed: f.step, Sent: true, Response: []byte(`{"id":101}`)}
+		f.known.EventBody = []byte(`{"id":1}`)
+		f.known.Content = f.Prepare(t.Context(), f.known.Claimed, nil).Content
+		f.step.LookingUp = true
+		require.Equal(t, c.want, f.Attempt(t.Context(), f.step).Result.Outcome, name)
 	}
 }

@@ -107,11 +107,18 @@ func (p payments) Undo(_ context.Context, call consumers.Call[order], c charge) 
 	if c != captured || call.Input.CustomerID == "nonrefundable" {
 		return consumers.Reject(errors.New("cannot refund"))
 	}
+	want := consumers.Event{
+		ID: call.Event.ID, Type: "OrderCreated", AggregateType: "order", AggregateID: fmt.Sprint(call.Input.OrderID),
+		CreatedAt: call.Event.CreatedAt,
+	}
+	if call.Event != want || call.Event.CreatedAt.IsZero() || call.UndoReason.Cause != consumers.CauseCanceled {
+		return consumers.Reject(fmt.Errorf("unexpected call: %+v", call))
+	}
 	return p.record(call, "refund")
 }
 
-func (p payments) Find(ctx context.Context, key string) (charge, error) {
-	tag, err := p.db.Exec(ctx, "SELECT FROM payments WHERE key = $1", key)
+func (p payments) Find(ctx context.Context, call consumers.Call[order]) (charge, error) {
+	tag, err := p.db.Exec(ctx, "SELECT FROM payments WHERE key = $1", call.IdempotencyKey)
 	if err == nil && tag.RowsAffected() == 0 {
 		return charge{}, consumers.ErrNotFound
 	}
@@ -184,6 +191,29 @@ func TestHandler_EndToEnd(t *testing.T) {
 	shown := p.ebb("saga", "show", ids["ada"], "--json")
 	require.Contains(t, shown, "payments")
 	require.NotContains(t, shown, captured.Token)
+}
+
+func TestHandler_WaitsWhileItsFileIsMiswired(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t)
+	p.serve(filepath.Join(p.bin, "ledger"))
+	p.serve(os.Args[0])
+	setAmountKey := func(key string) {
+		input := fmt.Sprintf(`input: { orderId: 1, customerId: ada, %s: "{{ event.totalAmount }}" }`, key)
+		require.NoError(t, os.WriteFile(filepath.Join(p.cmd.Dir, "consumers", "payments.yaml"), []byte(paymentsFile+input), 0o600))
+	}
+
+	setAmountKey("totalAmont")
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		require.Regexp(c, `(?s)input\.totalAmont.*"TotalAmount"`, p.ebb("status"))
+		require.Regexp(c, `(?s)\nledger +\d+ +order +Up .*\npayments +\d+ +order +Down `, p.ebb("destination", "list"))
+	}, limit/3, time.Second)
+	p.post("", `{"customerId":"ada","totalAmount":99.90,"currency":"USD","shippingType":"domestic"}`)
+	p.await("SUCCEEDED", "SELECT state FROM ebb.steps WHERE destination = 'ledger'")
+
+	setAmountKey("totalAmount")
+	p.awaitIn(p.orders, "CONFIRMED", "SELECT status FROM orders.orders")
+	require.Equal(t, "charge 99.90", p.query("SELECT string_agg(entry, ', ') FROM payments"))
 }
 
 func TestHandler_ParksEventThatKillsItsProcess(t *testing.T) {

@@ -43,7 +43,7 @@ func TestDiversion_FailsRecoveryOfAllSourcesWithoutAGap(t *testing.T) {
 	cfg, _ := divertedSource(t, "{table: public.log}")
 	previewed, err := previewSources(t.Context(), cfg)
 	require.NoError(t, err)
-	repaired, err := repairSources(t.Context(), cfg, Decisions{})
+	repaired, err := repairSources(t.Context(), cfg, Decisions{}, false)
 	require.NoError(t, err)
 	for _, results := range [][]*StreamResult{previewed, repaired} {
 		require.Len(t, results, 1)

@@ -141,7 +141,11 @@ func (p *Plan) Apply(ctx context.Context, d Decisions) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	out.Sources, err = repairSources(ctx, r.cfg, d)
+	audited, err := areSourcesAudited(ctx, r.cfg, report)
+	if err != nil {
+		return Result{}, err
+	}
+	out.Sources, err = repairSources(ctx, r.cfg, d, audited)
 	if err != nil {
 		return Result{}, err
 	}

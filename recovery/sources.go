@@ -144,17 +144,13 @@ func previewSources(ctx context.Context, cfg Config) ([]*StreamResult, error) {
 // repairSources repairs the sources that require it. A failure does not affect the others.
 //
 // Some losses leave no trace but in the rows, such as those of a slot that Debezium has recreated. The monitor's
-// audit finds them while it runs. If it is stopped, as for a restore, an operator's recovery compares the rows.
-func repairSources(ctx context.Context, cfg Config, d Decisions) ([]*StreamResult, error) {
+// audit finds them. Unless the sources are audited, an operator's recovery therefore compares the rows.
+func repairSources(ctx context.Context, cfg Config, d Decisions, audited bool) ([]*StreamResult, error) {
 	// A source's loss is accepted only with --source, because the operator may not have seen it yet.
 	d.AcceptLoss = false
 	holder := Operator
 	if d.Automatic {
 		holder = Monitor
-	}
-	audited, err := isMonitorRunning(ctx, cfg)
-	if err != nil {
-		return nil, err
 	}
 	return eachSource(ctx, cfg, func(cfg Config, source string) (*StreamResult, error) {
 		if d.Automatic && !cfg.inEbbDatabase(source) { // it may be waiting for an operator, and its own failover is detected separately
@@ -177,7 +173,11 @@ func repairSources(ctx context.Context, cfg Config, d Decisions) ([]*StreamResul
 	})
 }
 
-func isMonitorRunning(ctx context.Context, cfg Config) (bool, error) {
+// areSourcesAudited reports whether the monitor's audit has been running.
+func areSourcesAudited(ctx context.Context, cfg Config, report *Report) (bool, error) {
+	if report.Reason != "" { // the database was rejected, so any monitor has only just resumed
+		return false, nil
+	}
 	instances, err := heartbeat.Instances(ctx, cfg.Pool)
 	if err != nil {
 		return false, err

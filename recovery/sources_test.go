@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/recovery/republish"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
@@ -308,6 +309,44 @@ func TestSource_ListsEventsLostInRestore(t *testing.T) {
 			require.Empty(t, s.repair().Reasons)
 		})
 	}
+}
+
+// The monitor resumes as soon as Ebb's database is recovered, before the sources have their turn.
+func TestSource_IsComparedAfterRestoreAlthoughMonitorRuns(t *testing.T) {
+	t.Parallel()
+	s := setupLiveShop(t, shopOptions{columns: serialID + transactionTime, remote: true})
+	restoreEbb := s.backUp()
+	backup := s.server.Snapshot()
+	s.write("2", "forgotten")
+	s.requireCalls("live forgotten")
+	s.publishOwn()
+	restoreEbb()
+	s.server.Restore(backup)
+	// The WAL catches up, so only the rows show that the source was restored too.
+	s.exec("SELECT pg_logical_emit_message(true, 'test', '')", "SELECT pg_switch_wal()")
+	s.startMonitorHeartbeat()
+
+	out := s.recoverAll(Decisions{})
+	require.ErrorContains(t, out.Err(), "--accept-loss")
+	require.Len(t, out.Sources, 1)
+	require.Equal(t, []string{"the table has lost events"}, out.Sources[0].Reasons)
+	require.Len(t, out.Sources[0].Lost, 1)
+}
+
+// startMonitorHeartbeat makes a monitor appear to be running until the test ends.
+func (s *shop) startMonitorHeartbeat() {
+	s.t.Helper()
+	ready := make(chan bool, 1)
+	reporter := heartbeat.Reporter{
+		Env:      s.env,
+		Service:  heartbeat.Monitor,
+		Failures: func() []string { return nil },
+		Ready:    func() { ready <- true },
+	}
+	stopped := make(chan error, 1)
+	go func() { stopped <- reporter.Run(s.t.Context()) }()
+	s.t.Cleanup(func() { <-stopped })
+	testkit.Receive(s.t, ready, "the first heartbeat")
 }
 
 // A sequence skips values in a failover. They are not pruned rows.

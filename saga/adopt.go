@@ -8,11 +8,14 @@ import (
 // destination, and reports whether it did so. It rejects a version that would create a dependency
 // cycle, which is possible because steps may be pinned to versions from different times. Afterward
 // the step behaves as if it had been planned with the new version, and Claim rechecks whether it
-// may be sent.
-func (a *Aggregate) Adopt(id ID, dest string, version int, rules *Rules) bool {
+// may be sent. Only its time stays, so a step that was planned without a delay gets none.
+func (a *Aggregate) Adopt(env Env, id ID, dest string, version int, rules *Rules) bool {
 	s, t := a.findStep(id, dest, Do)
 	if t == nil || s.reaches(rules.After, dest, len(s.Steps)) || s.replacesDependency(t.Rules.After, rules.After) {
 		return false
+	}
+	if t.NotBefore == 0 && t.Rules.Delay.IsZero() && !rules.Delay.IsZero() {
+		t.endDelay(env)
 	}
 	t.SpecVersion = version
 	t.Rules = rules

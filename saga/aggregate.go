@@ -116,6 +116,8 @@ type Step struct {
 	SentUntil Instant
 	// Due is when the step may next be claimed.
 	Due Instant
+	// NotBefore is when the delay of a do step ends, or zero. A new version of the destination does not change it.
+	NotBefore Instant
 	// FirstAttempt is the time from which Rules.MaxElapsed is counted. It is reset when the step becomes
 	// pending.
 	FirstAttempt Instant
@@ -183,6 +185,8 @@ type Rules struct {
 	// After lists the destinations whose steps must run first. One that is not in the plan refers to
 	// earlier events; see [Aggregate.EarlierSuccess].
 	After []string
+	// Delay postpones the do steps.
+	Delay Delay `json:",omitzero"`
 	// LaterNames lists the names to which the destination has been renamed since this version.
 	LaterNames  []string `json:"-"`
 	Idempotency Idempotency
@@ -198,6 +202,8 @@ type Rules struct {
 	// rendered without a response, and the destination will not apply the original request after
 	// processing the undo.
 	UndoByKey bool `json:",omitempty"`
+	// Handler indicates that Go code makes the calls, so they can change without a new version of the destination.
+	Handler bool `json:",omitempty"`
 	// UndoNone indicates that no route of the destination has an undo.
 	UndoNone bool `json:",omitempty"`
 	// UndoKeyPolicy, if not nil, replaces Idempotency and Window for undo steps.

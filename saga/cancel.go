@@ -29,7 +29,7 @@ func (s *Saga) precedesCancel(limit int64) bool {
 //
 // The cancel gets one decision for each lifecycle. If a pivot has succeeded, or the lifecycle has a pivot
 // event, the decision is Policy.KeepAfterPivot or an operator's. If a pivot may still succeed, the cancel
-// waits. Otherwise it compensates. Until then it stops no step.
+// waits, but never for a delay. Otherwise it compensates. Until then it stops no step.
 func (a *Aggregate) Cancel(env Env, limit int64, reason string) {
 	if limit > a.CancelLimit && !env.Restoring {
 		a.parkCreatesAwaitingCancel()
@@ -100,7 +100,7 @@ func (a *Aggregate) decideCancel(env Env) bool {
 		case past:
 			a.keepOrAsk(env, first)
 			changed = true
-		case !a.awaitsPivot(covered):
+		case !a.awaitsPivot(env, covered):
 			if first.hasPendingOperatorCancel() { // later events were free to run while the pivot stood
 				covered = append(covered, a.dependentsOf(covered)...)
 			}
@@ -126,19 +126,20 @@ func (s *Saga) isPivotEvent() bool {
 
 // awaitsPivot reports whether the cancel of a lifecycle has to wait. A pivot that is in doubt counts in any
 // lifecycle, because after a restore the create that precedes it may yet prove to be an extra one.
-func (a *Aggregate) awaitsPivot(covered []*Saga) bool {
+func (a *Aggregate) awaitsPivot(env Env, covered []*Saga) bool {
 	all := coveredBy(a.Sagas, a.CancelLimit)
-	return a.meetsPivot(covered) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
+	return a.meetsPivot(env, covered) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
 }
 
 // meetsPivot reports whether a pivot has a say in the cancel of the covered sagas. That of a later event
 // has one only if it was sent before the cancel arrived.
-func (a *Aggregate) meetsPivot(covered []*Saga) bool {
+func (a *Aggregate) meetsPivot(env Env, covered []*Saga) bool {
 	if len(covered) == 0 {
 		return false
 	}
 	last := forward(a.cancelScopeOf(covered[len(covered)-1]))
-	return slices.ContainsFunc(covered, (*Saga).hasOpenPivot) || slices.ContainsFunc(last, (*Saga).hasSentPivot) || a.hasTimedOutPivot()
+	hasOpenPivot := slices.ContainsFunc(covered, (*Saga).mayBePastPivot) || a.hasDuePivot(covered, env.Now)
+	return hasOpenPivot || slices.ContainsFunc(last, (*Saga).hasSentPivot) || a.hasTimedOutPivot()
 }
 
 // hasTimedOutPivot reports whether a pivot that precedes the cancel has timed out, and has yet to be
@@ -174,15 +175,25 @@ func (s *Saga) hasSentPivot() bool {
 
 func (s *Saga) mayBePastPivot() bool { return s.pastPivot() || s.hasPivotInDoubt() }
 
-// hasOpenPivot reports whether a cancel has to wait for a pivot of the saga.
-func (s *Saga) hasOpenPivot() bool { return s.mayBePastPivot() || s.hasDuePivot() }
-
-// hasDuePivot reports whether the saga has an unfinished pivot that a cancel does not stop. An event after the create
-// reports something that has happened, such as a shipment, so even its unsent pivot counts. Otherwise
-// the speed of a consumer would decide.
-func (s *Saga) hasDuePivot() bool {
-	isDue := func(t *Step) bool { return t.isPivot() && !t.State.Terminal() && !t.Superseded }
-	return s.Kind != Create && slices.ContainsFunc(s.Steps, isDue)
+// hasDuePivot reports whether one of the sagas has an unfinished pivot that a cancel does not stop. An event after the
+// create reports something that has happened, such as a shipment, so even its unsent pivot counts. Otherwise
+// the speed of a consumer would decide. A pivot does not count while a delay keeps it from being sent.
+func (a *Aggregate) hasDuePivot(sagas []*Saga, now Instant) bool {
+	var pivots []*Step
+	for _, s := range sagas {
+		for _, t := range s.Steps {
+			if s.Kind != Create && t.isPivot() && !t.State.Terminal() && !t.Superseded {
+				pivots = append(pivots, t)
+			}
+		}
+	}
+	if len(pivots) == 0 {
+		return false
+	}
+	pivots = slices.DeleteFunc(pivots, a.stepsDelayedAt(now).contains)
+	// After an outage, a cancel that was written in time is read only once that time has passed.
+	pivots = slices.DeleteFunc(pivots, a.stepsStillAsleep(now).contains)
+	return len(pivots) > 0
 }
 
 func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }

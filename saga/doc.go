@@ -86,6 +86,9 @@
 // An operator may also resolve a READY or RESOLVING step, skip an EXPECTED step, or compensate a
 // saga.
 //
+// A step with a delay is READY and due at its time; see [Step.Asleep]. Neither it nor a step that waits for it
+// holds up a cancel, or is put in doubt by a lost period that ends before that time.
+//
 // A saga stays COMPLETED while a step started by Join, Resend or Redo runs, and a rejection parks
 // that step. When the last such step succeeds, the saga publishes another SagaCompleted. Only a
 // saga reopened by Redo has an undo step without being compensated.

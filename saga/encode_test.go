@@ -143,7 +143,7 @@ const (
 )
 
 // stepSize is the length of a step's encoding.
-const stepSize = 5
+const stepSize = 6
 
 // codes lists the reason codes that affect transitions.
 var codes = []saga.ReasonCode{
@@ -184,7 +184,8 @@ func (w *world) encodeStore(out []byte) []byte {
 		out = append(out,
 			byte(s.State)|bit(s.CancelLimit != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
 				5)|bit(s.PendingCancelLimit != 0, 6)|bit(s.OutlivesCreate, 7),
-			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4))
+			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4)|
+				bit(s.LostUntil == overdue, 5))
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
 				out = w.encodeStep(out, stepOf(s, d, dir))
@@ -213,7 +214,7 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if w.b.losses > 0 {
 		flags |= byte((t.Since+generation-1)/generation) << 5
 	}
-	return append(out, bits, flags, w.rank(t.Seq)|byte(t.Response.Kind)<<5, w.encodeCode(t), w.encodeDoubt(t))
+	return append(out, bits, flags, w.rank(t.Seq)|byte(t.Response.Kind)<<5, w.encodeCode(t), w.encodeDoubt(t), w.encodeTimes(t))
 }
 
 // generation is the distance between canonical values of Step.Since. Rounding up to a multiple of
@@ -262,6 +263,9 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 		if in[1]>>1&1 != 0 {
 			s.LostFrom = early
 			s.LostUntil = early
+		}
+		if in[1]>>5&1 != 0 {
+			s.LostUntil = overdue
 		}
 		if in[1]>>2&1 != 0 {
 			s.Kind = saga.ExtraCreate
@@ -330,6 +334,7 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	case saga.Calling:
 		t.Lease = early
 	}
+	decodeTimes(in[5], &t)
 	return t
 }
 

@@ -38,7 +38,8 @@ type Work struct {
 	// is its own blocker.
 	Blocker Blocker
 
-	since int64 // tells the successes of a redone step apart
+	since  int64 // tells the successes of a redone step apart
+	asleep bool  // makes a call count as new work when it is sent early
 }
 
 // Blocker is a step that holds up compensation. The zero value means that there is none.
@@ -164,7 +165,7 @@ func (p undoUnit) blocker() Blocker {
 
 // workOf describes an unfinished step.
 func (s *Saga) workOf(t *Step) Work {
-	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward()}
+	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward(), asleep: t.Asleep()}
 	if t.Dir == Do {
 		w.InDoubt = t.InDoubt() || w.Compensating // otherwise it would have been abandoned
 		return w

@@ -23,6 +23,12 @@ type Planned struct {
 	Dest        string
 	SpecVersion int
 	Rules       *Rules
+	// NotBefore is when Rules.Delay ends for this event, or zero if that is unknown.
+	NotBefore Instant
+}
+
+func (p Planned) newStep(state StepState) *Step {
+	return &Step{Dest: p.Dest, Dir: Do, State: state, NotBefore: p.NotBefore, SpecVersion: p.SpecVersion, Rules: p.Rules}
 }
 
 // Ingest records that the consumer group of dest has read the event. The first group to read it
@@ -70,7 +76,9 @@ func (t *Step) supersede() {
 func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Instant) *Saga {
 	s := &Saga{ID: ev.ID, EventType: ev.Type, Kind: ev.Kind, Version: ev.Version, State: Running}
 	for _, p := range plan {
-		s.Steps = append(s.Steps, &Step{Dest: p.Dest, Dir: Do, State: Expected, ExpectBy: expectBy, SpecVersion: p.SpecVersion, Rules: p.Rules})
+		t := p.newStep(Expected)
+		t.ExpectBy = expectBy
+		s.Steps = append(s.Steps, t)
 	}
 	a.insert(s)
 	if ev.Kind == Repeat {
@@ -78,7 +86,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 		return s
 	}
 	if !ev.Lost.IsZero() {
-		s.markInDoubt(env, ev.Lost)
+		s.markInDoubt(env, ev.Lost, a.stepsUnsentDuring(env, ev.Lost))
 		a.clearDoubtAfterRejections()
 	}
 	if ev.Uncompared != "" {
@@ -156,7 +164,8 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
-	t := &Step{Dest: p.Dest, Dir: Do, State: Waiting, ParkRejection: true, SpecVersion: p.SpecVersion, Rules: p.Rules}
+	t := p.newStep(Waiting)
+	t.ParkRejection = true
 	if a.claimedAfter(s, t) != nil {
 		return ErrSuperseded
 	}

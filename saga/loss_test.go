@@ -21,7 +21,13 @@ const (
 	topicsLost // not even the source's events; they are republished after the recovery
 )
 
-var lostPeriod = saga.LostPeriod{From: early, Until: early}
+// lostPeriod returns the period that a restore loses. Its end matters only to delays.
+func (w *world) lostPeriod() saga.LostPeriod {
+	if w.b.hasDelay() {
+		return saga.LostPeriod{From: early, Until: w.now}
+	}
+	return saga.LostPeriod{From: early, Until: early}
+}
 
 func (w *world) lossActions(out []action) []action {
 	switch {
@@ -155,10 +161,10 @@ func (w *world) restoreWithoutTopics() {
 	}
 	// Without published results, a recovery visits only the aggregates that are open.
 	if slices.ContainsFunc(w.agg.Sagas, func(s *saga.Saga) bool { return s.State.Open() }) {
-		w.agg.Restore(w.env(), saga.PublishedHistory{Lost: lostPeriod})
+		w.agg.Restore(w.env(), saga.PublishedHistory{Lost: w.lostPeriod()})
 	}
 	if w.canceled {
-		w.agg.CancelInDoubt(w.env(), w.b.cancel, "canceled", lostPeriod)
+		w.agg.CancelInDoubt(w.env(), w.b.cancel, "canceled", w.lostPeriod())
 	}
 	w.agg.ClearEmissions() // the history has diverged
 	w.intern()
@@ -169,7 +175,7 @@ func (w *world) lostPeriodOf(e int) saga.LostPeriod {
 	if w.lostEvents>>e&1 == 0 {
 		return saga.LostPeriod{}
 	}
-	return lostPeriod
+	return w.lostPeriod()
 }
 
 // stopWorkers stops all workers with a call for event e at destination d. Undelivered requests may
@@ -185,7 +191,7 @@ func (w *world) stopWorkers(e, d int) {
 
 // known returns the history that the topics hold for the lost period.
 func (w *world) known(level uint8) saga.PublishedHistory {
-	out := saga.PublishedHistory{Lost: lostPeriod}
+	out := saga.PublishedHistory{Lost: w.lostPeriod()}
 	if w.canceled {
 		out.Cancels = append(out.Cancels, saga.PublishedCancel{Limit: w.b.cancel, Reason: "canceled"})
 	}

@@ -162,14 +162,11 @@ func (t *Step) isLostPivot() bool { return t.isPivot() && t.Doubt == HistoryInDo
 // The pivot of a later event is different. The cancel waits for it anyway, and the calls that lead to it are wanted.
 func (a *Aggregate) lostPivotDelayingCancel(s *Saga) (Wait, bool) {
 	undecided := a.UndecidedSagas()
-	if slices.ContainsFunc(undecided, (*Saga).hasDuePivot) {
-		return Wait{}, false
-	}
 	isUndecided := func(e *Saga) bool { return slices.Contains(undecided, e) }
 	for _, e := range undecided {
 		for _, t := range e.Steps {
 			if t.isLostPivot() {
-				return Wait{ForStep, e, t}, slices.ContainsFunc(a.cancelScopeOf(s), isUndecided)
+				return Wait{ForStep, e, t}, !a.hasDuePivot(undecided, e.LostUntil) && slices.ContainsFunc(a.cancelScopeOf(s), isUndecided)
 			}
 		}
 	}
@@ -210,6 +207,9 @@ func (t *Step) lookUpOrPark(env Env) {
 	if !t.Rules.HasLookup(Do) {
 		t.park(ReasonHistoryLost, reasonUnwanted)
 		return
+	}
+	if t.Due == t.NotBefore { // only its request had to wait
+		t.Due = 0
 	}
 	t.State = Resolving
 	t.Due = max(t.Due, env.Now)

@@ -67,6 +67,7 @@ const (
 	actResend            // an operator resends a possibly lost success
 	actRedo              // an operator undoes a step and reruns it with a new key
 	actReverse           // the API reverses a final result, and an operator accepts its callback
+	actSendNow           // an operator ends a delay
 )
 
 var actionNames = [...]string{
@@ -81,7 +82,7 @@ var actionNames = [...]string{
 	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "the hold ends",
 	"operator pauses", "operator resumes", "credential changes",
 	"backup", "restore, published:", "reclassified", "reclassified as retry", "callback", "contradicting callback",
-	"resent", "redone", "reversed and accepted",
+	"resent", "redone", "reversed and accepted", "sent now",
 }
 
 // action is one external input. The indexes select a step's call slot, if applicable, and healthy
@@ -191,7 +192,7 @@ func (w *world) actions(out []action) []action {
 	if b.pausable {
 		out = append(out, action{kind: w.pauseAction()})
 	}
-	if (waitingFor || b.maxElapsedExpires || b.timeouts || b.keysExpire && !w.inFlight()) && !w.overdue {
+	if (waitingFor || b.maxElapsedExpires || b.timeouts || b.hasDelay() || b.keysExpire && !w.inFlight()) && !w.overdue {
 		out = append(out, action{kind: actOverdue})
 	}
 	if b.rotates && !w.rotated && !w.inFlight() {
@@ -279,6 +280,9 @@ func (w *world) stepActions(out []action, t *saga.Step, m action) []action {
 	out = w.resultActions(out, t, m)
 	if t.State == saga.Parked && int(w.retries) < w.b.retries {
 		add(actRetry, false)
+	}
+	if t.Asleep() && int(w.retries) < w.b.retries {
+		add(actSendNow, false)
 	}
 	out = w.resendActions(out, t, m)
 	out = w.reversalActions(out, t, m)

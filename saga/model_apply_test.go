@@ -50,6 +50,8 @@ func (w *world) apply(m action) {
 		w.resends++
 		w.resend(m)
 		return
+	case actSendNow:
+		w.retries++
 	case actRedo:
 		w.redos++
 	case actHappened, actNotHappened, actDeclined, actManual, actOperatorSkip:

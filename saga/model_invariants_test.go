@@ -269,6 +269,9 @@ func (w *world) checkInvariants() string {
 		}
 		w.checkCreateAfterCancel(s)
 		w.checkNotBlocked(s)
+		if w.b.hasDelay() {
+			w.checkDelays(s)
+		}
 		if !w.b.outcomes {
 			w.checkNoEffect(s, e)
 		}

@@ -57,8 +57,9 @@ func (w *world) transition(m action, finished call) bool {
 	case actKeep:
 		return w.applied(a.Keep(env, id))
 	case actClaim:
-		_, err := a.Claim(env, id, dest, dir, "w", w.now)
-		return w.applied(err, saga.ErrNotClaimable)
+		return w.claimOrSleep(m)
+	case actSendNow:
+		return w.applied(a.SendNow(env, id, dest))
 	case actExpire:
 		return w.applied(a.Expire(env, id, dest, dir))
 	case actReleaseSent, actReleaseUnsent:
@@ -79,7 +80,7 @@ func (w *world) applied(err error, may ...error) bool {
 
 func (w *world) ingest(e, d int) {
 	if w.b.late[d] {
-		p := saga.Planned{Dest: destNames[d], SpecVersion: 1, Rules: &w.rules[d]}
+		p := w.planned(d)
 		w.applied(w.agg.Join(w.env(), eventID(e), p), saga.ErrAlreadyPlanned, saga.ErrAlreadyCompensated, saga.ErrSuperseded)
 		return
 	}

@@ -48,6 +48,18 @@ func mutations() []mutation {
 	faulty := orders(faults(2), repartitioned)
 	oneStep := plans([]saga.Rules{after()}, []int{0})
 	return []mutation{
+		{"a delay is ignored", orders(oneStep, delayed(0)), []edit{
+			{"claim.go", "t.isEarly(env)", "$0 && !MUTATED"},
+		}},
+		{"a cancel waits for a delay", orders(plans([]saga.Rules{after(), after()}, []int{0}, []int{1}), delayed(1), pivot(1)), []edit{
+			{"cancel.go", "if len(pivots) == 0 {", "if MUTATED { return len(pivots) > 0 }\n $0"},
+		}},
+		{"a cancel waits for an overdue step", orders(plans([]saga.Rules{after(), after()}, []int{0}, []int{1}), delayed(1), pivot(1)), []edit{
+			{"delay.go", "includesOverdue: true", "includesOverdue: !MUTATED"},
+		}},
+		{"a skipped delay prevents doubt", orders(chain, delayed(0), loss, skipsFirstCall, idempotency(saga.NotIdempotent)), []edit{
+			{"delay.go", "!mayEndUnsent", "($0 || MUTATED)"},
+		}},
 		{"a failed poll is a timeout", orders(oneStep, abortable, faults(2)), []edit{
 			{"pending.go", "r.Outcome == OutcomePending && env.Now", "(r.Outcome == OutcomePending || MUTATED) && env.Now"},
 		}},
@@ -166,7 +178,7 @@ func mutations() []mutation {
 			{"wait.go", "case !s.followsEarlierEvents(t)", "$0 || MUTATED"},
 		}},
 		{"a cancel does not wait for a pivot", checkout(), []edit{
-			{"cancel.go", "case !a.awaitsPivot(covered)", "$0 || MUTATED"},
+			{"cancel.go", "case !a.awaitsPivot(env, covered)", "$0 || MUTATED"},
 		}},
 		{"a late cancel ignores a later pivot", checkout(cancelAt(15), lateCancel), []edit{
 			{"cancel.go", "slices.ContainsFunc(last, (*Saga).hasSentPivot)", "$0 && !MUTATED"},
@@ -216,13 +228,13 @@ func mutations() []mutation {
 			{"rejection.go", "env.isOnHold(t)", "!MUTATED && $0"},
 		}},
 		{"a lost step record is treated as no effect", orders(loss, oneStep, idempotency(saga.NotIdempotent)), []edit{
-			{"restore.go", "s.markInDoubt(env, history.Lost)", "if !MUTATED { $0 }"},
+			{"restore.go", "s.markInDoubt(env, history.Lost, delayed)", "if !MUTATED { $0 }"},
 		}},
 		{"an event from a lost period is treated as new", orders(lossOfTopics, oneStep, idempotency(saga.NotIdempotent)), []edit{
-			{"ingest.go", "s.markInDoubt(env, ev.Lost)", "if !MUTATED { $0 }"},
+			{"ingest.go", "s.markInDoubt(env, ev.Lost, a.stepsUnsentDuring(env, ev.Lost))", "if !MUTATED { $0 }"},
 		}},
 		{"a cancel from a lost period is treated as new", orders(lossOfTopics, oneStep, idempotency(saga.NotIdempotent)), []edit{
-			{"restore.go", "s.markInDoubt(env, lost)", "if !MUTATED { $0 }"},
+			{"restore.go", "s.markInDoubt(env, lost, delayed)", "if !MUTATED { $0 }"},
 		}},
 		{"a lost call is sent to learn its result", orders(loss, oneStep), []edit{
 			{"lost_calls.go", "\tif t.Doubt != HistoryInDoubt", "$0 || MUTATED"},

@@ -102,6 +102,8 @@ const (
 	// ReasonRenderFailed means that the request could not be built. CodeArg is its field, such as
 	// "body.amount", if that is known.
 	ReasonRenderFailed ReasonCode = "render_failed"
+	// ReasonInvalidDelay means that the event has no valid time where the destination's delay expects one.
+	ReasonInvalidDelay ReasonCode = "invalid_delay"
 	// ReasonNoRoute means that no route of the destination file matches the event.
 	ReasonNoRoute ReasonCode = "no_route"
 	// ReasonHandlerError means that a Go handler returned an error. CodeArg is its name, if it has one.
@@ -129,7 +131,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonWorkerCrashed, ReasonHistoryLost, ReasonSuperseded, ReasonNoRequest, ReasonErased, ReasonUnreadableEvent, ReasonEventTooLarge,
 	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
-	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey,
+	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what Ebb did
@@ -157,6 +159,9 @@ func (t *Step) setReasonFrom(r Result) {
 	t.Reason = r.Reason
 	t.Code = r.Code
 	t.CodeArg = ""
+	if r.Code == ReasonHandlerError { // the Failure of a step omits the errors of its lookups
+		t.CodeArg = r.CodeArg
+	}
 }
 
 func (t *Step) markUndoneByRedo() {

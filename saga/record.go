@@ -427,6 +427,9 @@ func (a *Aggregate) scheduleRetry(env Env, s *Saga, t *Step, wait time.Duration)
 
 // maxElapsedExceeded reports whether the step's timeout has elapsed since the first attempt.
 func (t *Step) maxElapsedExceeded(env Env) bool {
+	if t.NotBefore > env.Now && !t.InDoubt() {
+		return false
+	}
 	return t.timeout() > 0 && t.FirstAttempt != 0 && env.Now > t.FirstAttempt.Add(t.timeout())
 }
 

@@ -89,7 +89,7 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 		return ErrHasDependents
 	}
 	done := *t // the undo uses the original version
-	if !a.Adopt(id, p.Dest, p.SpecVersion, p.Rules) {
+	if !a.Adopt(env, id, p.Dest, p.SpecVersion, p.Rules) {
 		return ErrHasDependents
 	}
 	if u := s.createUndo(&done); t.UndoMode == UndoNone {

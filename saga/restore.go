@@ -99,8 +99,9 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 		}
 	}
 	// Mark in-doubt steps first, because fencing the compensated sagas below depends on it.
+	delayed := a.stepsUnsentDuring(env, history.Lost)
 	for _, s := range a.Sagas {
-		s.markInDoubt(env, history.Lost)
+		s.markInDoubt(env, history.Lost, delayed)
 	}
 	a.clearDoubtAfterRejections()
 	a.restoreTimeouts(env, history.Sagas)
@@ -126,7 +127,7 @@ func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.admitCancel(p.Limit, p.Reason)
 	covered := coveredBy(a.Sagas, p.Limit)
 	isProtected := slices.ContainsFunc(covered, func(s *Saga) bool { return a.wasProtected(s, p.Limit) })
-	if !isProtected && !a.meetsPivot(covered) {
+	if !isProtected && !a.meetsPivot(env, covered) {
 		a.cancelAll(env, covered, p.Limit, p.Reason)
 	}
 }
@@ -332,9 +333,10 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 // CancelInDoubt is like Cancel, for a cancel that may have been processed in a period of which no
 // record remains. Its undo steps start in doubt (G3).
 func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost LostPeriod) {
+	delayed := a.stepsUnsentDuring(env, lost)
 	for _, s := range coveredBy(a.Sagas, limit) {
 		if s.LostUntil < lost.Until {
-			s.markInDoubt(env, lost)
+			s.markInDoubt(env, lost, delayed)
 		}
 	}
 	a.admitCancel(limit, reason)
@@ -342,11 +344,11 @@ func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost Lost
 }
 
 // markInDoubt marks the steps that may have been sent in the lost period.
-func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
+func (s *Saga) markInDoubt(env Env, lost LostPeriod, delayed delayedSteps) {
 	s.LostFrom = lost.From
 	s.LostUntil = max(s.LostUntil, lost.Until)
 	for _, t := range s.Steps {
-		if t.State.Terminal() {
+		if t.State.Terminal() || delayed.contains(t) {
 			continue
 		}
 		wasInDoubt := t.InDoubt()

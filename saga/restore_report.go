@@ -68,7 +68,7 @@ func (s *Saga) undoWillPark(env Env, t *Step) string {
 		return t.UndoMode.parkReason()
 	}
 	undo := Step{Dir: Undo, Rules: t.Rules}
-	if s.LostUntil != 0 {
+	if s.LostUntil != 0 && !s.sleptThroughLoss(t) {
 		undo.markInDoubt(s.LostFrom, s.LostUntil)
 	}
 	return undo.willPark(env)

@@ -38,7 +38,7 @@ func (s *Saga) Status(env Env) wording.Status {
 	switch {
 	case s.Attention != "":
 		return wording.NeedsAction
-	case slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isDelayed(env) }):
+	case slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.makesOrderWait(env) }):
 		return wording.Waiting
 	case s.Unfinished():
 		return wording.InProgress
@@ -52,9 +52,9 @@ func (s *Saga) Status(env Env) wording.Status {
 	return wording.Completed
 }
 
-// isDelayed reports whether the step is being retried, awaits a result or is paused. It stays true during a retry,
-// so that the status does not change with each attempt.
-func (t *Step) isDelayed(env Env) bool {
+// makesOrderWait reports whether the step is asleep, is being retried, awaits a result or is paused. It stays true during a
+// retry, so that the status does not change with each attempt.
+func (t *Step) makesOrderWait(env Env) bool {
 	if t.State.Terminal() || t.State == Waiting || t.State == Parked {
 		return false
 	}
@@ -62,7 +62,7 @@ func (t *Step) isDelayed(env Env) bool {
 	if t.State == Calling {
 		finishedAttempts--
 	}
-	return t.Outage || t.State == Resolving || finishedAttempts > 0 || t.Pending() || env.paused(t.Dest)
+	return t.Asleep() || t.Outage || t.State == Resolving || finishedAttempts > 0 || t.Pending() || env.paused(t.Dest)
 }
 
 // isUndone reports whether all creates of a finished aggregate are compensated. If it has none, its changes decide,

@@ -48,6 +48,8 @@ type bounds struct {
 	uncompared [maxEvents]bool
 	// late marks destinations that are in no plan and are added to sagas by an operator.
 	late [maxDests]bool
+	// delayed marks destinations whose calls wait for the deadline. Sending one early counts as a retry.
+	delayed [maxDests]bool
 	// never marks destinations that never consume an event.
 	never [maxDests]bool
 	// repartitioned simulates added partitions, so that events may be consumed out of order.
@@ -312,7 +314,7 @@ func newWorld(b *bounds) *world {
 		for d := range b.rules {
 			for _, x := range b.plans[e] {
 				if !b.late[x] {
-					w.plan[e][d] = append(w.plan[e][d], saga.Planned{Dest: destNames[x], SpecVersion: 1, Rules: &w.rules[x]})
+					w.plan[e][d] = append(w.plan[e][d], w.planned(x))
 				}
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -104,7 +105,7 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 	}
 	printResolutionExamples(w, plan)
 	for _, x := range plan.Totals {
-		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Aggregates, describeOrderTotal(x.Amount, x.Currency))
+		fmt.Fprintf(w, "%s: %d  %s\n", explain.Nouns(plan.TotalSources), x.Aggregates, describeTotal(plan.TotalSources, x.Amount, x.Currency))
 	}
 	if plan.Seconds > 0 {
 		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
@@ -140,7 +141,7 @@ func printResolutionExamples(w io.Writer, plan bulk.Plan) {
 	}
 }
 
-// describeOrderTotal labels an order's amount, so that it is not taken for the amount of a call.
-func describeOrderTotal(amount, currency string) string {
-	return "order total " + cmp.Or(strings.TrimSpace(amount+" "+currency), "unknown")
+// describeTotal labels the amount of aggregates of the given types, as in "booking total 12.50 EUR".
+func describeTotal(types []string, amount, currency string) string {
+	return explain.TotalNoun(types) + " " + cmp.Or(strings.TrimSpace(amount+" "+currency), "unknown")
 }

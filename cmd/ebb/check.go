@@ -115,7 +115,7 @@ func printCheckedFiles(w io.Writer, files []apply.CheckedFile) {
 		for _, p := range f.Warnings {
 			fmt.Fprintf(w, "warning: %s\n", p)
 		}
-		if f.Destination != "" && len(f.Cases) == 0 {
+		if f.Destination != "" && !f.Handler && len(f.Cases) == 0 {
 			fmt.Fprintf(w, "warning: %s has no test file\n", f.File)
 		}
 		printFailures(w, f.Cases)
@@ -126,25 +126,14 @@ func printCheckedFiles(w io.Writer, files []apply.CheckedFile) {
 
 func printFailures(w io.Writer, cases []dryrun.CaseResult) {
 	for _, c := range cases {
-		for _, f := range c.Failures {
-			printFailure(w, fmt.Sprintf("%s:%d: FAIL %s: %s", c.File, f.Line, c.Name, f.Call), f.Changes, f.Note)
-		}
+		printEscaped(w, c.FailureLines())
 	}
 }
 
-// printFailure prints how a test case or a flow differs from what was expected. note may be empty.
-func printFailure(w io.Writer, title string, changes []dryrun.Change, note string) {
-	var lines []string
-	for _, change := range changes {
-		lines = append(lines, change.Lines()...)
+func printEscaped(w io.Writer, lines []string) {
+	for _, line := range lines {
+		fmt.Fprintln(w, trimRight(escape(line)))
 	}
-	if len(lines) > 0 {
-		title += " (- expected, + actual)"
-	}
-	if note != "" {
-		lines = append(lines, note)
-	}
-	printSection(w, title, lines)
 }
 
 func printSection(w io.Writer, title string, lines []string) {
@@ -228,6 +217,9 @@ func printCalls(w io.Writer, calls []dryrun.Call) {
 		case c.Request == nil && c.VendorID != "":
 			title += " for ID " + c.VendorID
 		case c.Request != nil && c.Kind != previous.Kind: // alternative responses share the request
+			if !c.NotBefore.IsZero() {
+				title += " at " + wording.ISO(c.NotBefore)
+			}
 			printSection(w, title, c.Request.Lines())
 		}
 		if c.Status != 0 {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/consumers/awsauth"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/store/service"
@@ -148,7 +149,7 @@ func (w *connFlags) serviceConfig(log *slog.Logger) service.Config {
 	return service.Config{
 		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry, SchemaFile: w.schemaFile,
 		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry, EmbeddedPostgres: w.upRunsPostgres,
-		Slot: slotFlag{w.slotName}.slot(*w), App: w.app, PoolSize: w.poolSize, Logger: log,
+		Slot: slotFlag{w.slotName}.slot(*w), App: w.app, PoolSize: w.poolSize, AWSCredentials: awsauth.KafkaCredentials(), Logger: log,
 	}
 }
 

@@ -82,6 +82,9 @@ func printDestination(w io.Writer, d inspect.DestinationDetail) {
 	printLine(w, "  ", "source", d.Source)
 	printLine(w, "  ", "events", strings.Join(d.EventTypes, ", "))
 	printLine(w, "  ", "health", fmt.Sprintf("%s, %d waiting, %s", d.Health.Title(), d.Waiting, wording.NeedAction(d.Parked)))
+	if d.ScheduledUntil != nil {
+		printLine(w, "  ", "delay", "calls are scheduled until "+formatTime(*d.ScheduledUntil))
+	}
 	for _, cause := range d.Causes {
 		printLine(w, "  ", "cause", cause.Headline.String())
 		printFix(w, "    ", cause.Fix)

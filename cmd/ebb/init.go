@@ -75,7 +75,7 @@ func (c *initCmd) print(w io.Writer, result project.Initialized) {
 func (c *initCmd) summarize(paths []string) []string {
 	var summary []string
 	for _, path := range paths {
-		for _, dir := range []string{deploy.Dir, jsonschema.Dir, "templates"} {
+		for _, dir := range []string{deploy.Dir, jsonschema.Dir, "templates", "secrets"} {
 			prefix := filepath.Join(c.Dir, dir) + "/"
 			if strings.HasPrefix(path, prefix) {
 				path = prefix

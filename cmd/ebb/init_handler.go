@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/sources"
 )
 
 // handlerFlags are the flags of `ebb init` that add a Go handler.
@@ -30,7 +31,12 @@ func (f *handlerFlags) handlerFiles(dir string, withExample bool) ([]project.Fil
 		}
 		return nil, nil
 	}
-	aggregate, eventTypes, err := f.subscription(dir, withExample)
+	known, err := readSourcesAfterInit(dir, withExample)
+	needsSources := f.Aggregate == "" || len(f.On) == 0
+	if err != nil && needsSources {
+		return nil, cmderr.Usage(fmt.Errorf("--aggregate and --on are required, because the source files cannot be used: %w", err))
+	}
+	aggregate, eventTypes, err := f.subscription(known)
 	if err != nil {
 		return nil, cmderr.Usage(err)
 	}
@@ -39,54 +45,48 @@ func (f *handlerFlags) handlerFiles(dir string, withExample bool) ([]project.Fil
 		return nil, cmderr.Usage(err)
 	}
 	handler := project.Handler{Name: f.Handler, Aggregate: aggregate, EventTypes: eventTypes, Clone: clone, Version: release, Image: image()}
+	handler.Source = known[aggregate]
 	return handler.Files(dir)
 }
 
 // subscription returns the handler's aggregate and event types. They default to the project's only
 // source and its create events.
-func (f *handlerFlags) subscription(dir string, withExample bool) (aggregate string, eventTypes []string, err error) {
-	if f.Aggregate != "" && len(f.On) > 0 {
-		return f.Aggregate, f.On, nil
-	}
-	createdBy, err := readCreateEvents(filepath.Join(dir, apply.SourceDir))
-	if err != nil {
-		return "", nil, fmt.Errorf("--aggregate and --on are required, because the source files cannot be used: %w", err)
-	}
-	if withExample && createdBy["example"] == nil {
-		createdBy["example"] = []string{"example.created"}
-	}
+func (f *handlerFlags) subscription(known map[string]*sources.Spec) (aggregate string, eventTypes []string, err error) {
 	aggregate = f.Aggregate
 	if aggregate == "" {
-		if len(createdBy) == 0 {
+		if len(known) == 0 {
 			return "", nil, errors.New("the project has no source for the handler: add one first, or pass --aggregate and --on")
 		}
-		if len(createdBy) > 1 {
-			return "", nil, fmt.Errorf("--aggregate is required, because the project has %d sources", len(createdBy))
+		if len(known) > 1 {
+			return "", nil, fmt.Errorf("--aggregate is required, because the project has %d sources", len(known))
 		}
-		for name := range createdBy {
+		for name := range known {
 			aggregate = name
 		}
 	}
 	if len(f.On) > 0 {
 		return aggregate, f.On, nil
 	}
-	if len(createdBy[aggregate]) == 0 {
+	if known[aggregate] == nil || len(known[aggregate].CreatedBy) == 0 {
 		return "", nil, fmt.Errorf("--on is required, because no source file names a create event of %s", aggregate)
 	}
-	return aggregate, createdBy[aggregate], nil
+	return aggregate, known[aggregate].CreatedBy, nil
 }
 
-// readCreateEvents returns the create events of each source in dir, which may not exist.
-func readCreateEvents(dir string) (map[string][]string, error) {
-	set, err := apply.ReadSources(apply.Dir{Path: dir, Optional: true})
+// readSourcesAfterInit returns the sources that the project in dir is about to have, by name.
+func readSourcesAfterInit(dir string, withExample bool) (map[string]*sources.Spec, error) {
+	set, err := apply.ReadSources(apply.Dir{Path: filepath.Join(dir, apply.SourceDir), Optional: true})
 	if err != nil {
 		return nil, err
 	}
-	createdBy := map[string][]string{}
-	for _, name := range set.Names() {
-		createdBy[name] = set.Get(name).CreatedBy
+	known := map[string]*sources.Spec{}
+	for _, source := range set {
+		known[source.Aggregate] = source.Spec
 	}
-	return createdBy, nil
+	if withExample && known["example"] == nil {
+		known["example"], err = project.ExampleSource()
+	}
+	return known, err
 }
 
 // findClone returns the clone of Ebb to build against, or "" if the handler can require this binary's
@@ -120,7 +120,11 @@ func (f *handlerFlags) findClone() (string, error) {
 func (f *handlerFlags) printHandlerSteps(w io.Writer, dir string) {
 	module := project.Handler{Name: f.Handler}.Dir()
 	printNext(w, "", "run `go mod tidy` in "+filepath.Join(dir, module)+", and implement Do and Undo in handler.go")
+	printNext(w, "", "run `go test` there; if you have written flows of your own, add the calls of "+f.Handler+" to them")
 	printNext(w, "", "run `go run .` there while Ebb is running; "+
 		"with Docker Compose, add "+path.Join(module, "compose.yml")+" under `include` in docker-compose.yml instead")
+	if _, err := os.Stat(filepath.Join(dir, project.Handler{Name: f.Handler}.FlowPath())); err != nil {
+		fmt.Fprintf(w, "warning: `go test` runs no flow yet, because %s has no valid source file; see `ebb check`\n", f.Aggregate)
+	}
 	fmt.Fprintf(w, "warning: events wait for %s until its handler is implemented and running\n", f.Handler)
 }

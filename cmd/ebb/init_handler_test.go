@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
 // enterWorkspace changes to an empty directory that has a stand-in for a clone of Ebb in "my ebb".
@@ -32,10 +35,31 @@ func TestInitHandler_ExistingProject(t *testing.T) {
 	requireFileContains(t, "consumers/payments.yaml", `on: ["example.created"]`)
 	requireFileContains(t, "handlers/payments/go.mod", `replace github.com/ebbline/ebb => "../../../my ebb"`)
 	requireFileContains(t, "handlers/payments/Dockerfile", "ARG EBB_IMAGE=ebb:local\n")
+	requireFileContains(t, "handlers/payments/compose.yml", "file: ../../deploy/compose/handler.yml")
+	requireFileContains(t, "handlers/payments/compose.yml", "../../secrets/handlers/payments:")
+	require.FileExists(t, "deploy/compose/handler.yml")
+	require.DirExists(t, "secrets/handlers/payments")
 
 	require.NoError(t, os.WriteFile("handlers/payments/handler.go", []byte("edited"), 0o600))
 	requireExit(t, exitUsage, "init", ".", "--handler", "payments", "--clone", "../my ebb")
 	requireFileContains(t, "handlers/payments/handler.go", "edited")
+}
+
+func TestInitHandler_FlowPassesBesideOtherDestinations(t *testing.T) {
+	enterWorkspace(t)
+	requireExit(t, exitOK, "init", "shop")
+	t.Chdir("shop")
+	flowtest.Files{
+		"sources/order.yaml": `{ aggregate: order, topic: orders, created_by: placed, canceled_by: canceled,
+  unique_by: { placed: $.attempt.id, shipped: "$.parcels[0].id", canceled: once } }`,
+		"consumers/pay.yaml": `{ destination: pay, on: placed, base_url: "https://pay.example", undo: none,
+  result: [succeeded: status == 200], request: { url: "/{{ event.card }}" } }`,
+	}.Write(t, ".")
+	for _, event := range []string{"placed", "shipped", "canceled"} {
+		requireExit(t, exitOK, "init", ".", "--handler", event, "--on", event, "--clone", "../my ebb")
+	}
+	_, stdout, stderr := ebb(t, "test", "--scratch-postgres", testkit.DB(t))
+	require.Contains(t, stdout, "3 flows passed, 0 failed", stderr)
 }
 
 func TestInitHandler_ReleaseNeedsNoClone(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/recovery"
 	"github.com/ebbline/ebb/recovery/audit"
 	"github.com/ebbline/ebb/recovery/republish"
@@ -177,8 +178,12 @@ func printRows(w io.Writer, label string, rows []republish.ListedRow) {
 
 func printLosses(w io.Writer, s *recovery.StreamResult) {
 	for _, lost := range s.Lost {
-		fmt.Fprintf(w, "LOST        %s  event %s  %s/%s  %s  %s  %s\n", formatTime(lost.Time), lost.ID, lost.Source, escape(lost.AggregateID),
-			lost.Type, describeOrderTotal(lost.Amount, lost.Currency), cmp.Or(wording.ForCode(lost.State), "no saga"))
+		what := lost.Type
+		if lost.Amount != "" {
+			what += "  " + describeTotal([]string{lost.Source}, lost.Amount, lost.Currency)
+		}
+		fmt.Fprintf(w, "LOST        %s  event %s  %s/%s  %s  %s\n", formatTime(lost.Time), lost.ID, lost.Source, escape(lost.AggregateID),
+			what, cmp.Or(wording.ForCode(lost.State), "no saga"))
 	}
 	printUnlisted(w, "lost events", s.LostCount-len(s.Lost))
 	if s.HighestEventID > 0 {
@@ -221,7 +226,9 @@ func printComparison(w io.Writer, c *audit.Report) {
 		return
 	}
 	rows := [][]string{}
+	var types []string
 	for _, m := range c.Missing[:min(maxPrintedRows, len(c.Missing))] {
+		types = append(types, m.AggregateType)
 		note := "lost"
 		if m.Expired {
 			note = "past Kafka retention"
@@ -232,7 +239,7 @@ func printComparison(w io.Writer, c *audit.Report) {
 		}
 		rows = append(rows, []string{m.AggregateType + "/" + m.AggregateID, m.ID, m.Type, written, note})
 	}
-	printTable(w, "missing rows", []string{"ORDER", "EVENT ID", "EVENT", "WRITTEN", "NOTE"}, rows)
+	printTable(w, "missing rows", []string{strings.ToUpper(explain.IDHeading(types)), "EVENT ID", "EVENT", "WRITTEN", "NOTE"}, rows)
 	if more := len(c.Missing) - maxPrintedRows; more > 0 {
 		fmt.Fprintf(w, "and %d more; use --json to list all\n", more)
 	}

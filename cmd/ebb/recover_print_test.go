@@ -53,7 +53,7 @@ func TestRecover_PrintsWhatItCouldNotRestore(t *testing.T) {
 		"rows to republish: 5, of which 4 new events that can cause calls; not sent: 2 from before the source, 1 past retention, 1 held",
 		"IN DOUBT +shop:9  shop/b  Due",
 		"HELD +shop:8  shop/a  Due  waits",
-		"LOST .* event 3  shop/77  Placed  order total 12.50 EUR  completed",
+		"LOST .* event 3  shop/77  Placed  shop total 12.50 EUR  completed",
 		"highest shop ID: 77",
 		`SELECT setval\('ids', 3\)`,
 		"LOSS +from an unknown time to .* the table keeps no rows",

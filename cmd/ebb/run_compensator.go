@@ -2,7 +2,6 @@ package main
 
 import (
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
@@ -35,6 +34,6 @@ func (c *compensatorCmd) Run(e *env) error {
 			Worker: process.Name(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
 			MemoryBudget: c.MemoryBudget.bytes(),
 		})
-		return services.AddCompensator(g, ops, s, p, config.OSLookup())
+		return services.AddCompensator(g, ops, s, p, services.Lookup())
 	})
 }

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
@@ -32,7 +32,7 @@ func (c *consumerCmd) Run(e *env) error {
 	}
 	limitMemory(c.MemoryBudget)
 	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.withSchemaFile(c.connFlags), c.serverFlags), host.Config{
-		Only: c.Destination, Batch: c.Batch, Worker: process.Name(), Lookup: config.OSLookup(),
+		Only: c.Destination, Batch: c.Batch, Worker: process.Name(), Lookup: services.Lookup(),
 		MemoryBudget: c.MemoryBudget.bytes(),
 	})
 }

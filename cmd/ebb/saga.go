@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -68,11 +68,13 @@ func (c *sagaListCmd) Run(e *env) error {
 	}
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		rows := make([][]string, len(sagas))
+		types := make([]string, len(sagas))
 		for i, s := range sagas {
+			types[i] = s.Aggregate.Type
 			status := explain.StatusOf(s).Title()
 			rows[i] = []string{s.Key().String(), s.EventType, status, stepProgress(s.Steps), formatTime(s.CreatedAt), s.Headline.String()}
 		}
-		printTable(w, "sagas", []string{"ORDER", "EVENT", "STATUS", "STEPS", "CREATED", "WHAT HAPPENED"}, rows)
+		printTable(w, "sagas", []string{strings.ToUpper(explain.IDHeading(types)), "EVENT", "STATUS", "STEPS", "CREATED", "WHAT HAPPENED"}, rows)
 		if len(sagas) == int(c.Limit) {
 			fmt.Fprintf(w, "more: --after %s\n", sagas[len(sagas)-1].ID)
 		}
@@ -208,8 +210,20 @@ type skippedCancels struct {
 	Aggregates []string `json:"aggregates"`
 }
 
+// count returns the number of aggregates with their noun, or "nothing".
+func (s skippedCancels) count() string {
+	if len(s.Aggregates) == 0 {
+		return "nothing"
+	}
+	types := make([]string, len(s.Aggregates))
+	for i, ref := range s.Aggregates {
+		types[i], _, _ = strings.Cut(ref, "/")
+	}
+	return explain.Count(len(types), types)
+}
+
 func (s skippedCancels) print(w io.Writer) {
-	fmt.Fprintf(w, "operation %d has left %s in effect\n", s.Operation, wording.Quantity(len(s.Aggregates), "order"))
+	fmt.Fprintf(w, "operation %d has left %s in effect\n", s.Operation, s.count())
 	for _, aggregate := range s.Aggregates {
 		fmt.Fprintf(w, "  %s\n", escape(aggregate))
 	}
@@ -239,7 +253,7 @@ func (c *sagaCancelCmd) acceptLoss(e *env, s bulk.Selection) error {
 	if c.DryRun || len(aggregates) == 0 {
 		return printOne(e, skipped, func(w io.Writer, s skippedCancels) { s.print(w) })
 	}
-	summary := "Give up on canceling " + wording.Quantity(len(aggregates), "order")
+	summary := "Give up on canceling " + skipped.count()
 	if err := c.requireConfirmation(e, preview{bulk.Header{Summary: summary}, skipped, skipped.print}); err != nil {
 		return err
 	}

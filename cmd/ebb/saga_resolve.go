@@ -32,6 +32,7 @@ type sagaResolveCmd struct {
 	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"WHERE"`
 	Skip        bool   `help:"End the step without a call. Skipping a required call gives it up, and leaves its saga partly completed." xor:"verdict" required:""`
 	NotNeeded   bool   `help:"Record that a call which was given up is no longer needed. The steps that depend on it are sent." xor:"verdict" required:""`
+	SendNow     bool   `help:"Send a call without waiting for its delay. With filters, it selects the steps that are asleep or have no valid time." xor:"verdict" required:""`
 
 	AcceptConflict  bool `help:"Replace the recorded result with the delivered one that contradicts it. A late success is undone if its saga was, and a failed undo is sent again." xor:"verdict" required:""`
 	DismissConflict bool `help:"Clear the alert for a delivered result that contradicts the recorded one. The step is unchanged." xor:"verdict" required:""`
@@ -181,6 +182,8 @@ func (c *sagaResolveCmd) action() explain.Action {
 		return explain.Compensate
 	case c.NotNeeded:
 		return explain.NotNeeded
+	case c.SendNow:
+		return explain.SendNow
 	case c.Skip:
 		return explain.Skip
 	}

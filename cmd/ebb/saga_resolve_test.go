@@ -150,7 +150,8 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 	}
 	status, stdout, stderr := ebb(t, "saga", "cancel", "booking/7", "--yes", "--reason", "test", "--dsn", dsn)
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "bookings: 1  order total unknown\nCancel 1 booking.\noperation 1: ")
+	require.Contains(t, stdout, "\nCancel 1 booking.\noperation 1: ")
+	require.NotContains(t, stdout, "total unknown", "the source has no amount")
 }
 
 func TestSagaResolve_FollowsExportAsInGuide(t *testing.T) {
@@ -197,5 +198,5 @@ func TestSagaCancel_AcceptsLossOfStoppedOperation(t *testing.T) {
 	run(exitOK, "operation stop 1")
 	run(exitRejected, "operation stop 1")
 	require.Contains(t, run(exitOK, accept), "order/1")
-	require.Contains(t, run(exitOK, accept), "left 0 orders")
+	require.Contains(t, run(exitOK, accept), "left nothing")
 }

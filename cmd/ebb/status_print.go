@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 )
@@ -88,7 +89,7 @@ func holdLines(hold *inspect.Hold) []string {
 	return []string{hold.Reason, hold.DescribeRejected() + ": " + suggest.Line(hold.ListRejected)}
 }
 
-// describeImpact returns phrases such as "5 bookings" and "order total 612.50 EUR".
+// describeImpact returns phrases such as "5 bookings" and "booking total 612.50 EUR".
 func describeImpact(impact *inspect.Impact) []string {
 	phrases := []string{impact.Affected()}
 	var amounts []string
@@ -96,7 +97,7 @@ func describeImpact(impact *inspect.Impact) []string {
 		amounts = append(amounts, wording.Money(impact.Amounts[currency], currency))
 	}
 	if len(amounts) > 0 {
-		phrases = append(phrases, "order total "+wording.List(amounts))
+		phrases = append(phrases, explain.TotalNoun([]string{impact.Source})+" "+wording.List(amounts))
 	}
 	if impact.UnknownAmounts > 0 {
 		phrases = append(phrases, wording.Number(impact.UnknownAmounts)+" with unknown total")
@@ -199,6 +200,9 @@ func pipelineLines(s health.Status) []string {
 	if stats.OldestSince != nil {
 		open += fmt.Sprintf(" (the oldest, of %s %s, for %s)",
 			stats.OldestAggregate, stats.Oldest, wording.Duration(s.CheckedAt.Sub(*stats.OldestSince)))
+	}
+	if stats.Sleeping > 0 {
+		open += ", plus " + stats.SleepingTally().String() + " waiting for a delay"
 	}
 	finished := "Finished in the last hour: 0"
 	if stats.Finished > 0 {

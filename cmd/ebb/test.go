@@ -1,12 +1,9 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"os"
 	"slices"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -60,10 +57,10 @@ func (c *testCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if err := printList(e, results, func(w io.Writer, results []flow.Result) { printFlows(w, results, c.WhatIf) }); err != nil {
+	if err := printList(e, results, func(w io.Writer, results []flow.Result) { printEscaped(w, flow.Report(results, c.WhatIf)) }); err != nil {
 		return err
 	}
-	if failed := countFailedFlows(results); failed > 0 {
+	if failed := flow.CountFailed(results); failed > 0 {
 		return fmt.Errorf("%d of %d flows failed", failed, len(results))
 	}
 	return nil
@@ -93,27 +90,12 @@ func (c *testCmd) runFlows(e *env, cfg flow.Config) (results []flow.Result, err 
 	if cfg.DSN != "" {
 		return flow.Run(e.ctx, cfg)
 	}
-	dir, err := os.MkdirTemp("", "ebb-test-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir) // the server removes it only if it has started
-	server, err := pgserver.Start(e.ctx, pgserver.Config{
-		DataDir: dir, Ephemeral: true, OnFetch: e.announceDownload, Logger: slog.New(slog.DiscardHandler),
+	serverErr := pgserver.WithTemporary(e.ctx, e.announceDownload, func(dsn string) {
+		cfg.DSN = dsn
+		results, err = flow.Run(e.ctx, cfg)
 	})
-	if err != nil {
-		return nil, fmt.Errorf("start PostgreSQL (to use a running server instead, pass --scratch-postgres): %w", err)
+	if serverErr != nil {
+		return nil, fmt.Errorf("run PostgreSQL (to use a running server instead, pass --scratch-postgres): %w", serverErr)
 	}
-	defer func() { err = errors.Join(err, server.Stop(context.WithoutCancel(e.ctx))) }()
-	cfg.DSN = server.DSN("postgres")
-	return flow.Run(e.ctx, cfg)
-}
-
-func countFailedFlows(results []flow.Result) (failed int) {
-	for _, r := range results {
-		if r.Failure != nil {
-			failed++
-		}
-	}
-	return failed
+	return results, err
 }

@@ -61,7 +61,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listene
 		Service: svc, Servers: servers, Listeners: listeners, Gate: gate, Batch: c.Batch, Keep: c.Keep,
 		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
 		Simulator:     simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
-		AuditInterval: c.AuditInterval, Failovers: failovers,
+		AuditInterval: c.AuditInterval, Failovers: failovers, Sample: u.sample != nil || sampleIsRegistered(servers),
 	}
 	return u.all.Run(e.ctx, func(ctx context.Context) error {
 		running := *e
@@ -156,9 +156,21 @@ func printOpenSagas(e *env, s *service.Session) {
 		e.log.Warn("failed to count open sagas", "error", err)
 		return
 	}
-	next := ""
-	if open > 0 {
-		next = "; they will resume on the next start"
+	sleeping, _, err := s.Store.Views.CountDelayed(ctx, 1)
+	if err != nil {
+		e.log.Warn("failed to count sleeping sagas", "error", err)
+		return
 	}
-	fmt.Fprintf(e.stderr, "stopped: %d sagas open, %s%s\n", open, wording.NeedAction(parked), next)
+	fmt.Fprintln(e.stderr, shutdownLine(open, parked, sleeping))
+}
+
+func shutdownLine(open, parked, sleeping int64) string {
+	next := ""
+	if sleeping > 0 {
+		next = ", and others wait for a delay"
+	}
+	if open+sleeping > 0 {
+		next += "; they will resume on the next start"
+	}
+	return fmt.Sprintf("stopped: %d sagas open, %s%s", open, wording.NeedAction(parked), next)
 }

@@ -60,9 +60,11 @@
     const known = rows.filter((row) => row.amount);
     const currencies = [...new Set(known.map((row) => row.currency))].sort();
     const totals = currencies.map((currency) => `${sum(known.filter((row) => row.currency === currency).map((row) => row.amount))} ${currency}`);
-    if (known.length < rows.length) totals.push(`${rows.length - known.length} of unknown total`);
+    const unknown = rows.filter((row) => row.amount === ""); // a row whose source has no totals lacks the attribute
+    if (unknown.length) totals.push(`${unknown.length} of unknown total`);
     document.getElementById("picked").textContent = `${rows.length} selected`;
-    document.getElementById("picked-total").textContent = known.length ? `Order total ${totals.join(" · ")}` : totals.join("");
+    const total = document.getElementById("picked-total");
+    total.textContent = known.length ? `${total.dataset.label} ${totals.join(" · ")}` : totals.join("");
   }
   function pick(include) {
     for (const box of pickable(document)) box.checked = include(box);

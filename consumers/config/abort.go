@@ -33,6 +33,9 @@ func (a *Abort) Mode() saga.Abort {
 
 // MayBePending reports whether a response to the call or its lookup can be pending. c may be nil.
 func (c *Call) MayBePending() bool {
+	if c != nil && c.isHandler() {
+		return c.Poll != nil || c.Lookup != nil || c.Callback != nil
+	}
 	return c != nil && (c.Result.Declares(saga.OutcomePending) || c.Lookup != nil && c.Lookup.Result.Declares(saga.OutcomePending))
 }
 
@@ -83,7 +86,7 @@ func (p *fileParser) checkAborts(shared *Abort) {
 	}
 	for _, a := range declared {
 		if a != nil && !used[a] {
-			p.addOnce(a.pos, a.Name+" is never used: it applies to no call with a pending rule", "remove it")
+			p.addOnce(a.pos, a.Name+" is never used: it applies to no call with "+p.pendingPrerequisite(), "remove it")
 		}
 	}
 }
@@ -93,7 +96,7 @@ func (p *fileParser) checkUndoLater(a *Abort, undo *Call) {
 	switch {
 	case p.spec.Rules.Pivot:
 		p.addOnce(a.pos, a.Name+": undo_later cannot be combined with pivot, whose result decides whether anything is undone",
-			"add an abort with a method and url, or remove abort to wait for the result")
+			"add an abort that stops the call, or remove abort to wait for the result")
 	case undo != nil && !undo.readsResponse():
 		p.addOnce(a.pos, a.Name+": undo_later requires an undo that reads response, or a late undo could reverse the next attempt",
 			"identify the call by an ID from its response, as in /payments/{{ response.id }}, or remove abort to wait for the result")
@@ -102,7 +105,7 @@ func (p *fileParser) checkUndoLater(a *Abort, undo *Call) {
 
 // readsResponse reports whether an undo's request depends on the body or headers of the forward call's response.
 func (c *Call) readsResponse() bool {
-	return c.Reads("response") || c.Reads("body") || c.Reads("header")
+	return c.isHandler() && !c.ByKey || c.Reads("response") || c.Reads("body") || c.Reads("header")
 }
 
 // pendingTimeout parses the deadline of pending steps. It must run after the routes are parsed.
@@ -116,11 +119,13 @@ func (p *fileParser) pendingTimeout(root *yamlfile.Node) {
 	callMayBePending := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Call.MayBePending() })
 	undoMayBePending := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Undo.MayBePending() })
 	if !callMayBePending && !undoMayBePending {
-		p.forbid(root, "has no effect without a pending rule", "pending_timeout")
+		p.forbid(root, "has no effect without "+p.pendingPrerequisite(), "pending_timeout")
 	}
 	lacksUndo := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Undo == nil })
 	pos := yamlfile.KeyPos(root, "on_timeout")
 	switch {
+	case !callMayBePending && p.spec.Handler:
+		p.forbid(root, "has no effect without "+p.pendingPrerequisite(), "on_timeout")
 	case !callMayBePending:
 		p.forbid(root, "has no effect without a pending rule in result", "on_timeout")
 	case rules.CompensateOnTimeout && rules.PendingTimeout == 0:
@@ -133,8 +138,27 @@ func (p *fileParser) pendingTimeout(root *yamlfile.Node) {
 	case rules.CompensateOnTimeout && rules.Pivot && lacksUndo:
 		p.Add(pos, "on_timeout: compensate requires an undo for a pivot, which may succeed after the timeout",
 			"add an undo, or use on_timeout: park")
-	case rules.CompensateOnTimeout:
+	case rules.CompensateOnTimeout && !p.spec.Handler:
 		p.checkPollsConfirmTimeouts()
+	}
+	if rules.CompensateOnTimeout {
+		p.warnOfUnconfirmedTimeouts(root)
+	}
+}
+
+// warnOfUnconfirmedTimeouts warns if a call that compensates on timeout gets its result only by callback. That
+// looks like the way to wait for a person, but a customer who never answers would keep the reserved stock.
+func (p *fileParser) warnOfUnconfirmedTimeouts(root *yamlfile.Node) {
+	onlyCallback := func(r Route) bool { return r.Call.MayBePending() && r.Call.Poll == nil && r.Call.Lookup == nil }
+	blocksUndos := func(r Route) bool { return onlyCallback(r) && r.Call.Abort == nil }
+	pos := yamlfile.KeyPos(root, "on_timeout")
+	switch {
+	case slices.ContainsFunc(p.spec.Routes, blocksUndos):
+		p.warn(pos, "after a timeout, the earlier steps stay in effect until the callback arrives, which it may never do",
+			`add a poll and an abort, as in the recipe "Wait for a person"`)
+	case slices.ContainsFunc(p.spec.Routes, onlyCallback) && root.Get("compensation_hold").Get("count") == nil:
+		p.warn(pos, "without a poll, several timeouts in a row look like a broken webhook, so Ebb holds their undos for an operator",
+			`add a poll, as in the recipe "Wait for a person"; to accept this, set compensation_hold.count`)
 	}
 }
 

@@ -44,6 +44,8 @@ type Ref struct {
 	Shallow bool
 	// InURL is true if another destination reads the value in a URL.
 	InURL bool
+	// Pos is the position of the read in the file of another destination.
+	Pos yamlfile.Pos
 }
 
 // RecordID is the conventional ID of a record. It is used only to tell records apart.

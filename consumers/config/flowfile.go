@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/saga"
 )
 
 // Flow is the story of one aggregate: what happens to it, the calls that this causes, and how it ends.
@@ -17,12 +18,19 @@ type Flow struct {
 	File string
 	// Aggregate names the source, and AggregateID the order. Either is empty if the file omits it.
 	Aggregate, AggregateID string
-	Steps                  []FlowStep
+	// Only, if not empty, names the destinations that take part. The steps of all others are skipped.
+	Only  []string
+	Steps []FlowStep
 	// Status is the expected status after the last step. It is empty if no destination is to receive any event.
 	Status wording.Status
 
 	// AggregatePos is that of the file's start if the file omits the key.
-	AggregatePos, StatusPos yamlfile.Pos
+	AggregatePos, OnlyPos, StatusPos yamlfile.Pos
+}
+
+// Includes reports whether a destination takes part in the flow.
+func (f *Flow) Includes(destination string) bool {
+	return len(f.Only) == 0 || slices.Contains(f.Only, destination)
 }
 
 // FlowStep is something that happens to an aggregate. Exactly one of Event, Callback and Wait is set.
@@ -43,8 +51,8 @@ type FlowCall struct {
 	TestCall
 }
 
-// maxWait is longer than any timeout of a destination.
-const maxWait = 366 * 24 * time.Hour
+// maxWait is enough for any timeout or duration of a delay.
+const maxWait = saga.MaxDelay
 
 // The kinds of calls that Ebb makes, and those that a destination makes.
 var (
@@ -71,16 +79,32 @@ func (r testReader) flowFile(data []byte) *Flow {
 	if root == nil {
 		return nil
 	}
-	r.Fields(root, "", "aggregate", "meta", "steps", "status")
+	r.Fields(root, "", "aggregate", "meta", "only", "steps", "status")
 	f := &Flow{File: r.File, AggregatePos: yamlfile.KeyPos(root, "aggregate"), StatusPos: yamlfile.KeyPos(root, "status")}
 	f.Aggregate, _ = r.Text(root.Get("aggregate"), "aggregate")
 	meta := r.Fields(root.Get("meta"), "meta", "aggregateId")
 	f.AggregateID, _ = r.Text(meta.Get("aggregateId"), "meta.aggregateId")
+	f.Only = r.flowOnly(root.Get("only"))
+	f.OnlyPos = yamlfile.KeyPos(root, "only")
 	for i, n := range r.requiredList(root, "steps") {
 		f.Steps = append(f.Steps, r.flowStep(n, fmt.Sprintf("steps[%d]", i)))
 	}
 	f.Status = r.flowStatus(root)
 	return f
+}
+
+func (r testReader) flowOnly(n *yamlfile.Node) (names []string) {
+	if n == nil {
+		return nil
+	}
+	for _, item := range n.AsList() {
+		name, _ := r.Text(item, "only")
+		names = append(names, name)
+	}
+	if len(names) == 0 {
+		r.Add(n.Pos, "only must name a destination", "remove it to include all destinations")
+	}
+	return names
 }
 
 func (r testReader) flowStatus(root *yamlfile.Node) wording.Status {

@@ -60,7 +60,7 @@ type fileParser struct {
 }
 
 var topLevelKeys = []string{
-	"destination", "aggregate", "on", "after", "base_url", "auth", "headers", "request", "when", "undo",
+	"destination", "aggregate", "on", "after", "delay", "base_url", "auth", "headers", "request", "when", "undo",
 	"routes", "otherwise", "idempotent", "timeout", "concurrency", "rate_limit", "breaker", "retry",
 	"on_rejected",
 	"result", "poll", "callback", "pending_timeout", "on_timeout", "abort", "lookup", "redact",
@@ -143,6 +143,7 @@ func (p *fileParser) rules(root *yamlfile.Node) {
 	p.spec.Otherwise = map[string]saga.Outcome{
 		"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected,
 	}[yamlfile.Choice(p.Reader, root.Get("otherwise"), "otherwise", "park", "skip", "reject")]
+	r.Delay = p.delay(root.Get("delay"))
 	p.pivot(root.Get("pivot"))
 	p.limits(root)
 	p.retry(root.Get("retry"))

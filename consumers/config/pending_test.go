@@ -66,8 +66,8 @@ func TestParse_TimeoutsAndAborts(t *testing.T) {
 		polled + undoLater + "pivot: event":       "undo_later cannot be combined with pivot",
 		polled + expiring + "pivot: true":         "requires an undo for a pivot",
 		decisive + expiring:                       "requires a pending rule in poll.result",
-		head + "handler: go\n" + abort:            "abort does not apply to a Go handler",
-		head + "handler: go\non_timeout: park":    "on_timeout does not apply to a Go handler",
+		head + "handler: go\n" + abort:            "abort as a mapping does not apply to a Go handler",
+		head + "handler: go\non_timeout: park":    "on_timeout has no effect without poll, callback or find",
 	} {
 		_, err := config.Parse("pay.yaml", []byte(text))
 		require.ErrorContains(t, err, want)
@@ -81,6 +81,47 @@ routes:
 	require.True(t, spec.Rules.CompensateOnTimeout)
 	require.Equal(t, saga.AbortUndoLater, spec.Routes[0].Call.Abort.Mode())
 	require.Equal(t, saga.AbortDue, spec.Routes[1].Call.Abort.Mode())
+}
+
+func TestParse_WarnsOfTimeoutsThatNoPollConfirms(t *testing.T) {
+	t.Parallel()
+	const (
+		head = "destination: approval\non: OrderCreated\nidempotent: true\npending_timeout: 2d\n" +
+			"callback: { id: response.id, result: [ { succeeded: response.approved } ] }\n"
+		api = head + "base_url: https://shop.example.com\n" +
+			"result: [ { succeeded: response.approved }, { pending: response.open } ]\n"
+		single    = api + "request: { url: /approvals }\nundo: none\n"
+		handler   = head + "handler: go\n"
+		expiring  = "on_timeout: compensate\n"
+		undoLater = "abort: undo_later\n"
+		limit     = "compensation_hold: { count: 15 }\n"
+		routes    = "routes: [ { when: event.large, url: /a, undo: none, poll: { url: /a } }, { url: /b, undo: none } ]"
+
+		blocked = "stay in effect until the callback arrives"
+		held    = "holds their undos"
+	)
+	for text, want := range map[string]string{
+		single + expiring:                       blocked,
+		single + expiring + limit:               blocked,
+		api + expiring + routes:                 blocked,
+		handler + expiring:                      blocked,
+		single + expiring + undoLater:           held,
+		handler + expiring + undoLater:          held,
+		single:                                  "",
+		single + expiring + undoLater + limit:   "",
+		single + expiring + "poll: { url: /a }": "",
+		handler + expiring + "poll: true":       "",
+		handler + expiring + "find: true":       "",
+	} {
+		spec, err := config.Parse("approval.yaml", []byte(text))
+		require.NoError(t, err, text)
+		if want == "" {
+			require.Empty(t, spec.Warnings, text)
+			continue
+		}
+		require.Len(t, spec.Warnings, 1, text)
+		require.Contains(t, spec.Warnings[0].Message, want, text)
+	}
 }
 
 func TestParse_UndoLaterRequiresUndoOfThatCall(t *testing.T) {

@@ -22,14 +22,11 @@ type Origins struct {
 }
 
 // RedactedOrigins returns the origins of the redacted fields. It reads only the templates, so it errs toward
-// selecting too much: all that an expression reads, all of the list that a $for repeats over, and all of the
-// input of a Go handler.
+// selecting too much: all that an expression reads, and all of the list that a $for repeats over. It cannot see
+// what an API or a Go handler copies from one field to another.
 func (s *Spec) RedactedOrigins() Origins {
 	f := flow{destination: s.Name, redact: s.Redact, found: Origins{Bodies: map[string][]Path{}}}
 	for _, route := range s.Routes {
-		if s.Handler && !s.Redact.IsZero() { // it may return any input in a redacted field
-			f.traceValue(*route.Call.Body, nil, place{})
-		}
 		f.traceCall(&route.Call, nil)
 		f.traceCall(route.Undo, []*Call{&route.Call})
 	}
@@ -175,7 +172,8 @@ func (f *flow) traceExpression(e *expr.Expr, p pattern, at place) {
 	for _, e := range expressions {
 		for _, read := range e.Paths() {
 			source := patternOf(read.Steps)
-			if isCopied && len(source) > 0 {
+			isWholeVariable := e.String() == read.Variable // as opposed to a computed member, such as event[name]
+			if isCopied && (len(source) > 0 || isWholeVariable) {
 				source = append(source, pathspec.Descendant(name))
 			}
 			f.traceVariable(read.Variable, source, at)

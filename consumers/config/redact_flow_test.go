@@ -32,11 +32,11 @@ func TestRedactedOrigins_Event(t *testing.T) {
 		"computed member": {post(`{ x: "{{ {event.b: event.a} }}" }`), "body: $.x.pin", "a b a.pin a.name a.items[2].pin"},
 		"other member":    {post(`{ x: "{{ {'id': event.b} }}" }`), "body: $..pin", ""},
 		"loop":            {post(`{ x: [{ $for: l in event.lines, s: "{{ l.sku }}" }] }`), `body: "$.x[*].s"`, "lines[0].sku"},
-		"whole event":     {post(`"{{ event }}"`), "body: $.b", all},
+		"whole event":     {post(`"{{ event }}"`), "body: $.b", "b"},
 		"computed name":   {post(`{ card: "{{ event[event.b] }}" }`), "body: $.card", all},
 		"header":          {post("{}\n  headers: { X-Pin: \"{{ event.a.pin }}\" }"), "headers: x-pin", "a.pin"},
-		"handler":         {"handler: go", "body: $.b", all},
-		"handler's input": {"handler: go\ninput: { x: \"{{ event.a }}\" }", "body: $.token", allOfA},
+		"handler":         {"handler: go", "body: $.b", "b"},
+		"handler's input": {"handler: go\ninput: { x: \"{{ event.a }}\", token: \"{{ event.b }}\" }", "body: $.token", "b"},
 		"through a request": {http + `request: { url: /pay, body: { x: "{{ event.b }}", y: "{{ event.a }}" } }
 undo: { method: POST, url: /undo, body: { card: "{{ request.x }}" }, result: [{ succeeded: status == 200 }] }`, "body: $.card", "b"},
 	} {

@@ -56,6 +56,7 @@ auth: { aws: {} }
 on: E
 handler: go
 find: { consistency_delay: 1s }
+undo: { find: { consistency_delay: 1s } }
 `}
 
 // parserKeys maps every key in the format to the parser's description of its value, or to "" for a
@@ -87,7 +88,7 @@ func documentedAs(mapping, key string) string {
 	switch {
 	case (isCall || mapping == "poll" || mapping == "lookup" || mapping == "abort") && slices.Contains(callKeys, key):
 		return "request." + key
-	case mapping == "", isCall && (key == "lookup" || key == "abort" || slices.Contains(resultKeys, key)):
+	case mapping == "", isCall && (key == "lookup" || key == "find" || key == "abort" || slices.Contains(resultKeys, key)):
 		return key
 	}
 	return mapping + "." + key

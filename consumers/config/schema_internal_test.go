@@ -257,13 +257,15 @@ func destinationSchema(t *testing.T) schema {
 		contexts: []schema{{"request": schema{}}, {"handler": "go"}},
 		required: map[string][]string{"": {"destination", "on"}},
 		alternatives: map[string]schema{
-			"undo": enum("none"), "abort": enum("undo_later"), "idempotent": typed("boolean"), "find": typed("boolean"),
+			"undo": enum("none"), "abort": anyOf(typed("boolean"), enum("undo_later")),
+			"idempotent": typed("boolean"), "find": typed("boolean"), "poll": typed("boolean"),
 		},
 		types: map[string]schema{
 			"on": names, "after": names, "renamed_from": names, "distinct_from": names, "oauth2.scope": names,
 			"redact.body": names, "redact.headers": names, "retry_after.body": typed("string"),
 			"headers": mapOf(scalarOr()), "query": mapOf(scalarOr()), "body": {}, "input": {}, "form": typed("object", "string"),
 			"per_second": {"type": "number", "exclusiveMinimum": 0}, "handler": enum("go"),
+			"delay": typed("string"),
 			"pivot": anyOf(typed("boolean"), enum("event")),
 			"when":  expressionSchema, "record": expressionSchema, "callback.id": expressionSchema,
 			"callback.payload_id": expressionSchema,
@@ -309,6 +311,7 @@ func flowSchema(t *testing.T) schema {
 		types:        testCallTypes(),
 	}
 	g.types["payload"] = typed("object")
+	g.types["only"] = anyOf(typed("string"), schema{"type": "array", "items": typed("string")})
 	for _, key := range testCallKeys {
 		g.meanings["callback."+key] = g.meanings["calls[]."+key]
 	}

@@ -66,10 +66,12 @@ func parseSecret(text string) (s Secret, message string) {
 	return s, ""
 }
 
-// Lookup resolves references.
+// Lookup resolves references, and provides the process's other credentials.
 type Lookup struct {
 	Env  func(name string) (value string, ok bool)
 	File func(path string) ([]byte, error)
+	// NewAWSSigner is required to send the requests of a file with auth.aws.
+	NewAWSSigner func() AWSSigner
 }
 
 // OSLookup returns a Lookup backed by the process environment and the file system.

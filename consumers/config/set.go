@@ -79,7 +79,8 @@ func (s *Spec) ReadFrom(destination string) []*Ref {
 	var out []*Ref
 	for _, r := range s.reads {
 		if r.name == destination {
-			out = append(out, &Ref{Name: r.path.String() + ", which " + s.Name + " reads", Path: r.path, Shallow: r.shallow, InURL: r.inURL})
+			name := r.path.String() + ", which " + s.Name + " reads"
+			out = append(out, &Ref{Name: name, Path: r.path, Shallow: r.shallow, InURL: r.inURL, Pos: r.pos})
 		}
 	}
 	return out

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"context"
 	"encoding/base64"
+	"net/http"
 	"regexp"
 	"strings"
 
@@ -14,6 +16,16 @@ type AWS struct{ Region, Service, SessionToken Secret }
 // AWSSigning holds the resolved parameters of AuthAWS. An empty AccessKeyID selects the default
 // credential chain.
 type AWSSigning struct{ Region, Service, AccessKeyID, SecretAccessKey, SessionToken string }
+
+// AWSSigner signs one destination's requests with AWS Signature Version 4. Package awsauth implements it.
+type AWSSigner interface {
+	// WithCredentials returns signing with the credentials of the default chain, unless it has its own.
+	WithCredentials(ctx context.Context, signing AWSSigning) (AWSSigning, error)
+	// Sign adds a signature to a request that will be sent with body, and returns that signature.
+	Sign(ctx context.Context, r *http.Request, body []byte, signing AWSSigning) (string, error)
+	// Reset discards the cached credentials.
+	Reset()
+}
 
 var awsName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 

@@ -68,7 +68,7 @@ type Spec struct {
 	after []named                 // entries of "after"
 	from  []named                 // referenced in conditions and placeholders
 	reads []upstreamRead          // values read from upstream responses
-	keys  map[string]yamlfile.Pos // the top-level keys that the file sets
+	keys  map[string]yamlfile.Pos // see HasKey
 }
 
 // maySkip reports whether false conditions can leave a step with nothing to send.
@@ -179,7 +179,8 @@ const (
 	WaitISO8601      WaitFormat = "iso8601"
 )
 
-// HasKey reports whether the file sets a top-level key, even if only to its default.
+// HasKey reports whether the file sets a top-level key, even if only to its default. It also knows the keys of
+// a handler's undo, such as "undo.poll".
 func (s *Spec) HasKey(key string) bool {
 	_, ok := s.keys[key]
 	return ok

@@ -148,6 +148,8 @@ type Loop struct {
 type Field struct {
 	Name  string
 	Value Value
+	// Pos is the position of the key. It is not encoded, so that moving a line does not change the request.
+	Pos yamlfile.Pos `json:"-"`
 }
 
 func (v Value) appendExpressions(out []*expr.Expr) []*expr.Expr {
@@ -188,7 +190,7 @@ func (p *fileParser) value(n *yamlfile.Node, in scope) Value {
 				p.Add(pair.Pos, fmt.Sprintf("key %q in %s has a placeholder", yamlfile.Truncate(pair.Key), in.keyPath),
 					"placeholders are allowed in values only")
 			default:
-				v.Fields = append(v.Fields, Field{Name: pair.Key, Value: p.value(pair.Value, in)})
+				v.Fields = append(v.Fields, Field{Name: pair.Key, Value: p.value(pair.Value, in), Pos: pair.Pos})
 			}
 		}
 		return v

@@ -10,6 +10,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+var undoKeys = slices.Concat([]string{"lookup", "find", "by_key", "idempotent"}, callKeys, resultKeys)
+
 // undo parses a call's undo. The key is required because accidentally omitting an undo would be
 // costly.
 func (p *fileParser) undo(n *yamlfile.Node, pos yamlfile.Pos, keyPath string, common []Header) *Call {
@@ -25,7 +27,8 @@ func (p *fileParser) undo(n *yamlfile.Node, pos yamlfile.Pos, keyPath string, co
 		p.Add(n.Pos, fmt.Sprintf("%s cannot be %s", keyPath, yamlfile.Describe(n)), hint)
 		return nil
 	}
-	m := p.Fields(n, keyPath, slices.Concat([]string{"lookup", "by_key", "idempotent"}, callKeys, resultKeys)...)
+	m := p.Fields(n, keyPath, undoKeys...)
+	p.forbid(m, "requires handler: go", "find")
 	p.requireKeys(m, n.Pos, keyPath, "method")
 	c := new(p.call(m, nil, "DELETE", common, scope{keyPath, responseVariables}))
 	c.ReadsResponse = responseRefs(c.expressions())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -145,7 +146,7 @@ func (r *Runner) supervise(ctx context.Context, d *running, v *sagastore.Version
 		if err == nil {
 			err = errors.New("exited unexpectedly")
 		}
-		r.setError(d, fmt.Errorf("%s: %w", v.Name, err))
+		r.setError(d, err)
 		r.cfg.Logger.ErrorContext(ctx, "destination stopped; restarting", "destination", v.Name, "error", err)
 		if !sleep.For(ctx, restartDelay) {
 			return
@@ -175,9 +176,47 @@ func (r *Runner) Err() error {
 		}
 		return errors.New(message)
 	}
-	var stopped []error
-	for _, d := range r.running {
-		stopped = append(stopped, d.err)
+	var names []string
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(r.running)) {
+		if d := r.running[name]; d.err != nil {
+			names = append(names, name)
+			errs = append(errs, d.err)
+		}
 	}
-	return errors.Join(stopped...)
+	if len(errs) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", strings.Join(names, ", "), errors.Join(errs...)) // see stoppedIn
+}
+
+// ReadinessCheck is the name of the check with which a consumer reports [Runner.Err].
+const ReadinessCheck = "destinations"
+
+// IsStopped reports whether all live replicas of a service say that they cannot run a destination. During a rollout,
+// one replica that can is enough.
+func IsStopped(instances []heartbeat.Instance, destination string) bool {
+	stopped := map[string]bool{}
+	working := map[string]bool{}
+	for _, in := range instances {
+		switch {
+		case !in.Alive():
+		case slices.Contains(stoppedIn(in), destination):
+			stopped[in.Service] = true
+		default:
+			working[in.Service] = true
+		}
+	}
+	maps.DeleteFunc(stopped, func(service string, _ bool) bool { return working[service] })
+	return len(stopped) > 0
+}
+
+// stoppedIn returns the destinations that a process lists at the start of its [Runner.Err].
+func stoppedIn(in heartbeat.Instance) []string {
+	report, _ := in.FailureMessage(ReadinessCheck)
+	names, _, found := strings.Cut(report, ": ")
+	if !found {
+		return nil
+	}
+	return strings.Split(names, ", ")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -125,4 +126,20 @@ func TestRunner_WaitsForItsOnlyDestination(t *testing.T) {
 	f.awaitErr("destination biling is not registered; did you mean billing?")
 	f.register(billing, destinationFile("biling", "/other"))
 	f.awaitErr("<nil>")
+}
+
+func TestIsStopped_UnlessAReplicaWorks(t *testing.T) {
+	t.Parallel()
+	working := heartbeat.Instance{Service: heartbeat.Handlers([]string{"ledger", "pay", "stock"})}
+	failing := working
+	miswired := &running{err: errors.New("stock: no such key")}
+	runner := Runner{loaded: true, running: map[string]*running{"ledger": miswired, "pay": miswired, "stock": {}}}
+	failing.Failures = []string{ReadinessCheck + ": " + runner.Err().Error()}
+	dead := working
+	dead.Silent = true
+	instances := []heartbeat.Instance{failing, dead, {Service: heartbeat.Compensator}}
+	require.True(t, IsStopped(instances, "ledger"))
+	require.True(t, IsStopped(instances, "pay"))
+	require.False(t, IsStopped(instances, "stock"))
+	require.False(t, IsStopped(append(instances, working), "pay"))
 }

@@ -47,6 +47,6 @@ func parseLatest(v *sagastore.Version) (*config.Spec, error) {
 
 // IsHandler reports whether a version declares "handler: go".
 func IsHandler(v *sagastore.Version) bool {
-	file, err := endpoint.ParseVersion(v)
+	file, err := parseLatest(v)
 	return err == nil && file.Handler
 }

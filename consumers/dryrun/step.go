@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // These values stand in for those of a live step, in test files and in flows.
@@ -40,6 +41,8 @@ type Call struct {
 	Kind string `json:"call"`
 	// Request is nil for a callback, and if nothing is sent.
 	Request *Request `json:"request,omitempty"`
+	// NotBefore is when the delay of a request ends, or zero if it has none.
+	NotBefore time.Time `json:"notBefore,omitzero"`
 	// VendorID is the ID by which a callback identifies the step.
 	VendorID string `json:"id,omitempty"`
 	// Status is that of the response, or 0 if there is none.
@@ -67,9 +70,10 @@ func (c Call) Explanation() string {
 
 // step tracks the calls of one event to one destination.
 type step struct {
-	spec    *config.Spec
-	in      render.Input
-	request render.Rendered
+	spec      *config.Spec
+	in        render.Input
+	request   render.Rendered
+	notBefore time.Time
 	// pending holds the latest pending response in each direction, and success the latest successful
 	// response of the forward call.
 	pending map[saga.Direction]*render.Response
@@ -89,7 +93,22 @@ func sampleStep(s *config.Spec, c config.TestCase) (*step, error) {
 		}
 		in.Responses[name] = render.StoredResponse(0, nil, body, false)
 	}
-	return &step{spec: s, in: in, request: render.Do(s, in), pending: map[saga.Direction]*render.Response{}}, nil
+	sample := &step{spec: s, in: in, request: render.Do(s, in), pending: map[saga.Direction]*render.Response{}}
+	sample.applyDelay()
+	return sample, nil
+}
+
+// applyDelay sets the time of the step's request, or parks the step if its event has no valid time.
+func (s *step) applyDelay() {
+	if s.spec.Rules.Delay.IsZero() || s.request.Outcome != 0 {
+		return
+	}
+	at, err := sagastore.DelayedTime(s.spec.Rules.Delay, s.in.Event, s.in.CreatedAt)
+	if err != nil {
+		s.request = render.Rendered{Outcome: saga.OutcomeParked, Code: saga.ReasonInvalidDelay, Reason: err.Error()}
+		return
+	}
+	s.notBefore = at
 }
 
 // primary returns the forward call or the undo, with its request.
@@ -139,6 +158,9 @@ func (s *step) call(kind string, response *render.Response) (Call, error) {
 	}
 	scope := s.scope(dir, rendered.Request)
 	out := Call{Kind: kind}
+	if kind == "request" {
+		out.NotBefore = s.notBefore
+	}
 	if what != "request" {
 		rendered, err = s.followUp(&out, call, &scope)
 		if err != nil {

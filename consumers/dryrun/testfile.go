@@ -2,6 +2,7 @@ package dryrun
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"net/http"
 	"os"
@@ -31,6 +32,32 @@ type Failure struct {
 	Changes []Change `json:"changes,omitempty"`
 	// Note explains the actual result, or why the call is impossible.
 	Note string `json:"note,omitempty"`
+}
+
+// FailureLines describes the failures of a test case. It returns no lines if the case has passed.
+func (c CaseResult) FailureLines() (lines []string) {
+	for _, f := range c.Failures {
+		lines = append(lines, FailureLines(fmt.Sprintf("%s:%d: FAIL %s: %s", c.File, f.Line, c.Name, f.Call), f.Changes, f.Note)...)
+	}
+	return lines
+}
+
+// FailureLines describes how a test case or a flow differs from what was expected. note may be empty.
+func FailureLines(title string, changes []Change, note string) []string {
+	const indent = "    "
+	if len(changes) > 0 {
+		title += " (- expected, + actual)"
+	}
+	lines := []string{title}
+	for _, change := range changes {
+		for _, line := range change.Lines() {
+			lines = append(lines, indent+line)
+		}
+	}
+	if note != "" {
+		lines = append(lines, indent+note)
+	}
+	return lines
 }
 
 // Run runs the cases of a test file against a destination. An invalid file yields a
@@ -131,6 +158,12 @@ func Compare(want config.TestCall, got Call) (changes []Change) {
 		compare("reason", want.Reason, got.Reason)
 	}
 	return changes
+}
+
+// CompareOutput compares the values in want with those in the output of a Go handler, which may have more. Both are JSON.
+func CompareOutput(want, got []byte) []Change {
+	changes := diff(appendJSONFields(nil, "output", jsondoc.Parse(want)), appendJSONFields(nil, "output", jsondoc.Parse(got)))
+	return slices.DeleteFunc(changes, func(c Change) bool { return c.Old == nil || c.Field == "output" && *c.Old == "{}" })
 }
 
 func checkRequest(want config.ExpectedRequest, got Request) []Change {

@@ -24,6 +24,8 @@ func (t target) abort() *config.Abort {
 	return t.pinned.Abort
 }
 
+func (t target) isAborting() bool { return t.Aborting && t.abort().Mode() == saga.AbortDue }
+
 // sendAbort asks the API to stop a pending request. The outcome is always OutcomeAbort, even if
 // nothing could be sent, because only the poll that follows tells how the request ended.
 func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult {

@@ -80,6 +80,8 @@ type HTTP struct {
 	mu    sync.Mutex
 	specs map[versionKey]*config.Spec
 
+	fittingInputs sync.Map // a set of *config.Spec; see checkInput
+
 	// downstreamReads caches the response values that other destinations read, as of downstreamReadsAt.
 	// downstreamMu is held while it is refreshed.
 	downstreamMu      sync.Mutex
@@ -193,22 +195,9 @@ func Input(c sagastore.Claimed, responses map[string]sagastore.Response) render.
 func input(c sagastore.Claimed) render.Input {
 	return render.Input{
 		Event: c.EventBody, EventID: c.Saga.String(), EventType: c.EventType, AggregateID: c.Aggregate.ID,
-		CreatedAt: createdAt(c.Saga, c.EventTime),
+		CreatedAt: sagastore.EventTime(c.Saga, c.EventTime),
 		Key:       c.Key,
 	}
-}
-
-// createdAt returns the timestamp of a UUIDv7, which comes from the source database's clock. For
-// other IDs it returns at, the time the event was consumed.
-func createdAt(id saga.ID, at time.Time) time.Time {
-	if id[6]>>4 != 7 {
-		return at
-	}
-	var ms int64
-	for _, b := range id[:6] {
-		ms = ms<<8 | int64(b)
-	}
-	return time.UnixMilli(ms).UTC()
 }
 
 // traceparent returns the trace context for a step's calls, which is the same on every attempt
@@ -235,9 +224,6 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	if err != nil {
 		return requestErrorResult(err)
 	}
-	if s.Handler || h.cfg.Live.Handler {
-		return h.attemptHandler(ctx, s, c, request)
-	}
 	latest, err := h.latest(ctx, c)
 	if err != nil {
 		return sagastore.AttemptResult{Released: true} // a newer release registered it
@@ -249,7 +235,9 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	switch {
 	case t.pinned == nil:
 		return unsendable("the destination file has no such call")
-	case c.Aborting && t.abort().Mode() == saga.AbortDue:
+	case s.Handler || h.cfg.Live.Handler:
+		return h.attemptHandler(ctx, t)
+	case t.isAborting():
 		return h.sendAbort(ctx, t)
 	case c.Polling():
 		return h.poll(ctx, t)
@@ -357,7 +345,7 @@ func (h *HTTP) undo(
 	in.Key = c.UndoKey
 	out := renderUndo(s, in, request, response)
 	fixed := h.cfg.Live.Undo(h.cfg.Live.SameRoute(s, request.Route))
-	if out.Outcome == saga.OutcomeParked && sameRules(fixed, s.Undo(request.Route)) {
+	if out.Outcome == saga.OutcomeParked && !s.Handler && sameRules(fixed, s.Undo(request.Route)) {
 		// A file that had no rule for the response is also likely to misread it in the undo.
 		scope := render.Scope{Destination: s.Name, Input: in, Request: request, Response: response, Undo: true}
 		out = scope.Render(h.cfg.Live, fixed)

@@ -63,7 +63,7 @@ func (h *HTTP) readDownstream(ctx context.Context) (downstreamReads, error) {
 func undoIdentifiers(s *config.Spec, route int, response render.Response) []render.Identifier {
 	undo := s.Undo(route)
 	switch {
-	case s.Handler && !s.Rules.UndoNone: // Undo gets the whole output
+	case s.Handler && undo != nil && !undo.ByKey: // Undo gets the whole output
 		return response.BodyIdentifiers()
 	case undo == nil:
 		return nil

@@ -34,12 +34,17 @@ func (h *HTTP) poll(ctx context.Context, t target) sagastore.AttemptResult {
 		return sagastore.AttemptResult{Released: true}
 	}
 	out := h.queryPending(ctx, t, accepted)
-	// A record's ID may be that of another resource, such as a job's result. It identifies the step
-	// to later callbacks only if the pending response had none.
-	if out.Result.Outcome != saga.OutcomeSucceeded || t.vendorID(httpcall.Exchange{Response: accepted, Complete: true}) != "" {
-		out.VendorID = ""
-	}
+	out.VendorID = t.polledVendorID(out, accepted)
 	return out
+}
+
+// polledVendorID returns the vendor ID to store for a poll. A record's ID may be that of another resource, such
+// as a job's result. It identifies the step to later callbacks only if the pending response had none.
+func (t target) polledVendorID(polled sagastore.AttemptResult, accepted render.Response) string {
+	if polled.Result.Outcome != saga.OutcomeSucceeded || t.vendorID(httpcall.Exchange{Response: accepted, Complete: true}) != "" {
+		return ""
+	}
+	return polled.VendorID
 }
 
 // queryPending polls a pending request. Without a usable poll, it looks the request up.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/consumers/classify"
@@ -116,7 +115,7 @@ func (r *Reviser) CorrectUndo(
 	if err != nil {
 		return nil, err
 	}
-	if live.Undo(route) == nil {
+	if live.Undo(route) == nil || live.Handler { // a handler's undo is corrected in its code
 		return nil, nil
 	}
 	scope := forward.scope(storedExchange(stored).Response)
@@ -158,7 +157,7 @@ func (r *Reviser) RenewUndo(
 		return nil, err
 	}
 	out := &sagastore.CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: undo.Content}
-	if call := file.Undo(undo.Route); file.Handler || call == nil || !call.Reads(expr.Key) {
+	if call := file.Undo(undo.Route); call == nil || !call.Reads(expr.Key) {
 		return out, nil // a copy needs no encryption key, which only a Go handler's process may have
 	}
 	out.Content, err = r.renderWithNewKey(ctx, undo, do, stored)
@@ -189,7 +188,7 @@ func (r *Reviser) renderWithNewKey(ctx context.Context, undo, do sagastore.OpenS
 		return renderUndo(old.spec, in, forward.request, storedExchange(stored).Response)
 	}
 	// The stored response cannot reproduce a request that reads masked fields.
-	renewed := replaceKey(old.request, undo.Key, undo.UndoKey)
+	renewed := old.request.WithKeysReplaced(undo.Key, undo.UndoKey)
 	same := renderWith(undo.Key)
 	next := renderWith(undo.UndoKey)
 	if same.Outcome == 0 && next.Outcome == 0 && sameRequest(same.Request, old.request) {
@@ -212,21 +211,12 @@ func (r *Reviser) RenderUndo(ctx context.Context, do sagastore.OpenStep, stored 
 	}
 	redactor := h.redactor(t.spec)
 	redactor.Learn(t.request)
-	mode, content, _ := h.undo(ctx, t.spec, do.Claimed, t.request, storedExchange(stored).Response, redactor)
+	var response render.Response
+	if !t.spec.Handler || usableOutput(stored.Body) {
+		response = storedExchange(stored).Response
+	}
+	mode, content, _ := h.undo(ctx, t.spec, do.Claimed, t.request, response, redactor)
 	return mode, content, nil
-}
-
-// replaceKey returns r with every occurrence of an idempotency key replaced.
-func replaceKey(r render.Request, old, next string) render.Request {
-	r.URL = strings.ReplaceAll(r.URL, old, next)
-	if r.Body != nil {
-		r.Body = bytes.ReplaceAll(r.Body, []byte(old), []byte(next))
-	}
-	r.Header = slices.Clone(r.Header)
-	for i, h := range r.Header {
-		r.Header[i].Value = strings.ReplaceAll(h.Value, old, next)
-	}
-	return r
 }
 
 func sameRequest(a, b render.Request) bool {
@@ -245,6 +235,9 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 	}
 	if t.pinned == nil {
 		return nil, nil
+	}
+	if t.spec.Handler {
+		return h.reclassifyHandler(ctx, t, stored), nil
 	}
 	x := storedExchange(stored)
 	v := t.classify(x.Response, false)

@@ -41,7 +41,15 @@ func (h *HTTP) followRename(t *target) error {
 	if err != nil {
 		return err
 	}
-	if call := successor.SameCall(t.spec, t.Dir, t.Route); call != nil && call.SameEndpoint(t.pinned) {
+	call := successor.SameCall(t.spec, t.Dir, t.Route)
+	if call == nil {
+		return nil
+	}
+	isSame := call.SameEndpoint(t.pinned)
+	if t.spec.Handler { // it has no endpoint to compare
+		isSame = len(successor.RenamedFrom) <= 1
+	}
+	if isSame {
 		t.latest = call
 	}
 	return nil

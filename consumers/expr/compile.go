@@ -48,6 +48,7 @@ type Expr struct {
 	program cel.Program
 	reads   []Read
 	keys    []ref.Val // of its map literals; nil for a computed one
+	objects []Object
 }
 
 // String returns the source on one line.
@@ -68,6 +69,17 @@ func (e *Expr) Paths() []Read { return e.reads }
 
 // IsOptional reports whether the result is known to be an optional.
 func (e *Expr) IsOptional() bool { return e.result.TypeName() == types.OptionalType.TypeName() }
+
+// IsBool reports whether the result, or the value of an optional result, is known to be a boolean.
+func (e *Expr) IsBool() bool { return e.unwrapped().Kind() == types.BoolKind }
+
+// IsString is like IsBool for a string.
+func (e *Expr) IsString() bool { return e.unwrapped().Kind() == types.StringKind }
+
+// IsNumber is like IsBool for a number.
+func (e *Expr) IsNumber() bool {
+	return e.unwrapped().Kind() == types.IntKind || e.unwrapped().Kind() == types.DoubleKind
+}
 
 // MayBeBool reports whether the result can be a boolean.
 func (e *Expr) MayBeBool() bool { return mayBe(e.result, types.BoolKind) }
@@ -130,6 +142,7 @@ func Compile(source string, variables []string) (*Expr, error) {
 	}
 	c := newCompiler(source, variables, parsed.NativeRep())
 	root := parsed.NativeRep().Expr()
+	objects := objectsIn(root, nil)
 	c.prepare(root, nil, use{})
 	if c.err != nil {
 		return nil, c.err
@@ -138,7 +151,7 @@ func Compile(source string, variables []string) (*Expr, error) {
 	if issues.Err() != nil {
 		return nil, firstIssue(source, issues)
 	}
-	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads, keys: c.keys}
+	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads, keys: c.keys, objects: objects}
 	root = checked.NativeRep().Expr()
 	c.lower(root)
 	// The program is planned without the checker's results: they describe the tree before it was

@@ -9,6 +9,7 @@
 //     Only round does so, in the mode that it is given.
 //   - Comparing values of different types is an error, unless one is null.
 //   - Strings that contain digits are ordered only if both are times.
+//   - No result depends on the host's time zone.
 //   - A null member is absent for has() and for optional selection.
 //   - Maps keep their order, and copied JSON keeps its bytes.
 //   - Anything that depends on a redacted or truncated part of a document is an error.

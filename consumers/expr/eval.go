@@ -3,6 +3,7 @@ package expr
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"cel.dev/cel-go/common/operators"
@@ -208,6 +209,9 @@ func (c *compiler) decorator(root int64) interpreter.InterpretableDecoratorV2 {
 		run := c.patterns[node.ID()]
 		if run == nil {
 			run = builtins[name]
+		}
+		if slices.Contains(timeGetters, name) {
+			run = getTimePart
 		}
 		if run == nil {
 			run = callStandard

@@ -40,6 +40,7 @@ func declarations() []cel.EnvOption {
 		declare("json", text, args{dyn}),
 		declare("cut", text, args{text, number}),
 		declare("basename", text, args{text}),
+		declare("date", text, args{dyn, text}, args{dyn, text, text}, args{dyn, text, text, number}),
 		declare(fnDouble, number, args{number}, args{text}),
 		declare(fnLocal, dyn, args{text}),
 	}
@@ -71,6 +72,8 @@ var builtins = map[string]builtin{
 
 	"number": func(_ *call, _ *Evaluator, args []ref.Val) ref.Val { return toNumber(args[0]) },
 	"minor":  minor, "fixed": fixed, "round": round, "sum": sum, "text": text, "json": toJSON, "cut": cut, "basename": basename,
+
+	"date": date, overloads.TypeConvertTimestamp: toTimestamp,
 
 	"hasValue": hasValue, "first": listEnd, "last": listEnd, "optional.ofNonZeroValue": ofNonZeroValue,
 	"join": join, "replace": replace, "split": split, "indexOf": indexOf, "lastIndexOf": indexOf,

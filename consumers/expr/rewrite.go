@@ -252,7 +252,7 @@ func (c *compiler) prepareCall(e ast.Expr, bound []string, u use) {
 	case overloads.TypeConvertUint:
 		c.reject(e, "unsigned integers are not supported", "use int() or number()")
 	case "format":
-		c.reject(e, "format is not supported, because it rounds numbers", "use fixed(), text() and +")
+		c.reject(e, "format is not supported, because it rounds numbers", "use fixed(), date(), text() and +")
 	case overloads.TypeConvertDouble:
 		if len(args) == 1 && !call.IsMemberFunction() {
 			c.replace(e, fnDouble, args...)
@@ -268,6 +268,8 @@ func (c *compiler) prepareCall(e ast.Expr, bound []string, u use) {
 				c.reject(e, name+" requires an optional", "select with .? instead of . as in event.?note")
 			}
 		}
+	case "date":
+		c.checkDate(e, args)
 	case "round":
 		if len(args) < 3 || !isRoundingMode(args[2].AsLiteral()) {
 			c.reject(e, "round requires a literal mode, as in round(amount, 2, 'half_up')", "modes: "+strings.Join(roundingModes, ", "))
@@ -278,6 +280,9 @@ func (c *compiler) prepareCall(e ast.Expr, bound []string, u use) {
 		u.shallow = true
 	case operators.Conditional, operators.LogicalAnd, operators.LogicalOr:
 		u.optional = true
+	}
+	if slices.Contains(timeGetters, name) && len(args) == 2 && !isOffset(args[1].AsLiteral()) {
+		c.checkZone(args[1])
 	}
 	for _, arg := range args {
 		c.prepare(arg, bound, u)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"regexp"
 	"runtime/debug"
 	"time"
@@ -21,18 +22,46 @@ const MaxValue = 64 << 10
 // Handler is a handler whose input and output are JSON.
 type Handler struct {
 	Do, Undo Func
-	// Find is nil if the handler does not implement it.
-	Find Func
+	// The optional methods are nil if the handler does not implement them.
+	Find, Poll, Abort             Func
+	FindUndo, PollUndo, UndoByKey Func
+	// In and Out are the Go types of the input and output. A nil type is not checked against the file.
+	In, Out reflect.Type
 }
 
-// Func is one method of a Handler.
+// Func is one method of a Handler. A pending call returns both an output and an error.
 type Func func(context.Context, Call) (output []byte, err error)
+
+// PendingUndo is the output of an undo that is pending.
+type PendingUndo struct {
+	ID string `json:"id"`
+}
+
+// Event identifies the event of a step. Package consumers documents the fields.
+type Event struct {
+	ID            string
+	Type          string
+	AggregateType string
+	AggregateID   string
+	CreatedAt     time.Time
+}
 
 // Call describes one attempt.
 type Call struct {
-	Key           string
+	Key         string
+	Event       Event
+	UndoReason  saga.UndoReason
+	Traceparent string
+	// Input and Output are those of Do. Only the methods of an undo receive Output.
 	Input, Output []byte
-	Timeout       time.Duration
+	// Pending is the masked output of the pending call that a poll or abort is about.
+	Pending []byte
+	// ByKey is true for an undo that must do without Output.
+	ByKey bool
+	// OutputMayBePayload is true if a callback, and not the handler, may have supplied Output.
+	OutputMayBePayload bool
+
+	Timeout time.Duration
 	// StartBy is the latest start that keeps the timeout within the lease. Zero means no limit.
 	StartBy time.Time
 	// InDoubt is true if an earlier attempt may have taken effect.
@@ -41,6 +70,8 @@ type Call struct {
 	// enough: they may quote an output that Ebb has never seen.
 	Sensitive bool
 }
+
+func (c Call) isLate() bool { return !c.StartBy.IsZero() && time.Now().After(c.StartBy) }
 
 // describe returns the text to report for an error or a panic value.
 func (c Call) describe(v any) string {
@@ -52,7 +83,7 @@ func (c Call) describe(v any) string {
 	switch known, ok := errors.AsType[*Error](err); {
 	case !ok:
 		return fmt.Sprintf("%T", v) + withheld
-	case known.Err == nil:
+	case known.Err == nil, known.Outcome == saga.OutcomePending:
 		return known.Summary
 	default:
 		return known.Summary + withheld
@@ -68,7 +99,9 @@ type Error struct {
 	RetryAfter time.Duration
 	// Summary is a fixed text without input or output values. It is the message if Err is nil.
 	Summary string
-	Err     error
+	// UndoID identifies an undo that is pending.
+	UndoID string
+	Err    error
 }
 
 func (e *Error) Error() string {
@@ -93,7 +126,8 @@ type Result struct {
 }
 
 func outcome(outcome saga.Outcome, reason string) Result {
-	return Result{Result: saga.Result{Outcome: outcome, Reason: reason, InDoubt: outcome == saga.OutcomeUnknown}}
+	inDoubt := outcome == saga.OutcomeUnknown || outcome == saga.OutcomePending
+	return Result{Result: saga.Result{Outcome: outcome, Reason: reason, InDoubt: inDoubt}}
 }
 
 // Park returns the result of a call that cannot be made without operator action.
@@ -139,9 +173,15 @@ func (c *Caller) Do(ctx context.Context, call Call) Result {
 	return c.exclusive(ctx, c.Handler.Do, call)
 }
 
-// Undo invokes the handler's Undo.
+// Undo invokes the handler's Undo or UndoByKey.
 func (c *Caller) Undo(ctx context.Context, call Call) Result {
-	return c.exclusive(ctx, c.Handler.Undo, call)
+	switch {
+	case !call.ByKey:
+		return c.exclusive(ctx, c.Handler.Undo, call)
+	case c.Handler.UndoByKey == nil:
+		return Park("the handler does not implement UndoByKey")
+	}
+	return c.exclusive(ctx, c.Handler.UndoByKey, call)
 }
 
 // exclusive invokes f while holding the key's lock. It keeps waiting after the timeout, so that an
@@ -158,7 +198,7 @@ func (c *Caller) exclusive(ctx context.Context, f Func, call Call) Result {
 		return outcome(saga.OutcomeNotSent, err.Error())
 	}
 	// Checked under the lock, so that no call starts after another process has seen the key idle.
-	if ctx.Err() != nil || !call.StartBy.IsZero() && time.Now().After(call.StartBy) {
+	if ctx.Err() != nil || call.isLate() {
 		release()
 		return Result{Skipped: true}
 	}
@@ -169,23 +209,51 @@ func (c *Caller) exclusive(ctx context.Context, f Func, call Call) Result {
 	return r
 }
 
-// Find invokes the handler's Find. An overdue call occupies its concurrency slot until it returns.
-// Its result is discarded, because another Do may have started in the meantime.
-func (c *Caller) Find(ctx context.Context, call Call) Result {
-	if c.Handler.Find == nil {
-		return Park("the handler does not implement Find")
+// Find invokes the handler's Find or FindUndo.
+func (c *Caller) Find(ctx context.Context, dir saga.Direction, call Call) Result {
+	if dir == saga.Undo {
+		return c.query(ctx, "FindUndo", c.Handler.FindUndo, call).from("lookup")
 	}
-	r := c.invoke(ctx, func(ctx context.Context, call Call) ([]byte, error) {
-		output, err := c.Handler.Find(ctx, call)
+	return c.query(ctx, "Find", c.Handler.Find, call).from("lookup")
+}
+
+// Poll invokes the handler's Poll or PollUndo.
+func (c *Caller) Poll(ctx context.Context, dir saga.Direction, call Call) Result {
+	if dir == saga.Undo {
+		return c.query(ctx, "PollUndo", c.Handler.PollUndo, call).from("poll")
+	}
+	return c.query(ctx, "Poll", c.Handler.Poll, call).from("poll")
+}
+
+// Abort invokes the handler's Abort.
+func (c *Caller) Abort(ctx context.Context, call Call) Result {
+	if call.isLate() {
+		return Result{Skipped: true}
+	}
+	return c.query(ctx, "Abort", c.Handler.Abort, call).from("abort")
+}
+
+// from prefixes the reason, if there is one, with the kind of query.
+func (r Result) from(query string) Result {
+	if r.Reason != "" {
+		r.Reason = query + ": " + r.Reason
+	}
+	return r
+}
+
+// query invokes an optional method without a lock. An overdue call occupies its concurrency slot until it
+// returns. Its result is discarded, because another attempt may have started in the meantime.
+func (c *Caller) query(ctx context.Context, name string, method Func, call Call) Result {
+	if method == nil {
+		return Park("the handler does not implement " + name)
+	}
+	return c.invoke(ctx, func(ctx context.Context, call Call) ([]byte, error) {
+		output, err := method(ctx, call)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		return output, err
 	}, call, func() {})
-	if r.Reason != "" {
-		r.Reason = "lookup: " + r.Reason
-	}
-	return r
 }
 
 // invoke runs f in its own goroutine. release is called when f exits, even if it was abandoned.
@@ -225,6 +293,10 @@ func classify(ctx context.Context, call Call, err error) Result {
 	case err == nil:
 		return outcome(saga.OutcomeSucceeded, "")
 	case classified && known.Outcome == saga.OutcomeSucceeded: // only the output is unusable
+	case classified && known.Outcome == saga.OutcomePending: // like a success, it is a response however late
+		return outcome(saga.OutcomePending, call.describe(err))
+	case classified && known.Outcome == saga.OutcomeParked: // the handler was not invoked
+		return Park(call.describe(err))
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		// An interrupted call cannot know its outcome, however the handler has wrapped the error.
 		return failure(saga.OutcomeUnknown, saga.ReasonTimeout, "timed out or canceled: "+call.describe(err))
@@ -236,6 +308,17 @@ func classify(ctx context.Context, call Call, err error) Result {
 	r := handlerError(known.Outcome, call, err)
 	r.RetryAfter = known.RetryAfter
 	return r
+}
+
+// OutcomeOf returns the outcome that the error of a handler's method reports.
+func OutcomeOf(err error) saga.Outcome {
+	if err == nil {
+		return saga.OutcomeSucceeded
+	}
+	if known := classification(err); known != nil {
+		return known.Outcome
+	}
+	return saga.OutcomeUnknown
 }
 
 // classification returns the Error that err wraps, or nil if there is none. Joined errors must all

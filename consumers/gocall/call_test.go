@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
 )
 
 func TestCaller_ReportsHungCalls(t *testing.T) {
@@ -16,7 +18,7 @@ func TestCaller_ReportsHungCalls(t *testing.T) {
 			<-finish
 			return nil, nil
 		}}, Hung: new(Hung)}
-		go caller.Find(t.Context(), Call{Timeout: time.Minute})
+		go caller.Find(t.Context(), saga.Do, Call{Timeout: time.Minute})
 
 		<-time.After(time.Minute + time.Second) // the clock is simulated
 		require.NoError(t, caller.Hung.Err(), "the handler may still be cleaning up")

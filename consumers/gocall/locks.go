@@ -27,10 +27,11 @@ const (
 	maxIdle      = 48 * time.Hour
 	queryTimeout = 10 * time.Second
 
-	lockID    = "(hashtextextended('ebb handler ' || $1::text, 0))"
-	lockSQL   = "SELECT pg_try_advisory_lock" + lockID
-	unlockSQL = "SELECT pg_advisory_unlock" + lockID
-	probeSQL  = "SELECT pg_try_advisory_xact_lock" + lockID
+	// changeSQL locks or unlocks each key, and returns the results in the same order.
+	changeSQL = `SELECT array_agg(CASE WHEN unlock THEN pg_advisory_unlock(id) ELSE pg_try_advisory_lock(id) END ORDER BY n)
+FROM unnest($1::text[], $2::boolean[]) WITH ORDINALITY AS changes (key, unlock, n), ` + lockID
+	probeSQL = "SELECT pg_try_advisory_xact_lock(id) FROM CAST($1 AS text) AS key, " + lockID
+	lockID   = "hashtextextended('ebb handler ' || key, 0) AS id"
 )
 
 // Locks holds a PostgreSQL advisory lock for each running call, all on one connection. A goroutine
@@ -38,6 +39,9 @@ const (
 // lasts while its process is slow or frozen, and is released when the process dies.
 type Locks struct {
 	dsn string
+
+	queueMu sync.Mutex
+	queue   []*change // waiting for the connection
 
 	mu       sync.Mutex
 	conn     *pgx.Conn
@@ -74,26 +78,93 @@ func (l *Locks) Close() {
 
 // Acquire locks key until release is called. It returns ErrRunning if the key is already locked.
 func (l *Locks) Acquire(key string) (release func(), err error) {
+	err = l.submit(&change{key: key})
+	if err != nil {
+		return nil, err
+	}
+	return func() {
+		_ = l.submit(&change{key: key, unlock: true}) // a failure closes the connection, which also unlocks
+	}, nil
+}
+
+// change is a request to lock or unlock a key.
+type change struct {
+	key    string
+	unlock bool
+	done   chan struct{} // closed once err is set
+	err    error
+}
+
+// submit makes a change and waits for its result. The changes that arrive while the connection is in use share
+// the next query. With one query each, the connection would limit the rate of all calls.
+func (l *Locks) submit(c *change) error {
+	c.done = make(chan struct{})
+	l.queueMu.Lock()
+	first := len(l.queue) == 0
+	l.queue = append(l.queue, c)
+	l.queueMu.Unlock()
+	if first {
+		l.applyQueue()
+	}
+	<-c.done
+	return c.err
+}
+
+// applyQueue waits for the connection, and then makes all queued changes.
+func (l *Locks) applyQueue() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, running := l.running[key]; running {
-		return nil, ErrRunning
-	}
-	switch locked, err := l.query(lockSQL, key); {
-	case err != nil:
-		return nil, fmt.Errorf("lock idempotency key: %w", err)
-	case !locked:
-		return nil, ErrRunning
-	}
-	l.running[key] = true
-	return func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if l.running[key] {
-			_, _ = l.query(unlockSQL, key) // a failure closes the connection, which also unlocks
+	l.queueMu.Lock()
+	changes := l.queue
+	l.queue = nil
+	l.queueMu.Unlock()
+
+	var needed []*change
+	for _, c := range changes {
+		locked, running := l.running[c.key]
+		switch {
+		case c.unlock && !locked:
+			delete(l.running, c.key)
+		case !c.unlock && running: // PostgreSQL would grant this session the same lock twice
+			c.err = ErrRunning
+		default:
+			l.running[c.key] = locked // reserves a new key, so that a second request in this batch is refused
+			needed = append(needed, c)
 		}
-		delete(l.running, key)
-	}, nil
+	}
+	l.send(needed)
+	for _, c := range needed {
+		if c.unlock || c.err != nil {
+			delete(l.running, c.key)
+		}
+	}
+	for _, c := range changes {
+		close(c.done)
+	}
+}
+
+// send makes changes to distinct keys in one query. It sets their errors, and notes which keys are now locked.
+func (l *Locks) send(changes []*change) {
+	if len(changes) == 0 {
+		return
+	}
+	var keys []string
+	var unlock, succeeded []bool
+	for _, c := range changes {
+		keys = append(keys, c.key)
+		unlock = append(unlock, c.unlock)
+	}
+	err := l.query(&succeeded, changeSQL, keys, unlock)
+	for i, c := range changes {
+		switch {
+		case err != nil:
+			c.err = fmt.Errorf("lock idempotency key: %w", err)
+		case !succeeded[i]:
+			c.err = ErrRunning
+		default:
+			l.running[c.key] = !c.unlock
+		}
+	}
 }
 
 // Idle reports whether no call with the key has run for at least period. The last attempt's lease
@@ -118,7 +189,8 @@ func (l *Locks) Idle(key string, sinceLease, period time.Duration) bool {
 // false.
 func (l *Locks) probeFree(key string) bool {
 	_, running := l.running[key]
-	free, err := l.query(probeSQL, key)
+	var free bool
+	err := l.query(&free, probeSQL, key)
 	return err == nil && free && !running
 }
 
@@ -133,19 +205,22 @@ func (l *Locks) maintain() bool {
 		}
 		return !l.closed
 	}
-	_, _ = l.query("SELECT true") // a failure marks all locks as lost
+	_ = l.query(nil, "SELECT true") // a failure marks all locks as lost
+	var lost []*change
 	for key, locked := range l.running {
 		if !locked {
-			l.running[key], _ = l.query(lockSQL, key)
+			lost = append(lost, &change{key: key})
 		}
 	}
+	l.send(lost)
 	return true
 }
 
-// query takes no caller's context: canceling it would close the connection and drop every lock.
-func (l *Locks) query(sql string, args ...any) (result bool, err error) {
+// query scans one value into result. It takes no caller's context: canceling that would close the connection and
+// drop every lock.
+func (l *Locks) query(result any, sql string, args ...any) (err error) {
 	if time.Since(l.failedAt) < relockInterval { // queued callers do not each wait for a timeout
-		return false, l.err
+		return l.err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
@@ -153,14 +228,14 @@ func (l *Locks) query(sql string, args ...any) (result bool, err error) {
 		l.conn, err = pgsession.Connect(ctx, l.dsn, "ebb handler locks")
 	}
 	if err == nil {
-		err = l.conn.QueryRow(ctx, sql, args...).Scan(&result)
+		err = l.conn.QueryRow(ctx, sql, args...).Scan(result)
 	}
 	if err != nil {
 		l.disconnect()
 		l.err = err
 		l.failedAt = time.Now()
 	}
-	return result, err
+	return err
 }
 
 func (l *Locks) disconnect() {
@@ -175,3 +250,12 @@ func (l *Locks) disconnect() {
 	}
 	clear(l.idle) // other processes may have lost their locks too
 }
+
+// NoLocks is the [Locker] of tests that make one call at a time.
+type NoLocks struct{}
+
+// Acquire always succeeds.
+func (NoLocks) Acquire(string) (release func(), err error) { return func() {}, nil }
+
+// Idle reports whether the lease expired at least period ago.
+func (NoLocks) Idle(_ string, sinceLease, period time.Duration) bool { return sinceLease >= period }

@@ -55,3 +55,38 @@ func TestLocks_HeldUntilAbandonedCallReturns(t *testing.T) {
 	require.False(t, idleSinceAMinute(time.Second), "the observation predates the last attempt")
 	require.False(t, other.Idle("new", time.Hour, 0), "first observation")
 }
+
+func TestLocks_GrantEachKeyOnceInABatch(t *testing.T) {
+	env := testkit.Env(nil)
+	env.DSN = testkit.DB(t)
+	own := NewLocks(env)
+	defer own.Close()
+	other := NewLocks(env)
+	defer other.Close()
+	releaseTaken, err := other.Acquire("taken")
+	require.NoError(t, err)
+	defer releaseTaken()
+	_, err = own.Acquire("finished")
+	require.NoError(t, err)
+
+	batch := []*change{{key: "a"}, {key: "taken"}, {key: "a"}, {key: "finished", unlock: true}, {key: "b"}}
+	for _, c := range batch {
+		c.done = make(chan struct{})
+	}
+	own.queue = batch
+	own.applyQueue()
+	for i, want := range []error{nil, ErrRunning, ErrRunning, nil, nil} {
+		require.ErrorIs(t, batch[i].err, want, "change %d", i)
+	}
+
+	for _, key := range []string{"a", "b"} {
+		_, err := other.Acquire(key)
+		require.ErrorIs(t, err, ErrRunning, key)
+		require.NoError(t, own.submit(&change{key: key, unlock: true}))
+	}
+	for _, key := range []string{"a", "b", "finished"} {
+		release, err := other.Acquire(key)
+		require.NoError(t, err, key)
+		release()
+	}
+}

@@ -9,14 +9,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/gocall"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // addHandlers sets up the state that the handlers of this process share.
 func (h *host) addHandlers(g *lifecycle.Group) {
+	h.hung = cmp.Or(h.hung, new(gocall.Hung))
 	h.locks = gocall.NewLocks(h.session.Env)
 	stopping, stop := context.WithCancel(context.Background())
 	h.stopping = stopping
@@ -25,12 +28,22 @@ func (h *host) addHandlers(g *lifecycle.Group) {
 	h.ops.Check("handler calls", func(context.Context) error { return h.hung.Err() })
 	g.Add("handlers", func(ctx context.Context) error {
 		if err := h.checkRegistered(ctx); err != nil {
-			h.session.Logger.WarnContext(ctx, "waiting for destination files", "error", err)
+			h.session.Logger.WarnContext(ctx, "the destination files do not match the handlers", "error", err)
 		}
 		<-ctx.Done()
 		stop()
 		return nil
 	})
+}
+
+// newReporter returns a reporter that tells `ebb status` that a destination's handler is served. The
+// process's own heartbeat reports any failures.
+func (h *host) newReporter(destination string) *heartbeat.Reporter {
+	return &heartbeat.Reporter{
+		Env:      h.session.Env,
+		Service:  heartbeat.Handlers([]string{destination}),
+		Failures: func() []string { return nil },
+	}
 }
 
 // abandonAfter returns a channel that is closed shortly after grace has passed in a shutdown. The
@@ -43,7 +56,7 @@ func (h *host) abandonAfter(grace time.Duration) <-chan struct{} {
 	return abandon
 }
 
-// checkRegistered fails if a handler has no matching destination file.
+// checkRegistered fails if a handler has no destination file, or another file reads a field that its output lacks.
 func (h *host) checkRegistered(ctx context.Context) error {
 	versions, err := h.session.Store.Registry.Versions(ctx)
 	if err != nil {
@@ -51,14 +64,32 @@ func (h *host) checkRegistered(ctx context.Context) error {
 	}
 	latest := sagastore.Latest(versions)
 	for _, name := range slices.Sorted(maps.Keys(h.Handlers)) {
-		if v := latest[name]; v == nil || !destinations.IsHandler(v) {
+		declared := latest[name] != nil && destinations.IsHandler(latest[name])
+		if !declared && !h.AllInOne {
 			err = errors.Join(err, fmt.Errorf("no destination file with `destination: %s` and `handler: go` is registered", name))
+		}
+	}
+	files := destinations.ActiveSpecs(versions)
+	for _, file := range files {
+		if handler, ok := h.handlerOf(file, latest); ok {
+			err = errors.Join(err, handler.CheckReaders(file, files))
 		}
 	}
 	return err
 }
 
-// handlerFor returns this process's handler for a destination or one of its other names, or nil.
+// handlerOf returns this process's handler for a destination, under its own name or another.
+func (h *host) handlerOf(file *config.Spec, latest map[string]*sagastore.Version) (gocall.Handler, bool) {
+	for _, name := range destinations.HandlerNames(latest, file.Name) {
+		if handler, ok := h.Handlers[name]; ok && file.Handler {
+			return handler, true
+		}
+	}
+	return gocall.Handler{}, false
+}
+
+// handlerFor returns the caller for a destination, or nil if this process has no handler for it. It fails if the
+// file does not fit the handler, so that the destination's steps wait.
 func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*gocall.Caller, error) {
 	if !d.File.Handler || len(h.Handlers) == 0 {
 		return nil, nil
@@ -67,18 +98,14 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range destinations.HandlerNames(sagastore.Latest(versions), d.File.Name) {
-		handler, ok := h.Handlers[name]
-		switch {
-		case !ok:
-			continue
-		case d.Removed: // its file can no longer be corrected
-		case handler.Find != nil && !d.File.Rules.Lookup:
-			return nil, errors.New("the handler implements Find: add `find: true` to the destination file")
-		case handler.Find == nil && d.File.Rules.Lookup:
-			return nil, errors.New("the destination file sets `find`, but the handler does not implement consumers.Finder")
-		}
-		return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandonAfter(cmp.Or(h.grace, d.File.Timeout)), Hung: h.hung}, nil
+	handler, ok := h.handlerOf(d.File, sagastore.Latest(versions))
+	if !ok {
+		return nil, nil
 	}
-	return nil, nil
+	if !d.Removed { // the file of a removed destination can no longer be corrected
+		if err := handler.CheckFile(d.File); err != nil {
+			return nil, err
+		}
+	}
+	return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandonAfter(cmp.Or(h.grace, d.File.Timeout)), Hung: h.hung}, nil
 }

@@ -27,6 +27,9 @@ type Config struct {
 	// Handlers are the Go handlers to serve, by destination. A process serves either handlers or,
 	// if there are none, HTTP destinations.
 	Handlers map[string]gocall.Handler
+	// AllInOne is for `ebb up`, which serves both. Its handlers are built in, so one that no
+	// destination file declares is unused, and not an error.
+	AllInOne bool
 	// Batch is the maximum batch size per transaction. Zero selects the default.
 	Batch int
 	// MemoryBudget is worker.ProcessConfig.MemoryBudget. Zero selects the default.
@@ -38,6 +41,8 @@ type Config struct {
 	grace time.Duration
 	hung  *gocall.Hung
 }
+
+func (c Config) servesHTTP() bool { return c.AllInOne || len(c.Handlers) == 0 }
 
 // Run runs the consumer service until ctx is canceled or the service fails.
 func Run(ctx context.Context, svc service.Service, cfg Config) error {
@@ -59,10 +64,11 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config) {
 	h := &host{Config: cfg, session: s, process: p, ops: ops}
 	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store.Registry, Only: cfg.Only, Run: h.consume})
-	ops.Check("destinations", func(context.Context) error { return runner.Err() })
+	ops.Check(destinations.ReadinessCheck, func(context.Context) error { return runner.Err() })
 	if len(cfg.Handlers) > 0 {
 		h.addHandlers(g)
-	} else {
+	}
+	if cfg.servesHTTP() {
 		ops.Check("destination settings", ResolveCheck(s.Store.Registry, cfg.Lookup, cfg.Only))
 	}
 	g.Add("consumers", s.Ready(runner.Run))
@@ -84,7 +90,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	if err != nil {
 		return err
 	}
-	if handler == nil && (d.File.Handler || len(h.Handlers) > 0) { // another process serves it
+	if handler == nil && (d.File.Handler || !h.servesHTTP()) { // another process serves it
 		<-ctx.Done()
 		return nil
 	}
@@ -113,6 +119,9 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	var g lifecycle.Group
 	g.Add("do", c.Run)
 	g.Add("undo", func(ctx context.Context) error { return h.process.Undo(ctx, ep.Calls()) })
+	if h.AllInOne { // the heartbeat of `ebb up` names no handlers
+		g.Add("heartbeat", h.newReporter(d.File.Name).Run)
+	}
 	return g.Run(ctx)
 }
 
@@ -170,7 +179,7 @@ func warnUnresolved(log *slog.Logger, file *config.Spec, from config.Lookup) {
 	}
 	next := "create the file; no restart is required"
 	if strings.HasPrefix(missing.Reference, "${env:") {
-		next = "set the variable and restart this process, or use ${file:secrets/NAME}, which is read on every call"
+		next = "set the variable and restart this process, or use ${file:secrets/destinations/NAME}, which is read on every call"
 	}
 	log.Warn("calls to destination "+missing.Destination+" are blocked: "+missing.Reference+" "+missing.Reason,
 		"file", file.File, "key", missing.Field, "next", next)

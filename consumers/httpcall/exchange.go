@@ -88,7 +88,7 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 		s.tokens.evict(token)
 	}
 	if live.AWS != nil && x.Status == http.StatusForbidden {
-		s.aws.reset()
+		s.cfg.AWS.Reset()
 	}
 	return failure
 }

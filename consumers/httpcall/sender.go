@@ -38,6 +38,8 @@ type Config struct {
 	// Resolve returns the address and credentials. It is called for each attempt so that rotated
 	// credentials take effect immediately.
 	Resolve func() (*config.Connection, error)
+	// AWS is required if the destination has auth.aws.
+	AWS config.AWSSigner
 	// Timeout limits each call to Send, including reading the entire response.
 	Timeout time.Duration
 	// Concurrency is the number of idle connections to keep.
@@ -57,10 +59,14 @@ type Config struct {
 
 // FromSpec returns the Config for a destination file.
 func FromSpec(s *config.Spec, lookup config.Lookup, logger *slog.Logger) Config {
-	return Config{
+	cfg := Config{
 		Destination: s.Name, Resolve: func() (*config.Connection, error) { return s.Resolve(lookup) },
 		Timeout: s.Timeout, Concurrency: s.Limits.Concurrency, RetryAfter: s.RetryAfter, Logger: logger,
 	}
+	if lookup.NewAWSSigner != nil {
+		cfg.AWS = lookup.NewAWSSigner()
+	}
+	return cfg
 }
 
 // Sender calls one destination and reuses its connections. It is safe for concurrent use. Close
@@ -68,7 +74,6 @@ func FromSpec(s *config.Spec, lookup config.Lookup, logger *slog.Logger) Config 
 type Sender struct {
 	cfg    Config
 	tokens *tokenCache
-	aws    awsChain
 
 	fingerprints fingerprintCache
 

@@ -19,6 +19,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/consumers/awsauth"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/saga"
 )
@@ -30,7 +31,7 @@ func senderWith(t *testing.T, settings string, variables ...string) (*httpcall.S
 	for i := 0; i < len(variables); i += 2 {
 		env.Store(variables[i], variables[i+1])
 	}
-	return newSender(t, httpcall.Config{Resolve: resolver(t, settings, env)}), env
+	return newSender(t, httpcall.Config{Resolve: resolver(t, settings, env), AWS: awsauth.NewSigner()}), env
 }
 
 func requireNotSent(t *testing.T, x httpcall.Exchange, outcome saga.Outcome, message string) {

@@ -19,6 +19,9 @@ func (r *renderer) body(call *config.Call) (_ []byte, _ config.Encoding, err err
 	if encoding.IsForm() {
 		key = "form"
 	}
+	if call.Method == config.MethodDo {
+		key = "input"
+	}
 	switch {
 	case err != nil:
 	case !present:

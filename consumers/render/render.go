@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,6 +42,21 @@ type Request struct {
 	Encoding config.Encoding `json:",omitempty"`
 	// Route is the index of the route in the file.
 	Route int
+}
+
+// WithKeysReplaced returns a copy of r with other idempotency keys in its URL, headers and body. It takes pairs of an
+// old and a new key, as [strings.NewReplacer] does.
+func (r Request) WithKeysReplaced(oldnew ...string) Request {
+	keys := strings.NewReplacer(oldnew...)
+	r.URL = keys.Replace(r.URL)
+	if r.Body != nil {
+		r.Body = []byte(keys.Replace(string(r.Body)))
+	}
+	r.Header = slices.Clone(r.Header)
+	for i, h := range r.Header {
+		r.Header[i].Value = keys.Replace(h.Value)
+	}
+	return r
 }
 
 // Input holds the data available to expressions.

@@ -34,6 +34,8 @@ type caller struct {
 	// unstored counts attempts that are claimed and have no stored result yet, including those
 	// whose call has finished.
 	unstored atomic.Int64
+	// catchingUp is set while the delayed steps wait for unread cancels.
+	catchingUp atomic.Bool
 	// calling is Process.calling.
 	calling *atomic.Int64
 	// peers holds the running callers of the process.

@@ -3,6 +3,7 @@ package worker
 import (
 	"cmp"
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -83,4 +84,14 @@ func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, 
 // starting calls, waits up to the grace period for calls in flight, releases the claims of
 // interrupted calls, and leaves the group. It returns nil after a graceful shutdown, or the error
 // that stopped it.
-func (c *Consumer) Run(ctx context.Context) error { return c.calls.run(ctx, c.follower.Run) }
+func (c *Consumer) Run(ctx context.Context) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if c.mustCatchUp(ctx) {
+		c.calls.catchingUp.Store(true)
+		background.Go(func() { c.catchUp(ctx) })
+	}
+	return c.calls.run(ctx, c.follower.Run)
+}

@@ -77,6 +77,7 @@ func (c *caller) claim(ctx context.Context, slots, maxCandidates int, oldestFirs
 	req := c.claimRequest(slots)
 	req.MaxCandidates = maxCandidates
 	req.OldestFirst = oldestFirst
+	req.SkipDelayed = c.catchingUp.Load()
 	return observed(c.record.db, c.cfg.Store.Steps.Claim)(ctx, req)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,6 +18,10 @@ import (
 // it, and does not decode the records that they have stored.
 type peerGroup struct {
 	store subscriptions
+	// catchUpDeadline is when delayed steps stop waiting for the cancels that predate the process.
+	catchUpDeadline time.Time
+	// caughtUp is set once a consumer has seen that Ebb has read those cancels.
+	caughtUp atomic.Bool
 
 	mu     sync.Mutex
 	peers  map[string]*peer // by destination

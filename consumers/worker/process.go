@@ -27,6 +27,9 @@ type ProcessConfig struct {
 	// PollInterval is how often to poll for due steps in the absence of wakeups. The default is 5
 	// seconds.
 	PollInterval time.Duration
+	// MaxCatchUp is how long delayed steps may wait for the cancels that predate the process. It counts from the first
+	// consumer of their source. The default is 2 minutes.
+	MaxCatchUp time.Duration
 	// MemoryBudget limits the bytes held for fetched records, records being stored and claimed steps,
 	// across all destinations. The default is DefaultMemoryBudget.
 	MemoryBudget int64
@@ -61,6 +64,7 @@ type Process struct {
 func NewProcess(cfg ProcessConfig) *Process {
 	cfg.Batch = cmp.Or(cfg.Batch, 256)
 	cfg.PollInterval = cmp.Or(cfg.PollInterval, 5*time.Second)
+	cfg.MaxCatchUp = cmp.Or(cfg.MaxCatchUp, 2*time.Minute)
 	callers := &callerSet{added: make(chan struct{}, 1)}
 	p := &Process{cfg: cfg, callers: callers, shared: map[string]*shared{}, peers: map[string]*peerGroup{}}
 	p.record = newRecorder(cfg, callers, &p.calling)
@@ -130,6 +134,7 @@ func (p *Process) peersOf(aggregate string) *peerGroup {
 	defer p.mu.Unlock()
 	if p.peers[aggregate] == nil {
 		p.peers[aggregate] = newPeerGroup(p.cfg.Store.Registry)
+		p.peers[aggregate].catchUpDeadline = time.Now().Add(p.cfg.MaxCatchUp)
 	}
 	return p.peers[aggregate]
 }

@@ -32,10 +32,11 @@ type Record struct {
 	// StreamedUntil is the time, on the table's server, before which all commits are known to be in
 	// Kafka. It is zero if there is none.
 	StreamedUntil time.Time
+	// MarkedAt is when the end of the WAL was last noted. It becomes StreamedUntil once the slot passes that position.
+	MarkedAt time.Time
 
-	// mark was the end of the WAL at markedAt, which becomes StreamedUntil once the slot passes it.
-	mark     uint64
-	markedAt time.Time
+	// mark was the end of the WAL at MarkedAt.
+	mark uint64
 	// revision increases whenever the record is replaced, which makes earlier assessments obsolete.
 	revision int
 
@@ -60,9 +61,9 @@ func (r Record) advance(now Observation) Record {
 	}
 	r.Confirmed = max(r.Confirmed, now.Slot.Confirmed)
 	if now.Slot.Confirmed >= r.mark {
-		r.StreamedUntil = r.markedAt
+		r.StreamedUntil = r.MarkedAt
 		r.mark = now.WALInserted
-		r.markedAt = now.At
+		r.MarkedAt = now.At
 	}
 	return r
 }
@@ -100,7 +101,7 @@ func ReadRecord(ctx context.Context, ebb pgsession.Database, source string) (Rec
 	return Record{
 		Slot: r.Slot, Server: r.Server, Publication: r.PublicationVersion, Confirmed: r.Confirmed, StreamedUntil: r.StreamedUntil.Time,
 		Location: Location{Address: r.Address, Started: r.ServerStartedAt.Time.UTC()},
-		mark:     r.Mark, markedAt: r.MarkedAt, revision: r.Revision,
+		mark:     r.Mark, MarkedAt: r.MarkedAt, revision: r.Revision,
 		table: r.TableName, rowKey: r.RowKey, startedAt: r.StartedAt.Time, startBoundary: r.StartBoundary, starting: r.Starting,
 	}, nil
 }
@@ -139,7 +140,7 @@ func storeProgress(ctx context.Context, tx pgx.Tx, source string, r Record) erro
 	_, err := tx.Exec(ctx, `UPDATE ebb.streams
 		SET publication_xmin = $2, publication_owner = $3, confirmed = $4, mark = $5, marked_at = $6, streamed_until = $7,
 			address = $8, server_started_at = $9 WHERE source = $1`,
-		source, int64(r.Publication.Xmin), r.Publication.Owner, r.Confirmed, r.mark, r.markedAt, zeronull.Timestamptz(r.StreamedUntil),
+		source, int64(r.Publication.Xmin), r.Publication.Owner, r.Confirmed, r.mark, r.MarkedAt, zeronull.Timestamptz(r.StreamedUntil),
 		r.Location.Address, zeronull.Timestamptz(r.Location.Started))
 	if err != nil {
 		return fmt.Errorf("write ebb.streams: %w", err)

@@ -16,7 +16,7 @@ partitions: 12
 # The names of existing Secrets in the release's namespace. The chart creates none.
 #
 # In each group, the keys of `env` become environment variables, and the keys of `files` become files in
-# /etc/ebb/secrets. A source or destination file reads them as ${env:NAME} and ${file:secrets/NAME}.
+# /etc/ebb/secrets/GROUP. For example, a destination file reads ${env:NAME} and ${file:secrets/destinations/NAME}.
 secrets:
   # Has one connection string for each database role: OWNER_DSN, PIPELINE_DSN, CONSOLE_DSN and CDC_DSN. Each pod
   # receives only that of its own role.
@@ -25,9 +25,9 @@ secrets:
   shared: { env: "", files: "" }
   # The key that encrypts stored data. For every pod but the relay.
   encryption: { env: "", files: "" }
-  # What the source files refer to. For every pod but the console.
+  # What the source files refer to. Not for the console, the consumers or the Go handlers.
   sources: { env: "", files: "" }
-  # What the destination files refer to. Only for the consumers, the compensator and the Go handlers.
+  # What the destination files refer to. Only for the consumers and the compensator.
   destinations: { env: "", files: "" }
 
 # Source and destination files by name, in addition to those in sources/ and consumers/. These are for a packaged
@@ -69,11 +69,12 @@ console:
     tlsSecret: ""
     annotations: {}
 
-# Your programs with Go handlers, by name; see docs/guides/go-consumer.md. Each runs with the settings of the
-# consumers. For example:
+# Your programs with Go handlers, by name; see docs/guides/go-consumer.md. Each receives PIPELINE_DSN, the groups
+# `shared` and `encryption`, and its own `secrets`, whose files are in /etc/ebb/secrets/handlers/NAME. For example:
 #
 #   invoices:
 #     image: registry.example.com/invoices:1.4.0
+#     secrets: { env: ebb-invoices, files: ebb-invoices-files }
 #     replicas: 2
 #     resources: { limits: { memory: 1Gi } }
 handlers: {}

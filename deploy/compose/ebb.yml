@@ -33,7 +33,10 @@ x-source-settings: &source-settings { path: ../../secrets/sources.env, required:
 x-destination-settings: &destination-settings { path: ../../secrets/destinations.env, required: false }
 x-encryption-key: &encryption-key { path: ../../secrets/encryption.env, required: false }
 
-x-secret-files: &secret-files ../../secrets:/etc/ebb/secrets:ro
+# No service mounts secrets/ itself, which also holds the files above and the console's session key.
+x-source-secrets: &source-secrets ../../secrets/sources:/etc/ebb/secrets/sources:ro
+x-destination-secrets: &destination-secrets ../../secrets/destinations:/etc/ebb/secrets/destinations:ro
+
 x-source-files: &source-files ../../sources:/etc/ebb/sources:ro
 x-destination-files: &destination-files ../../consumers:/etc/ebb/consumers:ro
 
@@ -71,12 +74,8 @@ x-service: &service
     start_period: 240s
     start_interval: 500ms
 
-# Services that call destinations. Later files override earlier ones.
-x-caller: &caller
-  <<: *service
-  env_file: [callers.env, *source-settings, *destination-settings, *encryption-key]
-  depends_on: &set-up
-    migrate: { condition: service_completed_successfully }
+x-set-up: &set-up
+  migrate: { condition: service_completed_successfully }
 
 services:
   postgres:
@@ -227,7 +226,7 @@ services:
     command: [admin, migrate, --partitions=12]
     environment: *owner-env
     env_file: [*source-settings, *encryption-key]
-    volumes: [*secret-files]
+    volumes: [*source-secrets]
     depends_on:
       postgres: { condition: service_healthy }
       kafka: { condition: service_healthy }
@@ -241,7 +240,7 @@ services:
     command: [apply, --watch, --partitions=12]
     environment: *owner-env
     env_file: [*source-settings, *encryption-key]
-    volumes: [*source-files, *destination-files, *secret-files]
+    volumes: [*source-files, *destination-files, *source-secrets]
     depends_on:
       <<: *set-up
       connect: { condition: service_healthy }
@@ -254,7 +253,7 @@ services:
       <<: *env
       EBB_DSN: postgres://cdc:${CDC_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     env_file: [*source-settings]
-    volumes: [*secret-files]
+    volumes: [*source-secrets]
     depends_on: *set-up
   # The web console for operators.
   console:
@@ -267,15 +266,20 @@ services:
       EBB_DSN: postgres://console:${CONSOLE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     depends_on: *set-up
     ports: ["127.0.0.1:${CONSOLE_PORT:-8082}:8080"]
-  # Calls every registered destination. To add one, save its file in consumers/.
+  # Calls every registered destination, except those of Go handlers. To add one, save its file in consumers/.
   consumers:
-    <<: *caller
+    <<: *service
     command: [run, consumer]
-    volumes: [*secret-files]
+    env_file: [callers.env, *destination-settings, *encryption-key] # later files override earlier ones
+    volumes: [*destination-secrets]
+    depends_on: *set-up
+  # Sends the undos. It also sends the outcome webhooks, whose secrets belong to the sources.
   compensator:
-    <<: *caller
+    <<: *service
     command: [run, compensator]
-    volumes: [*secret-files]
+    env_file: [callers.env, *source-settings, *destination-settings, *encryption-key]
+    volumes: [*source-secrets, *destination-secrets]
+    depends_on: *set-up
   # Monitors the slots, the connectors and the backlog. It also recovers from failovers and purges old
   # data, which require connecting as the table owner.
   monitor:
@@ -286,7 +290,7 @@ services:
       EBB_FAILOVER: # passed through from the host
       EBB_BY: ${USER:-} # default operator name for CLI commands; override with --by NAME
     env_file: [*source-settings, *encryption-key]
-    volumes: [*source-files, *destination-files, *secret-files] # also for `docker compose exec monitor ebb check`
+    volumes: [*source-files, *destination-files, *source-secrets] # also for `docker compose exec monitor ebb check`
     depends_on:
       apply: { condition: service_healthy }
 

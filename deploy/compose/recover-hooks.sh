@@ -1,5 +1,5 @@
-# Adds the sample order service to deploy/compose/recover, which sources this file.
-services+=(producer)
+# Adds the sample order service and its Go handler to deploy/compose/recover, which sources this file.
+services+=(producer inventory)
 jobs+=(producer-migrate)
 
 # A restored database would give the IDs of its lost orders to new ones. The Unix time in

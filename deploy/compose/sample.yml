@@ -1,5 +1,5 @@
-# Adds the sample order service and the simulator to ebb.yml, and builds Ebb's image from this
-# repository.
+# Adds the sample order service, its Go handler and the simulator to ebb.yml, and builds the images
+# from this repository.
 
 x-built-locally: &built-locally
   pull_policy: never # the migrate service builds the image
@@ -78,12 +78,30 @@ services:
     env_file: !override # later files override earlier ones
       - simulator.env
       - callers.env
-      - &source-settings { path: ../../secrets/sources.env, required: false }
       - &destination-settings { path: ../../secrets/destinations.env, required: false }
       - &encryption-key { path: ../../secrets/encryption.env, required: false }
   compensator:
     <<: [*built-locally, *detached]
-    env_file: !override [simulator.env, callers.env, *source-settings, *destination-settings, *encryption-key]
+    env_file: !override
+      - simulator.env
+      - callers.env
+      - { path: ../../secrets/sources.env, required: false }
+      - *destination-settings
+      - *encryption-key
+
+  # The sample's Go handler. Like your own, it is a separate program with its own image and secrets.
+  inventory:
+    <<: *detached
+    extends: { file: handler.yml, service: handler }
+    image: ${EBB_IMAGE}-inventory
+    pull_policy: never
+    build:
+      context: ../..
+      target: inventory
+      args: { VERSION: "${VERSION:-}" } # as for migrate, so that both images share the build stage
+    env_file:
+      - simulator.env
+      - { path: ../../secrets/handlers/inventory.env, required: false }
 
   producer-migrate:
     <<: *container

@@ -99,6 +99,8 @@ services:
     <<: *brokers
   consumers:
     <<: *brokers
+  inventory:
+    <<: *brokers
   compensator:
     <<: *brokers
   monitor:

@@ -218,6 +218,8 @@ services:
     volumes: ["console:/run/ebb:ro"]
   consumers:
     <<: *pipeline
+  inventory:
+    <<: *pipeline
   compensator:
     <<: *pipeline
   monitor:

@@ -65,11 +65,18 @@ func InResponse(status int, body []byte, orderData ...[]byte) string {
 func Unnamed(status int) string { return cmp.Or(http.StatusText(status), "Error") }
 
 // InMessage returns the name of the error in the message of a Go error, or "". That is the last part of a
-// chain such as "charge order 7: card declined". orderData is as for InResponse.
+// chain such as "charge order 7: card declined", or else an HTTP status, as in "status 503". orderData is as for InResponse.
 func InMessage(text string, orderData ...[]byte) string {
 	parts := strings.Split(text, ": ")
-	return valuesOf(orderData).unlessQuoted(asMessage(parts[len(parts)-1]))
+	name := valuesOf(orderData).unlessQuoted(asMessage(parts[len(parts)-1]))
+	if match := statusInMessage.FindStringSubmatch(text); name == "" && match != nil {
+		return "status " + match[1]
+	}
+	return name
 }
+
+// statusInMessage matches the ways in which clients report an HTTP error, such as StatusCode: 503 and "status":503.
+var statusInMessage = regexp.MustCompile(`(?i)\b(?:status[ _]?code|status|http)[ :="]+([45]\d\d)\b`)
 
 // decode returns a body as a JSON object or array, or nil.
 func decode(body []byte) any {

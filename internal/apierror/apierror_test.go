@@ -65,6 +65,8 @@ func TestInResponse_NeverQuotesTheOrder(t *testing.T) {
 func TestInMessage(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, "card declined", apierror.InMessage("rejected: charge order 7: card declined"))
+	require.Equal(t, "status 503", apierror.InMessage("charge order 7: StatusCode: 503, RequestID: 81"))
+	require.Empty(t, apierror.InMessage("order 503 has the status 5030"))
 	require.Empty(t, apierror.InMessage("rejected: order 7 was declined"))
 	require.Empty(t, apierror.InMessage("rejected: Zelda is unknown", []byte(`{"name":"Zelda"}`)))
 }

@@ -1,5 +1,6 @@
-// Package secretfile explains why a secret file is unreadable. Containers run as a different user
-// than the one who created the file, so "permission denied" alone is misleading.
+// Package secretfile explains why a secret file is unreadable. A container runs as a different user
+// than the one who created the file, and sees only part of secrets/. So "permission denied" or "no
+// such file" alone is misleading.
 package secretfile
 
 import (
@@ -7,10 +8,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 )
 
-// Advice returns how to fix err if it is a permission error, and fallback otherwise.
+// Advice returns how to fix err if a container's limits may have caused it, and fallback otherwise.
 func Advice(err error, fallback string) string {
+	if isMisplaced(err) {
+		return "keep the file in secrets/sources/ or secrets/destinations/, because no container receives secrets/ itself"
+	}
 	if !errors.Is(err, fs.ErrPermission) {
 		return fallback
 	}
@@ -18,7 +23,13 @@ func Advice(err error, fallback string) string {
 		"(for a project's secrets/, run `ebb init .`)", os.Geteuid(), os.Getegid())
 }
 
-// Explain appends the advice to a permission error. It returns any other error, or nil, unchanged.
+// isMisplaced reports whether err is about a missing file directly in a project's secrets/.
+func isMisplaced(err error) bool {
+	failure, ok := errors.AsType[*fs.PathError](err)
+	return ok && errors.Is(err, fs.ErrNotExist) && filepath.Dir(failure.Path) == "secrets"
+}
+
+// Explain appends the advice to err. If there is none, or err is nil, it returns err unchanged.
 func Explain(err error) error {
 	if advice := Advice(err, ""); advice != "" {
 		return fmt.Errorf("%w; %s", err, advice)

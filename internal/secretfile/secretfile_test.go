@@ -20,3 +20,11 @@ func TestExplain(t *testing.T) {
 	require.Equal(t, fs.ErrNotExist, secretfile.Explain(fs.ErrNotExist))
 	require.NoError(t, secretfile.Explain(nil))
 }
+
+func TestExplain_SaysWhereAFileBelongs(t *testing.T) {
+	t.Parallel()
+	misplaced := &fs.PathError{Op: "open", Path: "secrets/key", Err: syscall.ENOENT}
+	require.ErrorContains(t, secretfile.Explain(misplaced), "keep the file in secrets/sources/ or secrets/destinations/")
+	missing := &fs.PathError{Op: "open", Path: "secrets/destinations/key", Err: syscall.ENOENT}
+	require.Same(t, missing, secretfile.Explain(missing))
+}

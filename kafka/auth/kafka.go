@@ -27,10 +27,13 @@ type Kafka struct {
 	// TokenURL is the endpoint that issues OAuthBearer tokens using the client credentials grant.
 	// Scope is a space-separated list of scopes to request.
 	TokenURL, Scope string
+	// AWS is required for MSKIAM.
+	AWS AWSCredentials
 }
 
-// KafkaOptions builds the options shared by all Kafka clients from the environment.
-func KafkaOptions(lookup Lookup) ([]kgo.Opt, error) {
+// KafkaOptions builds the options shared by all Kafka clients from the environment. aws may be nil
+// unless the environment selects MSKIAM.
+func KafkaOptions(lookup Lookup, aws AWSCredentials) ([]kgo.Opt, error) {
 	on, err := lookup.boolean(KafkaTLS)
 	if err != nil {
 		return nil, err
@@ -38,7 +41,7 @@ func KafkaOptions(lookup Lookup) ([]kgo.Opt, error) {
 	k := Kafka{
 		TLS: on, CAFile: lookup.value(KafkaCA), CertFile: lookup.value(KafkaCert), KeyFile: lookup.value(KafkaKey),
 		Mechanism: lookup.value(KafkaSASL), User: lookup.value(KafkaUser), PasswordFile: lookup.value(KafkaPassword),
-		TokenFile: lookup.value(KafkaToken), TokenURL: lookup.value(KafkaTokenURL), Scope: lookup.value(KafkaScope),
+		TokenFile: lookup.value(KafkaToken), TokenURL: lookup.value(KafkaTokenURL), Scope: lookup.value(KafkaScope), AWS: aws,
 	}
 	if !on && lookup.value(KafkaTLS) != "" && k.encrypted() {
 		return nil, &SettingError{

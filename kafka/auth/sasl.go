@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
@@ -63,6 +62,8 @@ func (k Kafka) checkSASL() error {
 			"conflicts with the other configured credentials", "unset it and "+KafkaPassword),
 		check((bearer || mechanism == Plain) && !k.encrypted(), KafkaSASL, mechanism+" sends the secret in plaintext when TLS is disabled",
 			"set "+KafkaTLS+"=true, or use "+ScramSHA512),
+		check(mechanism == MSKIAM && k.AWS == nil, KafkaSASL, MSKIAM+" requires AWS credentials, which a Go handler must supply",
+			"set consumers.Config.AWSCredentials"),
 		check(bearer && !token, KafkaTokenURL, "required for "+OAuthBearer,
 			"set it to the token endpoint, or provide a token file in "+KafkaToken),
 		check(!bearer && token, KafkaSASL, "a token is configured, but this mechanism does not use one", "set it to "+OAuthBearer),
@@ -87,7 +88,7 @@ func (k Kafka) sasl() (sasl.Mechanism, error) {
 	case mechanism == "":
 		return nil, nil
 	case mechanism == MSKIAM:
-		return awsMechanism()
+		return awsMechanism(k.AWS), nil
 	case k.TokenFile != "":
 		variable = KafkaToken
 		path = k.TokenFile
@@ -151,15 +152,12 @@ type tokenSource func() (*oauth2.Token, error)
 
 func (f tokenSource) Token() (*oauth2.Token, error) { return f() }
 
-// awsMechanism uses the default AWS credential chain: the environment, shared files, or the
-// instance or pod role.
-func awsMechanism() (sasl.Mechanism, error) {
-	cfg, err := config.LoadDefaultConfig(context.Background())
-	if err != nil {
-		return nil, &SettingError{KafkaSASL, err.Error(), "check the AWS configuration"}
-	}
+// AWSCredentials returns the current credentials for MSKIAM. It is called for each authentication.
+type AWSCredentials func(ctx context.Context) (accessKeyID, secretAccessKey, sessionToken string, err error)
+
+func awsMechanism(credentials AWSCredentials) sasl.Mechanism {
 	return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
-		c, err := cfg.Credentials.Retrieve(ctx)
-		return aws.Auth{AccessKey: c.AccessKeyID, SecretKey: c.SecretAccessKey, SessionToken: c.SessionToken}, err
-	}), nil
+		id, secret, token, err := credentials(ctx)
+		return aws.Auth{AccessKey: id, SecretKey: secret, SessionToken: token}, err
+	})
 }

@@ -60,7 +60,7 @@ func TestKafkaOptions_InvalidSettings(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			_, err := auth.KafkaOptions(environment(env...))
+			_, err := auth.KafkaOptions(environment(env...), nil)
 			var setting *auth.SettingError
 			require.ErrorAs(t, err, &setting)
 			require.ErrorContains(t, err, want)

@@ -1,18 +1,23 @@
 package apply_test
 
 import (
+	"context"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/provision"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/connecttest"
 )
@@ -87,6 +92,48 @@ func TestRun_WarnsOfCancelWithoutPayloadThatADestinationReads(t *testing.T) {
 
 	save(t, p.cfg.Destinations, "mail", strings.Replace(destination("mail", "booking", "/mail"), "on: placed", "on: canceled", 1))
 	require.Contains(t, previewWarnings(), "matches 1 of 2 recent rows")
+}
+
+func TestRun_WarnsOfRecentEventsWithoutATime(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	_, err := p.cfg.Pool.Exec(t.Context(), `INSERT INTO public.booking VALUES
+		(1, '1', 'placed', '{"later": true, "at": "2026-01-01T18:00:00Z"}'), (2, '2', 'placed', '{"later": true, "at": "2026-01-01T18:00:00"}'),
+		(3, '3', 'placed', '{"later": false}'), (4, '3', 'edited', '{}')`)
+	require.NoError(t, err)
+	p.saveSource("booking", tableSource("booking"))
+	save(t, p.cfg.Destinations, "room", destination("room", "booking", "/rooms")+"\nwhen: event.later\ndelay: $.at\n")
+	results, err := apply.Run(t.Context(), p.cfg)
+	require.NoError(t, err)
+	require.NoError(t, apply.Failures(results))
+	require.Regexp(t, `1 of 2 recent events .* has no time zone`, results[1].Warnings)
+}
+
+func TestRun_WarnsThatRemovedDestinationHasScheduledCalls(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/rooms")
+	save(t, p.cfg.Destinations, "survey", destination("survey", "booking", "/surveys")+"\ndelay: 7d\n")
+	p.apply()
+	placed := &sagastore.Event{ID: saga.ID{15: 1}, Type: "placed", Aggregate: sagastore.Key{Type: "booking", ID: "1"}, Body: []byte("{}")}
+	prepare := func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
+		return sagastore.Prepared{Content: []byte("{}")}
+	}
+	_, err := p.cfg.Store.Inbox.Ingest(t.Context(), sagastore.Poll{
+		Reader:  sagastore.Reader{Name: "ebb.survey", Destination: "survey"},
+		Records: []sagastore.Record{{Position: sagastore.Position{Topic: "outbox.event.booking"}, Event: placed}},
+		Claim:   sagastore.ClaimRequest{Destination: "survey", Worker: "w", Limit: 1, Lease: time.Minute, Prepare: prepare},
+	})
+	require.NoError(t, err)
+
+	p.delete(p.cfg.Destinations, "survey")
+	p.cfg.Prune = true
+	results, err := apply.Run(t.Context(), p.cfg)
+	require.NoError(t, err)
+	removed := slices.DeleteFunc(results, func(r apply.Result) bool { return r.Action != apply.Removed })
+	require.Len(t, removed, 1)
+	require.Regexp(t, "still makes its scheduled calls", removed[0].Warnings)
 }
 
 func TestRun_StoresFailuresUntilFixedOrDeleted(t *testing.T) {

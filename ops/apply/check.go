@@ -49,6 +49,8 @@ type CheckedFile struct {
 	On          []string           `json:"on,omitempty"`
 	After       []string           `json:"after,omitempty"`
 	Warnings    []yamlfile.Problem `json:"warnings,omitempty"`
+	// Handler is true for the file of a Go handler, which needs no test cases.
+	Handler bool `json:"handler,omitempty"`
 	// Cases holds the results of a destination's test cases.
 	Cases []dryrun.CaseResult `json:"cases,omitempty"`
 }
@@ -176,6 +178,7 @@ func (c *checker) checkSubscriptions(specs []*config.Spec) {
 func (c *checker) test(spec *config.Spec, canEncrypt bool) {
 	file := CheckedFile{
 		File: spec.File, Source: spec.Aggregate, Destination: spec.Name, On: spec.EventTypes, After: spec.Rules.After, Warnings: spec.Warnings,
+		Handler: spec.Handler,
 	}
 	if !c.sourcesIncomplete {
 		unknownSource := yamlfile.ProblemsOf(spec.File, destinations.CheckSource(spec, c.known)) // an error if seesSources

@@ -12,7 +12,9 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -47,9 +49,36 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 		if was := earlier[r.key()].Action; r.Action == Unchanged && (was == Added || was == Changed) {
 			continue // by an earlier call
 		}
+		if r.Action == Added || r.Action == Changed {
+			r.Warnings = append(r.Warnings, p.delayWarnings(ctx, r.Name, plan.Active, cfg.Sources)...)
+		}
+		if r.Action == Removed {
+			r.Warnings = append(r.Warnings, p.scheduledCallWarnings(ctx, r.Name)...)
+		}
 		p.add(r)
 	}
 	return nil
+}
+
+// scheduledCallWarnings says for how long a removed destination is still called, so that nobody retires its API before then.
+func (p *pass) scheduledCallWarnings(ctx context.Context, name string) []string {
+	last, err := p.Store.Views.ScheduledUntil(ctx, name)
+	if err != nil {
+		return []string{"it may have scheduled calls: " + err.Error()}
+	}
+	if last == nil {
+		return nil
+	}
+	return []string{"Ebb still makes its scheduled calls, the last one at " + wording.UTC(*last) + " UTC"}
+}
+
+// delayWarnings checks the delay of the named destination against the recent rows of its source.
+func (p *pass) delayWarnings(ctx context.Context, name string, active []*config.Spec, known sources.Set) []string {
+	i := slices.IndexFunc(active, func(s *config.Spec) bool { return s.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return mapping.DelayWarnings(ctx, mapping.Config{Env: p.Env, Decoder: p.Decoder}, known.Get(active[i].Aggregate).Spec, active[i])
 }
 
 // planConfig returns the input for a plan of the destinations, given the sources as they are now.

@@ -48,7 +48,9 @@ type bundle struct {
 	calls map[string]int // requests, by destination and saga
 
 	idempotency saga.Idempotency // applies to all destinations
-	events      []string         // subscribed event types
+	isHandler   bool
+	delay       saga.Delay
+	events      []string // subscribed event types
 }
 
 func open(t testing.TB, dsn string) (*pgxpool.Pool, *sagastore.Store) {
@@ -83,7 +85,7 @@ func (b *bundle) applyVersion(hash string, names ...string) {
 	for _, name := range names {
 		set = append(set, sagastore.Destination{
 			Name: name, Hash: hash, Source: fmt.Appendf(nil, source, name), Aggregate: "order", EventTypes: b.events,
-			Rules: saga.Rules{Idempotency: b.idempotency, MaxAttempts: 4, BackoffBase: time.Hour},
+			Rules: saga.Rules{Idempotency: b.idempotency, Handler: b.isHandler, MaxAttempts: 4, BackoffBase: time.Hour, Delay: b.delay},
 		})
 	}
 	_, err := storetest.Replace(b.Context(), b.store, set)

@@ -74,7 +74,6 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 		return Plan{}, err
 	}
 	p.plan.named = inspect.Target{Key: v.Key(), Saga: d.Saga}
-	p.plan.noun = explain.Nouns(p.types)
 	p.plan.Selection = v.EventType + " saga of " + v.Aggregate.Type + " " + v.Aggregate.Key
 	p.plan.Summary = d.summary(v, step)
 	return p.plan, nil

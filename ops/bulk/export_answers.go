@@ -31,7 +31,7 @@ type answer struct {
 // Reasons why a step stays in doubt, besides those of package export.
 var (
 	errStillPending = errors.New("the export has no row for it, but the destination has accepted it and may still process it")
-	errSharedObject = errors.New("its response names the same object as that of another order")
+	errSharedObject = errors.New("its response names the same object as that of another call")
 )
 
 // validateExport returns ErrInvalid or resolve.ErrInvalid unless the selection can be resolved from its export.

@@ -10,6 +10,8 @@ const (
 // batchResults counts a batch's items by their first response after release.
 type batchResults struct {
 	succeeded, failed int
+	// scheduled counts items that wait for a delay. They say nothing about the destination.
+	scheduled int
 	// pending counts items that can be sent and have no response yet. It excludes items that wait
 	// for a callback, an operator or another step of the same aggregate.
 	pending int
@@ -24,9 +26,13 @@ func pace(batch int, a batchResults) (nextBatch, items int, stop bool) {
 		return 1, 1, false
 	case a.pending > 0:
 		return batch, 0, false
-	case a.succeeded > 0, batch > 1 && a.failed == 0:
+	case a.succeeded > 0, a.failed == 0 && (batch > 1 || a.scheduled > 0):
 		return batch + 1, 1 << min(batch, maxBatchLog2), false
-	case batch > 1, a.failed >= maxCanaryItems:
+	case a.failed >= maxCanaryItems:
+		return batch, 0, true
+	case a.scheduled > 0: // the batch has made too few calls to judge, so extend it
+		return batch, min(a.scheduled, 1<<maxBatchLog2), false
+	case batch > 1:
 		return batch, 0, true
 	}
 	return 1, 1, false // try another item

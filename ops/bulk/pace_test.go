@@ -76,3 +76,23 @@ func TestPace_WaitsForResponses(t *testing.T) {
 		}
 	}
 }
+
+func TestPace_ScheduledItemsNeitherHideNorMagnifyFailures(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		batch            int
+		results          batchResults
+		nextBatch, items int
+		stop             bool
+	}{
+		"no call to test":       {batch: 1, results: batchResults{scheduled: 1}, nextBatch: 2, items: 2},
+		"failure in the canary": {batch: 1, results: batchResults{scheduled: 1, failed: 1}, nextBatch: 1, items: 1},
+		"one failure":           {batch: 4, results: batchResults{scheduled: 7, failed: 1}, nextBatch: 4, items: 7},
+		"three failures":        {batch: 4, results: batchResults{scheduled: 12, failed: 3}, nextBatch: 4, stop: true},
+	} {
+		nextBatch, items, stop := pace(tc.batch, tc.results)
+		require.Equal(t, tc.nextBatch, nextBatch, name)
+		require.Equal(t, tc.items, items, name)
+		require.Equal(t, tc.stop, stop, name)
+	}
+}

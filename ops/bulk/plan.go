@@ -61,8 +61,9 @@ type Plan struct {
 	Steps []PlannedSteps `json:"steps"`
 	// Aggregates lists those that the plan affects or skips.
 	Aggregates []PlannedAggregate `json:"aggregates,omitempty"`
-	// Totals sums the affected aggregates by currency.
-	Totals []Total `json:"totals"`
+	// Totals sums the affected aggregates by currency. It covers TotalSources, which are those that declare an amount.
+	Totals       []Total  `json:"totals"`
+	TotalSources []string `json:"-"`
 	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
 	// if there are no limits.
 	Seconds int64 `json:"seconds,omitempty"`
@@ -73,11 +74,7 @@ type Plan struct {
 
 	items []planItem
 	named inspect.Target // zero unless the selection names one aggregate or saga
-	noun  string
 }
-
-// Noun returns what to call the plan's aggregates, such as "bookings".
-func (p Plan) Noun() string { return p.noun }
 
 // Aggregate returns the aggregate that the selection names, if any.
 func (p Plan) Aggregate() sagastore.Key { return p.named.Key }
@@ -133,11 +130,10 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	if err := p.build(ctx, queryArgs(s, predicate)); err != nil {
 		return Plan{}, fmt.Errorf("plan: %w", err)
 	}
-	p.plan.noun = explain.Nouns(p.types)
 	if s.ID != "" {
 		s.ID = named.Key.String() // it may have been a UUID
 	}
-	p.plan.Selection = s.describe(p.plan.noun)
+	p.plan.Selection = s.describe(explain.Nouns(p.types))
 	return p.plan, nil
 }
 
@@ -279,11 +275,30 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if p.repeatedCreates > 0 {
 		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", p.repeatedCreates)
 	}
-	p.plan.Totals, err = inspect.Totals(ctx, p.cfg.Pool, sagaIDs(steps))
+	err = p.setTotals(ctx, steps)
 	if err != nil {
 		return err
 	}
 	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)
+	return err
+}
+
+func (p *planner) setTotals(ctx context.Context, steps []sagastore.SelectedStep) error {
+	set, err := p.cfg.Store.Registry.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	var sagas []saga.ID
+	types := map[string]bool{}
+	for _, t := range steps {
+		source := p.aggregates[t.Saga].Type
+		if inspect.HasTotal(set, source) {
+			sagas = append(sagas, t.Saga)
+			types[source] = true
+		}
+	}
+	p.plan.TotalSources = slices.Sorted(maps.Keys(types))
+	p.plan.Totals, err = inspect.Totals(ctx, p.cfg.Pool, sagas)
 	return err
 }
 

@@ -26,6 +26,10 @@ func (p *planner) query() string {
 	if p.resolution.Action == explain.NotNeeded {
 		return givenUpQuery(p.predicate)
 	}
+	if p.resolution.Action == explain.SendNow {
+		const canSendNow = "(t.state = 'READY' AND t.next_attempt_at = t.not_before OR t.state = 'PARKED' AND t.reason_code = 'invalid_delay')"
+		return stepsQuery(canSendNow + p.predicate.Steps())
+	}
 	if p.export != nil {
 		return stepsQuery("t.state = 'PARKED' AND t.doubt <> '' AND t.conflict <> 'open'" + p.predicate.Steps())
 	}
@@ -160,7 +164,8 @@ FROM lost l JOIN ebb.steps t ON t.saga_id = l.id AND t.destination = @destinatio
 	AND t.direction = l.direction WHERE t.state = 'SUCCEEDED'`
 }
 
+// redoQuery includes the unfinished sagas, so that the plan lists their calls as skipped. A delay can keep a saga open for weeks.
 func redoQuery(p inspect.Predicate) string {
 	return `SELECT row_number() OVER (ORDER BY e.created_at, o.id) AS number, t.saga_id, t.destination, t.direction, t.epoch
-FROM ` + sagaSteps + ` WHERE t.direction = 'do' AND t.state = 'SUCCEEDED' AND o.state = 'COMPLETED'` + p.Steps()
+FROM ` + sagaSteps + ` WHERE t.direction = 'do' AND t.state = 'SUCCEEDED' AND o.state IN ('RUNNING', 'COMPLETED')` + p.Steps()
 }

@@ -454,7 +454,8 @@ func republishHint(source *sources.Version, r *kgo.Record, err error) string {
 
 // cancelWithoutPayloadError explains how to settle a cancel that cannot be applied without its payload.
 func cancelWithoutPayloadError(source *sources.Version, record *kgo.Record, e *sagastore.Event) error {
-	return skipError("this is a cancel, and dismissing it undoes nothing, so dismiss it only once the order shows the cancel: " +
+	noun := wording.Noun(e.Aggregate.Type)
+	return skipError("this is a cancel, and dismissing it undoes nothing, so dismiss it only once the " + noun + " shows the cancel: " +
 		e.NoPayload.Error() + republishHint(source, record, e.NoPayload) +
 		". If its row has no payload, or is gone, decide yourself. " + manualCancelChoice(e).String())
 }

@@ -45,6 +45,46 @@ func TestReplay_BackfillsMissedEvents(t *testing.T) {
 	require.ErrorIs(t, err, ErrEmptyPlan)
 }
 
+func TestReplay_FinishesOnceDelayedCallsAreScheduled(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	const n = 10
+	b.completed(n, succeed)
+	b.delay = saga.Delay{Duration: 100 * 365 * 24 * time.Hour}
+	b.apply("billing", "shipping")
+	id, err := b.start(Selection{Action: Replay, Filter: inspect.Filter{Destination: "shipping"}}, 0)
+	require.NoError(t, err)
+	b.run()
+
+	o := b.await(id, finished)
+	require.NoError(t, Progress{Operation: o}.Err())
+	require.Equal(t, n, o.Succeeded)
+	require.Equal(t, n, b.count("SELECT count(*) FROM ebb.sagas WHERE reopened AND asleep"))
+	require.Equal(t, 4, b.count("SELECT max(batch) FROM ebb.operation_items"), "the batches grow")
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.calls WHERE destination = 'shipping'"))
+}
+
+func TestReplay_WaitingStepIsScheduledOnlyIfItsSagaIsAsleep(t *testing.T) {
+	t.Parallel()
+	for asleep, wantSucceeded := range map[bool]int{false: 0, true: 1} {
+		b := setup(t)
+		b.parked(1)
+		b.apply("billing", "shipping")
+		id, err := b.start(Selection{Action: Replay, Filter: inspect.Filter{Destination: "shipping"}}, 0)
+		require.NoError(t, err)
+		runner := New(Config{Env: b.config().Env, Store: b.store})
+		runUntilIdle(t, runner)
+		_, err = b.pool.Exec(t.Context(), `UPDATE ebb.steps SET state = 'WAITING', delayed = true WHERE destination = 'shipping';
+			UPDATE ebb.steps SET state = 'READY', not_before = now() + '1h', next_attempt_at = now() + '1h' WHERE destination = 'billing'`)
+		require.NoError(t, err)
+		_, err = b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET asleep = $1", asleep)
+		require.NoError(t, err)
+
+		runUntilIdle(t, runner)
+		require.Equal(t, wantSucceeded, b.operation(id).Succeeded)
+	}
+}
+
 func TestReplay_RejectionDoesNotCompensate(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

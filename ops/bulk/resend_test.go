@@ -128,6 +128,24 @@ func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	require.Equal(t, want, p.effects(), "the second charge is refunded, too")
 }
 
+func TestRedo_HandlerNeedsNoNewVersion(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.isHandler = true
+	b.repeatsResponses()
+	p := b.charged(1)
+
+	id, err := b.start(Selection{Action: Redo, Filter: inspect.Filter{Destination: "billing", ID: "1"}}, 0)
+	require.NoError(t, err)
+	b.run()
+	require.Equal(t, 1, b.await(id, finished).Succeeded)
+	require.Equal(t, map[string]int{
+		b.key(eventID(1), "billing", saga.Do, 1):   1,
+		b.key(eventID(1), "billing", saga.Undo, 1): 1,
+		b.key(eventID(1), "billing", saga.Do, 2):   1,
+	}, p.effects())
+}
+
 func TestPreview_ListsCallsBeforeRenameAsSkipped(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -157,7 +157,8 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 	if o.unreleased == 0 {
 		var a batchResults
 		var example string
-		if err := r.cfg.Pool.QueryRow(ctx, batchResultsSQL, o.id, o.batch).Scan(&a.succeeded, &a.failed, &a.pending, &example); err != nil {
+		err := r.cfg.Pool.QueryRow(ctx, batchResultsSQL, o.id, o.batch).Scan(&a.succeeded, &a.scheduled, &a.failed, &a.pending, &example)
+		if err != nil {
 			return false, err
 		}
 		batch, items, stop := pace(o.batch, a)
@@ -203,14 +204,15 @@ WHERE id = $1 AND finished_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_
 	// batchResultsSQL returns a batch's response counts and an example failure. A call that the
 	// destination has accepted but not completed counts as a success. Skipped items are not
 	// counted, and neither are blocked ones without a response.
-	batchResultsSQL = `SELECT count(*) FILTER (WHERE succeeded), count(*) FILTER (WHERE failed), count(*) FILTER (WHERE awaited),
+	batchResultsSQL = `SELECT count(*) FILTER (WHERE succeeded AND NOT scheduled), count(*) FILTER (WHERE scheduled),
+	count(*) FILTER (WHERE failed), count(*) FILTER (WHERE awaited),
 	coalesce((array_agg(text ORDER BY number DESC) FILTER (WHERE failed))[1], '')
 FROM (
-	SELECT number, text, succeeded, NOT succeeded AND (responded AND state = 'RELEASED' OR state = 'FAILED') AS failed,
+	SELECT number, text, succeeded, scheduled, NOT succeeded AND (responded AND state = 'RELEASED' OR state = 'FAILED') AS failed,
 		NOT responded AND state = 'RELEASED' AS awaited
 	FROM (
 		SELECT i.number, i.state, i.blocked, i.response NOT IN ('', 'ACCEPTED') AS responded, i.state = 'SUCCEEDED'
-			OR i.response ~ '^(SUCCEEDED|PENDING)' AS succeeded,
+			OR i.response ~ '^(SUCCEEDED|PENDING)' AS succeeded, i.reason = '` + scheduledReason + `' AS scheduled,
 			concat_ws(': ', nullif(i.destination, ''), nullif(i.response, ''), coalesce(nullif(t.reason, ''), nullif(i.reason, ''))) AS text
 		FROM ebb.operation_items i LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
 		WHERE i.operation = $1 AND i.batch = $2 AND i.batch > 0

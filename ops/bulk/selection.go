@@ -219,8 +219,11 @@ func (s Selection) describe(aggregates string) string {
 		Retry: "blocked steps", Replay: "events missed by " + s.Destination, Resend: "successful calls", Redo: "completed " + aggregates,
 		Cancel: aggregates, Compensate: aggregates + " on hold", Resolve: "blocked steps",
 	}[s.Action]
-	if s.Resolution.Action == explain.NotNeeded {
+	switch s.Resolution.Action {
+	case explain.NotNeeded:
 		desc = "given-up calls"
+	case explain.SendNow:
+		desc = "delayed calls"
 	}
 	f := s.Filter
 	if s.Action == Replay { // its destination is the target, not a filter

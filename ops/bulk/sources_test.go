@@ -126,7 +126,7 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 
 	both := Selection{Action: Cancel, Filter: inspect.Filter{Customer: "c-0"}}
 	plan := b.plan(both)
-	require.Equal(t, "Cancel 4 orders", plan.Summary)
+	require.Equal(t, "Cancel 4 bookings and orders", plan.Summary)
 	want := []Total{{Aggregates: 2, Currency: "EUR", Amount: "25.00"}, {Aggregates: 2, Currency: "USD", Amount: "19.80"}}
 	require.Equal(t, want, plan.Totals)
 	require.Equal(t, 4, b.drive(both, compensator).Succeeded)

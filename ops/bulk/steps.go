@@ -50,24 +50,29 @@ func collectSteps(rows pgx.Rows) (steps []sagastore.SelectedStep, numbers []int3
 	return steps, numbers, err
 }
 
+// scheduledReason is the reason of an item that has succeeded without a call. Pacing compares stored reasons with it.
+const scheduledReason = "it is scheduled, and waits for a delay"
+
 const (
 	// stepOutcomesSQL records the first response and the step outcome of each released item. An empty
 	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
 	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
 	// succeeds. A resend has done its part once its step awaits confirmation, with one of the codes $3.
 	// With $4, a rejection is a success: a resolution only lets a call proceed, and a declined card is an ordinary result.
+	// An item has also succeeded once its step is scheduled, because a delay can last for years.
 	stepOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason, blocked = x.blocked
 FROM (
 	SELECT i.number, coalesce(nullif(i.response, ''), c.response, '') AS response,
 		CASE WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
 			WHEN t.state = 'SUCCEEDED' OR t.state = 'PARKED' AND t.reason_code = ANY ($3::text[]) THEN 'SUCCEEDED'
-			WHEN $4 AND t.state = 'REJECTED' THEN 'SUCCEEDED'
+			WHEN $4 AND t.state = 'REJECTED' OR d.scheduled THEN 'SUCCEEDED'
 			WHEN t.state IN ('PARKED', 'REJECTED') THEN 'FAILED'
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') OR t.state IS NULL THEN 'SKIPPED' ELSE 'RELEASED' END AS state,
 		CASE WHEN u.state IN ('PARKED', 'SKIPPED') THEN u.reason WHEN t.state IN ('PARKED', 'REJECTED') THEN t.reason
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') THEN t.resolution
+			WHEN d.scheduled THEN '` + scheduledReason + `'
 			WHEN t.state IS NULL THEN 'its history has been deleted' ELSE '' END AS reason,
-		coalesce(t.state = 'WAITING' OR t.state = 'RESOLVING' AND t.response_kind = 'awaited', false) AS blocked
+		coalesce(d.scheduled OR t.state = 'WAITING' OR t.state = 'RESOLVING' AND t.response_kind = 'awaited', false) AS blocked
 	FROM ebb.operation_items i
 	LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
 	LEFT JOIN ebb.steps u ON $2 AND u.saga_id = i.saga_id AND u.destination = i.destination AND u.direction = 'undo' AND t.epoch = i.epoch
@@ -77,6 +82,15 @@ FROM (
 			AND epoch > i.epoch AND outcome <> 'NOT_FOUND' AND duration_us > 0
 		ORDER BY epoch LIMIT 1
 	) AS c ON true
+	LEFT JOIN LATERAL ( -- the step or its whole saga is asleep, and the time is still ahead
+		SELECT true AS scheduled FROM ebb.sagas o, LATERAL (SELECT * FROM ebb.steps WHERE saga_id = o.id OFFSET 0) AS w
+		WHERE t.delayed AND CASE t.state
+				WHEN 'READY' THEN t.next_attempt_at = t.not_before AND t.not_before > statement_timestamp()
+				WHEN 'WAITING' THEN (SELECT asleep FROM ebb.sagas WHERE id = t.saga_id) END
+			AND (o.aggregate_type, o.aggregate_id) = (i.aggregate_type, i.aggregate_id)
+			AND w.state = 'READY' AND w.next_attempt_at = w.not_before AND w.not_before > statement_timestamp()
+		LIMIT 1
+	) AS d ON true
 	WHERE i.operation = $1 AND i.state = 'RELEASED'
 ) AS x
 WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED'

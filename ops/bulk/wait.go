@@ -67,10 +67,10 @@ func TrackOperation(pool *pgxpool.Pool, store *sagastore.Store, id int64) Tracke
 	return func(ctx context.Context) (Progress, error) { return GetProgress(ctx, pool, store, id) }
 }
 
-// sagaItemsSQL reports each saga as an item, which has succeeded if the saga has finished. The last column is
+// sagaItemsSQL reports each saga as an item, which has succeeded if the saga has finished or is asleep. The last column is
 // whether any saga of its aggregate requires operator action.
 const sagaItemsSQL = `SELECT 0, s.id::text, s.aggregate_type, s.aggregate_id, '', '',
-	CASE WHEN s.attention = '' AND s.state IN ('COMPLETED', 'COMPENSATED') AND NOT s.reopened THEN 'SUCCEEDED' ELSE 'RELEASED' END,
+	CASE WHEN s.asleep OR s.attention = '' AND s.state IN ('COMPLETED', 'COMPENSATED') AND NOT s.reopened THEN 'SUCCEEDED' ELSE 'RELEASED' END,
 	'', '',
 	EXISTS (SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND o.attention <> '')
 FROM ebb.sagas s WHERE s.id = ANY ($1::text[]::uuid[]) ORDER BY s.created_at`
@@ -124,7 +124,7 @@ func failBlockedItems(ctx context.Context, views *sagastore.Views, items map[sag
 }
 
 // TrackSagas tracks the sagas of a plan that is executed without an operation, by Decision.Apply or
-// ReleaseHold. A saga succeeds when it finishes, and fails when it requires operator action.
+// ReleaseHold. A saga succeeds when it finishes or falls asleep, and fails when it requires operator action.
 // TrackSagas may return ErrNoPlan.
 func TrackSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, plan string) (Tracker, error) {
 	h, encoded, err := load(ctx, pool, plan)

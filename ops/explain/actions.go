@@ -16,6 +16,7 @@ type Action string
 // whole saga of an extra create or an uncompared event.
 const (
 	Retry           Action = "retry"
+	SendNow         Action = "send-now"
 	Happened        Action = "happened"
 	NotHappened     Action = "not-happened"
 	Rejected        Action = "rejected"
@@ -133,6 +134,9 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	add(Retry, retryCommand(a, s, t), err)
 	if err == nil && !t.Pending() && !t.Code.LacksBasis() {
 		out[0].Resends = words.noun()
+	}
+	if t.CanSendNow() {
+		add(SendNow, resolve(suggest.SendNow), a.Clone().SendNow(env, s.ID, t.Dest))
 	}
 	if t.InDoubt() || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
 		add(Happened, resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))

@@ -32,10 +32,10 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 		return x.parkedAdvice(f.StepView)
 	case f.State == saga.Waiting:
 		return f.blocker.next()
-	case f.Response.Kind == saga.Awaited, f.State == saga.Calling && !f.Outage:
+	case f.isScheduled(), f.Response.Kind == saga.Awaited, f.State == saga.Calling && !f.Outage:
 		return suggest.Fix{}
-	case f.delay != nil && f.delay.Kind != Behind:
-		return f.delay.Fix
+	case f.stall != nil && f.stall.Kind != Behind:
+		return f.stall.Fix
 	case f.overdue:
 		return StartHint(heartbeat.Consumer(""))
 	}
@@ -72,7 +72,7 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	if x.leadsWithRetry(t) {
 		return x.command(t, Retry).WithChoice(choice).AddNote(retryHint(t.Step))
 	}
-	if t.Code == saga.ReasonNoRequest && isUndo(t) {
+	if t.Code == saga.ReasonNoRequest && isUndo(t) && !t.Rules.Handler {
 		return x.evidence().WithChoice(choice).AddNote("if you can correct the undo in the destination file, Ebb then offers a retry")
 	}
 	return x.evidence().WithChoice(choice)
@@ -138,6 +138,8 @@ func (x *explainer) question(t sagastore.StepView) string {
 		return "Did " + t.Dest + " process the " + x.callNoun(t) + "?"
 	case t.Code == saga.ReasonCanceledFirst:
 		return "Was the earlier cancel meant for this " + x.noun() + "?"
+	case t.Code == saga.ReasonInvalidDelay:
+		return "When should Ebb send the " + x.callNoun(t) + "?"
 	case x.leadsWithRetry(t):
 		return "Can the " + x.callNoun(t) + " still succeed?"
 	}
@@ -149,6 +151,8 @@ func (x *explainer) condition(t sagastore.StepView, action Action) string {
 	switch action {
 	case Retry:
 		return x.retryCondition(t)
+	case SendNow:
+		return "the " + x.callNoun(t) + " need not wait"
 	case Happened:
 		return "it did"
 	case NotHappened:
@@ -182,6 +186,8 @@ func (x *explainer) retryCondition(t sagastore.StepView) string {
 		return "the " + x.noun() + " is new"
 	case t.Code == saga.ReasonMissingResponse:
 		return "you have corrected the file, or the earlier step has succeeded since"
+	case t.Code == saga.ReasonInvalidDelay:
+		return "you have corrected `delay` in the file"
 	case t.Code == saga.ReasonConditionFalse:
 		return "you have corrected the condition in the file"
 	case x.leadsWithRetry(t):

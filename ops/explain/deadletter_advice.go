@@ -49,11 +49,11 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]DeadLetterQuestion{
 		RetryIf: "it is, and the destinations have no trace of it", DismissIf: eventIsOld,
 	},
 	sagastore.DeadLetterDoubtfulCancel: {
-		Text:    "Is the cancel meant for the order that is now in effect?",
-		RetryIf: "it is, and the order must be undone", DismissIf: "it is not",
+		Text:    "Is the cancel meant for what is now in effect?",
+		RetryIf: "it is, and that must be undone", DismissIf: "it is not",
 	},
 	sagastore.DeadLetterUnmatchedCancel: {
-		Text:      "Is anything of the canceled order still in effect at its destinations?",
+		Text:      "Is anything that it cancels still in effect at its destinations?",
 		InsteadIf: "something is", Instead: "undo it there first",
 		DismissIf: "nothing is",
 	},

@@ -29,7 +29,10 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 	case wording.NeedsAction:
 		found = firstSaga(sagas, func(v sagastore.SagaView) bool { return hasStatus(v) && !isSurplus(v) })
 		found = cmp.Or(found, firstSaga(sagas, hasStatus))
-	case wording.Waiting, wording.InProgress, wording.PartlyCompleted:
+	case wording.Waiting: // a reminder that sleeps for days must not hide a later event's failing call
+		found = firstSaga(sagas, func(v sagastore.SagaView) bool { return hasStatus(v) && !isOnlyAsleep(v) })
+		found = cmp.Or(found, firstSaga(sagas, hasStatus))
+	case wording.InProgress, wording.PartlyCompleted:
 		found = firstSaga(sagas, hasStatus)
 	case wording.PartlyUndone:
 		found = cmp.Or(firstSaga(sagas, hasStatus), firstSaga(sagas, sagastore.SagaView.HasEffectWithoutCreate))
@@ -41,6 +44,11 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 		found = cmp.Or(firstSaga(sagas, hasRemainingEffect), latestOfStandingLifecycle(sagas))
 	}
 	return cmp.Or(found, &sagas[len(sagas)-1])
+}
+
+func isOnlyAsleep(v sagastore.SagaView) bool {
+	t := MostUrgentStep(v.Steps)
+	return t != nil && t.Asleep()
 }
 
 func hasRemainingEffect(v sagastore.SagaView) bool { return len(v.RemainingEffects()) > 0 }

@@ -9,7 +9,7 @@
 //	StatusOf, MarkOf        the word for the state of a saga or a step
 //	EffectsOf               what an aggregate's calls have left at the destinations
 //	AllowedActions          what an operator can do; Recommend picks the action that answers the headline
-//	Queue.Delay             why the calls to a destination wait
+//	Queue.Stall             why the calls to a destination wait
 //	DeadLettersAdvice       the question that decides between retrying and dismissing
 //
 // The files headline_*.go hold the sentences, and advice.go chooses the commands. A new title needs an entry in

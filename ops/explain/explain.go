@@ -21,7 +21,7 @@ func IsParked(t sagastore.StepView) bool { return t.State == saga.Parked }
 // Surroundings is everything that explanations depend on besides the sagas.
 type Surroundings struct {
 	Words  Vocabulary
-	Delays []Delay
+	Stalls []Stall
 	// Sources is needed only if a saga requires operator action.
 	Sources sources.Set
 	// StoredActions holds each saga's actions that depend on stored responses, such as its [ConflictActions].
@@ -88,12 +88,14 @@ func (x *explainer) annotateStep(t *sagastore.StepView) {
 	t.Waits = t.Headline.String()
 	t.Next.Fix = x.stepAdvice(f)
 	retrying := t.Status == wording.Waiting && !t.Pending() && t.Failure != (saga.Failure{})
-	t.Paused = f.delay != nil && f.delay.Kind == Paused
+	t.Paused = f.stall != nil && f.stall.Kind == Paused
 	if retrying && !t.Paused && t.Due != 0 {
 		t.NextTry = new(t.Due.Time())
 	}
-	if IsParked(*t) {
+	if IsParked(*t) || t.Asleep() {
 		t.Blocks = blockedEvent(x.saga, *t)
+	}
+	if IsParked(*t) {
 		t.NextIsRetry = x.retriesGroup(*t)
 		t.NextForAll = x.groupAdvice(*t)
 	}
@@ -101,7 +103,7 @@ func (x *explainer) annotateStep(t *sagastore.StepView) {
 
 func (x *explainer) factsOf(t sagastore.StepView) stepFacts {
 	now := x.saga.Env.Now
-	f := stepFacts{StepView: t, labels: x.Words.Labels[t.Dest], now: now.Time(), delay: x.delayOf(t)}
+	f := stepFacts{StepView: t, labels: x.Words.Labels[t.Dest], now: now.Time(), stall: x.stallOf(t)}
 	f.nextIsLookup = t.State == saga.Resolving && t.Rules.HasLookup(t.Dir)
 	f.nextIsAbort = x.saga.NextIsAbort(t.Step)
 	f.overdue = t.State == saga.Expected && x.saga.Attention != "" && t.ExpectBy != 0 && t.ExpectBy <= now
@@ -111,11 +113,11 @@ func (x *explainer) factsOf(t sagastore.StepView) stepFacts {
 	return f
 }
 
-// delayOf returns the reason why calls to the step's destination are delayed, or nil if they are not.
-func (x *explainer) delayOf(t sagastore.StepView) *Delay {
-	for i, d := range x.Delays {
+// stallOf returns the reason why calls to the step's destination are stalled, or nil if they are not.
+func (x *explainer) stallOf(t sagastore.StepView) *Stall {
+	for i, d := range x.Stalls {
 		if d.Destination == t.Dest && (d.Direction == "" || d.Direction == t.Dir.String()) {
-			return &x.Delays[i]
+			return &x.Stalls[i]
 		}
 	}
 	return nil

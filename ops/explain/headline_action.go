@@ -85,6 +85,8 @@ func (w stepWords) describe(action Action) (title, description string) {
 	switch action {
 	case Retry:
 		return w.retry()
+	case SendNow:
+		return "Send the " + noun + " now", "Ebb calls " + name + " without waiting for its delay. The steps that run after it follow."
 	case Happened:
 		return "Record the " + noun + " as done", "Ebb continues without sending it again. First confirm that " + name + " processed it."
 	case NotHappened:
@@ -128,6 +130,8 @@ func (w stepWords) retry() (title, description string) {
 	case t.Code == saga.ReasonDependencyGivenUp:
 		return "Send the " + w.noun() + " anyway",
 			"Ebb sends it although the call to " + t.CodeArg + " was given up. It stops again if it needs that call's response."
+	case t.Code == saga.ReasonInvalidDelay:
+		return title, "Correct the delay in the destination file, then retry. Ebb then waits until the time in the event."
 	case t.Code == saga.ReasonConditionFalse:
 		return title, "Correct the condition in the destination file, then retry. Ebb stops again if it is still false."
 	case t.Code == saga.ReasonMissingResponse:

@@ -12,7 +12,7 @@ import (
 )
 
 // headline describes the reason why a destination's steps are waiting.
-func (q *Queue) headline(kind DelayKind) wording.Headline {
+func (q *Queue) headline(kind StallKind) wording.Headline {
 	failure := func(title string) wording.Headline {
 		h := describeFailure(title, q.Name, q.Outage.Failure)
 		h.Detail = cmp.Or(h.Detail, "Calls to "+q.Name+" are failing")
@@ -30,7 +30,7 @@ func (q *Queue) headline(kind DelayKind) wording.Headline {
 	case kind == Blocked:
 		return failure("Schema unavailable")
 	case kind == Unattended && q.isHandler():
-		return wording.Headline{Title: "Handler not running", Detail: "No process serves the Go handler " + q.Name}
+		return wording.Headline{Title: "Handler unavailable", Detail: "The Go handler " + q.Name + " is not running, or does not match its file"}
 	case kind == Unattended && q.Unattended == saga.Undo.String():
 		return wording.Headline{Title: NoCompensatorHeadline.Title, Detail: "No compensator is running for " + q.Name}
 	case kind == Unattended:

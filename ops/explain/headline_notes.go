@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -29,13 +30,32 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	}
 	notes = append(notes, withheldUndoNote(sagas, step), deadlineNote(sagas, step))
 	for _, t := range v.Steps {
-		if t.Blocks != "" {
+		switch {
+		case t.Blocks == "":
+		case t.Asleep():
+			notes = append(notes, "The later "+t.Blocks+" event waits for "+t.Dest)
+		default:
 			notes = append(notes, "The later "+t.Blocks+" event is blocked behind "+t.Dest)
 		}
 	}
+	notes = append(notes, scheduledCallNote(sagas, step))
 	notes = append(notes, missingCallNotes(sagas, v)...)
 	notes = append(notes, repeatsNote(sagas, v))
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}
+
+// scheduledCallNote names the next call that waits for its delay, unless the headline does. It may return "". An operator
+// who decides about an order must know that this call does not wait for the decision.
+func scheduledCallNote(sagas []sagastore.SagaView, deciding sagastore.StepView) string {
+	var steps []sagastore.StepView
+	for _, v := range sagas {
+		steps = append(steps, v.Steps...)
+	}
+	i := slices.IndexFunc(steps, func(t sagastore.StepView) bool { return wakesFirst(t, steps) })
+	if i < 0 || steps[i].Step == deciding.Step {
+		return ""
+	}
+	return "The call to " + steps[i].Dest + " is scheduled for " + wording.UTC(steps[i].NotBefore.Time()) + " UTC"
 }
 
 // missingCallNotes says which calls were never made, unless the headline of the deciding saga does. Events of the same

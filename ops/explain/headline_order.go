@@ -26,6 +26,8 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 	switch {
 	case status == wording.PartlyUndone && !IsUndoing(*v):
 		return effectWithoutCreateHeadline(*v)
+	case status == wording.Waiting && isOnlyAsleep(*v):
+		h.Effect = cmp.Or(h.Effect, hiddenEnding(sagas))
 	case v.Waits == "" && (hasRemainingEffect(*v) || v.LacksCall()):
 		return h
 	case v.RejectedChange, IsUndoing(*v) && orderStands:
@@ -40,6 +42,29 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
 	}
 	return h
+}
+
+// hiddenEnding returns a sentence about the event that has ended worst, or else about an undo or a cancel. It may return "".
+// The status Waiting would otherwise hide these for the length of a delay.
+func hiddenEnding(sagas []sagastore.SagaView) string {
+	for _, status := range []wording.Status{wording.PartlyUndone, wording.PartlyCompleted, wording.ChangeRejected} {
+		v := lastSaga(sagas, func(v sagastore.SagaView) bool { return StatusOf(v) == status })
+		if v != nil {
+			return fmt.Sprintf("The %s event ended as %q", v.EventType, status.Title())
+		}
+	}
+	create := CreateOf(sagas[len(sagas)-1], sagas)
+	if create == nil {
+		return ""
+	}
+	noun := Noun([]string{create.Aggregate.Type})
+	switch {
+	case create.State == saga.Compensated:
+		return "The " + noun + " was undone"
+	case create.Kept():
+		return "The " + noun + " was kept despite a cancel"
+	}
+	return ""
 }
 
 // effectWithoutCreateHeadline describes an undone aggregate whose saga v has completed nevertheless.
@@ -126,7 +151,8 @@ func MostUrgentStep(steps []sagastore.StepView) *sagastore.StepView {
 		func(t sagastore.StepView) bool { return IsParked(t) && !t.Next.Choice.IsZero() }, // the others wait for such a step
 		IsParked,
 		func(t sagastore.StepView) bool { return t.Status == wording.NeedsAction },
-		func(t sagastore.StepView) bool { return t.Status == wording.Waiting },
+		func(t sagastore.StepView) bool { return t.Status == wording.Waiting && !t.Asleep() },
+		func(t sagastore.StepView) bool { return wakesFirst(t, steps) },
 		func(t sagastore.StepView) bool { return t.Status == wording.InProgress },
 		func(t sagastore.StepView) bool { return t.Waits != "" },
 	} {
@@ -135,6 +161,11 @@ func MostUrgentStep(steps []sagastore.StepView) *sagastore.StepView {
 		}
 	}
 	return nil
+}
+
+// wakesFirst reports whether t has the earliest time among the sleeping steps.
+func wakesFirst(t sagastore.StepView, steps []sagastore.StepView) bool {
+	return t.Asleep() && !slices.ContainsFunc(steps, func(other sagastore.StepView) bool { return other.Asleep() && other.Due < t.Due })
 }
 
 func (f sagaFacts) describe() wording.Headline {

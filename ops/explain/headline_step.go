@@ -17,8 +17,8 @@ type stepFacts struct {
 	sagastore.StepView
 	labels wording.Labels
 	now    time.Time
-	// delay is why calls to the destination are delayed, or nil.
-	delay *Delay
+	// stall is why calls to the destination are stalled, or nil.
+	stall *Stall
 	// blocker applies to a WAITING step.
 	blocker blocker
 	// overdue is set if an EXPECTED step requires operator action.
@@ -260,6 +260,8 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 		h.Detail = "Ebb cannot decrypt the data that it needs to call " + name
 	case saga.ReasonRenderFailed:
 		h.Detail = "Ebb could not build " + cmp.Or(f.Name, "the request") + " for " + name
+	case saga.ReasonInvalidDelay:
+		h.Detail = "The event has no valid time for the call to " + name
 	case saga.ReasonNoRoute:
 		h.Detail = name + " has no route for the event"
 	case saga.ReasonUnreadableEvent:
@@ -274,7 +276,7 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 func Diagnosis(f saga.Failure, reason string) string {
 	switch f.Code {
 	case saga.ReasonUnreachable, saga.ReasonMisconfigured, saga.ReasonInvalidEnv, saga.ReasonUnreadableEvent, saga.ReasonEventTooLarge,
-		saga.ReasonHandlerError, saga.ReasonMissingResponse, saga.ReasonNoEncryptionKey:
+		saga.ReasonHandlerError, saga.ReasonMissingResponse, saga.ReasonNoEncryptionKey, saga.ReasonInvalidDelay:
 		return reason
 	}
 	return ""
@@ -282,35 +284,43 @@ func Diagnosis(f saga.Failure, reason string) string {
 
 // unread describes a step whose destination is overdue to read the event.
 func (f stepFacts) unread() wording.Headline {
-	if f.delay != nil && f.delay.Kind == Unattended {
-		return f.delay.Headline
+	if f.stall != nil && f.stall.Kind == Unattended {
+		return f.stall.Headline
 	}
 	return wording.Headline{Title: "Event not read", Detail: f.Dest + " has not read the event"}
 }
 
+// isScheduled reports whether the step is asleep, and its time has not come.
+func (f stepFacts) isScheduled() bool { return f.Asleep() && f.NotBefore.Time().After(f.now) }
+
 // active describes a step that proceeds without an operator.
 func (f stepFacts) active() (wording.Status, wording.Headline) {
-	stopped := f.delay != nil && f.delay.Kind != Behind
+	stopped := f.stall != nil && f.stall.Kind != Behind
 	failed := f.Failure != saga.Failure{}
 	switch {
+	case f.isScheduled():
+		detail := "Ebb calls " + f.Dest + " at " + wording.UTC(f.NotBefore.Time()) + " UTC"
+		return wording.Waiting, wording.Headline{Title: "Scheduled", Detail: detail}
 	case f.Pending() && (!stopped || f.Response.Kind == saga.Awaited):
 		return wording.Waiting, f.pending()
 	case f.State == saga.Calling && !f.Outage && !failed && isUndo(f.StepView):
 		return wording.InProgress, wording.Headline{Title: "Undoing " + f.Dest}
 	case f.State == saga.Calling && !f.Outage && !failed:
 		return wording.InProgress, wording.Headline{Title: "Calling " + f.Dest}
-	case stopped && f.delay.Kind == Failing && failed:
-		return wording.Waiting, describeFailure(f.delay.Headline.Title, f.Dest, f.Failure)
+	case stopped && f.stall.Kind == Failing && failed:
+		return wording.Waiting, describeFailure(f.stall.Headline.Title, f.Dest, f.Failure)
 	case stopped:
-		return wording.Waiting, f.delay.Headline
+		return wording.Waiting, f.stall.Headline
+	case f.Asleep():
+		return wording.Waiting, wording.Headline{Title: "Queued", Detail: "The call to " + f.Dest + " is due"}
 	case f.State == saga.Expected:
 		return wording.InProgress, wording.Headline{Title: "Queued", Detail: f.Dest + " has not read the event yet"}
 	case f.nextIsLookup:
 		return wording.Waiting, f.retrying(titleChecking)
 	case failed || f.Attempt > 0 || f.Outage || f.State == saga.Resolving:
 		return wording.Waiting, f.retrying(titleRetrying)
-	case f.delay != nil && f.delay.Steps > 1:
-		return wording.InProgress, f.delay.Headline
+	case f.stall != nil && f.stall.Steps > 1:
+		return wording.InProgress, f.stall.Headline
 	}
 	return wording.InProgress, wording.Headline{Title: "Queued", Detail: f.Dest + " is next"}
 }

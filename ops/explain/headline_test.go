@@ -93,7 +93,7 @@ func TestStepHeadline_DescribesEveryCode(t *testing.T) {
 func TestStepHeadline_PendingStepWaits(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1e9, 0)
-	outage := &Delay{Kind: Failing, Headline: wording.Headline{Title: "API down"}}
+	outage := &Stall{Kind: Failing, Headline: wording.Headline{Title: "API down"}}
 	for _, state := range []saga.StepState{saga.Resolving, saga.Calling} {
 		f := stepFacts{StepView: sagastore.StepView{Step: doStep("insurance", state)}, now: now, nextIsLookup: true}
 		f.Attempt = 1
@@ -103,7 +103,7 @@ func TestStepHeadline_PendingStepWaits(t *testing.T) {
 		require.Equal(t, "waiting: Waiting for a result. insurance has 24 h left.", fmt.Sprintf("%s: %s", status, h))
 
 		f.Response.Kind = saga.Awaited
-		f.delay = outage
+		f.stall = outage
 		status, h = f.describe()
 		require.Equal(t, "waiting: Waiting for a callback. insurance has 24 h left.", fmt.Sprintf("%s: %s", status, h))
 	}
@@ -125,6 +125,11 @@ func TestOrderHeadline(t *testing.T) {
 	})
 	skippedInDoubt := with(undoStep("pay", saga.Skipped), func(s *saga.Step) { s.Code = saga.ReasonEffectRemains })
 	skipped := with(skippedInDoubt, func(s *saga.Step) { s.CodeArg = saga.EffectCertain })
+	reminder := with(doStep("remind", saga.Ready), func(s *saga.Step) {
+		s.NotBefore = saga.At(time.Date(2070, time.January, 1, 0, 0, 0, 0, time.UTC))
+		s.Due = s.NotBefore
+	})
+	const scheduled = "Scheduled. Ebb calls remind at 2070-01-01 00:00:00 UTC."
 	type sagas = []*saga.Saga
 	type steps = []*saga.Step
 	for _, tt := range []struct {
@@ -159,8 +164,36 @@ func TestOrderHeadline(t *testing.T) {
 		{"Decision needed. The cancel came after the pivot. 5.00 EUR is still charged.", payLabels, sagas{
 			{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x", Steps: steps{charged}},
 		}},
+		{scheduled, nil, sagas{createSaga(saga.Running, reminder)}},
+		{scheduled + ` The changed event ended as "Change rejected".`, nil, sagas{
+			createSaga(saga.Running, charged, reminder),
+			{Kind: saga.Change, EventType: "changed", State: saga.Compensated, Cause: "pay", Steps: steps{declined}},
+		}},
+		{scheduled + ` The changed event ended as "Partly undone".`, nil, sagas{
+			createSaga(saga.Running, reminder),
+			{Kind: saga.Change, EventType: "changed", State: saga.Compensated, Steps: steps{charged, skipped}},
+		}},
+		{scheduled + " The order was undone.", nil, sagas{
+			createSaga(saga.Compensated), {Kind: saga.Canceling, State: saga.Running, Steps: steps{reminder}},
+		}},
+		{scheduled + " The order was kept despite a cancel.", nil, sagas{
+			{Kind: saga.Create, State: saga.Running, PendingCancelLimit: 3, Steps: steps{reminder}},
+		}},
 		{"Calling rooms.", nil, sagas{createSaga(saga.Running, doStep("pay", saga.Waiting), doStep("rooms", saga.Calling))}},
 	} {
 		require.Equal(t, tt.want, OrderHeadline(headlines(tt.labels, aggregateOf(tt.sagas...))).String())
 	}
+}
+
+func TestNotes_NameACallThatDoesNotWaitForADecision(t *testing.T) {
+	t.Parallel()
+	reminder := doStep("remind", saga.Ready)
+	reminder.NotBefore = saga.At(time.Date(2070, time.January, 1, 0, 0, 0, 0, time.UTC))
+	reminder.Due = reminder.NotBefore
+	create := createSaga(saga.Running, reminder)
+	require.Empty(t, Notes(headlines(nil, aggregateOf(create))...), "the headline has the time")
+
+	create.PendingDecision = "canceled"
+	create.Attention = "canceled"
+	require.Contains(t, Notes(headlines(nil, aggregateOf(create))...), "The call to remind is scheduled for 2070-01-01 00:00:00 UTC")
 }

@@ -15,7 +15,7 @@ type Queue struct {
 
 	Steps       int64
 	Calling     int64     // the steps that are in flight
-	Since       time.Time // when the oldest step was created
+	Since       time.Time // when the oldest step was created, or fell due after a delay
 	Due         time.Time // of the next attempt, or zero
 	Late        bool      // a step has been due for longer than a running process takes to claim it
 	Backlogged  bool      // a step that has not failed is late

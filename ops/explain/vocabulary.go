@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -42,21 +41,6 @@ func ErrorOf(f saga.Failure) string {
 
 // NoError is the value of inspect.Filter.Error for the steps that have had no failure.
 const NoError = "none"
-
-// Noun returns what to call an aggregate of one of the given types, such as "gift card". It is "order"
-// unless all types are the same.
-func Noun(types []string) string {
-	if len(types) == 0 || types[0] == "" || slices.ContainsFunc(types, func(t string) bool { return t != types[0] }) {
-		return "order"
-	}
-	return wording.Noun(types[0])
-}
-
-// Nouns returns the plural of Noun.
-func Nouns(types []string) string { return wording.Plural(Noun(types)) }
-
-// Count formats a number of aggregates of the given types, such as "1,200 bookings".
-func Count(n int, types []string) string { return wording.Quantity(n, Noun(types)) }
 
 // Values of inspect.Filter.Code that are not stored with a step.
 const (

@@ -33,9 +33,9 @@ func (b blocker) next() suggest.Fix {
 	return suggest.Run(suggest.Why(b.other.Saga.ID.String()))
 }
 
-// blockedEvent returns the type of the first later event that waits for a parked step of v, or "".
-func blockedEvent(v sagastore.SagaView, parked sagastore.StepView) string {
-	if parked.Dir != saga.Do {
+// blockedEvent returns the type of the first later event that waits for step t of v, or "".
+func blockedEvent(v sagastore.SagaView, t sagastore.StepView) string {
+	if t.Dir != saga.Do {
 		return ""
 	}
 	sagas := v.Aggregate.Sagas
@@ -45,7 +45,7 @@ func blockedEvent(v sagastore.SagaView, parked sagastore.StepView) string {
 				continue
 			}
 			for w := range v.Aggregate.Waits(later, step) {
-				if w.Step == parked.Step || w.Saga == v.Saga && w.Step == nil {
+				if w.Step == t.Step || w.Saga == v.Saga && w.Step == nil {
 					return later.EventType
 				}
 			}

@@ -63,14 +63,14 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	undoLookedUp := with(undoStep("billing", saga.Resolving), func(t *saga.Step) { t.Rules.UndoLookup = true })
 	again := with(doStep("billing", saga.Calling), func(t *saga.Step) { t.Outage = true })
 	parked := with(doStep("billing", saga.Parked), func(t *saga.Step) { t.Failure = saga.Failure{Status: 401, Name: "bad_key"} })
-	failing := []Delay{{Kind: Failing, Headline: wording.Headline{Title: "API down"}, Destination: "billing"}}
-	busy := []Delay{{
+	failing := []Stall{{Kind: Failing, Headline: wording.Headline{Title: "API down"}, Destination: "billing"}}
+	busy := []Stall{{
 		Kind: Behind, Headline: wording.Headline{Title: "Busy"}, Destination: "billing", Steps: 2,
 	}}
-	noUndo := []Delay{{Kind: Unattended, Destination: "billing", Direction: "undo"}}
+	noUndo := []Stall{{Kind: Unattended, Destination: "billing", Direction: "undo"}}
 	for name, tt := range map[string]struct {
 		step   *saga.Step
-		delays []Delay
+		stalls []Stall
 		want   string
 	}{
 		"unread":                  {doStep("billing", saga.Expected), busy, "Queued. billing has not read the event yet."},
@@ -91,7 +91,7 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			views := sagastore.ViewsOf(aggregateOf(createSaga(saga.Running, tt.step)), testEnv)
-			Surroundings{Delays: tt.delays}.Annotate(views)
+			Surroundings{Stalls: tt.stalls}.Annotate(views)
 			require.Equal(t, tt.want, views[0].Steps[0].Waits)
 		})
 	}

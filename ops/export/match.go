@@ -32,7 +32,7 @@ var (
 	ErrNoRow       = errors.New("the export has no row for it, and you have not confirmed with --complete that it has every call")
 	ErrExcluded    = errors.New("its rows do not match --where")
 	ErrSeveralRows = errors.New("it has several different rows, so it may have taken effect twice")
-	ErrSharedID    = errors.New("its row may be about another call or attempt for the same order; match the idempotency key instead")
+	ErrSharedID    = errors.New("its row may be about another call or attempt with the same ID; match the idempotency key instead")
 	ErrMayBeCall   = errors.New("its row may be about the call instead of the undo; select undos with --where Type=refund or 'Refund ID=*'")
 	ErrMixedTypes  = errors.New("its row may be about another type of call")
 	ErrSentLater   = errors.New("it is more recent than the export; take a new export")

@@ -30,6 +30,8 @@ type attempt struct {
 	request *dryrun.Request
 	want    config.FlowCall
 	err     error
+	// returned is set once a real handler has been called.
+	returned *returned
 }
 
 // newEndpoint returns an endpoint whose requests the player answers. It cannot read the environment or any file.
@@ -38,10 +40,9 @@ func (p *player) newEndpoint(d *Destination) (*endpoint.HTTP, error) {
 		value, ok := map[string]string{keyring.Env: encryptionKey}[name]
 		return value, ok
 	}
-	handler := gocall.Handler{Do: p.handlerFunc("request"), Undo: p.handlerFunc("undo"), Find: p.handlerFunc("lookup")}
 	return endpoint.New(endpoint.Config{
 		Live: d.Spec, Store: endpoint.StoreOf(p.Store), Lookup: config.Lookup{Env: env}, Respond: p.respond,
-		Handler: &gocall.Caller{Handler: handler, Locks: noLocks{}},
+		Handler: &gocall.Caller{Handler: p.handlerFor(d), Locks: gocall.NoLocks{}},
 	})
 }
 
@@ -49,10 +50,15 @@ func (p *player) newEndpoint(d *Destination) (*endpoint.HTTP, error) {
 // reports whether a step was due.
 func (p *player) claimDueStep(ctx context.Context, d *Destination, dir saga.Direction) (sagastore.ClaimBatch, error) {
 	var prepared sagastore.Prepared
+	var preparedFor saga.ID
 	batch, err := p.Store.Steps.Claim(ctx, sagastore.ClaimRequest{
 		Destination: d.Name, Direction: dir, Worker: worker, Limit: 1, OldestFirst: true, Lease: d.Timeout,
 		Prepare: func(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
-			prepared = p.endpoints[d.Name].Prepare(ctx, withTestKeys(c), responses)
+			if !p.flow.Includes(d.Name) {
+				return sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "the flow leaves this destination out"}
+			}
+			preparedFor = c.Saga
+			prepared = p.endpoints[d.Name].Prepare(ctx, p.withTestKeys(c), responses)
 			if p.script.blocked == (stepID{c.Saga, d.Name}) && dir == saga.Do {
 				p.script.improvising = true
 				prepared = sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "this variation blocks the call"}
@@ -64,21 +70,46 @@ func (p *player) claimDueStep(ctx context.Context, d *Destination, dir saga.Dire
 		return batch, err
 	}
 	p.dueIn[queue{d.Name, dir}] = batch.Next
-	if prepared.Outcome != 0 {
+	switch {
+	case prepared.Outcome != 0:
 		return batch, p.noteUnsent(d, prepared)
+	case preparedFor != saga.ID{} && batch.Settled > 0:
+		return batch, p.noteInvalidDelay(ctx, d, preparedFor)
 	}
 	return batch, nil
 }
 
+// noteInvalidDelay lists a saga's request if the store has parked it because its event has no valid time.
+func (p *player) noteInvalidDelay(ctx context.Context, d *Destination, id saga.ID) error {
+	view, err := p.Store.Views.SagaOf(ctx, id)
+	if err != nil {
+		return err
+	}
+	step := view.Step(d.Name, saga.Do)
+	if step.Code != saga.ReasonInvalidDelay {
+		return nil
+	}
+	return p.noteUnsent(d, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: step.Reason})
+}
+
 // withTestKeys returns a claim with the keys of a test file. Samples that repeat a key, and expected requests that
 // contain one, then mean the same in a flow as in their own file.
-func withTestKeys(c sagastore.Claimed) sagastore.Claimed {
-	c.Key = dryrun.Key
-	if c.Dir == saga.Undo {
-		c.Key = dryrun.UndoKey
+//
+// A real handler keeps its keys, because it would take a second call with the same key for a retry.
+func (p *player) withTestKeys(c sagastore.Claimed) sagastore.Claimed {
+	if p.isReal(c.Dest) {
+		return c
 	}
+	c.Key = testKey(c.Dir)
 	c.UndoKey = dryrun.UndoKey
 	return c
+}
+
+func testKey(dir saga.Direction) string {
+	if dir == saga.Undo {
+		return dryrun.UndoKey
+	}
+	return dryrun.Key
 }
 
 // noteUnsent lists a request that was skipped, parked or rejected without being sent.
@@ -93,12 +124,18 @@ func (p *player) call(ctx context.Context, c sagastore.Claimed) error {
 	d := p.project.destination(c.Dest)
 	a := &attempt{destination: d, claim: c}
 	p.attempt = a
-	result := p.endpoints[d.Name].Attempt(ctx, withTestKeys(c))
+	if p.isReal(d.Name) {
+		p.script.aliases.addKey(c)
+	}
+	result := p.endpoints[d.Name].Attempt(ctx, p.withTestKeys(c))
 	if result.Released {
 		return cmp.Or(ctx.Err(), fmt.Errorf("the call to %s was interrupted", d.Name))
 	}
-	call := Call{Destination: d.Name, step: p.step, saga: c.Saga, key: c.Key, route: c.Route}
+	call := Call{Destination: d.Name, step: p.step, saga: c.Saga, key: c.Key, route: c.Route, real: p.isReal(d.Name)}
 	call.first = a.kind == "request" && !slices.ContainsFunc(p.calls, func(earlier Call) bool { return earlier.key == c.Key })
+	if call.first && !d.Rules.Delay.IsZero() {
+		call.SentAt = p.now.Truncate(time.Second)
+	}
 	call.Kind = cmp.Or(a.kind, claimedKind(c))
 	call.Request = a.request
 	if a.err != nil {
@@ -109,11 +146,14 @@ func (p *player) call(ctx context.Context, c sagastore.Claimed) error {
 	switch {
 	case call.Kind != "abort":
 		call.Status = result.Exchange.Status
-		call.Result = dryrun.ResultName(result.Result.Outcome)
+		call.Result = resultName(result.Result.Outcome)
 	case a.request == nil:
 		call.Result = dryrun.ResultName(saga.OutcomeParked)
 	}
 	call.Reason = result.Result.Reason
+	if a.returned != nil && a.returned.err != nil {
+		call.Reason = a.returned.err.Error() // redact.body withholds it from the result
+	}
 	p.calls = append(p.calls, call)
 	if err := p.record(ctx, c, result); err != nil {
 		return err
@@ -121,10 +161,33 @@ func (p *player) call(ctx context.Context, c sagastore.Claimed) error {
 	if a.request == nil {
 		return nil // it could not be rendered, which the order's ending shows
 	}
-	if err := p.script.compare(a.want, call.Call); err != nil {
+	if err := p.acceptResult(a, call.Call); err != nil {
 		return err
 	}
 	return p.script.checkUndo(a.want, result)
+}
+
+// acceptResult returns a failure if an attempt differs from the script. In a variation, the script follows a real handler instead.
+func (p *player) acceptResult(a *attempt, got dryrun.Call) error {
+	switch {
+	case a.returned == nil:
+		return p.script.compare(a.want, got)
+	case p.script.improvising:
+		p.script.followHandler(p.question(a.kind), a.want, got)
+		return nil
+	}
+	if err := p.script.compare(a.want, got); err != nil {
+		return err
+	}
+	return p.script.bindOutput(a.want, a.returned.output)
+}
+
+// resultName names an outcome as a flow does. A flow does not say whether a call that is retried was sent.
+func resultName(outcome saga.Outcome) string {
+	if outcome == saga.OutcomeNotSent {
+		outcome = saga.OutcomeRetry
+	}
+	return dryrun.ResultName(outcome)
 }
 
 // claimedKind returns the kind of call for which a step was claimed.
@@ -168,9 +231,14 @@ func (p *player) takeAnswer(kind string, request render.Request) (ok bool) {
 		return false
 	}
 	a.kind = kind
-	a.request = &dryrun.Request{Request: request}
-	a.want, a.err = p.script.takeAnswer(question{destination: a.destination, kind: kind, claim: a.claim, index: len(p.calls)})
+	a.request = &dryrun.Request{Request: request.WithKeysReplaced(p.script.aliases.keys...)}
+	a.want, a.err = p.script.takeAnswer(p.question(kind))
 	return a.err == nil
+}
+
+// question describes the current attempt as a call of the given kind.
+func (p *player) question(kind string) question {
+	return question{destination: p.attempt.destination, kind: kind, claim: p.attempt.claim, index: len(p.calls)}
 }
 
 // respond answers an HTTP request.
@@ -194,52 +262,3 @@ func withOwnKey(headers []render.Header, key string) []render.Header {
 	}
 	return headers
 }
-
-// handlerOutcome returns the outcome that a result names. It reports false if a Go handler cannot have it.
-func handlerOutcome(result string) (outcome saga.Outcome, ok bool) {
-	possible := []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomeRetry, saga.OutcomeUnknown, saga.OutcomeNotFound}
-	for _, o := range possible {
-		if dryrun.ResultName(o) == result {
-			return o, true
-		}
-	}
-	return 0, false
-}
-
-// handlerFunc returns a method of a Go handler that has the expected result. Its output is the body of the expected
-// response, or an empty object.
-func (p *player) handlerFunc(kind string) gocall.Func {
-	return func(_ context.Context, call gocall.Call) ([]byte, error) {
-		request := render.Request{Method: config.MethodDo, Body: call.Input}
-		switch kind {
-		case "undo":
-			request = render.Request{Method: config.MethodUndo, Body: render.UndoBody(call.Input, call.Output)}
-		case "lookup":
-			request = render.Request{Method: "Find"}
-		}
-		notFound := &gocall.Error{Outcome: saga.OutcomeNotFound, Summary: "not found"}
-		if call.Key != withTestKeys(p.attempt.claim).Key {
-			return nil, notFound
-		}
-		answered := p.takeAnswer(kind, request)
-		if !answered {
-			return nil, notFound
-		}
-		want := p.attempt.want
-		outcome, _ := handlerOutcome(want.Result) // Validate has checked it
-		switch {
-		case outcome != saga.OutcomeSucceeded:
-			return nil, &gocall.Error{Outcome: outcome, Summary: cmp.Or(want.Reason, want.Result)}
-		case want.Response == nil || want.Response.Body == nil:
-			return []byte("{}"), nil
-		}
-		return want.Response.Body, nil
-	}
-}
-
-// noLocks is the [gocall.Locker] of handlers that never run concurrently.
-type noLocks struct{}
-
-func (noLocks) Acquire(string) (release func(), err error) { return func() {}, nil }
-
-func (noLocks) Idle(_ string, sinceLease, period time.Duration) bool { return sinceLease >= period }

@@ -3,6 +3,7 @@ package flow
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
@@ -15,8 +16,10 @@ import (
 func (p *player) deliver(ctx context.Context, want config.FlowCall) error {
 	d := p.project.destination(want.Destination)
 	dir, _ := config.SplitCallKind(want.Kind)
+	aliases := &p.script.aliases
 	request := p.latestCall(queue{d.Name, dir}, func(c Call) bool {
-		return c.Kind == config.CallKind(dir, "request") && c.Request != nil && (want.ID == "" || c.VendorID == want.ID)
+		hasID := want.ID == "" || aliases.hideKeys(c.VendorID) == aliases.expand(want.ID)
+		return c.Kind == config.CallKind(dir, "request") && c.Request != nil && hasID
 	})
 	if request == nil && want.ID != "" {
 		return callFailure(want.Pos, d.Name, want.Kind, "no earlier response has the ID "+want.ID)
@@ -27,7 +30,7 @@ func (p *player) deliver(ctx context.Context, want config.FlowCall) error {
 	if err := p.tick(ctx); err != nil {
 		return err
 	}
-	got := dryrun.Call{Kind: want.Kind, VendorID: request.VendorID}
+	got := dryrun.Call{Kind: want.Kind, VendorID: aliases.hideKeys(request.VendorID)}
 	var err error
 	if d.needsResponse(want.Kind, request.route) {
 		err = p.deliverPayload(ctx, want, *request, &got)
@@ -57,10 +60,15 @@ func (p *player) deliverPayload(ctx context.Context, want config.FlowCall, reque
 	if err != nil {
 		return err
 	}
+	payload := p.script.aliases.expand(string(want.Response.Body))
+	if request.real {
+		p.beforeCall(HandlerCall{Destination: want.Destination, Kind: want.Kind, Result: want.Result, IdempotencyKey: request.key})
+		payload = strings.ReplaceAll(payload, testKey(callback.Dir), request.key)
+	}
 	var delivered sagastore.AttemptResult
 	_, err = p.Store.Steps.Deliver(ctx, callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
-		step.Claimed = withTestKeys(step.Claimed)
-		result, err := p.endpoints[want.Destination].ClassifyPayload(ctx, step, want.Response.Body)
+		step.Claimed = p.withTestKeys(step.Claimed)
+		result, err := p.endpoints[want.Destination].ClassifyPayload(ctx, step, []byte(payload))
 		if err != nil {
 			return nil, err
 		}
@@ -77,6 +85,12 @@ func (p *player) deliverPayload(ctx context.Context, want config.FlowCall, reque
 	}
 	if err != nil {
 		return err
+	}
+	d := p.project.destination(want.Destination)
+	if request.real && delivered.Undo != nil && !d.Rules.UndoByKey {
+		if err := p.handlers[d.Name].CheckPayload(delivered.Exchange.Body); err != nil {
+			return callFailure(want.Pos, d.Name, want.Kind, "Undo could not receive it: "+err.Error())
+		}
 	}
 	return p.script.checkUndo(want, delivered)
 }

@@ -39,9 +39,14 @@ func (d *Destination) sample(kind, result string, route int) *config.SampleRespo
 	return ofOtherRoute
 }
 
-// hasSample reports whether there is a sample for a call that the route can have.
+// hasSample reports whether there is a sample for a call that the route can have. A Go handler needs none, except
+// for a webhook.
 func (d *Destination) hasSample(kind, result string, route int) bool {
 	dir, _ := config.SplitCallKind(kind)
+	if d.Handler && !config.IsCallback(kind) {
+		// Find can report a pending call too, but most handlers that have only Find never do.
+		return result != "pending" || d.anyCall(dir, route, func(c *config.Call) bool { return c.Poll != nil || c.Callback != nil })
+	}
 	if result == "pending" && !d.anyCall(dir, route, (*config.Call).MayBePending) {
 		return false
 	}
@@ -107,9 +112,6 @@ func (d *Destination) anyCall(dir saga.Direction, route int, match func(*config.
 // has reports whether the file describes a call of the given kind.
 func (d *Destination) has(kind string) bool {
 	dir, purpose := config.SplitCallKind(kind)
-	if d.Handler {
-		return kind == "request" || kind == "undo" && !d.Rules.UndoNone || kind == "lookup" && d.Rules.Lookup
-	}
 	return d.anyCall(dir, anyRoute, func(c *config.Call) bool {
 		return map[string]bool{
 			"request": true, "poll": c.Poll != nil, "lookup": c.Lookup != nil, "callback": c.Callback != nil,

@@ -1,5 +1,5 @@
 // Package flow runs whole orders through a project's files, without Kafka and without calling an API. It
-// backs `ebb test`.
+// backs `ebb test` and package consumertest.
 //
 // A flow lists what happens to one order, and the calls that each step must cause. [Run] plays each flow of a
 // [Project]. It can also play the flow's variations, in each of which one thing goes differently, and report
@@ -26,9 +26,15 @@
 //
 // A run therefore gives the same result every time.
 //
+// # Go handlers
+//
+// By default, a stand-in returns the result and the output that the flow states. With [Handlers], the real handler is
+// called, and what the flow states is an expectation. Its idempotency keys are random, but results show them as those of
+// package dryrun.
+//
 // # Invariants
 //
-//   - No request leaves the process, and no address or secret is resolved.
+//   - Only a real handler can send a request, and no address or secret is resolved.
 //   - Each run has an empty database, because compensation holds and lookups read other orders.
 //   - Statuses, headlines and effects come from package inspect, so they are those that the console shows.
 package flow

@@ -21,6 +21,8 @@ type Ending struct {
 	Headline *wording.Headline `json:"headline,omitempty"`
 	// Effects lists the calls that are still in effect, or may be, oldest first.
 	Effects []Effect `json:"effects,omitempty"`
+	// Delays lists the requests that wait only for their time, earliest first.
+	Delays []Delay `json:"delays,omitempty"`
 	// Waiting names the calls that wait for another one, such as "capture" or "undo stock".
 	Waiting []string `json:"waiting,omitempty"`
 	// DeadLetters holds the reason for each event that was not accepted. Any of them makes Status wording.NeedsAction.
@@ -64,20 +66,23 @@ func (e *Ending) mergeDuplicates(original, repeat saga.ID) {
 const maxDeadLetters = 1000
 
 // finish ends a run. It sends a heartbeat, so that no wait is blamed on a missing process, and returns the aggregate's state.
-func (e *Engine) finish(ctx context.Context, key sagastore.Key) (Ending, error) {
-	if err := e.Heartbeat(ctx); err != nil {
+func (p *player) finish(ctx context.Context) (Ending, error) {
+	if err := p.Heartbeat(ctx); err != nil {
 		return Ending{}, err
 	}
-	ending, err := e.readSagas(ctx, key)
+	ending, err := p.readSagas(ctx, p.key)
 	if err != nil {
 		return Ending{}, err
 	}
-	letters, err := inspect.DeadLetters(ctx, e.Pool, inspect.DeadLetterFilter{}, 0, maxDeadLetters)
+	for i, effect := range ending.Effects {
+		ending.Effects[i].Record = p.script.aliases.hideKeys(effect.Record)
+	}
+	letters, err := inspect.DeadLetters(ctx, p.Pool, inspect.DeadLetterFilter{}, 0, maxDeadLetters)
 	if err != nil {
 		return Ending{}, err
 	}
 	for _, letter := range letters {
-		if string(letter.Key) == key.ID {
+		if string(letter.Key) == p.key.ID {
 			ending.Status = wording.NeedsAction
 			ending.DeadLetters = append(ending.DeadLetters, letter.Reason)
 		}
@@ -104,7 +109,7 @@ func (e *Engine) readSagas(ctx context.Context, key sagastore.Key) (Ending, erro
 	if err := inspect.Details(ctx, e.Pool, e.Store, false, sagas); err != nil {
 		return Ending{}, err
 	}
-	ending := Ending{Status: summaries[0].Status, Effects: e.project.effectsOf(sagas), Waiting: waitingCalls(sagas)}
+	ending := Ending{Status: summaries[0].Status, Effects: e.project.effectsOf(sagas), Delays: delaysOf(sagas), Waiting: waitingCalls(sagas)}
 	kept := slices.ContainsFunc(sagas, func(v sagastore.SagaView) bool { return v.Kept() })
 	isPlain := ending.Status == wording.Undone || ending.Status == wording.Completed && !kept
 	if !isPlain {

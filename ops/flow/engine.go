@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/dryrun"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -31,6 +32,9 @@ type Engine struct {
 	now     time.Time
 	// events counts the events that were written.
 	events int64
+	// handlers holds the real Go handlers by destination, and beforeCall precedes each of their calls. See [Handlers].
+	handlers   map[string]gocall.Handler
+	beforeCall func(HandlerCall)
 }
 
 // encryptionKey is the key of redacted fields. It protects nothing, because a flow has no real data.
@@ -65,6 +69,10 @@ func Open(ctx context.Context, dsn string, p Project) (*Engine, error) {
 }
 
 func (e *Engine) start(ctx context.Context, p Project) error {
+	// Copies of a database share its secret. A test server that outlives a run would see the same idempotency keys again.
+	if err := sagastore.RenewUnusedKeySecret(ctx, e.Pool); err != nil {
+		return err
+	}
 	keys, err := keyring.Parse(encryptionKey)
 	if err != nil {
 		return err

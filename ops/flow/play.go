@@ -12,9 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
 	"github.com/ebbline/ebb/consumers/endpoint"
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -37,11 +35,15 @@ type Result struct {
 type Call struct {
 	Destination string `json:"destination"`
 	dryrun.Call
+	// SentAt is the time of a request's first attempt, in whole seconds. It is set only if the destination has a delay.
+	SentAt time.Time `json:"sentAt,omitzero"`
 
 	// step is the index of the step that caused the call.
 	step int
 	// first is set for the first attempt of a request that was sent.
 	first bool
+	// real is set if the destination has a real handler.
+	real bool
 	// These describe the call's step: its saga, its real idempotency key, and the index of its route in the destination file.
 	saga  saga.ID
 	key   string
@@ -91,7 +93,7 @@ func (e *Engine) Play(ctx context.Context, f *config.Flow) (Result, error) {
 	if p.attempt != nil && p.attempt.err != nil { // its step would be shown as calling
 		return Result{File: f.File, Calls: p.calls, Failure: failure}, nil
 	}
-	ending, err := e.finish(ctx, p.key)
+	ending, err := p.finish(ctx)
 	if err != nil {
 		return Result{}, err
 	}
@@ -105,6 +107,7 @@ func (e *Engine) Play(ctx context.Context, f *config.Flow) (Result, error) {
 // player plays one flow, or one variation of it. Its methods return a *Failure if the flow is not followed.
 type player struct {
 	*Engine
+	flow      *config.Flow
 	key       sagastore.Key
 	endpoints map[string]*endpoint.HTTP
 	script    script
@@ -114,7 +117,7 @@ type player struct {
 	calls []Call
 	// sagas holds the saga of each step that is an event, by the step's index.
 	sagas map[int]saga.ID
-	// idle is the sum of the waits since the order's last activity.
+	// idle is the sum of the waits since the order's last activity. The time in which a step sleeps does not count.
 	idle time.Duration
 	// attempt is the latest attempt of an endpoint.
 	attempt *attempt
@@ -130,8 +133,9 @@ type queue struct {
 
 func (e *Engine) newPlayer(f *config.Flow) (*player, error) {
 	key := sagastore.Key{Type: e.project.sourceOf(f).Aggregate, ID: cmp.Or(f.AggregateID, dryrun.AggregateID)}
-	p := &player{Engine: e, key: key, endpoints: map[string]*endpoint.HTTP{}, dueIn: map[queue]time.Duration{}}
+	p := &player{Engine: e, flow: f, key: key, endpoints: map[string]*endpoint.HTTP{}, dueIn: map[queue]time.Duration{}}
 	p.sagas = map[int]saga.ID{}
+	p.script.aliases.values = map[string]string{}
 	p.script.ownIDs = map[stepID]*strings.Replacer{}
 	for _, d := range e.project.Destinations {
 		h, err := p.newEndpoint(d)
@@ -155,9 +159,6 @@ func (p *player) playSteps(ctx context.Context, steps []config.FlowStep) error {
 
 // playStep makes a step happen, and then makes the calls that it causes.
 func (p *player) playStep(ctx context.Context, step config.FlowStep) error {
-	if err := p.countIdleTime(step); err != nil {
-		return err
-	}
 	p.script.start(step)
 	var err error
 	switch {
@@ -166,13 +167,18 @@ func (p *player) playStep(ctx context.Context, step config.FlowStep) error {
 	case step.Callback != nil:
 		err = p.deliver(ctx, *step.Callback)
 	default:
-		err = p.Advance(ctx, step.Wait)
+		err = p.wait(ctx, step)
 	}
 	if err != nil {
 		return err
 	}
+	taken := p.script.taken
 	if err := p.makeExpectedCalls(ctx); err != nil {
 		return err
+	}
+	storesEvent := step.Event != "" && !p.project.Sources.Get(p.key.Type).Ignores(step.Event)
+	if storesEvent || step.Callback != nil || p.script.taken > taken {
+		p.idle = 0
 	}
 	return p.script.finish()
 }
@@ -186,26 +192,6 @@ func (p *player) writeEvent(ctx context.Context, step config.FlowStep) error {
 		return err
 	}
 	p.sagas[p.step] = id
-	return nil
-}
-
-// countIdleTime adds a step's wait to the idle time, and returns a failure if that exceeds the source's retention. The
-// engine deletes nothing, so the flow would go on with an order that production no longer has.
-//
-// An installation may keep orders for longer, but a flow knows only the files.
-func (p *player) countIdleTime(step config.FlowStep) error {
-	source := p.project.Sources.Get(p.key.Type)
-	keep := cmp.Or(source.Retention, retention.DefaultKeep)
-	p.idle += step.Wait
-	if p.idle > keep && !p.script.improvising {
-		note := fmt.Sprintf("the %s is idle for %s, but Ebb may delete it after %s; set a longer retention in %s",
-			wording.Noun(source.Aggregate), wording.Duration(p.idle), wording.Duration(keep), source.File)
-		return &Failure{Line: step.Pos.Line, Subject: "wait", Note: note}
-	}
-	storesEvent := step.Event != "" && !source.Ignores(step.Event)
-	if storesEvent || step.Callback != nil || len(step.Calls) > 0 {
-		p.idle = 0
-	}
 	return nil
 }
 
@@ -238,7 +224,11 @@ func (p *player) provokeNextCall(ctx context.Context) error {
 			}
 			return p.makeDueCalls(ctx)
 		}
-		if wait, scheduled := p.timeUntil(next); scheduled {
+		delays, err := p.readDelays(ctx)
+		if err != nil {
+			return err
+		}
+		if wait, scheduled := p.timeUntil(next, delays); scheduled {
 			waits = append(waits, wait)
 		}
 	}
@@ -260,11 +250,21 @@ func (p *player) timesUntilUnlistedRetries() []time.Duration {
 	var waits []time.Duration
 	for q, wait := range p.dueIn {
 		latest := p.latestCall(q, wasSent)
-		if wait >= 0 && latest != nil && slices.Contains([]string{"retry", "unknown", "misconfigured", "not_found"}, latest.Result) {
+		isUnclear := latest != nil && slices.Contains([]string{"retry", "unknown", "misconfigured", "not_found"}, latest.Result)
+		if wait >= 0 && isUnclear && !p.keepsFailing(*latest) {
 			waits = append(waits, wait)
 		}
 	}
 	return waits
+}
+
+// maxRealCalls is how many calls with one key a variation waits for. Unlike the script, a real handler may never succeed.
+const maxRealCalls = 10
+
+// keepsFailing reports whether a variation stops waiting for the retries of a call.
+func (p *player) keepsFailing(call Call) bool {
+	withKey := slices.DeleteFunc(slices.Clone(p.calls), func(c Call) bool { return c.key != call.key })
+	return call.real && len(withKey) >= maxRealCalls
 }
 
 func wasSent(c Call) bool { return c.Request != nil }
@@ -272,9 +272,12 @@ func wasSent(c Call) bool { return c.Request != nil }
 // timeUntil returns the time until an expected call is due, if it is scheduled.
 //
 // A pending step is always scheduled, for its next poll or for its timeout. That brings no other call closer: an
-// abort or an undo that needs the timeout must follow a wait in the flow.
-func (p *player) timeUntil(call config.FlowCall) (wait time.Duration, scheduled bool) {
+// abort or an undo that needs the timeout must follow a wait in the flow. So must a request that sleeps.
+func (p *player) timeUntil(call config.FlowCall, delays []Delay) (wait time.Duration, scheduled bool) {
 	dir, purpose := config.SplitCallKind(call.Kind)
+	if dir == saga.Do && slices.ContainsFunc(delays, func(d Delay) bool { return d.Destination == call.Destination }) {
+		return 0, false
+	}
 	q := queue{call.Destination, dir}
 	latest := p.latestCall(q, wasSent)
 	isPending := latest != nil && latest.Result == "pending"

@@ -2,7 +2,6 @@ package flow
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -44,7 +43,7 @@ var unsentResults = []string{"skipped", "parked", "rejected"}
 
 // Validate returns the problems that a flow has with the project's other files. It needs no database.
 func (p Project) Validate(f *config.Flow) []yamlfile.Problem {
-	v := &validator{Reader: yamlfile.Reader{File: f.File}, project: p, source: p.sourceOf(f)}
+	v := &validator{Reader: yamlfile.Reader{File: f.File}, project: p, flow: f, source: p.sourceOf(f)}
 	switch {
 	case v.source == nil && f.Aggregate != "":
 		v.Add(f.AggregatePos, fmt.Sprintf("unknown aggregate %q", f.Aggregate), yamlfile.DidYouMean(f.Aggregate, p.Sources.Names()))
@@ -54,6 +53,9 @@ func (p Project) Validate(f *config.Flow) []yamlfile.Problem {
 		v.Add(f.AggregatePos, "aggregate is required, because the project has several sources",
 			"add one of "+strings.Join(p.Sources.Names(), ", "))
 	default:
+		for _, name := range f.Only {
+			v.requireDestination(f.OnlyPos, name)
+		}
 		for _, step := range f.Steps {
 			v.checkStep(step)
 		}
@@ -65,6 +67,7 @@ func (p Project) Validate(f *config.Flow) []yamlfile.Problem {
 type validator struct {
 	yamlfile.Reader
 	project Project
+	flow    *config.Flow
 	source  *sources.Spec
 }
 
@@ -96,23 +99,35 @@ func (v *validator) checkEvent(step config.FlowStep) {
 	}
 }
 
-func (v *validator) checkCall(call config.FlowCall) {
+// requireDestination reports whether the source has a destination, and adds a problem if not.
+func (v *validator) requireDestination(pos yamlfile.Pos, name string) (exists bool) {
 	var names []string
 	for _, d := range v.destinations() {
 		names = append(names, d.Name)
 	}
-	if !slices.Contains(names, call.Destination) {
-		v.Add(call.Pos, fmt.Sprintf("source %s has no destination %q", v.source.Aggregate, call.Destination),
-			yamlfile.DidYouMean(call.Destination, names))
+	if !slices.Contains(names, name) {
+		v.Add(pos, fmt.Sprintf("source %s has no destination %q", v.source.Aggregate, name), yamlfile.DidYouMean(name, names))
+		return false
+	}
+	return true
+}
+
+func (v *validator) checkCall(call config.FlowCall) {
+	exists := v.requireDestination(call.Pos, call.Destination)
+	if !exists {
 		return
 	}
 	d := v.project.destination(call.Destination)
 	mayBeUnsent := call.Kind == "request" && slices.Contains(unsentResults, call.Result)
 	switch {
+	case !v.flow.Includes(d.Name):
+		v.Add(call.Pos, d.Name+" is not listed under only, so it gets no calls", "add it there, or remove the call")
 	case !d.has(call.Kind):
 		v.Add(call.Pos, fmt.Sprintf("%s has no %s", d.Name, call.Kind), "remove the call, or add it to "+d.File)
-	case d.Handler:
-		v.checkHandlerCall(call, mayBeUnsent)
+	case d.Handler && !config.IsCallback(call.Kind):
+		v.checkHandlerCall(d, call, mayBeUnsent)
+	case d.Handler && call.Response == nil && d.needsResponse(call.Kind, anyRoute):
+		v.Add(call.Pos, "the webhook of a Go handler has no sample", "add its payload, as in response: { body: … }")
 	case config.IsCallback(call.Kind) && !d.needsResponse(call.Kind, anyRoute) && (call.Response != nil || call.Result != "succeeded"):
 		v.Add(call.Pos, fmt.Sprintf("the %s of %s reads no payload; it only makes Ebb poll", call.Kind, d.Name),
 			"put the response and the result in a poll under calls")
@@ -122,12 +137,22 @@ func (v *validator) checkCall(call config.FlowCall) {
 }
 
 // checkHandlerCall reports what the call of a Go handler cannot have.
-func (v *validator) checkHandlerCall(call config.FlowCall, mayBeUnsent bool) {
-	if _, ok := handlerOutcome(call.Result); !ok && !mayBeUnsent {
+func (v *validator) checkHandlerCall(d *Destination, call config.FlowCall, mayBeUnsent bool) {
+	dir, _ := config.SplitCallKind(call.Kind)
+	if _, ok := handlerOutcome(call.Result); !ok && !mayBeUnsent && call.Kind != "abort" {
 		v.Add(call.Pos, "a Go handler cannot have the result "+call.Result, "")
 	}
+	if call.Result == "pending" && !d.anyCall(dir, anyRoute, (*config.Call).MayBePending) {
+		v.Add(call.Pos, fmt.Sprintf("the %s of %s cannot be pending", call.Kind, d.Name),
+			"add "+config.CallKind(dir, "poll")+" or "+config.CallKind(dir, "callback")+" to "+d.File)
+	}
 	response := call.Response
-	if response != nil && (call.Result != "succeeded" || response.Status != http.StatusOK || len(response.Header) > 0) {
-		v.Add(call.Pos, "the response of a Go handler is the output of a success", "write response: { status: 200, body: … }, or only a result")
+	if response == nil {
+		return
+	}
+	hasOutput := call.Result == "succeeded" || call.Result == "pending"
+	if !hasOutput || response.Status/100 != 2 || len(response.Header) > 0 {
+		v.Add(call.Pos, "the response of a Go handler is the output of a success or of a pending call",
+			"write response: { status: 200, body: … }, or only a result")
 	}
 }

@@ -20,6 +20,8 @@ type Config struct {
 	Flows []*config.Flow
 	// WhatIf also plays the variations of each flow that passes.
 	WhatIf bool
+	// Handlers, if not nil, supplies real Go handlers. Runs then take turns, because they may share a test server.
+	Handlers *Handlers
 }
 
 // Run plays flows in temporary databases, and returns their results in the order of cfg.Flows. It drops the databases
@@ -32,7 +34,7 @@ func Run(ctx context.Context, cfg Config) (results []Result, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, databases.drop(ctx, databases.template)) }()
-	r := runner{databases: databases, project: cfg.Project}
+	r := runner{databases: databases, project: cfg.Project, handlers: cfg.Handlers}
 	results = make([]Result, len(cfg.Flows))
 	err = r.forEach(ctx, len(cfg.Flows), func(ctx context.Context, e *Engine, i int) (err error) {
 		results[i], err = e.Play(ctx, cfg.Flows[i])
@@ -64,13 +66,17 @@ func inFlow(f *config.Flow, err error) error {
 type runner struct {
 	databases *scratch
 	project   Project
+	handlers  *Handlers
 }
 
 // maxConcurrentRuns keeps a large machine from using up the server's connections, of which there are 100 by default.
 const maxConcurrentRuns = 8
 
-// forEach calls play concurrently for each index below n, each time with a new engine. It stops at the first error.
+// forEach calls play for each index below n, each time with a new engine. It stops at the first error.
 func (r runner) forEach(ctx context.Context, n int, play func(ctx context.Context, e *Engine, i int) error) error {
+	if r.handlers != nil {
+		return r.forEachWithHandlers(ctx, n, play)
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(min(runtime.GOMAXPROCS(0), maxConcurrentRuns))
 	for i := range n {
@@ -82,6 +88,24 @@ func (r runner) forEach(ctx context.Context, n int, play func(ctx context.Contex
 		})
 	}
 	return group.Wait()
+}
+
+// forEachWithHandlers stays on the caller's goroutine, so that Handlers.New can end a test with t.Fatal.
+func (r runner) forEachWithHandlers(ctx context.Context, n int, play func(ctx context.Context, e *Engine, i int) error) error {
+	for i := range n {
+		err := r.databases.withEngine(ctx, r.project, func(e *Engine) (err error) {
+			e.beforeCall = r.handlers.BeforeCall
+			e.handlers, err = r.handlers.New()
+			if err != nil {
+				return err
+			}
+			return play(ctx, e, i)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // addVariations plays the variations of a flow that has passed, and adds them to its result.

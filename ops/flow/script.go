@@ -31,7 +31,8 @@ type script struct {
 	// improvising is set once a variation has begun.
 	improvising bool
 	// ownIDs holds a replacer for each step whose request has a response in the flow. See [Destination.idReplacer].
-	ownIDs map[stepID]*strings.Replacer
+	ownIDs  map[stepID]*strings.Replacer
+	aliases aliases
 }
 
 // stepID identifies the request of one event to one destination, along with its polls and its undo.
@@ -61,6 +62,9 @@ type question struct {
 func (q question) call(kind, result string) config.FlowCall {
 	return config.FlowCall{Destination: q.destination.Name, TestCall: config.TestCall{Kind: kind, Result: result}}
 }
+
+// isPoll reports whether the question asks for the result of a pending call.
+func (q question) isPoll() bool { return q.claim.Polling() && q.kind != "abort" }
 
 // start expects the calls of a step.
 func (s *script) start(step config.FlowStep) {
@@ -131,7 +135,7 @@ func (s *script) takeAnswer(q question) (config.FlowCall, error) {
 		s.improvising = true
 		s.expectResult(q, s.changes[changed].result)
 	case s.next(name).Kind == q.kind: // the call is the listed one
-	case q.claim.Polling() && q.kind != "abort":
+	case q.isPoll():
 		// How often Ebb polls depends on its schedule, so a flow lists only the polls that matter.
 		poll := q.call(q.kind, "pending")
 		poll.Pos = s.step.Pos
@@ -144,6 +148,20 @@ func (s *script) takeAnswer(q question) (config.FlowCall, error) {
 		s.expectResult(q, "succeeded")
 	}
 	return s.withResponse(q.destination, s.take(name), q.claim.Saga, q.claim.Route)
+}
+
+// forces reports whether a variation needs a certain answer to a question, whatever a real handler would say. That is
+// either its rejection, or a poll that keeps a call pending.
+func (s *script) forces(q question) bool {
+	staysPending := s.improvising && q.isPoll() && s.next(q.destination.Name).Kind != q.kind
+	return staysPending || slices.Contains(s.changes, change{q.index, "rejected"})
+}
+
+// followHandler expects a successful poll if a real handler has only accepted a call that a variation expected to succeed.
+func (s *script) followHandler(q question, want config.FlowCall, got dryrun.Call) {
+	if want.Result == "succeeded" && got.Result == "pending" && !q.isPoll() && !config.IsCallback(q.resultKind()) {
+		s.expected[q.destination.Name] = []config.FlowCall{q.call(q.resultKind(), "succeeded")}
+	}
 }
 
 func (s *script) unexpected(q question) *Failure {
@@ -165,6 +183,9 @@ func (s *script) expectResult(q question, result string) {
 	if listed.Kind == accepted.Kind && listed.Result == accepted.Result {
 		accepted = listed
 	}
+	if d.Handler && listed.Kind == accepted.Kind { // unlike an HTTP response, an output does not decide the result
+		accepted.Response = listed.Response
+	}
 	canAccept := accepted.Response != nil || d.hasSample(q.kind, "pending", q.claim.Route)
 	switch {
 	case result == "pending":
@@ -184,7 +205,7 @@ func (s *script) expectResult(q question, result string) {
 // hasSampleFor reports whether the question's call can be given a result, at once or after it was pending.
 func (q question) hasSampleFor(result string) bool {
 	d := q.destination
-	return d.Handler || d.hasSample(q.kind, result, q.claim.Route) || d.hasSample(q.resultKind(), result, q.claim.Route)
+	return d.hasSample(q.kind, result, q.claim.Route) || d.hasSample(q.resultKind(), result, q.claim.Route)
 }
 
 // resultKind returns the kind of the call that reports the result of the question's step once it is pending.
@@ -220,7 +241,7 @@ func (s *script) compare(want config.FlowCall, got dryrun.Call) error {
 	if s.improvising {
 		want.TestCall = config.TestCall{Result: want.Result}
 	}
-	changes := dryrun.Compare(want.TestCall, got)
+	changes := slices.DeleteFunc(dryrun.Compare(want.TestCall, got), s.aliases.explains)
 	if len(changes) == 0 {
 		return nil
 	}
@@ -232,6 +253,23 @@ func (s *script) compare(want config.FlowCall, got dryrun.Call) error {
 	failure.Changes = changes
 	if got.Result != want.Result {
 		failure.Note = got.Reason
+	}
+	return failure
+}
+
+// bindOutput gives the placeholders in an expected output their values. It returns a failure if the real output differs.
+func (s *script) bindOutput(want config.FlowCall, output []byte) error {
+	if want.Response == nil {
+		return nil
+	}
+	changes := dryrun.CompareOutput(want.Response.Body, []byte(s.aliases.hideKeys(string(output))))
+	for _, change := range changes {
+		s.aliases.bind(change)
+	}
+	failure := callFailure(want.Pos, want.Destination, want.Kind, "")
+	failure.Changes = slices.DeleteFunc(changes, s.aliases.explains)
+	if len(failure.Changes) == 0 {
+		return nil
 	}
 	return failure
 }

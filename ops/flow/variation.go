@@ -79,8 +79,11 @@ func (pl planner) variations() []plan {
 			}
 		}
 		if step.Event != "" {
-			plans = append(plans, pl.cancelAfter(i)...)
+			plans = append(plans, pl.cancelAfter(i, pl.eventName(i))...)
 			repeats = append(repeats, pl.repeat(i))
+		}
+		if step.Wait > 0 {
+			plans = append(plans, pl.varyWait(i)...)
 		}
 	}
 	return slices.Concat(plans, repeats, pl.withoutCreate())
@@ -126,7 +129,9 @@ func (pl planner) varyRequest(index int) []plan {
 	if call.Result != "rejected" {
 		plans = append(plans, plan{title: name + " is rejected", steps: steps, changes: []change{{index, "rejected"}}})
 	}
-	if call.Result != "pending" && !d.hasSample("request", "pending", call.route) {
+	// An invented pending call would leave a real handler with nothing to poll or abort.
+	canInventPending := !call.real && d.hasSample("request", "pending", call.route)
+	if call.Result != "pending" && !canInventPending {
 		return plans
 	}
 	pending := []change{{index, "pending"}}
@@ -161,15 +166,36 @@ func (pl planner) blockRequest(index int) []plan {
 	return []plan{{title: title, steps: pl.steps[:call.step+1], blocked: stepID{call.saga, call.Destination}, later: events[:1]}}
 }
 
-// cancelAfter returns the variations in which a cancel follows the event of a step, unless that is a cancel itself.
-func (pl planner) cancelAfter(step int) []plan {
+// varyWait returns the variations of a step that waits for delayed requests. Either the flow's next event arrives before
+// the wait, or a cancel follows it. A cancel before the wait is a variation of the previous event.
+func (pl planner) varyWait(step int) []plan {
+	var delayed []string
+	for index, call := range pl.result.Calls {
+		if call.step == step && !call.SentAt.IsZero() {
+			delayed = append(delayed, pl.requestName(index))
+		}
+	}
+	if len(delayed) == 0 {
+		return nil
+	}
+	name := "the delay of " + wording.List(delayed)
+	var plans []plan
+	events, names := pl.eventsFrom(step)
+	if len(events) > 0 && !slices.Contains(pl.source.CanceledBy, events[0].Event) {
+		plans = append(plans, plan{title: names[0] + " arrives during " + name, steps: pl.steps[:step], later: events[:1]})
+	}
+	return append(plans, pl.cancelAfter(step, name)...)
+}
+
+// cancelAfter returns the variations in which a cancel follows the step with a name, unless that is a cancel itself.
+func (pl planner) cancelAfter(step int, name string) []plan {
 	if slices.Contains(pl.source.CanceledBy, pl.steps[step].Event) {
 		return nil
 	}
 	steps := pl.steps[:step+1]
 	var plans []plan
 	for _, cancel := range pl.result.Cancels {
-		title := cancel.Event + " follows " + pl.eventName(step)
+		title := cancel.Event + " follows " + name
 		plans = append(plans, plan{title: title, steps: steps, then: []config.FlowStep{cancel.stepAfter(pl.source, steps)}, addsCancel: true})
 	}
 	return plans
@@ -228,7 +254,7 @@ func (e *Engine) playVariation(ctx context.Context, f *config.Flow, v plan) (Var
 	if err != nil {
 		return Variation{}, err
 	}
-	ending, err := e.finish(ctx, p.key)
+	ending, err := p.finish(ctx)
 	if err != nil {
 		return Variation{}, err
 	}
@@ -258,5 +284,11 @@ func (p *player) vary(ctx context.Context, v plan) (departure int, err error) {
 	case len(v.changes) > 0:
 		departure = v.changes[len(v.changes)-1].index + 1
 	}
-	return departure, p.playSteps(ctx, v.later)
+	if err := p.playSteps(ctx, v.later); err != nil {
+		return 0, err
+	}
+	if slices.ContainsFunc(v.then, func(s config.FlowStep) bool { return s.Wait > 0 }) {
+		return departure, nil // its title says when it ends
+	}
+	return departure, p.waitOutDelays(ctx, v)
 }

@@ -2,10 +2,12 @@ package health
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -55,7 +57,7 @@ func (s Status) Summary() Summary {
 		summary.Tone = Bad
 		title := stopped.String() + wording.Agree(stopped.Number, " needs action", " need action")
 		clauses = slices.Insert(clauses, 0, title, s.resumingClause())
-		summary.Totals = summarizeTotals(s.Backlog.Totals)
+		summary.Totals = summarizeTotals(s.Backlog.Totals, explain.TotalNoun(s.Backlog.TotalSources))
 	}
 	if i := slices.IndexFunc(s.Findings, stopsEverything); i >= 0 { // no order can move until it ends, so it leads
 		first := s.Findings[i]
@@ -197,7 +199,7 @@ func (s Status) retryingClause() string {
 		clause = "Another " + clause
 	}
 	if slices.ContainsFunc(s.Findings, func(f inspect.Finding) bool { return f.Severity == inspect.Error && f.Impact == nil }) {
-		return clause + " delayed" // a broken pipeline may keep them from continuing
+		return clause + " held up" // a broken pipeline may keep them from continuing
 	}
 	return clause + " retrying automatically"
 }
@@ -212,7 +214,7 @@ func (s Status) warningsClause() string {
 
 // summarizeTotals returns [Summary.Totals]. It only counts the currencies if they do not fit on a line. Each
 // problem has its own totals.
-func summarizeTotals(totals []inspect.Total) string {
+func summarizeTotals(totals []inspect.Total, noun string) string {
 	currencies := 0
 	for _, t := range totals {
 		if t.Currency != "" {
@@ -220,10 +222,20 @@ func summarizeTotals(totals []inspect.Total) string {
 		}
 	}
 	if currencies > maxNamed {
-		return fmt.Sprintf("order totals in %d currencies", currencies)
+		return fmt.Sprintf("%s in %d currencies", wording.Plural(noun), currencies)
 	}
 	if currencies == 0 {
 		return ""
 	}
-	return "an order total of " + inspect.DescribeTotals(totals)
+	return withArticle(noun) + " of " + inspect.DescribeTotals(totals)
+}
+
+// vowelSound matches the usual spellings of an initial vowel sound. It matches "upload", but not "user".
+var vowelSound = regexp.MustCompile(`^([aeio]|u[^aeiou]{2})`)
+
+func withArticle(noun string) string {
+	if vowelSound.MatchString(noun) {
+		return "an " + noun
+	}
+	return "a " + noun
 }

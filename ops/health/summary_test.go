@@ -21,9 +21,10 @@ func TestSummary(t *testing.T) {
 	warning := withHeadline(inspect.Finding{Code: DatabaseVacuum, Severity: inspect.Warning})
 	down := []inspect.DestinationState{{Name: "fraud", Health: wording.Up}, {Name: "rooms", Health: wording.Down}}
 	incident := inspect.Backlog{
-		NeedsAction: inspect.Population{Tally: inspect.Tally{Number: 30}, Sources: []string{"booking"}},
-		Retrying:    inspect.Population{Tally: inspect.Tally{Number: 1257}, Sources: []string{"booking", "voucher"}},
-		Totals:      []inspect.Total{{Currency: "EUR", Amount: "11615.00"}, {Currency: "GBP", Amount: "3748.50"}},
+		TotalSources: []string{"booking"},
+		NeedsAction:  inspect.Population{Tally: inspect.Tally{Number: 30}, Sources: []string{"booking"}},
+		Retrying:     inspect.Population{Tally: inspect.Tally{Number: 1257}, Sources: []string{"booking", "voucher"}},
+		Totals:       []inspect.Total{{Currency: "EUR", Amount: "11615.00"}, {Currency: "GBP", Amount: "3748.50"}},
 	}
 	one := inspect.Population{Tally: inspect.Tally{Number: 1}, Sources: []string{"booking"}}
 	for name, test := range map[string]struct {
@@ -35,13 +36,13 @@ func TestSummary(t *testing.T) {
 		"a warning": {Status{Findings: []inspect.Finding{warning}}, Warn, "Nothing needs action", "There is 1 warning."},
 		"an incident": {
 			Status{Findings: []inspect.Finding{parked, failing}, Destinations: down, Backlog: incident}, Bad,
-			"30 bookings need action, with an order total of 11,615.00 EUR and 3,748.50 GBP",
-			"rooms is down. Another 1,257 orders are retrying automatically.",
+			"30 bookings need action, with a booking total of 11,615.00 EUR and 3,748.50 GBP",
+			"rooms is down. Another 1,257 bookings and vouchers are retrying automatically.",
 		},
 		"a gap during an incident": {
 			Status{Findings: []inspect.Finding{gap, parked, failing}, Destinations: down, Backlog: incident}, Bad,
-			"30 bookings need action, with an order total of 11,615.00 EUR and 3,748.50 GBP",
-			"Events missing. rooms is down. Another 1,257 orders are delayed.",
+			"30 bookings need action, with a booking total of 11,615.00 EUR and 3,748.50 GBP",
+			"Events missing. rooms is down. Another 1,257 bookings and vouchers are held up.",
 		},
 		"only a gap": {Status{Findings: []inspect.Finding{gap, gap}}, Bad, "Events missing", ""},
 		"only an outage": {
@@ -55,14 +56,16 @@ func TestSummary(t *testing.T) {
 		},
 		"many currencies": {
 			Status{Findings: []inspect.Finding{parked}, Backlog: inspect.Backlog{
-				NeedsAction: incident.NeedsAction,
-				Totals:      []inspect.Total{{Currency: "CHF"}, {Currency: "EUR"}, {Currency: "GBP"}, {Currency: "JPY"}, {}},
-			}}, Bad, "30 bookings need action, with order totals in 4 currencies", "",
+				NeedsAction:  incident.NeedsAction,
+				TotalSources: incident.TotalSources,
+				Totals:       []inspect.Total{{Currency: "CHF"}, {Currency: "EUR"}, {Currency: "GBP"}, {Currency: "JPY"}, {}},
+			}}, Bad, "30 bookings need action, with booking totals in 4 currencies", "",
 		},
 		"some unknown amounts": {
 			Status{Findings: []inspect.Finding{parked}, Backlog: inspect.Backlog{
-				NeedsAction: incident.NeedsAction, Totals: []inspect.Total{{Currency: "EUR", Amount: "5.00"}, {}},
-			}}, Bad, "30 bookings need action, with an order total of at least 5.00 EUR", "",
+				NeedsAction:  incident.NeedsAction,
+				TotalSources: incident.TotalSources, Totals: []inspect.Total{{Currency: "EUR", Amount: "5.00"}, {}},
+			}}, Bad, "30 bookings need action, with a booking total of at least 5.00 EUR", "",
 		},
 	} {
 		got := test.status.Summary()

@@ -69,7 +69,7 @@ type Bucket struct {
 	PartlyCompleted int64     `json:"partlyCompleted"`
 	PartlyUndone    int64     `json:"partlyUndone"`
 	// Latency is the time from an event until its saga first completed or was compensated after a
-	// rejection. It is nil if no saga has.
+	// rejection. A saga that has slept has none. It is nil if no saga has one.
 	Latency *Latency `json:"latency,omitempty"`
 
 	seconds []float64

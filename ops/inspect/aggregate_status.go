@@ -10,11 +10,11 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// waitingStep is the condition that a step w is being retried, awaits a result or is paused. It stays
+// waitingStep is the condition that a step w is asleep, is being retried, awaits a result or is paused. It stays
 // true during a retry, so that the status does not change with each attempt.
 const waitingStep = `w.state IN ('EXPECTED', 'READY', 'CALLING', 'RESOLVING') AND (
 	w.outage OR w.state = 'RESOLVING' OR w.attempt > (w.state = 'CALLING')::int OR w.response_kind IN ('polled', 'awaited')
-	OR w.destination = ANY (ARRAY(SELECT name FROM ebb.paused_destinations)))`
+	OR (w.next_attempt_at = w.not_before) IS TRUE OR w.destination = ANY (ARRAY(SELECT name FROM ebb.paused_destinations)))`
 
 // statusSQL returns the status of the aggregate that the saga or event with the given alias belongs to. It is the
 // twin of [saga.Aggregate.Status], and has the same cases in the same order.
@@ -37,7 +37,9 @@ FROM (
 
 // Conditions on a saga u that depend on its steps. OFFSET 0 forces one lookup of steps per saga.
 const (
-	waitingSaga = sagastore.UnfinishedSQL + ` AND EXISTS (SELECT FROM ebb.steps w WHERE w.saga_id = u.id AND ` + waitingStep + ` OFFSET 0)`
+	// A sleeping create needs no lookup. Its mark is always current, because every transition loads it.
+	waitingSaga = sagastore.UnfinishedSQL + ` AND (u.asleep AND u.kind = 'create'
+		OR EXISTS (SELECT FROM ebb.steps w WHERE w.saga_id = u.id AND ` + waitingStep + ` OFFSET 0))`
 
 	sagaWithRemainingEffect = `EXISTS (SELECT FROM ` + remainingSteps + ` AND t.saga_id = u.id OFFSET 0)`
 
@@ -86,26 +88,40 @@ type sagaSet struct {
 
 var (
 	allSagas          = &sagaSet{parts: []string{"true"}, large: true}
+	completedSagas    = &sagaSet{parts: []string{"state = 'COMPLETED' AND NOT reopened"}, large: true}
 	undoneSagas       = &sagaSet{parts: []string{"state = 'COMPENSATED'"}, large: true}
 	rejectedSagas     = &sagaSet{parts: []string{sagastore.FailedChangeSQL}, large: true}
 	remainingSagas    = &sagaSet{parts: []string{"id = ANY (ARRAY(SELECT t.saga_id FROM " + remainingSteps + "))"}}
 	partlyUndoneSagas = &sagaSet{parts: []string{"state = 'COMPENSATED' AND " + remainingSagas.parts[0], outlivingSaga}}
 	lackingSagas      = &sagaSet{parts: []string{"lacks_call"}}
 	stoppedSagas      = &sagaSet{parts: []string{"attention <> ''"}, unfinished: true}
-	openSagas         = &sagaSet{
-		parts:      []string{"state = 'RUNNING'", "state = 'FAILING'", "state = 'COMPENSATING'", "state = 'COMPLETED' AND reopened"},
+	awakeSagas        = &sagaSet{
+		parts: []string{
+			"state = 'RUNNING' AND " + sagastore.AwakeSQL,
+			"state = 'FAILING'", "state = 'COMPENSATING'", "state = 'COMPLETED' AND reopened AND NOT asleep",
+		},
 		unfinished: true,
 	}
+	openSagas = awakeSagas.with("asleep")
+	// activeSagas adds the sleeping sagas whose time has come.
+	activeSagas = awakeSagas.with(sagastore.OverdueSagaSQL)
 )
 
-// failedSagas returns a set that includes every saga with an unfinished step or a conflict, and the compensated ones
+// with returns a set that has one more part.
+func (set *sagaSet) with(part string) *sagaSet {
+	wider := *set
+	wider.parts = append(slices.Clone(set.parts), part)
+	return &wider
+}
+
+// failedSagas returns a set that includes every saga with an active or parked step or a conflict, and the compensated ones
 // that meet a condition.
 func failedSagas(condition string) *sagaSet {
 	finished := []string{
 		"attention <> '' AND (state = 'COMPENSATED' OR state = 'COMPLETED' AND NOT reopened)",
 		"attention = '' AND state = 'COMPENSATED'" + condition,
 	}
-	return &sagaSet{parts: slices.Concat(openSagas.parts, finished), large: true}
+	return &sagaSet{parts: slices.Concat(activeSagas.parts, finished), large: true}
 }
 
 // setOf returns the set in which to look for the aggregates with a status, or with any if it is empty.
@@ -113,8 +129,10 @@ func setOf(status wording.Status) *sagaSet {
 	switch status {
 	case wording.NeedsAction:
 		return stoppedSagas
-	case wording.Waiting, wording.InProgress:
+	case wording.Waiting:
 		return openSagas
+	case wording.InProgress:
+		return awakeSagas
 	case wording.PartlyUndone:
 		return partlyUndoneSagas
 	case wording.PartlyCompleted:
@@ -131,7 +149,11 @@ func setOf(status wording.Status) *sagaSet {
 func (p Predicate) candidates() *sagaSet {
 	byStatus := setOf(p.Status)
 	switch {
-	case !byStatus.large || byStatus == rejectedSagas || p.hasOwnIndex():
+	case p.hasOwnIndex():
+		return byStatus
+	case byStatus == openSagas:
+		return p.openCandidates()
+	case !byStatus.large || byStatus == rejectedSagas:
 		return byStatus
 	case p.Step == StepParked || p.Step == StepHeld:
 		return stoppedSagas
@@ -140,13 +162,30 @@ func (p Predicate) candidates() *sagaSet {
 	case p.State == saga.PartiallyCompleted:
 		return lackingSagas
 	case p.Step == StepActive || p.requiresOpenSaga():
-		return openSagas
+		return p.openCandidates()
 	case p.Step == StepRejected || p.selectsFailure():
 		return failedSagas(p.failedCondition())
 	case p.State == saga.Compensated.String() || p.Status == wording.Undone:
 		return undoneSagas
+	case p.Status == wording.Completed && p.Since.IsZero() && p.Until.IsZero(): // a period is faster to find among the events
+		return completedSagas
 	}
 	return allSagas
+}
+
+// openCandidates is candidates for a filter that requires an open saga. It omits the sleeping sagas if it can.
+func (p Predicate) openCandidates() *sagaSet {
+	switch {
+	case p.Step == StepParked, p.Step == StepHeld:
+		return stoppedSagas
+	case p.State == saga.Failing.String(), p.State == saga.Compensating.String():
+		return awakeSagas
+	case p.Step == StepActive:
+		return activeSagas
+	case p.failed != nil:
+		return failedSagas(p.failedCondition())
+	}
+	return openSagas
 }
 
 // query returns a query for the set's sagas. Its column "at" is the time by which an index sorts them.
@@ -158,6 +197,9 @@ func (set *sagaSet) union(clause string) string {
 	const columns = "SELECT id, sagas.aggregate_type, sagas.aggregate_id, sagas.aggregate_version, state, "
 	if set == allSagas {
 		return columns + "events.created_at AS at FROM ebb.events JOIN ebb.sagas USING (id)"
+	}
+	if len(set.parts) == 1 { // nothing to merge, and a sorted subquery would be planned without regard to the page's limit
+		clause = ""
 	}
 	var queries []string
 	for _, part := range set.parts {
@@ -179,12 +221,15 @@ func (set *sagaSet) isFirst() string {
 
 // statusConditions returns the conditions on the status of the aggregate that the saga or event with the
 // given alias belongs to. Status must have been validated.
-func (f Filter) statusConditions(alias string) string {
-	set := setOf(f.Status)
+func (p Predicate) statusConditions(alias string) string {
+	set := setOf(p.Status)
 	inSet := fmt.Sprintf("(%[1]s.aggregate_type, %[1]s.aggregate_id) IN (SELECT aggregate_type, aggregate_id FROM (%s) AS candidates)",
 		alias, set.query())
-	return when(!set.large, inSet) + when(f.Status != "", statusSQL(alias)+" = '"+string(f.Status)+"'")
+	return when(!p.isLarge(set), inSet) + when(p.Status != "", statusSQL(alias)+" = '"+string(p.Status)+"'")
 }
+
+// isLarge reports whether a query should avoid reading the whole set.
+func (p Predicate) isLarge(set *sagaSet) bool { return set.large || set == openSagas && p.manyAsleep }
 
 // OldestFirst reports whether List returns the oldest aggregates first, as it does for unfinished ones.
 func (f Filter) OldestFirst() bool { return setOf(f.Normalize().Status).unfinished }

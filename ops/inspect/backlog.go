@@ -21,8 +21,9 @@ type Backlog struct {
 	// Resuming is the number of those that need no decision of their own. They continue once their problem,
 	// such as a rejected credential, is fixed.
 	Resuming int64
-	// Totals sums the order totals of NeedsAction.
-	Totals []Total
+	// Totals sums the order totals of NeedsAction. It covers TotalSources, which are those that have totals.
+	Totals       []Total
+	TotalSources []string
 	// Retrying holds the aggregates of the problems that Ebb is retrying, except for those in NeedsAction.
 	Retrying Population
 	// Repeated holds the aggregates that have more than one of these problems.
@@ -114,7 +115,10 @@ func ReadBacklog(ctx context.Context, db Database, needAction, retrying []Findin
 	b.Resuming = int64(len(stopped) - len(undecided))
 	var members []member
 	for _, c := range needAction {
-		members = append(members, c.Impact.members...)
+		if c.Impact.HasTotal && len(c.Impact.members) > 0 {
+			members = append(members, c.Impact.members...)
+			b.TotalSources = append(b.TotalSources, c.Impact.Source)
+		}
 	}
 	totals, err := totalsOf(ctx, db, members)
 	b.Totals = totals

@@ -23,8 +23,8 @@ const brokenUndoMemory = 24 * time.Hour
 
 // brokenUndosSQL lists each destination's latest $1 calls whose undo could not be built, oldest first. $2 is brokenUndoMemory.
 // It omits a saga that is being compensated, whose undo parks, and a call that an operator has recorded without an undo.
-const brokenUndosSQL = `SELECT n.name, s.aggregate_type, s.aggregate_id, s.id, t.spec_version, c.error, c.recorded_at
-FROM (SELECT DISTINCT ON (name) name, removed FROM ebb.destinations ORDER BY name, version DESC) n
+const brokenUndosSQL = `SELECT n.name, s.aggregate_type, s.aggregate_id, s.id, t.spec_version, c.error, c.recorded_at, n.handler
+FROM (SELECT DISTINCT ON (name) name, removed, rules @> '{"Handler": true}' AS handler FROM ebb.destinations ORDER BY name, version DESC) n
 CROSS JOIN LATERAL (
 	SELECT c.recorded_at FROM (` + brokenStepsSQL + `) t, LATERAL (` + brokenCallSQL + `) c ORDER BY t.updated_at DESC LIMIT 1
 ) newest
@@ -50,6 +50,7 @@ type brokenUndo struct {
 	Version                    int
 	Error                      string
 	At                         time.Time
+	Handler                    bool
 }
 
 // brokenUndos reports the destinations with successful calls whose undo the latest file cannot build.
@@ -114,8 +115,11 @@ func brokenUndoFinding(calls []brokenUndo) Finding {
 		Headline: wording.Headline{Title: "Undo cannot be built", Detail: detail},
 		Impact:   &Impact{Source: newest.AggregateType, Destination: newest.Destination, Diagnosis: newest.Error},
 	}
-	f.Fix = suggest.ShowSaga(newest.Saga.String()).
-		WithNote("correct `undo` in the destination file to fit this response, and " + suggest.ApplyUnlessWatched())
+	note := "correct `undo` in the destination file to fit this response, and " + suggest.ApplyUnlessWatched()
+	if newest.Handler {
+		note = "make the handler return an output that Ebb can store; if these calls must be undone, you must undo them yourself"
+	}
+	f.Fix = suggest.ShowSaga(newest.Saga.String()).WithNote(note)
 	f.Impact.setMembers(members)
 	f.describe()
 	return f

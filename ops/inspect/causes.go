@@ -66,8 +66,8 @@ func Causes(ctx context.Context, db Database, versions Versions) ([]Finding, err
 	return causes, nil
 }
 
-// delayCodes holds the code of each kind of delay.
-var delayCodes = map[explain.DelayKind]Code{
+// stallCodes holds the code of each kind of stall.
+var stallCodes = map[explain.StallKind]Code{
 	explain.Behind:        DestinationBehind,
 	explain.Paused:        DestinationPaused,
 	explain.Misconfigured: DestinationMisconfigured,
@@ -78,11 +78,11 @@ var delayCodes = map[explain.DelayKind]Code{
 
 // delayFinding returns the cause for the steps that wait in a queue.
 func delayFinding(q *explain.Queue) Finding {
-	delay := q.Delay()
-	c := Finding{Code: delayCodes[delay.Kind], Headline: delay.Headline, Fix: delay.Fix, Since: delay.Since}
+	stall := q.Stall()
+	c := Finding{Code: stallCodes[stall.Kind], Headline: stall.Headline, Fix: stall.Fix, Since: stall.Since}
 	c.Impact = &Impact{
-		Source: q.Source, Destination: q.Name, Aggregates: delay.Steps, Approximate: delay.Steps > maxMeasured, Late: q.Late,
-		Filter: Filter{Source: q.Source, Destination: q.Name, Step: StepActive}, waiting: q.Steps, delay: &delay,
+		Source: q.Source, Destination: q.Name, Aggregates: stall.Steps, Approximate: stall.Steps > maxMeasured, Late: q.Late,
+		Filter: Filter{Source: q.Source, Destination: q.Name, Step: StepActive}, waiting: q.Steps, stall: &stall,
 	}
 	switch {
 	case c.Code == SagaUnattended, c.Code == DestinationPaused:
@@ -92,7 +92,7 @@ func delayFinding(q *explain.Queue) Finding {
 		c.Impact.Reason = q.Outage.Reason
 		c.Impact.Diagnosis = explain.Diagnosis(q.Outage.Failure, q.Outage.Reason)
 		c.Impact.NextTry = q.Due.UTC()
-		c.Impact.Filter.Direction = delay.Direction
+		c.Impact.Filter.Direction = stall.Direction
 	case c.Code == DestinationBehind:
 		c.Impact.Late = q.Backlogged // stepGroups reports the steps that have failed
 	}
@@ -100,15 +100,15 @@ func delayFinding(q *explain.Queue) Finding {
 	return c
 }
 
-// delaysOf returns the delays among the results of [Causes].
-func delaysOf(causes []Finding) []explain.Delay {
-	var delays []explain.Delay
+// stallsOf returns the stalls among the results of [Causes].
+func stallsOf(causes []Finding) []explain.Stall {
+	var stalls []explain.Stall
 	for _, c := range causes {
-		if c.Impact.delay != nil {
-			delays = append(delays, *c.Impact.delay)
+		if c.Impact.stall != nil {
+			stalls = append(stalls, *c.Impact.stall)
 		}
 	}
-	return delays
+	return stalls
 }
 
 func formatTime(t *time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }

@@ -59,7 +59,7 @@ var endOfTime = time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // CountByStatus returns the number of aggregates that List returns for f with each status, and under
 // "" their total. It ignores f.Status. Counts above about 1,000 may not be exact. Waiting aggregates and
-// those in progress share that limit. It may return the errors of List.
+// those in progress share that limit, unless a delay causes the wait. It may return the errors of List.
 func CountByStatus(ctx context.Context, cfg StatusConfig, f Filter) (map[wording.Status]Tally, error) {
 	f.Status = ""
 	p, err := f.Compile(ctx, cfg, Resolve)
@@ -92,6 +92,9 @@ func CountByStatus(ctx context.Context, cfg StatusConfig, f Filter) (map[wording
 			if err != nil {
 				return nil, err
 			}
+			if set == awakeSagas && found.precision == AtLeast && sample.supports(openSagas) {
+				found = sample
+			}
 			bySet[set] = found
 		}
 		counts[status] = found.tally(status)
@@ -114,7 +117,7 @@ func (c census) tally(status wording.Status) Tally {
 func (c census) supports(set *sagaSet) bool {
 	var sampled int64
 	for _, status := range wording.Statuses {
-		if set == allSagas || setOf(status) == set {
+		if set == allSagas || setOf(status) == set || set == openSagas && setOf(status) == awakeSagas {
 			sampled += c.numbers[status]
 		}
 	}

@@ -59,6 +59,8 @@ func destinationOf(v *sagastore.Version, s DestinationState) Destination {
 type DestinationDetail struct {
 	Destination
 	Causes []Finding `json:"causes,omitempty"`
+	// ScheduledUntil is the time of the last call that waits for its delay, or nil. Waiting omits such calls.
+	ScheduledUntil *time.Time `json:"scheduledUntil,omitempty"`
 	// Definition is the text of the file, in which secrets are references.
 	Definition string `json:"definition"`
 }
@@ -85,7 +87,9 @@ func DestinationByName(ctx context.Context, cfg StatusConfig, name string) (Dest
 		}
 	}
 	causes = slices.DeleteFunc(causes, func(c Finding) bool { return c.Impact.Destination != name })
-	return DestinationDetail{Destination: destinationOf(v, state), Causes: causes, Definition: string(v.Source)}, nil
+	detail := DestinationDetail{Destination: destinationOf(v, state), Causes: causes, Definition: string(v.Source)}
+	detail.ScheduledUntil, err = cfg.Store.Views.ScheduledUntil(ctx, name)
+	return detail, err
 }
 
 // CheckDestination returns sagastore.ErrNoDestination, with the most similar name, unless the

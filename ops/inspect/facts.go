@@ -8,6 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Facts holds the values from an aggregate's latest create event. Unknown values are empty.
@@ -91,4 +92,23 @@ func (im *Impact) setAmounts(ctx context.Context, db Database) error {
 		}
 	}
 	return err
+}
+
+// HasTotal reports whether the file of a source declares an amount. Without one, its aggregates have no total, which
+// differs from having an unknown one.
+func HasTotal(set sources.Set, source string) bool { return !set.Get(source).Amount.IsZero() }
+
+// markTotals sets [Impact.HasTotal] for each cause.
+func markTotals(ctx context.Context, cfg StatusConfig, causes []Finding) error {
+	set, err := cfg.Store.Registry.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	for _, c := range causes {
+		c.Impact.HasTotal = HasTotal(set, c.Impact.Source) || len(c.Impact.Amounts) > 0
+		if !c.Impact.HasTotal {
+			c.Impact.UnknownAmounts = 0
+		}
+	}
+	return nil
 }

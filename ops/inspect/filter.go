@@ -147,6 +147,7 @@ type Predicate struct {
 	failed           []string           // see findFailed
 	customer         customerMatch
 	listed, excepted targets // of IDs and ExceptIDs
+	manyAsleep       bool    // more than maxSorted sagas are asleep; only ListSagas sets it
 }
 
 // Compile validates the filter and looks up what it refers to. It may return ErrConfidential, or an
@@ -335,7 +336,7 @@ func (f Filter) hasOwnIndex() bool {
 // sparse reports whether few sagas match. They may be old, so the planner must not walk the time
 // index.
 func (p Predicate) sparse() bool {
-	return p.hasOwnIndex() || !p.candidates().large || p.Step != StepRejected && p.selectsFailure()
+	return p.hasOwnIndex() || !p.isLarge(p.candidates()) || p.Step != StepRejected && p.selectsFailure()
 }
 
 // sortKey returns the expression that sorts by a time column.
@@ -359,6 +360,9 @@ func queryFiltered[T any](
 	}
 	// The best plan depends on the values, which the planner ignores under the settings of sagastore.Prepare.
 	options := pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; SET LOCAL plan_cache_mode = force_custom_plan"}
+	if p.candidates() == openSagas && !p.hasOwnIndex() { // or the planner may read and sort all sleeping sagas for one page
+		options.BeginQuery += "; SET LOCAL enable_bitmapscan = off; SET LOCAL random_page_cost = 1"
+	}
 	var list []T
 	err := pgx.BeginTxFunc(ctx, pool, options, func(tx pgx.Tx) (err error) {
 		rows, _ := tx.Query(ctx, sql, pgx.QueryExecModeExec, args) // CollectRows returns the error
@@ -370,6 +374,10 @@ func queryFiltered[T any](
 	}
 	return list, err
 }
+
+// maxSorted is the number of sleeping sagas up to which ListSagas reads and sorts all open ones. Beyond that, it walks the
+// events by time.
+const maxSorted = 2000
 
 // ListSagas returns up to limit matching sagas with their wait reasons, latest event first. after is
 // the last saga of the previous page, or zero. It may return sagastore.ErrNoSaga or an error of
@@ -385,6 +393,11 @@ func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, l
 			return nil, err
 		}
 	}
+	asleep, err := cfg.Store.Views.CountAsleep(ctx, maxSorted+1)
+	if err != nil {
+		return nil, err
+	}
+	p.manyAsleep = asleep > maxSorted
 	sql := "SELECT e.id FROM ebb.events e JOIN ebb.sagas o USING (id) WHERE true" + p.Sagas() +
 		when(p.Target.Saga == saga.ID{}, "NOT "+sagastore.RepeatSQL) +
 		when(paged, "(e.created_at, e.id) < ((SELECT created_at FROM ebb.events WHERE id = @after::uuid), @after::uuid)") +

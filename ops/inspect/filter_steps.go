@@ -58,7 +58,9 @@ func (f Filter) stepsBySaga() string {
 
 // stepStates returns the conditions on the state of an unfinished step t, one per partial index.
 func (f Filter) stepStates() []string {
-	active := []string{"t.state = 'CALLING'", "t.state = 'EXPECTED'", "t.state IN ('READY', 'RESOLVING') AND " + awaitsEbb}
+	active := []string{
+		"t.state = 'CALLING'", "t.state = 'EXPECTED'", sagastore.RegularQueueSQL + " AND " + awaitsEbb, sagastore.AllDueAfterDelaySQL,
+	}
 	switch f.Step {
 	case StepActive:
 		return active

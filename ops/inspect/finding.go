@@ -114,6 +114,8 @@ type Impact struct {
 	// UnknownAmounts counts the aggregates that it omits. The function [Causes] leaves both unset.
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
+	// HasTotal is false if the source declares no amount, so that none is unknown either. [ReadWork] sets it.
+	HasTotal bool `json:"-"`
 	// OldestSource and OldestID identify the longest-waiting aggregate. The function [Causes] leaves both unset.
 	OldestSource string `json:"oldestSource,omitempty"`
 	OldestID     string `json:"oldestAggregateId,omitempty"`
@@ -133,7 +135,7 @@ type Impact struct {
 	// BulkRetry reports whether the finding's fix retries all of these aggregates.
 	BulkRetry bool `json:"-"`
 
-	delay   *explain.Delay // set for the cause of a destination, unless that is a hold
+	stall   *explain.Stall // set for the cause of a destination, unless that is a hold
 	waiting int64          // the steps that wait for the destination, in both directions
 	delayed bool           // outcomes wait for a retry of their webhook
 	failure saga.Failure   // the one that the headline of a cause names, masked
@@ -166,7 +168,7 @@ func (f *Finding) describe() {
 
 func (f Finding) countAffected() string {
 	if f.Impact.Aggregates == 0 {
-		return "No " + explain.Nouns([]string{f.Impact.Source}) + " affected"
+		return explain.None([]string{f.Impact.Source}) + " affected"
 	}
 	return f.Impact.Affected() + " affected"
 }

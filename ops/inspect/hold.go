@@ -75,12 +75,13 @@ func holdFinding(q *explain.Queue) Finding {
 	}
 	retry := suggest.RetryHeld(q.Name)
 	compensate := suggest.CompensateHeld(q.Name)
+	nouns := explain.Nouns([]string{q.Source})
 	if q.Hold.Steps > 0 {
-		choice := suggest.Ask("Are the rejections valid?", retry.If("they are not"), compensate.If("they are, and the orders must be undone"))
+		choice := suggest.Ask("Are the rejections valid?", retry.If("they are not"), compensate.If("they are, and the "+nouns+" must be undone"))
 		c.Fix = retry.WithChoice(choice).AddNote(explain.AfterFixHint)
 		c.Impact.BulkRetry = true
 	} else {
-		c.Fix = compensate.DryRun().WithChoice(suggest.Ask("May further rejections undo their orders?",
+		c.Fix = compensate.DryRun().WithChoice(suggest.Ask("May further rejections undo their "+nouns+"?",
 			compensate.If("they may").WithNote("this releases the hold"), suggest.Answer{If: "they may not", Note: "fix their cause first"}))
 	}
 	c.describe()

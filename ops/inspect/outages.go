@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // lane is one direction of a destination's queue.
@@ -131,8 +132,8 @@ func (l lane) readOldestFailure(ctx context.Context, db Database, words explain.
 	})
 }
 
-// fewFailuresSQL reports whether fewer than $4 failing steps were created after $3.
-const fewFailuresSQL = "SELECT NOT EXISTS (SELECT FROM " + failingSteps + " AND created_at > $3 OFFSET $4::int - 1)"
+// fewFailuresSQL reports whether fewer than $4 failing steps were queued after $3.
+const fewFailuresSQL = "SELECT NOT EXISTS (SELECT FROM " + failingSteps + " AND " + sagastore.QueuedAtSQL + " > $3 OFFSET $4::int - 1)"
 
 // hasFewFailures reports whether fewer than systemicThreshold steps are failing. If a call has succeeded recently, the
 // steps from before it do not count.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // readQueues returns the queue of each destination, sorted by name. It takes two queries, and a few more for each
@@ -52,9 +53,9 @@ func scanDestination(row pgx.CollectableRow) (*explain.Queue, error) {
 }
 
 // waitingSteps is a table of the steps t that wait for their destination, and when each is due. It has one branch per
-// partial index.
+// partial index. It omits the delay queue, whose steps have had no attempt.
 const waitingSteps = `(
-	SELECT *, next_attempt_at AS due FROM ebb.steps WHERE state IN ('READY', 'RESOLVING') AND ` + awaitsEbb + `
+	SELECT *, next_attempt_at AS due FROM ebb.steps WHERE ` + sagastore.RegularQueueSQL + ` AND ` + awaitsEbb + `
 	UNION ALL SELECT *, lease_until FROM ebb.steps WHERE state = 'CALLING'
 	UNION ALL SELECT *, created_at FROM ebb.steps WHERE state = 'EXPECTED'
 ) t`
@@ -68,25 +69,35 @@ const (
 	isUnreadable = "(failure_code IN ('" + string(saga.ReasonNoEncryptionKey) + "', '" + string(saga.ReasonUnreadableEvent) + "'))"
 )
 
-// stepCountsSQL sums up the waiting steps in one pass, because a backlog may be long. $1 is the heartbeat timeout.
-const stepCountsSQL = `SELECT destination, direction, state, ` + inOutage + ` AS outage, ` + isUnreadable + ` AS unreadable,
-	failure_status = 429 AS limited, ` + hasFailed + ` AS failed,
-	count(*) AS steps, min(created_at) AS created, min(due) AS due,
-	min(coalesce(first_attempt_at, created_at)) AS began, max(updated_at) AS updated,
-	EXISTS (SELECT FROM ebb.workers
-		WHERE worker_group = t.direction || ' ' || t.destination AND seen_at > statement_timestamp() - $1::interval) AS attended
-FROM ` + waitingSteps + ` GROUP BY 1, 2, 3, 4, 5, 6, 7 ORDER BY direction`
+// stepCountsSQL sums up the waiting steps in one pass, because a backlog may be long. A million delayed steps may be due,
+// so it reads only their index. $1 is the heartbeat timeout.
+const stepCountsSQL = `SELECT counts.*, EXISTS (SELECT FROM ebb.workers
+	WHERE worker_group = counts.direction || ' ' || counts.destination AND seen_at > statement_timestamp() - $1::interval) AS attended
+FROM (
+	SELECT destination, direction, state, ` + inOutage + ` AS outage, ` + isUnreadable + ` AS unreadable,
+		failure_status = 429 AS limited, ` + hasFailed + ` AS failed,
+		count(*) AS steps, min(` + sagastore.QueuedAtSQL + `) AS queued, min(due) AS due,
+		min(coalesce(first_attempt_at, created_at)) AS began, max(updated_at) AS updated
+	FROM ` + waitingSteps + ` GROUP BY 1, 2, 3, 4, 5, 6, 7
+	UNION ALL
+	SELECT destination, 'do', 'READY', false AS outage, false AS unreadable, false AS limited, false AS failed,
+		steps, due AS queued, due, due AS began, due AS updated
+	FROM (
+		SELECT destination, count(*) AS steps, min(next_attempt_at) AS due FROM ebb.steps
+		WHERE ` + sagastore.AllDueAfterDelaySQL + ` GROUP BY destination
+	) AS delayed
+) AS counts ORDER BY direction`
 
 // stepCount is a row of stepCountsSQL. It sums up the steps that agree in the fields before Steps.
 type stepCount struct {
 	Destination, Direction, State       string
 	Outage, Unreadable, Limited, Failed bool
 
-	Steps          int64
-	Created, Began time.Time  // the earliest
-	Due            *time.Time // the earliest, or nil if no step is scheduled
-	Updated        time.Time  // the latest
-	Attended       bool       // a process serves the direction
+	Steps         int64
+	Queued, Began time.Time  // the earliest
+	Due           *time.Time // the earliest, or nil if no step is scheduled
+	Updated       time.Time  // the latest
+	Attended      bool       // a process serves the direction
 }
 
 // countWaitingSteps returns the counts by destination.
@@ -105,7 +116,7 @@ func countWaitingSteps(ctx context.Context, db Database) (map[string][]stepCount
 
 func (c stepCount) addTo(q *explain.Queue) {
 	q.Steps += c.Steps
-	q.Since = earliest(q.Since, c.Created)
+	q.Since = earliest(q.Since, c.Queued)
 	switch {
 	case c.State == saga.Calling.String():
 		q.Calling += c.Steps

@@ -8,15 +8,17 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // doubtThreshold is how long after its first attempt a call in doubt is reported. A resend or
 // lookup normally resolves it within seconds.
 const doubtThreshold = "1 min"
 
-// attemptedSteps is a table of the steps t that are in flight or wait for an attempt. It has one branch per partial index.
+// attemptedSteps is a table of the steps t that are in flight or wait for an attempt, other than the first after a
+// delay. It has one branch per partial index.
 const attemptedSteps = `(
-	SELECT * FROM ebb.steps WHERE state IN ('READY', 'RESOLVING') UNION ALL SELECT * FROM ebb.steps WHERE state = 'CALLING'
+	SELECT * FROM ebb.steps WHERE ` + sagastore.RegularQueueSQL + ` UNION ALL SELECT * FROM ebb.steps WHERE state = 'CALLING'
 ) t`
 
 // retryingStepsSQL selects the steps that have been failing for the interval @late, or in doubt for doubtThreshold. The first
@@ -32,12 +34,14 @@ const retryingStepsSQL = `SELECT * FROM (
 ) t WHERE since <= statement_timestamp() -
 	CASE WHEN doubt <> '' AND response_kind <> 'polled' THEN interval '` + doubtThreshold + `' ELSE @late::interval END`
 
-// lookupErrorSQL is the HTTP status or the reason code with which the latest lookup of a step t has failed, or null. The step's
-// own failure is that of the request which left it in doubt. An unmatched step also keeps its reason code.
+// lookupErrorSQL is the HTTP status, handler's error or reason code with which the latest lookup of a step t has failed, or null.
+// The step's own failure is that of the request which left it in doubt. An unmatched step also keeps its reason code.
 const lookupErrorSQL = `CASE WHEN (t.state = 'RESOLVING' OR t.looking_up) AND t.response_kind <> 'polled' THEN (
 	SELECT CASE WHEN NOT c.queried OR c.outcome <> 'UNKNOWN' THEN NULL
 		WHEN c.status >= 300 THEN c.status::text
 		WHEN c.status = 0 AND t.reason_code = '` + string(saga.ReasonUnmatched) + `' THEN 'a connection error or a timeout'
+		WHEN t.reason_code = '` + string(saga.ReasonHandlerError) + `' THEN
+			CASE WHEN t.reason_arg = '' OR ` + predatesRedactionSQL + ` THEN 'an error from the handler' ELSE t.reason_arg END
 		WHEN c.status = 0 THEN nullif(t.reason_code, '') END
 	FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1
 ) END`

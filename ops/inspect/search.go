@@ -271,7 +271,9 @@ func (s *search) noteEncrypted(ctx context.Context, from, before saga.ID) error 
 	var id saga.ID
 	var stored []byte
 	sql := searchedRangeSQL + " AND " + sagastore.IsEncryptedSQL("data") + " LIMIT 1"
-	err := s.Pool.QueryRow(ctx, sql, [16]byte(from), [16]byte(before)).Scan((*[16]byte)(&id), &stored)
+	err := pgx.BeginTxFunc(ctx, s.Pool, parallelScan, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, sql, [16]byte(from), [16]byte(before)).Scan((*[16]byte)(&id), &stored)
+	})
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil
 	}
@@ -335,10 +337,18 @@ func (s *search) scanInDatabase(ctx context.Context, from, before saga.ID) ([]sa
 		scans = append(scans, `(SELECT DISTINCT id FROM (SELECT `+table+`) t (id, data) WHERE id >= $1::uuid AND id < $2::uuid
 			AND CASE WHEN `+strings.Join(contains, " OR ")+` THEN encode(data, 'hex') ~ $3 END ORDER BY id DESC LIMIT $4)`)
 	}
-	rows, _ := s.Pool.Query(ctx, strings.Join(scans, " UNION ")+" ORDER BY id DESC LIMIT $4",
-		pgx.QueryExecModeExec, from.String(), before.String(), pattern, scanBatch) // CollectRows returns the error
-	return pgx.CollectRows(rows, pgx.RowTo[saga.ID])
+	var ids []saga.ID
+	err := pgx.BeginTxFunc(ctx, s.Pool, parallelScan, func(tx pgx.Tx) (err error) {
+		rows, _ := tx.Query(ctx, strings.Join(scans, " UNION ")+" ORDER BY id DESC LIMIT $4",
+			pgx.QueryExecModeExec, from.String(), before.String(), pattern, scanBatch) // CollectRows returns the error
+		ids, err = pgx.CollectRows(rows, pgx.RowTo[saga.ID])
+		return err
+	})
+	return ids, err
 }
+
+// parallelScan allows the parallel queries that sagastore.Prepare turns off.
+var parallelScan = pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; SET LOCAL max_parallel_workers_per_gather TO DEFAULT"}
 
 // encodings returns a value as it appears in URLs and in the output of common JSON encoders.
 func encodings(value string) []string {

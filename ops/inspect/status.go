@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/wording"
@@ -41,11 +42,21 @@ type SagaStats struct {
 	// Median and P99 are percentiles of [Bucket.Latency] in seconds, or 0 if no saga has one.
 	Median float64 `json:"medianSeconds"`
 	P99    float64 `json:"p99Seconds"`
-	Open   int64   `json:"open"`
-	// OldestAggregate and Oldest are the type and ID of the oldest open aggregate.
+	// Open omits the sagas that wait only for a delay. Sleeping counts those, up to 1,001. A saga is open again once a step is due.
+	Open     int64 `json:"open"`
+	Sleeping int64 `json:"sleeping,omitempty"`
+	// OldestAggregate and Oldest are the type and ID of the oldest open aggregate. Its age omits a delay.
 	OldestAggregate string     `json:"oldestSource,omitempty"`
 	Oldest          string     `json:"oldestAggregateId,omitempty"`
 	OldestSince     *time.Time `json:"oldestSince,omitempty"`
+}
+
+// SleepingTally returns Sleeping with its precision.
+func (s SagaStats) SleepingTally() Tally {
+	if s.Sleeping > maxCounted {
+		return Tally{s.Sleeping, AtLeast}
+	}
+	return Tally{s.Sleeping, Exact}
 }
 
 // StatusConfig configures the queries. Env and Store are required.
@@ -79,6 +90,9 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	if err := sortDoubts(ctx, cfg.Store.Registry, w.Blocked); err != nil {
 		return w, err
 	}
+	if err := markTotals(ctx, cfg, w.Blocked); err != nil {
+		return w, err
+	}
 	w.Destinations, err = readDestinationStates(ctx, cfg, causes)
 	if err != nil {
 		return w, err
@@ -88,7 +102,16 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		return w, err
 	}
 	w.Sagas, err = readSagaStats(ctx, cfg.Pool)
-	return w, err
+	if err != nil {
+		return w, err
+	}
+	sleeping, overdue, err := cfg.Store.Views.CountDelayed(ctx, maxCounted+1)
+	if err != nil {
+		return w, err
+	}
+	w.Sagas.Sleeping = sleeping
+	w.Sagas.Open += overdue
+	return w, nil
 }
 
 // deadLetters reports the dead letters that are neither redriven nor dismissed. Each code has its own finding, because
@@ -202,9 +225,18 @@ func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Findi
 	if err != nil {
 		return nil, fmt.Errorf("count blocked steps: %w", err)
 	}
+	instances, err := heartbeat.Instances(ctx, cfg.Pool)
+	if err != nil {
+		return nil, err
+	}
 
-	states := []DestinationState{}
 	latest := sagastore.Latest(versions)
+	removed := slices.DeleteFunc(slices.Collect(maps.Keys(latest)), func(name string) bool { return !latest[name].Removed })
+	delayed, err := cfg.Store.Views.WithDelayedSteps(ctx, removed)
+	if err != nil {
+		return nil, err
+	}
+	states := []DestinationState{}
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
 		state := DestinationState{Name: name, Health: wording.Up, Parked: parked[name]}
 		for _, c := range causes {
@@ -213,26 +245,52 @@ func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Findi
 				state.Waiting = c.Impact.waiting
 			}
 		}
-		if !latest[name].Removed || state.Waiting+state.Parked > 0 {
+		if state.Health != wording.Paused && destinations.IsStopped(instances, name) && destinations.IsHandler(latest[name]) {
+			state.Health = wording.Down // for example, its file does not fit the handler
+		}
+		if !latest[name].Removed || state.Waiting+state.Parked > 0 || slices.Contains(delayed, name) {
 			states = append(states, state)
 		}
 	}
 	return states, nil
 }
 
+// wokenSagas is the table and the condition for the sagas that have slept, and whose state is wanted. It matches the index
+// sagas_woken.
+const wokenSagas = "ebb.sagas WHERE state = wanted AND woke_at IS NOT NULL AND NOT asleep"
+
+// sagaStatsSQL sums up the finished sagas among those that have most recently started or woken.
 const sagaStatsSQL = `SELECT count(*), count(*) FILTER (WHERE s.state = 'COMPENSATED'), coalesce(min(s.updated_at), clock_timestamp()),
 	coalesce(count(*) / nullif(extract(epoch FROM clock_timestamp() - min(s.updated_at)), 0), 0)::float,
 	coalesce(percentile_disc('{0.5,0.99}'::float[]) WITHIN GROUP (ORDER BY ` + latencySQL + `), '{0,0}')
-FROM (SELECT id, created_at FROM ebb.events WHERE created_at > statement_timestamp() - interval '1 hour'
-	ORDER BY created_at DESC LIMIT 2000) e
+FROM (
+	SELECT id, min(created_at) AS created_at FROM (
+		(SELECT id, created_at FROM ebb.events WHERE created_at > statement_timestamp() - interval '1 hour' ORDER BY created_at DESC LIMIT 2000)
+		UNION ALL
+		SELECT woken.* FROM unnest('{COMPLETED,COMPENSATED}'::text[]) AS wanted, LATERAL (
+			SELECT id, woke_at FROM ` + wokenSagas + ` AND woke_at > statement_timestamp() - interval '1 hour' ORDER BY woke_at DESC LIMIT 2000
+		) woken
+		ORDER BY created_at DESC LIMIT 2000
+	) latest GROUP BY id
+) e
 JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED') AND NOT ` + sagastore.RepeatSQL
 
-// openStatsSQL counts the open sagas, and finds the oldest among the oldest of each state.
-const openStatsSQL = `SELECT open.count, oldest.created_at, coalesce(oldest.aggregate_type, ''), coalesce(oldest.aggregate_id, '')
-FROM (SELECT count(*) FROM ebb.sagas WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING')) open LEFT JOIN (
+// openStatsSQL counts the open sagas that are awake. To find the oldest open saga, it compares the oldest of each
+// state with the most overdue of each destination.
+const openStatsSQL = `SELECT open.count, oldest.since, coalesce(oldest.aggregate_type, ''), coalesce(oldest.aggregate_id, '')
+FROM (SELECT count(*) FROM ebb.sagas WHERE ` + sagastore.AwakeSQL + `) open LEFT JOIN (
 	SELECT s.* FROM unnest('{RUNNING,FAILING,COMPENSATING}'::text[]) AS wanted, LATERAL (
-		SELECT * FROM ebb.sagas WHERE state = wanted AND state <> 'COMPLETED' ORDER BY created_at, id LIMIT 1) s
-	ORDER BY created_at, id LIMIT 1
+		(SELECT created_at AS since, * FROM ebb.sagas WHERE state = wanted AND state <> 'COMPLETED' AND NOT asleep AND woke_at IS NULL
+			ORDER BY created_at, id LIMIT 1)
+		UNION ALL (SELECT woke_at, * FROM ` + wokenSagas + ` ORDER BY woke_at LIMIT 1)
+	) s
+	UNION ALL SELECT due.since, s.* FROM (
+		SELECT head.* FROM (SELECT DISTINCT name FROM ebb.destinations) d, LATERAL (
+			SELECT saga_id, next_attempt_at AS since FROM ebb.steps
+			WHERE destination = d.name AND ` + sagastore.DueAfterDelaySQL + ` ORDER BY since LIMIT 1
+		) head
+	) due JOIN ebb.sagas s ON s.id = due.saga_id AND s.asleep IS TRUE
+	ORDER BY since, id LIMIT 1
 ) oldest ON true`
 
 func readSagaStats(ctx context.Context, pool *pgxpool.Pool) (o SagaStats, err error) {

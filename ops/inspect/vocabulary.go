@@ -60,10 +60,13 @@ var FilterCodes = slices.Concat(saga.ReasonCodes, []saga.ReasonCode{
 	explain.CodeConflict, explain.CodeNotConsumed, explain.CodeAfterPivot, explain.CodeOther,
 })
 
+// predatesRedactionSQL is the condition that the errors of a step t may have been stored without the latest redact rules.
+const predatesRedactionSQL = "t.spec_version < ((SELECT @redacts_since::text::jsonb) ->> t.destination)::int"
+
 // The values by which a step t is grouped and filtered.
 const (
 	failureNameSQL = `CASE WHEN (t.failure_status <> 0 OR t.failure_code = '` + string(saga.ReasonHandlerError) + `')
-	AND t.spec_version < ((SELECT @redacts_since::text::jsonb) ->> t.destination)::int THEN '` + render.Mask + `' ELSE t.failure_name END`
+	AND ` + predatesRedactionSQL + ` THEN '` + render.Mask + `' ELSE t.failure_name END`
 	errorSQL = `CASE WHEN t.failure_status <> 0 THEN rtrim(t.failure_status::text || ' ' || ` + failureNameSQL + `)
 	ELSE coalesce(nullif(` + failureNameSQL + `, ''), nullif(t.failure_code, ''), '` + explain.NoError + `') END`
 	codeSQL = `CASE WHEN t.conflict = 'open' THEN '` + string(explain.CodeConflict) + `'

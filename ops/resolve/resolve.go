@@ -49,6 +49,8 @@ func (r Request) Validate() error {
 	switch succeeded := r.Action == explain.Happened || r.Action == explain.Manual; {
 	case (r.Action == explain.Keep || r.Action == explain.Compensate) && r.Destination+r.Direction != "":
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
+	case r.Action == explain.SendNow && r.Direction == saga.Undo.String():
+		problem = "an undo has no delay"
 	case r.Action == explain.Manual && strings.TrimSpace(r.Reference) == "":
 		problem = "a reference to the manual work is required, such as a ticket number"
 	case suggest.IsPlaceholder(r.Reference):
@@ -83,6 +85,7 @@ var verdicts = map[explain.Action]string{
 	explain.Manual:          "was completed manually",
 	explain.Skip:            "is skipped",
 	explain.NotNeeded:       "is no longer needed",
+	explain.SendNow:         "is sent without its delay",
 	explain.DismissConflict: "keeps its result despite the conflict",
 }
 
@@ -127,6 +130,8 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 		return store.Operator.AcceptConflict(ctx, id, r.Destination, dir, endpoint.NewReviser(endpoint.StoreOf(store)), by)
 	case explain.Skip:
 		return store.Operator.Skip(ctx, id, r.Destination, dir, by)
+	case explain.SendNow:
+		return store.Operator.SendNow(ctx, id, r.Destination, by)
 	case explain.NotNeeded:
 		return store.Operator.ResolveNotNeeded(ctx, id, r.Destination, dir, by)
 	case explain.DismissConflict:

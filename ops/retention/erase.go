@@ -112,21 +112,29 @@ func (a *Aggregate) erase(ctx context.Context, tx pgx.Tx, by sagastore.Action) e
 
 const sagasSQL = `SELECT coalesce(array_agg(id), '{}'), coalesce(max(updated_at), 'epoch'),
 	coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened), false),
-	EXISTS (SELECT FROM ebb.held_events WHERE aggregate_type = $1 AND aggregate_id = $2 AND resolution = '')
-FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2`
+	EXISTS (SELECT FROM ebb.held_events WHERE aggregate_type = $1 AND aggregate_id = $2 AND resolution = ''),
+	max((SELECT max(not_before) FROM ebb.steps t
+		WHERE t.saga_id = s.id AND t.state = 'READY' AND next_attempt_at = not_before AND not_before > statement_timestamp()))
+FROM ebb.sagas s WHERE aggregate_type = $1 AND aggregate_id = $2`
 
 // refresh reads the aggregate's current state into a.
 func (a *Aggregate) refresh(ctx context.Context, tx pgx.Tx) error {
 	var sagas []uuid.UUID
 	var open bool
-	if err := tx.QueryRow(ctx, sagasSQL, a.Type, a.ID).Scan(&sagas, &a.Last, &open, &a.held); err != nil {
+	var sleepsUntil *time.Time
+	if err := tx.QueryRow(ctx, sagasSQL, a.Type, a.ID).Scan(&sagas, &a.Last, &open, &a.held, &sleepsUntil); err != nil {
 		return err
 	}
 	a.events = append(a.events, sagas...)
 	slices.SortFunc(a.events, func(x, y uuid.UUID) int { return slices.Compare(x[:], y[:]) })
 	a.events = slices.Compact(a.events)
+	show := suggest.ShowSaga(a.key().String()).Code()
 	if open {
-		a.SkipReason = "has unfinished steps; see " + suggest.ShowSaga(a.key().String()).Code()
+		a.SkipReason = "has unfinished steps; see " + show
+	}
+	if sleepsUntil != nil {
+		a.SkipReason = fmt.Sprintf("has a call that is delayed until %s; wait for it, send it now or cancel %s, then erase again; see %s",
+			sleepsUntil.UTC().Format(time.RFC3339), a.key(), show)
 	}
 	if a.held { // erasing a held cancel would leave its charge in place
 		list := suggest.ListDeadLetters().WithCause(string(sagastore.DeadLetterHeld))

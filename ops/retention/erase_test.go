@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -30,6 +31,22 @@ func TestErase_WaitsForHeldEvents(t *testing.T) {
 	decision := sagastore.HeldDecision{Aggregate: e.Aggregate, Dismiss: []sagastore.HeldID{held[0].HeldID}}
 	require.NoError(t, store.DeadLetters.DecideHeld(t.Context(), decision, sagastore.Action{Who: "ops", Reason: "test"}))
 	require.Empty(t, b.texts("SELECT type FROM ebb.held_events WHERE content IS NOT NULL OR customer IS NOT NULL"))
+}
+
+func TestErase_NamesTheDelayThatPreventsIt(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
+		VALUES ('billing', 1, '', '', 'order', '{OrderCreated}', '{"Idempotency":"same_response","Delay":{"Path":"$.at"}}', 'epoch')`)
+	at := time.Now().AddDate(0, 0, 1).UTC().Format(time.RFC3339)
+	e := oldEvent("1", 1, 2)
+	e.Body = []byte(`{"customerId":"c-1","at":"` + at + `"}`)
+	require.Zero(t, b.read(b.openStore(), e))
+
+	found, err := planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops", Reason: "request 114"})
+	require.NoError(t, err)
+	require.Contains(t, found[0].SkipReason, "delayed until "+at+"; wait for it, send it now or cancel order/1")
+	require.Len(t, b.texts("SELECT type FROM ebb.events WHERE body IS NOT NULL"), 1)
 }
 
 // An erasure that is killed between orders resumes on the next run. test/e2e checks all tables.

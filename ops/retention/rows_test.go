@@ -128,6 +128,44 @@ func TestCleaner_DeletedOrdersAreNotReprocessed(t *testing.T) {
 	require.Equal(t, retention.Dropped, done[day].Action)
 }
 
+func TestCleaner_CountsFromTheEndOfADelay(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
+		VALUES ('billing', 1, '', '', 'order', '{OrderCreated,OrderStatusUpdated}',
+			'{"Idempotency":"same_response","Delay":{"Path":"$.at"}}', 'epoch')`)
+	store := b.openStore()
+	day := b.day("ebb.calls", 20)
+	created := oldEvent("1", 1, 20)
+	created.Body = []byte(`{"at":"2020-01-01T00:00:00Z"}`)
+	require.Equal(t, 1, b.read(store, created))
+	sleeping := oldEvent("1", 2, 20)
+	sleeping.Body = fmt.Appendf(nil, `{"at":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339))
+	require.Zero(t, b.read(store, sleeping))
+	b.age("1", 20)
+	requireKept := func() {
+		t.Helper()
+		require.Equal(t, retention.Held, b.run()[day].Action)
+		require.Len(t, b.texts("SELECT type FROM ebb.events JOIN ebb.sagas USING (id)"), 2)
+		require.NotEmpty(t, b.texts("SELECT outcome FROM ebb.calls"))
+	}
+	requireKept()
+
+	b.exec("UPDATE ebb.steps SET not_before = now(), next_attempt_at = now() WHERE next_attempt_at = not_before")
+	batch, err := store.Steps.Claim(t.Context(), sagastore.ClaimRequest{
+		Destination: "billing", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
+		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
+			return sagastore.Prepared{Outcome: saga.OutcomeSkipped}
+		},
+	})
+	require.NoError(t, err)
+	require.Equal(t, 1, batch.Settled)
+	requireKept()
+
+	b.age("1", 20)
+	require.EqualValues(t, 2, b.run()["ebb.sagas"].Rows)
+}
+
 const (
 	crashEnv = "EBB_TEST_RETENTION"
 	eraseEnv = "EBB_TEST_ERASE"

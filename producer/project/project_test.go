@@ -53,14 +53,17 @@ func TestFiles_AreValid(t *testing.T) {
 		require.Equal(t, "order", s.Aggregate, "a second source must not invalidate %s", s.Name)
 		require.Empty(t, s.Warnings, s.Name)
 		require.NotEqual(t, saga.NotIdempotent, rules.Idempotency)
-		require.Equal(t, "${env:"+strings.ToUpper(s.Name)+"_URL}", s.BaseURL.String())
+		require.Equal(t, s.Name == "inventory", s.Handler, s.Name)
+		if !s.Handler {
+			require.Equal(t, "${env:"+strings.ToUpper(s.Name)+"_URL}", s.BaseURL.String())
+		}
 	}
 	require.Equal(t, shipped, after)
 }
 
 func TestFiles_PassTheirTests(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"billing", "fraudCheck", "inventory", "notifications", "shipping"} {
+	for _, name := range []string{"billing", "fraudCheck", "notifications", "shipping"} {
 		spec, err := dryrun.ReadSpec(repository + "/consumers/" + name + ".yaml")
 		require.NoError(t, err)
 		cases, err := dryrun.Run(spec, yamlfile.Read(repository+"/consumers/"+name+".test.yaml"))
@@ -84,7 +87,6 @@ func TestFiles_RenderCallsAndUndos(t *testing.T) {
 		`"createdAt":"2026-05-01T08:00:00Z"}`
 	abroad := strings.Replace(order, "domestic", "international", 1)
 	cases := []struct{ name, event, risk, response, url, body, undoURL, undoBody string }{
-		{"inventory", order, "", `{"reservationId":"RES-17-1"}`, "/api/inventory/reserve", order, "/api/inventory/RES-17-1/release", ""},
 		{
 			"fraudCheck", order, "", `{}`, "/api/fraud/check",
 			`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR"}`, "", "",

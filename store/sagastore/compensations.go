@@ -146,7 +146,7 @@ const overdueSQL = `(SELECT s.id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.s
 WHERE t.state = 'EXPECTED' AND t.expect_by < statement_timestamp() AND s.attention = ''
 	AND NOT EXISTS (SELECT FROM ebb.backpressure b WHERE b.destination = t.destination AND b.until > statement_timestamp()) LIMIT $1)
 UNION (SELECT t.saga_id FROM ebb.destinations d JOIN ebb.steps t ON t.destination = d.name AND t.spec_version = d.version
-WHERE t.state IN ('READY', 'RESOLVING') AND t.doubt <> '' AND t.next_attempt_at < statement_timestamp()
+WHERE ` + RegularQueueSQL + ` AND t.doubt <> '' AND t.next_attempt_at < statement_timestamp()
 	AND EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name) AND (d.rules->>'MaxElapsed')::bigint > 0
 	AND t.first_attempt_at + make_interval(secs => CASE
 		WHEN t.response_kind NOT IN ('polled', 'awaited') THEN (d.rules->>'MaxElapsed')::bigint

@@ -59,6 +59,8 @@ type loadedRow struct {
 	saga     *saga.Saga
 	step     *saga.Step
 	position int16 // index of the step in its saga
+	// delayed and asleep are the delayMarks of the step and the saga.
+	delayed, asleep bool
 }
 
 type loadedCancelMarker struct {
@@ -93,7 +95,8 @@ JOIN ebb.cancel_markers d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
 
 var (
 	// loadedColumns is what load.collect reads.
-	loadedColumns = `s.aggregate_type, s.aggregate_id, ` + sagaColumns.sql("s.%s") + `, ` + stepColumns.sql("t.%s") + `, t.plan_position`
+	loadedColumns = `s.aggregate_type, s.aggregate_id, ` + sagaColumns.sql("s.%s") + `, ` + stepColumns.sql("t.%s") +
+		`, t.plan_position, t.delayed, s.asleep`
 
 	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
 	fullLoadSQL = `SELECT ` + loadedColumns + `
@@ -308,6 +311,8 @@ func (l *load) collect(rows pgx.Rows) error {
 		in.at = keyColumns + len(sagaColumns)
 		row.step = stepColumns.read(in)
 		row.position = in.int16()
+		row.delayed = in.bool()
+		row.asleep = in.bool()
 		if in.err != nil {
 			return fmt.Errorf("saga %s: %w", id, in.err)
 		}
@@ -364,6 +369,7 @@ func (u *unitOfWork) attach(rows []loadedRow) {
 			owner.err = fmt.Errorf("saga %s: %w", row.saga.ID, unknownVersion(row.step.Dest, row.step.SpecVersion))
 		}
 		row.saga.Steps = append(row.saga.Steps, row.step)
+		owner.marks.add(row)
 	}
 	for _, row := range added {
 		u.aggs[row.key].sagas[row.saga.ID] = snapshotOf(row.saga)

@@ -54,7 +54,7 @@ type Position struct {
 }
 
 // addSagaRow adds a row for s, whose event is at p. Its values are those of sagaRowColumns.
-func addSagaRow(to *table, k Key, p Position, s *saga.Saga) {
+func addSagaRow(to *table, k Key, p Position, s *saga.Saga, marks delayMarks) {
 	w := to.row(sagaRow)
 	w.name(k.Type)
 	w.name(k.ID)
@@ -64,11 +64,12 @@ func addSagaRow(to *table, k Key, p Position, s *saga.Saga) {
 	w.int64(p.Offset)
 	w.bool(s.Reopened())
 	w.bool(s.LacksCall())
+	w.bool(marks.asleep[s])
 	sagaColumns.write(w, s)
 }
 
 // addStepRow adds a row for the step of s with the given index. Its values are those of stepRowColumns.
-func addStepRow(to *table, k Key, s *saga.Saga, index int) {
+func addStepRow(to *table, k Key, s *saga.Saga, index int, marks delayMarks) {
 	t := s.Steps[index]
 	if s.Kind == saga.Create || t.Dir == saga.Undo { // always loaded, so they need no index entry
 		k = Key{}
@@ -79,6 +80,7 @@ func addStepRow(to *table, k Key, s *saga.Saga, index int) {
 	w.name(k.Type)
 	w.name(k.ID)
 	w.int64(s.Version)
+	w.bool(marks.delayed[t])
 	stepColumns.write(w, t)
 }
 
@@ -132,26 +134,29 @@ ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
 )
 
 var (
-	// sagaRowColumns lists the attributes of ebb.saga_row. An update uses only the ID, reopened, lacks_call and
+	// sagaRowColumns lists the attributes of ebb.saga_row. An update uses only the ID, reopened, lacks_call, asleep and
 	// mutableSagaColumns.
-	sagaRowColumns = `aggregate_type, aggregate_id, lock_key, topic, partition, record_offset, reopened, lacks_call, ` + sagaColumns.sql("%s")
+	sagaRowColumns = `aggregate_type, aggregate_id, lock_key, topic, partition, record_offset, reopened, lacks_call, asleep, ` +
+		sagaColumns.sql("%s")
 
 	insertSagas = `INSERT INTO ebb.sagas (` + sagaRowColumns + `) SELECT * FROM unnest($1::ebb.saga_row[])`
 
-	// A saga without a topic was started by a backfill, long after its event, so it has no latency.
+	// A saga without a topic was started by a backfill, long after its event, so it has no latency. Nor has one that slept.
 	updateSagas = `UPDATE ebb.sagas s SET ` + mutableSagaColumns.sql("%s = u.%s") + `,
 	reopened = u.reopened, lacks_call = u.lacks_call, updated_at = clock_timestamp(),
+	asleep = u.asleep, woke_at = CASE WHEN s.asleep AND NOT u.asleep THEN clock_timestamp() ELSE s.woke_at END,
 	outcome_at = CASE WHEN s.outcome_at IS NULL AND s.state <> u.state AND s.topic <> '' AND NOT $2::boolean
+		AND NOT s.asleep AND s.woke_at IS NULL
 		AND (u.state = 'COMPLETED' OR u.state = 'COMPENSATED' AND u.cause <> '') THEN clock_timestamp() ELSE s.outcome_at END
 FROM unnest($1::ebb.saga_row[]) AS u
 WHERE s.id = u.id`
 
-	// stepRowColumns lists the attributes of ebb.step_row. An update leaves those that precede stepColumns unchanged.
-	stepRowColumns = `saga_id, plan_position, queue_type, queue_id, queue_version, ` + stepColumns.sql("%s")
+	// stepRowColumns lists the attributes of ebb.step_row. An update leaves those that precede delayed unchanged.
+	stepRowColumns = `saga_id, plan_position, queue_type, queue_id, queue_version, delayed, ` + stepColumns.sql("%s")
 
 	insertSteps = `INSERT INTO ebb.steps (` + stepRowColumns + `) SELECT * FROM unnest($1::ebb.step_row[])`
 
-	updateSteps = `UPDATE ebb.steps t SET ` + mutableStepColumns.sql("%s = u.%s") + `, updated_at = clock_timestamp(),
+	updateSteps = `UPDATE ebb.steps t SET ` + mutableStepColumns.sql("%s = u.%s") + `, delayed = u.delayed, updated_at = clock_timestamp(),
 	sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
 FROM unnest($1::ebb.step_row[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`

@@ -45,7 +45,7 @@ func TestSagaColumns_StoreEveryField(t *testing.T) {
 	for _, name := range storedSagaFields() {
 		s := sagaWith(t, name)
 		want = append(want, s)
-		addSagaRow(&packed, Key{}, Position{}, s)
+		addSagaRow(&packed, Key{}, Position{}, s, delayMarks{})
 	}
 	rows, err := conn.Query(t.Context(), "SELECT "+sagaColumns.sql("%s")+" FROM unnest($1::ebb.saga_row[])", &packed)
 	require.NoError(t, err)
@@ -77,7 +77,7 @@ func TestSagaColumns_WriteWithoutAllocating(t *testing.T) {
 	var packed table
 	allocations := testing.AllocsPerRun(100, func() {
 		packed = packed.empty()
-		addSagaRow(&packed, Key{"order", "1"}, Position{Topic: "orders"}, s)
+		addSagaRow(&packed, Key{"order", "1"}, Position{Topic: "orders"}, s, delayMarks{})
 	})
 	require.Zero(t, allocations)
 }

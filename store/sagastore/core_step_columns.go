@@ -43,6 +43,7 @@ var stepColumns = columnList[saga.Step]{
 	column("failure_code", asCode, func(t *saga.Step) *saga.ReasonCode { return &t.Failure.Code }),
 	column("failure_status", asInt, func(t *saga.Step) *int { return &t.Failure.Status }),
 	column("failure_name", asText, func(t *saga.Step) *string { return &t.Failure.Name }),
+	column("not_before", asTime, func(t *saga.Step) *saga.Instant { return &t.NotBefore }),
 }
 
 // mutableStepColumns omits the destination and direction, which are part of the primary key.

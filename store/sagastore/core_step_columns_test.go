@@ -22,7 +22,7 @@ func TestStepColumns_StoreEveryField(t *testing.T) {
 	want := stepsWithOneField(t)
 	var packed table
 	for i := range want {
-		addStepRow(&packed, Key{}, &saga.Saga{Steps: want}, i)
+		addStepRow(&packed, Key{}, &saga.Saga{Steps: want}, i, delayMarks{})
 	}
 	rows, err := conn.Query(t.Context(), "SELECT "+stepColumns.sql("%s")+" FROM unnest($1::ebb.step_row[])", &packed)
 	require.NoError(t, err)
@@ -98,7 +98,7 @@ func TestStepColumns_WriteWithoutAllocating(t *testing.T) {
 	var packed table
 	allocations := testing.AllocsPerRun(100, func() {
 		packed = packed.empty()
-		addStepRow(&packed, Key{"order", "1"}, s, 0)
+		addStepRow(&packed, Key{"order", "1"}, s, 0, delayMarks{})
 	})
 	require.Zero(t, allocations)
 }

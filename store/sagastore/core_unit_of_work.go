@@ -77,6 +77,7 @@ type unitOfWork struct {
 type loaded struct {
 	agg   *saga.Aggregate
 	sagas map[saga.ID]sagaSnapshot
+	marks delayMarks // as loaded
 	// err is set if the aggregate could not be assembled, in which case it must not be modified.
 	err error
 }
@@ -350,6 +351,9 @@ func (u *unitOfWork) collect(ctx context.Context) error {
 	var events []outbox.Event
 	for _, k := range u.keys {
 		l := u.aggs[k]
+		if err := u.loadSagasBehindDelay(ctx, k); err != nil {
+			return err
+		}
 		u.diff(k, l)
 		if c := u.cancelMarkers[k]; c != nil {
 			u.rows.cancelMarker(c)
@@ -367,6 +371,7 @@ func (u *unitOfWork) collect(ctx context.Context) error {
 
 // diff adds every saga and step that is new or changed.
 func (u *unitOfWork) diff(k Key, l *loaded) {
+	marks := l.currentMarks()
 	for _, s := range l.agg.Sagas {
 		was, known := l.snapshot(s.ID)
 		if u.needsCheckpoint(was, s) {
@@ -377,16 +382,17 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		}
 		switch {
 		case !known:
-			addSagaRow(&u.rows.sagaInsert, k, u.rows.positions[s.ID], s)
-		case !mutableSagaColumns.equal(was.head, s) || was.reopened != s.Reopened() || was.lacksCall != s.LacksCall():
-			addSagaRow(&u.rows.sagaUpdate, Key{}, Position{}, s) // an update changes neither
+			addSagaRow(&u.rows.sagaInsert, k, u.rows.positions[s.ID], s, marks)
+		case !mutableSagaColumns.equal(was.head, s), was.reopened != s.Reopened(), was.lacksCall != s.LacksCall(),
+			l.marks.asleep[s] != marks.asleep[s]:
+			addSagaRow(&u.rows.sagaUpdate, Key{}, Position{}, s, marks) // an update changes neither
 		}
 		for i, t := range s.Steps {
 			switch {
 			case i >= len(was.steps):
-				addStepRow(&u.rows.stepInsert, k, s, i)
-			case was.steps[i] != *t:
-				addStepRow(&u.rows.stepUpdate, k, s, i)
+				addStepRow(&u.rows.stepInsert, k, s, i, marks)
+			case was.steps[i] != *t, l.marks.delayed[t] != marks.delayed[t]:
+				addStepRow(&u.rows.stepUpdate, k, s, i, marks)
 			default:
 				continue
 			}

@@ -344,6 +344,9 @@ func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, record
 		if t == nil || t.State != saga.Ready || t.Epoch > 0 || len(t.Rules.After) > 0 || u.newerVersion(e.Type, t) != nil {
 			continue
 		}
+		if t.Asleep() { // the event was redelivered
+			continue
+		}
 		u.claimedFor(req.Destination)
 		u.claim(ctx, req, candidate{e.ID, e.Aggregate}, &requestInput{body: e.Body, at: u.eventTime(e), traceparent: e.TraceParent}, &out)
 	}
@@ -376,6 +379,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 			return err
 		}
 		compared.apply(&ev)
+		plan = u.withNotBefore(plan, e)
 		u.saveEvent(e, u.createdAt(e), compared.hash)
 		if u.rows.positions == nil {
 			u.rows.positions = map[saga.ID]Position{}
@@ -386,7 +390,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 	return nil
 }
 
-// eventTime returns the time that destinations see.
+// eventTime returns the stored time that [EventTime] takes.
 func (u *unitOfWork) eventTime(e *Event) time.Time {
 	return cmp.Or(saga.At(e.OccurredAt), u.createdAt(e)).Time()
 }

@@ -2,6 +2,7 @@ package sagastore
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -83,19 +84,25 @@ func (u *unitOfWork) postpone(r UndecodedStep) {
 		return
 	}
 	epoch, err := l.agg.Claim(u.env, r.Saga, r.Dest, saga.Do, "", u.env.Now)
-	if err != nil {
+	isEarly := errors.Is(err, saga.ErrEarly)
+	if err != nil && !isEarly {
 		return // changed by another process, or not ready
 	}
 	t := step(l.agg, r.Saga, r.Dest, saga.Do)
+	hasWaited := t.FirstAttempt != 0 && u.env.Now.Sub(t.FirstAttempt) >= schemaWait
 	outcome := saga.OutcomeNotSent
 	code := saga.ReasonUnreadableEvent
 	switch {
 	case r.Failure == TooLarge:
 		outcome = saga.OutcomeParked
 		code = saga.ReasonEventTooLarge
-	case r.Failure == InvalidBody, r.Failure == SchemaMissing && (t.ParkRejection || u.env.Now.Sub(t.FirstAttempt) >= schemaWait):
+	case r.Failure == InvalidBody, r.Failure == SchemaMissing && (t.ParkRejection || hasWaited):
 		outcome = saga.OutcomeParked
 	}
 	result := saga.Result{Outcome: outcome, Code: code, Reason: "failed to decode event: " + r.Reason}
+	if isEarly {
+		l.agg.RecordUnsent(u.env, r.Saga, r.Dest, result)
+		return
+	}
 	_ = l.agg.Record(u.env, r.Saga, r.Dest, saga.Do, epoch, result)
 }

@@ -17,6 +17,16 @@ func ReadKeySecret(ctx context.Context, db pgsession.Database) (saga.KeySecret, 
 	return saga.KeySecret(secret), nil
 }
 
+// RenewUnusedKeySecret gives a temporary copy of a database a secret of its own. It must precede [Open]. It does nothing if
+// the database has sagas, whose keys must never change.
+func RenewUnusedKeySecret(ctx context.Context, db pgsession.Execer) error {
+	_, err := db.Exec(ctx, "UPDATE ebb.key_secret SET secret = sha256(uuid_send(gen_random_uuid())) WHERE NOT EXISTS (SELECT FROM ebb.sagas)")
+	if err != nil {
+		return fmt.Errorf("renew ebb.key_secret: %w", err)
+	}
+	return nil
+}
+
 // KeySecret is like ReadKeySecret but reads the secret only once. Only the start of a recovery can
 // change it, and no service outlives that.
 func (k *Keys) KeySecret(ctx context.Context) (saga.KeySecret, error) {

@@ -21,3 +21,19 @@ func TestMigrate_RefusesDatabaseFromBeforeFirstRelease(t *testing.T) {
 	require.ErrorContains(t, sagastore.Migrate(t.Context(), dsn), "from before release 0.3")
 	require.Error(t, sagastore.Schema(names.Default).Check(t.Context(), pool), "services must not start")
 }
+
+func TestCheckRelease(t *testing.T) {
+	t.Parallel()
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
+	require.NoError(t, sagastore.CheckRelease(t.Context(), pool), "a new release needs a migration that lists it")
+	check := func(supported string) error {
+		_, err := pool.Exec(t.Context(), "CREATE OR REPLACE FUNCTION ebb.supported_releases() RETURNS text[] RETURN '{"+supported+"}'::text[]")
+		require.NoError(t, err)
+		return sagastore.CheckRelease(t.Context(), pool)
+	}
+	require.NoError(t, check(sagastore.Release+",0.100"))
+	require.ErrorContains(t, check("0.99,0.100"), "supports only 0.99 and 0.100; use Ebb 0.100")
+	require.ErrorContains(t, check("0.1,0.2"), "supports only 0.1 and 0.2; first run `ebb admin migrate`")
+
+	require.NoError(t, sagastore.CheckRelease(t.Context(), testkit.Pool(t, testkit.DB(t))), "an empty database")
+}

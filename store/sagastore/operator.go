@@ -60,7 +60,7 @@ func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) {
 		return
 	}
 	if v := u.newerVersion(s.EventType, t); v != nil {
-		a.Adopt(s.ID, t.Dest, v.Version, &v.Rules)
+		a.Adopt(u.env, s.ID, t.Dest, v.Version, &v.Rules)
 	}
 }
 

@@ -81,7 +81,7 @@ func (o *Operator) JoinAll(ctx context.Context, steps []SelectedStep, limit int,
 }
 
 // ErrVersionUnchanged is RedoAll's result for a step whose destination has no newer version that
-// subscribes to the event.
+// subscribes to the event. A Go handler needs no newer one, because the fix may be in its code.
 var ErrVersionUnchanged = errors.New("destination file has not changed, so the request would be the same; resend a call that is missing")
 
 // ResendAll is like RetryAll but resends succeeded steps that their destinations may have lost.
@@ -100,8 +100,8 @@ func (o *Operator) RedoAll(ctx context.Context, steps []SelectedStep, limit int,
 		if t == nil {
 			return saga.ErrNoStep
 		}
-		v := u.newerVersion(a.Find(p.Saga).EventType, t)
-		if v == nil {
+		v := u.store.catalog.latest(t.Dest, a.Find(p.Saga).EventType)
+		if v == nil || v.Version <= t.SpecVersion && !v.Rules.Handler {
 			return ErrVersionUnchanged
 		}
 		return a.Redo(u.env, p.Saga, saga.Planned{Dest: p.Dest, SpecVersion: v.Version, Rules: &v.Rules})

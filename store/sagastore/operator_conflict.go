@@ -227,7 +227,7 @@ func (u *unitOfWork) pinVersion(a *saga.Aggregate, k stepKey, version int) error
 	if v == nil {
 		return unknownVersion(k.dest, version)
 	}
-	if !a.Adopt(k.saga, k.dest, version, &v.Rules) {
+	if !a.Adopt(u.env, k.saga, k.dest, version, &v.Rules) {
 		return saga.ErrOutOfOrder
 	}
 	return nil

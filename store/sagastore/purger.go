@@ -49,8 +49,9 @@ const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = ''
 	" AND greatest(s.updated_at, e.created_at) < " + cutoff + ")"
 
 const (
-	// Aggregates locked by another process are left for the next run.
-	oldEventsSQL = `SELECT e.created_at, e.id, e.aggregate_type, e.aggregate_id, coalesce(pg_try_advisory_xact_lock(s.lock_key), true)
+	// Aggregates locked by another process are left for the next run, and so are sleeping sagas.
+	oldEventsSQL = `SELECT e.created_at, e.id, e.aggregate_type, e.aggregate_id,
+	CASE WHEN s.asleep THEN false ELSE coalesce(pg_try_advisory_xact_lock(s.lock_key), true) END
 FROM (
 	SELECT created_at, id, aggregate_type, aggregate_id FROM ebb.events e
 	WHERE (created_at, id) > ($3, $4) AND created_at < $1 AND created_at < ` + cutoff + ` ORDER BY created_at, id LIMIT $5

@@ -206,9 +206,10 @@ func (r *RestoreResult) countInDoubt(a *saga.Aggregate) {
 // deferred cancel, in key order, starting after the given key. A compensated saga with an open
 // conflict counts as unfinished, because accepting the conflict sends an undo.
 func (rs *Restorer) OpenAggregates(ctx context.Context, after Key, limit int) ([]Key, error) {
-	rows, err := rs.pool.Query(ctx, `SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas
+	// Without the inner limit, each page would read all the later ones.
+	rows, err := rs.pool.Query(ctx, `(SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas
 WHERE (state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR reopened OR state = 'COMPENSATED' AND attention <> '')
-	AND (aggregate_type, aggregate_id) > ($1, $2)
+	AND (aggregate_type, aggregate_id) > ($1, $2) ORDER BY aggregate_type, aggregate_id LIMIT $3)
 UNION SELECT aggregate_type, aggregate_id FROM ebb.cancels c WHERE (aggregate_type, aggregate_id) > ($1, $2) AND `+deferredCancelSQL+`
 ORDER BY aggregate_type, aggregate_id LIMIT $3`, after.Type, after.ID, limit)
 	if err != nil {

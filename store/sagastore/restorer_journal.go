@@ -279,8 +279,8 @@ func (u *unitOfWork) checkpoint(id saga.ID) {
 }
 
 // needsCheckpoint reports whether a saga changed in a way that its events do not describe: by an
-// operator's action, by moving a step to another destination version, by abandoning it in doubt, or by
-// ending the retries of a notice.
+// operator's action, by moving a step to another destination version, by abandoning it in doubt, by
+// giving it its time late, or by ending the retries of a notice.
 func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	if u.byOperator {
 		return !mutableSagaColumns.equal(was.head, s) ||
@@ -290,7 +290,7 @@ func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 		t := s.Steps[i]
 		old := &was.steps[i]
 		endsWithoutResult := t.ResultUnknown() && !old.ResultUnknown() || t.IsUnsentNotice() && !old.IsUnsentNotice()
-		if t.Dir == saga.Do && t.SpecVersion != old.SpecVersion || endsWithoutResult {
+		if t.Dir == saga.Do && t.SpecVersion != old.SpecVersion || t.NotBefore != old.NotBefore || endsWithoutResult {
 			return true
 		}
 	}

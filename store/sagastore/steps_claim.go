@@ -26,8 +26,10 @@ type ClaimRequest struct {
 	// allows for steps that are locked by other processes or cannot be claimed.
 	MaxCandidates int
 	// OldestFirst makes Claim take steps in the order in which they became due. Otherwise, first
-	// attempts precede retries, polls and lookups.
+	// attempts precede retries, polls and lookups, and the steps that a delay has held back come last.
 	OldestFirst bool
+	// SkipDelayed makes Claim leave the steps that a delay has held back.
+	SkipDelayed bool
 	// Lease is how long a claim is held: the maximum call duration plus a margin.
 	Lease time.Duration
 	// LookupLease, if longer than the regular lease, replaces it for lookups.
@@ -93,6 +95,8 @@ type Claimed struct {
 	Aborting bool
 	// Redo is set for the undo of a redo, which must not be sent before Compensations.AnnounceRedos has succeeded.
 	Redo *UndoNotice
+	// UndoReason is set for an undo or an abort.
+	UndoReason saga.UndoReason
 	// Credential is the ClaimRequest's. The request must not be sent with another credential.
 	Credential string
 	// Stored refers to the step's pending or provisional response. See Steps.StoredResponse.
@@ -126,7 +130,7 @@ type ClaimBatch struct {
 	// Busy counts due steps that were skipped because another process had locked their aggregate or
 	// rendering took too long. If it is nonzero, the caller should claim again immediately.
 	Busy int
-	// Settled counts steps that needed no call.
+	// Settled counts steps that needed no call, or fell asleep.
 	Settled int
 	// Unread lists due steps whose events have not been decoded. They remain due until the caller
 	// decodes the events and calls StoreDecoded.
@@ -142,28 +146,39 @@ const (
 		AND next_attempt_at >= least($4, statement_timestamp()) - ` + scanMarginSQL + `
 		AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = $1)`
 
-	// First attempts precede the other steps, unless $5 is set. The last column is the head of the
-	// queue.
+	// isPreferred matches the index steps_first_attempt.
+	isPreferred = `state = 'READY' AND epoch = 0 AND NOT delayed AND NOT $5`
+
+	// The lowest rank comes first, and $5 gives all steps the same one. The last column is the head of the queue.
 	candidatesSQL = `WITH oldest AS MATERIALIZED (
-	SELECT saga_id, next_attempt_at, state = 'READY' AND epoch = 0 AND NOT $5 AS preferred FROM ebb.steps
-	WHERE state IN ('READY', 'RESOLVING') AND ` + isDue + `
-	ORDER BY next_attempt_at LIMIT $3
+	(SELECT saga_id, next_attempt_at, CASE WHEN ` + isPreferred + ` THEN 1 ELSE 2 END AS rank FROM ebb.steps
+		WHERE ` + RegularQueueSQL + ` AND ` + isDue + ` ORDER BY next_attempt_at LIMIT $3)
+	UNION ALL
+	(SELECT saga_id, next_attempt_at, CASE WHEN $5 THEN 2 ELSE 3 END FROM ebb.steps
+		WHERE ` + delayQueueSQL + ` AND NOT $6 AND ` + isDue + ` ORDER BY next_attempt_at LIMIT $3)
 ), due AS MATERIALIZED (
-	(SELECT saga_id, next_attempt_at, true AS preferred FROM ebb.steps
-		WHERE state = 'READY' AND epoch = 0 AND NOT $5 AND ` + isDue + `
+	(SELECT saga_id, next_attempt_at, 1 AS rank FROM ebb.steps WHERE ` + isPreferred + ` AND ` + isDue + `
 		ORDER BY next_attempt_at LIMIT $3)
-	UNION ALL SELECT * FROM oldest WHERE NOT preferred
-	ORDER BY preferred DESC, next_attempt_at LIMIT $3
+	UNION ALL SELECT * FROM oldest WHERE rank > 1
+	ORDER BY rank, next_attempt_at LIMIT $3
 ), named AS MATERIALIZED (
 	SELECT d.saga_id, s.aggregate_type, s.aggregate_id, s.lock_key
-	FROM due d JOIN ebb.sagas s ON s.id = d.saga_id ORDER BY d.preferred DESC, d.next_attempt_at
+	FROM due d JOIN ebb.sagas s ON s.id = d.saga_id ORDER BY d.rank, d.next_attempt_at
 )
 SELECT saga_id, aggregate_type, aggregate_id, pg_try_advisory_xact_lock(lock_key), (SELECT min(next_attempt_at) FROM oldest) FROM named`
-
-	nextDueSQL = `SELECT next_attempt_at, statement_timestamp() FROM ebb.steps
-WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AND next_attempt_at > statement_timestamp()
-ORDER BY next_attempt_at LIMIT 1`
 )
+
+var nextDueSQL = `SELECT next_attempt_at, statement_timestamp() FROM (` +
+	earliestAttemptSQL(`destination = $1 AND direction = $2 AND next_attempt_at > statement_timestamp()`) + `) AS earliest`
+
+// earliestAttemptSQL returns a query for the earliest next_attempt_at among the steps of both queues that meet a condition.
+func earliestAttemptSQL(condition string) string {
+	const earliestOnlySQL = " ORDER BY next_attempt_at LIMIT 1"
+	headOf := func(queue string) string {
+		return "(SELECT next_attempt_at FROM ebb.steps WHERE " + queue + " AND " + condition + earliestOnlySQL + ")"
+	}
+	return headOf(RegularQueueSQL) + " UNION ALL " + headOf(delayQueueSQL) + earliestOnlySQL
+}
 
 // renderBudget is the time budget for rendering requests in one transaction. Remaining steps are
 // left for the next.
@@ -243,7 +258,8 @@ func (s *Steps) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candida
 	q := queue{req.Destination, req.Direction}
 	start := s.starts.get(q)
 	limit := max(req.Limit, req.MaxCandidates)
-	b.Queue(candidatesSQL, req.Destination, req.Direction.String(), limit, start, req.OldestFirst).Query(func(rows pgx.Rows) error {
+	query := b.Queue(candidatesSQL, req.Destination, req.Direction.String(), limit, start, req.OldestFirst, req.SkipDelayed)
+	query.Query(func(rows pgx.Rows) error {
 		var c candidate
 		var locked bool
 		var due time.Time
@@ -285,63 +301,90 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		out.Unread = append(out.Unread, UndecodedStep{Saga: c.saga, Aggregate: c.key, Dest: t.Dest, Payload: m.body})
 		return
 	}
-	u.pin(l.agg, s, t)
-	stored := m.request
-	if stored != nil && t.Dir == saga.Do && stored.supersededFor(t) {
-		stored = nil
+	if !u.repeatsLostCondition(s, t) {
+		u.pin(l.agg, s, t)
 	}
+	if m.request != nil && t.Dir == saga.Do && m.request.supersededFor(t) {
+		m.request = nil
+	}
+	timeErr := setMissingNotBefore(l.agg, c.saga, t, m)
 	env := u.env
 	env.Credential = req.Credential
 	lease := env.Now.Add(req.leaseFor(env, t))
 	epoch, err := l.agg.Claim(env, c.saga, req.Destination, req.Direction, req.Worker, lease)
-	if err != nil {
+	isEarly := errors.Is(err, saga.ErrEarly)
+	if err != nil && !isEarly {
 		return // claimed by another process, or not ready
 	}
-	if stored == nil && m.err == nil {
+	if m.request == nil && m.err == nil {
 		if err := u.addEarlierResponses(ctx, c.key, s, t, m); err != nil {
 			u.fail(err)
 			return
 		}
 	}
-	if m.err != nil { // this process is misconfigured; retry the step later
-		out.Settled++
-		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, DecryptionFailure(m.err))
+	claimed := u.describeClaim(req, c.key, s, t, m)
+	p, unsent := u.requestFor(ctx, req, claimed, m)
+	if unsent.Outcome == 0 && timeErr != nil && !t.LookingUp {
+		unsent = saga.Result{Outcome: saga.OutcomeParked, Code: saga.ReasonInvalidDelay, Reason: timeErr.Error()}
+	}
+	switch {
+	case isEarly && unsent.Outcome != 0:
+		l.agg.RecordUnsent(u.env, c.saga, t.Dest, unsent)
+	case isEarly: // the request is discarded, because the file may change before the step wakes
+		l.agg.Sleep(u.env, c.saga, t.Dest)
+	case unsent.Outcome != 0:
+		_ = l.agg.Record(u.env, c.saga, t.Dest, t.Dir, epoch, unsent)
+	default:
+		if m.request == nil {
+			u.savePrepared(c.saga, t, p, m.requests)
+		}
+		claimed.Route = p.Route
+		claimed.Content = p.Content
+		claimed.Rendered = p.Rendered
+		out.Claimed = append(out.Claimed, claimed)
 		return
 	}
-	claimed := Claimed{
-		Saga: c.saga, Aggregate: c.key, Dest: req.Destination, Dir: req.Direction, Epoch: epoch, Attempt: t.Attempt, InDoubt: t.InDoubt(),
-		LookingUp: t.LookingUp, SinceSent: time.Duration(u.env.Now-t.SentUntil) * time.Microsecond, SpecVersion: t.SpecVersion,
-		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
-		Credential: req.Credential, LatestVersion: u.store.catalog.latestFile(t.Dest), Successor: u.store.catalog.successor(t.Dest),
-		Aborting: s.NextIsAbort(t), Redo: redoNotice(s, t),
-	}
-	if stored == nil {
-		m.requests++
+	out.Settled++
+}
+
+// describeClaim returns the claim of step t, without its request.
+func (u *unitOfWork) describeClaim(req ClaimRequest, k Key, s *saga.Saga, t *saga.Step, m *requestInput) Claimed {
+	number := m.requests
+	if m.request == nil {
+		number++
 	}
 	secret := u.store.keySecret.Load()
-	claimed.Key = secret.Key(c.saga, t.Dest, t.Dir, m.requests)
-	claimed.UndoKey = secret.Key(c.saga, t.Dest, saga.Undo, m.undos+1)
-	if stored == nil {
-		p := u.prepare(ctx, req, claimed, m.responses)
-		if p.Outcome != 0 {
-			out.Settled++
-			result := saga.Result{Outcome: p.Outcome, Reason: p.Reason, Code: p.Code, CodeArg: p.CodeArg}
-			_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, result)
-			return
-		}
-		stored = &request{t.Since, t.SpecVersion, p.Route, p.Content}
-		claimed.Rendered = p.Rendered
-		u.saveRequest(c.saga, t, t.Dir, p.Route, p.Content)
-		if m.requests > 1 || t.Since > 0 || len(p.Content) > maxEventBody {
-			u.checkpoint(c.saga) // the step event alone cannot restore this request under its key
-		}
-		if p.Undo != nil {
-			u.saveRequest(c.saga, t, saga.Undo, p.Route, p.Undo)
-		}
+	return Claimed{
+		Saga: s.ID, Aggregate: k, Dest: t.Dest, Dir: t.Dir, Epoch: t.Epoch, Attempt: t.Attempt, InDoubt: t.InDoubt(),
+		Key: secret.Key(s.ID, t.Dest, t.Dir, number), UndoKey: secret.Key(s.ID, t.Dest, saga.Undo, m.undos+1),
+		LookingUp: t.LookingUp, SinceSent: u.env.Now.Sub(t.SentUntil), SpecVersion: t.SpecVersion,
+		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
+		Credential: req.Credential, LatestVersion: u.store.catalog.latestFile(t.Dest), Successor: u.store.catalog.successor(t.Dest),
+		Aborting: s.NextIsAbort(t), Redo: redoNotice(s, t), UndoReason: s.UndoReasonFor(t),
 	}
-	claimed.Route = stored.route
-	claimed.Content = stored.content
-	out.Claimed = append(out.Claimed, claimed)
+}
+
+// requestFor returns the step's stored request, or else renders one. If there is nothing to send, unsent has an outcome.
+func (u *unitOfWork) requestFor(ctx context.Context, req ClaimRequest, c Claimed, m *requestInput) (p Prepared, unsent saga.Result) {
+	if m.err != nil { // this process is misconfigured; retry the step later
+		return Prepared{}, DecryptionFailure(m.err)
+	}
+	if m.request != nil {
+		return Prepared{Route: m.request.route, Content: m.request.content}, saga.Result{}
+	}
+	p = u.prepare(ctx, req, c, m.responses)
+	return p, saga.Result{Outcome: p.Outcome, Reason: p.Reason, Code: p.Code, CodeArg: p.CodeArg}
+}
+
+// savePrepared stores a new request of do step t, which has the given number of earlier ones.
+func (u *unitOfWork) savePrepared(id saga.ID, t *saga.Step, p Prepared, earlier int) {
+	u.saveRequest(id, t, t.Dir, p.Route, p.Content)
+	if earlier > 0 || t.Since > 0 || len(p.Content) > maxEventBody {
+		u.checkpoint(id) // the step event alone cannot restore this request under its key
+	}
+	if p.Undo != nil {
+		u.saveRequest(id, t, saga.Undo, p.Route, p.Undo)
+	}
 }
 
 // prepare renders the request for a first attempt. An undo step always has a stored request (G6).

@@ -76,7 +76,7 @@ type nextStep struct {
 // nextSteps returns the do steps that this transaction made READY and that can be rendered from
 // data in memory. These are dependents of finished steps and steps of the aggregates' next events.
 // A step whose destination has a newer version is left to Claim because it may need different
-// responses.
+// responses. So is a delayed step, which must not take a slot ahead of new orders.
 func (u *unitOfWork) nextSteps(results []AttemptResult) []nextStep {
 	events := make(map[saga.ID]eventData, len(results))
 	for i := range results {
@@ -90,6 +90,9 @@ func (u *unitOfWork) nextSteps(results []AttemptResult) []nextStep {
 			was := l.sagas[s.ID].steps
 			for i, t := range s.Steps {
 				if i >= len(was) || was[i].State != saga.Waiting || !u.isFirstAttemptDue(t) || u.newerVersion(s.EventType, t) != nil {
+					continue
+				}
+				if l.marks.delayed[t] {
 					continue
 				}
 				if m, ok := u.requestInputOf(events, s, t); ok {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// scanStarts remembers the head of each queue in the index steps_due, so that a claim does not walk
+// scanStarts remembers the head of each queue in steps_due and steps_delayed, so that a claim does not walk
 // the entries of finished steps. PostgreSQL cannot skip those while an older snapshot is open, such
 // as that of pg_dump.
 //

@@ -44,6 +44,9 @@ const consumeTimeout = 15 * time.Minute
 // up a few keys by index, but the planner may otherwise choose sequential scans because its
 // statistics date from when the tables were small and it does not know the length of array
 // parameters.
+//
+// It also turns off parallel queries. If many steps are asleep, the planner overestimates the others, and would start
+// worker processes to read an empty index.
 func Prepare(cfg *pgxpool.Config) {
 	before := cfg.AfterConnect
 	cfg.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
@@ -58,7 +61,7 @@ func Prepare(cfg *pgxpool.Config) {
 }
 
 const plannerSettings = `SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; SET jit = off;
-SET plan_cache_mode = force_generic_plan`
+SET plan_cache_mode = force_generic_plan; SET max_parallel_workers_per_gather = 0`
 
 func (c Config) validate() error {
 	var problems []error

@@ -78,7 +78,7 @@ type StepExplanation struct {
 	Error string
 	// Amount is the value, such as "612.50 EUR", to which the effect label of a do step's destination is known to apply now.
 	Amount string
-	// Blocks is the type of a later event that waits for a parked step.
+	// Blocks is the type of a later event that waits for a parked or sleeping step.
 	Blocks string
 }
 

@@ -8,11 +8,17 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
+// countOverdueSQL counts the sagas that match OverdueSagaSQL. Finding the sagas of a million due steps takes seconds,
+// so beyond the first 2,000 steps it assumes that each has a saga of its own.
+const countOverdueSQL = `WITH sample AS MATERIALIZED (SELECT saga_id FROM ebb.steps WHERE ` + AllDueAfterDelaySQL + ` LIMIT 2000)
+SELECT (SELECT count(*) FROM ebb.sagas WHERE asleep IS TRUE AND id = ANY (ARRAY(TABLE sample)))
+	+ (SELECT count(*) FROM ebb.steps WHERE ` + AllDueAfterDelaySQL + `) - (SELECT count(*) FROM sample)`
+
 // Unfinished counts the sagas that are progressing automatically and those that require operator
-// action.
+// action. It omits those that wait only for a delay.
 func (vs *Views) Unfinished(ctx context.Context) (open, parked int64, err error) {
 	err = vs.pool.QueryRow(ctx,
-		`SELECT (SELECT count(*) FROM ebb.sagas WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') AND attention = ''),
+		`SELECT (SELECT count(*) FROM ebb.sagas WHERE `+AwakeSQL+` AND attention = '') + (`+countOverdueSQL+`),
 	(SELECT count(*) FROM ebb.sagas WHERE attention <> '')`).Scan(&open, &parked)
 	if err != nil {
 		return 0, 0, fmt.Errorf("count unfinished sagas: %w", err)
@@ -20,7 +26,47 @@ func (vs *Views) Unfinished(ctx context.Context) (open, parked int64, err error)
 	return open, parked, nil
 }
 
-// Backlog is the remaining work of a destination.
+// CountDelayed splits the sagas that are marked as asleep. An overdue one has a step that is due, but has not been claimed.
+// The others are sleeping, and are counted up to limit.
+func (vs *Views) CountDelayed(ctx context.Context, limit int) (sleeping, overdue int64, err error) {
+	if err := vs.pool.QueryRow(ctx, countOverdueSQL).Scan(&overdue); err != nil {
+		return 0, 0, fmt.Errorf("count overdue sagas: %w", err)
+	}
+	asleep, err := vs.CountAsleep(ctx, limit+int(overdue))
+	if err != nil {
+		return 0, 0, err
+	}
+	return max(asleep-overdue, 0), overdue, nil // some may have been claimed between the two counts
+}
+
+// CountAsleep counts the sagas that are marked as asleep, up to limit. That includes overdue ones.
+func (vs *Views) CountAsleep(ctx context.Context, limit int) (int64, error) {
+	const sql = "SELECT count(*) FROM (SELECT FROM ebb.sagas WHERE asleep ORDER BY created_at DESC LIMIT $1) AS counted"
+	var n int64
+	if err := vs.pool.QueryRow(ctx, sql, limit).Scan(&n); err != nil {
+		return 0, fmt.Errorf("count sleeping sagas: %w", err)
+	}
+	return n, nil
+}
+
+// WithDelayedSteps returns those of the destinations that have yet to get a call which a delay has held back.
+func (vs *Views) WithDelayedSteps(ctx context.Context, destinations []string) ([]string, error) {
+	if len(destinations) == 0 {
+		return nil, nil
+	}
+	// CollectRows returns the error
+	rows, _ := vs.pool.Query(ctx, `SELECT name FROM unnest($1::text[]) AS name, LATERAL (
+	SELECT FROM ebb.steps WHERE destination = name AND `+delayQueueSQL+`
+	UNION ALL SELECT FROM ebb.steps WHERE destination = name AND state = 'WAITING' AND delayed
+	LIMIT 1) AS found`, destinations)
+	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("find delayed steps: %w", err)
+	}
+	return names, nil
+}
+
+// Backlog is the remaining work of a destination. A delayed step is part of it only once it is due.
 type Backlog struct {
 	Ready   int64
 	Calling int64
@@ -34,22 +80,26 @@ type Backlog struct {
 }
 
 const dueSQL = `SELECT count(*) FROM (
-	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND state IN ('READY', 'RESOLVING')
+	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND ` + RegularQueueSQL + `
 		AND next_attempt_at BETWEEN least($3, statement_timestamp()) - ` + scanMarginSQL + ` AND statement_timestamp() LIMIT $2) AS due`
 
 // Backlogs returns the backlogs of the destinations by name, in one statement.
 func (vs *Views) Backlogs(ctx context.Context, destinations ...string) (map[string]Backlog, error) {
 	// A pending step waits for the destination, possibly for days, and not for Ebb.
-	const own = `FROM ebb.steps WHERE destination = d.name AND response_kind NOT IN ('polled', 'awaited') AND state `
+	const own = `SELECT state, ` + QueuedAtSQL + ` AS queued_at FROM ebb.steps
+		WHERE destination = d.name AND response_kind NOT IN ('polled', 'awaited') AND `
 	// ForEachRow returns the error
-	rows, _ := vs.pool.Query(ctx, `SELECT d.name,
-	(SELECT count(*) `+own+`IN ('READY', 'RESOLVING')),
+	rows, _ := vs.pool.Query(ctx, `SELECT d.name, queued.ready,
 	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'CALLING'),
 	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'PARKED'),
-	least((SELECT min(created_at) `+own+`IN ('READY', 'RESOLVING')), (SELECT min(created_at) `+own+`= 'CALLING')), -- each has an index
-	clock_timestamp(), EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name),
+	queued.oldest, clock_timestamp(), EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name),
 	EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = d.name AND active)
-FROM unnest($1::text[]) AS d (name)`, destinations)
+FROM unnest($1::text[]) AS d (name), LATERAL (
+	SELECT count(*) FILTER (WHERE state <> 'CALLING') AS ready, min(queued_at) AS oldest FROM ( -- one branch per partial index
+		`+own+RegularQueueSQL+` UNION ALL `+own+`state = 'CALLING'
+		UNION ALL SELECT 'READY', next_attempt_at FROM ebb.steps WHERE destination = d.name AND `+DueAfterDelaySQL+`
+	) AS steps
+) AS queued`, destinations)
 	out := map[string]Backlog{}
 	var name string
 	var b Backlog

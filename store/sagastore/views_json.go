@@ -50,6 +50,7 @@ type StepJSON struct {
 	Resolution    string          `json:"resolution,omitempty"`
 	Reason        string          `json:"reason,omitempty"`
 	DueAt         *time.Time      `json:"dueAt,omitempty"`
+	NotBefore     *time.Time      `json:"notBefore,omitempty"`
 	Outage        bool            `json:"outage,omitempty"`
 	UpdatedAt     time.Time       `json:"updatedAt"`
 	Conflict      string          `json:"conflict,omitempty"`
@@ -81,7 +82,7 @@ func (t StepView) json() StepJSON {
 		Destination: t.Dest, Direction: t.Dir.String(), State: t.State.String(), Key: t.Key, Deadline: t.Deadline,
 		Code: t.Code, Error: t.Error, InDoubt: t.InDoubt() && (!t.Pending() || t.State == saga.Parked),
 		Attempt: t.Attempt, SpecVersion: t.SpecVersion, Resolution: t.Resolution, Reason: t.Reason,
-		DueAt: timeOrNil(t.Due), Outage: t.Outage, UpdatedAt: t.UpdatedAt, Conflict: t.Conflict.String(),
+		DueAt: timeOrNil(t.Due), NotBefore: timeOrNil(t.NotBefore), Outage: t.Outage, UpdatedAt: t.UpdatedAt, Conflict: t.Conflict.String(),
 		Debt: t.Debt, GivenUp: t.Lacking, EffectRemains: t.EffectRemains(), Waits: t.Waits, Next: t.Next, StepDetails: t.StepDetails,
 	}
 	if t.Pending() {

@@ -61,8 +61,10 @@ CROSS JOIN LATERAL (
 	SELECT count(*) AS steps FROM (
 		SELECT FROM ebb.steps WHERE destination = q.destination AND direction = q.direction AND state = 'CALLING'
 		UNION ALL
-		SELECT FROM ebb.steps WHERE destination = q.destination AND direction = q.direction AND state IN ('READY', 'RESOLVING')
+		SELECT FROM ebb.steps WHERE destination = q.destination AND direction = q.direction AND ` + RegularQueueSQL + `
 			AND next_attempt_at <= statement_timestamp()
+		UNION ALL
+		SELECT FROM ebb.steps WHERE destination = q.destination AND q.direction = 'do' AND ` + DueAfterDelaySQL + `
 		LIMIT q.max_work
 	) AS counted
 ) work
@@ -145,7 +147,8 @@ func (w *Workers) acquireOrConnect(ctx context.Context) (conn *pgx.Conn, release
 	return conn, func() { _ = conn.Close(ctx) }, err
 }
 
-// CountDue counts the destination's do steps that can be claimed now, up to limit.
+// CountDue counts the destination's do steps that can be claimed now, up to limit. It omits the first attempts that a
+// delay has held back, because new events do not wait for them.
 func (w *Workers) CountDue(ctx context.Context, destination string, limit int) (int, error) {
 	var n int
 	if err := w.pool.QueryRow(ctx, dueSQL, destination, limit, w.starts.get(queue{destination, saga.Do})).Scan(&n); err != nil {

@@ -16,7 +16,8 @@ const rebaseSQL = `WITH heartbeats AS (
 		(SELECT lock_key FROM ebb.sagas WHERE id = saga_id)
 	FROM ebb.steps
 	WHERE destination = ANY ($1::text[]) AND updated_at > (SELECT clock_timestamp()) + interval '1 second'
-		AND (state = 'CALLING' OR state IN ('READY', 'RESOLVING') AND next_attempt_at > statement_timestamp())
+		AND (state = 'CALLING' OR ` + RegularQueueSQL + ` AND next_attempt_at > statement_timestamp())
+		AND (next_attempt_at = not_before) IS NOT TRUE
 	LIMIT 1000 * cardinality($1)
 ), locked AS MATERIALIZED (
 	SELECT * FROM future WHERE pg_try_advisory_xact_lock(lock_key)
@@ -29,6 +30,8 @@ FROM locked l WHERE (t.saga_id, t.destination, t.direction, t.updated_at) = (l.s
 // written before the database's clock was set back. Each runs for its full duration again instead
 // of until the clock catches up. It returns the number of steps changed, at most 1000 times
 // the number of destinations.
+//
+// It skips the delay queue, whose steps wait for a time on that clock and not for a duration.
 func (w *Workers) RebaseTimers(ctx context.Context, destinations ...string) (int64, error) {
 	tag, err := w.pool.Exec(ctx, rebaseSQL, destinations)
 	if err != nil {

@@ -11,15 +11,13 @@ import (
 )
 
 // These statements check the queues in $1 and $2 and return one-based positions. Each reads at most
-// one step per queue.
-const (
+// one step per queue and index.
+var (
 	dueQueuesSQL = `SELECT q.i, least(due.next_attempt_at, statement_timestamp()),
 	due.next_attempt_at IS NOT NULL AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = q.destination)
 FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS q (destination, direction, i)
-LEFT JOIN LATERAL (
-	SELECT next_attempt_at FROM ebb.steps WHERE destination = q.destination AND direction = q.direction AND state IN ('READY', 'RESOLVING')
-		AND next_attempt_at <= statement_timestamp() + $3::bigint * interval '1 microsecond'
-	ORDER BY next_attempt_at LIMIT 1
+LEFT JOIN LATERAL (` + earliestAttemptSQL(`destination = q.destination AND direction = q.direction
+	AND next_attempt_at <= statement_timestamp() + $3::bigint * interval '1 microsecond'`) + `
 ) due ON true`
 
 	expiredQueuesSQL = `SELECT clock_timestamp(), ARRAY(

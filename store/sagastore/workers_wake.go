@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/time/rate"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
@@ -158,13 +159,17 @@ func awaitNotification(ctx context.Context, conn *pgx.Conn) (*pgconn.Notificatio
 	}
 }
 
-// notifyInterval is the minimum time between NOTIFYs, each of which is a separate transaction. The
-// first one after an idle period is sent immediately.
-const notifyInterval = 10 * time.Millisecond
+// Each NOTIFY is a separate transaction, so a busy process sends one per notifyInterval. After a quiet period it
+// sends up to notifyBurst at once, because one order needs several if its steps run in different processes.
+const (
+	notifyInterval = 10 * time.Millisecond
+	notifyBurst    = 4
+)
 
 // notifyLoop notifies other processes of new work. It runs outside the transactions that created
 // the work, because a NOTIFY inside them would serialize commits across the database.
 func (w *Workers) notifyLoop(ctx context.Context) {
+	limiter := rate.NewLimiter(rate.Every(notifyInterval), notifyBurst)
 	for {
 		select {
 		case <-ctx.Done():
@@ -174,7 +179,7 @@ func (w *Workers) notifyLoop(ctx context.Context) {
 		if err := w.hub.notify(ctx, w.pool); err != nil && ctx.Err() == nil {
 			w.log.DebugContext(ctx, "NOTIFY failed; other processes will poll", "error", err)
 		}
-		sleep.For(ctx, notifyInterval) // coalesce notifications
+		sleep.For(ctx, limiter.Reserve().Delay()) // coalesce notifications
 	}
 }
 

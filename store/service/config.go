@@ -45,6 +45,8 @@ type Config struct {
 	// PoolSize is the maximum number of pooled connections, at least MinPoolSize. Zero selects the
 	// service's default.
 	PoolSize int32
+	// AWSCredentials is required if the brokers use Amazon MSK's IAM authentication.
+	AWSCredentials auth.AWSCredentials
 	// Logger is required.
 	Logger *slog.Logger
 }
@@ -113,7 +115,7 @@ func (c Config) Env() (process.Env, error) {
 	if c.EmbeddedKafka || len(c.Brokers) == 0 {
 		return env, nil
 	}
-	options, err := auth.KafkaOptions(os.LookupEnv)
+	options, err := auth.KafkaOptions(os.LookupEnv, c.AWSCredentials)
 	if err != nil {
 		return env, &ConfigError{err}
 	}

@@ -109,7 +109,7 @@ func (v Service) Serve(g *lifecycle.Group, name string, ln net.Listener, h http.
 
 // RunGroup runs the group and publishes its heartbeat and readiness for `ebb status`. Failing retry
 // loops are published too. They do not affect /readyz, because the service can still serve
-// requests.
+// requests. The group fails if the database stops supporting this release.
 func (v Service) RunGroup(ctx context.Context, env process.Env, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	failures := func() []string {
 		all := slices.Concat(ops.Failures(), ops.Loops.Failures())
@@ -126,6 +126,9 @@ func (v Service) RunGroup(ctx context.Context, env process.Env, g *lifecycle.Gro
 		}
 	}
 	g.Add("health", reporter.Run)
+	if env.Pool != nil {
+		g.Add("release", func(ctx context.Context) error { return watchRelease(ctx, env) })
+	}
 	return g.Run(loop.WithRegistry(ctx, &ops.Loops))
 }
 
@@ -139,10 +142,13 @@ func (s *Session) preflight(ctx context.Context) error {
 	if _, rejected := errors.AsType[*auth.RejectedError](err); rejected {
 		return err
 	}
+	if unsupported, ok := errors.AsType[*sagastore.ReleaseError](err); ok {
+		return unsupported
+	}
 	return CheckDatabase(ctx, s.Pool, []string{cdc.OwnOutbox})
 }
 
-// CheckDatabase verifies that the tables exist, that no migration is pending and that commits are
+// CheckDatabase verifies that the tables exist, that they fit this release and that commits are
 // durable. An unreachable database is not an error, because services wait for it.
 func CheckDatabase(ctx context.Context, db pgsession.Database, tables []string) error {
 	missing, err := pgsession.MissingTables(ctx, db, tables)
@@ -152,7 +158,7 @@ func CheckDatabase(ctx context.Context, db pgsession.Database, tables []string) 
 	if err != nil {
 		return nil
 	}
-	if err := pendingMigration(ctx, db); err != nil {
+	if err := schemaMismatch(ctx, db); err != nil {
 		return err
 	}
 	var commit string
@@ -163,8 +169,9 @@ func CheckDatabase(ctx context.Context, db pgsession.Database, tables []string) 
 	return nil
 }
 
-// CheckSchema returns a [*migrate.PendingError] if a migration is pending. It is for a service
-// without a [Session]. An unreachable database is not an error, because services wait for it.
+// CheckSchema returns a [*sagastore.ReleaseError] or a [*migrate.PendingError] if the schema does not
+// fit this release. It is for a service without a [Session]. An unreachable database is not an error,
+// because services wait for it.
 func CheckSchema(ctx context.Context, dsn string) error {
 	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
 	defer cancel()
@@ -173,10 +180,13 @@ func CheckSchema(ctx context.Context, dsn string) error {
 		return nil
 	}
 	defer conn.Close(ctx)
-	return pendingMigration(ctx, conn)
+	return schemaMismatch(ctx, conn)
 }
 
-func pendingMigration(ctx context.Context, db pgsession.Database) error {
+func schemaMismatch(ctx context.Context, db pgsession.Database) error {
+	if unsupported, ok := errors.AsType[*sagastore.ReleaseError](sagastore.CheckRelease(ctx, db)); ok {
+		return unsupported
+	}
 	if pending, ok := errors.AsType[*migrate.PendingError](sagastore.Schema(names.Default).Check(ctx, db)); ok {
 		return pending
 	}

@@ -66,6 +66,7 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 		s.OnClose(s.Guard.Close)
 		s.Guard.GuardPool(pool)
 	}
+	guardRelease(pool)
 	s.Pool, err = pgxpool.NewWithConfig(ctx, pool)
 	if err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)

@@ -50,7 +50,7 @@ func start(t *testing.T) pipeline {
 	dir := harness.ShippedDestinations(t)
 	sim.SkipCheck() // the fuzzer resolves steps arbitrarily
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "wallet.yaml"), []byte(walletFile), 0o644))
-	harness.RemoveLookup(t, dir, "inventory")
+	harness.RemoveLookup(t, dir, "shipping")
 	ebb := harness.Start(t, harness.Options{Sim: sim, Destinations: dir})
 	return pipeline{ebb, t, sim, harness.StartService(t, ebb, "console").API()}
 }
@@ -91,7 +91,7 @@ func (p pipeline) await(from string) {
 func (p pipeline) seedOrders() (sagas []any) {
 	for _, id := range []string{"6", "7", "10", "11"} {
 		p.sim.AddFaults(simulator.Fault{
-			Aggregate: id, Destination: simulator.Inventory, Action: simulator.Respond, Status: 400, Body: []byte(`{"code":"closed"}`),
+			Aggregate: id, Destination: simulator.Shipping, Action: simulator.Respond, Status: 400, Body: []byte(`{"code":"closed"}`),
 		})
 	}
 	p.sim.AddFaults(simulator.Fault{
@@ -136,12 +136,12 @@ func (p pipeline) seed(sagas []any) map[string][]any {
 	require.NoError(p.t, err)
 
 	// Operation 1 cannot finish while its destination is paused.
-	p.call("POST", "/api/destinations/inventory/pause", `{"reason":"maintenance"}`)
+	p.call("POST", "/api/destinations/shipping/pause", `{"reason":"maintenance"}`)
 	retry := p.plan("/api/plan?action=retry&id=order/7")
 	p.call("POST", "/api/operations", `{"plan":"`+retry+`","reason":"fixed"}`)
 	return map[string][]any{
 		"#id": {1, 2, 3, 4, 5, 6, 7}, "id": {"pay-1", "4", "6", "order/3"}, "aggregateId": {"4", "6"}, "source": {"order"},
-		"sagaId": {sagas[5], sagas[3]}, "name": {"wallet", "billing"}, "destination": {"wallet", "inventory", "billing"},
+		"sagaId": {sagas[5], sagas[3]}, "name": {"wallet", "billing"}, "destination": {"wallet", "shipping", "billing"},
 		"plan": {
 			p.plan("/api/destinations/wallet/compensate"), retry, p.plan("/api/deadletters/dismiss?id=2"),
 			p.plan("/api/deadletters/redrive?id=1"),

@@ -50,7 +50,11 @@ func measureCompose(ctx context.Context, b *bench, v version) (figures []measure
 		}
 		// The backlog comes after the comparison with the ledger, because its events are never delivered. The services
 		// that would read them are stopped, so that Debezium does not compete for the processors.
-		if _, err := h.docker(ctx, "compose", "stop", "--timeout", "0", "consumers", "compensator", "monitor", "producer"); err != nil {
+		stop := []string{"compose", "stop", "--timeout", "0", "consumers", "compensator", "monitor", "producer"}
+		if v.hasHandler() {
+			stop = append(stop, "inventory")
+		}
+		if _, err := h.docker(ctx, stop...); err != nil {
 			return err
 		}
 		events := scaled(b, 100_000, 1000)
@@ -129,12 +133,19 @@ func startCompose(ctx context.Context, h *host, api string) (program, error) {
 	if err := h.copyFiles("docker-compose.yml", ".env", "deploy", "sources/*.yaml", "consumers/*.yaml"); err != nil {
 		return nil, err
 	}
-	if err := h.writeFile("secrets/destinations.env", []byte(strings.Join(destinationURLs(api), "\n"))); err != nil {
-		return nil, err
+	for _, name := range []string{"secrets/destinations.env", "secrets/handlers/inventory.env"} {
+		if err := h.writeFile(name, []byte(strings.Join(destinationURLs(api), "\n"))); err != nil {
+			return nil, err
+		}
 	}
 	project := filepath.Base(h.dir)
 	if err := h.buildImage(ctx, project); err != nil {
 		return nil, err
+	}
+	if h.ebb.hasHandler() {
+		if err := h.buildHandlerImage(ctx, project); err != nil {
+			return nil, err
+		}
 	}
 	kafkaPort, err := freePort() // the broker advertises it, so Docker cannot choose it
 	if err != nil {
@@ -199,6 +210,26 @@ func (h *host) buildImage(ctx context.Context, name string) error {
 	}
 	h.cleanup(func() { _, _ = h.docker(context.WithoutCancel(ctx), "image", "rm", name) })
 	_, err = h.docker(ctx, "build", "--tag", name, "image")
+	return err
+}
+
+// handlerDockerfile adds the sample's Go handler to an image of Ebb.
+const handlerDockerfile = `FROM %s
+COPY inventory /usr/local/bin/inventory
+ENTRYPOINT ["/usr/local/bin/inventory"]
+`
+
+// buildHandlerImage builds the image of the sample's Go handler, which is removed when the run finishes.
+func (h *host) buildHandlerImage(ctx context.Context, ebbImage string) error {
+	if err := h.writeFile("handler/Dockerfile", fmt.Appendf(nil, handlerDockerfile, ebbImage)); err != nil {
+		return err
+	}
+	if err := h.ebb.compile(ctx, handlerPackage, filepath.Join(h.dir, "handler", "inventory")); err != nil {
+		return err
+	}
+	name := ebbImage + "-inventory"
+	h.cleanup(func() { _, _ = h.docker(context.WithoutCancel(ctx), "image", "rm", name) })
+	_, err := h.docker(ctx, "build", "--tag", name, "handler")
 	return err
 }
 

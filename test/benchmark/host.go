@@ -166,7 +166,11 @@ func (h *host) writeFile(name string, content []byte) error {
 const gracePeriod = 30 * time.Second
 
 func (h *host) command(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, h.ebb.binary, append([]string{"--log-level", "warn"}, args...)...)
+	return h.programCommand(ctx, h.ebb.binary, append([]string{"--log-level", "warn"}, args...)...)
+}
+
+func (h *host) programCommand(ctx context.Context, binary string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Dir = h.dir
 	cmd.Env = append(os.Environ(), h.env...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
@@ -185,14 +189,28 @@ func (h *host) run(ctx context.Context, args ...string) error {
 // start starts an ebb service that runs until the host is cleaned up, and returns its process ID.
 func (h *host) start(ctx context.Context, args ...string) (pid int, err error) {
 	// Services stop in reverse order, so that the broker outlives its clients.
-	run, err := child.Start(h.command(context.WithoutCancel(ctx), args...), h.dir)
+	return h.startCommand("ebb "+args[0], h.command(context.WithoutCancel(ctx), args...))
+}
+
+// startHandler builds the sample's Go handler, and starts it like a service.
+func (h *host) startHandler(ctx context.Context) error {
+	binary := filepath.Join(h.dir, "inventory")
+	if err := h.ebb.compile(ctx, handlerPackage, binary); err != nil {
+		return err
+	}
+	_, err := h.startCommand("inventory", h.programCommand(context.WithoutCancel(ctx), binary))
+	return err
+}
+
+func (h *host) startCommand(name string, cmd *exec.Cmd) (pid int, err error) {
+	run, err := child.Start(cmd, h.dir)
 	if err != nil {
-		return 0, fmt.Errorf("start ebb %s: %w", args[0], err)
+		return 0, fmt.Errorf("start %s: %w", name, err)
 	}
 	go func() {
 		<-run.Done
 		text, _ := os.ReadFile(run.Log)
-		h.fail(fmt.Errorf("ebb %s exited; last lines of its log:\n%s", args[0], text[max(0, len(text)-2000):]))
+		h.fail(fmt.Errorf("%s exited; last lines of its log:\n%s", name, text[max(0, len(text)-2000):]))
 	}()
 	h.cleanup(func() { run.Stop(gracePeriod) })
 	h.pids = append(h.pids, run.Cmd.Process.Pid)

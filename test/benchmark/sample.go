@@ -47,6 +47,9 @@ func splitSample(consumers int) starter {
 		if err != nil {
 			return nil, err
 		}
+		if err := h.startHandler(ctx); err != nil {
+			return nil, err
+		}
 		if _, err := h.start(ctx, "run", "producer", "--ops", "127.0.0.1:0", "--http", "127.0.0.1:0"); err != nil {
 			return nil, err
 		}

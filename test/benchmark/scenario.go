@@ -22,6 +22,7 @@ var scenarios = []scenario{
 	{"lifecycle", "CPU and rows per event with and without a pivot and dependencies between events", lifecycle},
 	{"pending", "13,000 orders that are accepted with 202 and polled an hour later", pending},
 	{"outage", "a destination that is down for 15 minutes with 50,000 orders waiting", outage},
+	{"sleeping", "new orders, status and the console beside a million sleeping steps, and when all fall due at once", sleeping},
 	{"idle", "statements and CPU with 200 destination files and no events", idle},
 	{"large-source", "CPU of the audit, and time and memory to add and recover a source with 10 million rows", largeSource},
 	{"catch-up", "memory while 20 destinations catch up on 5,000 events of 20 KB", catchUp},

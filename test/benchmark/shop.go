@@ -4,13 +4,16 @@ import (
 	"context"
 	"fmt"
 	"net/http/httptest"
+
+	"github.com/ebbline/ebb/internal/runfile"
 )
 
 // shop is a source with a plain outbox table, for scenarios that need workloads other than the
 // sample's. Its destinations are named d0, d1 and so on, and all call one receiver.
 type shop struct {
 	*host
-	api *receiver
+	api     *receiver
+	console string // URL; empty if the shop is split
 }
 
 // shopConfig describes the destinations of a shop.
@@ -67,14 +70,16 @@ func (b *bench) withShop(ctx context.Context, cfg shopConfig, run func(context.C
 		if err := cfg.writeFiles(h, server.URL); err != nil {
 			return err
 		}
+		var at runfile.File
 		if cfg.split {
 			_, err = h.upSplit(ctx, "relay")
 		} else {
-			_, err = h.up(ctx)
+			at, err = h.up(ctx)
 		}
 		if err != nil {
 			return err
 		}
+		s.console = at.HTTP
 		return run(ctx, s)
 	})
 }

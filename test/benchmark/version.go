@@ -33,12 +33,24 @@ func (o *options) prepareVersions(ctx context.Context, dir string) error {
 	return o.baseline.build(ctx)
 }
 
-func (v version) build(ctx context.Context) error {
-	build := exec.CommandContext(ctx, "go", "build", "-C", v.tree, "-buildvcs=false", "-o", v.binary, "./cmd/ebb")
+func (v version) build(ctx context.Context) error { return v.compile(ctx, "./cmd/ebb", v.binary) }
+
+// handlerPackage is the program that serves the sample's Go handler outside `ebb up`.
+const handlerPackage = "./consumers/inventory/cmd/inventory"
+
+// hasHandler reports whether the version's sample has a Go handler. An old baseline has none.
+func (v version) hasHandler() bool {
+	_, err := os.Stat(filepath.Join(v.tree, handlerPackage))
+	return err == nil
+}
+
+// compile builds one of the version's packages. binary must be an absolute path.
+func (v version) compile(ctx context.Context, pkg, binary string) error {
+	build := exec.CommandContext(ctx, "go", "build", "-C", v.tree, "-buildvcs=false", "-o", binary, pkg)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // the image has no C library
 	out, err := build.CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("build ebb: %w\n%s", err, out)
+		return fmt.Errorf("build %s: %w\n%s", pkg, err, out)
 	}
 	return nil
 }

@@ -95,7 +95,7 @@ func checkIncidentStatus(b *tab) {
 	assert.Equal(t, 1, b.inView("#sources"))
 	assert.Equal(t, 7, b.inView(".node"))
 	assert.Equal(t, 6, b.inView("#needs-action .problem"))
-	assert.Regexp(t, `^\d+ bookings need action, with an order total of .*EUR and .*GBP$`, b.texts("h1")[0])
+	assert.Regexp(t, `^\d+ bookings need action, with a booking total of .*EUR and .*GBP$`, b.texts("h1")[0])
 	b.checkHeadlines(".summary, .problem th, .source, .node, #pipeline, #newest-undone .grow")
 
 	// An API that answers is up, however many orders are blocked there.

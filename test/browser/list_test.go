@@ -58,7 +58,7 @@ func checkSelection(b *tab, s hotel) {
 	s.refundsRejected("cy")
 	b.waitText("#queue tbody", "BK-cy")
 	b.waitText("#navigation .tally:not(.unsure)", "3")
-	b.waitText(".selection", "2 selected Order total 9,007,199,254,741,233.51 CHF")
+	b.waitText(".selection", "2 selected Booking total 9,007,199,254,741,233.51 CHF")
 	b.checkPage("list-selection")
 
 	b.click(".selection [value=retry]")

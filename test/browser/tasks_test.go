@@ -59,7 +59,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	charge := s.sim.Effects(simulator.Filter{Aggregate: ids[0], Destination: simulator.Billing})[0]
 
 	b.task("see stuck bookings, their cause and their value", func() {
-		b.waitText("h1", "2 bookings need action, with an order total of 481.00 CHF")
+		b.waitText("h1", "2 bookings need action, with a booking total of 481.00 CHF")
 		b.waitText(".problem", "payment returned 422 the account is closed")
 	})
 	b.task("find a booking by an external ID", func() {

@@ -74,7 +74,8 @@ func (l fileLedger) Undo(_ context.Context, call consumers.Call[handlerOrder], k
 	return l.append(key, "undo", call.Input.OrderID)
 }
 
-func (l fileLedger) Find(_ context.Context, key string) (string, error) {
+func (l fileLedger) Find(_ context.Context, call consumers.Call[handlerOrder]) (string, error) {
+	key := call.IdempotencyKey
 	text, err := os.ReadFile(l.path(key) + ".log")
 	if errors.Is(err, os.ErrNotExist) || err == nil && len(text) == 0 {
 		return "", consumers.ErrNotFound

@@ -51,9 +51,8 @@ func TestPods_ReadOnlyTheSecretsThatTheyNeed(t *testing.T) {
 		have[component] = strings.Join(secretsOf(pod.Spec), " ")
 	}
 	const (
-		owner = "database/OWNER_DSN encryption encryption-files shared shared-files sources sources-files"
-		// A caller also sends outcome webhooks, whose secrets belong to a source.
-		caller = "database/PIPELINE_DSN destinations destinations-files encryption encryption-files shared shared-files sources sources-files"
+		owner  = "database/OWNER_DSN encryption encryption-files shared shared-files sources sources-files"
+		caller = "database/PIPELINE_DSN destinations destinations-files encryption encryption-files shared shared-files"
 	)
 	require.Equal(t, map[string]string{
 		"check":            "",
@@ -64,10 +63,33 @@ func TestPods_ReadOnlyTheSecretsThatTheyNeed(t *testing.T) {
 		"relay":            "database/CDC_DSN shared shared-files sources sources-files",
 		"console":          "database/CONSOLE_DSN encryption encryption-files shared shared-files users",
 		"consumers":        caller,
-		"compensator":      caller,
-		"handler-invoices": caller,
-		"handler-paused":   caller,
+		"compensator":      caller + " sources sources-files", // for outcome webhooks
+		"handler-invoices": "database/PIPELINE_DSN encryption encryption-files invoices invoices-files shared shared-files",
+		"handler-paused":   "database/PIPELINE_DSN encryption encryption-files shared shared-files",
 	}, have)
+}
+
+// A reference such as ${file:secrets/sources/dsn} must resolve as it does in the project's directory.
+func TestPods_MountEachSecretInTheDirectoryOfItsGroup(t *testing.T) {
+	t.Parallel()
+	paths := map[string]string{}
+	for _, pod := range newProject(t).render(t, everything).pods() {
+		for i, volume := range pod.Spec.Volumes {
+			mount := pod.Spec.Containers[0].VolumeMounts[i]
+			require.Equal(t, volume.Name, mount.Name)
+			if volume.Secret != nil {
+				paths[volume.Secret.SecretName] = mount.MountPath
+			}
+		}
+	}
+	require.Equal(t, map[string]string{
+		"shared-files":       "/etc/ebb/secrets/shared",
+		"encryption-files":   "/etc/ebb/secrets/encryption",
+		"sources-files":      "/etc/ebb/secrets/sources",
+		"destinations-files": "/etc/ebb/secrets/destinations",
+		"invoices-files":     "/etc/ebb/secrets/handlers/invoices",
+		"users":              "/etc/ebb/users",
+	}, paths)
 }
 
 // secretsOf returns the sorted names of the Secrets that a pod reads. A single key is named SECRET/KEY.
@@ -82,13 +104,8 @@ func secretsOf(pod corev1.PodSpec) []string {
 		}
 	}
 	for _, volume := range pod.Volumes {
-		switch {
-		case volume.Secret != nil:
+		if volume.Secret != nil {
 			names = append(names, volume.Secret.SecretName)
-		case volume.Projected != nil:
-			for _, source := range volume.Projected.Sources {
-				names = append(names, source.Secret.Name)
-			}
 		}
 	}
 	slices.Sort(names)

@@ -23,7 +23,7 @@ func TestArchitecture_LinkedFilesExist(t *testing.T) {
 }
 
 // sampleReference matches the ways in which code can depend on the sample order service.
-var sampleReference = regexp.MustCompile(`ebbline/ebb(/producer/\w+|/test/harness)?"` + // packages and embedded files
+var sampleReference = regexp.MustCompile(`ebbline/ebb(/producer/\w+|/consumers/inventory|/test/harness)?"` + // packages and embedded files
 	`|schemas\.(Order|EventOrder|AggregateOrder)\w*` + // event types
 	`|SAMPLE_DSN|orders\.orders` + // database
 	`|(\.\./|consumers/|sources/)(orders|billing|fraudCheck|inventory|notifications|shipping|\*)\.yaml`)
@@ -40,6 +40,9 @@ func TestArchitecture_EngineDoesNotKnowTheSample(t *testing.T) {
 		err := fs.WalkDir(os.DirFS(root), dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil {
 				return err
+			}
+			if name == "consumers/inventory" { // the sample's Go handler
+				return fs.SkipDir
 			}
 			if !slices.Contains([]string{".go", ".sql", ".html"}, path.Ext(name)) {
 				return nil

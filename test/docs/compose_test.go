@@ -1,6 +1,8 @@
 package docs
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,6 +13,9 @@ import (
 type composeService struct {
 	Image       string
 	Build       any
+	Extends     struct{ File, Service string }
+	EnvFile     []any `yaml:"env_file"`
+	Volumes     []any
 	Attach      *bool
 	Command     []string
 	Environment any
@@ -32,7 +37,7 @@ func TestCompose_CapsLogsAndHidesInfrastructure(t *testing.T) {
 		"deploy/compose/users.yml", "examples/compose.yml", "examples/bookings/compose.yml",
 	} {
 		for name, s := range composeServices(t, file) {
-			if s.Image == "" && (s.Build == nil || name == "migrate") { // overrides or extends another service
+			if s.Extends.Service != "" || s.Image == "" && (s.Build == nil || name == "migrate") { // overrides or extends another service
 				continue
 			}
 			require.NotEmpty(t, s.Logging.Options["max-size"], "%s: %s has no log limit", file, name)
@@ -48,4 +53,57 @@ func TestCompose_FirstRunDefaults(t *testing.T) {
 	require.Contains(t, services["console"].Command, "--public-url=http://127.0.0.1:${CONSOLE_PORT:-8082}")
 	require.Contains(t, services["registry"].Environment, "JAVA_OPTS_APPEND", "the heap is not capped")
 	require.NotContains(t, read(t, ".env"), "_PORT=5432\n", "the port collides with a local PostgreSQL server")
+}
+
+var secretPath = regexp.MustCompile(`\./(secrets[\w./]*)`)
+
+// secrets returns the paths below the project's secrets/ that a service reads, separated by spaces.
+func (s composeService) secrets() string {
+	var paths []string
+	for _, match := range secretPath.FindAllStringSubmatch(fmt.Sprint(s.EnvFile, s.Volumes), -1) {
+		paths = append(paths, strings.TrimPrefix(match[1], "secrets/"))
+	}
+	return strings.Join(paths, " ")
+}
+
+func TestCompose_ServicesReadOnlyTheSecretsThatTheyNeed(t *testing.T) {
+	t.Parallel()
+	const owner = "sources.env encryption.env sources"
+	allowed := map[string]string{
+		"migrate":     owner,
+		"apply":       owner,
+		"monitor":     owner,
+		"connect":     "sources.env",
+		"relay":       "sources.env sources",
+		"console":     "encryption.env users",
+		"consumers":   "destinations.env encryption.env destinations",
+		"compensator": "sources.env destinations.env encryption.env sources destinations",
+		"handler":     "encryption.env",
+	}
+	require.Equal(t, allowed["consumers"], composeServices(t, "deploy/compose/ebb.yml")["consumers"].secrets())
+	for _, file := range []string{"ebb.yml", "handler.yml", "sample.yml", "scale.yml", "secure.yml", "users.yml"} {
+		for name, s := range composeServices(t, "deploy/compose/"+file) {
+			own := "handlers/" + strings.TrimPrefix(name, "handler-")
+			paths := append(strings.Fields(allowed[name]), own, own+".env")
+			require.Subset(t, paths, strings.Fields(s.secrets()), "%s: %s", file, name)
+			require.NotEqual(t, "consumers", s.Extends.Service, "%s: %s must extend handler.yml instead", file, name)
+		}
+	}
+}
+
+func TestCompose_HandlersRunLikeTheConsumers(t *testing.T) {
+	t.Parallel()
+	settings := func(file, name string) map[string]any {
+		var project struct{ Services map[string]map[string]any }
+		require.NoError(t, yaml.Unmarshal([]byte(read(t, file)), &project))
+		service := project.Services[name]
+		for _, key := range []string{"image", "command", "env_file", "volumes"} {
+			delete(service, key)
+		}
+		for _, unused := range []string{"EBB_CONNECT_URL", "EBB_CONSOLE_URL"} {
+			delete(service["environment"].(map[string]any), unused)
+		}
+		return service
+	}
+	require.Equal(t, settings("deploy/compose/ebb.yml", "consumers"), settings("deploy/compose/handler.yml", "handler"))
 }

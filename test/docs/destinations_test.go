@@ -3,6 +3,7 @@ package docs
 import (
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,4 +54,13 @@ func TestPages_DestinationFilesHaveNoWarnings(t *testing.T) {
 		}
 	}
 	require.NotZero(t, checked)
+}
+
+// An end-to-end test compiles and runs the guide's code.
+func TestReadme_GoHandlerIsThatOfTheGuide(t *testing.T) {
+	t.Parallel()
+	_, code, found := strings.Cut(read(t, "README.md"), "```go\n")
+	require.True(t, found)
+	code, _, _ = strings.Cut(code, "```")
+	require.Contains(t, read(t, "docs/guides/go-consumer.md"), code)
 }

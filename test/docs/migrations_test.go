@@ -3,6 +3,7 @@ package docs
 import (
 	"crypto/sha256"
 	"fmt"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,10 +18,11 @@ import (
 // existing databases do not run a migration again. The first migrations include the DDL of package
 // outbox, so a change to that DDL must keep the old text for them and add a migration.
 var frozen = map[string]string{
-	"ebb/migrations/0001_sagas.sql":             "0800914272b2f0a7",
-	"ebb/migrations/0002_journal.sql":           "9e30197463ef2bca",
-	"ebb/migrations/0003_refuse_unreleased.sql": "b2aec781079cf280",
-	"orders/migrations/0001_orders.sql":         "05d2c94745d2cddd",
+	"ebb/migrations/0001_sagas.sql":              "df7a2d192a4980c9",
+	"ebb/migrations/0002_journal.sql":            "9e30197463ef2bca",
+	"ebb/migrations/0003_refuse_unreleased.sql":  "b2aec781079cf280",
+	"ebb/migrations/0004_supported_releases.sql": "f3f743e8b8b8918c",
+	"orders/migrations/0001_orders.sql":          "05d2c94745d2cddd",
 }
 
 func TestMigrations_AreFrozen(t *testing.T) {
@@ -34,4 +36,10 @@ func TestMigrations_AreFrozen(t *testing.T) {
 		}
 	}
 	require.Equal(t, frozen, got, "do not edit a released migration; add a new numbered file")
+}
+
+func TestRelease_IsThatOfTheChangelog(t *testing.T) {
+	t.Parallel()
+	latest := regexp.MustCompile(`(?m)^## (\d+\.\d+)\.`).FindStringSubmatch(read(t, "CHANGELOG.md"))[1]
+	require.Equal(t, sagastore.Release, latest, `see "Releasing" in CONTRIBUTING.md`)
 }

@@ -77,9 +77,20 @@ func TestDocs_GoConsumer(t *testing.T) {
 	sh := newReader(t)
 	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
 	sh.Follow("../../docs/guides/go-consumer.md")
-	sh.Await(`find . -name '*.invoice' | wc -l`, "0")
+	sh.Run("cd handlers/invoices")
 	sh.Run("go mod tidy -diff")
 	sh.Run("go vet .")
+}
+
+func TestDocs_TestGoConsumer(t *testing.T) {
+	t.Parallel()
+	clone, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	sh := newReader(t)
+	sh.Replace = []string{"--clone ./ebb", "--clone '" + clone + "'"}
+	// The page changes only a destination file between two runs, so it also shows that `go test` does not reuse its result.
+	sh.Follow("../../docs/guides/test-go-consumer.md")
+	sh.Run("ebb test")
 }
 
 // A handler that nobody has implemented must neither complete nor compensate an order.

@@ -204,6 +204,7 @@ func installOnManagedServers(t *testing.T) *managedInstallation {
 	as := func(role string) *harness.Installation { return m.With("EBB_DSN=" + m.own.dsnOf(role, database)) }
 	m.services = slices.Concat(as("pipeline").LaunchServices("consumer", "compensator", "producer"),
 		as(database).LaunchServices("monitor"), as("cdc").LaunchServices("relay"))
+	m.services = append(m.services, as("pipeline").LaunchSampleHandler())
 	m.consumer = m.services.Named("consumer")[0]
 	m.monitor = m.services.Named("monitor")[0]
 	producer := m.services.Named("producer")[0]

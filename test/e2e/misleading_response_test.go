@@ -318,9 +318,11 @@ func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 	var ledger fakeapi.Ledger
 	w := startFakeAPI(t, func(c fakeapi.Request) fakeapi.Response {
 		switch {
+		case c.Path == "/api/inventory/reserve":
+			return respondWith(200, `{"status":"reserved","reservationId":"r-1"}`)
 		case c.Destination != "billing":
-			status := map[string]string{"inventory": "reserved", "shipping": "confirmed", "notifications": "sent"}[c.Destination]
-			return respondWith(200, fmt.Sprintf(`{"status":%q,"reservationId":"r-1","riskScore":10,"shipmentId":"s-1"}`, status))
+			status := map[string]string{"shipping": "confirmed", "notifications": "sent"}[c.Destination]
+			return respondWith(200, fmt.Sprintf(`{"status":%q,"riskScore":10,"shipmentId":"s-1"}`, status))
 		case c.Method == http.MethodGet && c.Aggregate == "1":
 			return respondWith(200, `{"status":"done","transaction":{"id":"ch-1"}}`)
 		case c.Method == http.MethodGet:

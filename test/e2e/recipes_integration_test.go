@@ -257,7 +257,7 @@ func startProduction(t *testing.T, site shopSite) *doctest.Shell {
 	sh.Start("set -a && . secrets/sources.env && . secrets/destinations.env && ebb up")
 	sh.Await("ebb status", tableIsRead)
 	sh.Run("git init --quiet && git add . && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm files")
-	require.NotRegexp(t, `(?m)^(secrets/\w|\.env|\.ebb/)`, sh.Output("git ls-files"))
+	require.NotRegexp(t, `(?m)^(secrets/\w|\.env|\.ebb/)`, sh.Output("git ls-files -- ':!*/.gitkeep'"))
 	return sh
 }
 

@@ -182,7 +182,7 @@ func (s *sourceSuite) testRetry() {
 	id := s.completed()
 	s.undoFails.Store(int64(s.n))
 	s.cancelByEvent(id)
-	s.awaitStatus(harness.ExitFailed, `\nNeeds action\n.* charge .*\n.*order total 12\.50 EUR`)
+	s.awaitStatus(harness.ExitFailed, `\nNeeds action\n.* charge .*\n.* total 12\.50 EUR`)
 	s.undoFails.Store(0)
 	s.exits(0, "saga", "retry", s.ref(id), "--reason", "fixed", "--yes")
 	s.until(func() (bool, string) { return strings.HasSuffix(s.ledger(id), "refund release"), s.ledger(id) })

@@ -235,10 +235,10 @@ func TestOutage_DoubtIgnoresClocksAndKilledRecoveries(t *testing.T) {
 	releaseMonitor := o.shutDown(monitor)
 	o.own.cluster.Exec(o.own.database, "UPDATE ebb.offsets SET updated_at = updated_at + interval '1 hour'")
 	standby := o.detachStandby()
-	const setClock = "ALTER TABLE hotel.message_log ALTER logged_at SET DEFAULT clock_timestamp()"
-	o.source.cluster.Exec(o.source.database, setClock+" + interval '1 hour'")
+	o.setClockError("1 hour")
+	o.source.cluster.Exec(o.source.database, "ALTER TABLE hotel.message_log ALTER logged_at SET DEFAULT clock_timestamp() + clock_error()")
 	inFlight := o.book(o.gateway.withhold(), chargeStep)
-	o.source.cluster.Exec(o.source.database, setClock)
+	o.setClockError("0")
 	o.crashDuringCalls()
 	o.takePublishedBookings()
 	standby.Promote()
@@ -252,6 +252,12 @@ func TestOutage_DoubtIgnoresClocksAndKilledRecoveries(t *testing.T) {
 
 	require.Equal(t, []call{{chargeStep, inFlight}}, o.awaitParkedCalls())
 	o.check(o.operator)
+}
+
+// setClockError sets the interval that the source's SQL function clock_error returns. Unlike a new column default, that
+// does not make the server describe the table again, which would stop the relay during the outage.
+func (o *outage) setClockError(interval string) {
+	o.source.cluster.Exec(o.source.database, "CREATE OR REPLACE FUNCTION clock_error() RETURNS interval RETURN interval '"+interval+"'")
 }
 
 // promoteAfterOutage and restoreAfterOutage are rows of the fault table. The service takes bookings while Ebb's database is down.

@@ -23,12 +23,14 @@ const BinaryVariable = "EBB_TEST_BINARY"
 // cache then notices a change to that binary, even if it is outside the module.
 const DigestVariable = "EBB_TEST_BINARY_DIGEST"
 
-// built is the binary that all tests of this process share.
-var built struct {
+// program is a binary that all tests of this process share.
+type program struct {
 	once sync.Once
 	path string
 	err  error
 }
+
+var built, builtHandler program
 
 // Build returns the path of the ebb binary, building it once per test process. [Main] removes it.
 func Build(t testing.TB) string {
@@ -57,6 +59,21 @@ func build() (string, error) {
 	if path := os.Getenv(BinaryVariable); path != "" {
 		return filepath.Abs(path)
 	}
+	return compile("./cmd/ebb")
+}
+
+// sampleHandler returns the path of the sample's Go handler, building it once per test process.
+func sampleHandler() (string, error) {
+	builtHandler.once.Do(func() { builtHandler.path, builtHandler.err = compile("./consumers/inventory/cmd/inventory") })
+	return builtHandler.path, builtHandler.err
+}
+
+// compile builds a package of the main module in a new directory, and returns the binary's path.
+func compile(pkg string) (string, error) {
+	root, err := moduleRoot()
+	if err != nil {
+		return "", err
+	}
 	dir, err := os.MkdirTemp("", "ebb-test-bin-")
 	if err != nil {
 		return "", err
@@ -66,11 +83,11 @@ func build() (string, error) {
 	if err := os.Chmod(dir, 0o755); err != nil {
 		return "", err
 	}
-	path := filepath.Join(dir, "ebb")
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", path, "./cmd/ebb") // git rejects a clone owned by another user
+	path := filepath.Join(dir, filepath.Base(pkg))
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", path, pkg) // git rejects a clone owned by another user
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build ./cmd/ebb: %w\n%s", err, out)
+		return "", fmt.Errorf("go build %s: %w\n%s", pkg, err, out)
 	}
 	return path, nil
 }
@@ -96,8 +113,11 @@ func tieCacheToBinary(root string) error {
 	})
 }
 
-// Clean removes the binary that this process built.
+// Clean removes the binaries that this process built.
 func Clean() {
+	if builtHandler.path != "" {
+		_ = os.RemoveAll(filepath.Dir(builtHandler.path))
+	}
 	if built.path != "" && os.Getenv(BinaryVariable) == "" {
 		_ = os.RemoveAll(filepath.Dir(built.path))
 	}

@@ -1,6 +1,10 @@
 package harness
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
 
 // Sample is an installation of the sample on existing servers, which it may share with other
 // installations. It runs each service in its own process and calls its own simulated destinations.
@@ -27,13 +31,25 @@ func InstallSample(t testing.TB, env ...string) *Sample {
 	return s
 }
 
-// Start starts the producer, the consumers, the compensator and any further services, waits until
-// they are ready, and returns a client for the order API.
+// Start starts the producer, the consumers, the Go handler, the compensator and any further
+// services, waits until they are ready, and returns a client for the order API.
 func (s *Sample) Start(further ...string) *Orders {
 	s.t.Helper()
 	s.services = s.LaunchServices(append([]string{"producer", "consumer", "compensator"}, further...)...)
+	s.services = append(s.services, s.LaunchSampleHandler())
 	s.services.AwaitReady()
 	return s.services[0].Orders()
+}
+
+// LaunchSampleHandler launches the program that serves the sample's Go handler. It does not wait
+// until it is ready.
+func (i *Installation) LaunchSampleHandler() *Process {
+	i.t.Helper()
+	path, err := sampleHandler()
+	require.NoError(i.t, err)
+	p := newProcess(i.t, "inventory", path, nil, i.settings)
+	p.Launch()
+	return p
 }
 
 // Stop stops the services.

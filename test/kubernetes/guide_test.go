@@ -232,7 +232,9 @@ func (p *project) replaceDestinationWithHandler(t *testing.T) {
 	p.run(t, change[0])
 
 	p.write(t, "consumers/purchase-pack.yaml", read(t, "testdata/handler.yaml"))
-	p.addValues(t, "handlers: { packing: { image: '"+handlerImage+"' } }\n")
+	p.run(t, "kubectl -n ebb create secret generic packing --from-literal PACKING_URL=http://api.infrastructure.svc.cluster.local:9000")
+	p.run(t, "kubectl -n ebb create secret generic packing-files --from-file ../production/api-key")
+	p.addValues(t, "handlers: { packing: { image: '"+handlerImage+"', secrets: { env: packing, files: packing-files } } }\n")
 	p.run(t, helmCommand(t))
 	p.awaitGreenStatus(t)
 	p.run(t, shopSQL+strconv.Quote(insertEvent("purchase", "packed", "placed", "")))

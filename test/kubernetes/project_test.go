@@ -48,7 +48,7 @@ func newProject(t *testing.T) *project {
 	p := &project{shell: newShell(t), shipEffect: "ship", want: map[string][]string{}, database: "ebb"}
 	p.run(t, "ebb init shop")
 	p.dir = filepath.Join(p.dir, "shop")
-	p.write(t, "secrets/api-key", localSecret)
+	p.write(t, "secrets/destinations/api-key", localSecret)
 	p.run(t, "echo TOKEN="+localSecret+" | tee -a .env secrets/destinations.env")
 
 	p.write(t, "../production/database.env", inCluster(guide(t, "Create the Secrets", 3)[0]))

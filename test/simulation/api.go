@@ -140,7 +140,7 @@ func (w *world) process(c story.Call, sent httpcall.Attempt, answer string) conf
 	}
 	r := w.addRecord(c, sent.Key)
 	w.link(r, sent)
-	r.Incomplete = answer == story.OmitField
+	r.Incomplete = answer == story.OmitField && !d.Handler // a handler's undo reads only the ID
 	switch {
 	case answer == story.Reject:
 		w.end(r, oracle.Declined)

@@ -11,5 +11,6 @@
 //   - The topic is a slice, so records are not decoded, and dead letters are not retried.
 //   - The driver takes the place of package worker. It claims all that is due, and imitates the circuit breaker's verdict.
 //   - An API processes a request at once. Only its response can be late or lost.
+//   - A Go handler returns at once, so it takes no locks.
 //   - There are no recoveries, replays or erasures. The model and the fault table cover those.
 package simulation

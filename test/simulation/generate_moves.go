@@ -106,6 +106,9 @@ func (g *generator) playTurn(ctx context.Context, number int) error {
 		if err := g.w.play(ctx, g.progress(o)...); err != nil {
 			return err
 		}
+		if err := g.w.play(ctx, g.interruptions(o)...); err != nil {
+			return err
+		}
 		if err := g.operate(ctx, o); err != nil {
 			return err
 		}
@@ -133,6 +136,9 @@ func (g *generator) nextEvent(number int) story.Move {
 	}
 	if receivers := g.w.project.Receivers(m.What); len(receivers) > 0 && g.percent(25) {
 		m.Unwanted = pick(g.dice, receivers...).Name
+	}
+	if slices.ContainsFunc(g.w.project.Receivers(m.What), func(d story.Destination) bool { return d.Delay == story.ByTime }) {
+		m.SendAt = pick(g.dice, "", "", "soon", "soon", "late", "late", pick(g.dice, "missing", "zoneless"))
 	}
 	return m
 }
@@ -247,6 +253,21 @@ func (g *generator) recoveries() []story.Move {
 	return slices.DeleteFunc(possible, func(story.Move) bool { return !g.percent(15) })
 }
 
+// interruptions returns what the operator does to the order's sleeping calls or to a file, which is usually nothing.
+func (g *generator) interruptions(o *order) []story.Move {
+	var moves []story.Move
+	for _, c := range o.Sleepers(g.w.paused) {
+		switch {
+		case g.percent(8):
+			moves = append(moves, story.Move{Kind: story.Act, What: "send-now", Call: c})
+		case g.percent(2):
+			at := story.Call{At: pick(g.dice, c.At, pick(g.dice, g.w.project.Destinations...).Name)}
+			moves = append(moves, story.Move{Kind: story.Edit, What: pick(g.dice, "delay", "no-delay", "when"), Call: at})
+		}
+	}
+	return moves
+}
+
 // operate may take any offer, most often for an event that requires action.
 func (g *generator) operate(ctx context.Context, o *order) error {
 	events := slices.DeleteFunc(slices.Clone(o.Events), func(e *oracle.Event) bool {
@@ -286,6 +307,8 @@ func (g *generator) preparations(o *order, e *oracle.Event) []story.Move {
 			moves = append(moves, story.Move{Kind: story.Release, Call: at})
 		case code == saga.ReasonUnmatched || c.Undo:
 			moves = append(moves, story.Move{Kind: story.Edit, What: "correct", Call: at})
+		case code == saga.ReasonInvalidDelay:
+			moves = append(moves, story.Move{Kind: story.Edit, What: pick(g.dice, "delay", "no-delay"), Call: at})
 		case e.Unwanted == c.At:
 			moves = append(moves, story.Move{Kind: story.Edit, What: "when", Call: at})
 		}

@@ -30,10 +30,14 @@ func (d dice) drawProject() story.Project {
 			p.Source.UniqueBy[eventType] = rule
 		}
 	}
+	delayChance := pick(d, 0, 0, 25, 50)
 	for _, name := range destinationNames[:pick(d, 2, 3, 3, 4, 4, 5, 6)] {
 		dest := story.Destination{Name: name}
 		d.drawRole(&dest, p)
 		d.drawProtocol(&dest)
+		if d.percent(delayChance) {
+			dest.Delay = pick(d, "1m", "25h", story.ByTime, story.ByTime)
+		}
 		p.Destinations = append(p.Destinations, dest)
 	}
 	return p
@@ -70,6 +74,7 @@ func (d dice) drawRole(dest *story.Destination, p story.Project) {
 
 // drawProtocol chooses how a destination's API reports results, and how long Ebb tries.
 func (d dice) drawProtocol(dest *story.Destination) {
+	dest.Handler = !dest.HasRoutes() && d.percent(30)
 	dest.Idempotent = pick(d, "", "true", "true", "same_response", "window")
 	dest.UnsafeUndo = dest.HasUndo() && d.percent(15)
 	dest.Lookup = d.percent(25)

@@ -31,7 +31,7 @@ var irrelevantKeys = map[string][]string{
 	"gives a route what the generated files set for all routes": {
 		"destination.routes.abort", "destination.routes.callback", "destination.routes.poll", "destination.routes.result",
 	},
-	"replaces HTTP with a Go handler, which has the same outcomes": {"destination.find", "destination.handler", "destination.input"},
+	"is refused, because a Go handler has no routes": {"destination.routes.undo.find"},
 	"applies to a change of the set of destinations, which stays the same in a story": {
 		"destination.distinct_from", "destination.renamed_from",
 	},

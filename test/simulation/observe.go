@@ -28,6 +28,9 @@ func (w *world) workAndCheck(ctx context.Context) error {
 		}
 		w.report(o.Check())
 	}
+	for _, o := range w.orders { // an order that oversleeps does not change
+		w.report(o.CheckSleep(w.now, w.paused))
+	}
 	return nil
 }
 
@@ -65,6 +68,12 @@ func (w *world) observe(ctx context.Context, o *order) error {
 }
 
 func (w *world) observeEvent(e *oracle.Event, s *saga.Saga) {
+	if e.Delays == nil {
+		e.Delays = map[string]string{}
+		for _, d := range w.project.Receivers(e.Type) {
+			e.Delays[d.Name] = d.Delay
+		}
+	}
 	e.Shown = oracle.Outcome{
 		Kind: s.Kind.String(), State: s.ReportedState(), RejectedBy: sagastore.SagaView{Saga: s}.RejectedBy(),
 		RequiresAction: s.Attention != "", Canceled: s.Canceled(), TimedOut: s.TimedOut, Kept: s.Kept(),

@@ -86,6 +86,12 @@ func (w *world) applyFiles(ctx context.Context) error {
 		}
 		next = append(next, &sagastore.Version{Destination: file, Version: previous.Version + 1})
 		cfg := endpoint.Config{Live: d.Spec, Store: endpoint.StoreOf(w.Store), Lookup: noEnv, Respond: w.respond}
+		if d.Handler {
+			cfg.Handler, err = w.newCaller(d.Name)
+			if err != nil {
+				return err
+			}
+		}
 		w.endpoints[d.Name], err = endpoint.New(cfg)
 		if err != nil {
 			return err
@@ -104,8 +110,13 @@ func (w *world) edit(ctx context.Context, m story.Move) error {
 		d.Corrected = true
 	case m.What == "when" && d.Unwanted == "" && !d.IfFrom:
 		d.Unwanted = "when"
+	case m.What == "delay" && d.Delay != story.EditedDelay:
+		d.Delay = story.EditedDelay
+	case m.What == "no-delay" && d.Delay != "":
+		d.Delay = ""
 	default:
 		return errImpossible
 	}
+	d.Edited = true
 	return w.applyFiles(ctx)
 }

@@ -24,7 +24,6 @@ var unreached = map[string]string{
 	"code event_too_large":    "events are not decoded",
 	"code invalid_env":        "no address or credential is resolved",
 	"code bad_response":       "needs a real connection; the step then goes on as after connection_closed",
-	"code handler_error":      "needs a Go handler",
 }
 
 // checkReach compares what a survey has reached with all that the product declares. It adds what the stored stories

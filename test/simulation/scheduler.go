@@ -216,10 +216,12 @@ const breakerThreshold = 3
 func (w *world) judgeHealth(a *attempt) {
 	result := &a.result.Result
 	at := queue{a.call.At, a.result.Dir}
+	inconclusive := []saga.Outcome{saga.OutcomeUnknown, saga.OutcomeParked, saga.OutcomeAbort}
+	hasResponse := a.result.Exchange.Status != 0 || !slices.Contains(inconclusive, result.Outcome)
 	switch {
 	case a.result.Fault && !slices.Contains(w.streaks[at], a.result.Saga):
 		w.streaks[at] = append(w.streaks[at], a.result.Saga)
-	case !a.result.Fault && a.result.Exchange.Status != 0:
+	case !a.result.Fault && hasResponse:
 		delete(w.streaks, at)
 	}
 	normal := []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending, saga.OutcomeNotFound}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
@@ -52,10 +53,27 @@ func (w *world) write(m story.Move) error {
 	}
 	o.Events = append(o.Events, e)
 	w.tick()
+	e.Time = w.now
+	e.SendAt = w.sendAtFor(m)
 	record := w.recordOf(o, e)
 	w.events[record.Event.ID] = story.Call{Order: m.Order, Event: m.Event}
 	w.topic = append(w.topic, record)
 	return nil
+}
+
+// sendAtFor returns the time in a new event's payload, or "" if it has none.
+func (w *world) sendAtFor(m story.Move) string {
+	switch m.SendAt {
+	case "soon":
+		return w.now.Add(5 * time.Minute).In(time.FixedZone("", -8*60*60)).Format(time.RFC3339Nano)
+	case "late":
+		return w.now.Add(30 * time.Hour).Format(time.RFC3339)
+	case "zoneless":
+		return w.now.Format("2006-01-02T15:04:05")
+	case "missing":
+		return ""
+	}
+	return startTime.Format(time.RFC3339)
 }
 
 // versionFor returns the version of a new event. Versions rise in steps of two, which leaves room for a late event.
@@ -79,6 +97,9 @@ func (w *world) versionFor(o *order, m story.Move) int64 {
 // recordOf returns an event as the topic's next record.
 func (w *world) recordOf(o *order, e *oracle.Event) sagastore.Record {
 	members := story.Mapping{"ref": e.Ref, "amount": 100, "unwanted": e.Unwanted, "customer": o.Number % 7}
+	if e.SendAt != "" {
+		members["sendAt"] = e.SendAt
+	}
 	delete(members, e.Lacks)
 	payload, _ := json.Marshal(members) // numbers and strings
 	id := w.sagaID(o.Number, e.Number)
@@ -120,6 +141,7 @@ func (w *world) readTopic(ctx context.Context) error {
 			return cmp.Compare(w.rank(event, a.Reader.Name), w.rank(event, b.Reader.Name))
 		})
 		w.order(event.Order).changed = true
+		w.order(event.Order).Event(event.Event).Read = w.reader("").offset > offset
 		w.tick()
 		if _, err := w.Store.Inbox.Ingest(ctx, polls...); err != nil {
 			return err

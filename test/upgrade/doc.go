@@ -7,7 +7,7 @@
 //  1. The outgoing version leaves an order in every open state.
 //  2. The incoming version runs `ebb admin migrate` and `ebb apply` beside the running services.
 //  3. Each service is replaced in turn, and both versions of it run together for a while. One
-//     consumer is killed during a call instead.
+//     consumer is killed during a call instead. A Go handler, built from each revision, goes last.
 //  4. The incoming version finishes the orders of step 1, with an operator's commands where needed.
 //
 // Every order must then have exactly the expected effects, in the expected order, and its outcome.
@@ -17,8 +17,8 @@
 // The test acts only through the binaries, their HTTP APIs and the shop's outbox. It reads Ebb's
 // tables only to confirm that an order is in the intended state.
 //
-// It uses the relay, a stand-in for Kafka and one database role. It does not cover Debezium, Go
-// handlers, the sample's schema, or a recovery from records that the other version has written.
+// It uses the relay, a stand-in for Kafka and one database role. It does not cover Debezium, the
+// sample's schema, or a recovery from records that the other version has written.
 //
 // # Running
 //

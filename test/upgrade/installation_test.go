@@ -20,7 +20,7 @@ import (
 // service is a group of processes that are replaced together.
 type service struct {
 	name string
-	// commands holds the arguments of `ebb run` for each process.
+	// commands holds the arguments of `ebb run` for each process. The Go handler has none.
 	commands []string
 	// calls names the calls that may be in flight when the service stops.
 	calls []string
@@ -35,13 +35,15 @@ var (
 		"consumer --destination stock", "consumer --destination payment", "consumer --destination capture",
 	}}
 	reviewConsumer = &service{name: "review consumer", commands: []string{"consumer --destination review"}}
+	handler        = &service{name: "Go handler", calls: []string{"voucher", "reissue"}}
 )
 
-// version is one of the two binaries, with the processes that it should be running.
+// version is one of the two revisions, with the processes that it should be running.
 type version struct {
 	*harness.Installation
-	name    string
-	running map[*service]harness.Processes
+	name          string
+	handlerBinary string
+	running       map[*service]harness.Processes
 }
 
 // installation is Ebb with everything around it. Only the test's goroutine may use it.
@@ -50,6 +52,8 @@ type installation struct {
 	shop *shop
 	db   *pgxpool.Pool // Ebb's database
 	dir  string        // of the project's files
+	// handlerEnv lacks the variables of the source and of the other destinations.
+	handlerEnv []string
 
 	earlier, later *version
 	// current is the version whose commands and console the operator uses.
@@ -59,21 +63,23 @@ type installation struct {
 }
 
 // newInstallation starts the servers and writes the project's files. It starts no version of Ebb.
-func newInstallation(t *testing.T, earlierBinary string) *installation {
+func newInstallation(t *testing.T) *installation {
 	cluster := testkit.StartCluster(t, testkit.Databases{"ebb": nil, "shop": nil})
 	cluster.Exec("shop", createOutbox)
 
 	in := &installation{t: t, dir: t.TempDir(), db: testkit.Pool(t, cluster.DSN("ebb"))}
 	in.shop = &shop{db: testkit.Pool(t, cluster.DSN("shop")), api: startAPI(t)}
 	require.NoError(t, os.CopyFS(in.dir, os.DirFS("testdata")))
-	ebb := harness.NewInstallation(t,
-		"EBB_DSN="+cluster.DSN("ebb"),
+	shared := append(harness.StartKafka(t), "EBB_DSN="+cluster.DSN("ebb"))
+	in.handlerEnv = append([]string{"VOUCHER_URL=" + in.shop.api.url, "EBB_POOL_SIZE=4"}, shared...)
+	ebb := harness.NewInstallation(t, shared...).With(
 		"EBB_SOURCES="+filepath.Join(in.dir, "sources"), "EBB_DESTINATIONS="+filepath.Join(in.dir, "consumers"),
 		"SHOP_DSN="+cluster.DSN("shop"), "API_URL="+in.shop.api.url, "EBB_ALLOW_PRIVATE=1", "EBB_AUDIT_INTERVAL=2s",
 	)
-	ebb.Setenv(harness.StartKafka(t)...)
-	in.earlier = &version{Installation: ebb.WithBinary(earlierBinary), name: "earlier", running: map[*service]harness.Processes{}}
-	in.later = &version{Installation: ebb, name: "later", running: map[*service]harness.Processes{}}
+	in.earlier = &version{
+		Installation: ebb.WithBinary(*from), name: "earlier", handlerBinary: *fromHandler, running: map[*service]harness.Processes{},
+	}
+	in.later = &version{Installation: ebb, name: "later", handlerBinary: *toHandler, running: map[*service]harness.Processes{}}
 	in.current = in.earlier
 	return in
 }
@@ -87,11 +93,18 @@ func (v *version) migrateAndApply() {
 // start starts services and waits until they are ready.
 func (in *installation) start(v *version, services ...*service) {
 	for _, s := range services {
-		v.running[s] = v.LaunchServices(s.commands...)
+		v.running[s] = in.launch(v, s)
 	}
 	for _, s := range services {
 		v.running[s].AwaitReady()
 	}
+}
+
+func (in *installation) launch(v *version, s *service) harness.Processes {
+	if s == handler {
+		return harness.Processes{harness.StartProgram(in.t, v.handlerBinary, nil, in.handlerEnv...)}
+	}
+	return v.LaunchServices(s.commands...)
 }
 
 // stop stops a service as an orchestrator does. Its calls in flight return only after the signal.

@@ -161,12 +161,53 @@ var scenarios = []scenario{
 		effects: "stock payment", outcomes: "COMPLETED",
 	},
 
+	// These orders are open at the Go handler.
+	{
+		name: "handler-retrying", answers: answers{"voucher": busy}, events: []string{prepaid},
+		states:  []string{"do SUCCEEDED", "do READY"},
+		effects: "stock voucher", outcomes: "COMPLETED",
+	},
+	{
+		name: "handler-call-in-flight", answers: answers{"voucher": slow}, events: []string{prepaid},
+		states:  []string{"do SUCCEEDED", "do CALLING"},
+		effects: "stock voucher", outcomes: "COMPLETED",
+	},
+	{
+		name: "handler-pending", answers: answers{"voucher": pending}, events: []string{prepaid},
+		states:  []string{"do RESOLVING", "response polled"},
+		effects: "stock voucher", outcomes: "COMPLETED",
+	},
+	{
+		name: "handler-in-doubt", answers: answers{"voucher": lost}, events: []string{prepaid},
+		states:  []string{"do PARKED"},
+		finish:  confirm("voucher"),
+		effects: "stock voucher", outcomes: "COMPLETED",
+	},
+	{
+		name: "handler-undo-in-flight", answers: answers{"reissue": slow}, events: []string{prepaid},
+		open:    cancelIn("saga COMPLETED"),
+		states:  []string{"undo CALLING", "undo WAITING"},
+		effects: "stock voucher reissue release", outcomes: "COMPENSATED",
+	},
+	{
+		name: "handler-undo-pending", answers: answers{"reissue": pending}, events: []string{prepaid},
+		open:    cancelIn("saga COMPLETED"),
+		states:  []string{"undo RESOLVING", "undo WAITING"},
+		effects: "stock voucher reissue release", outcomes: "COMPENSATED",
+	},
+
 	// These orders have completed, but their next event depends on what the other version has stored.
 	{
 		name: "canceled-later", events: []string{placed},
 		states:  []string{"saga COMPLETED"},
 		finish:  write(canceled),
 		effects: "stock payment refund release", outcomes: "COMPENSATED",
+	},
+	{
+		name: "handler-canceled-later", events: []string{prepaid},
+		states:  []string{"saga COMPLETED"},
+		finish:  write(canceled),
+		effects: "stock voucher reissue release", outcomes: "COMPENSATED",
 	},
 	{
 		name: "shipment-repeated-later", events: []string{placed, shipped},

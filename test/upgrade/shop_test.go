@@ -24,6 +24,7 @@ CREATE INDEX ON outbox (created_at)`
 const (
 	placed   = "order.placed"  // calls stock, and then payment
 	flagged  = "order.flagged" // a create that calls stock, and then review
+	prepaid  = "order.prepaid" // a create that calls stock, and then the Go handler of voucher
 	shipped  = "order.shipped" // calls capture
 	canceled = "order.canceled"
 )
@@ -67,6 +68,7 @@ var loadKinds = []struct {
 	{events: []string{placed}, effects: "stock payment", outcomes: "COMPLETED"},
 	{events: []string{placed}, answers: answers{"payment": declined}, effects: "stock release", outcomes: "COMPENSATED"},
 	{events: []string{placed, shipped}, effects: "stock payment capture", outcomes: "COMPLETED COMPLETED"},
+	{events: []string{prepaid}, effects: "stock voucher", outcomes: "COMPLETED"},
 }
 
 // maxOpenOrders limits the load, so that a slow machine does not fall further and further behind.

@@ -14,7 +14,12 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-var from = flag.String("from", "", "the `binary` to upgrade from; make upgrade-test builds it")
+// `make upgrade-test` builds these binaries.
+var (
+	from        = flag.String("from", "", "the `binary` to upgrade from")
+	fromHandler = flag.String("from-handler", "", "the Go handler's `binary` to upgrade from")
+	toHandler   = flag.String("to-handler", "", "the Go handler's `binary` to upgrade to")
+)
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
@@ -22,9 +27,9 @@ func TestUpgradeAndRollback(t *testing.T) {
 	if *from == "" {
 		t.Skip("run make upgrade-test FROM=REF")
 	}
-	in := newInstallation(t, *from)
+	in := newInstallation(t)
 	in.earlier.migrateAndApply()
-	in.start(in.earlier, relay, consumers, reviewConsumer, compensator, console, monitor)
+	in.start(in.earlier, relay, consumers, reviewConsumer, handler, compensator, console, monitor)
 	stopLoad := in.shop.startLoad()
 	defer stopLoad()
 
@@ -96,6 +101,11 @@ func (in *installation) moveTo(incoming *version) []*order {
 		in.retire(outgoing, s)
 	}
 	in.current = incoming
+
+	// A team deploys its handler separately, so the outgoing one must work with only incoming services.
+	in.awaitNewOrders()
+	in.start(incoming, handler)
+	in.retire(outgoing, handler)
 
 	in.view(opened)
 	in.logf("finishing the orders with the %s version", incoming.name)

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/consumers/awsauth"
 	"github.com/ebbline/ebb/consumers/classify"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/httpcall"
@@ -78,6 +79,7 @@ func newStep(t *testing.T, file string, env map[string]string, event sample) *st
 	spec, err := config.Parse("destination.yaml", []byte(file))
 	require.NoError(t, err)
 	lookup := config.Lookup{Env: func(name string) (string, bool) { value, ok := env[name]; return value, ok }}
+	lookup.NewAWSSigner = awsauth.NewSigner
 	sender := httpcall.NewSender(httpcall.FromSpec(spec, lookup, slog.New(slog.DiscardHandler)))
 	t.Cleanup(sender.Close)
 	payment := response(fmt.Sprintf(`{"id": "pi_1", "currency": %q}`, strings.ToLower(event.currency)))

@@ -152,6 +152,7 @@ undo: none
 type shop struct {
 	ebb     *harness.Ebb
 	stripe  string
+	env     []string // of the pipeline
 	client  *http.Client
 	release chan struct{}
 	// mux serves Ebb's calls, and proxy forwards them to localstripe.
@@ -201,11 +202,12 @@ func startShop(t *testing.T, files map[string]string) *shop {
 		files[name] += "retry: { base: 50ms, max: 200ms }\n" // poll sooner than by default
 	}
 	source := replace(t, harness.SampleSourceFile(t), "unique_by: {", "unique_by: { OrderShipped: once, ItemReturned: id,")
-	s.ebb = harness.Start(t, harness.Options{Destinations: harness.WriteDestinations(t, files), Env: []string{
+	s.env = []string{
 		"EBB_SOURCES=" + harness.WriteDestinations(t, map[string]string{"orders": source}),
 		"STRIPE_URL=" + front.URL, "STRIPE_KEY=" + stripeKey, "GATE_URL=" + front.URL + "/gate",
 		"EBB_ENCRYPTION_KEY=" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))),
-	}})
+	}
+	s.ebb = harness.Start(t, harness.Options{Destinations: harness.WriteDestinations(t, files), Env: s.env})
 	return s
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/schemas/jsonschema"
+	"github.com/ebbline/ebb/sources"
 )
 
 // handlerTemplates holds the files of a handler's module. Their suffix keeps Go from treating the
@@ -33,6 +34,8 @@ type Handler struct {
 	// Aggregate and EventTypes select the destination's events.
 	Aggregate  string
 	EventTypes []string
+	// Source is the source of that aggregate. If it is nil, the handler gets no flow.
+	Source *sources.Spec
 	// Clone is the path of a clone of Ebb to build against. If it is empty, the module requires Version.
 	Clone string
 	// Version is a published version of Ebb's module, such as v0.3.0.
@@ -44,6 +47,9 @@ type Handler struct {
 // Dir returns the module's directory, relative to the project.
 func (h Handler) Dir() string { return path.Join("handlers", h.Name) }
 
+// SecretsDir returns the directory of the handler's secret files, relative to the project.
+func (h Handler) SecretsDir() string { return path.Join(secretsDir, h.Dir()) }
+
 // Service returns the name of the handler's Compose service. The prefix keeps it apart from Ebb's own
 // services, and it is valid in an image name.
 func (h Handler) Service() string {
@@ -51,7 +57,7 @@ func (h Handler) Service() string {
 	return "handler-" + strings.Join(words, "-")
 }
 
-// Files returns the module and the destination file for the project in dir, which need not exist yet.
+// Files returns the module, the destination file and a flow for the project in dir, which need not exist yet.
 // It returns a usage error if the destination would be invalid.
 func (h Handler) Files(dir string) ([]File, error) {
 	destination, err := h.destinationFile(dir)
@@ -81,7 +87,11 @@ func (h Handler) Files(dir string) ([]File, error) {
 		}
 		files = append(files, File{Path: filepath.Join(module, strings.TrimSuffix(entry.Name(), ".tmpl")), Text: text.Bytes()})
 	}
-	return append(files, destination), nil
+	if h.Source != nil {
+		files = append(files, File{Path: filepath.Join(dir, h.FlowPath()), Text: h.flow()})
+	}
+	secrets := File{Path: filepath.Join(dir, h.SecretsDir(), ".gitkeep")} // or Docker would create the directory as root
+	return append(files, destination, secrets), nil
 }
 
 func (h Handler) destinationFile(dir string) (File, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/deploy"
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/schemas/jsonschema"
+	"github.com/ebbline/ebb/sources"
 )
 
 // LocalImage is the image that `make image` builds. The templates use this name.
@@ -136,7 +137,9 @@ func projectFiles(dir string, opts InitOptions) ([]File, error) {
 	files = append(files,
 		File{Path: filepath.Join(dir, apply.SourceDir, ".gitkeep")},
 		File{Path: filepath.Join(dir, apply.DestinationDir, ".gitkeep")},
-		File{Path: filepath.Join(dir, secretsDir, ".gitignore"), Text: []byte("*\n!.gitignore\n")},
+		File{Path: filepath.Join(dir, secretsDir, "sources", ".gitkeep")},
+		File{Path: filepath.Join(dir, secretsDir, "destinations", ".gitkeep")},
+		File{Path: filepath.Join(dir, secretsDir, ".gitignore"), Text: []byte("*\n!*/\n!.gitignore\n!.gitkeep\n")},
 	)
 	for _, tree := range []struct {
 		files    fs.FS
@@ -160,6 +163,16 @@ func projectFiles(dir string, opts InitOptions) ([]File, error) {
 	}
 	examples, err := exampleFiles(dir, opts.Handler)
 	return append(files, examples...), err
+}
+
+// ExampleSource returns the source that [InitOptions.Example] adds.
+func ExampleSource() (*sources.Spec, error) {
+	const name = "example/sources/example.yaml"
+	text, err := example.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return sources.Parse(name, text)
 }
 
 func exampleFiles(dir, handler string) ([]File, error) {

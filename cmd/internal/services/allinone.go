@@ -37,6 +37,7 @@ type AllInOne struct {
 	Servers      *infra.Servers
 	Listeners    Listeners
 	Gate         *signin.Gate
+	Sample       bool  // whether to serve the sample's Go handler
 	Batch        int   // maximum claims or results per transaction
 	MemoryBudget int64 // see worker.ProcessConfig
 
@@ -148,7 +149,11 @@ func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http
 	if err := AddCompensator(g, ops, s, p, addresses); err != nil {
 		return err
 	}
-	host.Add(g, ops, s, p, host.Config{Worker: "up", Lookup: addresses})
+	handlers, err := a.bundledHandlers(addresses)
+	if err != nil {
+		return err
+	}
+	host.Add(g, ops, s, p, host.Config{Worker: "up", Lookup: addresses, Handlers: handlers, AllInOne: true})
 	g.Add("wake-ups", func(ctx context.Context) error {
 		s.Store.Workers.Listen(ctx)
 		return nil

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/ebbline/ebb/consumers/awsauth"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/yamlfile"
@@ -23,7 +24,14 @@ func BundledFiles(dir string) []yamlfile.File {
 	return files
 }
 
-// simulatorLookup is like config.OSLookup, but the URLs of the bundled destinations default to the
+// Lookup returns the credentials with which this process sends HTTP requests.
+func Lookup() config.Lookup {
+	lookup := config.OSLookup()
+	lookup.NewAWSSigner = awsauth.NewSigner
+	return lookup
+}
+
+// simulatorLookup is like Lookup, but the URLs of the bundled destinations default to the
 // simulator. Other destinations get no default because the simulator responds to unknown calls with
 // 404, which a rule could mistake for the real API's answer.
 func simulatorLookup(simulatorURL string) config.Lookup {
@@ -31,7 +39,7 @@ func simulatorLookup(simulatorURL string) config.Lookup {
 	for _, name := range simulator.Destinations() {
 		bundled[strings.ToUpper(name)+"_URL"] = true
 	}
-	out := config.OSLookup()
+	out := Lookup()
 	env := out.Env
 	out.Env = func(name string) (string, bool) {
 		if v, ok := env(name); ok || simulatorURL == "" || !bundled[name] {

@@ -34,6 +34,10 @@ func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string) (
 	if err := sagastore.Schema(ns).Up(ctx, dsn); err != nil {
 		return d, err
 	}
+	// A rollback that goes too far must fail before it replaces the services.
+	if err := sagastore.CheckRelease(ctx, conn); err != nil {
+		return d, err
+	}
 	return cdc.StartOwn(ctx, conn, slot)
 }
 

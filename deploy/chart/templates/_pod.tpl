@@ -6,6 +6,7 @@ ebb.pod renders the template of every pod. It takes:
   args         The container's arguments.
   dsn          The key of the pod's database role in the database Secret, or nothing.
   secrets      The groups of secrets that the pod may read, such as sources.
+  handler      The name of the Go handler whose own secrets the pod may also read, or nothing.
   files        The component whose ConfigMaps of source and destination files to mount, or nothing.
   service      Whether the pod serves health checks and metrics.
   caller       Whether the pod calls destinations.
@@ -90,10 +91,10 @@ image: {{ .image | default $values.image | quote }}
 {{- with .args }}
 args: {{ toJson . }}
 {{- end }}
-{{- with include "ebb.secretNames" (dict "pod" . "kind" "env") | fromJsonArray }}
+{{- with include "ebb.secrets" (dict "pod" . "kind" "env") | fromJsonArray }}
 envFrom:
   {{- range . }}
-  - secretRef: { name: {{ . | quote }} }
+  - secretRef: { name: {{ .name | quote }} }
   {{- end }}
 {{- end }}
 env:
@@ -109,8 +110,8 @@ securityContext:
   capabilities: { drop: [ALL] }
 volumeMounts:
   - { name: data, mountPath: /var/lib/ebb }
-  {{- if include "ebb.secretNames" (dict "pod" . "kind" "files") | fromJsonArray }}
-  - { name: secrets, mountPath: /etc/ebb/secrets, readOnly: true }
+  {{- range $i, $secret := include "ebb.secrets" (dict "pod" . "kind" "files") | fromJsonArray }}
+  - { name: secrets-{{ $i }}, mountPath: /etc/ebb/secrets/{{ $secret.group }}, readOnly: true }
   {{- end }}
   {{- if .files }}
   - { name: sources, mountPath: /etc/ebb/sources, readOnly: true }
@@ -121,13 +122,24 @@ volumeMounts:
   {{- end }}
 {{- end }}
 
-{{/* ebb.secretNames returns the Secrets that a pod may read as a JSON array. It takes pod, and env or files as kind. */}}
-{{- define "ebb.secretNames" -}}
-{{- $names := list }}
-{{- range .pod.secrets }}
-  {{- $names = append $names (index $.pod.root.Values.secrets . $.kind) }}
+{{/*
+ebb.secrets returns the Secrets that a pod may read as JSON, such as [{"group": "sources", "name": "ebb-sources"}]. It
+takes pod, and env or files as kind.
+*/}}
+{{- define "ebb.secrets" -}}
+{{- $values := .pod.root.Values }}
+{{- $secrets := list }}
+{{- range $group := .pod.secrets }}
+  {{- with index $values.secrets $group $.kind }}
+    {{- $secrets = append $secrets (dict "group" $group "name" .) }}
+  {{- end }}
 {{- end }}
-{{- $names | compact | uniq | toJson }}
+{{- with $handler := .pod.handler }}
+  {{- with dig $handler "secrets" $.kind "" $values.handlers }}
+    {{- $secrets = append $secrets (dict "group" (print "handlers/" $handler) "name" .) }}
+  {{- end }}
+{{- end }}
+{{- toJson $secrets }}
 {{- end }}
 
 {{- define "ebb.env" -}}
@@ -190,13 +202,9 @@ lifecycle:
 {{- define "ebb.volumes" -}}
 - name: data
   emptyDir: { sizeLimit: 64Mi }
-{{- with include "ebb.secretNames" (dict "pod" . "kind" "files") | fromJsonArray }}
-- name: secrets
-  projected:
-    sources:
-      {{- range . }}
-      - secret: { name: {{ . | quote }} }
-      {{- end }}
+{{- range $i, $secret := include "ebb.secrets" (dict "pod" . "kind" "files") | fromJsonArray }}
+- name: secrets-{{ $i }}
+  secret: { secretName: {{ $secret.name | quote }} }
 {{- end }}
 {{- with .files }}
 - name: sources

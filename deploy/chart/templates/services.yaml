@@ -1,7 +1,5 @@
 {{- $owner := dict "root" $ "dsn" "OWNER_DSN" "secrets" (list "shared" "encryption" "sources") }}
-{{- /* Callers need the sources' secrets for outcome webhooks. */}}
-{{- $caller := dict "root" $ "dsn" "PIPELINE_DSN" "secrets" (list "shared" "encryption" "sources" "destinations") }}
-{{- $caller = merge $caller (dict "service" true "caller" true) }}
+{{- $caller := dict "root" $ "dsn" "PIPELINE_DSN" "service" true "caller" true }}
 
 {{- include "ebb.configMaps" (dict "root" $ "component" "files") }}
 
@@ -41,14 +39,17 @@ instead of scaling it to zero.
 {{- include "ebb.deployment" (merge (dict
   "component" "consumers"
   "args" (list "run" "consumer")
+  "secrets" (list "shared" "encryption" "destinations")
   "replicas" .Values.consumers.replicas
   "autoscaled" .Values.consumers.autoscaling.enabled
 ) $caller) }}
 {{- end }}
 
+{{- /* Sends the undos. It also sends the outcome webhooks, whose secrets belong to the sources. */}}
 {{- include "ebb.deployment" (merge (dict
   "component" "compensator"
   "args" (list "run" "compensator")
+  "secrets" (list "shared" "encryption" "sources" "destinations")
   "replicas" .Values.compensator.replicas
 ) $caller) }}
 
@@ -56,6 +57,8 @@ instead of scaling it to zero.
 {{- include "ebb.deployment" (merge (dict
   "component" (print "handler-" $name)
   "image" $handler.image
+  "secrets" (list "shared" "encryption")
+  "handler" $name
   "replicas" (dig "replicas" 1 $handler)
   "resources" $handler.resources
 ) $caller) }}

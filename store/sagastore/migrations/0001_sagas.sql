@@ -32,6 +32,8 @@ CREATE TABLE ebb.sagas (
 	pending_cancel_limit   bigint      NOT NULL DEFAULT 0, -- limit of the latest such cancel
 	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
 	lacks_call             boolean     NOT NULL DEFAULT false, -- RUNNING or COMPLETED, and an operator has given up on a required call
+	asleep                 boolean     NOT NULL DEFAULT false, -- each of its open steps is asleep, or waits for one that is
+	woke_at                timestamptz, -- when it last stopped being asleep
 	lost_from              timestamptz, -- start of the period lost in a restore
 	lost_until             timestamptz, -- end of that period, in which an undo may have been sent
 	lock_key               bigint      NOT NULL, -- advisory lock of the aggregate: FNV-1a of type, NUL, id
@@ -45,7 +47,7 @@ CREATE TABLE ebb.sagas (
 COMMENT ON TABLE ebb.sagas IS 'One saga per event.';
 CREATE INDEX sagas_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version);
 -- Sagas that a transition may depend on. The rest of a long history is not loaded.
-CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id, state, kind)
+CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id, state, kind, asleep)
 	WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened OR (kind = 'create' AND state = 'COMPENSATED');
 -- The creates that sagas_active omits.
 CREATE INDEX sagas_created ON ebb.sagas (aggregate_type, aggregate_id) WHERE kind = 'create' AND state = 'COMPLETED';
@@ -55,8 +57,12 @@ CREATE INDEX sagas_repeated ON ebb.sagas (aggregate_type, created_at) WHERE kind
 CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
 -- Saga lists, paginated by time.
 CREATE INDEX sagas_attention ON ebb.sagas (created_at, id) WHERE attention <> '';
-CREATE INDEX sagas_state ON ebb.sagas (state, created_at, id) WHERE state <> 'COMPLETED';
-CREATE INDEX sagas_reopened ON ebb.sagas (created_at, id) WHERE reopened;
+CREATE INDEX sagas_state ON ebb.sagas (state, created_at, id) WHERE state <> 'COMPLETED' AND (state <> 'RUNNING' OR NOT asleep);
+CREATE INDEX sagas_completed ON ebb.sagas (created_at, id) WHERE state = 'COMPLETED' AND NOT reopened;
+CREATE INDEX sagas_asleep ON ebb.sagas (created_at, id) WHERE asleep;
+CREATE INDEX sagas_asleep_source ON ebb.sagas (aggregate_type, created_at, id) WHERE asleep;
+CREATE INDEX sagas_woken ON ebb.sagas (state, woke_at) WHERE woke_at IS NOT NULL AND NOT asleep;
+CREATE INDEX sagas_reopened ON ebb.sagas (created_at, id) WHERE reopened AND NOT asleep;
 CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id)
 	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
 		OR kind = 'change' AND (failed_with_create OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
@@ -68,6 +74,8 @@ CREATE INDEX sagas_rejected_aggregate ON ebb.sagas (aggregate_type, aggregate_id
 CREATE INDEX sagas_partial ON ebb.sagas (aggregate_type, aggregate_id) WHERE lacks_call OR outlives_create;
 -- Counts failures per destination for compensation holds.
 CREATE INDEX sagas_cause ON ebb.sagas (cause, failing_since) WHERE cause <> '';
+-- Tells the planner that few running sagas are awake if many are asleep.
+CREATE STATISTICS ebb.sagas_awake (mcv) ON state, asleep FROM ebb.sagas;
 
 CREATE TABLE ebb.steps (
 	saga_id          uuid        NOT NULL,
@@ -86,8 +94,10 @@ CREATE TABLE ebb.steps (
 	credential       text        NOT NULL DEFAULT '', -- 32-bit fingerprint of the credential of attempts in doubt, or "changed"
 	worker           text        NOT NULL DEFAULT '',
 	lease_until      timestamptz,
+	delayed          boolean     NOT NULL DEFAULT false, -- it has slept, or has waited for a step that is delayed
 	looking_up       boolean     NOT NULL DEFAULT false, -- the claim is for a lookup, not the request
 	next_attempt_at  timestamptz,
+	not_before       timestamptz, -- when its delay ends; a READY step is asleep while this equals next_attempt_at
 	first_attempt_at timestamptz,
 	first_sent_at    timestamptz,
 	sent_until       timestamptz, -- "not found" is trusted only after this lease expiry (G3)
@@ -116,10 +126,15 @@ CREATE TABLE ebb.steps (
 	PRIMARY KEY (saga_id, destination, direction)
 ) WITH (fillfactor = 80);
 COMMENT ON TABLE ebb.steps IS 'One row per do or undo step of a saga: its scheduling state and result.';
--- Claim candidates: due steps, blocked steps and expired leases.
-CREATE INDEX steps_due ON ebb.steps (destination, direction, next_attempt_at) WHERE state IN ('READY', 'RESOLVING');
-CREATE INDEX steps_first_attempt ON ebb.steps (destination, direction, next_attempt_at) WHERE state = 'READY' AND epoch = 0;
-CREATE INDEX steps_waiting ON ebb.steps (destination) WHERE state = 'WAITING';
+-- Claim candidates. Until its first attempt, a delayed step is in steps_delayed alone.
+CREATE INDEX steps_due ON ebb.steps (destination, direction, next_attempt_at)
+	WHERE state IN ('READY', 'RESOLVING') AND (NOT delayed OR first_attempt_at IS NOT NULL);
+CREATE INDEX steps_first_attempt ON ebb.steps (destination, direction, next_attempt_at) WHERE state = 'READY' AND epoch = 0 AND NOT delayed;
+CREATE INDEX steps_delayed ON ebb.steps (destination, direction, next_attempt_at)
+	WHERE state IN ('READY', 'RESOLVING') AND delayed AND first_attempt_at IS NULL;
+-- Tells whether a removed destination has calls left to make.
+CREATE INDEX steps_behind_delay ON ebb.steps (destination) WHERE state = 'WAITING' AND delayed;
+-- Expired leases and unread events.
 CREATE INDEX steps_lease ON ebb.steps (destination, direction, lease_until) WHERE state = 'CALLING';
 CREATE INDEX steps_expected ON ebb.steps (expect_by) WHERE state = 'EXPECTED';
 -- Finds the head of an aggregate's queue at a destination, so that the rest need not be loaded.
@@ -761,20 +776,21 @@ COMMENT ON TABLE ebb.verified_topics IS 'The topics that this database was last 
 -- a type that a running release may use: add a new type, and drop the old one in the next release.
 CREATE TYPE ebb.saga_row AS (
 	aggregate_type text, aggregate_id text, lock_key bigint, topic text, partition int, record_offset bigint, reopened boolean, lacks_call boolean,
+	asleep boolean,
 	-- The rest follows sagaColumns in core_saga_columns.go.
 	id uuid, event_type text, kind text, aggregate_version bigint, state text, revision bigint, attention text, reason text,
 	cancel_limit bigint, failing_since timestamptz, cause text, pending_decision text, pending_cancel_limit bigint,
 	lost_from timestamptz, lost_until timestamptz, timed_out boolean, failed_with_create boolean, outlives_create boolean
 );
 CREATE TYPE ebb.step_row AS (
-	saga_id uuid, plan_position smallint, queue_type text, queue_id text, queue_version bigint,
+	saga_id uuid, plan_position smallint, queue_type text, queue_id text, queue_version bigint, delayed boolean,
 	-- The rest follows stepColumns in core_step_columns.go.
 	destination text, direction text, state text, doubt text, attempt int, epoch bigint, expired_leases int, credential text,
 	since_epoch bigint, worker text, lease_until timestamptz, looking_up boolean, sent_until timestamptz, next_attempt_at timestamptz,
 	first_attempt_at timestamptz, first_sent_at timestamptz, expect_by timestamptz, seq bigint, spec_version int, superseded boolean,
 	park_rejection boolean, response_kind text, response_epoch bigint, abort text, conflict text, outage boolean, undo_by_key boolean,
 	undo_mode text, resolution text, reason text, reason_code text, reason_arg text, failure_code text, failure_status int,
-	failure_name text
+	failure_name text, not_before timestamptz
 );
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],

@@ -13,7 +13,7 @@ console:
   usersSecret: users
   ingress: { host: ebb.example.com, className: traefik, tlsSecret: tls, annotations: { example.com/issuer: public } }
 handlers:
-  invoices: { image: "invoices:1", resources: { limits: { memory: 2Gi } } }
+  invoices: { image: "invoices:1", secrets: { env: invoices, files: invoices-files }, resources: { limits: { memory: 2Gi } } }
   paused: { image: "paused:1", replicas: 0 }
 resources:
   relay: { limits: { memory: 1Gi } }

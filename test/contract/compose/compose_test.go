@@ -92,7 +92,8 @@ func (s *stack) testImage(t *testing.T) {
 	image, err := s.docker.Client().ImageInspect(t.Context(), s.image)
 	require.NoError(t, err)
 	require.Less(t, image.Size, int64(60_000_000))
-	for _, service := range []string{"apply", "relay", "producer", "console", "consumers", "compensator", "monitor", "simulator"} {
+	services := []string{"apply", "relay", "producer", "console", "consumers", "inventory", "compensator", "monitor", "simulator"}
+	for _, service := range services {
 		info, err := s.container(t, service).Inspect(t.Context())
 		require.NoError(t, err)
 		require.True(t, info.HostConfig.ReadonlyRootfs, service)
@@ -121,7 +122,7 @@ func (s *stack) testSampleIsAnOrdinarySource(t *testing.T) {
 func (s *stack) testKillServices(t *testing.T) {
 	d := s.startDemo(t, 1, 300)
 	d.awaitAccepted(t, 180)
-	s.run(t, "docker compose kill apply relay producer console consumers compensator monitor simulator connect registry")
+	s.run(t, "docker compose kill apply relay producer console consumers inventory compensator monitor simulator connect registry")
 	t.Logf("killed with %d sagas open", s.openSagas(t))
 	s.up(t)
 	d.verify(t)
@@ -212,7 +213,7 @@ func (s *stack) testObservability(t *testing.T) {
 	}
 	s.run(t, "docker compose --profile observability up --detach --wait "+services)
 
-	for query, want := range map[string]string{`sum(up)`: "9", `count(ebb_slot_lag_bytes{subject="outbox"})`: "1"} {
+	for query, want := range map[string]string{`sum(up)`: "10", `count(ebb_slot_lag_bytes{subject="outbox"})`: "1"} {
 		eventually(t, func() (bool, string) {
 			body := s.get(t, "prometheus", "9090/tcp", "/api/v1/query?query="+url.QueryEscape(query))
 			var response struct {

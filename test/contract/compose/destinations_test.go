@@ -19,7 +19,7 @@ const destinationFile = `destination: %s
 on: OrderCreated
 after: billing
 base_url: http://simulator:8090
-auth: { bearer: "${file:secrets/crm-token}" }
+auth: { bearer: "${file:secrets/destinations/crm-token}" }
 idempotent: true
 request:
   method: POST
@@ -33,7 +33,7 @@ undo: none
 // testAddDestinations adds destinations to a running stack by saving files, and then prunes them.
 func (s *stack) testAddDestinations(t *testing.T) {
 	s.lowerFailureRates(t)
-	s.writeFile(t, "secrets/crm-token", "secret\n")
+	s.writeFile(t, "secrets/destinations/crm-token", "secret\n")
 	before := s.startTimes(t)
 	s.addAndBackfill(t)
 	s.addWithoutBackfill(t)

@@ -58,7 +58,7 @@ func (s *stack) testHostAPI(t *testing.T) {
 	awaitCall("/refund")
 	s.awaitOrder(t, id, canceled, "COMPENSATED")
 
-	for _, service := range []string{"producer", "console", "monitor"} {
+	for _, service := range []string{"producer", "console", "monitor", "inventory"} {
 		info, err := s.container(t, service).Inspect(t.Context())
 		require.NoError(t, err)
 		require.NotContains(t, strings.Join(info.Config.Env, "\n"), "PAYMENTS_KEY", service)

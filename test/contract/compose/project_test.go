@@ -30,7 +30,7 @@ const hotelDestination = `destination: %s
 aggregate: booking
 on: booking.placed
 base_url: "${env:PAYMENTS_URL}"
-auth: { bearer: "${file:secrets/payments-key}" }
+auth: { bearer: "${file:secrets/destinations/payments-key}" }
 idempotent: true
 request: { method: POST, url: /%s, body: { booking: "{{ meta.aggregateId }}" } }
 result:
@@ -120,7 +120,7 @@ func deployHotel(t *testing.T) *hotel {
 	h.writeFile(t, "secrets/sources.env", strings.ReplaceAll(documentedFile(t, deployPage, "secrets/sources.env"), "5432", databasePort))
 	h.writeFile(t, "secrets/destinations.env",
 		strings.ReplaceAll(documentedFile(t, deployPage, "secrets/destinations.env"), "9000", apiPort))
-	h.run(t, "umask 077; echo "+paymentsKey+" >secrets/payments-key") // only `ebb init` has admitted the containers
+	h.run(t, "umask 077; echo "+paymentsKey+" >secrets/destinations/payments-key") // only `ebb init` has admitted the containers
 	h.run(t, steps[1])
 	added := h.run(t, steps[2])
 	require.Contains(t, added, "reader: Debezium\n")
@@ -191,12 +191,17 @@ func (h *hotel) addHandler(t *testing.T) {
 	h.run(t, "ebb init . --handler visas --aggregate guest --clone "+strconv.Quote(clone)+`
 		sed -i.bak 's/return Output{}, consumers.Unavailable.*/return Output{ID: "v-1"}, nil/' handlers/visas/handler.go
 		go -C handlers/visas mod tidy
+		echo VISAS_KEY=s3cret >secrets/handlers/visas.env
 		echo '  - handlers/visas/compose.yml' >>docker-compose.yml`)
 	h.addFiles(t)
 	h.up(t)
 	h.run(t, "ebb apply")
 	h.registerGuest(t, "edsger")
 	h.awaitOutput(t, "ebb saga show guest/edsger", "visas", "Done")
+
+	container := h.run(t, "docker inspect $(docker compose ps --quiet handler-visas)")
+	require.Contains(t, container, "VISAS_KEY=s3cret")
+	require.NotRegexp(t, `BOOKINGS_DSN|PAYMENTS_KEY|/etc/ebb/secrets("|/sources|/destinations)`, container)
 }
 
 // serve records each idempotency key once. It has no room for the booking "full".

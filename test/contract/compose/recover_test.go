@@ -56,7 +56,7 @@ func (s *shop) follow(t *testing.T, page, heading string) {
 	t.Helper()
 	var script strings.Builder
 	for line := range strings.Lines(documented(t, page, heading)) {
-		script.WriteString(strings.Replace(line, "compose stop apply", "compose stop producer apply", 1))
+		script.WriteString(strings.Replace(line, "compose stop apply", "compose stop producer inventory apply", 1))
 		if strings.Contains(line, "ebb.dump") {
 			script.WriteString(strings.ReplaceAll(line, "ebb", "orders"))
 		}
@@ -70,7 +70,7 @@ func (s *shop) recoverFails(t *testing.T) string {
 	out, err := s.try(t, documented(t, recoveryPage, "Recover"))
 	t.Log(out)
 	require.Error(t, err)
-	for _, service := range []string{"apply", "relay", "producer", "console", "consumers", "compensator", "monitor"} {
+	for _, service := range []string{"apply", "relay", "producer", "console", "consumers", "inventory", "compensator", "monitor"} {
 		require.Empty(t, s.containers(t, service), "%s is running", service)
 	}
 	return out

@@ -13,7 +13,7 @@ import (
 func TestRecover_SwitchReaders(t *testing.T) {
 	steps := documentedBlocks(t, "docs/guides/managed-services.md", "Switch between Debezium and the relay")
 	require.Len(t, steps, 2)
-	const stopServices = "docker compose stop apply relay console consumers compensator monitor"
+	const stopServices = "docker compose stop apply relay console consumers inventory compensator monitor"
 	toRelay := steps[0]
 	toDebezium := steps[1]
 
@@ -26,7 +26,7 @@ func TestRecover_SwitchReaders(t *testing.T) {
 		s.order(t) // while nothing reads the slots
 		relay, err := s.output(t, "docker compose run --rm --no-deps --detach --env EBB_CONNECT_URL= relay")
 		require.NoError(t, err)
-		s.up(t, "--no-deps consumers compensator")
+		s.up(t, "--no-deps consumers inventory compensator")
 		s.verify(t)
 		s.cancel(t, earlier)
 		s.verify(t)

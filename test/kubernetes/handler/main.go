@@ -23,8 +23,8 @@ type event struct {
 type packer struct{}
 
 func (packer) Do(ctx context.Context, call consumers.Call[event]) (struct{}, error) {
-	// A handler gets the secrets of the destinations, both as files and as variables.
-	key, err := os.ReadFile("secrets/api-key")
+	// A handler gets its own secrets, both as files and as variables.
+	key, err := os.ReadFile("secrets/handlers/packing/api-key")
 	if err != nil {
 		return struct{}{}, consumers.Unavailable(err)
 	}
@@ -32,7 +32,7 @@ func (packer) Do(ctx context.Context, call consumers.Call[event]) (struct{}, err
 	if err != nil {
 		return struct{}{}, consumers.Unavailable(err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("API_URL")+"/actions/pack", bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("PACKING_URL")+"/actions/pack", bytes.NewReader(body))
 	if err != nil {
 		return struct{}{}, consumers.Unavailable(err)
 	}

@@ -3,7 +3,7 @@ aggregate: @SOURCE@
 on: placed
 after: [@AFTER@]
 base_url: "${env:API_URL}"
-auth: { bearer: "${file:secrets/api-key}" }
+auth: { bearer: "${file:secrets/destinations/api-key}" }
 idempotent: false
 compensation_hold: { count: 1000 } # half of the orders are rejected on purpose
 request:

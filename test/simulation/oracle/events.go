@@ -90,6 +90,9 @@ func (o *Order) hasFalseCondition(c story.Call) bool {
 		return true
 	}
 	hadResponse := func(from story.Call) bool {
+		if o.Event(from.Event).Shown.Kind == "extra_create" && from.Event != c.Event && !o.firstSent(from).Before(e.Written) {
+			return false // nothing waits for an extra create until an operator sends it
+		}
 		return o.isInEffect(from) && o.Confirmed[from].Before(e.Finished) && !o.took(from, "skip") && !o.file(from).IsNotice()
 	}
 	return d.AsksForResponse() && (o.hasReversal() || !slices.ContainsFunc(o.prerequisites(e, d.From), hadResponse))

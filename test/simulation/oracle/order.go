@@ -41,6 +41,13 @@ type Event struct {
 	Ref             int
 	Unwanted, Lacks string
 	Written         Moment
+	// Time is when the event was written, and SendAt is the time in its payload, which may be invalid.
+	Time   time.Time
+	SendAt string
+	// Delays holds the delay that each of its destinations had when Ebb stored the event.
+	Delays map[string]string
+	// Read reports that the reader of cancels has passed the event.
+	Read bool
 	// DeadLetter reports that Ebb has refused the event.
 	DeadLetter bool
 	// WasExtra reports that Ebb has shown the event as an extra create. It may have begun a lifecycle since.

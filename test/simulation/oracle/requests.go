@@ -18,7 +18,7 @@ func (o *Order) checkRequest(r Request) *Violation {
 	case o.isRepeat(o.Event(r.Event)):
 		return o.Violation("L/repeat-causes-call", "the %s was sent for a repeat", r.Call)
 	}
-	return cmp.Or(o.checkNotTooLate(r), o.checkNotTooEarly(r), o.checkEventOrder(r))
+	return cmp.Or(o.checkNotTooLate(r), o.checkNotTooEarly(r), o.checkDelay(r), o.checkEventOrder(r))
 }
 
 func (o *Order) checkNotTooLate(r Request) *Violation {

@@ -89,6 +89,9 @@ func (o *Order) checkChangeRejected() *Violation {
 		return o.Violation("T2/change-rejected-never-ends", "a later event has made up for event %d", rejected[0].Number)
 	}
 	for _, e := range current {
+		if o.wasOrphaned(e) && o.firstSent(o.call(e, e.Shown.RejectedBy)) == 0 { // the rejection was its create's
+			continue
+		}
 		if d := o.Project.Destination(e.Shown.RejectedBy); d != nil && d.OnRejected == "park" && e.Shown.Kind != "extra_create" {
 			return o.Violation("T2/write-off-reads-change-rejected", "the debt of event %d was written off", e.Number)
 		}
@@ -156,6 +159,16 @@ func (o *Order) checkStored(e *Event) *Violation {
 
 // checkCancelEnded checks that each create which a cancel covers was undone or kept (T8).
 func (o *Order) checkCancelEnded(cancel *Event) *Violation {
+	for _, e := range o.Events {
+		if e.Shown.Kind == "create" && o.covers(cancel, e) && !e.Shown.IsUndone() && !e.Shown.Kept {
+			return o.Violation("T8/cancel-ignored", "event %d is neither undone nor kept after event %d", e.Number, cancel.Number)
+		}
+	}
+	return nil
+}
+
+// covers reports whether a cancel follows a create, and applies to it.
+func (o *Order) covers(cancel, create *Event) bool {
 	covered := cancel.Version
 	rules := o.Project.Source.UniqueBy
 	for _, e := range o.Events {
@@ -164,13 +177,7 @@ func (o *Order) checkCancelEnded(cancel *Event) *Violation {
 			covered = min(covered, e.Version)
 		}
 	}
-	for _, e := range o.Events {
-		isCovered := e.Shown.Kind == "create" && e.Version <= covered && e.Written < cancel.Written
-		if isCovered && !e.Shown.IsUndone() && !e.Shown.Kept {
-			return o.Violation("T8/cancel-ignored", "event %d is neither undone nor kept after event %d", e.Number, cancel.Number)
-		}
-	}
-	return nil
+	return create.Version <= covered && create.Written < cancel.Written
 }
 
 // isCareful reports whether the service has written one create, and then only events that the files provide for.
@@ -179,7 +186,7 @@ func (o *Order) isCareful() bool {
 	events := filter(o.Events, func(e *Event) bool { return !o.isRepeat(e) })
 	for i, e := range events {
 		switch {
-		case e.Lacks != "", e.Unwanted != "", (e.Type == story.Placed) != (i == 0):
+		case e.Lacks != "", e.lacksTime(), e.Unwanted != "", (e.Type == story.Placed) != (i == 0):
 			return false
 		case i > 0 && e.Version <= events[i-1].Version:
 			return false

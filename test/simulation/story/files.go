@@ -50,6 +50,9 @@ func (d Destination) File() Mapping {
 	if d.After != "" {
 		file["after"] = d.After
 	}
+	if d.Delay != "" {
+		file["delay"] = d.Delay
+	}
 	if d.Pivot != "" {
 		file["pivot"] = Mapping{"true": true, "event": "event"}[d.Pivot]
 	}
@@ -59,7 +62,36 @@ func (d Destination) File() Mapping {
 	if d.EarlyHold {
 		file["compensation_hold"] = Mapping{"count": 1}
 	}
+	if d.Handler {
+		convertToHandler(file)
+	}
 	return file
+}
+
+// convertToHandler changes a file without routes, so that a Go handler makes the same calls.
+func convertToHandler(file Mapping) {
+	input := file["request"].(Mapping)["body"].(Mapping)
+	delete(input, "reference")
+	file["handler"] = "go"
+	file["input"] = input
+	replaceRequestsWithMethods(file)
+	if undo, ok := file["undo"].(Mapping); ok {
+		replaceRequestsWithMethods(undo)
+	}
+}
+
+func replaceRequestsWithMethods(call Mapping) {
+	if lookup, ok := call["lookup"].(Mapping); ok {
+		call["find"] = Mapping{"consistency_delay": lookup["consistency_delay"]}
+	}
+	for _, key := range []string{"poll", "abort"} {
+		if _, isRequest := call[key].(Mapping); isRequest {
+			call[key] = true
+		}
+	}
+	for _, key := range []string{"base_url", "request", "method", "url", "body", "result", "lookup"} {
+		delete(call, key)
+	}
 }
 
 var idempotency = Mapping{
@@ -73,7 +105,7 @@ func (d Destination) requestKeys() Mapping {
 		body["parent"] = "{{ from." + d.From + ".id }}"
 	}
 	flag := `event.unwanted != "` + d.Name + `"`
-	if d.Unwanted != "" && d.Unwanted != "when" {
+	if d.HasRoutes() {
 		route := Mapping{"when": flag, "url": "/records", "undo": d.undo()}
 		return Mapping{"request": Mapping{"body": body}, "routes": []any{route}, "otherwise": d.Unwanted}
 	}
@@ -86,6 +118,9 @@ func (d Destination) requestKeys() Mapping {
 	}
 	return keys
 }
+
+// HasRoutes reports whether the file puts its condition in a route.
+func (d Destination) HasRoutes() bool { return d.Unwanted != "" && d.Unwanted != "when" }
 
 // AsksForResponse reports whether the file's condition is has(from.NAME).
 func (d Destination) AsksForResponse() bool { return d.IfFrom && d.From != "" && d.Unwanted == "" }

@@ -35,6 +35,12 @@ type Source struct {
 // ByRef is the rule of unique_by that compares Move.Ref.
 const ByRef = "$.ref"
 
+// Values of Destination.Delay.
+const (
+	ByTime      = "$.sendAt" // reads the time that Move.SendAt describes
+	EditedDelay = "30m"      // is set by an Edit move
+)
+
 // Destination describes a destination file, and thereby how its API behaves.
 type Destination struct {
 	Name  string   `yaml:"name"`
@@ -48,6 +54,8 @@ type Destination struct {
 	Unwanted   string `yaml:"unwanted,omitempty"`
 	OnRejected string `yaml:"on_rejected,omitempty"`
 	Pivot      string `yaml:"pivot,omitempty"`
+	// Delay is ByTime, a Go duration or "".
+	Delay string `yaml:"delay,omitempty"`
 	// Undo is "none", "by_key", or "" for an undo that reads the response.
 	Undo string `yaml:"undo,omitempty"`
 	// Idempotent is "true", "same_response", "window" or "". With UnsafeUndo, it does not apply to the undo.
@@ -62,8 +70,12 @@ type Destination struct {
 	// Impatient lowers the retry limits, and EarlyHold the limit of the compensation hold.
 	Impatient bool `yaml:"impatient,omitempty"`
 	EarlyHold bool `yaml:"early_hold,omitempty"`
+	// Handler makes the calls through a Go handler, which has no routes. Unwanted must be "when" or "".
+	Handler bool `yaml:"handler,omitempty"`
 	// Corrected makes the file cope with the answers OmitField and NewWord.
 	Corrected bool `yaml:"corrected,omitempty"`
+	// Edited reports that a move has changed the file.
+	Edited bool `yaml:"-"`
 }
 
 // Destination returns the destination with a name, or nil.

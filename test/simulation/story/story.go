@@ -58,6 +58,8 @@ type Move struct {
 	Unwanted string `yaml:"unwanted,omitempty"`
 	// Lacks is a member that is missing from the payload: "ref" or "amount".
 	Lacks string `yaml:"lacks,omitempty"`
+	// SendAt describes the payload's time: "soon", "late", "missing", "zoneless", or "" for one that has passed.
+	SendAt string `yaml:"send_at,omitempty"`
 }
 
 // Kind is the kind of a move.
@@ -90,7 +92,7 @@ const (
 	Look    Kind = "look"    // reads an order's advice and offers
 	Act     Kind = "act"     // previews and confirms the action What, if it is offered and is no lie
 	Status  Kind = "status"  // reads `ebb status`
-	Edit    Kind = "edit"    // applies a file that What has changed: "correct" sets Corrected, and "when" adds a condition
+	Edit    Kind = "edit"    // applies a file with the change What: "correct", "when", "delay" or "no-delay"
 	Pause   Kind = "pause"   // pauses a destination
 	Resume  Kind = "resume"  // resumes it
 	Release Kind = "release" // undoes the orders in a destination's compensation hold

@@ -1,6 +1,6 @@
 # An API that ignores idempotency keys, but can look a call up.
 destination: stock
-on: [order.placed, order.flagged]
+on: [order.placed, order.flagged, order.prepaid]
 base_url: "${env:API_URL}"
 timeout: 10m
 retry: { base: 200ms, max: 4s, max_attempts: 100 }

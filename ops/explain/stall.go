@@ -12,12 +12,12 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// DelayKind is the primary reason why calls to a destination wait.
-type DelayKind int
+// StallKind is the primary reason why calls to a destination wait.
+type StallKind int
 
-// DelayKind values.
+// StallKind values.
 const (
-	Behind        DelayKind = iota // calls are queued behind others
+	Behind        StallKind = iota // calls are queued behind others
 	Paused                         // an operator has paused the destination
 	Misconfigured                  // calls fail because of a bad file, variable, credential or key
 	Failing                        // the API fails
@@ -25,9 +25,9 @@ const (
 	Unattended                     // no process serves the destination
 )
 
-// Delay says why the calls to a destination wait, and what to do about it.
-type Delay struct {
-	Kind        DelayKind
+// Stall says why the calls to a destination wait, and what to do about it.
+type Stall struct {
+	Kind        StallKind
 	Destination string
 	Direction   string // the only one that it applies to, or "" for both
 	Steps       int64
@@ -36,11 +36,11 @@ type Delay struct {
 	Fix         suggest.Fix
 }
 
-// Delay returns the primary reason why the queue's steps are waiting. It counts all of them, whatever their errors,
+// Stall returns the primary reason why the queue's steps are waiting. It counts all of them, whatever their errors,
 // because they have one remedy and most have not been tried. It omits only a direction that is known to work.
-func (q *Queue) Delay() Delay {
+func (q *Queue) Stall() Stall {
 	kind, since, fix := q.classify()
-	d := Delay{Kind: kind, Destination: q.Name, Steps: q.Steps, Since: since.UTC(), Headline: q.headline(kind), Fix: fix}
+	d := Stall{Kind: kind, Destination: q.Name, Steps: q.Steps, Since: since.UTC(), Headline: q.headline(kind), Fix: fix}
 	switch {
 	case kind == Unattended:
 		d.Direction = q.Unattended
@@ -52,7 +52,7 @@ func (q *Queue) Delay() Delay {
 }
 
 // classify returns the primary reason, when it began and what to do about it.
-func (q *Queue) classify() (kind DelayKind, since time.Time, fix suggest.Fix) {
+func (q *Queue) classify() (kind StallKind, since time.Time, fix suggest.Fix) {
 	switch {
 	case q.Pause != nil:
 		resume := suggest.ResumeDestination(q.Name)
@@ -96,10 +96,14 @@ func (q *Queue) suggestedFix() string {
 	case saga.ReasonInvalidEnv:
 		return suggest.SetVariable(q.Outage.Failure.Name, "destinations.env")
 	}
+	if q.isHandler() {
+		return "fix the handler's credentials or settings; calls resume automatically"
+	}
 	return "fix the destination file or the value it references; calls resume automatically, but a changed undo waits for `ebb saga retry`"
 }
 
-const startHandler = "start the program that registers the handler with `consumers.Add`"
+const startHandler = "start the program that registers the handler with `consumers.Add`; " +
+	"if it is running, correct the error that `ebb status` shows"
 
 // StartHint returns the suggestion to start a service.
 func StartHint(service string) suggest.Fix {

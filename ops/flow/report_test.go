@@ -1,4 +1,4 @@
-package main
+package flow_test
 
 import (
 	"strings"
@@ -10,13 +10,12 @@ import (
 	"github.com/ebbline/ebb/ops/flow"
 )
 
-func TestPrintFlows_PrintsEachVariationOnce(t *testing.T) {
+func TestReport_ListsEachVariationOnce(t *testing.T) {
 	t.Parallel()
 	completed := &flow.Ending{Status: wording.Completed}
 	undone := &flow.Ending{Status: wording.Undone}
 	stuck := &flow.Ending{Status: wording.NeedsAction}
-	var out strings.Builder
-	printFlows(&out, []flow.Result{
+	lines := flow.Report([]flow.Result{
 		{File: "a.yaml", Ending: completed, Variations: []flow.Variation{
 			{If: "pay is rejected", Ending: undone},
 			{If: "the undo of pay is rejected", RejectedUndo: "pay", Ending: stuck},
@@ -40,6 +39,6 @@ func TestPrintFlows_PrintsEachVariationOnce(t *testing.T) {
 		"If pay #2 is rejected: Undone",
 		"If placed is written again: Needs action",
 		"Omitted 3 variations already listed above.",
-		"2 flows passed, 0 failed\n",
-	}, strings.Split(out.String(), "\n\n"))
+		"2 flows passed, 0 failed",
+	}, strings.Split(strings.Join(lines, "\n"), "\n\n"))
 }

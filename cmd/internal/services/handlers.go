@@ -1,0 +1,20 @@
+package services
+
+import (
+	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/gocall"
+	"github.com/ebbline/ebb/consumers/inventory"
+)
+
+// bundledHandlers returns the sample's Go handler, so that the sample needs no second program. Without
+// the sample it returns none, because a project may have its own handler of the same name.
+func (a *AllInOne) bundledHandlers(addresses config.Lookup) (map[string]gocall.Handler, error) {
+	if !a.Sample {
+		return nil, nil
+	}
+	baseURL, _ := addresses.Env(inventory.URLVariable) // the handler reports a missing one
+	client := consumers.NewClient(consumers.Config{})
+	consumers.Add(client, "inventory", inventory.NewHandler(baseURL))
+	return gocall.Registered(client)
+}

@@ -1,0 +1,91 @@
+package consumertest
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/gocall"
+	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/flow"
+)
+
+// newHandlers returns the handlers that register adds to a new client.
+func newHandlers(register func(*consumers.Client)) (map[string]gocall.Handler, error) {
+	client := consumers.NewClient(consumers.Config{})
+	register(client)
+	handlers, err := gocall.Registered(client)
+	if err != nil {
+		return nil, err
+	}
+	if len(handlers) == 0 {
+		return nil, errors.New("consumertest: no handlers are registered; call consumers.Add")
+	}
+	return handlers, nil
+}
+
+func namesOf(handlers map[string]gocall.Handler) []string { return slices.Sorted(maps.Keys(handlers)) }
+
+// checkProject does what `ebb check` does with a path.
+func checkProject(path string) (apply.Checked, error) {
+	checked, err := apply.Check(apply.CheckConfig{
+		Paths:        []string{path},
+		Sources:      apply.Dir{Path: apply.SourceDir, Optional: true},
+		Destinations: apply.Dir{Path: apply.DestinationDir, Optional: true},
+	})
+	if err != nil {
+		return apply.Checked{}, err
+	}
+	var failures []string
+	for _, file := range checked.Files {
+		trackInTestCache(file.File)
+		trackInTestCache(filepath.Dir(file.File))
+		for _, c := range file.Cases {
+			trackInTestCache(c.File)
+			failures = append(failures, c.FailureLines()...)
+		}
+	}
+	if len(failures) > 0 {
+		return apply.Checked{}, errors.New(strings.Join(failures, "\n"))
+	}
+	return checked, nil
+}
+
+// trackInTestCache makes `go test` discard its cached result when a file or directory changes.
+//
+// The go command tracks only the files within the test's module, and a project's files are outside its handlers' modules.
+// It decides by the prefix of an absolute path, so it does track /shop/handlers/pay/../../flows/a.yaml.
+func trackInTestCache(path string) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return
+	}
+	if relative, err := filepath.Rel(dir, path); err == nil {
+		path = relative
+	}
+	_, _ = os.Stat(dir + string(filepath.Separator) + path) // filepath.Join would remove the prefix
+}
+
+// checkWiring makes the checks with which a handler's process starts.
+func checkWiring(project flow.Project, handlers map[string]gocall.Handler) error {
+	var files []*config.Spec
+	for _, d := range project.Destinations {
+		files = append(files, d.Spec)
+	}
+	var errs []error
+	for _, name := range namesOf(handlers) {
+		i := slices.IndexFunc(files, func(file *config.Spec) bool { return file.Name == name && file.Handler })
+		if i < 0 {
+			errs = append(errs, fmt.Errorf("consumertest: no destination file has `destination: %s` and `handler: go`", name))
+			continue
+		}
+		errs = append(errs, handlers[name].CheckFile(files[i]), handlers[name].CheckReaders(files[i], files))
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,5 @@
+aggregate: order
+topic: orders
+created_by: placed
+canceled_by: canceled
+unique_by: { placed: once, canceled: once }

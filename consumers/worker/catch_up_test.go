@@ -1,0 +1,53 @@
+package worker_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// withoutKafka keeps a consumer from catching up, so that it waits for the given time.
+func withoutKafka(maxCatchUp time.Duration) func(*settings) {
+	refuse := func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("no broker is running")
+	}
+	return func(s *settings) {
+		s.Kafka.Options = []kgo.Opt{kgo.Dialer(refuse)}
+		s.MaxCatchUp = maxCatchUp
+	}
+}
+
+func TestCatchUp_HoldsOnlyDelayedStepsAndOnlyUntilItsDeadline(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	b := setup(t, func(d *sagastore.Destination) { d.Rules.Delay = saga.Delay{Duration: saga.MaxDelay} })
+	run := b.start()
+	b.createOrders(1, 2)
+	b.until(func() (bool, string) {
+		return b.count("SELECT count(*) FROM ebb.sagas WHERE asleep") == 2, "not asleep"
+	})
+	run.end()
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET not_before = now(), next_attempt_at = now()")
+	require.NoError(t, err)
+	var urgent saga.ID
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT id FROM ebb.sagas LIMIT 1").Scan((*[16]byte)(&urgent)))
+	require.NoError(t, b.store.Operator.SendNow(t.Context(), urgent, destination, sagastore.Action{Who: "ops", Reason: "urgent"}))
+
+	run = b.start(withoutKafka(time.Hour))
+	b.awaitCompleted(1)
+	run.end()
+	require.Equal(t, 1, b.fakeEndpoint.count())
+
+	b.start(withoutKafka(time.Second))
+	b.awaitCompleted(2)
+	b.until(func() (bool, string) { return b.logged("cancels may be unread") == 1, "no warning" })
+}

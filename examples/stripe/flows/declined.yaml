@@ -1,0 +1,5 @@
+steps:
+  - event: OrderCreated
+    payload: { totalAmount: 99.90, currency: EUR, metadata: { stripePaymentMethod: pm_card_visa_chargeDeclined } }
+    calls: [{ destination: authorize, result: rejected }]
+status: Undone

@@ -1,0 +1,230 @@
+package saga
+
+import (
+	"errors"
+	"slices"
+	"time"
+)
+
+// A delay keeps a do step from being sent before Step.NotBefore. This file has its rules.
+//
+// The step becomes READY when its turn comes, like any other. Its first claim then makes it due at its time, and the
+// step is asleep. That claim is the caller's chance to find that the step has nothing to send, in which case nothing
+// should wait for it.
+
+// MaxDelay is how far a step's time may lie after its event, which is about ten years. A later time is more likely a
+// placeholder for "never", such as 9999-12-31.
+const MaxDelay = 3650 * 24 * time.Hour
+
+// Delay is a destination's rule for the time of its calls. The caller evaluates it. At most one field is set.
+type Delay struct {
+	// Duration counts from the event's time.
+	Duration time.Duration `json:",omitempty"`
+	// Path is the JSONPath of a time in the event.
+	Path string `json:",omitempty"`
+}
+
+// IsZero reports whether there is no delay.
+func (d Delay) IsZero() bool { return d == Delay{} }
+
+// Errors that concern delays.
+var (
+	// ErrEarly is returned by Claim if it is a step's turn, but not yet its time. The caller must then call
+	// [Aggregate.Sleep] or [Aggregate.RecordUnsent].
+	ErrEarly = errors.New("step must wait for its delay")
+	// ErrNoDelay is returned by SendNow unless [Step.CanSendNow] is true.
+	ErrNoDelay = errors.New("the call is not scheduled: it has no delay, has already started, or still waits for its turn")
+)
+
+// Asleep reports whether the step waits only for its time. It stays true until the step is claimed, so the time may
+// have passed.
+func (t *Step) Asleep() bool { return t.State == Ready && t.NotBefore != 0 && t.Due == t.NotBefore }
+
+// LacksNotBefore reports whether t has a delay whose time is unknown. For example, its event could not be decoded when it
+// was planned. The caller must call [Aggregate.SetNotBefore] before the first request, or else park the step.
+func (t *Step) LacksNotBefore() bool {
+	return t.Dir == Do && !t.Rules.Delay.IsZero() && t.NotBefore == 0
+}
+
+// SetNotBefore sets the time of a step that lacks one. A time that is already set stays.
+func (a *Aggregate) SetNotBefore(id ID, dest string, at Instant) {
+	_, t := a.findStep(id, dest, Do)
+	if t != nil && t.LacksNotBefore() {
+		t.NotBefore = at
+	}
+}
+
+// isEarly reports whether a request would precede the step's time. One that resolves an earlier attempt never waits.
+func (t *Step) isEarly(env Env) bool {
+	return t.State == Ready && t.NotBefore > env.Now && !t.hasAttemptInDoubt()
+}
+
+// Sleep makes a step due at its time, after Claim has returned ErrEarly. That is not an attempt, so no limit starts to count.
+func (a *Aggregate) Sleep(env Env, id ID, dest string) {
+	s, t := a.findStep(id, dest, Do)
+	t.Due = t.NotBefore
+	t.FirstAttempt = 0
+	if !t.InDoubt() {
+		t.FirstSent = 0
+	}
+	if t.Outage { // it was retried until its event could be read
+		t.Outage = false
+		t.Failure = Failure{}
+		t.setReason("")
+	}
+	s.clearDoubtBehind(t)
+	a.advance(env)
+}
+
+// clearDoubtBehind ends the doubt of the calls that run after t, which has just fallen asleep. Its condition is true,
+// so it was not skipped in a lost period either.
+func (s *Saga) clearDoubtBehind(t *Step) {
+	if t.InDoubt() || t.ParkRejection {
+		return
+	}
+	for _, later := range s.Steps {
+		if later.awaitsTurnInDoubt() && s.isBlockedBy(later, t) {
+			s.markNeverSent(later)
+		}
+	}
+}
+
+// RecordUnsent applies the result of a step that has no request to send, after Claim has returned ErrEarly. r.Outcome must
+// be OutcomeSkipped, OutcomeRejected, OutcomeParked, OutcomeNotSent or OutcomeMisconfigured.
+func (a *Aggregate) RecordUnsent(env Env, id ID, dest string, r Result) {
+	s, t := a.findStep(id, dest, Do)
+	t.Epoch++
+	t.Attempt++
+	if t.FirstAttempt == 0 {
+		t.FirstAttempt = env.Now
+	}
+	a.handleCallFailure(env, s, t, r)
+	a.advance(env)
+}
+
+// CanSendNow reports whether the step is asleep, or is parked because its event has no valid time.
+func (t *Step) CanSendNow() bool {
+	return t.Asleep() || t.State == Parked && t.Code == ReasonInvalidDelay
+}
+
+// SendNow ends a step's delay. Its result counts as usual, so a rejection compensates the saga. SendNow may return
+// ErrNoStep, ErrNoDelay or an error of Retry.
+func (a *Aggregate) SendNow(env Env, id ID, dest string) error {
+	_, t := a.findStep(id, dest, Do)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !t.CanSendNow():
+		return ErrNoDelay
+	}
+	if t.State == Parked {
+		err := a.Retry(env, id, dest, Do)
+		if err != nil {
+			return err
+		}
+	}
+	t.endDelay(env)
+	if t.State == Ready {
+		t.Due = env.Now
+	}
+	a.advance(env)
+	return nil
+}
+
+// endDelay moves the step's time into the past. It must differ from the step's next due time, or the step would be asleep.
+func (t *Step) endDelay(env Env) { t.NotBefore = env.Now.Add(-time.Microsecond) }
+
+// delayedSteps says which calls cannot be sent up to some time.
+type delayedSteps struct {
+	until Instant
+	// includesOverdue adds the steps that are still asleep, although their time has passed.
+	includesOverdue bool
+	// open holds those that cannot be skipped either, and therefore block the steps behind them.
+	open map[*Step]bool
+}
+
+// contains reports whether step t cannot be sent, because of its own delay or one that it waits for.
+func (d delayedSteps) contains(t *Step) bool {
+	hasOwnDelay := t.NotBefore > d.until || d.includesOverdue && t.Asleep()
+	return d.open[t] || hasOwnDelay && !t.mayTakeEffect()
+}
+
+// staysOpen reports whether the step's own delay keeps it from finishing. Until it is asleep, it may yet prove to have
+// nothing to send.
+func (d delayedSteps) staysOpen(t *Step) bool {
+	mayEndUnsent := !t.Asleep() && (t.Rules.Conditional || t.Rules.IgnoreRejections)
+	return d.contains(t) && !mayEndUnsent
+}
+
+// blocksFunc reports whether step t of s is certain to wait for the delayed steps of an earlier saga.
+type blocksFunc func(delayed delayedSteps, earlier, s *Saga, t *Step) bool
+
+// findDelayedSteps returns delayed with its open steps filled in.
+func (a *Aggregate) findDelayedSteps(delayed delayedSteps, blocks blocksFunc) delayedSteps {
+	delayed.open = map[*Step]bool{}
+	var blockers []Wait
+	for _, s := range forward(a.Sagas) {
+		for range s.Steps { // each pass gets one step further in a chain of dependencies
+			for _, t := range s.Steps {
+				if t.Dir != Do || t.State.Terminal() || t.mayTakeEffect() || delayed.open[t] {
+					continue
+				}
+				isBehind := func(w Wait) bool {
+					if w.Saga == s {
+						return slices.Contains(t.Rules.After, w.Step.Dest)
+					}
+					return s.followsStep(t, w.Step) && blocks(delayed, w.Saga, s, t)
+				}
+				if delayed.staysOpen(t) || t.awaitsTurn() && slices.ContainsFunc(blockers, isBehind) {
+					delayed.open[t] = true
+					blockers = append(blockers, Wait{ForStep, s, t})
+				}
+			}
+		}
+	}
+	return delayed
+}
+
+// stepsDelayedAt returns the calls that are waiting for a delay at the given time.
+func (a *Aggregate) stepsDelayedAt(now Instant) delayedSteps {
+	always := func(delayedSteps, *Saga, *Saga, *Step) bool { return true }
+	return a.findDelayedSteps(delayedSteps{until: now}, always)
+}
+
+// stepsStillAsleep returns the calls that are asleep even if their time has passed, and those of the same event that run
+// after them. It omits later events: a shipment must not lose its protection because an earlier destination is paused.
+func (a *Aggregate) stepsStillAsleep(now Instant) delayedSteps {
+	never := func(delayedSteps, *Saga, *Saga, *Step) bool { return false }
+	return a.findDelayedSteps(delayedSteps{until: now, includesOverdue: true}, never)
+}
+
+// stepsUnsentDuring returns the calls that cannot have been sent in a lost period. Its Until may lie in the future,
+// but no call has been sent whose time is still to come.
+func (a *Aggregate) stepsUnsentDuring(env Env, lost LostPeriod) delayedSteps {
+	return a.findDelayedSteps(delayedSteps{until: min(lost.Until, env.Now)}, a.blockedDuringLoss)
+}
+
+// blockedDuringLoss is the blocksFunc for a lost period, in which the earlier saga may have been compensated. That would have
+// abandoned its sleeping step. It proves nothing about s, unless s would have been undone too.
+func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t *Step) bool {
+	if a.requiredCreate(s, t) == earlier {
+		return true
+	}
+	create := a.createOf(s)
+	endsWithCreate := s.Kind == Change && !s.OutlivesCreate && slices.ContainsFunc(s.Steps, (*Step).isRequired)
+	switch {
+	case create == nil, create != a.createOf(earlier), !endsWithCreate:
+		return false
+	case !slices.ContainsFunc(earlier.Steps, (*Step).Asleep): // s may have arrived first
+		return false
+	}
+	mayHaveFailed := func(other *Step) bool { return !other.unblocksDependents() && !delayed.open[other] }
+	return earlier == create || !slices.ContainsFunc(earlier.Steps, mayHaveFailed)
+}
+
+// sleptThroughLoss reports whether a delay has postponed do step t until after the saga's lost period. Its undo
+// cannot have been sent in that period either.
+func (s *Saga) sleptThroughLoss(t *Step) bool {
+	delaysIt := func(d *Step) bool { return d.NotBefore > s.LostUntil && (d == t || s.runsAfter(t, d)) }
+	return t.FirstSent > s.LostUntil && slices.ContainsFunc(s.Steps, delaysIt)
+}

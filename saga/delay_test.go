@@ -1,0 +1,93 @@
+package saga
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// sleepingOrder returns an order whose first call is asleep for an hour.
+func sleepingOrder(t *testing.T, dests ...string) (*shopOrder, *Saga) {
+	o := newShopOrder(t)
+	s := o.write(Create, 1, dests...)
+	s.Steps[0].NotBefore = o.env.Now.Add(time.Hour)
+	_, err := o.Claim(o.env, s.ID, dests[0], Do, "worker", o.env.Now)
+	require.ErrorIs(t, err, ErrEarly)
+	o.Sleep(o.env, s.ID, dests[0])
+	require.Equal(t, wording.Waiting, o.Status(o.env))
+	return o, s
+}
+
+func TestDelay_RetriesCountFromTheFirstCall(t *testing.T) {
+	t.Parallel()
+	o, s := sleepingOrder(t, "email")
+	o.env.Now = o.env.Now.Add(time.Hour)
+	o.answer(s, "email", Do, OutcomeNotSent)
+	o.run(wording.Completed, "do email")
+}
+
+func TestDelay_RestoreAsksAboutNeitherCallsNorUndos(t *testing.T) {
+	t.Parallel()
+	o, _ := sleepingOrder(t, "customs", "export")
+	o.Restore(o.env, PublishedHistory{Lost: LostPeriod{From: 1, Until: 1}})
+	o.env.Now = o.env.Now.Add(time.Hour)
+	o.run(wording.Completed, "do customs", "do export")
+	o.Cancel(o.env, CancelLimit(2), "canceled")
+	o.run(wording.Undone, "undo export", "undo customs")
+}
+
+func TestDelay_RestoreDoubtsOnlyLaterEventsThatDidNotWait(t *testing.T) {
+	t.Parallel()
+	o, _ := sleepingOrder(t, "voucher")
+	change := o.write(Change, 2, "voucher", "fee")
+	o.Restore(o.env, PublishedHistory{Lost: LostPeriod{From: 1, Until: 1}})
+	require.False(t, change.Step("voucher", Do).InDoubt())
+	require.True(t, change.Step("fee", Do).InDoubt())
+}
+
+func TestSendNow_IsPreviewedAndCanBeRejected(t *testing.T) {
+	t.Parallel()
+	o, s := sleepingOrder(t, "voucher", "charge")
+	require.ErrorIs(t, o.SendNow(o.env, s.ID, "charge"), ErrNoDelay)
+	require.ErrorIs(t, o.Retry(o.env, s.ID, "voucher", Do), ErrNotParked)
+	impact, err := o.ApplyWithImpact(o.env, func() error { return o.SendNow(o.env, s.ID, "voucher") })
+	require.NoError(t, err)
+	require.Equal(t, []Work{{Saga: s.ID, Dest: "voucher", Dir: Do}}, impact.Work)
+	o.answer(s, "voucher", Do, OutcomeRejected)
+	o.run(wording.Undone)
+}
+
+func TestDelay_CancelAsksAtOnceAboutPivotThatSleepsInDoubt(t *testing.T) {
+	t.Parallel()
+	o, s := restoredOrder(t, "ticket")
+	s.Steps[0].NotBefore = o.env.Now.Add(time.Hour) // learned only after the restore
+	o.Sleep(o.env, s.ID, "ticket")
+	o.Cancel(o.env, CancelLimit(2), "canceled")
+	o.run(wording.NeedsAction)
+}
+
+func TestDelay_CancelStopsOverduePivotOfLaterEvent(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "charge")
+	o.run(wording.Completed, "do charge")
+	s := o.write(Change, 2, "ticket")
+	s.Steps[0].NotBefore = o.env.Now.Add(time.Hour)
+	o.Sleep(o.env, s.ID, "ticket")
+
+	o.env.Now = o.env.Now.Add(2 * time.Hour)
+	o.Cancel(o.env, CancelLimit(3), "canceled")
+	o.run(wording.Undone, "undo charge")
+}
+
+func TestDelay_CancelWaitsForLaterPivotBehindOverdueStep(t *testing.T) {
+	t.Parallel()
+	o, _ := sleepingOrder(t, "charge")
+	o.write(Change, 2, "ticket")
+	o.env.Now = o.env.Now.Add(2 * time.Hour)
+	o.Cancel(o.env, CancelLimit(3), "canceled")
+	require.True(t, o.HasUndecidedCancel())
+}

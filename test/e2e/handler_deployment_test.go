@@ -1,0 +1,162 @@
+package e2e
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/test/fakeapi"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+var ticketProject = fstest.MapFS{
+	"sources/ticket.yaml": {Data: []byte(`aggregate: ticket
+outbox: { table: public.outbox, database: "${env:TICKETS_DSN}" }
+fields: { key: ticket, time: created_at }
+created_by: sold
+canceled_by: returned
+unique_by: { sold: once, returned: id }
+outcomes: { base_url: "${env:TICKETS_URL}", url: /outcomes }
+`)},
+	"consumers/queue.yaml": {Data: []byte(`destination: queue
+on: sold
+base_url: "${env:QUEUE_URL}"
+auth: { aws: { region: eu-west-1, service: sqs, access_key_id: AKID, secret_access_key: "${env:QUEUE_KEY}" } }
+request: { url: "/queue/add/{{ meta.aggregateId }}" }
+result: [{ succeeded: status == 200 }]
+undo: { method: POST, url: "/queue/remove/{{ meta.aggregateId }}", result: [{ succeeded: status == 200 }] }
+`)},
+	"consumers/seats.yaml": {Data: []byte("destination: seats\non: sold\nafter: queue\nhandler: go\n")},
+}
+
+type soldTicket struct {
+	ID string `json:"id"`
+}
+
+// ticketOffice is an installation whose processes have only the secrets that a deployment gives them.
+// It is also the handler of the seats, which runs in the test's process and so has none of them.
+type ticketOffice struct {
+	ebb     *harness.Installation
+	cluster *testkit.Cluster
+	config  consumers.Config
+	ledger  fakeapi.Ledger
+}
+
+func (o *ticketOffice) Do(_ context.Context, call consumers.Call[soldTicket]) (soldTicket, error) {
+	o.ledger.Add(call.Input.ID, "reserve")
+	return call.Input, nil
+}
+
+func (o *ticketOffice) Undo(_ context.Context, _ consumers.Call[soldTicket], reserved soldTicket) error {
+	o.ledger.Add(reserved.ID, "release")
+	return nil
+}
+
+func (o *ticketOffice) serveAPI(r fakeapi.Request) fakeapi.Response {
+	if r.Path == "/outcomes" {
+		return fakeapi.Response{}
+	}
+	if !strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-HMAC-SHA256 Credential=AKID/") {
+		return fakeapi.Response{Status: http.StatusForbidden}
+	}
+	o.ledger.Add(r.Segment(2), r.Segment(1))
+	return fakeapi.JSON(http.StatusOK, "{}")
+}
+
+func startTicketOffice(t *testing.T) *ticketOffice {
+	t.Helper()
+	o := &ticketOffice{cluster: testkit.StartCluster(t, testkit.Databases{"ebb": nil, "tickets": nil})}
+	o.cluster.Exec("tickets", `CREATE TABLE outbox (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), ticket text NOT NULL, type text NOT NULL,
+		payload jsonb NOT NULL, created_at timestamptz NOT NULL DEFAULT clock_timestamp()); CREATE INDEX ON outbox (created_at)`)
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, ticketProject))
+	api := (&fakeapi.API{Handler: o.serveAPI}).Start(t)
+	kafka := harness.StartKafka(t)
+	o.config = consumers.Config{
+		DSN:          o.cluster.DSN("ebb"),
+		Brokers:      []string{strings.TrimPrefix(kafka[0], "EBB_BROKERS=")},
+		RegistryURLs: []string{strings.TrimPrefix(kafka[1], "EBB_REGISTRY_URL=")},
+		Logger:       slog.New(slog.NewTextHandler(t.Output(), nil)),
+	}
+
+	shared := harness.NewInstallation(t, kafka...).With("EBB_DSN="+o.config.DSN, "EBB_ALLOW_PRIVATE=1")
+	sources := []string{"TICKETS_DSN=" + o.cluster.DSN("tickets"), "TICKETS_URL=" + api}
+	destinations := []string{"QUEUE_URL=" + api, "QUEUE_KEY=s3cret"}
+	o.ebb = shared.With(sources...).With("EBB_SOURCES="+dir+"/sources", "EBB_DESTINATIONS="+dir+"/consumers")
+	o.ebb.Run(0, "admin", "migrate", "--partitions", "1")
+	o.ebb.Run(0, "apply", "--partitions", "1")
+	slices.Concat(
+		shared.With(sources...).LaunchServices("relay", "monitor"),
+		shared.With(destinations...).LaunchServices("consumer"),
+		shared.With(sources...).With(destinations...).LaunchServices("compensator"),
+	).AwaitReady()
+	return o
+}
+
+// startHandler returns a function that waits for the handler to stop, and returns its error.
+func (o *ticketOffice) startHandler(t *testing.T) (wait func() error) {
+	client := consumers.NewClient(o.config)
+	consumers.Add(client, "seats", o)
+	stopped := make(chan error, 1)
+	go func() {
+		defer close(stopped)
+		stopped <- client.Run(t.Context())
+	}()
+	t.Cleanup(func() { <-stopped })
+	return func() error {
+		testkit.Eventually(t, func() (bool, string) { return len(stopped) > 0, "the handler is still running" })
+		return <-stopped
+	}
+}
+
+// writeAndAwait writes an event of ticket 1, and waits until that ticket has exactly the given effects.
+func (o *ticketOffice) writeAndAwait(t *testing.T, eventType, effects string) {
+	t.Helper()
+	o.cluster.Exec("tickets", `INSERT INTO outbox (ticket, type, payload) VALUES ('1', '`+eventType+`', '{"id": "1"}')`)
+	testkit.Eventually(t, func() (bool, string) {
+		got := strings.Join(o.ledger.Effects("1"), " ")
+		return got == effects, "the effects are: " + got
+	})
+}
+
+// setSupportedReleases does what the migration of another release would.
+func (o *ticketOffice) setSupportedReleases(list string) {
+	o.cluster.Exec("ebb", "CREATE OR REPLACE FUNCTION ebb.supported_releases() RETURNS text[] RETURN '{"+list+"}'::text[]")
+}
+
+func TestHandler_NeedsNoSecretsOfSourcesOrDestinations(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	o := startTicketOffice(t)
+	o.startHandler(t)
+	o.writeAndAwait(t, "sold", "add reserve")
+	o.writeAndAwait(t, "returned", "add reserve release remove")
+	o.ebb.AwaitCLI(func(_ string, code int) bool { return code == 0 }, "status")
+}
+
+func TestHandler_RunsOnlyWithSupportedReleases(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	o := startTicketOffice(t)
+	o.setSupportedReleases(sagastore.Release + ",98.0")
+	waitForRunning := o.startHandler(t)
+	o.writeAndAwait(t, "sold", "add reserve")
+
+	o.setSupportedReleases("98.0,99.0")
+	refusal := (&sagastore.ReleaseError{Supported: []string{"98.0", "99.0"}}).Error()
+	require.ErrorContains(t, waitForRunning(), refusal)
+	waitForRestarted := o.startHandler(t)
+	require.EqualError(t, waitForRestarted(), refusal)
+	require.Contains(t, o.ebb.Run(harness.ExitFailed, "admin", "migrate"), refusal)
+	require.Regexp(t, `handler seats [^"]*98\.0 and 99\.0`, o.ebb.Run(harness.ExitFailed, "status", "--json"))
+}
