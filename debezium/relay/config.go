@@ -33,7 +33,7 @@ type Config struct {
 	// exist.
 	StateTopic string
 
-	// StatusInterval is how often progress is stored and confirmed to PostgreSQL. About one
+	// StatusInterval is how often progress is stored and confirmed to PostgreSQL while rows arrive. About one
 	// interval's worth of records is resent after a crash. Keep it well below wal_sender_timeout.
 	// Defaults to 250 ms.
 	StatusInterval time.Duration

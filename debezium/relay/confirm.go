@@ -12,8 +12,12 @@ import (
 	"github.com/ebbline/ebb/internal/failpoint"
 )
 
-// confirm stores progress in Kafka every StatusInterval. It sends PostgreSQL a status update at the
-// same interval, whenever Kafka acknowledges a stored position, and whenever the server requests
+// quietTicks is the number of StatusIntervals after which progress is stored even if it covers no outbox rows. The WAL
+// of other tables never stops growing, and rereading it after a crash resends nothing.
+const quietTicks = 4
+
+// confirm stores progress in Kafka; see quietTicks. It sends PostgreSQL a status update every
+// StatusInterval, whenever Kafka acknowledges a stored position, and whenever the server requests
 // one. It never blocks on Kafka, because the server closes a stream that is silent for
 // wal_sender_timeout, even during a Kafka outage.
 func (s *stream) confirm(ctx context.Context) error {
@@ -21,6 +25,7 @@ func (s *stream) confirm(ctx context.Context) error {
 	tick := time.NewTicker(cfg.StatusInterval)
 	defer tick.Stop()
 	idleTimer := idleTimer{limit: stallAfter}
+	ticks := 0
 	for {
 		if err := s.sendStatus(false); err != nil {
 			return err
@@ -30,7 +35,11 @@ func (s *stream) confirm(ctx context.Context) error {
 		case <-ctx.Done():
 			return s.sendStatus(false)
 		case <-tick.C:
-			s.engine.storeProgress()
+			ticks++
+			stored := pglogrepl.LSN(s.engine.stored.Load())
+			if ticks%quietTicks == 0 || s.engine.tracker.hasCommitAfter(stored) {
+				s.engine.storeProgress()
+			}
 			if err := s.checkIdle(&idleTimer); err != nil {
 				return err
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/time/rate"
 
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/producer/outbox"
@@ -88,23 +89,27 @@ func newProducer(cfg Config) (*producer, error) {
 	return p, nil
 }
 
-// flushUrgent sends the buffered records when there is an urgent one, but at most once per batchWait, until ctx is canceled.
+// flushBurst is how many flushes may follow each other without a wait, after a quiet period.
+const flushBurst = 4
+
+// flushUrgent sends the buffered records when there is an urgent one, until ctx is canceled. On average, it does so at most
+// once per batchWait.
 //
-// For example, a record that arrives after a quiet period is sent at once. Those that arrive 5 and 20 ms later are sent
-// together, 25 ms after the first.
+// For example, at 20 urgent records per second, each is sent at once, even if two arrive 5 ms apart. At 200 per second,
+// five are sent together every 25 ms.
 func (p *producer) flushUrgent(ctx context.Context) {
+	flushes := rate.NewLimiter(rate.Every(batchWait), flushBurst)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-p.urgent:
 		}
-		next := time.Now().Add(batchWait)
 		// A flush turns off lingering until all records are acknowledged, which under load is never. Canceling it fails no record.
 		brief, cancel := context.WithTimeout(ctx, time.Millisecond)
 		_ = p.Flush(brief)
 		cancel()
-		sleep.For(ctx, time.Until(next))
+		sleep.For(ctx, flushes.Reserve().Delay())
 	}
 }
 

@@ -17,6 +17,8 @@ type tracker struct {
 	queue   []*transaction // in WAL order
 	acked   pglogrepl.LSN
 	records int // unacknowledged records
+	// lastCommit is the end of the latest transaction that the server has sent.
+	lastCommit pglogrepl.LSN
 }
 
 // transaction is a queue entry. Its fields are owned by the tracker.
@@ -66,6 +68,7 @@ func (t *tracker) ack(tx *transaction) {
 func (t *tracker) commit(tx *transaction, end pglogrepl.LSN) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.lastCommit = end
 	tx.end = end
 	tx.ended = true
 	t.advance()
@@ -113,6 +116,13 @@ func (t *tracker) position() pglogrepl.LSN {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.acked
+}
+
+// hasCommitAfter reports whether the server has sent a transaction that ends after a position.
+func (t *tracker) hasCommitAfter(position pglogrepl.LSN) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.lastCommit > position
 }
 
 // waiting returns the number of unacknowledged records and the start time of the oldest

@@ -99,3 +99,14 @@ func TestTracker_MatchesModel(t *testing.T) {
 		require.Equal(t, want(), tracker.position(), "after all records are acknowledged")
 	})
 }
+
+func TestTracker_TellsCommitsFromOtherProgress(t *testing.T) {
+	t.Parallel()
+	var progress tracker
+	progress.idle(100, time.Now())
+	require.False(t, progress.hasCommitAfter(0))
+	progress.commit(progress.open(time.Now()), 200)
+	progress.idle(300, time.Now())
+	require.True(t, progress.hasCommitAfter(100))
+	require.False(t, progress.hasCommitAfter(200))
+}
