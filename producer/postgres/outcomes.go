@@ -133,42 +133,39 @@ func apply(orders map[int64]order.Order, outcomes []order.Outcome) (effects []or
 	return effects, slices.Compact(changed), nil
 }
 
+// These statements take one order each, so that PostgreSQL reuses their plans. For an array of orders, it would plan them
+// each time, which takes longer than running them.
+const (
+	lockOrderSQL   = `SELECT ` + columns + ` FROM orders.orders WHERE id = $1 FOR UPDATE`
+	saveOutcomeSQL = `UPDATE orders.orders SET status = $2, attention = nullif($3, ''), step_skipped = $4, saga_revision = $5,
+	updated_at = greatest(clock_timestamp(), updated_at) WHERE id = $1`
+)
+
 // queueLocks locks the orders in ascending ID order, so that concurrent batches cannot deadlock.
 func queueLocks(b *pgx.Batch, outcomes []order.Outcome, orders map[int64]order.Order) {
 	ids := make([]int64, len(outcomes))
 	for i, outcome := range outcomes {
 		ids[i] = outcome.OrderID
 	}
-	b.Queue(`SELECT `+columns+` FROM orders.orders WHERE id = ANY($1::bigint[]) ORDER BY id FOR UPDATE`, ids).Query(func(rows pgx.Rows) error {
-		found, err := pgx.CollectRows(rows, scanOrder)
-		if err != nil {
-			return fmt.Errorf("lock orders: %w", err)
-		}
-		for _, o := range found {
-			orders[o.ID] = o
-		}
-		return nil
-	})
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		b.Queue(lockOrderSQL, id).Query(func(rows pgx.Rows) error {
+			o, err := pgx.CollectOneRow(rows, scanOrder)
+			if errors.Is(err, pgx.ErrNoRows) {
+				return nil
+			}
+			if err != nil {
+				return fmt.Errorf("lock order %d: %w", id, err)
+			}
+			orders[id] = o
+			return nil
+		})
+	}
 }
 
 func queueOutcomes(b *pgx.Batch, orders map[int64]order.Order, changed []int64) {
-	if len(changed) == 0 {
-		return
-	}
-	statuses := make([]string, len(changed))
-	attentions := make([]string, len(changed))
-	stepsSkipped := make([]bool, len(changed))
-	revisions := make([]int64, len(changed))
-	for i, id := range changed {
+	for _, id := range changed {
 		o := orders[id]
-		statuses[i] = string(o.Status)
-		attentions[i] = o.Attention
-		stepsSkipped[i] = o.StepSkipped
-		revisions[i] = o.SagaRevision
+		b.Queue(saveOutcomeSQL, id, string(o.Status), o.Attention, o.StepSkipped, o.SagaRevision)
 	}
-	b.Queue(`UPDATE orders.orders AS o
-		SET status = n.status, attention = nullif(n.attention, ''), step_skipped = n.step_skipped, saga_revision = n.revision,
-			updated_at = greatest(clock_timestamp(), o.updated_at)
-		FROM unnest($1::bigint[], $2::text[], $3::text[], $4::boolean[], $5::bigint[]) AS n (id, status, attention, step_skipped, revision)
-		WHERE o.id = n.id`, changed, statuses, attentions, stepsSkipped, revisions)
 }
