@@ -12,6 +12,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 )
 
@@ -27,6 +29,19 @@ not ready and 3 if it does not respond.
 Example:
 
   EBB_OPS=0.0.0.0:8081 ebb admin ready`
+}
+
+// runHealthCheck runs `ebb admin ready` without flags, and returns the exit status. Every container runs that command
+// once a minute, and building the parser for all commands would quadruple its CPU time.
+func runHealthCheck(e *env) int {
+	var c readyCmd
+	if err := kong.ApplyDefaults(&c); err != nil {
+		return e.fail(cmderr.Usage(err))
+	}
+	if err := c.Run(e); err != nil {
+		return e.fail(err)
+	}
+	return exitOK
 }
 
 func (c *readyCmd) Run(e *env) error {

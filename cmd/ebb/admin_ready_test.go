@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -43,5 +44,16 @@ func TestHealth(t *testing.T) {
 		status, _, stderr = ebb(t, "admin", "ready", "--ops", addr)
 		require.Equal(t, exitUsage, status)
 		require.Contains(t, stderr, "set EBB_OPS")
+	}
+}
+
+func TestHealthCheck_TakesAddressFromEnvironment(t *testing.T) {
+	ops := lifecycle.NewOps()
+	ops.Check("postgres", func(context.Context) error { return nil })
+	service := httptest.NewServer(ops.Handler())
+	defer service.Close()
+	for addr, want := range map[string]int{service.Listener.Addr().String(): exitOK, unreachableAddr: exitUnreachable, "": exitUsage} {
+		t.Setenv("EBB_OPS", addr)
+		require.Equal(t, want, runHealthCheck(&env{ctx: t.Context(), stdout: io.Discard, stderr: io.Discard}), addr)
 	}
 }

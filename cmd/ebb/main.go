@@ -111,6 +111,9 @@ func main() {
 
 // dispatch runs a command in the project's Compose stack or in this process, and returns the exit status.
 func dispatch(ctx context.Context, args []string) int {
+	if slices.Equal(args, []string{"admin", "ready"}) {
+		return runHealthCheck(&env{ctx: ctx, stdout: os.Stdout, stderr: os.Stderr, json: wantsJSON(args)})
+	}
 	err := execInStack(ctx, args)
 	if err != nil {
 		e := &env{ctx: ctx, stdout: os.Stdout, stderr: os.Stderr, json: wantsJSON(args)}

@@ -133,6 +133,7 @@ func runMonitor(e *env, cfg services.MonitorConfig, g *lifecycle.Group, ops *lif
 		return err
 	}
 	service.AddIdentityCheck(g, ops, guard)
+	cfg.Guard = guard
 	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(env.Pool.Ping(ctx)) })
 	if err := services.AddMonitor(g, ops, cfg); err != nil {
 		return err

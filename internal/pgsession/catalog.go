@@ -3,6 +3,7 @@ package pgsession
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -41,6 +42,7 @@ func MissingTables(ctx context.Context, db Database, tables []string) ([]string,
 // TableOID returns an SQL expression for the oid of a table named schema.table, or NULL. Unlike
 // to_regclass it needs no privilege on the schema.
 func TableOID(expression string) string {
-	return "(SELECT named.oid FROM pg_class named JOIN pg_namespace home ON home.oid = named.relnamespace " +
-		"WHERE home.nspname || '.' || named.relname = " + expression + ")"
+	// Without the second condition, PostgreSQL would read all of pg_class. Like QuoteTable, it splits at the first dot.
+	return fmt.Sprintf(`(SELECT named.oid FROM pg_class named JOIN pg_namespace home ON home.oid = named.relnamespace
+	WHERE home.nspname || '.' || named.relname = %[1]s AND named.relname = substr(%[1]s, strpos(%[1]s, '.') + 1)::name)`, expression)
 }

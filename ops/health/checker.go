@@ -56,6 +56,8 @@ type Checker struct {
 	cfg Config
 	// slots is set only in the monitor, which sees each slot often enough to measure its progress.
 	slots *slotHistory
+	// readWork reads less in the monitor, which needs only the findings.
+	readWork func(context.Context, inspect.StatusConfig) (inspect.Work, error)
 
 	mu    sync.Mutex
 	cache map[resultKey]result // of the slow checks
@@ -63,7 +65,7 @@ type Checker struct {
 
 // NewChecker returns a Checker. It does not connect.
 func NewChecker(cfg Config) *Checker {
-	return &Checker{cfg: cfg, cache: map[resultKey]result{}}
+	return &Checker{cfg: cfg, readWork: inspect.ReadWork, cache: map[resultKey]result{}}
 }
 
 type resultKey struct{ check, subject string }

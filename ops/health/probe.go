@@ -62,7 +62,7 @@ func newRound(ctx context.Context, c *Checker) *round {
 	r.lag = once(ctx, r.readLag)
 	r.rejection = once(ctx, r.readStoppage)
 	r.coverage = once(ctx, func(ctx context.Context) ([]audit.Coverage, error) { return audit.ReadCoverage(ctx, r.Pool) })
-	r.work = once(ctx, func(ctx context.Context) (inspect.Work, error) { return inspect.ReadWork(ctx, r.StatusConfig) })
+	r.work = once(ctx, func(ctx context.Context) (inspect.Work, error) { return c.readWork(ctx, r.StatusConfig) })
 	if err := pgsession.ReadUnlessLocked(ctx, r.DSN, r.load); err != nil {
 		failure := DatabaseFinding(err)
 		r.failure = &failure

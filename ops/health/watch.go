@@ -53,6 +53,7 @@ func problemOf(f inspect.Finding) problem { return problem{f.Code, f.Subject, f.
 func NewWatcher(cfg Config, publish func(json.RawMessage)) *Watcher {
 	checker := NewChecker(cfg)
 	checker.slots = &slotHistory{}
+	checker.readWork = inspect.ReadBlockedWork
 	return &Watcher{checker: checker, lags: lagTracker{Env: cfg.Env}, publish: publish}
 }
 

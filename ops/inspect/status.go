@@ -71,7 +71,31 @@ type StatusConfig struct {
 
 // ReadWork returns the state of the unfinished sagas. It reads only open and recent data, so it is no
 // slower with ten million finished sagas.
-func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
+func ReadWork(ctx context.Context, cfg StatusConfig) (Work, error) {
+	w, err := ReadBlockedWork(ctx, cfg)
+	if err != nil {
+		return w, err
+	}
+	w.Notes, err = readNotes(ctx, cfg.Pool)
+	if err != nil {
+		return w, err
+	}
+	w.Sagas, err = readSagaStats(ctx, cfg.Pool)
+	if err != nil {
+		return w, err
+	}
+	sleeping, overdue, err := cfg.Store.Views.CountDelayed(ctx, maxCounted+1)
+	if err != nil {
+		return w, err
+	}
+	w.Sagas.Sleeping = sleeping
+	w.Sagas.Open += overdue
+	return w, nil
+}
+
+// ReadBlockedWork is like [ReadWork], but leaves Sagas and Notes empty. Those sum up the sagas that have finished recently,
+// which is most of the cost while nothing is blocked.
+func ReadBlockedWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	causes, err := Causes(ctx, cfg.Pool, cfg.Store.Registry)
 	if err != nil {
 		return w, err
@@ -94,24 +118,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		return w, err
 	}
 	w.Destinations, err = readDestinationStates(ctx, cfg, causes)
-	if err != nil {
-		return w, err
-	}
-	w.Notes, err = readNotes(ctx, cfg.Pool)
-	if err != nil {
-		return w, err
-	}
-	w.Sagas, err = readSagaStats(ctx, cfg.Pool)
-	if err != nil {
-		return w, err
-	}
-	sleeping, overdue, err := cfg.Store.Views.CountDelayed(ctx, maxCounted+1)
-	if err != nil {
-		return w, err
-	}
-	w.Sagas.Sleeping = sleeping
-	w.Sagas.Open += overdue
-	return w, nil
+	return w, err
 }
 
 // deadLetters reports the dead letters that are neither redriven nor dismissed. Each code has its own finding, because

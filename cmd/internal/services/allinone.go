@@ -137,7 +137,7 @@ func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http
 	}
 	monitoring := MonitorConfig{
 		Env: s.Env, Store: s.Store, Conn: a.Service.Config, Keep: a.Keep, AuditInterval: a.AuditInterval, Failovers: a.Failovers,
-		Identity: func(context.Context) error { return s.Guard.Verified() },
+		Guard: s.Guard,
 	}
 	if err := AddMonitor(g, ops, monitoring); err != nil {
 		return err

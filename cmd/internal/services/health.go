@@ -43,9 +43,7 @@ func addHealthChecks(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) 
 	checks.Connect = cfg.Connect
 	checks.CDCRole = cfg.CDCRole
 	checks.Lossless = new(cfg.Failovers.Lossless())
-	if cfg.Identity != nil {
-		checks.Identity = cfg.Identity
-	}
+	checks.Identity = func(context.Context) error { return cfg.Guard.Verified() }
 	watcher := health.NewWatcher(checks, ops.SetReport)
 	ops.Registry.MustRegister(watcher, destinations.Backlog{Store: cfg.Store})
 	g.Add("unread records", func(ctx context.Context) error { return inbox.WatchLosses(ctx, cfg.Env, cfg.Store) })

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/recovery/audit"
 	"github.com/ebbline/ebb/recovery/failover"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/dbidentity"
 	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/store/service"
 )
@@ -27,8 +28,9 @@ type MonitorConfig struct {
 	Store *sagastore.Store
 	// Conn locates the schema registry.
 	Conn service.Config
-	// Identity, if set, replaces the check that compares the database with Kafka.
-	Identity func(context.Context) error
+	// Guard is the running checker of the process. The health checks ask it whether the database is admitted.
+	// If one of its later checks fails, it makes the process unready.
+	Guard *dbidentity.Checker
 	// Keep is the retention period.
 	Keep time.Duration
 
