@@ -38,8 +38,9 @@ const (
 // password.
 var ErrInvalidDSN = errors.New("not a valid PostgreSQL connection string")
 
-// idleTimeout is how long a pool keeps a session that it does not use.
-const idleTimeout = 30 * time.Second
+// idleTimeout is how long a pool keeps a session that it does not use. A pool grows when orders are already waiting, and
+// a new session then takes tens of milliseconds to start and to plan its statements.
+const idleTimeout = 5 * time.Minute
 
 // Parse parses a connection string. app is the session's application_name.
 func Parse(dsn, app string) (*pgx.ConnConfig, error) {
@@ -72,7 +73,6 @@ func Pool(dsn, app string, conns int32) (*pgxpool.Config, error) {
 	cfg.ConnConfig = session
 	cfg.MaxConns = conns
 	cfg.MaxConnIdleTime = idleTimeout
-	cfg.HealthCheckPeriod = idleTimeout
 	reloadCredentials(cfg, dsn)
 	discardStale(cfg)
 	return cfg, nil
