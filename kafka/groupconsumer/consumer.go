@@ -132,7 +132,7 @@ func New(cfg Config) (*Consumer, error) {
 	return r, nil
 }
 
-// idleFetchInterval is the average time between the idle fetches of all groups together.
+// idleFetchInterval is the average time between the idle fetches of all groups together, if there are many groups.
 const idleFetchInterval = 25 * time.Millisecond
 
 func (c *Consumer) options() []kgo.Opt {
@@ -161,7 +161,7 @@ func (c *Consumer) options() []kgo.Opt {
 		kgo.AdjustFetchOffsetsFn(c.adjustOffsets),
 		// A fetch returns as soon as there are records. This only bounds how long a partition that is
 		// assigned during a fetch waits for the next one.
-		kgo.FetchMaxWait(min(max(idle, 500*time.Millisecond), 5*time.Second)),
+		kgo.FetchMaxWait(min(max(idle, 2*time.Second), 5*time.Second)),
 		kgo.MetadataMaxAge(10 * time.Second), // bounds how long new partitions go unread
 		kgo.MetadataMinAge(250 * time.Millisecond),
 	}
