@@ -16,7 +16,7 @@ const (
 
 // Files holds the Compose stack and its monitoring, without the sample.
 //
-//go:embed compose/ebb.yml compose/handler.yml compose/callers.env compose/users.yml compose/recover
+//go:embed compose/ebb.yml compose/handler.yml compose/callers.env compose/relay.yml compose/users.yml compose/recover
 //go:embed postgres/init.sh postgres/roles.psql prometheus/*.yml grafana
 var Files embed.FS
 

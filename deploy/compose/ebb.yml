@@ -187,6 +187,7 @@ services:
       - CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR=1
       - CONNECT_STATUS_STORAGE_REPLICATION_FACTOR=1
       - OFFSET_FLUSH_INTERVAL_MS=5000 # bounds duplicates after a crash and WAL retained by the slot
+      - CONNECT_FETCH_MAX_WAIT_MS=5000 # an idle worker would poll its three topics twice a second
       # How long a worker waits to get its connector back after losing Kafka (default 5 minutes).
       - CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS=5000
       # These resolve a connector's ${env:EBB_CDC_…} references, which keeps the password out of

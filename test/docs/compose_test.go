@@ -81,7 +81,7 @@ func TestCompose_ServicesReadOnlyTheSecretsThatTheyNeed(t *testing.T) {
 		"handler":     "encryption.env",
 	}
 	require.Equal(t, allowed["consumers"], composeServices(t, "deploy/compose/ebb.yml")["consumers"].secrets())
-	for _, file := range []string{"ebb.yml", "handler.yml", "sample.yml", "scale.yml", "secure.yml", "users.yml"} {
+	for _, file := range []string{"ebb.yml", "handler.yml", "relay.yml", "sample.yml", "scale.yml", "secure.yml", "users.yml"} {
 		for name, s := range composeServices(t, "deploy/compose/"+file) {
 			own := "handlers/" + strings.TrimPrefix(name, "handler-")
 			paths := append(strings.Fields(allowed[name]), own, own+".env")
