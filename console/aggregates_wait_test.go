@@ -63,7 +63,7 @@ func (c *checkout) answer(outcome saga.Outcome) sagastore.Claimed {
 	got, err := c.sagas.Steps.Claim(c.Context(), sagastore.ClaimRequest{
 		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 2, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
-			return sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/payments"}`)}
+			return sagastore.Prepared{Content: []byte(`["POST","","/payments",null,{}]`)}
 		},
 	})
 	require.NoError(c, err)

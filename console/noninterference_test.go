@@ -62,7 +62,7 @@ func withSecrets(t *testing.T, s secrets, facts string, late bool) (b fixture, s
 	id := b.charge(file, event, 200, response)
 	// The second booking also has a later, masked request, as after a resend.
 	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.requests (saga_id, destination, direction, since_epoch, spec_version, route, content)
-		VALUES ($1, 'pay', 'do', 9, 1, 0, '{"Body":{"card":"***","currency":"EUR","payer":{"name":"Kim"}}}')`,
+		VALUES ($1, 'pay', 'do', 9, 1, 0, '["","","",null,{},{"card":"***","currency":"EUR","payer":{"name":"Kim"}}]')`,
 		[16]byte(b.charge(file, event, 402, response)))
 	require.NoError(t, err)
 	byKim := sagastore.Action{Who: "kim", Reason: "test"}

@@ -90,7 +90,7 @@ undo: none`)
 	b.charge(file, `{}`, 200, `<id>x-ch_250</id>`)
 	const response = " in a response from pay"
 	for value, want := range map[string][]string{
-		"ch_25": nil, "h_250": nil, "CH_250": nil, "ch_25%": nil, "ch_25.": nil, "batch": nil, "Method": nil, "REF": nil, "u-10": nil,
+		"ch_25": nil, "h_250": nil, "CH_250": nil, "ch_25%": nil, "ch_25.": nil, "batch": nil, "null": nil, "REF": nil, "u-10": nil,
 		"9007199254740992": nil, `"id":"ch_250"`: nil, "0101": nil,
 		"ch_250":           {"101 $.id" + response},
 		"9007199254740993": {"101 $.n" + response},

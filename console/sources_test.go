@@ -54,7 +54,7 @@ func (b fixture) consume(ref string, version int64, body string, outcome saga.Ou
 		Reader: sagastore.Reader{Name: name, Destination: "to-" + name}, Records: []sagastore.Record{{Event: e}},
 		Claim: sagastore.ClaimRequest{Destination: "to-" + name, Worker: "w", Limit: 1, Lease: time.Minute,
 			Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
-				return sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/x"}`)}
+				return sagastore.Prepared{Content: []byte(`["POST","","/x",null,{}]`)}
 			}},
 	})
 	require.NoError(b, err)

@@ -126,7 +126,7 @@ func (b *bundle) place(aggregate, id string) saga.ID {
 // respond answers the one due call of a destination.
 func (b *bundle) respond(dest string, dir saga.Direction, outcome saga.Outcome, status int, body string) {
 	b.Helper()
-	request := []byte(`{"Method":"POST","URL":"/call"}`)
+	request := []byte(`["POST","","/call",null,{}]`)
 	got, err := b.store.Steps.Claim(b.Context(), sagastore.ClaimRequest{
 		Destination: dest, Direction: dir, Worker: "w", Limit: 10, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {

@@ -89,6 +89,16 @@ func (b *testBundle) query(sql string, args ...any) []string {
 	return out
 }
 
+// checkpointAll publishes a checkpoint of every saga.
+func (b *testBundle) checkpointAll() {
+	b.t.Helper()
+	ctx := b.t.Context()
+	rows, _ := b.pool.Query(ctx, "SELECT id FROM ebb.sagas")
+	ids, err := pgx.CollectRows(rows, pgx.RowTo[saga.ID])
+	require.NoError(b.t, err)
+	require.NoError(b.t, pgx.BeginFunc(ctx, b.pool, func(tx pgx.Tx) error { return sagastore.PublishCheckpoints(ctx, tx, ids) }))
+}
+
 // snapshot is the state of the database, Kafka and the destinations at one moment.
 type snapshot struct {
 	external

@@ -252,7 +252,7 @@ func TestReach_IsNotDisprovedByASagaThatAnOperatorStarted(t *testing.T) {
 	for name, start := range map[string]func(o *outage){
 		"replay": func(o *outage) {
 			o.chargeUnreported()
-			o.query("SELECT '' FROM ebb.sagas, ebb.checkpoint(id)")
+			o.checkpointAll()
 		},
 		"release": func(o *outage) {
 			o.writeCreate(stream.EventID(1), 1, "its age is unknown")

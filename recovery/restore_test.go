@@ -236,7 +236,7 @@ func TestRecovery_RestoresReasonCodes(t *testing.T) {
 		backup := b.snapshot()
 		b.results["billing do v1"] = saga.Result{Outcome: saga.OutcomeParked, Code: saga.ReasonInvalidEnv, CodeArg: "URL"}
 		b.run("call")
-		b.query("SELECT '' FROM ebb.sagas, ebb.checkpoint(id)")
+		b.checkpointAll()
 		b.recover(b.restore(backup, b.snapshot()))
 		require.Equal(t, []string{"billing do invalid_env URL"}, b.query(codes))
 	})

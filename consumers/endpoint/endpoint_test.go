@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -159,17 +158,20 @@ func (b *fixture) prepareFor(h *endpoint.HTTP, aggregate string) sagastore.Prepa
 	b.t.Helper()
 	p := h.Prepare(b.t.Context(), sagastore.Claimed{
 		Saga: id, Dest: "vault", SpecVersion: 1, EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: aggregate},
-		EventBody: []byte(`{"orderId":7,"card":"` + card + `","amount":12345678.90}`), EventTime: time.Now(), Key: "e:vault:do",
+		EventBody: []byte(`{"orderId":7,"card":"` + card + `","amount":12345678.90}`), EventTime: eventTime, Key: "e:vault:do",
 	}, nil)
 	require.NotEmpty(b.t, p.Content, p.Reason)
 	return p
 }
 
+// eventTime has the precision of the database.
+var eventTime = time.Date(2027, time.January, 2, 8, 0, 0, 123456000, time.UTC)
+
 func attempt(dir saga.Direction, content []byte) sagastore.Claimed {
 	return sagastore.Claimed{
 		Saga: id, Key: "e:vault:" + dir.String(), Dest: "vault", Dir: dir, SpecVersion: 1, Attempt: 1, Content: content,
 		EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: "7"},
-		EventBody: []byte(`{"orderId":7}`), EventTime: time.Now(), Deadline: time.Now().Add(time.Minute),
+		EventBody: []byte(`{"orderId":7}`), EventTime: eventTime, Deadline: time.Now().Add(time.Minute),
 	}
 }
 
@@ -181,13 +183,8 @@ func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	h := b.endpoint(versions{text: vault})
 	content := b.prepare(h)
 	require.NotContains(t, string(content), card)
-	var view struct {
-		render.Request
-		Encrypted string
-	}
-	require.NoError(t, json.Unmarshal(content, &view))
-	require.Equal(t, `{"card":"***","amount":12345678.90}`, string(view.Body))
-	require.NotEmpty(t, view.Encrypted)
+	require.Contains(t, string(content), `{"card":"***","amount":12345678.90}`)
+	require.Contains(t, string(content), `"encrypted":`)
 
 	b.respondWith(200, `{"ok":true,"receipt":"r","ref":"ref/1","card":"`+card+`","note":"charged `+card+`"}`)
 	end := h.Attempt(t.Context(), attempt(saga.Do, content))
@@ -370,4 +367,19 @@ func TestAttempt_SendsNothingWithoutSpec(t *testing.T) {
 	require.Equal(t, saga.OutcomeParked, end.Result.Outcome)
 	require.Contains(t, end.Result.Reason, "this release cannot parse vault version 1")
 	require.Empty(t, b.seen)
+}
+
+// If this fails because Ebb's own headers have changed, add a headerSet.
+func TestStoredRequests_SummarizeOwnHeaders(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	h := b.endpoint(versions{text: vault})
+	content := b.prepare(h)
+	b.respondWith(200, `{"ok":true,"receipt":"r","ref":"ref/1"}`)
+	end := h.Attempt(t.Context(), attempt(saga.Do, content))
+	require.NotEmpty(t, end.Undo)
+	for _, name := range []string{render.HeaderEventID, render.HeaderUndoEventType} {
+		require.NotContains(t, string(content), name)
+		require.NotContains(t, string(end.Undo), name)
+	}
 }

@@ -28,12 +28,13 @@ request: { url: /payments }
 result: [ { succeeded: status == 200 } ]
 undo: { method: POST, url: "/refunds/{{ response.id }}/{{ key }}", result: [ { succeeded: status == 200 } ] }
 `
-	const stored = `{"Method":"POST","Base":"https://pay.example.com","URL":"/refunds/p1/old-key"}`
+	const sealed = `["Undo","","/pay",null,{"encrypted":"sealed"}]`
+	const stored = `["POST","https://pay.example.com","/refunds/p1/old-key",null,{}]`
 	for name, c := range map[string]struct{ file, content, response, want string }{
-		"readable response": {refunds, stored, `{"id":"p1"}`, `"URL":"/refunds/p1/new-key"`},
-		"masked response":   {refunds, stored, `{"id":"***"}`, `"URL":"/refunds/p1/new-key"`},
+		"readable response": {refunds, stored, `{"id":"p1"}`, `"/refunds/p1/new-key"`},
+		"masked response":   {refunds, stored, `{"id":"***"}`, `"/refunds/p1/new-key"`},
 		"Go handler whose encryption key is elsewhere": {
-			"{ destination: pay, on: E, handler: go, redact: { body: [$.pin] } }", `{"Encrypted":"sealed"}`, `{}`, `{"Encrypted":"sealed"}`,
+			"{ destination: pay, on: E, handler: go, redact: { body: [$.pin] } }", sealed, `{}`, sealed,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

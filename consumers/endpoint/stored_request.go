@@ -1,11 +1,9 @@
 package endpoint
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"unicode/utf8"
 
 	"github.com/ebbline/ebb/internal/jsondoc"
@@ -16,13 +14,6 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
-
-// stored is the persisted form of a request. If anything is redacted, Request is a masked view for
-// display and Encrypted holds the encrypted original.
-type stored struct {
-	render.Request
-	Encrypted string `json:",omitempty"`
-}
 
 // renderedRequest returns r for use by the first attempt, or nil if it would differ from what
 // decodeRequest returns. JSON cannot represent invalid UTF-8, and every attempt must send the same
@@ -53,13 +44,13 @@ func (h *HTTP) encodeRequest(r render.Request, redactor *httpcall.Redactor, c sa
 	out := stored{Request: r}
 	if view, hidden := redactor.Request(r); hidden {
 		var err error
-		out.Encrypted, err = h.keyring.Encrypt(appendStored(nil, out), stepName(c, dir))
+		out.Encrypted, err = h.keyring.Encrypt(marshalStored(out, ownerOf(c)), stepName(c, dir))
 		if err != nil {
 			return nil, fmt.Errorf("encrypt redacted fields: %w", err)
 		}
 		out.Request = view
 	}
-	return appendStored(make([]byte, 0, size(out)), out), nil
+	return marshalStored(out, ownerOf(c)), nil
 }
 
 // stepName identifies a step in the associated data of its encrypted requests.
@@ -67,20 +58,13 @@ func stepName(c sagastore.Claimed, dir saga.Direction) string {
 	return c.Saga.String() + " " + c.Dest + " " + dir.String()
 }
 
-// size estimates the encoded length of s.
-func size(s stored) int {
-	n := 128 + len(s.Base) + len(s.URL) + len(s.Body) + len(s.Encrypted)
-	for _, h := range s.Header {
-		n += 8 + len(h.Name) + len(h.Value)
-	}
-	return n
-}
+func ownerOf(c sagastore.Claimed) Owner { return Owner{Saga: c.Saga, Destination: c.Dest} }
 
 // decodeRequest decodes the stored request, decrypting it if necessary.
 func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
-	var in stored
-	if err := json.Unmarshal(c.Content, &in); err != nil {
-		return in.Request, err
+	in, err := unmarshalStored(c.Content, ownerOf(c))
+	if err != nil {
+		return render.Request{}, err
 	}
 	if in.Encrypted == "" {
 		return in.Request, nil
@@ -89,9 +73,8 @@ func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	if err != nil {
 		return render.Request{}, err
 	}
-	var r render.Request
-	err = json.Unmarshal(plain, &r)
-	return r, err
+	original, err := unmarshalStored(plain, ownerOf(c))
+	return original.Request, err
 }
 
 // keyringFor loads the keyring. It fails if the latest spec uses redact and there is no key.
@@ -103,39 +86,7 @@ func keyringFor(cfg Config) (keyring.Keyring, error) {
 	return keys, err
 }
 
-// These encoders are handwritten because they run on every call and encoding/json takes twice as
-// long.
-
-// appendStored appends the JSON of a stored request.
-func appendStored(out []byte, s stored) []byte {
-	out = jsondoc.AppendString(append(out, `{"Method":`...), s.Method)
-	out = jsondoc.AppendString(append(out, `,"Base":`...), s.Base)
-	out = jsondoc.AppendString(append(out, `,"URL":`...), s.URL)
-	out = appendFields(append(out, `,"Header":`...), s.Header)
-	if s.Body != nil {
-		out = append(append(out, `,"Body":`...), s.Body...) // verbatim, so retries send the same bytes (G4)
-	}
-	if s.Encoding != "" {
-		out = jsondoc.AppendString(append(out, `,"Encoding":`...), string(s.Encoding))
-	}
-	out = strconv.AppendInt(append(out, `,"Route":`...), int64(s.Route), 10)
-	if s.Encrypted != "" {
-		out = jsondoc.AppendString(append(out, `,"Encrypted":`...), s.Encrypted)
-	}
-	return append(out, '}')
-}
-
-func appendFields(out []byte, fields []render.Header) []byte {
-	if fields == nil {
-		return append(out, "null"...)
-	}
-	return appendList(out, fields, func(out []byte, h render.Header) []byte {
-		out = append(jsondoc.AppendString(append(out, '['), h.Name), ',')
-		return append(jsondoc.AppendString(out, h.Value), ']')
-	})
-}
-
-// appendHeader appends response headers as JSON, sorted by name.
+// appendHeader appends response headers as JSON, sorted by name. It runs on every call, and encoding/json takes twice as long.
 func appendHeader(out []byte, h http.Header) []byte {
 	names := make([]string, 0, 16) // enough for most responses
 	for name := range h {
@@ -147,30 +98,30 @@ func appendHeader(out []byte, h http.Header) []byte {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = appendList(append(jsondoc.AppendString(out, name), ':'), h[name], jsondoc.AppendString)
+		out = appendStrings(append(jsondoc.AppendString(out, name), ':'), h[name])
 	}
 	return append(out, '}')
 }
 
-func appendList[T any](out []byte, items []T, one func([]byte, T) []byte) []byte {
+func appendStrings(out []byte, items []string) []byte {
 	out = append(out, '[')
 	for i, item := range items {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = one(out, item)
+		out = jsondoc.AppendString(out, item)
 	}
 	return append(out, ']')
 }
 
 // MaskedRequest returns a step's stored request masked for display, or nil if there is none, and
-// masks responses in place. Both were already masked when they were stored; hide adds the fields
+// masks responses in place. Both were already masked when they were stored; redactor adds the fields
 // that newer versions redact.
-func MaskedRequest(content []byte, responses [][]byte, redactor *httpcall.Redactor) (*render.Request, error) {
+func MaskedRequest(owner Owner, content []byte, responses [][]byte, redactor *httpcall.Redactor) (*render.Request, error) {
 	var out *render.Request
 	if content != nil {
-		var in stored
-		if err := json.Unmarshal(content, &in); err != nil {
+		in, err := unmarshalStored(content, owner)
+		if err != nil {
 			return nil, fmt.Errorf("failed to decode stored request: %w", err)
 		}
 		view, _ := redactor.Request(in.Request) // also learns the values to mask in responses

@@ -53,7 +53,7 @@ func FuzzStored(f *testing.F) {
 	})
 }
 
-// FuzzJSON checks that encoding/json decodes the output of the handwritten encoders, to catch
+// FuzzJSON checks that the output of the handwritten encoders can be decoded, to catch
 // request fields that they omit.
 func FuzzJSON(f *testing.F) {
 	for _, seed := range []string{"", "a b~", "\"", "\\", "\x7f", "\x1f", "<", ">", "&", "é", "\u2028"} {
@@ -71,10 +71,10 @@ func FuzzJSON(f *testing.F) {
 					Method: a, Base: b, URL: a + b, Header: []render.Header{{Name: a, Value: b}, {Name: b}}, Body: body, Route: 7,
 				},
 			},
-			{Request: render.Request{Header: []render.Header{}, Route: -1}},
+			{Request: render.Request{Body: []byte("null"), Route: -1}},
 		} {
-			var got stored
-			require.NoError(t, json.Unmarshal(appendStored(nil, s), &got))
+			got, err := unmarshalStored(marshalStored(s, Owner{}), Owner{})
+			require.NoError(t, err)
 			require.Equal(t, s, got)
 		}
 		header := http.Header{a: {b, a}, b: {}, "Z": {a}, "A": {b}}

@@ -159,7 +159,7 @@ func (b *bundle) serve(respond func(before int) saga.Result) {
 
 // refund returns the stored undo request for a charge.
 func refund(transaction string) []byte {
-	return fmt.Appendf(nil, `{"Method":"POST","URL":"/charges/%s/refund","Body":{"amount":9.90,"currency":"USD"}}`, transaction)
+	return fmt.Appendf(nil, `["POST","","/charges/%s/refund",null,{},{"amount":9.90,"currency":"USD"}]`, transaction)
 }
 
 // respond responds to every call with a result and an undo request until the test finishes.

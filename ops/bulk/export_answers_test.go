@@ -57,7 +57,7 @@ func (b *bundle) timeOutCalls(dest string) {
 	b.Helper()
 	for {
 		var results []sagastore.AttemptResult
-		for _, c := range b.claim(dest, saga.Do, sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/charges"}`)}).Claimed {
+		for _, c := range b.claim(dest, saga.Do, sagastore.Prepared{Content: []byte(`["POST","","/charges",null,{}]`)}).Claimed {
 			results = append(results, sagastore.AttemptResult{Claimed: c, Worker: "w", Result: saga.Result{Outcome: saga.OutcomeUnknown}})
 		}
 		if len(results) == 0 {

@@ -17,7 +17,7 @@ import (
 func (b *bundle) answerDue(result saga.Result) {
 	b.Helper()
 	var results []sagastore.AttemptResult
-	charge := sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/charges"}`)}
+	charge := sagastore.Prepared{Content: []byte(`["POST","","/charges",null,{}]`)}
 	for _, c := range b.claim("billing", saga.Do, charge).Claimed {
 		results = append(results, sagastore.AttemptResult{Claimed: c, Worker: "w", Result: result, Exchange: sagastore.Exchange{Sent: true}})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -44,6 +45,7 @@ func Details(ctx context.Context, db Database, store *sagastore.Store, brief boo
 
 // exchange holds the stored request and attempts of a step.
 type exchange struct {
+	owner          endpoint.Owner
 	request        body
 	earlier        [][]byte // requests that a redo or resend has replaced
 	attempts       []sagastore.AttemptView
@@ -53,8 +55,8 @@ type exchange struct {
 }
 
 // decrypt returns the plaintext of one of the step's stored bodies, and records a failure in x.err.
-func (x *exchange) decrypt(store *sagastore.Store, stored []byte, id saga.ID) []byte {
-	content, err := store.Keys.DecryptBody(stored, id)
+func (x *exchange) decrypt(store *sagastore.Store, stored []byte) []byte {
+	content, err := store.Keys.DecryptBody(stored, x.owner.Saga)
 	if err != nil {
 		x.err = err
 	}
@@ -99,7 +101,7 @@ func exchanges(ctx context.Context, db Database, store *sagastore.Store, ids []s
 	out := map[stepKey]*exchange{}
 	exchangeOf := func(key stepKey) *exchange {
 		if out[key] == nil {
-			out[key] = &exchange{}
+			out[key] = &exchange{owner: endpoint.Owner{Saga: key.saga, Destination: key.dest}}
 		}
 		return out[key]
 	}
@@ -112,7 +114,7 @@ func exchanges(ctx context.Context, db Database, store *sagastore.Store, ids []s
 		a.StartedAt = a.StartedAt.UTC()
 		x := exchangeOf(stepKey{a.Saga, a.Destination, a.Direction})
 		x.attempts = append(x.attempts, a.AttemptView)
-		x.responseBodies = append(x.responseBodies, body{content: x.decrypt(store, a.Body, a.Saga), size: a.BodySize})
+		x.responseBodies = append(x.responseBodies, body{content: x.decrypt(store, a.Body), size: a.BodySize})
 	}
 	var step stepKey
 	var request body
@@ -122,7 +124,7 @@ func exchanges(ctx context.Context, db Database, store *sagastore.Store, ids []s
 		if x.request.content != nil {
 			x.earlier = append(x.earlier, x.request.content)
 		}
-		x.request = body{content: x.decrypt(store, request.content, step.saga), size: request.size}
+		x.request = body{content: x.decrypt(store, request.content), size: request.size}
 		return nil
 	})
 	if err != nil {
@@ -130,7 +132,9 @@ func exchanges(ctx context.Context, db Database, store *sagastore.Store, ids []s
 	}
 	for key, x := range out {
 		if do := out[stepKey{key.saga, key.dest, saga.Do.String()}]; do != nil && do != x {
-			x.forward = &exchange{request: do.request, earlier: do.earlier, responseBodies: slices.Clone(do.responseBodies), err: do.err}
+			x.forward = &exchange{
+				owner: do.owner, request: do.request, earlier: do.earlier, responseBodies: slices.Clone(do.responseBodies), err: do.err,
+			}
 		}
 	}
 	return out, nil

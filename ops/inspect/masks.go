@@ -162,7 +162,7 @@ func (x *exchange) maskWith(redactor *httpcall.Redactor) (*render.Request, error
 		redactor.LearnResponse(response.content)
 	}
 	for _, content := range x.earlier { // their responses may echo a value that was not redacted yet
-		if _, err := endpoint.MaskedRequest(content, nil, redactor); err != nil {
+		if _, err := endpoint.MaskedRequest(x.owner, content, nil, redactor); err != nil {
 			return nil, err
 		}
 	}
@@ -170,7 +170,7 @@ func (x *exchange) maskWith(redactor *httpcall.Redactor) (*render.Request, error
 	for i, r := range x.responseBodies {
 		responses[i] = r.content
 	}
-	request, err := endpoint.MaskedRequest(x.request.content, responses, redactor)
+	request, err := endpoint.MaskedRequest(x.owner, x.request.content, responses, redactor)
 	for i := range responses {
 		x.responseBodies[i].content = responses[i]
 	}

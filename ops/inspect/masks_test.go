@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -23,10 +22,7 @@ undo: none
 // newExchange returns the stored request and response of a step with one attempt.
 func newExchange(t *testing.T, response string) *exchange {
 	t.Helper()
-	content, err := json.Marshal(render.Request{
-		Method: "POST", URL: "/deals", Header: []render.Header{{Name: "X-Card", Value: "card-4111"}}, Body: []byte(`{"card":"card-4111"}`),
-	})
-	require.NoError(t, err)
+	content := []byte(`["POST","","/deals",null,{"before":[["X-Card","card-4111"]]},{"card":"card-4111"}]`)
 	return &exchange{
 		request: body{content, len(content)}, attempts: []sagastore.AttemptView{{Status: 422}},
 		responseBodies: []body{{[]byte(response), len(response)}},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -59,11 +60,11 @@ func StepResponses(ctx context.Context, db Database, store *sagastore.Store, ids
 		if err != nil {
 			return nil, err
 		}
-		x := &exchange{}
+		x := &exchange{owner: endpoint.Owner{Saga: c.Saga, Destination: c.Destination}}
 		for _, request := range c.Requests {
-			x.earlier = append(x.earlier, x.decrypt(store, request, c.Saga))
+			x.earlier = append(x.earlier, x.decrypt(store, request))
 		}
-		x.responseBodies = []body{{content: x.decrypt(store, c.Body, c.Saga)}}
+		x.responseBodies = []body{{content: x.decrypt(store, c.Body)}}
 		r := StepResponse{Response: sagastore.Response{Status: c.Status}}
 		if _, err := m.apply(x, pinned, m.latest[c.Destination]); err != nil {
 			r.Withheld = err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -61,8 +62,8 @@ func Undos(ctx context.Context, db Database, store *sagastore.Store, sagas []sag
 		if err != nil {
 			return nil, err
 		}
-		x := &exchange{forward: stored[stepKey{r.Saga, r.Destination, saga.Do.String()}]}
-		x.request = body{content: x.decrypt(store, r.content, r.Saga), size: r.size}
+		x := &exchange{owner: endpoint.Owner(r.Call), forward: stored[stepKey{r.Saga, r.Destination, saga.Do.String()}]}
+		x.request = body{content: x.decrypt(store, r.content), size: r.size}
 		shown, err := masked.mask(x, version, masked.latest[r.Destination])
 		switch {
 		case err != nil:

@@ -140,6 +140,9 @@ BEGIN
 		END IF;
 		-- Use LIKE and ATTACH, because PARTITION OF would block all writers.
 		EXECUTE format('CREATE TABLE %I.%I (LIKE %I.%I INCLUDING DEFAULTS INCLUDING CONSTRAINTS)', '{schema}', part, '{schema}', '{table}');
+		-- A new partition is analyzed often, and is read only by ID, so a tenth of the default sample is enough.
+		EXECUTE (SELECT format('ALTER TABLE %I.%I %s', '{schema}', part, string_agg(format('ALTER %I SET STATISTICS 10', attname), ', '))
+			FROM pg_attribute WHERE attrelid = format('%I.%I', '{schema}', part)::regclass AND attnum > 0);
 		EXECUTE format('REVOKE UPDATE ON %I.%I FROM CURRENT_USER', '{schema}', part);
 		EXECUTE format('ALTER TABLE %I.%I ATTACH PARTITION %I.%I FOR VALUES FROM (%L) TO (%L)', '{schema}', '{table}', '{schema}', part, low, high);
 		created := created + 1;

@@ -153,6 +153,13 @@ WHERE ` + RegularQueueSQL + ` AND t.doubt <> '' AND t.next_attempt_at < statemen
 		WHEN t.direction = 'do' AND d.rules ? 'CompensateOnTimeout' THEN (d.rules->>'PendingTimeout')::bigint + (d.rules->>'MaxElapsed')::bigint
 		ELSE coalesce(d.rules->>'PendingTimeout', d.rules->>'MaxElapsed')::bigint END / 1e9) < statement_timestamp() LIMIT $1)`
 
+// maySweepSQL returns false if no part of a sweep can have work. An idle sweep is then one statement instead of six.
+// If you add a part to Sweep, make sure that one of these conditions covers it.
+const maySweepSQL = `SELECT EXISTS (SELECT FROM ebb.paused_destinations)
+	OR EXISTS (SELECT FROM ebb.compensation_holds WHERE active)
+	OR EXISTS (SELECT FROM ebb.sagas WHERE state = 'FAILING')
+	OR EXISTS (SELECT FROM ebb.steps WHERE state = 'EXPECTED')`
+
 // Sweep runs the transitions that no message or call triggers. It handles sagas that have been
 // FAILING for failingFor and expired deadlines, resumes destinations whose pause has expired, and
 // ends the compensation holds of destinations that have recovered. It also releases the steps whose
@@ -166,6 +173,13 @@ WHERE ` + RegularQueueSQL + ` AND t.doubt <> '' AND t.next_attempt_at < statemen
 // aggregates were open, and a recovery puts the undos of such an aggregate in doubt.
 func (comp *Compensations) Sweep(ctx context.Context, failingFor time.Duration, limit int) (SweepResult, error) {
 	var got SweepResult
+	var mayHaveWork bool
+	if err := comp.pool.QueryRow(ctx, maySweepSQL).Scan(&mayHaveWork); err != nil {
+		return got, fmt.Errorf("sweep: %w", err)
+	}
+	if !mayHaveWork {
+		return got, nil
+	}
 	if err := comp.operator.resumeDue(ctx); err != nil {
 		return got, fmt.Errorf("resume destinations: %w", err)
 	}

@@ -81,6 +81,10 @@ var (
 		write: func(w *table, id saga.ID) { w.uuid(id) },
 		read:  func(r *record) saga.ID { return saga.ID(r.next()) },
 	}
+	asEpoch = codec[int64]{
+		write: func(w *table, epoch int64) { w.int32(int32(epoch)) },
+		read:  func(r *record) int64 { return int64(r.int32()) },
+	}
 	asCode = codec[saga.ReasonCode]{
 		write: func(w *table, code saga.ReasonCode) { w.name(string(code)) },
 		read:  func(r *record) saga.ReasonCode { return saga.ReasonCode(r.text()) },

@@ -125,7 +125,7 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	out := schemas.StepEvent{
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest,
 		Direction: e.Step.Dir.String(), Seq: e.Step.Seq,
-		Attempt: int32(e.Step.Attempt), SpecHash: ev.specHash, ResponseStatus: int32(ev.status),
+		Attempt: int32(e.Step.Attempt), SpecHash: shortHash(ev.specHash), ResponseStatus: int32(ev.status),
 		Generation: e.Step.Since, Route: int32(ev.route), Redo: e.Redo(), AggregateType: k.Type,
 	}
 	var notes []string
@@ -139,6 +139,12 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	out.UndoRequest = u.encryptBody(ev.undo, e.Saga.ID)
 	out.Reason = strings.Join(notes, "; ")
 	return out
+}
+
+// shortHash returns the part of a version's hash that step events carry. It only has to tell a destination's versions apart.
+func shortHash(hash string) string {
+	const digits = 12
+	return hash[:min(len(hash), digits)]
 }
 
 // limitBody returns body if it fits in an event. Otherwise it returns nil and appends a note with

@@ -43,7 +43,7 @@ type unitOfWork struct {
 	reported map[stepKey]saga.Outcome
 	// byOperator marks an operator's action. checkpoints are the sagas to publish to the journal.
 	byOperator  bool
-	checkpoints [][16]byte
+	checkpoints []saga.ID
 	// emitted counts the events that this transaction has emitted.
 	emitted int64
 	// rendering is the time spent rendering requests while holding the locks.
@@ -315,7 +315,7 @@ func hitAll(name string, scopes []string) error {
 	return err
 }
 
-// write sends all rows and the COMMIT in one round trip.
+// write sends all rows and the COMMIT. That takes one round trip, unless there are checkpoints.
 func (u *unitOfWork) write(ctx context.Context, name string) error {
 	if u.err != nil {
 		return u.err
@@ -329,10 +329,18 @@ func (u *unitOfWork) write(ctx context.Context, name string) error {
 	b := &pgx.Batch{}
 	u.rows.queue(b)
 	u.queueKindChanges(b)
-	u.queueCheckpoints(b)
 	u.queueMatchedCancels(b)
 	if err := u.queueUnmatchedCancels(ctx, b); err != nil {
 		return err
+	}
+	if len(u.checkpoints) > 0 {
+		if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
+			return err
+		}
+		if err := PublishCheckpoints(ctx, u.tx, u.checkpoints); err != nil {
+			return err
+		}
+		b = &pgx.Batch{}
 	}
 	if err := u.failpoint(name, ".before-commit"); err != nil {
 		return err

@@ -24,7 +24,8 @@
 //
 // # Model
 //
-// An aggregate's transition is a single transaction with three phases and two or three round trips:
+// An aggregate's transition is a single transaction with three phases and two or three round trips, or more
+// if it publishes a checkpoint:
 //
 //	lock    BEGIN and take the aggregates' advisory locks in hash order; then load their sagas,
 //	        steps, cancel markers and the database time in separate statements, which see

@@ -2,10 +2,12 @@ package sagastore
 
 import (
 	"encoding/base64"
+	"encoding/hex"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/keyring"
@@ -58,8 +60,8 @@ func TestStore_EncryptsBodiesAcrossRotation(t *testing.T) {
 	b.cfg.Keyring = testKeys(t, "a")
 	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
 	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
-	require.Empty(t, b.texts(`SELECT 'call' FROM ebb.calls WHERE position('payload ' in response_body) > 0
-		UNION ALL SELECT type FROM ebb.outbox WHERE position(convert_to(encode('payload ', 'hex'), 'UTF8') in payload) > 0`))
+	require.Empty(t, b.texts("SELECT 'call' FROM ebb.calls WHERE position('payload ' in response_body) > 0"))
+	require.NotContains(t, b.checkpointData(), hex.EncodeToString([]byte("payload ")))
 
 	b.cfg.Keyring = testKeys(t, "b", "a")
 	require.NoError(t, b.Operator.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim))
@@ -110,10 +112,9 @@ func TestCheckpoint_KeepsEncryptedResponseAtLimit(t *testing.T) {
 	stored := writer.encryptBody(make([]byte, maxEventBody), c.Saga)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.calls SET response_body = $1 WHERE settled", stored)
 	require.NoError(t, err)
-	_, err = b.pool.Exec(t.Context(), "SELECT ebb.checkpoint(id) FROM ebb.sagas")
+	err = pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) error { return PublishCheckpoints(t.Context(), tx, []saga.ID{c.Saga}) })
 	require.NoError(t, err)
-	require.Equal(t, []string{"SagaCheckpoint"}, b.texts(`SELECT o.type FROM ebb.outbox o, ebb.calls c
-		WHERE c.settled AND position(convert_to(encode(c.response_body, 'hex'), 'UTF8') in o.payload) > 0`))
+	require.Contains(t, b.checkpointData(), hex.EncodeToString(stored))
 }
 
 func TestStore_CommandsRequireKeyOfNewestEvent(t *testing.T) {

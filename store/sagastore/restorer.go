@@ -47,6 +47,10 @@ type LostStep struct {
 	Identity Identity
 }
 
+func (p LostStep) wasSentBy(v *Version) bool {
+	return v.Name == p.Dest && shortHash(v.Hash) == p.SpecHash
+}
+
 // Loss is the period for which data was lost.
 type Loss struct {
 	// From is the start of the period.
@@ -172,7 +176,7 @@ func (r *RestoreResult) verify(l *Lost, a *saga.Aggregate, versions []*Version) 
 			r.Unapplied[p.Event] = "the step is missing"
 		case !a.Reflects(p.PublishedStep):
 			r.Unapplied[p.Event] = "it conflicts with the stored state of the step"
-		case p.SpecHash != "" && !slices.ContainsFunc(versions, func(v *Version) bool { return v.Name == p.Dest && v.Hash == p.SpecHash }):
+		case p.SpecHash != "" && !slices.ContainsFunc(versions, p.wasSentBy):
 			r.Unapplied[p.Event] = "the destination version that sent the request is missing"
 		}
 	}

@@ -57,8 +57,18 @@ type Entry struct {
 // ParseEntry decodes the value of a journal record with the given ID and event type.
 func ParseEntry(id saga.ID, eventType string, value []byte) (Entry, error) {
 	e := Entry{ID: id, Kind: EntryKind(eventType)}
-	err := json.Unmarshal(value, &e)
-	return e, err
+	if err := json.Unmarshal(value, &e); err != nil {
+		return e, err
+	}
+	if e.Kind != SagaCheckpoint || e.Data == nil {
+		return e, nil
+	}
+	data, err := decompressCheckpoint(*e.Data)
+	if err != nil {
+		return e, fmt.Errorf("decompress checkpoint: %w", err)
+	}
+	e.Data = &data
+	return e, nil
 }
 
 // CheckpointedSaga returns the ID of the saga that the entry restores, or false if it restores none.
@@ -269,39 +279,6 @@ func (r restorer) run(ctx context.Context, tx pgx.Tx, data string) error {
 		return nil
 	}
 	return &UnrestorableError{strings.Join(reasons, "; ")}
-}
-
-// checkpoint publishes the saga's state when the transaction commits.
-func (u *unitOfWork) checkpoint(id saga.ID) {
-	if !slices.Contains(u.checkpoints, [16]byte(id)) {
-		u.checkpoints = append(u.checkpoints, id)
-	}
-}
-
-// needsCheckpoint reports whether a saga changed in a way that its events do not describe: by an
-// operator's action, by moving a step to another destination version, by abandoning it in doubt, by
-// giving it its time late, or by ending the retries of a notice.
-func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
-	if u.byOperator {
-		return !mutableSagaColumns.equal(was.head, s) ||
-			!slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
-	}
-	for i := range was.steps {
-		t := s.Steps[i]
-		old := &was.steps[i]
-		endsWithoutResult := t.ResultUnknown() && !old.ResultUnknown() || t.IsUnsentNotice() && !old.IsUnsentNotice()
-		if t.Dir == saga.Do && t.SpecVersion != old.SpecVersion || t.NotBefore != old.NotBefore || endsWithoutResult {
-			return true
-		}
-	}
-	return false
-}
-
-// queueCheckpoints must follow the statements that write the sagas.
-func (u *unitOfWork) queueCheckpoints(b *pgx.Batch) {
-	if len(u.checkpoints) > 0 {
-		b.Queue("SELECT ebb.checkpoint(id) FROM unnest($1::uuid[]) AS id", u.checkpoints)
-	}
 }
 
 // restoreErasure repeats an erasure after a database restore. It does not check that the sagas have finished,

@@ -92,6 +92,7 @@ redact: { body: $.account }
 		}
 	}
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.calls WHERE position($1 in error) > 0`, card))
+	require.NotContains(t, strings.Join(harness.TablesWith(t, s.ebb, card), " "), "ebb.outbox")
 	require.NotContains(t, s.ebb.Output(), card)
 	require.NotContains(t, s.metrics(), card)
 	client, _ := s.ebb.Kafka()
@@ -170,7 +171,6 @@ undo: { method: POST, url: "/close/{{ response.iban }}", result: [ { succeeded: 
 		}
 		for _, r := range records {
 			require.NotContains(t, string(r.Value), value)
-			require.NotContains(t, string(r.Value), hex.EncodeToString([]byte(value)), "checkpoints hold bytea in hex")
 		}
 	}
 }

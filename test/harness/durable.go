@@ -18,7 +18,9 @@ import (
 
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -250,10 +252,31 @@ func RequireNoLeak(t testing.TB, e *Ebb, secret string, written ...*Process) {
 // including bytea columns.
 func TablesWith(t testing.TB, e *Ebb, secret string) []string {
 	found := tablesWith(t, e.DB(), "ebb", secret)
+	if checkpointsContain(t, e.DB(), secret) {
+		found = append(found, "ebb.outbox (in a checkpoint)")
+	}
 	if e.OrdersDSN() == "" {
 		return found
 	}
 	return append(found, tablesWith(t, e.OrdersDB(), "orders", secret)...)
+}
+
+// checkpointsContain searches the checkpoints in Ebb's outbox, and therefore in Kafka. They are compressed, so a
+// search of their bytes would find nothing.
+func checkpointsContain(t testing.TB, db *pgxpool.Pool, secret string) bool {
+	const kind = string(sagastore.SagaCheckpoint)
+	rows, _ := db.Query(testkit.Context(t), "SELECT payload FROM ebb.outbox WHERE type = $1", kind) // CollectRows returns the error
+	payloads, err := pgx.CollectRows(rows, pgx.RowTo[[]byte])
+	require.NoError(t, err)
+	return slices.ContainsFunc(payloads, func(payload []byte) bool {
+		entry, err := sagastore.ParseEntry(saga.ID{}, kind, payload)
+		require.NoError(t, err)
+		if entry.Data == nil {
+			return false
+		}
+		data := string(*entry.Data)
+		return strings.Contains(data, secret) || strings.Contains(data, hex.EncodeToString([]byte(secret)))
+	})
 }
 
 func tablesWith(t testing.TB, db *pgxpool.Pool, schema, secret string) []string {

@@ -16,7 +16,8 @@ import (
 // Two changes save time. The clock reads a setting instead of a table, which lets PostgreSQL inline it. Checkpoints
 // are not written, because only a recovery reads them.
 const prepareSQL = `UPDATE ebb.key_secret SET secret = sha256('simulation');
-CREATE OR REPLACE FUNCTION ebb.checkpoint(saga uuid) RETURNS void LANGUAGE sql AS '';
+CREATE OR REPLACE FUNCTION ebb.checkpoint(saga uuid) RETURNS TABLE (subject text, key text, data text)
+	LANGUAGE sql AS 'SELECT NULL, NULL, NULL WHERE false';
 CREATE SCHEMA initial;
 DO $$
 DECLARE

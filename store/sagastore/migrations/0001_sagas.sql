@@ -9,7 +9,21 @@
 ALTER TABLE ebb.outbox DROP CONSTRAINT outbox_is_valid;
 DROP FUNCTION ebb.outbox_is_valid;
 
+-- Makes ANALYZE sample 3,000 rows of a table instead of 30,000. It is for the largest tables, which are read through
+-- their keys and partial indexes. With the default, ANALYZE takes seconds of CPU, and orders wait for it on a small server.
+CREATE FUNCTION ebb.limit_statistics(target regclass) RETURNS void
+LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp
+AS $ebb$
+BEGIN
+	EXECUTE (SELECT format('ALTER TABLE %s %s', target, string_agg(format('ALTER %I SET STATISTICS 10', attname), ', '))
+		FROM pg_attribute WHERE attrelid = target AND attnum > 0 AND NOT attisdropped);
+END
+$ebb$;
+
 -- Sagas
+
+-- The columns of steps, requests and calls are sorted by the size of their type, so that rows need no padding.
 
 CREATE TABLE ebb.sagas (
 	id                     uuid        PRIMARY KEY, -- ID of the event that started the saga
@@ -43,7 +57,7 @@ CREATE TABLE ebb.sagas (
 	outcome_at             timestamptz, -- when it first completed or was compensated after a rejection; the end of its latency
 	created_at             timestamptz NOT NULL DEFAULT clock_timestamp(),
 	updated_at             timestamptz NOT NULL DEFAULT clock_timestamp()
-) WITH (fillfactor = 80); -- leaves room for HOT updates
+);
 COMMENT ON TABLE ebb.sagas IS 'One saga per event.';
 CREATE INDEX sagas_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version);
 -- Sagas that a transition may depend on. The rest of a long history is not loaded.
@@ -79,52 +93,53 @@ CREATE STATISTICS ebb.sagas_awake (mcv) ON state, asleep FROM ebb.sagas;
 
 CREATE TABLE ebb.steps (
 	saga_id          uuid        NOT NULL,
-	destination      text        NOT NULL,
-	direction        text        NOT NULL, -- do, undo
-	plan_position    smallint    NOT NULL, -- position in the saga's plan
-	queue_type       text        NOT NULL DEFAULT '', -- the saga's aggregate and version; empty for creates and undos
-	queue_id         text        NOT NULL DEFAULT '',
-	queue_version    bigint      NOT NULL DEFAULT 0,
-	spec_version     int         NOT NULL, -- destination version
-	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REJECTED, ABANDONED
-	doubt            text        NOT NULL DEFAULT '', -- attempt, success, resend, history: what is unconfirmed (G3); see saga.Doubt
-	attempt          int         NOT NULL DEFAULT 0, -- attempts counted toward the limit
-	epoch            bigint      NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
-	expired_leases   int         NOT NULL DEFAULT 0, -- claims in a row that ended without a result
-	credential       text        NOT NULL DEFAULT '', -- 32-bit fingerprint of the credential of attempts in doubt, or "changed"
-	worker           text        NOT NULL DEFAULT '',
 	lease_until      timestamptz,
-	delayed          boolean     NOT NULL DEFAULT false, -- it has slept, or has waited for a step that is delayed
-	looking_up       boolean     NOT NULL DEFAULT false, -- the claim is for a lookup, not the request
 	next_attempt_at  timestamptz,
 	not_before       timestamptz, -- when its delay ends; a READY step is asleep while this equals next_attempt_at
 	first_attempt_at timestamptz,
 	first_sent_at    timestamptz,
 	sent_until       timestamptz, -- "not found" is trusted only after this lease expiry (G3)
 	expect_by        timestamptz, -- deadline for consuming the event of an EXPECTED step
-	since_epoch      bigint      NOT NULL DEFAULT 0, -- results from earlier epochs are ignored, even successes
+	created_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
+	updated_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
+	queue_version    bigint      NOT NULL DEFAULT 0,
 	seq              bigint      NOT NULL DEFAULT 0, -- completion order within the aggregate; undone in reverse (G7)
-	undo_mode        text        NOT NULL DEFAULT '', -- none, pinned, broken, erased
+	spec_version     int         NOT NULL, -- destination version
+	attempt          int         NOT NULL DEFAULT 0, -- attempts counted toward the limit
+	epoch            int         NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
+	expired_leases   int         NOT NULL DEFAULT 0, -- claims in a row that ended without a result
+	since_epoch      int         NOT NULL DEFAULT 0, -- results from earlier epochs are ignored, even successes
+	sent_epoch       int         NOT NULL DEFAULT 0, -- latest claim that was not a lookup; vendor IDs from earlier epochs are stale
+	response_epoch   int         NOT NULL DEFAULT 0, -- the row of ebb.calls that holds that response
+	failure_status   int         NOT NULL DEFAULT 0, -- its HTTP status
+	plan_position    smallint    NOT NULL, -- position in the saga's plan
+	delayed          boolean     NOT NULL DEFAULT false, -- it has slept, or has waited for a step that is delayed
+	looking_up       boolean     NOT NULL DEFAULT false, -- the claim is for a lookup, not the request
 	undo_by_key      boolean     NOT NULL DEFAULT false, -- abandoned in doubt; undone by idempotency key
 	park_rejection   boolean     NOT NULL DEFAULT false, -- sent by an operator, so a rejection parks it
 	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first, or this one is an extra create; blocks no other step
-	sent_epoch       bigint      NOT NULL DEFAULT 0, -- latest claim that was not a lookup; vendor IDs from earlier epochs are stale
+	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
+	destination      text        NOT NULL,
+	direction        text        NOT NULL, -- do, undo
+	queue_type       text        NOT NULL DEFAULT '', -- the saga's aggregate and version; empty for creates and undos
+	queue_id         text        NOT NULL DEFAULT '',
+	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REJECTED, ABANDONED
+	doubt            text        NOT NULL DEFAULT '', -- attempt, success, resend, history: what is unconfirmed (G3); see saga.Doubt
+	credential       text        NOT NULL DEFAULT '', -- 32-bit fingerprint of the credential of attempts in doubt, or "changed"
+	worker           text        NOT NULL DEFAULT '',
+	undo_mode        text        NOT NULL DEFAULT '', -- none, pinned, broken, erased
 	response_kind    text        NOT NULL DEFAULT '', -- provisional, provisional_repeat, polled, awaited; see saga.ResponseKind
-	response_epoch   bigint      NOT NULL DEFAULT 0, -- the row of ebb.calls that holds that response
 	abort            text        NOT NULL DEFAULT '', -- due, sent, undo_later: how compensation ends a pending step; see saga.Abort
 	conflict         text        NOT NULL DEFAULT '', -- open, dismissed: a delivered result contradicts the final one
-	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
 	resolution       text        NOT NULL DEFAULT '', -- how the step finished, for display
 	reason           text        NOT NULL DEFAULT '', -- why the step was parked, rejected or retried
 	reason_code      text        NOT NULL DEFAULT '', -- saga.ReasonCode; match on this, never on reason
 	reason_arg       text        NOT NULL DEFAULT '', -- argument of reason_code
 	failure_code     text        NOT NULL DEFAULT '', -- saga.Failure: what the latest attempt got instead of a success
-	failure_status   int         NOT NULL DEFAULT 0, -- its HTTP status
 	failure_name     text        NOT NULL DEFAULT '', -- the API's own error, from the masked response, or the argument of failure_code
-	created_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
-	updated_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (saga_id, destination, direction)
-) WITH (fillfactor = 80);
+);
+SELECT ebb.limit_statistics('ebb.steps');
 COMMENT ON TABLE ebb.steps IS 'One row per do or undo step of a saga: its scheduling state and result.';
 -- Claim candidates. Until its first attempt, a delayed step is in steps_delayed alone.
 CREATE INDEX steps_due ON ebb.steps (destination, direction, next_attempt_at)
@@ -220,41 +235,42 @@ INSERT INTO ebb.retention DEFAULT VALUES;
 -- is stored with the success that it undoes (G6). The latest row applies.
 CREATE TABLE ebb.requests (
 	saga_id       uuid        NOT NULL,
+	created_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
+	since_epoch   int         NOT NULL, -- since_epoch of the do step at render time
+	spec_version  int         NOT NULL,
+	renewed_epoch int         NOT NULL DEFAULT 0, -- since_epoch of an undo step whose request was rendered again
+	route         int         NOT NULL, -- index of the route in the destination file
 	destination   text        NOT NULL,
 	direction     text        NOT NULL,
-	since_epoch   bigint      NOT NULL, -- since_epoch of the do step at render time
-	spec_version  int         NOT NULL,
-	renewed_epoch bigint      NOT NULL DEFAULT 0, -- since_epoch of an undo step whose request was rendered again
-	route         int         NOT NULL, -- index of the route in the destination file
 	content       bytea       NOT NULL, -- encrypted if there is a key; see sagastore.Keys.DecryptBody
-	created_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (saga_id, destination, direction, since_epoch, spec_version, renewed_epoch)
 );
+SELECT ebb.limit_statistics('ebb.requests');
 COMMENT ON TABLE ebb.requests IS 'Rendered requests without credentials; insert only.';
 
 -- Partitioned by the day in the saga's UUIDv7, so that retention can drop whole partitions.
 CREATE TABLE ebb.calls (
 	saga_id         uuid        NOT NULL,
-	destination     text        NOT NULL,
-	direction       text        NOT NULL,
-	epoch           bigint      NOT NULL,
+	started_at      timestamptz NOT NULL,
+	recorded_at     timestamptz NOT NULL DEFAULT clock_timestamp(),
+	duration_us     bigint      NOT NULL,
+	epoch           int         NOT NULL,
 	attempt         int         NOT NULL,
-	worker          text        NOT NULL,
+	status          int         NOT NULL DEFAULT 0,
 	sent            boolean     NOT NULL, -- part of the request may have been sent
 	settled         boolean     NOT NULL, -- the response finished the step
 	fenced          boolean     NOT NULL, -- the response arrived after the lease was lost
+	delivered       boolean     NOT NULL DEFAULT false, -- a result delivered by callback; a conflict if fenced
+	queried         boolean     NOT NULL DEFAULT false, -- a poll, lookup or abort
+	destination     text        NOT NULL,
+	direction       text        NOT NULL,
+	worker          text        NOT NULL,
 	outcome         text        NOT NULL, -- saga.Outcome
-	status          int         NOT NULL DEFAULT 0,
 	response_header bytea, -- this and the body are encrypted like ebb.requests.content
 	response_body   bytea,
 	error           text        NOT NULL DEFAULT '',
-	started_at      timestamptz NOT NULL,
-	duration_us     bigint      NOT NULL,
 	vendor_id       text, -- callback.id of the response or delivered payload; the key of a payload without one
-	delivered       boolean     NOT NULL DEFAULT false, -- a result delivered by callback; a conflict if fenced
-	queried         boolean     NOT NULL DEFAULT false, -- a poll, lookup or abort
-	identifiers     bigint[], -- keyed hashes of the IDs that the undo and later steps read from the response; see sagastore.Identity
-	recorded_at     timestamptz NOT NULL DEFAULT clock_timestamp()
+	identifiers     bigint[] -- keyed hashes of the IDs that the undo and later steps read from the response; see sagastore.Identity
 ) PARTITION BY RANGE (saga_id);
 COMMENT ON TABLE ebb.calls IS 'One row per finished attempt or delivered result, with its response; insert only.';
 CREATE INDEX calls_step ON ebb.calls (saga_id, destination, direction, epoch);
@@ -269,6 +285,7 @@ CREATE INDEX calls_vendor_id ON ebb.calls (vendor_id) WHERE vendor_id IS NOT NUL
 -- Finds the step that already has a response which an operator supplies.
 CREATE INDEX calls_identifiers ON ebb.calls USING gin (identifiers) WHERE identifiers IS NOT NULL;
 CREATE TABLE ebb.calls_default PARTITION OF ebb.calls DEFAULT;
+SELECT ebb.limit_statistics('ebb.calls_default');
 
 CREATE FUNCTION ebb.calls_make_partitions(days integer DEFAULT 14) RETURNS integer
 LANGUAGE plpgsql
@@ -293,6 +310,7 @@ BEGIN
 		high := (lpad(to_hex(extract(epoch FROM day + 1)::bigint * 1000), 12, '0') || repeat('0', 20))::uuid;
 		CONTINUE WHEN EXISTS (SELECT FROM ebb.calls_default WHERE saga_id >= low AND saga_id < high);
 		EXECUTE format('CREATE TABLE ebb.%I PARTITION OF ebb.calls FOR VALUES FROM (%L) TO (%L)', part, low, high);
+		PERFORM ebb.limit_statistics(format('ebb.%I', part));
 		made := made + 1;
 	END LOOP;
 	RETURN made;
@@ -785,10 +803,10 @@ CREATE TYPE ebb.saga_row AS (
 CREATE TYPE ebb.step_row AS (
 	saga_id uuid, plan_position smallint, queue_type text, queue_id text, queue_version bigint, delayed boolean,
 	-- The rest follows stepColumns in core_step_columns.go.
-	destination text, direction text, state text, doubt text, attempt int, epoch bigint, expired_leases int, credential text,
-	since_epoch bigint, worker text, lease_until timestamptz, looking_up boolean, sent_until timestamptz, next_attempt_at timestamptz,
+	destination text, direction text, state text, doubt text, attempt int, epoch int, expired_leases int, credential text,
+	since_epoch int, worker text, lease_until timestamptz, looking_up boolean, sent_until timestamptz, next_attempt_at timestamptz,
 	first_attempt_at timestamptz, first_sent_at timestamptz, expect_by timestamptz, seq bigint, spec_version int, superseded boolean,
-	park_rejection boolean, response_kind text, response_epoch bigint, abort text, conflict text, outage boolean, undo_by_key boolean,
+	park_rejection boolean, response_kind text, response_epoch int, abort text, conflict text, outage boolean, undo_by_key boolean,
 	undo_mode text, resolution text, reason text, reason_code text, reason_arg text, failure_code text, failure_status int,
 	failure_name text, not_before timestamptz
 );

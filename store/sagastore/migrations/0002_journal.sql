@@ -36,14 +36,16 @@ AS $ebb$
 	WHERE current_setting('ebb.restoring', true) IS DISTINCT FROM 'on'
 $ebb$;
 
+-- Returns the journal entry that holds the state of a saga. sagastore.PublishCheckpoints publishes it.
+--
 -- A checkpoint includes all requests because their count determines the idempotency keys. Response
 -- bodies have the same size limit as in step events, plus 64 bytes for what encryption adds. Calls are
 -- included if they hold a final result, the response that an open step depends on, or the latest use
 -- of a vendor ID.
-CREATE FUNCTION ebb.checkpoint(saga uuid) RETURNS void
+CREATE FUNCTION ebb.checkpoint(saga uuid) RETURNS TABLE (subject text, key text, data text)
 LANGUAGE sql
 AS $ebb$
-	SELECT ebb.journal('SagaCheckpoint', format('saga %s of %s %s', s.id, s.aggregate_type, s.aggregate_id), jsonb_build_object(
+	SELECT format('saga %s of %s %s', s.id, s.aggregate_type, s.aggregate_id), s.aggregate_id, jsonb_build_object(
 		'saga', to_jsonb(s),
 		'steps', ARRAY(SELECT to_jsonb(t) FROM ebb.steps t WHERE t.saga_id = saga),
 		'requests', ARRAY(SELECT to_jsonb(r) FROM ebb.requests r WHERE r.saga_id = saga),
@@ -55,7 +57,7 @@ AS $ebb$
 			WHERE c.saga_id = saga AND (c.settled OR c.outcome = 'REJECTED' OR c.delivered OR c.epoch = t.response_epoch
 				OR c.vendor_id IS NOT NULL AND NOT EXISTS (SELECT FROM ebb.calls l WHERE l.saga_id = saga AND l.epoch > c.epoch
 					AND (l.destination, l.direction, l.vendor_id, l.delivered) = (c.destination, c.direction, c.vendor_id, false))))
-	), s.aggregate_id)
+	)::text
 	FROM ebb.sagas s WHERE s.id = saga
 $ebb$;
 

@@ -1,5 +1,5 @@
 -- Development versions before release 0.3 edited the first two migrations in place, so their
--- databases have the same version number but other tables. The last such edit added this column.
+-- databases have the same version number but other tables. One such edit added this column.
 DO $ebb$
 BEGIN
 	IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass('ebb.streams') AND attname = 'start_boundary') THEN
