@@ -27,7 +27,7 @@ const apiLatency = 5 * time.Millisecond
 
 // ledger counts the API's calls and effects, as recorded by the API or in a program's tables.
 type ledger struct {
-	Calls    int `json:"calls"`    // requests served
+	Calls    int `json:"calls"`    // requests served, except lookups
 	Charged  int `json:"charged"`  // orders accepted by billing, the last step
 	Rejected int `json:"rejected"` // orders rejected by a destination
 	Undone   int `json:"undone"`   // reservations and shipments undone
@@ -158,8 +158,7 @@ func (a *api) serve(r fakeapi.Request) fakeapi.Response {
 		return fakeapi.EncodeJSON(a.firstCalls)
 	}
 	if _, key, found := strings.Cut(r.Path, "/by-key/"); found {
-		a.totals.Calls++
-		return a.lookUp(key)
+		return a.lookUp(key) // not counted, because Ebb does not store every lookup
 	}
 	a.noteArrival(r.Body, r.At)
 	_, forward := responses[r.Path]

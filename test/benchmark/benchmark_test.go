@@ -65,7 +65,7 @@ func TestAPI_AnswersLookups(t *testing.T) {
 	require.Contains(t, lookUp("1:billing:do").Body.String(), `"transaction":{"id":"T-1"}`)
 	require.JSONEq(t, `{"status":"rejected"}`, lookUp("30:billing:do").Body.String())
 	require.Equal(t, http.StatusNotFound, lookUp("2:billing:do").Code)
-	require.Equal(t, ledger{Calls: 3}, a.totals)
+	require.Equal(t, ledger{}, a.totals)
 }
 
 func TestCompare_FailsOnLedgerMismatch(t *testing.T) {

@@ -24,25 +24,32 @@ import (
 
 // compose measures docker-compose.yml as shipped, except that the destinations call the benchmark's API.
 func compose(ctx context.Context, b *bench) error {
-	if runtime.GOOS != "linux" {
-		return errors.New("the Docker engine must run on this machine, which requires Linux")
-	}
 	_, err := measureVersions(ctx, b, func(ctx context.Context, v version) ([]measurement, error) { return measureCompose(ctx, b, v) })
 	return err
 }
 
-func measureCompose(ctx context.Context, b *bench, v version) (figures []measurement, err error) {
-	err = b.withBareHost(ctx, func(ctx context.Context, h *host) error {
-		h.ebb = v
+// withDockerHost is like withBareHost, for a run whose containers call the API.
+func (b *bench) withDockerHost(ctx context.Context, run func(context.Context, *host) error) error {
+	if runtime.GOOS != "linux" {
+		return errors.New("the Docker engine must run on this machine, which requires Linux")
+	}
+	return b.withBareHost(ctx, func(ctx context.Context, h *host) (err error) {
 		// Containers reach the host at this address, and other machines do not.
 		h.apiHost, err = h.docker(ctx, "network", "inspect", "bridge", "--format", "{{(index .IPAM.Config 0).Gateway}}")
 		if err != nil {
 			return err
 		}
+		return run(ctx, h)
+	})
+}
+
+func measureCompose(ctx context.Context, b *bench, v version) (figures []measurement, err error) {
+	err = b.withDockerHost(ctx, func(ctx context.Context, h *host) error {
+		h.ebb = v
 		var s *sample
 		err = runProgram(ctx, h, startCompose, func(p program) error {
 			s = p.(*sample)
-			figures, err = observeStack(ctx, b, h, p)
+			figures, err = observeStack(ctx, b, h, s)
 			return err
 		})
 		if err != nil {
@@ -70,33 +77,38 @@ func measureCompose(ctx context.Context, b *bench, v version) (figures []measure
 	return figures, err
 }
 
-// observeStack measures a stack that has just started, first without orders and then at each rate.
-func observeStack(ctx context.Context, b *bench, h *host, p program) ([]measurement, error) {
+// observeStack warms up a stack that has just started, and measures it at each rate and then without orders.
+func observeStack(ctx context.Context, b *bench, h *host, s *sample) ([]measurement, error) {
+	// Kafka and Connect use much more CPU until the JVM has compiled their code.
+	warmUp := startLoad(ctx, h, s, fullLoad)
+	sleep.For(ctx, scaled(b, 2*time.Minute, time.Second))
+	warmUp.stop()
+	_, err := h.api.takeFirstCalls(ctx) // later loads reuse the names of the customers
+	if err != nil {
+		return nil, fmt.Errorf("discard the first calls of the warm-up: %w", err)
+	}
 	length := scaled(b, 20*time.Second, time.Second)
+	full, err := observe(ctx, h, s, fullLoad, length)
+	if err != nil {
+		return nil, err
+	}
+	busy, err := observe(ctx, h, s, busyRate, length)
+	if err != nil {
+		return nil, err
+	}
+	ordinary, err := observe(ctx, h, s, ordinaryRate, 3*length)
+	if err != nil {
+		return nil, err
+	}
+	// The load generator's fetches would be half of an idle Kafka's requests.
+	s.sagas.PauseFetchTopics(s.sagas.GetConsumeTopics()...)
 	idle := observeIdle(ctx, h, 3*length) // as long as the interval of the health checks
-	// Kafka and Connect use much more CPU until the JVM has compiled their code, so full load
-	// comes next, after a warm-up.
-	if _, err := observe(ctx, h, p, fullLoad, 3*length); err != nil {
-		return nil, err
-	}
-	full, err := observe(ctx, h, p, fullLoad, length)
-	if err != nil {
-		return nil, err
-	}
-	busy, err := observe(ctx, h, p, busyRate, length)
-	if err != nil {
-		return nil, err
-	}
-	ordinary, err := observe(ctx, h, p, ordinaryRate, 3*length)
-	if err != nil {
-		return nil, err
-	}
 	return slices.Concat(ordinary.pacedFigures(ordinaryRate), busy.pacedFigures(busyRate), full.fullLoadFigures(), idle.idleFigures()), nil
 }
 
-// observeIdle measures the CPU for the given length of time, after the tasks that follow a start.
+// observeIdle measures the CPU for the given length of time, after the tasks that follow the last order.
 func observeIdle(ctx context.Context, h *host, length time.Duration) window {
-	sleep.For(ctx, length/4)
+	sleep.For(ctx, length/10)
 	started := time.Now()
 	before := h.cpu(ctx)
 	sleep.For(ctx, length)
@@ -130,6 +142,11 @@ func drainBacklog(ctx context.Context, h *host, s *sample, events int) (time.Dur
 // startCompose runs the sample in a new Compose project. The project is a copy without the developer's
 // secrets, which may point to real APIs.
 func startCompose(ctx context.Context, h *host, api string) (program, error) {
+	return startComposeWith(ctx, h, api)
+}
+
+// startComposeWith is like startCompose, with more Compose files.
+func startComposeWith(ctx context.Context, h *host, api string, overrides ...string) (program, error) {
 	if err := h.copyFiles("docker-compose.yml", ".env", "deploy", "sources/*.yaml", "consumers/*.yaml"); err != nil {
 		return nil, err
 	}
@@ -151,7 +168,8 @@ func startCompose(ctx context.Context, h *host, api string) (program, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.env = append(h.env, "COMPOSE_PROJECT_NAME="+project, "COMPOSE_FILE=docker-compose.yml", "EBB_IMAGE="+project, "EBB_NAMESPACE=",
+	files := strings.Join(append([]string{"docker-compose.yml"}, overrides...), ":")
+	h.env = append(h.env, "COMPOSE_PROJECT_NAME="+project, "COMPOSE_FILE="+files, "EBB_IMAGE="+project, "EBB_NAMESPACE=",
 		"POSTGRES_PASSWORD=postgres", fmt.Sprint("KAFKA_PORT=", kafkaPort))
 	for _, name := range []string{"EBB", "CONSOLE", "SIMULATOR", "POSTGRES", "CONNECT", "REGISTRY"} {
 		h.env = append(h.env, name+"_PORT=0")

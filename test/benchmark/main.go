@@ -78,9 +78,9 @@ func parseOptions(args []string) (o options, err error) {
 	if o.rounds < 1 {
 		return o, errors.New("--rounds must be at least 1")
 	}
-	hasBaseline := func(s scenario) bool { return slices.Contains(defaultScenarios, s.name) }
+	hasBaseline := func(s scenario) bool { return slices.Contains(pairedScenarios, s.name) }
 	if o.baselineRevision != "" && !slices.ContainsFunc(o.scenarios, hasBaseline) {
-		return o, fmt.Errorf("--baseline applies only to the scenarios %s", strings.Join(defaultScenarios, " and "))
+		return o, fmt.Errorf("--baseline applies only to the scenarios %s", strings.Join(pairedScenarios, ", "))
 	}
 	return o, nil
 }
@@ -103,7 +103,7 @@ func benchmark(ctx context.Context) error {
 	}
 	if o.list {
 		for _, s := range scenarios {
-			fmt.Printf("%-14s %s\n", s.name, s.summary)
+			fmt.Printf("%-16s %s\n", s.name, s.summary)
 		}
 		return nil
 	}

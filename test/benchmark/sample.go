@@ -24,6 +24,8 @@ type sample struct {
 	store    *postgres.Store
 	sagas    *kgo.Client   // consumes the saga topic
 	finished chan struct{} // receives one value per finished saga
+	// copiedCalls counts the rows of ebb.calls that were copied, and never sent.
+	copiedCalls int
 }
 
 // startSample runs the sample in one process.
@@ -155,8 +157,9 @@ func (s *sample) totals(ctx context.Context) (l ledger, err error) {
 		return l, err
 	}
 	err = s.db.QueryRow(ctx, `SELECT compensated, $1 - compensated,
-	(SELECT count(*) FROM ebb.calls WHERE sent), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo')
+	(SELECT count(*) FROM ebb.calls WHERE sent AND NOT queried), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo')
 FROM (SELECT count(*) AS compensated FROM ebb.sagas WHERE kind = 'create' AND state = 'COMPENSATED') s`, orders).
 		Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)
+	l.Calls -= s.copiedCalls
 	return l, err
 }

@@ -13,8 +13,11 @@ type scenario struct {
 	run           func(context.Context, *bench) error
 }
 
-// defaultScenarios run if none is named. Only they can compare Ebb with a baseline.
+// defaultScenarios run if none is named.
 var defaultScenarios = []string{"compose", "embedded"}
+
+// pairedScenarios can compare Ebb with a baseline.
+var pairedScenarios = []string{"compose", "embedded", "sample-storage"}
 
 var scenarios = []scenario{
 	{"hot-aggregate", "100 orders behind an aggregate whose calls are slow or throttled", hotAggregate},
@@ -29,9 +32,12 @@ var scenarios = []scenario{
 	{"replicas", "CPU per order and database sessions with one and four consumer processes", replicas},
 	{"snapshot", "pages read per order during 31,000 orders, with and without an open snapshot", snapshot},
 	{"storage", "bytes per order by table, with small bodies and with bodies of 1 to 20 KB", storage},
+	{"sample-storage", "bytes per order of the sample by table, and journal bytes per replayed order", sampleStorage},
 	{"bystanders", "CPU and offset rows per order with 200 destinations that do not subscribe to the event", bystanders},
 	{"embedded", "latency, CPU and throughput of `ebb up`, compared with a plain worker pool (default)", embedded},
 	{"compose", "latency, CPU per container and throughput of the Compose stack; needs Docker on Linux (default)", compose},
+	{"compose-relay", "the same without Debezium", composeRelay},
+	{"compose-million", "the same with a million finished orders; needs 15 GB of disk", composeMillion},
 }
 
 // selectScenarios returns the named scenarios, or the defaults if there are no names.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -32,15 +33,32 @@ const copyBatch = 20_000
 // CopyAggregate stores n copies of an aggregate whose only event is its create, without requests and calls. If its ID
 // is "a", theirs are "a-1", "a-2" and so on.
 func CopyAggregate(ctx context.Context, pool *pgxpool.Pool, original sagastore.Key, n int) error {
+	return copyRows(ctx, pool, sagaTables, original, n)
+}
+
+// CopyAggregateWithCalls is like [CopyAggregate], but also copies the requests and calls.
+func CopyAggregateWithCalls(ctx context.Context, pool *pgxpool.Pool, original sagastore.Key, n int) error {
+	return copyRows(ctx, pool, slices.Concat(sagaTables, callTables), original, n)
+}
+
+// copiedTable names a table and its column for the saga's ID.
+type copiedTable struct{ name, id string }
+
+var (
+	sagaTables = []copiedTable{{"ebb.events", "id"}, {"ebb.sagas", "id"}, {"ebb.steps", "saga_id"}}
+	callTables = []copiedTable{{"ebb.requests", "saga_id"}, {"ebb.calls", "saga_id"}}
+)
+
+func copyRows(ctx context.Context, pool *pgxpool.Pool, tables []copiedTable, original sagastore.Key, n int) error {
 	for first := 1; first <= n; first += copyBatch {
-		if err := copyRange(ctx, pool, original, first, min(first+copyBatch-1, n)); err != nil {
+		if err := copyRange(ctx, pool, tables, original, first, min(first+copyBatch-1, n)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func copyRange(ctx context.Context, pool *pgxpool.Pool, original sagastore.Key, first, last int) error {
+func copyRange(ctx context.Context, pool *pgxpool.Pool, tables []copiedTable, original sagastore.Key, first, last int) error {
 	var numbers []int
 	var lockKeys []int64
 	for n := first; n <= last; n++ {
@@ -49,7 +67,7 @@ func copyRange(ctx context.Context, pool *pgxpool.Pool, original sagastore.Key, 
 		numbers = append(numbers, n)
 		lockKeys = append(lockKeys, int64(hash.Sum64()))
 	}
-	for _, table := range []struct{ name, id string }{{"ebb.events", "id"}, {"ebb.sagas", "id"}, {"ebb.steps", "saga_id"}} {
+	for _, table := range tables {
 		var columns string
 		if err := pool.QueryRow(ctx, copiedColumnsSQL, table.name).Scan(&columns); err != nil {
 			return fmt.Errorf("read the columns of %s: %w", table.name, err)
