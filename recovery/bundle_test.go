@@ -51,6 +51,8 @@ type external struct {
 	ledger    []string
 	responses map[string]string      // by idempotency key
 	results   map[string]saga.Result // result overrides, keyed like "billing do v1"
+	// callPadding and undoPadding are appended to the requests.
+	callPadding, undoPadding string
 }
 
 func (e external) clone() external {
@@ -244,7 +246,7 @@ func (b *testBundle) call() bool {
 			got, err := b.store.Steps.Claim(b.t.Context(), sagastore.ClaimRequest{
 				Destination: dest, Direction: dir, Worker: "w", Limit: 1, Lease: time.Minute,
 				Prepare: func(_ context.Context, c sagastore.Claimed, _ map[string]sagastore.Response) sagastore.Prepared {
-					return sagastore.Prepared{Content: fmt.Appendf(nil, "charge v%d", c.SpecVersion), Route: 1}
+					return sagastore.Prepared{Content: fmt.Appendf(nil, "charge v%d%s", c.SpecVersion, b.callPadding), Route: 1}
 				},
 			})
 			require.NoError(b.t, err)
@@ -271,7 +273,7 @@ func (b *testBundle) respond(c sagastore.Claimed) {
 		exchange = sagastore.Exchange{Status: result.Status, Body: []byte(`{"code":"` + result.CodeArg + `"}`)}
 	}
 	errs, err := b.store.Steps.Record(b.t.Context(),
-		[]sagastore.AttemptResult{{Claimed: c, Result: result, Exchange: exchange, Undo: []byte("refund " + b.responses[c.Key])}})
+		[]sagastore.AttemptResult{{Claimed: c, Result: result, Exchange: exchange, Undo: []byte("refund " + b.responses[c.Key] + b.undoPadding)}})
 	require.NoError(b.t, err)
 	require.NoError(b.t, errs[0])
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // restoreSagas stores the events that the database may have had before its loss, without claiming steps. It leaves
@@ -110,7 +111,7 @@ func (r *Recovery) unexplainedSagas(ctx context.Context, lost *history) (map[sag
 			unexplained[id] = true
 		}
 	}
-	for _, entry := range lost.journal {
+	for _, entry := range sagastore.Compact(lost.journal) {
 		if id, ok := entry.CheckpointedSaga(); ok {
 			delete(unexplained, id)
 		}

@@ -289,7 +289,7 @@ func TestRecovery_ListsOversizedCheckpoint(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.run("billing create call")
-	b.query("UPDATE ebb.requests SET content = repeat('x', 300000)::bytea")
+	b.query("UPDATE ebb.requests SET content = repeat('x', 17 << 20)::bytea")
 	backup := b.snapshot()
 	b.run("resend")
 	requireLosses(t, b.recover(b.restore(backup, b.snapshot())), "SagaCheckpoint .*order 1.*too large")

@@ -27,9 +27,12 @@ type callData struct {
 }
 
 // maxEventBody is the maximum size of a request or response in a step event. A larger body is
-// replaced by its hash and remains available in ebb.calls. The undo request is always included in
-// full because a rebuilt saga store needs it to compensate.
+// replaced by its hash and remains available in ebb.calls.
 const maxEventBody = 64 << 10
+
+// maxEventUndo is the maximum size of an undo request in a step event. It leaves room for the other two bodies, and 16 KiB for
+// the rest. A rebuilt saga store needs the request to compensate, so a larger one is published in a checkpoint.
+const maxEventUndo = outbox.MaxPayload - 2*maxEventBody - 16<<10
 
 // event returns the outbox row for an emission. It is keyed by aggregate ID so that consumers read
 // the events in order.
@@ -136,7 +139,9 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	response, notes := limitBody("response", ev.response, notes)
 	out.Request = u.encryptBody(request, e.Saga.ID)
 	out.Response = u.encryptBody(response, e.Saga.ID)
-	out.UndoRequest = u.encryptBody(ev.undo, e.Saga.ID)
+	if len(ev.undo) <= maxEventUndo {
+		out.UndoRequest = u.encryptBody(ev.undo, e.Saga.ID)
+	}
 	out.Reason = strings.Join(notes, "; ")
 	return out
 }

@@ -50,8 +50,12 @@ type Entry struct {
 	Seq int64 `json:"seq"`
 	// Subject identifies what changed, for example "billing version 2".
 	Subject string `json:"subject"`
-	// Data holds the changed rows, or nil if they were too large to publish.
+	// Data holds the changed rows, or nil if they were too large to publish. A checkpoint that spans several entries gets
+	// its Data from [Compact].
 	Data *json.RawMessage `json:"data"`
+
+	// part is set if the entry holds only a part of a checkpoint.
+	part *checkpointPart
 }
 
 // ParseEntry decodes the value of a journal record with the given ID and event type.
@@ -63,12 +67,7 @@ func ParseEntry(id saga.ID, eventType string, value []byte) (Entry, error) {
 	if e.Kind != SagaCheckpoint || e.Data == nil {
 		return e, nil
 	}
-	data, err := decompressCheckpoint(*e.Data)
-	if err != nil {
-		return e, fmt.Errorf("decompress checkpoint: %w", err)
-	}
-	e.Data = &data
-	return e, nil
+	return parseCheckpoint(e)
 }
 
 // CheckpointedSaga returns the ID of the saga that the entry restores, or false if it restores none.
@@ -82,9 +81,10 @@ func (e Entry) CheckpointedSaga() (saga.ID, bool) {
 }
 
 // Compact sorts entries into apply order and drops superseded saga, operation and gap states and
-// lifted pauses.
+// lifted pauses. It replaces the parts of a checkpoint with one entry.
 func Compact(entries []Entry) []Entry {
 	entries = slices.SortedFunc(slices.Values(entries), func(x, y Entry) int { return cmp.Compare(x.Seq, y.Seq) })
+	joinCheckpoints(entries)
 	latest := map[EntryKind]map[string]int64{SagaCheckpoint: {}, OperationChanged: {}, GapChanged: {}, DestinationPaused: {}}
 	for _, e := range entries {
 		if e.Kind == DestinationResumed {
@@ -238,6 +238,8 @@ func (rs *Restorer) RestoreEntry(ctx context.Context, e Entry) error {
 		return rs.restoreErasure(ctx, e)
 	case !known:
 		return &UnrestorableError{"unknown entry type"}
+	case e.Data == nil && e.part != nil:
+		return &UnrestorableError{"a part of the checkpoint is missing or damaged"}
 	case e.Data == nil:
 		return &UnrestorableError{"change was too large to publish"}
 	}

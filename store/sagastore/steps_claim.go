@@ -411,6 +411,9 @@ func (u *unitOfWork) saveRequest(sagaID saga.ID, t *saga.Step, dir saga.Directio
 
 // addRequest adds a row to ebb.requests. renewed is the value of renewed_epoch.
 func (u *unitOfWork) addRequest(k stepKey, req request, renewed int64) {
+	if len(req.content) > maxEventUndo && !u.rows.restored {
+		u.checkpoint(k.saga) // no step event can carry it
+	}
 	w := u.rows.requests.row(newRequest)
 	w.uuid(k.saga)
 	w.name(k.dest)
