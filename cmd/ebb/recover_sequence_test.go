@@ -144,7 +144,7 @@ func TestRecover_ResumesEachSourceThatIsComplete(t *testing.T) {
 	r.connect.Unlock()
 	// Only a comparison finds this row, because the slot has passed it and nothing knows its earlier position.
 	execSQL(t, skipped, `INSERT INTO outbox VALUES (1, 'a', 'placed', '{}')`)
-	keepSlotCurrent(t, skipped, names.SourceStream(r.slot(), "skipped").Slot)
+	r.keepSlotCurrent(t, skipped, "skipped")
 
 	out := r.requireRecovery(exitFailed)
 	require.Contains(t, out, "source broken: table public.outbox does not exist")
@@ -159,16 +159,25 @@ func TestRecover_ResumesEachSourceThatIsComplete(t *testing.T) {
 	}
 }
 
-// keepSlotCurrent advances a slot to the end of the WAL until the test ends, as a connector would, but publishes nothing.
-func keepSlotCurrent(t *testing.T, db *pgxpool.Pool, slot string) {
+// keepSlotCurrent advances a source's slot to the end of the WAL while its connector runs, but publishes nothing.
+func (r *recoveryFixture) keepSlotCurrent(t *testing.T, db *pgxpool.Pool, source string) {
 	t.Helper()
+	slot := names.SourceStream(r.slot(), source).Slot
+	advance := func() {
+		r.connect.Lock() // so that a connector does not stop while it holds the slot
+		defer r.connect.Unlock()
+		if r.connect.Statuses[r.connectorOf(source)].Connector.State != connector.Running {
+			return
+		}
+		// The transaction flushes the WAL. Errors mean that the recovery is using the slot.
+		_, _ = db.Exec(t.Context(), "SELECT pg_logical_emit_message(true, 'test', '')")
+		_, _ = db.Exec(t.Context(), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", slot)
+	}
 	var advancing sync.WaitGroup
 	t.Cleanup(advancing.Wait)
 	advancing.Go(func() {
 		for sleep.For(t.Context(), 100*time.Millisecond) {
-			// The transaction flushes the WAL. Errors mean that the recovery is using the slot.
-			_, _ = db.Exec(t.Context(), "SELECT pg_logical_emit_message(true, 'test', '')")
-			_, _ = db.Exec(t.Context(), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", slot)
+			advance()
 		}
 	})
 }

@@ -111,14 +111,14 @@ func (c *whyFixture) claim(name string, dir saga.Direction, p sagastore.Prepared
 // call claims the next call and records r as its result.
 func (c *whyFixture) call(name string, dir saga.Direction, r saga.Result) {
 	c.Helper()
-	claimed := c.claim(name, dir, sagastore.Prepared{Content: []byte("{}")})
+	claimed := c.claim(name, dir, sagastore.Prepared{Content: emptyRequest})
 	require.Len(c, claimed, 1)
 	status := r.Status
 	if r.Outcome == saga.OutcomeSucceeded {
 		status = 200
 	}
 	_, err := c.store.Steps.Record(c.Context(), []sagastore.AttemptResult{{
-		Claimed: claimed[0], Worker: "w", Result: r, Undo: []byte("{}"),
+		Claimed: claimed[0], Worker: "w", Result: r, Undo: emptyRequest,
 		Exchange: sagastore.Exchange{Sent: r.Outcome != saga.OutcomeNotSent, Status: status, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
 	}})
 	require.NoError(c, err)
@@ -270,7 +270,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.ingest(name, name+"ed", "more", 1)
 			c.exec("UPDATE ebb.steps SET state = 'CALLING' WHERE destination = $1 AND saga_id <> $2", name, [16]byte(c.id(name)))
 		}, want: "Queued. %s is at its concurrency limit .1 in flight"},
-		{name: "silent", plant: func(c *whyFixture, name string) { c.claim(name, saga.Do, sagastore.Prepared{Content: []byte("{}")}) },
+		{name: "silent", plant: func(c *whyFixture, name string) { c.claim(name, saga.Do, sagastore.Prepared{Content: emptyRequest}) },
 			want: "Calling %s.$"},
 		{name: "again", rules: saga.Rules{Idempotency: saga.SameResponse, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, unknown)
@@ -436,3 +436,6 @@ func TestWhy_AggregateWithOnlyADeadLetter(t *testing.T) {
 		VALUES ('t', 0, 1, 'no header id', 'invoice-7', '[]')`)
 	c.requireWhy("invoice-7", "^invoice-7 has a record in t that is dead letter 1: no header id", "ebb dlq retry 1 --reason TEXT")
 }
+
+// emptyRequest is the stored form of a request that has no content.
+var emptyRequest = []byte(`["","","",null,{}]`)

@@ -15,7 +15,7 @@ import (
 func TestSendNow_EndsADelay(t *testing.T) {
 	t.Parallel()
 	c := newWhyFixture(t)
-	request := sagastore.Prepared{Content: []byte("{}")}
+	request := sagastore.Prepared{Content: emptyRequest}
 	run := func(args ...string) string {
 		t.Helper()
 		status, stdout, stderr := ebb(t, append(args, "--dsn", c.dsn, "--registry", c.kafka.Registry())...)
