@@ -28,8 +28,8 @@ func (r *Recovery) restoreDecisions(ctx context.Context, out *Report, _ *dbident
 
 // applyJournal applies the lost entries of the selected kinds, or marks them as unapplied.
 func (r *Recovery) applyJournal(ctx context.Context, out *Report, selected func(sagastore.EntryKind) bool) error {
-	entries := slices.DeleteFunc(sagastore.Compact(out.lost.journal), func(e sagastore.Entry) bool { return !selected(e.Kind) })
-	for _, e := range entries {
+	entries := slices.DeleteFunc(slices.Clone(out.lost.journal), func(e sagastore.Entry) bool { return !selected(e.Kind) })
+	for _, e := range sagastore.Compact(entries) {
 		err := r.cfg.Store.Restorer.RestoreEntry(ctx, e)
 		switch unrestorable, ok := errors.AsType[*sagastore.UnrestorableError](err); {
 		case ok:
