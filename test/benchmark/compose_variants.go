@@ -55,10 +55,5 @@ func (s *sample) storeHistory(ctx context.Context, h *host, copies int) error {
 		return err
 	}
 	s.copiedCalls = h.count(ctx, "ebb.calls WHERE saga_id <> (SELECT id FROM ebb.sagas WHERE aggregate_id = $1)", original.ID)
-	for _, sql := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
-		if _, err := s.db.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("%s: %w", sql, err)
-		}
-	}
-	return nil
+	return h.vacuumAndCheckpoint(ctx)
 }

@@ -256,6 +256,16 @@ func (h *host) launch(ctx context.Context, flags ...string) (at runfile.File, er
 	return at, err
 }
 
+// vacuumAndCheckpoint does the work that follows a bulk insert, so that PostgreSQL does not do it during a measurement.
+func (h *host) vacuumAndCheckpoint(ctx context.Context) error {
+	for _, sql := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
+		if _, err := h.db.Exec(ctx, sql); err != nil {
+			return fmt.Errorf("%s: %w", sql, err)
+		}
+	}
+	return nil
+}
+
 // number returns the result of a query for one number. An error cancels the run.
 func (h *host) number(ctx context.Context, sql string, args ...any) (n float64) {
 	if err := h.db.QueryRow(ctx, sql, args...).Scan(&n); err != nil {

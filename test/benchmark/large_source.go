@@ -107,11 +107,8 @@ func (h *host) measureCommand(ctx context.Context, b *bench, name string, args .
 // measureAudit records the CPU of the idle audit. That is the difference between two monitors, one of
 // which audits only when it starts. It covers the source and Ebb's own outbox.
 func (s shop) measureAudit(ctx context.Context, b *bench) error {
-	// Otherwise the server would do this during the measurement.
-	for _, sql := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
-		if _, err := s.db.Exec(ctx, sql); err != nil {
-			return err
-		}
+	if err := s.vacuumAndCheckpoint(ctx); err != nil {
+		return err
 	}
 	length := scaled(b, 2*time.Minute, time.Second)
 	without, err := s.idleCPU(ctx, length, "--audit-interval", "24h")

@@ -63,10 +63,8 @@ func (s shop) storeOrders(ctx context.Context, finished, asleep int) error {
 			return err
 		}
 	}
-	for _, sql := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
-		if _, err := s.db.Exec(ctx, sql); err != nil {
-			return err
-		}
+	if err := s.vacuumAndCheckpoint(ctx); err != nil {
+		return err
 	}
 	return s.awaitPublished(ctx)
 }
