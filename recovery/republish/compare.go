@@ -52,7 +52,9 @@ CREATE TEMP TABLE table_rows (
 	no_payload boolean DEFAULT false,
 	behind_head boolean DEFAULT false -- see audit.Confirmation.BehindHeadSQL
 );
--- The events of the rows. An inexact match has another payload.
+-- The rows of other aggregate types, if the source has ever disowned rows.
+CREATE TEMP TABLE foreign_rows (event uuid, aggregate_id text COLLATE "C", digest bytea);
+-- The events of the rows. An inexact match has another payload. row_n is null for a foreign row.
 CREATE TEMP TABLE matches (row_n bigint, event_n bigint, exact boolean);
 -- The rows that predate the source, and the events whose loss was accepted earlier. A partial comparison lists only its own rows.
 CREATE TEMP TABLE prior_rows (key bytea);
@@ -71,6 +73,8 @@ type comparison struct {
 	window Window
 	// survivedUntil is a record time before which no event can have been lost with its commit, or zero.
 	survivedUntil time.Time
+	// disownedAt is the result of [lastDisowned].
+	disownedAt time.Time
 	// snapshot is the session in which the rows were read. Its transaction stays open, so that they can
 	// be sent even if the service updates or prunes them meanwhile.
 	snapshot *pgx.Conn
@@ -90,6 +94,7 @@ func (c *comparison) close() {
 // still deliver. Otherwise a row that was committed in between would look missed.
 func (s *sourceStream) load(ctx context.Context, c *comparison) error {
 	mapping := inbox.NewMapping(s.cfg.Namespace, s.spec, s.cfg.Decoder)
+	c.disownedAt = lastDisowned(s.spec.Aggregate, s.cfg.Sources)
 	if err := c.loadStored(ctx); err != nil {
 		return err
 	}
@@ -221,11 +226,12 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 	w := c.db.writer("table_rows",
 		"n", "key", "location", "age", "old_default", "event", "aggregate_id", "id", "type", "version", "written_at", "digest",
 		"no_payload", "behind_head")
+	foreign := c.newForeignRows(stream.Namespace, mapping.Decoder)
 	var n int64
 	err = relay.ReadRecords(ctx, c.snapshot, stream.Namespace, spec, c.rowsQuery(), func(r *kgo.Record, extra []pgtype.Text) error {
 		e, err := audit.EventOf(ctx, mapping, r)
 		if errors.Is(err, inbox.ErrNoEvent) {
-			return nil
+			return foreign.add(ctx, r)
 		}
 		if err != nil {
 			return err
@@ -243,6 +249,9 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 			audit.Storable(e.ID), audit.Storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), e.Digest, e.NoPayload, extra[3].String == "true")
 	})
 	if err != nil {
+		return err
+	}
+	if err := foreign.writer.finish(ctx); err != nil {
 		return err
 	}
 	return w.finish(ctx)
@@ -328,6 +337,7 @@ func (c *comparison) match(ctx context.Context) error {
 	b.Queue("TRUNCATE pg_temp.sightings")
 	b.Queue("ANALYZE pg_temp.events")
 	b.Queue(matchRowsSQL, serial)
+	b.Queue(matchForeignRowsSQL, serial, c.disownedAt)
 	b.Queue("ANALYZE pg_temp.matches")
 	if err := c.db.SendBatch(ctx, &b).Close(); err != nil {
 		return fmt.Errorf("match rows with events: %w", err)

@@ -1,0 +1,76 @@
+package republish
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/recovery/audit"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/store/inbox"
+)
+
+// lastDisowned returns when a source last stopped owning some rows of its table, or zero if it never has.
+func lastDisowned(source string, set sources.Set) time.Time {
+	var last time.Time
+	var previous *sources.Version
+	for _, v := range set {
+		if v.Aggregate != source {
+			continue
+		}
+		if previous != nil && !ownsRowsOf(v.Spec, previous.Spec) {
+			last = v.AppliedAt
+		}
+		previous = v
+	}
+	return last
+}
+
+// ownsRowsOf reports whether a version of a source is certain to own every row that another does.
+func ownsRowsOf(spec, other *sources.Spec) bool {
+	if spec.Fields.Aggregate.IsZero() {
+		return true
+	}
+	return spec.Fields.Aggregate.String() == other.Fields.Aggregate.String() && spec.Owns(other.AggregateValue)
+}
+
+// foreignRows fills the table foreign_rows. A recovery never sends those rows, but they can show that an event is not lost.
+//
+// For example, a service renames its aggregate type from Order to Purchase, and aggregate_value follows. The rows of
+// earlier orders are then foreign, although Ebb has delivered them and the table still has them.
+type foreignRows struct {
+	// needed is false if the source has never disowned rows. A shared table may have millions of foreign rows.
+	needed bool
+	// mapping reads a row as if the source owned it.
+	mapping inbox.Mapping
+	writer  *tableWriter
+}
+
+func (c *comparison) newForeignRows(ns names.Namespace, decoder inbox.Decoder) foreignRows {
+	ownsAll := *c.outbox.Spec
+	ownsAll.Fields.Aggregate = sources.Field{}
+	return foreignRows{
+		needed:  !c.disownedAt.IsZero(),
+		mapping: inbox.NewMapping(ns, &ownsAll, decoder),
+		writer:  c.db.writer("foreign_rows", "event", "aggregate_id", "digest"),
+	}
+}
+
+func (f foreignRows) add(ctx context.Context, r *kgo.Record) error {
+	if !f.needed {
+		return nil
+	}
+	e, err := audit.EventOf(ctx, f.mapping, r)
+	if err != nil {
+		return err
+	}
+	return f.writer.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), e.Digest)
+}
+
+// matchForeignRowsSQL finds the rows of events from before the source disowned rows ($2). If IDs are serial ($1),
+// the payload must match too, because a restored sequence may have given the ID to another aggregate type.
+const matchForeignRowsSQL = `INSERT INTO pg_temp.matches SELECT NULL, e.n, true
+FROM pg_temp.events e JOIN pg_temp.foreign_rows r USING (event, aggregate_id)
+WHERE e.at < $2 AND (NOT $1 OR r.digest = e.digest)`
