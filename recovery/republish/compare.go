@@ -53,8 +53,8 @@ CREATE TEMP TABLE table_rows (
 	behind_head boolean DEFAULT false -- see audit.Confirmation.BehindHeadSQL
 );
 -- The rows of other aggregate types, if the source has ever disowned rows.
-CREATE TEMP TABLE foreign_rows (event uuid, aggregate_id text COLLATE "C", digest bytea);
--- The events of the rows. An inexact match has another payload. row_n is null for a foreign row.
+CREATE TEMP TABLE disowned_rows (event uuid, aggregate_id text COLLATE "C", type text, digest bytea);
+-- The events of the rows. An inexact match has another payload. row_n is null for a disowned row.
 CREATE TEMP TABLE matches (row_n bigint, event_n bigint, exact boolean);
 -- The rows that predate the source, and the events whose loss was accepted earlier. A partial comparison lists only its own rows.
 CREATE TEMP TABLE prior_rows (key bytea);
@@ -226,12 +226,12 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 	w := c.db.writer("table_rows",
 		"n", "key", "location", "age", "old_default", "event", "aggregate_id", "id", "type", "version", "written_at", "digest",
 		"no_payload", "behind_head")
-	foreign := c.newForeignRows(stream.Namespace, mapping.Decoder)
+	disowned := c.newDisownedRows(stream.Namespace, mapping.Decoder)
 	var n int64
 	err = relay.ReadRecords(ctx, c.snapshot, stream.Namespace, spec, c.rowsQuery(), func(r *kgo.Record, extra []pgtype.Text) error {
 		e, err := audit.EventOf(ctx, mapping, r)
 		if errors.Is(err, inbox.ErrNoEvent) {
-			return foreign.add(ctx, r)
+			return disowned.add(ctx, r)
 		}
 		if err != nil {
 			return err
@@ -251,7 +251,7 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 	if err != nil {
 		return err
 	}
-	if err := foreign.writer.finish(ctx); err != nil {
+	if err := disowned.writer.finish(ctx); err != nil {
 		return err
 	}
 	return w.finish(ctx)
@@ -337,7 +337,7 @@ func (c *comparison) match(ctx context.Context) error {
 	b.Queue("TRUNCATE pg_temp.sightings")
 	b.Queue("ANALYZE pg_temp.events")
 	b.Queue(matchRowsSQL, serial)
-	b.Queue(matchForeignRowsSQL, serial, c.disownedAt)
+	b.Queue(matchDisownedRowsSQL, serial, c.disownedAt)
 	b.Queue("ANALYZE pg_temp.matches")
 	if err := c.db.SendBatch(ctx, &b).Close(); err != nil {
 		return fmt.Errorf("match rows with events: %w", err)

@@ -36,41 +36,41 @@ func ownsRowsOf(spec, other *sources.Spec) bool {
 	return spec.Fields.Aggregate.String() == other.Fields.Aggregate.String() && spec.Owns(other.AggregateValue)
 }
 
-// foreignRows fills the table foreign_rows. A recovery never sends those rows, but they can show that an event is not lost.
+// disownedRows fills the table disowned_rows. A recovery never sends those rows, but they can show that an event is not lost.
 //
 // For example, a service renames its aggregate type from Order to Purchase, and aggregate_value follows. The rows of
-// earlier orders are then foreign, although Ebb has delivered them and the table still has them.
-type foreignRows struct {
-	// needed is false if the source has never disowned rows. A shared table may have millions of foreign rows.
+// earlier orders are then no longer the source's, although Ebb has their events and the table still has them.
+type disownedRows struct {
+	// needed is false if the source has never disowned rows. A shared table may have millions of other sources' rows.
 	needed bool
 	// mapping reads a row as if the source owned it.
 	mapping inbox.Mapping
 	writer  *tableWriter
 }
 
-func (c *comparison) newForeignRows(ns names.Namespace, decoder inbox.Decoder) foreignRows {
+func (c *comparison) newDisownedRows(ns names.Namespace, decoder inbox.Decoder) disownedRows {
 	ownsAll := *c.outbox.Spec
 	ownsAll.Fields.Aggregate = sources.Field{}
-	return foreignRows{
+	return disownedRows{
 		needed:  !c.disownedAt.IsZero(),
 		mapping: inbox.NewMapping(ns, &ownsAll, decoder),
-		writer:  c.db.writer("foreign_rows", "event", "aggregate_id", "digest"),
+		writer:  c.db.writer("disowned_rows", "event", "aggregate_id", "type", "digest"),
 	}
 }
 
-func (f foreignRows) add(ctx context.Context, r *kgo.Record) error {
-	if !f.needed {
+func (d disownedRows) add(ctx context.Context, r *kgo.Record) error {
+	if !d.needed {
 		return nil
 	}
-	e, err := audit.EventOf(ctx, f.mapping, r)
+	e, err := audit.EventOf(ctx, d.mapping, r)
 	if err != nil {
 		return err
 	}
-	return f.writer.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), e.Digest)
+	return d.writer.add(ctx, [16]byte(e.Event), audit.Storable(e.AggregateID), audit.Storable(e.Type), e.Digest)
 }
 
-// matchForeignRowsSQL finds the rows of events from before the source disowned rows ($2). If IDs are serial ($1),
-// the payload must match too, because a restored sequence may have given the ID to another aggregate type.
-const matchForeignRowsSQL = `INSERT INTO pg_temp.matches SELECT NULL, e.n, true
-FROM pg_temp.events e JOIN pg_temp.foreign_rows r USING (event, aggregate_id)
+// matchDisownedRowsSQL finds the rows of events from before the source disowned rows ($2). If IDs are serial ($1),
+// the payloads must be known and equal, because a restored sequence may have given the ID to another aggregate type.
+const matchDisownedRowsSQL = `INSERT INTO pg_temp.matches SELECT NULL, e.n, true
+FROM pg_temp.events e JOIN pg_temp.disowned_rows r USING (event, aggregate_id, type)
 WHERE e.at < $2 AND (NOT $1 OR r.digest = e.digest)`

@@ -52,11 +52,12 @@ func TestComparison_DisownedRowsAreNotLost(t *testing.T) {
 		INSERT INTO public.log VALUES
 			(1, 'Order', 'a', 'Placed', '{}'),
 			(2, 'Customer', 'a', 'Placed', '{"name": "reuses the ID of an event from before the rename"}'),
+			(3, 'Customer', 'a', 'Registered', '{}'),
 			(4, 'Customer', 'a', 'Placed', '{}'), -- reuses the ID of an event from after the rename
 			(5, 'Purchase', 'a', 'Placed', '{}'),
 			(6, 'Order', 'b', 'Placed', '{}')`)
 	require.NoError(t, err)
-	renamed := shopVersion(t, 3, "fields: {id: n, aggregate: kind}\naggregate_value: Purchase")
+	renamed := shopVersion(t, 4, "fields: {id: n, aggregate: kind}\naggregate_value: Purchase")
 	f := newFixture(t, dsn, "int8")
 	f.outbox.Spec = renamed.Spec
 	f.disownedAt = renamed.AppliedAt
