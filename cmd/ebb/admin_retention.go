@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // retentionFlags holds the retention period flag.
@@ -49,6 +51,10 @@ func (c *retentionCmd) Run(e *env) error {
 	cleaner, err := retention.New(retention.Config{Env: env, Keep: c.Keep})
 	if err != nil {
 		return cmderr.Usage(err)
+	}
+	by := e.auditInfo("older than " + yamlfile.FormatDuration(c.Keep))
+	if err := sagastore.RecordAction(e.ctx, env.Pool, "delete", "expired data", by); err != nil {
+		return err
 	}
 	outcomes, err := cleaner.Run(e.ctx)
 	return errors.Join(printList(e, outcomes, printOutcomes), err)

@@ -52,3 +52,24 @@ func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "must be at least 24h")
 }
+
+// A short --keep also deletes most of the audit log.
+func TestRetention_IsAudited(t *testing.T) {
+	t.Parallel()
+	dsn := testkit.DB(t)
+	slot := testkit.Name(t, "slot")
+	status, _, stderr := ebb(t, "admin", "migrate", "--dsn", dsn, "--slot", slot)
+	require.Equal(t, exitOK, status, stderr)
+	args := []string{"admin", "retention", "--dsn", dsn, "--slot", slot, "--keep", "24h", "--require-by"}
+
+	status, _, stderr = ebb(t, args...)
+	require.Equal(t, exitUsage, status)
+	require.Contains(t, stderr, "add --by NAME")
+
+	status, _, stderr = ebb(t, append(args, "--by", "operator")...)
+	require.Equal(t, exitOK, status, stderr)
+	const query = "SELECT format('%s: %s %s %s', who, action, target, reason) FROM ebb.operator_actions"
+	var entry string
+	require.NoError(t, testkit.Pool(t, dsn).QueryRow(t.Context(), query).Scan(&entry))
+	require.Contains(t, entry, "operator: delete expired data older than 24h")
+}

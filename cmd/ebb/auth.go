@@ -57,8 +57,8 @@ func isAudited(command *kong.Context) bool {
 	if slices.ContainsFunc(flags, func(f *kong.Flag) bool { return f.Name == "dry-run" && f.Target.Bool() }) {
 		return false
 	}
-	registersFiles := slices.Contains([]string{"apply", "source add", "source remove"}, command.Selected().Path())
-	return registersFiles || slices.ContainsFunc(flags, func(f *kong.Flag) bool { return f.Name == "reason" })
+	suppliesReason := slices.Contains([]string{"apply", "source add", "source remove", "admin retention"}, command.Selected().Path())
+	return suppliesReason || slices.ContainsFunc(flags, func(f *kong.Flag) bool { return f.Name == "reason" })
 }
 
 // osUser returns the OS user running the command. It includes the host name because accounts in
