@@ -40,10 +40,7 @@ type Config struct {
 // warning and no rows.
 func Preview(ctx context.Context, cfg Config, spec *sources.Spec) *Report {
 	r := newReader(cfg, spec)
-	if spec.HasStream() {
-		return r.report(ctx, r.readTable)
-	}
-	return r.report(ctx, r.readTopic)
+	return r.report(ctx, r.readOrigin)
 }
 
 // PreviewRegistered is like [Preview]. If the service has emptied its table, it previews the rows that have
@@ -56,6 +53,20 @@ func PreviewRegistered(ctx context.Context, cfg Config, v *sources.Version) *Rep
 	r := newReader(cfg, v.Spec)
 	r.since = v.AppliedAt // earlier records may hold other columns
 	return r.report(ctx, r.readTopic)
+}
+
+// IgnoredAggregates returns the values of fields.aggregate for which a source ignores a recent create or cancel, sorted.
+// Unlike [Preview], it fails if the table or topic cannot be read.
+func IgnoredAggregates(ctx context.Context, cfg Config, spec *sources.Spec) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	rows, err := newReader(cfg, spec).readOrigin(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read recent rows of %s: %w", spec.Origin(), err)
+	}
+	types := slices.Concat(spec.CreatedBy, spec.CanceledBy)
+	ignored := filter(rows, func(r row) bool { return spec.Ignores(r.otherAggregate) && slices.Contains(types, r.EventType) })
+	return distinct(ignored, func(r row) string { return r.otherAggregate }), nil
 }
 
 // reader reads the recent rows of one source.
@@ -89,6 +100,14 @@ func (r *reader) report(ctx context.Context, read func(context.Context) ([]row, 
 		return &Report{Warnings: []string{fmt.Sprintf("the mapping was not checked against %s: %v", r.spec.Origin(), err)}}
 	}
 	return newReport(r.spec, rows)
+}
+
+// readOrigin reads the source's table, or its topic if it has no table.
+func (r *reader) readOrigin(ctx context.Context) ([]row, error) {
+	if r.spec.HasStream() {
+		return r.readTable(ctx)
+	}
+	return r.readTopic(ctx)
 }
 
 // readTable returns the recent rows, oldest first.

@@ -38,9 +38,6 @@ func (j *job) check(ctx context.Context) (err error) {
 		if err := j.checkOrigin(); err != nil {
 			return err
 		}
-		if err := j.checkOwnership(); err != nil {
-			return err
-		}
 		if err := j.checkOrdering(ctx); err != nil {
 			return err
 		}
@@ -50,7 +47,10 @@ func (j *job) check(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return j.checkTopic(ctx)
+	if err := j.checkTopic(ctx); err != nil {
+		return err
+	}
+	return j.checkOwnership(ctx)
 }
 
 // previewMapping applies the mapping to recent rows and adds the warnings. It returns a
@@ -68,22 +68,6 @@ func (j *job) checkOrigin() error {
 		return nil
 	}
 	return moveError(j.previous, j.previous.Origin(), j.spec.Origin())
-}
-
-// checkOwnership rejects a file that takes over rows which the active version ignores, because another installation may
-// deliver them. A rollback to the file from before an outbox was sharded would otherwise charge the other shard twice.
-func (j *job) checkOwnership() error {
-	previous := j.previous
-	if previous.Removed || previous.Fields.Aggregate.IsZero() || len(previous.Ignore) == 0 {
-		return nil
-	}
-	takesAllRows := j.spec.Fields.Aggregate.IsZero()
-	takesIgnoredRows := !previous.Owns(j.spec.AggregateValue) && previous.Ignores(j.spec.AggregateValue)
-	if !takesAllRows && !takesIgnoredRows {
-		return nil
-	}
-	return reject("the source would deliver rows that it now ignores, so they could be charged twice if another installation delivers them. " +
-		"Restore fields.aggregate and aggregate_value. If nothing else delivers those rows, first apply the previous file without ignore")
 }
 
 // checkOrdering rejects a switch between versions and Kafka offsets, which cannot be compared: a new

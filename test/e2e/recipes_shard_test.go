@@ -67,6 +67,14 @@ func (s *shardedShop) apply(sh shard, source, limits string) {
 	sh.Run(0, "apply", "--partitions", "1")
 }
 
+func (s *shardedShop) requireRefused(sh shard, source, reason string) {
+	s.t.Helper()
+	save(s.t, sh.sources, "order", source)
+	out, code := sh.CLI("apply")
+	require.NotZero(s.t, code, out)
+	require.Contains(s.t, out, reason)
+}
+
 func (s *shardedShop) place(orders int) {
 	s.cluster.Exec("shop", fmt.Sprintf(`INSERT INTO orders SELECT generate_series(%[1]d, %[2]d);
 		INSERT INTO outbox (aggregate_id, event_type, payload) SELECT generate_series(%[1]d, %[2]d), 'order.placed', '{}'`,
@@ -109,6 +117,7 @@ func TestRecipe_ShardAnOutbox(t *testing.T) {
 	shop.isDown.Store(true)
 	shop.place(1)
 	shop.cluster.Exec("shop", addColumn)
+	shop.requireRefused(first, secondSource, "rows that it now delivers")
 	require.Zero(t, first.consumer.Stop()) // so that it reads a record of the old mapping with the new one
 	shop.place(1)
 	shop.apply(first, firstSource, limits)
@@ -117,11 +126,9 @@ func TestRecipe_ShardAnOutbox(t *testing.T) {
 	second := shop.startShard("shard2", secondSource, limits)
 	shop.place(1)
 	shop.cluster.Exec("shop", splitOrders)
-	for _, mistake := range []string{unsharded, secondSource} {
-		save(t, first.sources, "order", mistake)
-		out, _ := first.CLI("apply")
-		require.Contains(t, out, "rows that it now ignores")
-	}
+	shop.requireRefused(first, unsharded, "rows that it now ignores")
+	shop.requireRefused(first, secondSource, "rows that it now ignores")
+	shop.requireRefused(first, strings.Replace(secondSource, "shard-2", "shard-3", 1), "rows that it now delivers")
 	shop.apply(first, firstSource, limits)
 	shop.place(40) // enough for both shards to get some
 	shop.isDown.Store(false)
