@@ -21,7 +21,9 @@ const reasonUnwanted = "in doubt after a failover or restore, and not resent bec
 const catchUpTime = 15 * time.Second
 
 // delayLostCalls keeps the saga's lost calls from being resent at once. The order may have been canceled during the
-// outage, and the workers resume before that cancel has been read. The delay never outlasts the lost period.
+// outage, and that cancel may be unread. The delay never outlasts the lost period.
+//
+// This protects the events that arrive in doubt while the consumers run. A consumer that starts waits for the cancels itself.
 func (s *Saga) delayLostCalls(env Env) {
 	for _, t := range s.Steps {
 		if t.Doubt == HistoryInDoubt && t.awaitsTurn() && t.Rules.canResend(Do) {

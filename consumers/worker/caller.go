@@ -34,7 +34,7 @@ type caller struct {
 	// unstored counts attempts that are claimed and have no stored result yet, including those
 	// whose call has finished.
 	unstored atomic.Int64
-	// catchingUp is set while the delayed steps wait for unread cancels.
+	// catchingUp is set while delayed and lost calls wait for unread cancels.
 	catchingUp atomic.Bool
 	// calling is Process.calling.
 	calling *atomic.Int64

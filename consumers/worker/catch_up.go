@@ -9,9 +9,10 @@ import (
 
 // While Ebb is down, a sleeping step can fall due and its order can be canceled. A consumer that starts finds the step
 // at once, but the cancel is still in the WAL or in Kafka. It therefore postpones the delayed steps until Ebb has caught up.
-// That wait has a deadline, or a stopped monitor or stream would also stop the calls of orders that nobody has canceled.
+// It does the same for the lost calls, which a recovery has left in doubt, because resending one could charge a canceled order.
+// The wait has a deadline, or a stopped monitor or stream would also stop the calls of orders that nobody has canceled.
 
-// mustCatchUp reports whether a delayed step could overtake a cancel that was written before the process started.
+// mustCatchUp reports whether a delayed or lost call could overtake a cancel that was written before the process started.
 // If the database cannot tell, it assumes so.
 func (c *Consumer) mustCatchUp(ctx context.Context) bool {
 	left := time.Until(c.peers.catchUpDeadline)
@@ -31,13 +32,20 @@ func (c *Consumer) mustCatchUp(ctx context.Context) bool {
 	if err != nil {
 		return true
 	}
-	return endsSoon
+	if endsSoon {
+		return true
+	}
+	hasLostCalls, err := store.Workers.HasLostCalls(ctx, c.calls.dest.Name)
+	if err != nil {
+		return true
+	}
+	return hasLostCalls
 }
 
-// catchUp waits until Ebb has caught up or the deadline has passed, and lets the delayed steps be claimed.
+// catchUp waits until Ebb has caught up or the deadline has passed, and lets the postponed steps be claimed.
 // [Process.pollDue] then wakes the dispatcher.
 func (c *Consumer) catchUp(ctx context.Context) {
-	c.calls.log.InfoContext(ctx, "reading earlier cancels before making delayed calls")
+	c.calls.log.InfoContext(ctx, "reading earlier cancels before making delayed calls and resends")
 	limited, cancel := context.WithDeadline(ctx, c.peers.catchUpDeadline)
 	defer cancel()
 	err := inbox.AwaitCancels(limited, c.env, c.calls.cfg.Store, c.calls.dest.Aggregate, c.group)
@@ -46,7 +54,7 @@ func (c *Consumer) catchUp(ctx context.Context) {
 	}
 	c.calls.catchingUp.Store(false)
 	if err != nil {
-		c.calls.log.WarnContext(ctx, "making delayed calls although cancels may be unread", "error", err)
+		c.calls.log.WarnContext(ctx, "making delayed calls and resends although cancels may be unread", "error", err)
 		return
 	}
 	c.peers.caughtUp.Store(true)

@@ -51,3 +51,30 @@ func TestCatchUp_HoldsOnlyDelayedStepsAndOnlyUntilItsDeadline(t *testing.T) {
 	b.awaitCompleted(2)
 	b.until(func() (bool, string) { return b.logged("cancels may be unread") == 1, "no warning" })
 }
+
+// A recovery or a restart may take any amount of time, so the lost call is already due when the consumer starts.
+func TestCatchUp_HoldsLostCalls(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	b := setup(t, func(d *sagastore.Destination) { d.Rules.Delay = saga.Delay{Duration: saga.MaxDelay} })
+	run := b.start()
+	b.createOrders(1, 2)
+	b.until(func() (bool, string) {
+		return b.count("SELECT count(*) FROM ebb.sagas WHERE asleep") == 2, "not asleep"
+	})
+	run.end()
+	// The delay has only kept the steps open. Both become ordinary steps, and the lost one is first in the queue.
+	_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET delayed = false, not_before = now(), next_attempt_at = now();
+		UPDATE ebb.sagas SET lost_from = created_at, lost_until = now() WHERE id = (SELECT id FROM ebb.sagas LIMIT 1);
+		UPDATE ebb.steps SET doubt = 'history', first_attempt_at = lost_from, sent_until = lost_until, next_attempt_at = lost_from
+		FROM ebb.sagas s WHERE s.id = saga_id AND lost_until IS NOT NULL`)
+	require.NoError(t, err)
+
+	run = b.start(withoutKafka(time.Hour))
+	b.awaitCompleted(1)
+	run.end()
+	require.Equal(t, 1, b.fakeEndpoint.count())
+
+	b.start(withoutKafka(time.Second))
+	b.awaitCompleted(2)
+}

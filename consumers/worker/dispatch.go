@@ -77,14 +77,13 @@ func (c *caller) claim(ctx context.Context, slots, maxCandidates int, oldestFirs
 	req := c.claimRequest(slots)
 	req.MaxCandidates = maxCandidates
 	req.OldestFirst = oldestFirst
-	req.SkipDelayed = c.catchingUp.Load()
 	return observed(c.record.db, c.cfg.Store.Steps.Claim)(ctx, req)
 }
 
 func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
 	req := sagastore.ClaimRequest{
 		Destination: c.dest.Name, Direction: c.dir, Worker: c.cfg.Worker, Limit: slots, Lease: c.dest.lease(), Prepare: c.dest.Endpoint.Prepare,
-		LookupLease: c.dest.LookupLease,
+		LookupLease: c.dest.LookupLease, CatchingUp: c.catchingUp.Load(),
 	}
 	if c.dest.Credential != nil {
 		req.Credential = c.dest.Credential()

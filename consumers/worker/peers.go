@@ -18,7 +18,7 @@ import (
 // it, and does not decode the records that they have stored.
 type peerGroup struct {
 	store subscriptions
-	// catchUpDeadline is when delayed steps stop waiting for the cancels that predate the process.
+	// catchUpDeadline is when delayed and lost calls stop waiting for the cancels that predate the process.
 	catchUpDeadline time.Time
 	// caughtUp is set once a consumer has seen that Ebb has read those cancels.
 	caughtUp atomic.Bool

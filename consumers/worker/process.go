@@ -27,7 +27,7 @@ type ProcessConfig struct {
 	// PollInterval is how often to poll for due steps in the absence of wakeups. The default is 5
 	// seconds.
 	PollInterval time.Duration
-	// MaxCatchUp is how long delayed steps may wait for the cancels that predate the process. It counts from the first
+	// MaxCatchUp is how long delayed and lost calls may wait for the cancels that predate the process. It counts from the first
 	// consumer of their source. The default is 2 minutes.
 	MaxCatchUp time.Duration
 	// MemoryBudget limits the bytes held for fetched records, records being stored and claimed steps,

@@ -28,8 +28,9 @@ type ClaimRequest struct {
 	// OldestFirst makes Claim take steps in the order in which they became due. Otherwise, first
 	// attempts precede retries, polls and lookups, and the steps that a delay has held back come last.
 	OldestFirst bool
-	// SkipDelayed makes Claim leave the steps that a delay has held back.
-	SkipDelayed bool
+	// CatchingUp reports that the cancels of an outage may be unread. Claim then leaves the steps that a delay has held
+	// back, and those that may have been sent in a lost period.
+	CatchingUp bool
 	// Lease is how long a claim is held: the maximum call duration plus a margin.
 	Lease time.Duration
 	// LookupLease, if longer than the regular lease, replaces it for lookups.
@@ -149,15 +150,18 @@ const (
 	// isPreferred matches the index steps_first_attempt.
 	isPreferred = `state = 'READY' AND epoch = 0 AND NOT delayed AND NOT $5`
 
+	// awaitsCatchUp matches the lost calls while ClaimRequest.CatchingUp is set.
+	awaitsCatchUp = `($6 AND state = 'READY' AND doubt = 'history')`
+
 	// The lowest rank comes first, and $5 gives all steps the same one. The last column is the head of the queue.
 	candidatesSQL = `WITH oldest AS MATERIALIZED (
 	(SELECT saga_id, next_attempt_at, CASE WHEN ` + isPreferred + ` THEN 1 ELSE 2 END AS rank FROM ebb.steps
-		WHERE ` + RegularQueueSQL + ` AND ` + isDue + ` ORDER BY next_attempt_at LIMIT $3)
+		WHERE ` + RegularQueueSQL + ` AND NOT ` + awaitsCatchUp + ` AND ` + isDue + ` ORDER BY next_attempt_at LIMIT $3)
 	UNION ALL
 	(SELECT saga_id, next_attempt_at, CASE WHEN $5 THEN 2 ELSE 3 END FROM ebb.steps
 		WHERE ` + delayQueueSQL + ` AND NOT $6 AND ` + isDue + ` ORDER BY next_attempt_at LIMIT $3)
 ), due AS MATERIALIZED (
-	(SELECT saga_id, next_attempt_at, 1 AS rank FROM ebb.steps WHERE ` + isPreferred + ` AND ` + isDue + `
+	(SELECT saga_id, next_attempt_at, 1 AS rank FROM ebb.steps WHERE ` + isPreferred + ` AND NOT ` + awaitsCatchUp + ` AND ` + isDue + `
 		ORDER BY next_attempt_at LIMIT $3)
 	UNION ALL SELECT * FROM oldest WHERE rank > 1
 	ORDER BY rank, next_attempt_at LIMIT $3
@@ -258,7 +262,7 @@ func (s *Steps) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candida
 	q := queue{req.Destination, req.Direction}
 	start := s.starts.get(q)
 	limit := max(req.Limit, req.MaxCandidates)
-	query := b.Queue(candidatesSQL, req.Destination, req.Direction.String(), limit, start, req.OldestFirst, req.SkipDelayed)
+	query := b.Queue(candidatesSQL, req.Destination, req.Direction.String(), limit, start, req.OldestFirst, req.CatchingUp)
 	query.Query(func(rows pgx.Rows) error {
 		var c candidate
 		var locked bool
@@ -296,6 +300,9 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	t := step(l.agg, c.saga, req.Destination, req.Direction)
 	if t == nil {
 		return
+	}
+	if req.CatchingUp && t.State == saga.Ready && t.Doubt == saga.HistoryInDoubt {
+		return // a new event or a result has made it a candidate
 	}
 	if m.unread && m.err == nil && t.Dir == saga.Do {
 		out.Unread = append(out.Unread, UndecodedStep{Saga: c.saga, Aggregate: c.key, Dest: t.Dest, Payload: m.body})
