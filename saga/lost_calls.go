@@ -23,7 +23,7 @@ const catchUpTime = 15 * time.Second
 // delayLostCalls keeps the saga's lost calls from being resent at once. The order may have been canceled during the
 // outage, and that cancel may be unread. The delay never outlasts the lost period.
 //
-// This protects the events that arrive in doubt while the consumers run. A consumer that starts waits for the cancels itself.
+// This is for the events that arrive in doubt while the consumers run. A consumer that starts waits for the cancels itself.
 func (s *Saga) delayLostCalls(env Env) {
 	for _, t := range s.Steps {
 		if t.Doubt == HistoryInDoubt && t.awaitsTurn() && t.Rules.canResend(Do) {

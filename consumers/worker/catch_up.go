@@ -35,11 +35,11 @@ func (c *Consumer) mustCatchUp(ctx context.Context) bool {
 	if endsSoon {
 		return true
 	}
-	hasLostCalls, err := store.Workers.HasLostCalls(ctx, c.calls.dest.Name)
+	mayHaveLostCalls, err := store.Workers.MayHaveLostCalls(ctx, c.calls.dest.Name)
 	if err != nil {
 		return true
 	}
-	return hasLostCalls
+	return mayHaveLostCalls
 }
 
 // catchUp waits until Ebb has caught up or the deadline has passed, and lets the postponed steps be claimed.

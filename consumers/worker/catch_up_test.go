@@ -56,6 +56,12 @@ func TestCatchUp_HoldsOnlyDelayedStepsAndOnlyUntilItsDeadline(t *testing.T) {
 func TestCatchUp_HoldsLostCalls(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
+	for _, state := range []string{"READY", "RESOLVING"} {
+		t.Run(state, func(t *testing.T) { testLostCallIsHeld(t, state) })
+	}
+}
+
+func testLostCallIsHeld(t *testing.T, state string) {
 	b := setup(t, func(d *sagastore.Destination) { d.Rules.Delay = saga.Delay{Duration: saga.MaxDelay} })
 	run := b.start()
 	b.createOrders(1, 2)
@@ -66,15 +72,18 @@ func TestCatchUp_HoldsLostCalls(t *testing.T) {
 	// The delay has only kept the steps open. Both become ordinary steps, and the lost one is first in the queue.
 	_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET delayed = false, not_before = now(), next_attempt_at = now();
 		UPDATE ebb.sagas SET lost_from = created_at, lost_until = now() WHERE id = (SELECT id FROM ebb.sagas LIMIT 1);
-		UPDATE ebb.steps SET doubt = 'history', first_attempt_at = lost_from, sent_until = lost_until, next_attempt_at = lost_from
+		UPDATE ebb.steps SET doubt = 'history', state = '`+state+`',
+			first_sent_at = lost_from, sent_until = lost_until, next_attempt_at = lost_from
 		FROM ebb.sagas s WHERE s.id = saga_id AND lost_until IS NOT NULL`)
 	require.NoError(t, err)
 
 	run = b.start(withoutKafka(time.Hour))
 	b.awaitCompleted(1)
 	run.end()
+	const claimed = "SELECT count(*) FROM ebb.steps WHERE epoch > 0"
 	require.Equal(t, 1, b.fakeEndpoint.count())
+	require.Equal(t, 1, b.count(claimed))
 
 	b.start(withoutKafka(time.Second))
-	b.awaitCompleted(2)
+	b.until(func() (bool, string) { return b.count(claimed) == 2, "the lost call is still held" })
 }

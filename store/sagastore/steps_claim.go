@@ -150,8 +150,9 @@ const (
 	// isPreferred matches the index steps_first_attempt.
 	isPreferred = `state = 'READY' AND epoch = 0 AND NOT delayed AND NOT $5`
 
-	// awaitsCatchUp matches the lost calls while ClaimRequest.CatchingUp is set.
-	awaitsCatchUp = `($6 AND state = 'READY' AND doubt = 'history')`
+	// awaitsCatchUp matches the lost calls while ClaimRequest.CatchingUp is set. Their lookups wait too, because
+	// a call that is not found is sent at once.
+	awaitsCatchUp = `($6 AND doubt = 'history')`
 
 	// The lowest rank comes first, and $5 gives all steps the same one. The last column is the head of the queue.
 	candidatesSQL = `WITH oldest AS MATERIALIZED (
@@ -301,7 +302,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	if t == nil {
 		return
 	}
-	if req.CatchingUp && t.State == saga.Ready && t.Doubt == saga.HistoryInDoubt {
+	if req.CatchingUp && t.Doubt == saga.HistoryInDoubt {
 		return // a new event or a result has made it a candidate
 	}
 	if m.unread && m.err == nil && t.Dir == saga.Do {

@@ -168,12 +168,13 @@ ON CONFLICT (destination) DO UPDATE SET until = excluded.until`, destination, co
 	return nil
 }
 
-// HasLostCalls reports whether a destination has calls to make that may already have been sent in a lost period.
-func (w *Workers) HasLostCalls(ctx context.Context, destination string) (bool, error) {
+// MayHaveLostCalls reports whether a destination has open calls from a lost period, or may yet read events of one.
+func (w *Workers) MayHaveLostCalls(ctx context.Context, destination string) (bool, error) {
 	const sql = `SELECT EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
 		WHERE (s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.reopened) -- selects the index sagas_active
 			AND s.lost_until IS NOT NULL AND t.destination = $1 AND t.direction = 'do'
-			AND t.state IN ('EXPECTED', 'WAITING', 'READY') AND t.doubt = 'history')`
+			AND t.state IN ('EXPECTED', 'WAITING', 'READY', 'RESOLVING') AND t.doubt = 'history')
+		OR EXISTS (SELECT FROM ebb.lost_periods)`
 	var found bool
 	if err := w.pool.QueryRow(ctx, sql, destination).Scan(&found); err != nil {
 		return false, fmt.Errorf("look for lost calls of %s: %w", destination, err)
