@@ -26,9 +26,9 @@ func withoutKafka(maxCatchUp time.Duration) func(*settings) {
 	}
 }
 
-func TestCatchUp_HoldsOnlyDelayedStepsAndOnlyUntilItsDeadline(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
+// setupSleepingOrders leaves two orders asleep, and no consumer running.
+func setupSleepingOrders(t *testing.T) *fixture {
+	t.Helper()
 	b := setup(t, func(d *sagastore.Destination) { d.Rules.Delay = saga.Delay{Duration: saga.MaxDelay} })
 	run := b.start()
 	b.createOrders(1, 2)
@@ -36,13 +36,20 @@ func TestCatchUp_HoldsOnlyDelayedStepsAndOnlyUntilItsDeadline(t *testing.T) {
 		return b.count("SELECT count(*) FROM ebb.sagas WHERE asleep") == 2, "not asleep"
 	})
 	run.end()
+	return b
+}
+
+func TestCatchUp_HoldsOnlyDelayedStepsAndOnlyUntilItsDeadline(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	b := setupSleepingOrders(t)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET not_before = now(), next_attempt_at = now()")
 	require.NoError(t, err)
 	var urgent saga.ID
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT id FROM ebb.sagas LIMIT 1").Scan((*[16]byte)(&urgent)))
 	require.NoError(t, b.store.Operator.SendNow(t.Context(), urgent, destination, sagastore.Action{Who: "ops", Reason: "urgent"}))
 
-	run = b.start(withoutKafka(time.Hour))
+	run := b.start(withoutKafka(time.Hour))
 	b.awaitCompleted(1)
 	run.end()
 	require.Equal(t, 1, b.fakeEndpoint.count())
@@ -62,14 +69,8 @@ func TestCatchUp_HoldsLostCalls(t *testing.T) {
 }
 
 func testLostCallIsHeld(t *testing.T, state string) {
-	b := setup(t, func(d *sagastore.Destination) { d.Rules.Delay = saga.Delay{Duration: saga.MaxDelay} })
-	run := b.start()
-	b.createOrders(1, 2)
-	b.until(func() (bool, string) {
-		return b.count("SELECT count(*) FROM ebb.sagas WHERE asleep") == 2, "not asleep"
-	})
-	run.end()
-	// The delay has only kept the steps open. Both become ordinary steps, and the lost one is first in the queue.
+	b := setupSleepingOrders(t)
+	// Remove both delays. Then mark one call as lost, and put it first in the queue.
 	_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET delayed = false, not_before = now(), next_attempt_at = now();
 		UPDATE ebb.sagas SET lost_from = created_at, lost_until = now() WHERE id = (SELECT id FROM ebb.sagas LIMIT 1);
 		UPDATE ebb.steps SET doubt = 'history', state = '`+state+`',
@@ -77,7 +78,7 @@ func testLostCallIsHeld(t *testing.T, state string) {
 		FROM ebb.sagas s WHERE s.id = saga_id AND lost_until IS NOT NULL`)
 	require.NoError(t, err)
 
-	run = b.start(withoutKafka(time.Hour))
+	run := b.start(withoutKafka(time.Hour))
 	b.awaitCompleted(1)
 	run.end()
 	const claimed = "SELECT count(*) FROM ebb.steps WHERE epoch > 0"
