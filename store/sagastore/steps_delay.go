@@ -115,10 +115,13 @@ func (w *Workers) HasDelayEndingWithin(ctx context.Context, destination string, 
 	return found, nil
 }
 
+// stepsOfOpenSagasSQL selects the steps t of the open sagas s. Its condition matches the index sagas_active.
+const stepsOfOpenSagasSQL = `SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
+	WHERE (s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.reopened)`
+
 // HasCallsToMake reports whether Ebb will call a destination again without an operator's action or a new event.
 func (vs *Views) HasCallsToMake(ctx context.Context, destination string) (bool, error) {
-	const sql = `SELECT EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
-		WHERE (s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.reopened) -- selects the index sagas_active
+	const sql = `SELECT EXISTS (` + stepsOfOpenSagasSQL + `
 			AND t.destination = $1 AND t.state IN ('WAITING', 'READY', 'CALLING', 'RESOLVING'))`
 	var found bool
 	if err := vs.pool.QueryRow(ctx, sql, destination).Scan(&found); err != nil {

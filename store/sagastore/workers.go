@@ -170,8 +170,7 @@ ON CONFLICT (destination) DO UPDATE SET until = excluded.until`, destination, co
 
 // MayHaveLostCalls reports whether a destination has open calls from a lost period, or may yet read events of one.
 func (w *Workers) MayHaveLostCalls(ctx context.Context, destination string) (bool, error) {
-	const sql = `SELECT EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id
-		WHERE (s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.reopened) -- selects the index sagas_active
+	const sql = `SELECT EXISTS (` + stepsOfOpenSagasSQL + `
 			AND s.lost_until IS NOT NULL AND t.destination = $1 AND t.direction = 'do'
 			AND t.state IN ('EXPECTED', 'WAITING', 'READY', 'RESOLVING') AND t.doubt = 'history')
 		OR EXISTS (SELECT FROM ebb.lost_periods)`
