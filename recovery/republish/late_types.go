@@ -18,7 +18,7 @@ import (
 // example, if billing was added a week after the source, a recovery must not charge that week's orders.
 type lateTypes map[string]time.Time
 
-// everyType is the key of the time at which the source last made the rows of another aggregate value its own.
+// everyType is the key of the time at which the source last made other rows its own, by changing its aggregate value or column.
 const everyType = ""
 
 // mayPrecede reports whether a row may be on either side of the first use of its type. A row that is certainly earlier
@@ -55,7 +55,7 @@ func firstUses(source string, versions []*sagastore.Version, set sources.Set) (l
 			continue
 		}
 		use(v.CanceledBy, v.AppliedAt, sagastore.WatermarkOf(v))
-		if previous != nil && !previous.Fields.Aggregate.IsZero() && (v.Fields.Aggregate.IsZero() || !previous.Owns(v.AggregateValue)) {
+		if previous != nil && !ownsRowsOf(previous.Spec, v.Spec) {
 			late[everyType] = v.AppliedAt
 			marks[everyType] = sagastore.WatermarkOf(v)
 		}

@@ -21,6 +21,7 @@ func TestPlan_HoldsRowsThatMayHaveBeenIgnored(t *testing.T) {
 	first := source(day(1), "entity", "shop")
 	same := source(day(10), "entity", "shop")
 	renamed := source(day(10), "entity", "store")
+	remapped := source(day(10), "owner", "shop")
 	unfiltered := source(day(10), "", "shop")
 	late := &sagastore.Version{Destination: sagastore.Destination{Aggregate: "shop", EventTypes: []string{"Viewed"}}, AppliedAt: day(10)}
 	for name, c := range map[string]struct {
@@ -34,6 +35,8 @@ func TestPlan_HoldsRowsThatMayHaveBeenIgnored(t *testing.T) {
 		"before the value changed":       {renamed, row{Type: "Placed", Time: day(9)}, true},
 		"changed value without a time":   {renamed, row{Type: "Placed"}, true},
 		"after the value changed":        {renamed, row{Type: "Placed", Time: day(11)}, false},
+		"before the column changed":      {remapped, row{Type: "Placed", Time: day(9)}, true},
+		"after the column changed":       {remapped, row{Type: "Placed", Time: day(11)}, false},
 		"backfill":                       {renamed, row{Type: "Placed", Prior: true}, false},
 		"the source now takes all rows":  {unfiltered, row{Type: "Placed", Time: day(9)}, true},
 	} {
