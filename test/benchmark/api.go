@@ -31,6 +31,19 @@ type ledger struct {
 	Charged  int `json:"charged"`  // orders accepted by billing, the last step
 	Rejected int `json:"rejected"` // orders rejected by a destination
 	Undone   int `json:"undone"`   // reservations and shipments undone
+
+	// Unanswered counts the calls in a program's tables that got no response.
+	Unanswered int `json:"-"`
+}
+
+// matches reports whether a program's ledger agrees with the API's. The effects must be equal. The API may have missed
+// an unanswered call, such as one that timed out on its way there.
+func (l ledger) matches(api ledger) bool {
+	missed := l.Calls - api.Calls
+	if missed < 0 || missed > l.Unanswered {
+		return false
+	}
+	return l.Charged == api.Charged && l.Rejected == api.Rejected && l.Undone == api.Undone
 }
 
 // apiProcess is a separate process that serves the APIs of all destinations.

@@ -77,6 +77,25 @@ func TestCompare_FailsOnLedgerMismatch(t *testing.T) {
 	require.ErrorContains(t, compare(t.Context(), fakeProgram{ledger: ledger{Calls: 4, Charged: 2}}, process), "do not match")
 }
 
+func TestLedger_AllowsOnlyUnansweredCallsToBeMissed(t *testing.T) {
+	t.Parallel()
+	api := ledger{Calls: 4, Charged: 1}
+	for name, c := range map[string]struct {
+		tables  ledger
+		matches bool
+	}{
+		"an unanswered call arrived":    {ledger{Calls: 4, Unanswered: 1, Charged: 1}, true},
+		"an unanswered call was missed": {ledger{Calls: 5, Unanswered: 1, Charged: 1}, true},
+		"an answered call was missed":   {ledger{Calls: 6, Unanswered: 1, Charged: 1}, false},
+		"a call was not stored":         {ledger{Calls: 3, Unanswered: 1, Charged: 1}, false},
+		"the charges differ":            {ledger{Calls: 5, Unanswered: 1, Charged: 2}, false},
+		"the rejections differ":         {ledger{Calls: 4, Charged: 1, Rejected: 1}, false},
+		"the undos differ":              {ledger{Calls: 4, Charged: 1, Undone: 1}, false},
+	} {
+		require.Equal(t, c.matches, c.tables.matches(api), name)
+	}
+}
+
 // fakeProgram is a stub program that implements only totals.
 type fakeProgram struct {
 	program

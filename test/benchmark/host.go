@@ -114,6 +114,7 @@ func (h *host) openPool(ctx context.Context, dsn string) (*pgxpool.Pool, error) 
 	if err != nil {
 		return nil, err
 	}
+	cfg.ConnConfig.ConnectTimeout = stallTimeout // a full load opens all connections at once, on a saturated machine
 	pool, err := pgxpool.NewWithConfig(ctx, cfg)
 	if err != nil {
 		return nil, err

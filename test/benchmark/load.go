@@ -59,7 +59,7 @@ func compare(ctx context.Context, p program, api *apiProcess) error {
 	if err != nil {
 		return fmt.Errorf("read API ledger: %w", err)
 	}
-	if said != did {
+	if !said.matches(did) {
 		return fmt.Errorf("the program's tables do not match the API ledger: tables %+v, API %+v", said, did)
 	}
 	return nil

@@ -157,9 +157,10 @@ func (s *sample) totals(ctx context.Context) (l ledger, err error) {
 		return l, err
 	}
 	err = s.db.QueryRow(ctx, `SELECT compensated, $1 - compensated,
-	(SELECT count(*) FROM ebb.calls WHERE sent AND NOT queried), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo')
+	(SELECT count(*) FROM ebb.calls WHERE sent AND NOT queried), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo'),
+	(SELECT count(*) FROM ebb.calls WHERE sent AND NOT queried AND outcome = 'UNKNOWN' AND status = 0)
 FROM (SELECT count(*) AS compensated FROM ebb.sagas WHERE kind = 'create' AND state = 'COMPENSATED') s`, orders).
-		Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)
+		Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone, &l.Unanswered)
 	l.Calls -= s.copiedCalls
 	return l, err
 }
