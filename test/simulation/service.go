@@ -49,7 +49,7 @@ func (w *world) write(m story.Move) error {
 	}
 	e := &oracle.Event{
 		Number: m.Event, Type: m.What, Version: w.versionFor(o, m), Ref: cmp.Or(m.Ref, m.Event), Unwanted: m.Unwanted, Lacks: m.Lacks,
-		Written: w.nextMoment(),
+		SagaID: w.sagaID(m.Order, m.Event).String(), Written: w.nextMoment(),
 	}
 	o.Events = append(o.Events, e)
 	w.tick()

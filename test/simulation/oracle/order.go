@@ -34,6 +34,7 @@ type Order struct {
 
 // Event is an event that the service has written.
 type Event struct {
+	SagaID  string
 	Number  int
 	Type    string
 	Version int64
@@ -251,11 +252,19 @@ func (o *Order) createOf(e *Event) *Event {
 	}
 	var create *Event
 	for _, c := range o.Events {
-		if c.Shown.Kind == "create" && c.Version <= e.Version && (create == nil || c.Version >= create.Version) {
+		if c.Shown.Kind == "create" && c.Version <= e.Version && (create == nil || isLaterCreate(c, create)) {
 			create = c
 		}
 	}
 	return create
+}
+
+// isLaterCreate reports whether create x follows create y. At equal versions, the saga ID decides (docs/reference/source-files.md).
+func isLaterCreate(x, y *Event) bool {
+	if x.Version != y.Version {
+		return x.Version > y.Version
+	}
+	return x.SagaID > y.SagaID
 }
 
 // earlierInLifecycle returns the events of the same lifecycle that precede e both by version and on the topic.

@@ -30,12 +30,6 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 	if create == nil || !create.Undoing.Before(r.Sent) || o.isCancel(e) || o.actedOn(e) || o.followsRevivedEvent(e) {
 		return nil
 	}
-	mayBeItsCreate := func(c *Event) bool {
-		return c.Shown.Kind == "create" && c.Version == create.Version && !c.Undoing.Before(r.Sent)
-	}
-	if slices.ContainsFunc(o.Events, mayBeItsCreate) {
-		return nil
-	}
 	if len(o.cancels()) == 0 {
 		return o.Violation("T4/call-after-undone-create", "the %s was sent after event %d was undone", r.Call, create.Number)
 	}
