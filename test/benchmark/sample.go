@@ -156,10 +156,12 @@ func (s *sample) totals(ctx context.Context) (l ledger, err error) {
 	if err := s.orders.QueryRow(ctx, "SELECT count(*) FROM orders.orders").Scan(&orders); err != nil {
 		return l, err
 	}
-	err = s.db.QueryRow(ctx, `SELECT compensated, $1 - compensated,
-	(SELECT count(*) FROM ebb.calls WHERE sent AND NOT queried), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo'),
-	(SELECT count(*) FROM ebb.calls WHERE sent AND NOT queried AND outcome = 'UNKNOWN' AND status = 0)
-FROM (SELECT count(*) AS compensated FROM ebb.sagas WHERE kind = 'create' AND state = 'COMPENSATED') s`, orders).
+	err = s.db.QueryRow(ctx, `SELECT compensated, $1 - compensated, calls, undone, unanswered
+FROM (SELECT count(*) AS compensated FROM ebb.sagas WHERE kind = 'create' AND state = 'COMPENSATED') s,
+	(SELECT count(*) FILTER (WHERE sent AND NOT queried) AS calls,
+		count(*) FILTER (WHERE settled AND direction = 'undo') AS undone,
+		count(*) FILTER (WHERE sent AND NOT queried AND outcome = 'UNKNOWN' AND status = 0) AS unanswered
+	FROM ebb.calls) c`, orders).
 		Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone, &l.Unanswered)
 	l.Calls -= s.copiedCalls
 	return l, err
