@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"flag"
 	"go/build"
 	"os"
 	"path/filepath"
@@ -15,6 +16,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
+var update = flag.Bool("update", false, "store the traces of the stories")
+
 // playFile plays the story in a file, and then ends its orders.
 func playFile(t *testing.T, s *Simulator, path string) Run {
 	t.Helper()
@@ -28,6 +31,11 @@ func playFile(t *testing.T, s *Simulator, path string) Run {
 	return run
 }
 
+// storyName returns the name of the story in a file, or of the story that a trace belongs to.
+func storyName(path string) string {
+	return strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+}
+
 func storyFiles(t *testing.T) []string {
 	paths, err := filepath.Glob("testdata/*.yaml")
 	require.NoError(t, err)
@@ -35,15 +43,34 @@ func storyFiles(t *testing.T) []string {
 	return paths
 }
 
-// A story that is named after a promise has once broken it, and its comments say what Ebb did then.
+// A story that is named after a promise has once broken it, and its comments say what Ebb did then. Its trace says
+// what Ebb does now. The oracle accepts many endings, so only the trace shows that a story has taken another course.
 func TestStories(t *testing.T) {
 	s := newSimulator(t)
 	for _, path := range storyFiles(t) {
-		t.Run(strings.TrimSuffix(filepath.Base(path), ".yaml"), func(t *testing.T) {
-			if run := playFile(t, s, path); len(run.Failures) > 0 {
-				t.Errorf("%s\n%s", run.Failures[0].Signature, run)
+		t.Run(storyName(path), func(t *testing.T) {
+			run := playFile(t, s, path)
+			if len(run.Failures) > 0 {
+				t.Fatalf("%s\n%s", run.Failures[0].Signature, run)
 			}
+
+			tracePath := filepath.Join("testdata", "traces", storyName(path)+".txt")
+			if *update {
+				require.NoError(t, os.WriteFile(tracePath, []byte(run.Trace()), 0o600))
+			}
+			const advice = "to store the trace, run: go test ./test/simulation -run Stories -update"
+			stored, err := os.ReadFile(tracePath)
+			require.NoError(t, err, advice)
+			require.Equal(t, string(stored), run.Trace(), advice)
 		})
+	}
+}
+
+func TestEachTraceHasAStory(t *testing.T) {
+	paths, err := filepath.Glob("testdata/traces/*.txt")
+	require.NoError(t, err)
+	for _, path := range paths {
+		assert.FileExists(t, filepath.Join("testdata", storyName(path)+".yaml"))
 	}
 }
 

@@ -43,6 +43,10 @@ type Failure struct {
 // String returns the story's file, with the notes as comments.
 func (r Run) String() string { return r.Story.Annotated(r.Notes) }
 
+// Trace returns the moves, each followed by what could be seen from outside: the calls in their order, the published
+// outcomes and the statuses. It has no stored fields or times, so only a change of behavior changes it.
+func (r Run) Trace() string { return r.Story.AnnotatedMoves(r.Notes) }
+
 // world is Ebb and everything around it during one story.
 type world struct {
 	*Simulator

@@ -140,6 +140,13 @@ func (s Story) Annotated(comments map[int][]string) string {
 	for _, d := range s.Destinations {
 		fmt.Fprintf(&b, "  - %s\n", oneLine(d))
 	}
+	b.WriteString(s.AnnotatedMoves(comments))
+	return b.String()
+}
+
+// AnnotatedMoves is like Annotated, but omits the seed and the project.
+func (s Story) AnnotatedMoves(comments map[int][]string) string {
+	var b strings.Builder
 	b.WriteString("moves:\n")
 	for i, m := range s.Moves {
 		fmt.Fprintf(&b, "  - %s\n", oneLine(m))
