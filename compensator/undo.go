@@ -5,6 +5,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/consumers/worker"
 )
 
 // undo makes the undo calls of a destination, even a removed one, until ctx is canceled. Package
@@ -22,7 +23,7 @@ func (c *Compensator) undo(ctx context.Context, d destinations.Destination) erro
 	if _, err := d.File.Resolve(c.cfg.Lookup); err != nil {
 		c.cfg.Logger.WarnContext(ctx, "compensation blocked: invalid destination config", "destination", d.File.Name, "reason", err)
 	}
-	return c.cfg.Process.Undo(ctx, ep.Calls())
+	return c.cfg.Process.Undo(ctx, worker.DestinationOf(ep))
 }
 
 // Err is a readiness check. It returns an error while this process cannot undo the steps of some

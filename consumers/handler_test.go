@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/gocall"
+	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
@@ -313,7 +314,8 @@ func TestFind_LeaseCoversEveryCall(t *testing.T) {
 	f.step.LookingUp = true
 	f.idle = true
 	f.Attempt(t.Context(), f.step)
-	require.Greater(t, f.Calls().LookupLease, time.Duration(calls)*f.Calls().Timeout)
+	d := worker.DestinationOf(f.HTTP)
+	require.Greater(t, d.LookupLease, time.Duration(calls)*d.Timeout)
 }
 
 func TestFind_WaitsForOverdueCall(t *testing.T) {

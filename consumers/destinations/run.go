@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
@@ -25,6 +24,10 @@ const pollInterval = time.Second
 
 // restartDelay is the delay before a failed destination is restarted.
 const restartDelay = 5 * time.Second
+
+// ErrReplaced is the cause with which a Runner cancels a destination when a newer version takes over.
+// Calls in flight then run to completion, regardless of the grace period.
+var ErrReplaced = errors.New("replaced by a newer version")
 
 // Versions lists every registered version, ordered by name and ascending version.
 type Versions interface {
@@ -60,7 +63,7 @@ type Config struct {
 	// means all.
 	Only string
 	// Run serves a destination until ctx is canceled, either at shutdown or with cause
-	// [worker.ErrReplaced] when a newer version is registered. It is invoked for the new version
+	// [ErrReplaced] when a newer version is registered. It is invoked for the new version
 	// immediately, while the previous invocation may still have calls in flight. If it returns for
 	// any other reason, it is restarted after a delay. Required.
 	Run func(ctx context.Context, d Destination) error
@@ -107,7 +110,7 @@ func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Vers
 	r.registered = slices.Sorted(maps.Keys(versions))
 	for name, d := range r.running {
 		if versions[name] == nil { // lost in a restore
-			d.stop(worker.ErrReplaced)
+			d.stop(ErrReplaced)
 			delete(r.running, name)
 		}
 	}
@@ -117,7 +120,7 @@ func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Vers
 			continue
 		}
 		if before != nil {
-			before.stop(worker.ErrReplaced)
+			before.stop(ErrReplaced)
 		}
 		own, stop := context.WithCancelCause(ctx)
 		now := &running{version: v, stop: stop}

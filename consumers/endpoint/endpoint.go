@@ -15,7 +15,6 @@ import (
 	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
-	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/internal/yamlfile"
@@ -64,9 +63,6 @@ type Config struct {
 	// Logger receives a debug record for each attempt. Nil disables logging.
 	Logger *slog.Logger
 }
-
-// leaseMargin is the amount by which a lease exceeds the call timeout.
-const leaseMargin = 3 * time.Second
 
 // HTTP is the endpoint of one destination file.
 type HTTP struct {
@@ -122,27 +118,11 @@ func getenv(from config.Lookup, name string) string {
 // Close closes idle connections.
 func (h *HTTP) Close() { h.sender.Close() }
 
-// claimAhead exceeds the time a step waits for a slot with a thousand open sagas. It is less than
-// leaseMargin, half of which is reserved for acquiring a slot.
-const claimAhead = time.Second
+// Spec returns the latest spec.
+func (h *HTTP) Spec() *config.Spec { return h.cfg.Live }
 
-// Calls returns the worker configuration for the latest spec.
-func (h *HTTP) Calls() worker.Destination {
-	s := h.cfg.Live
-	out := worker.Destination{
-		Name: s.Name, Aggregate: s.Aggregate, Endpoint: h, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits,
-	}
-	if s.Handler {
-		out.LookupLease = maxFinds*s.Timeout + leaseMargin
-	} else {
-		out.Credential = h.sender.Fingerprint
-	}
-	idempotent := s.Rules.Idempotency != saga.NotIdempotent && s.Rules.KeyPolicy(saga.Undo).Idempotency != saga.NotIdempotent
-	if s.Limits.RateInterval == 0 && idempotent {
-		out.ClaimAhead = claimAhead
-	}
-	return out
-}
+// Fingerprint identifies the credential that HTTP requests currently use.
+func (h *HTTP) Fingerprint() string { return h.sender.Fingerprint() }
 
 // Prepare renders the request of a first attempt.
 func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {

@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
-// maxFinds is the maximum number of sequential Find calls in one lookup.
-const maxFinds = 4
+// MaxFinds is the maximum number of sequential Find calls in one lookup.
+const MaxFinds = 4
 
 // find looks up the call of t through the handler. The conditions for trusting "not found" are checked first:
 // afterward, the call could have finished in between.

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga"
@@ -78,10 +79,6 @@ func (p *Process) caller(d Destination, dir saga.Direction) *caller {
 	return c
 }
 
-// ErrReplaced is the cancellation cause used when another caller in the same process takes over a
-// destination. Calls in flight then run to completion, regardless of the grace period.
-var ErrReplaced = errors.New("replaced by a newer version")
-
 // errShutdown is the cancellation cause for calls still running when the grace period expires.
 var errShutdown = errors.New("shutting down")
 
@@ -122,7 +119,7 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	<-ctx.Done()
 	c.peers.setAccepting(c, false)
 	cause := context.Cause(ctx)
-	if errors.Is(cause, ErrReplaced) {
+	if errors.Is(cause, destinations.ErrReplaced) {
 		c.awaitStored(math.MaxInt64)
 	} else {
 		c.awaitStored(grace)
@@ -130,7 +127,7 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	cancelCalls(errShutdown)
 	loops.Wait()
 	c.awaitStored(math.MaxInt64)
-	if errors.Is(cause, context.Canceled) || errors.Is(cause, ErrReplaced) {
+	if errors.Is(cause, context.Canceled) || errors.Is(cause, destinations.ErrReplaced) {
 		return nil
 	}
 	return cause

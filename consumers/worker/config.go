@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/store/sagastore"
 )
 
@@ -41,6 +43,30 @@ type Destination struct {
 	// without a rate limit. Zero disables it.
 	ClaimAhead time.Duration
 	config.Limits
+}
+
+const (
+	// leaseMargin is the amount by which a lease exceeds the call timeout.
+	leaseMargin = 3 * time.Second
+	// claimAhead exceeds the time a step waits for a slot with a thousand open sagas. It is less than
+	// leaseMargin, half of which is reserved for acquiring a slot.
+	claimAhead = time.Second
+)
+
+// DestinationOf returns the configuration for an endpoint's latest spec.
+func DestinationOf(e *endpoint.HTTP) Destination {
+	s := e.Spec()
+	d := Destination{Name: s.Name, Aggregate: s.Aggregate, Endpoint: e, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits}
+	if s.Handler {
+		d.LookupLease = endpoint.MaxFinds*s.Timeout + leaseMargin
+	} else {
+		d.Credential = e.Fingerprint
+	}
+	idempotent := s.Rules.Idempotency != saga.NotIdempotent && s.Rules.KeyPolicy(saga.Undo).Idempotency != saga.NotIdempotent
+	if s.Limits.RateInterval == 0 && idempotent {
+		d.ClaimAhead = claimAhead
+	}
+	return d
 }
 
 // lease returns the duration of a claim's lease.

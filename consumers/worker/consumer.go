@@ -14,10 +14,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/store/sagastore"
 )
-
-// DefaultMaxDue is the default of ConsumerConfig.MaxDue.
-const DefaultMaxDue = 10_000
 
 // ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
@@ -51,7 +49,7 @@ type Consumer struct {
 func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	calls := cfg.Process.caller(cfg.Destination, saga.Do)
 	calls.decoder = cfg.Decoder
-	cfg.MaxDue = cmp.Or(cfg.MaxDue, DefaultMaxDue)
+	cfg.MaxDue = cmp.Or(cfg.MaxDue, sagastore.DefaultMaxDue)
 	env := calls.cfg.Env
 	env.Logger = calls.log
 	c := &Consumer{cfg: cfg, env: env, group: env.Namespace.Group(cfg.Destination.Name), calls: calls}

@@ -11,12 +11,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // ConsumerStalled is the code of a consumer group that does not read its records.
@@ -210,6 +210,6 @@ func (r *round) isDrainingBacklog(ctx context.Context, destination string) (bool
 	if !succeeding {
 		return false, nil
 	}
-	due, err := r.Store.Workers.CountDue(ctx, destination, worker.DefaultMaxDue)
-	return due > worker.DefaultMaxDue*9/10, err
+	due, err := r.Store.Workers.CountDue(ctx, destination, sagastore.DefaultMaxDue)
+	return due > sagastore.DefaultMaxDue*9/10, err
 }

@@ -147,6 +147,10 @@ func (w *Workers) acquireOrConnect(ctx context.Context) (conn *pgx.Conn, release
 	return conn, func() { _ = conn.Close(ctx) }, err
 }
 
+// DefaultMaxDue is the number of due steps above which a destination's consumer stops reading, unless
+// it is configured otherwise.
+const DefaultMaxDue = 10_000
+
 // CountDue counts the destination's do steps that can be claimed now, up to limit. It omits the first attempts that a
 // delay has held back, because new events do not wait for them.
 func (w *Workers) CountDue(ctx context.Context, destination string, limit int) (int, error) {
