@@ -26,11 +26,11 @@ linters:
           pkg: ^github\.com/hamba/avro/v2$
           msg: hamba's decoders are unsafe on untrusted input; decode with twmb/avro (see SECURITY.md)
         - pattern: ^time\.Sleep$
-          msg: wait for a condition, or use internal/sleep, which honors the context
+          msg: wait for a condition, or use internal/process/sleep, which honors the context
         - pattern: ^time\.ParseDuration$
-          msg: use internal/timetext, which also accepts days
+          msg: use internal/parse/timetext, which also accepts days
         - pattern: ^(pgx\.(Connect|ParseConfig)|pgxpool\.(New|ParseConfig)|sql\.Open)$
-          msg: use internal/pgsession, which detects dead peers
+          msg: use internal/process/pgsession, which detects dead peers
         - pattern: ^kgo\.NewClient$
           msg: use process.Kafka, which applies the configured TLS and SASL options
     revive:
@@ -41,84 +41,109 @@ linters:
         - name: receiver-naming
         - name: context-as-argument
         - name: error-naming
-    # Imports go down this list only:
-    #   cmd, console, outcomes, ops, recovery, compensator, consumers, store, saga, debezium, producer, sources, kafka,
-    #   embedded, schemas, internal
-    # Each rule lists the allowed importers of a directory. deploy/ and examples/ hold programs; test/ may import anything.
-    # consumers/consumertest runs `ebb test` for other modules, so it imports what that command does.
+    # Outside tests, imports go only down this list, which is the code map of ARCHITECTURE.md:
+    #   cmd, examples, deploy, compensator, consumers,
+    #   internal/console, internal/outcomes, internal/ops, internal/recovery,
+    #   debezium,
+    #   internal/destinations, internal/store, internal/saga, internal/cdc, internal/sources,
+    #   producer,
+    #   internal/kafka, internal/embedded,
+    #   schemas, docs,
+    #   internal/wording, internal/process, internal/parse
+    # Each rule is named after the directory that it protects. Nothing can import examples, which is a module of programs.
     depguard:
       rules:
+        # The upper half of the list. Only the directories in a rule may import its directory.
         cmd:
-          files: ["!${base-path}/{cmd,test}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/cmd, desc: imports go down}]
-        console:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/console, desc: imports go down}]
-        outcomes:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/outcomes, desc: imports go down}]
-        ops:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,consumers/consumertest}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/ops, desc: imports go down}]
-        recovery:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/recovery, desc: imports go down}]
+        deploy:
+          files: ["!${base-path}/{test,cmd,examples,deploy}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/deploy, desc: imports go down}]
         compensator:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,compensator}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/compensator, desc: imports go down}]
         consumers:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/consumers, desc: imports go down}]
-        store:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers,store}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/store, desc: imports go down}]
-        saga:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers,store,saga}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/saga, desc: imports go down}]
+        console:
+          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,internal/console}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/console, desc: imports go down}]
+        outcomes:
+          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,internal/{console,outcomes}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/outcomes, desc: imports go down}]
+        ops:
+          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,internal/{console,outcomes,ops}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/ops, desc: imports go down}]
+        recovery:
+          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,internal/{console,outcomes,ops,recovery}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/recovery, desc: imports go down}]
         debezium:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers,store,saga,debezium}/**", "!$test"]
+          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,debezium,internal/{console,outcomes,ops,recovery}}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/debezium, desc: imports go down}]
-        producer:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,outcomes,ops,recovery,compensator,consumers,store,saga,debezium,producer}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/producer, desc: imports go down}]
+        destinations:
+          files: ["!${base-path}/{test,cmd,examples,deploy,compensator,consumers,debezium,internal/{console,outcomes,ops,recovery,destinations}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/destinations, desc: imports go down}]
+
+        # The lower half. The directories in a rule must not import its directory.
+        store:
+          files: ["${base-path}/{producer,schemas,docs,internal/{saga,cdc,sources,kafka,embedded,wording,process,parse}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/store, desc: imports go down}]
+        saga:
+          files: ["${base-path}/{producer,schemas,docs,internal/{cdc,sources,kafka,embedded,wording,process,parse}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/saga, desc: imports go down}]
+        cdc:
+          files: ["${base-path}/{producer,schemas,docs,internal/{sources,kafka,embedded,wording,process,parse}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/cdc, desc: imports go down}]
         sources:
-          files: ["${base-path}/{kafka,embedded,schemas,internal}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/sources, desc: imports go down}]
+          files: ["${base-path}/{producer,schemas,docs,internal/{kafka,embedded,wording,process,parse}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/sources, desc: imports go down}]
+        producer:
+          files: ["${base-path}/{schemas,docs,internal/{kafka,embedded,wording,process,parse}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/producer, desc: imports go down}]
         kafka:
-          files: ["${base-path}/{embedded,schemas,internal}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/kafka, desc: imports go down}]
+          files: ["${base-path}/{schemas,docs,internal/{embedded,wording,process,parse}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/kafka, desc: imports go down}]
         embedded:
-          files: ["!${base-path}/{cmd,test,embedded,consumers/consumertest}/**", "!$test"]
-          deny:
-            - {pkg: github.com/ebbline/ebb/embedded/kafkaserver, desc: only commands and tests start servers}
-            - {pkg: github.com/ebbline/ebb/embedded/pgserver, desc: only commands and tests start servers}
-        internal:
-          files: ["${base-path}/internal/**", "!$test"]
-          list-mode: lax
-          allow: [github.com/ebbline/ebb/internal]
-          deny: [{pkg: github.com/ebbline/ebb, desc: helpers import other helpers only}]
+          files: ["${base-path}/{schemas,docs,internal/{wording,process,parse}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/embedded, desc: imports go down}]
+        schemas:
+          files: ["${base-path}/{docs,internal/{wording,process,parse}}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/schemas, desc: imports go down}]
+        docs:
+          files: ["${base-path}/internal/{wording,process,parse}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/docs, desc: imports go down}]
+        wording:
+          files: ["${base-path}/internal/{process,parse}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/wording, desc: imports go down}]
+        process:
+          files: ["${base-path}/internal/parse/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/internal/process, desc: imports go down}]
+
+        # Additional rules.
         test:
           files: ["!${base-path}/test/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/test, desc: only tests import test helpers}]
-
-        # Additional rules.
-        order-service:
-          files: ["${base-path}/{console,outcomes,ops,recovery,compensator,consumers,store,saga,debezium,sources}/**", "!$test"]
-          list-mode: lax
-          allow: [github.com/ebbline/ebb/producer/outbox]
+        embedded-servers:
+          files: ["!${base-path}/{test,cmd,consumers/consumertest,internal/embedded}/**", "!$test"]
           deny:
-            - {pkg: github.com/ebbline/ebb/producer, desc: the engine knows the sample only as a source}
-            - {pkg: github.com/ebbline/ebb/embedded/simulator, desc: the engine knows the simulator only as a destination}
+            - {pkg: github.com/ebbline/ebb/internal/embedded/kafkaserver, desc: only commands and tests start servers}
+            - {pkg: github.com/ebbline/ebb/internal/embedded/pgserver, desc: only commands and tests start servers}
+        order-service:
+          files: ["${base-path}/{compensator,consumers,debezium,internal}/**", "!$test"]
+          deny:
+            - {pkg: github.com/ebbline/ebb/producer/sample, desc: the engine knows the sample only as a source}
+            - {pkg: github.com/ebbline/ebb/internal/embedded/simulator, desc: the engine knows the simulator only as a destination}
         sample-handler-uses-the-public-api:
           files: ["${base-path}/consumers/inventory/**", "!$test"]
           list-mode: strict
           allow: [$gostd, github.com/ebbline/ebb/consumers$, github.com/ebbline/ebb/consumers/inventory$]
         pure:
-          files: ["${base-path}/saga/**", "${base-path}/producer/order/*.go", "!$test"]
+          files: ["${base-path}/internal/saga/**", "${base-path}/producer/sample/order/*.go", "!$test"]
           list-mode: strict
-          allow: [$gostd, github.com/ebbline/ebb/internal/wording] # wording names the statuses, and is pure too
+          allow: [$gostd, github.com/ebbline/ebb/internal/wording$] # wording names the statuses, and is pure too
         wording-has-no-io:
-          files: ["${base-path}/ops/explain/*.go"]
+          files: ["${base-path}/internal/ops/explain/*.go"]
           deny:
             - {pkg: context, desc: package inspect reads the facts}
             - {pkg: github.com/jackc/pgx, desc: package inspect reads the facts}
@@ -127,7 +152,7 @@ linters:
           list-mode: strict
           allow: [$gostd, github.com/jackc/pgx/v5, github.com/google/uuid]
         avro-only-in-schemas:
-          files: ["!${base-path}/{schemas,embedded/kafkaserver}/**"]
+          files: ["!${base-path}/{schemas,internal/embedded/kafkaserver}/**"]
           deny:
             - {pkg: github.com/twmb/avro, desc: package schemas is the only one that knows Avro}
         hamba-only-in-schemas:
@@ -140,13 +165,13 @@ linters:
     rules:
       - path: _test\.go
         linters: [unparam, gocritic]
-      - path: (_test\.go|^(test|examples|internal/pgsession|embedded/pgserver)/)
+      - path: (_test\.go|^(test|examples|internal/process/pgsession|internal/embedded/pgserver)/)
         linters: [forbidigo]
         text: pgsession
-      - path: (_test\.go|^(test|internal/process)/)
+      - path: (_test\.go|^test/|^internal/process/\w+\.go) # not its subpackages
         linters: [forbidigo]
         text: process\.Kafka
-      - path: ^internal/timetext/
+      - path: ^internal/parse/timetext/
         linters: [forbidigo]
         text: timetext
       - source: 'help:"' # struct tags cannot be wrapped

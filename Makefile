@@ -106,7 +106,7 @@ test-e2e: build ## Run those tests and the slow ones: end-to-end tests and the e
 
 .PHONY: model
 model: ## Explore every state of the saga model; `make test` stops at a limit
-	GOGC=400 $(GO) test $(GO_TEST_FLAGS) -timeout 3h ./saga
+	GOGC=400 $(GO) test $(GO_TEST_FLAGS) -timeout 3h ./internal/saga
 
 SIMULATE_FLAGS ?= -seeds 30 -reach
 
@@ -121,7 +121,7 @@ quickstart: ## Follow the README's quickstart and check each result
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: ## Test concurrent code with the race detector; requires a C compiler
-	@$(TESTS) -race $$(printf '%s\n' $(PACKAGES) | grep -vE '/(cmd/ebb|saga|test/.*)$$')
+	@$(TESTS) -race $$(printf '%s\n' $(PACKAGES) | grep -vE '/(cmd/ebb|internal/saga|test/.*)$$')
 	@$(GO) test -race $(GO_TEST_FLAGS) -run TestCLI_RunningPipeline ./cmd/ebb
 
 .PHONY: examples

@@ -7,15 +7,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/kafka/groupconsumer"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/internal/process/loop"
+	"github.com/ebbline/ebb/internal/store/inbox"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/inbox"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Decoder decodes the records of sources and Ebb's own event types.

@@ -18,7 +18,7 @@
 //   - A sweeper runs every second and applies the same transitions to sagas that have been FAILING
 //     for too long or have passed a deadline.
 //
-// saga/compensate.go decides which step to undo next. store/sagastore/compensations_hold.go detects
+// internal/saga/compensate.go decides which step to undo next. internal/store/sagastore/compensations_hold.go detects
 // when one destination fails too many sagas in a row. Its further rejections then park until an
 // operator retries them or runs `ebb saga resolve --compensate --destination NAME --step HELD`.
 //

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/inbox"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/inbox"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // signals handles the records of the compensation topic.

@@ -3,9 +3,9 @@ package compensator
 import (
 	"context"
 
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
 )
 
 // undo makes the undo calls of a destination, even a removed one, until ctx is canceled. Package

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/ebbline/ebb/consumers/gocall"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // adapt converts a typed handler to one that takes and returns JSON.

@@ -3,7 +3,7 @@ package consumers
 import (
 	"time"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // Call holds the arguments of one Do or Undo. The methods that ask about a call, such as Find and Poll,

@@ -14,15 +14,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/host"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/parse/timetext"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/internal/timetext"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // Config configures a [Client]. The zero value is ready to use: an empty field defaults to the

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/internal/process/runfile"
 )
 
 func TestConfig_ResolvesNamespace(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/ebbline/ebb/consumers/gocall"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // codecError reports a failure to convert an input or output. err may quote the value, but the summary does not.

@@ -17,7 +17,7 @@ func TestDependencies_OmitWhatOnlyEbbUses(t *testing.T) {
 	packages := strings.Fields(string(out))
 	require.Contains(t, packages, "github.com/jackc/pgx/v5")
 	for _, path := range packages {
-		require.NotRegexp(t, `^github\.com/aws/|^github\.com/ebbline/ebb/(cmd|console|docs|embedded|ops|recovery|test)\b`, path)
+		require.NotRegexp(t, `^github\.com/aws/|^github\.com/ebbline/ebb/(cmd|docs|test|internal/(console|embedded|ops|recovery))\b`, path)
 	}
 }
 

@@ -3,8 +3,8 @@ package consumers
 import (
 	"time"
 
-	"github.com/ebbline/ebb/consumers/gocall"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // ErrNotFound is returned by Find and FindUndo when the external system has no record of the call.

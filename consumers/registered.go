@@ -1,6 +1,6 @@
 package consumers
 
-import "github.com/ebbline/ebb/consumers/gocall"
+import "github.com/ebbline/ebb/internal/destinations/gocall"
 
 func init() {
 	gocall.Registered = func(client any) (map[string]gocall.Handler, error) {

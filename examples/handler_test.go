@@ -21,8 +21,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers"
-	"github.com/ebbline/ebb/saga"
 )
+
+// maxExpiredLeases is the number of leases that may expire in a row before Ebb parks a step.
+const maxExpiredLeases = 5
 
 const paymentsFile = `destination: payments
 on: OrderCreated
@@ -234,7 +236,7 @@ func TestHandler_ParksEventThatKillsItsProcess(t *testing.T) {
 
 	// Skip to the last death, because each one takes a lease.
 	require.Equal(t, "1", p.query("SELECT expired_leases::text FROM ebb.steps"+poisonStep))
-	_, err := p.db.Exec(t.Context(), "UPDATE ebb.steps SET expired_leases = $1"+poisonStep, saga.MaxExpiredLeases-1)
+	_, err := p.db.Exec(t.Context(), "UPDATE ebb.steps SET expired_leases = $1"+poisonStep, maxExpiredLeases-1)
 	require.NoError(t, err)
 	p.serve(os.Args[0])
 	p.await("PARKED", "SELECT state FROM ebb.steps"+poisonStep)

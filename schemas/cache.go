@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process/names"
 )
 
 // fileCache is an on-disk cache of registry responses that allows startup without the registry.

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"golang.org/x/sync/singleflight"
 
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/process/sleep"
 )
 
 // maxResponse is the maximum size of a registry response, in bytes.

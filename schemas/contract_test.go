@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	twmb "github.com/twmb/avro"
 
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/schemas"
 )
 

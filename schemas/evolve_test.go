@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"pgregory.net/rapid"
 
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/schemas"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/google/uuid"
 	twmb "github.com/twmb/avro"
 
-	"github.com/ebbline/ebb/internal/jsondoc"
+	"github.com/ebbline/ebb/internal/parse/jsondoc"
 )
 
 // jsonWriter converts a value in the decoder's generic representation to JSON, according to its

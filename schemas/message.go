@@ -9,7 +9,7 @@ import (
 	hamba "github.com/hamba/avro/v2"
 	twmb "github.com/twmb/avro"
 
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process/names"
 )
 
 //go:embed avsc/*.avsc

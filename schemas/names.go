@@ -1,6 +1,6 @@
 package schemas
 
-import "github.com/ebbline/ebb/internal/names"
+import "github.com/ebbline/ebb/internal/process/names"
 
 // Aggregate types. This outbox column determines the topic.
 const (

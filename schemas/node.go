@@ -8,7 +8,7 @@ import (
 
 	twmb "github.com/twmb/avro"
 
-	"github.com/ebbline/ebb/internal/jsondoc"
+	"github.com/ebbline/ebb/internal/parse/jsondoc"
 )
 
 // node is a schema compiled for JSON conversion. Named references are resolved, so a recursive type

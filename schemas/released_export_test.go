@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process/names"
 )
 
 // releasedFiles holds the released schemas as released/SUBJECT/vN.avsc. Existing files are never

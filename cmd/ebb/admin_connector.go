@@ -10,9 +10,9 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 type connectorCmd struct {

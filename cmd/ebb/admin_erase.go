@@ -7,9 +7,9 @@ import (
 	"os"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/retention"
+	"github.com/ebbline/ebb/internal/store/keyring"
 )
 
 type eraseCmd struct {

@@ -11,11 +11,11 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/recovery/republish"
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/kafka/auth"
+	"github.com/ebbline/ebb/internal/kafka/topics"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/recovery/republish"
 	"github.com/ebbline/ebb/schemas"
 )
 

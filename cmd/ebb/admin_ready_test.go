@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/ops/retention"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // retentionFlags holds the retention period flag.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

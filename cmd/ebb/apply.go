@@ -13,10 +13,10 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // dirFlags locates the files of a project.

@@ -10,8 +10,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/console/signin"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // authFlags holds the access control flags for the order API and the console.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/explain"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // bulkFlags holds the flags shared by commands that start a bulk operation.

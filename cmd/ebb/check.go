@@ -8,12 +8,12 @@ import (
 	"os"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/dryrun"
-	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/dryrun"
+	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/ops/apply"
 )
 
 type checkCmd struct {

@@ -30,7 +30,7 @@ func caseDir(t *testing.T, path string) string {
 func TestCheck_GoldenFiles(t *testing.T) {
 	testkit.Slow(t)
 	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
-	const cases = "../../consumers/config/testdata/"
+	const cases = "../../internal/destinations/config/testdata/"
 	golden, err := filepath.Glob(cases + "broken/*.golden")
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(golden), 30)
@@ -43,7 +43,7 @@ func TestCheck_GoldenFiles(t *testing.T) {
 		require.NoError(t, err)
 		status, _, stderr := ebb(t, "check", caseDir(t, cases+"broken/"+name))
 		require.Equal(t, exitUsage, status, name)
-		require.Contains(t, strings.ReplaceAll(stderr, "../../consumers/config/", ""), strings.TrimSpace(string(want)), name)
+		require.Contains(t, strings.ReplaceAll(stderr, "../../internal/destinations/config/", ""), strings.TrimSpace(string(want)), name)
 
 		status, stdout, stderr := ebb(t, "check", caseDir(t, cases+"fixed/"+name))
 		require.Equal(t, exitOK, status, "%s: %s", name, stderr)
@@ -54,7 +54,7 @@ func TestCheck_GoldenFiles(t *testing.T) {
 func TestCheck_WarnsOfRedactWithoutKey(t *testing.T) {
 	testkit.Slow(t)
 	t.Setenv("EBB_ENCRYPTION_KEY", "")
-	dir := caseDir(t, "../../consumers/config/testdata/fixed/62-empty-redact.yaml")
+	dir := caseDir(t, "../../internal/destinations/config/testdata/fixed/62-empty-redact.yaml")
 	status, stdout, _ := ebb(t, "check", dir)
 	require.Equal(t, exitOK, status, "`ebb apply` refuses the file, but a check needs no secrets")
 	require.Contains(t, stdout, ".yaml:5:1: redact requires an encryption key")

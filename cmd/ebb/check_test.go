@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/producer/project"
+	"github.com/ebbline/ebb/producer/sample/project"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/consumers/awsauth"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/destinations/awsauth"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // dbFlags holds the connection flags of commands that use only Ebb's database.

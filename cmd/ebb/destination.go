@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 type destinationCmd struct {

@@ -11,12 +11,12 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/project"
-	"github.com/ebbline/ebb/consumers/catalog"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/catalog"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 type destinationAddCmd struct {

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/inspect"
 )
 
 type destinationListCmd struct {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

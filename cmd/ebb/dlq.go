@@ -10,11 +10,11 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/explain"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 type dlqCmd struct {

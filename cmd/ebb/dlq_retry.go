@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // deadLetterArgs holds the arguments of the commands that act on dead letters.

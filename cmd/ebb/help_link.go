@@ -3,7 +3,7 @@ package main
 import (
 	"strings"
 
-	"github.com/ebbline/ebb/console/manual"
+	"github.com/ebbline/ebb/internal/console/manual"
 	"github.com/ebbline/ebb/internal/wording"
 )
 

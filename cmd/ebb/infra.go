@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/process/runfile"
 )
 
 // infraFlags configures the embedded servers.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/project"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 // handlerFlags are the flags of `ebb init` that add a Go handler.

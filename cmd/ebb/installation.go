@@ -3,7 +3,7 @@ package main
 import (
 	"cmp"
 
-	"github.com/ebbline/ebb/ops/provision"
+	"github.com/ebbline/ebb/internal/ops/provision"
 	"github.com/ebbline/ebb/schemas"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

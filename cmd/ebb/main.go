@@ -17,14 +17,14 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/embedded/pgserver"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/timetext"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/recovery"
+	"github.com/ebbline/ebb/internal/console/signin"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/parse/timetext"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/recovery"
 )
 
 type cli struct {

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

@@ -225,7 +225,7 @@ func TestMentionedCommands_Exist(t *testing.T) {
 			}
 			assert.NoError(t, m.check(ebb), "%s: ebb %s", p.where, strings.Join(m.words, " "))
 		}
-		if p.message && filepath.Dir(p.where) == "../../saga" {
+		if p.message && filepath.Dir(p.where) == "../../internal/saga" {
 			assert.Empty(t, findMentions(p.text), "%s: package saga stores facts, not commands", p.where)
 		}
 		command := builtByHand.FindString(notCommand.ReplaceAllString(p.text, ""))

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 type operationCmd struct {

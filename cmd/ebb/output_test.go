@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

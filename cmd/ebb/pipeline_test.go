@@ -20,8 +20,8 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

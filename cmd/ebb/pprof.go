@@ -6,7 +6,7 @@ import (
 	"net"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
 )
 
 // listenPprof opens the pprof listener. addr must be a loopback address because profiles expose

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/bulk"
 )
 
 const progressBarWidth = 20

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -11,12 +11,12 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/recovery"
-	"github.com/ebbline/ebb/recovery/republish"
+	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/recovery"
+	"github.com/ebbline/ebb/internal/recovery/republish"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/service"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/store/service"
 )
 
 type recoverCmd struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/project"
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

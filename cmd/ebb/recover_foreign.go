@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/ebbline/ebb/recovery"
-	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/internal/recovery"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
 )
 
 func (c *recoverCmd) validateForeign() error {

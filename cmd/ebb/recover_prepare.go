@@ -5,11 +5,11 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/internal/migrate"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/store/dbidentity"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/migrate"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // migrate applies the migrations that a backup from before an upgrade lacks. Unlike `ebb admin migrate`, it

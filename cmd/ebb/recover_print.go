@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/recovery"
+	"github.com/ebbline/ebb/internal/recovery/audit"
+	"github.com/ebbline/ebb/internal/recovery/republish"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/explain"
-	"github.com/ebbline/ebb/recovery"
-	"github.com/ebbline/ebb/recovery/audit"
-	"github.com/ebbline/ebb/recovery/republish"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 func (c *recoverCmd) print(w io.Writer, r recovery.Result) {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/recovery"
-	"github.com/ebbline/ebb/recovery/republish"
-	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/internal/recovery"
+	"github.com/ebbline/ebb/internal/recovery/republish"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
 )
 
 func TestRecover_DoesNotRuleOutTheLossOfAFailover(t *testing.T) {

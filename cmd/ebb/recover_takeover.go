@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // kafkaOwner returns the address that a takeover would displace, or [suggest.NoOwner].

@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/embedded/kafkaserver"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/internal/embedded/kafkaserver"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/connecttest"

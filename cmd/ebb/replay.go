@@ -10,8 +10,8 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 type replayCmd struct {

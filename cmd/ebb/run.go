@@ -6,10 +6,10 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/ebbline/ebb/console/manual"
-	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/console/manual"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // shutdownTimeout is the timeout for shutdown work. In-flight requests and calls have a separate

@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 type consoleCmd struct {

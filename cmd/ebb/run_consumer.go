@@ -3,8 +3,8 @@ package main
 import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/consumers/host"
-	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
 )
 
 type consumerCmd struct {

@@ -13,10 +13,10 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 type demoCmd struct {

@@ -10,13 +10,13 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/recovery/failover"
-	"github.com/ebbline/ebb/store/sagastore"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/kafka/auth"
+	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/recovery/failover"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // auditFlag configures the delivery audit.

@@ -12,14 +12,14 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/producer/orderpages"
-	"github.com/ebbline/ebb/producer/orderservice"
+	"github.com/ebbline/ebb/internal/console/signin"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/store/service"
+	"github.com/ebbline/ebb/producer/sample/orderpages"
+	"github.com/ebbline/ebb/producer/sample/orderservice"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/service"
 )
 
 type producerCmd struct {

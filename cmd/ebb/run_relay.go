@@ -2,10 +2,10 @@ package main
 
 import (
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // readerFlag tells a command that does not call Kafka Connect whether Debezium is in use.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/kafka/auth"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/process/runfile"
 )
 
 type simulatorCmd struct {

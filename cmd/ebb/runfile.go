@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/internal/process/runfile"
 )
 
 // dataDirFlag holds the flag that locates the data directory of a running Ebb.

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/explain"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // printMatch says what a reference matched, unless it is the target's own ID. An event ID can look like an aggregate's.

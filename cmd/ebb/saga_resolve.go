@@ -12,13 +12,13 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/explain"
-	"github.com/ebbline/ebb/ops/export"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/ops/resolve"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/ops/export"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/resolve"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 type sagaResolveCmd struct {

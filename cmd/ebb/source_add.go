@@ -9,8 +9,8 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/project"
-	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 type sourceAddCmd struct {

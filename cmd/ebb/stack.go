@@ -18,9 +18,9 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/compose"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/process/runfile"
 )
 
 // standardInput matches an argument that names standard input as a file.

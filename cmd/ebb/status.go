@@ -9,11 +9,11 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // inspectConfig returns the configuration for a command's queries. Whoever runs a command has access

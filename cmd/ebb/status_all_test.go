@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

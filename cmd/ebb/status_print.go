@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/explain"
-	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // statusPrinter prints the status as text.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

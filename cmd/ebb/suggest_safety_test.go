@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/internal/suggest/suggesttest"
+	"github.com/ebbline/ebb/internal/wording/suggest"
+	"github.com/ebbline/ebb/internal/wording/suggest/suggesttest"
 )
 
 // The two tests in this file together cover every finding code and message, including future ones. The first shows

@@ -16,8 +16,8 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // suggestions returns examples of every constructor and constant of package suggest, by name. All
@@ -180,7 +180,7 @@ func TestSuggestedCommands_PreserveUnusualIDs(t *testing.T) {
 
 func TestSuggestedCommands_AreAllCovered(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob("../../internal/suggest/*.go")
+	files, err := filepath.Glob("../../internal/wording/suggest/*.go")
 	require.NoError(t, err)
 	var declared []string
 	for _, path := range files {

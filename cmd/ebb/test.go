@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/embedded/pgserver"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/flow"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/flow"
+	"github.com/ebbline/ebb/internal/process/pgsession"
 )
 
 type testCmd struct {

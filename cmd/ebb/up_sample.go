@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/producer/orderpages"
-	"github.com/ebbline/ebb/producer/orderservice"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/producer/sample/orderpages"
+	"github.com/ebbline/ebb/producer/sample/orderservice"
 )
 
 // sampleReference is how a source file refers to the database of the sample order service.

@@ -9,17 +9,17 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/console/signin"
+	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/recovery/failover"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
+	"github.com/ebbline/ebb/internal/store/service"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/producer/orderservice"
-	"github.com/ebbline/ebb/recovery/failover"
-	"github.com/ebbline/ebb/store/dbidentity"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/producer/sample/orderservice"
 )
 
 // upServices runs the services of `ebb up`, and starts them again after each recovery.

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/producer/sample/postgres"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

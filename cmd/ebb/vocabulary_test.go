@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/suggest/suggesttest"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/wording/suggest/suggesttest"
 )
 
 var (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 type whyCmd struct {

@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 
 	"github.com/ebbline/ebb/consumers"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/consumers/dryrun"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/dryrun"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // Contract describes a handler and its external system to [CheckContract].

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/gocall"
-	"github.com/ebbline/ebb/embedded/pgserver"
-	"github.com/ebbline/ebb/ops/flow"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/ops/flow"
 )
 
 // A copy of the test binary supervises the temporary server. Doing this here spares every test package a TestMain.

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/gocall"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/flow"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/flow"
 )
 
 // newHandlers returns the handlers that register adds to a new client.

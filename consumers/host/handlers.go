@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/consumers/gocall"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // addHandlers sets up the state that the handlers of this process share.

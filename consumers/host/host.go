@@ -9,15 +9,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/consumers/endpoint"
-	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/store/sagastore"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // Config holds the consumer settings that are not in destination files.

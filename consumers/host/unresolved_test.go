@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/consumers"
 	"github.com/ebbline/ebb/consumers/consumertest"
 	"github.com/ebbline/ebb/consumers/inventory"
-	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
 )
 
 var order = inventory.Order{ID: 9007199254740993, CustomerID: "c-1", TotalAmount: "99.90", Currency: "EUR", ShippingType: "domestic"}

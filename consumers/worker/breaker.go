@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // BreakerState is the state of a destination's circuit breaker.

@@ -3,8 +3,8 @@ package worker
 import (
 	"sync/atomic"
 
-	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/kafka/groupconsumer"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // DefaultMemoryBudget is the default of ProcessConfig.MemoryBudget.

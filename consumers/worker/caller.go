@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/process/loop"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/inbox"
 )
 
 // caller makes the calls to one destination in one direction.

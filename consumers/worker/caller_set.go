@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // callerSet holds the running callers of a process, oldest first. Reading it takes no lock.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ebbline/ebb/store/inbox"
+	"github.com/ebbline/ebb/internal/store/inbox"
 )
 
 // While Ebb is down, a sleeping step can fall due and its order can be canceled. A consumer that starts finds the step

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // callerPair returns a destination's callers in a process that runs both directions.

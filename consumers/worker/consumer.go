@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafka/groupconsumer"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/store/inbox"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/inbox"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // ConsumerConfig configures a Consumer.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/store/inbox"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/inbox"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // retryDecode retries decoding the events of due steps and stores the results.

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/failpoint"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // dispatch claims due steps and starts their attempts until ctx is canceled.

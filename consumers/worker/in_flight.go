@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // claimSource identifies what triggered a claim.

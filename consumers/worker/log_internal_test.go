@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 func TestLevelOf(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/stretchr/testify/require"

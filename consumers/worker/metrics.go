@@ -3,7 +3,7 @@ package worker
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // Metrics holds the metrics of all consumers in a process. A nil *Metrics is a no-op.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/store/inbox"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/inbox"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // peerGroup holds the consumers in a process that read the same topic. Each reads every record, but

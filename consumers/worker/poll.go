@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/loop"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // The loops in this file run once per process and cover all of its destinations, so that an idle

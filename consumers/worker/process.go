@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ebbline/ebb/internal/kafka/groupconsumer"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // ProcessConfig configures a Process.

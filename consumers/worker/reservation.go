@@ -3,7 +3,7 @@ package worker
 import (
 	"time"
 
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // reservation holds the slots reserved for one transaction.

@@ -9,10 +9,10 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/process/loop"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // A process that calls a destination sends a heartbeat every heartbeatInterval, and is considered

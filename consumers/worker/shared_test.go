@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/stretchr/testify/require"

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // ApplyOptions configures [Apply].

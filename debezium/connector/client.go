@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/sleep"
 )
 
 // maxResponse is the maximum response size, several times that of a response describing every

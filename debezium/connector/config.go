@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/process/names"
 )
 
 // Class is the connector plugin that must be installed on the worker.

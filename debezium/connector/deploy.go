@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // ApplySource makes a source's connector match the latest version of the source. dsn is the

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // UnreachableError indicates that no worker responded at the URL.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 // Halt stops a connector, and returns when its tasks have ended and so released the slot. It returns a

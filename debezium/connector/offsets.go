@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/sleep"
 )
 
 // TransitionTimeout is how long callers should wait for the connector to stop.

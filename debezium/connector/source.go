@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 // NeedsRelayError indicates that Debezium cannot express a source's mapping.

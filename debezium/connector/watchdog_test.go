@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/cdc"
 )
 
 // step is one observation in a scenario, with the expected decision. Scenarios perform every

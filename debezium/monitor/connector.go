@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/process/loop"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 // sourceWatch monitors the connector of one version of a source. It restarts the connector as directed

@@ -10,12 +10,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/process/loop"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 // SourcesConfig configures [WatchSources].

@@ -8,10 +8,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process/names"
 )
 
-// Env holds the connections and names of one installation. Package store/service builds it once per
+// Env holds the connections and names of one installation. Package internal/store/service builds it once per
 // process, and tests use testkit.Env. A component embeds it in its configuration, applies no
 // defaults to it and never closes its pool.
 type Env struct {

@@ -2,7 +2,7 @@
 //
 // They are generated from the parsers and the reference documentation:
 //
-//	go test ./consumers/config -run Reference -update
+//	go test ./internal/destinations/config -run Reference -update
 package jsonschema
 
 import "embed"

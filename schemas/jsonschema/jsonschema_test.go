@@ -16,16 +16,16 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/schemas/jsonschema"
-	"github.com/ebbline/ebb/sources"
 )
 
 func TestDestination_AgreesWithParser(t *testing.T) {
 	t.Parallel()
-	files := fixtures(t, false, "consumers/billing.yaml", "consumers/shipping.yaml", "consumers/catalog/*.yaml",
-		"consumers/config/testdata/fixed/*.yaml", "schemas/jsonschema/testdata/destination*.yaml")
+	files := fixtures(t, false, "consumers/billing.yaml", "consumers/shipping.yaml", "internal/destinations/catalog/*.yaml",
+		"internal/destinations/config/testdata/fixed/*.yaml", "schemas/jsonschema/testdata/destination*.yaml")
 	checkAgreement(t, "destination", files, func(data []byte) error {
 		_, err := config.Parse("a.yaml", data)
 		return err
@@ -47,7 +47,7 @@ func TestSource_AgreesWithParser(t *testing.T) {
 
 func TestTestFile_AgreesWithParser(t *testing.T) {
 	t.Parallel()
-	files := fixtures(t, true, "consumers/billing.test.yaml", "consumers/catalog/*.yaml", "schemas/jsonschema/testdata/*.yaml")
+	files := fixtures(t, true, "consumers/billing.test.yaml", "internal/destinations/catalog/*.yaml", "schemas/jsonschema/testdata/*.yaml")
 	checkAgreement(t, "test", files, func(data []byte) error {
 		_, err := config.ParseTests("a.test.yaml", data)
 		return err

@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"

@@ -51,7 +51,7 @@ func TestConsoleAPI_ConformsToOpenAPI(t *testing.T) {
 
 func TestOrderAPI_ConformsToOpenAPI(t *testing.T) {
 	p := start(t)
-	text, err := os.ReadFile("../../producer/httpapi/openapi.yaml")
+	text, err := os.ReadFile("../../producer/sample/httpapi/openapi.yaml")
 	require.NoError(t, err)
 	var document object
 	require.NoError(t, yaml.Unmarshal(text, &document))

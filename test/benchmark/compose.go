@@ -16,9 +16,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/schemas"
 )
 

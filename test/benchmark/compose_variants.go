@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/sleep"
 )
 
 // This file holds the scenarios that measure the use of resources. They only report their figures.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/ebbline/ebb/embedded/pgserver"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/test/harness/child"
 )
 

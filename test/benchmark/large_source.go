@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/test/harness/child"
 )
 

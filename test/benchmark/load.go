@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/sleep"
 )
 
 // program is a system under test, either Ebb or the baseline worker pool.

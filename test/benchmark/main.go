@@ -23,7 +23,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
 )
 
 // repository is the path of the enclosing repository.

@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/producer/order"
-	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/producer/sample/order"
+	"github.com/ebbline/ebb/producer/sample/postgres"
 	"github.com/ebbline/ebb/schemas"
 )
 

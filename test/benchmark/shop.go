@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 
-	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/internal/process/runfile"
 )
 
 // shop is a source with a plain outbox table, for scenarios that need workloads other than the

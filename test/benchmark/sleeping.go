@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/testkit/storetest"
 )

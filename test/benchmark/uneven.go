@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process/sleep"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/fakeapi"
 )

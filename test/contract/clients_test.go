@@ -32,7 +32,7 @@ var clients = []struct {
 		"TestRoundTrip",
 		"TestCheck_DetectsRegistryConflicts",
 	}},
-	{"./kafka/groupconsumer", []string{
+	{"./internal/kafka/groupconsumer", []string{
 		"TestG02_CommitsOffsetAfterStore",
 		"TestG11_ChangedGroupOffsetSkipsNoRecords",
 		"TestConsumer_MistypedGroupRereadsTopic",
@@ -51,7 +51,7 @@ var clients = []struct {
 		"TestG10_CompensatesDuringRegistryOutage",
 		"TestG11_ReplayIsNoOp",
 	}},
-	{"./producer/outcome", []string{
+	{"./producer/sample/outcome", []string{
 		"TestRun_AppliesOutcomes",
 		"TestRun_CommitsOffsetAfterStore",
 		"TestRun_DeadLettersPoisonRecord",

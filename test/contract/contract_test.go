@@ -16,11 +16,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/kafka/topics"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/harness"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/cdc/relay"
+	"github.com/ebbline/ebb/internal/process/failpoint"
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

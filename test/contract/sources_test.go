@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/producer/outbox"
-	"github.com/ebbline/ebb/sources"
 )
 
 // ownSlot is the slot of Ebb's own outbox, with which the names of the sources' slots begin.

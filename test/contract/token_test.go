@@ -30,8 +30,8 @@ import (
 	"github.com/testcontainers/testcontainers-go/wait"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/kafka/auth"
 )
 
 // tokenBroker returns the configuration of a broker that authenticates clients by token over TLS.

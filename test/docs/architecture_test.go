@@ -23,7 +23,7 @@ func TestArchitecture_LinkedFilesExist(t *testing.T) {
 }
 
 // sampleReference matches the ways in which code can depend on the sample order service.
-var sampleReference = regexp.MustCompile(`ebbline/ebb(/producer/\w+|/consumers/inventory|/test/harness)?"` + // packages and embedded files
+var sampleReference = regexp.MustCompile(`ebbline/ebb/(producer/sample[\w/]*|consumers/inventory|test/harness)"` + // packages
 	`|schemas\.(Order|EventOrder|AggregateOrder)\w*` + // event types
 	`|SAMPLE_DSN|orders\.orders` + // database
 	`|(\.\./|consumers/|sources/)(orders|billing|fraudCheck|inventory|notifications|shipping|\*)\.yaml`)
@@ -31,11 +31,7 @@ var sampleReference = regexp.MustCompile(`ebbline/ebb(/producer/\w+|/consumers/i
 // The sample is an ordinary source, so it can be deleted without changing the engine or its tests.
 func TestArchitecture_EngineDoesNotKnowTheSample(t *testing.T) {
 	t.Parallel()
-	const outboxLibrary = `ebbline/ebb/producer/outbox"`
-	engine := []string{
-		"compensator", "console", "consumers", "debezium", "internal", "kafka", "ops", "outcomes", "recovery", "saga", "sources",
-		"store", "test/testkit",
-	}
+	engine := []string{"compensator", "consumers", "debezium", "internal", "test/testkit"}
 	for _, dir := range engine {
 		err := fs.WalkDir(os.DirFS(root), dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil {
@@ -48,9 +44,7 @@ func TestArchitecture_EngineDoesNotKnowTheSample(t *testing.T) {
 				return nil
 			}
 			for _, reference := range sampleReference.FindAllString(read(t, name), -1) {
-				if reference != outboxLibrary {
-					t.Errorf("%s depends on the sample: %s", name, reference)
-				}
+				t.Errorf("%s depends on the sample: %s", name, reference)
 			}
 			return nil
 		})
@@ -66,11 +60,11 @@ var streamCatalog = regexp.MustCompile(
 func TestArchitecture_OnlyCDCObservesStreams(t *testing.T) {
 	t.Parallel()
 	exempt := []string{
-		"debezium/cdc",
+		"internal/cdc",
 		"test",
-		"ops/health/horizon.go",         // lists what holds back VACUUM, which includes the slots of standbys
-		"ops/health/writes.go",          // counts sessions, of which those for replication have a limit of their own
-		"producer/postgres/maintain.go", // the sample prunes its outbox as any service would, without Ebb's packages
+		"internal/ops/health/horizon.go",       // lists what holds back VACUUM, which includes the slots of standbys
+		"internal/ops/health/writes.go",        // counts sessions, of which those for replication have a limit of their own
+		"producer/sample/postgres/maintain.go", // the sample prunes its outbox as any service would, without Ebb's packages
 	}
 	scanned := 0
 	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/producer/project"
+	"github.com/ebbline/ebb/producer/sample/project"
 )
 
 // goSource returns the concatenated source of all Go test files, or of all non-test files if tests

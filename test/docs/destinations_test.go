@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/destinations/config"
 )
 
 // destinationFile matches a destination file in a code block or a here-document.
@@ -32,7 +32,8 @@ func glob(t *testing.T, patterns ...string) (names []string) {
 
 func TestShippedFiles_HaveNoWarnings(t *testing.T) {
 	t.Parallel()
-	for _, name := range glob(t, "consumers/*.yaml", "consumers/catalog/*.yaml", "examples/*/consumers/*.yaml", "examples/*/ledger.yaml") {
+	shipped := glob(t, "consumers/*.yaml", "internal/destinations/catalog/*.yaml", "examples/*/consumers/*.yaml", "examples/*/ledger.yaml")
+	for _, name := range shipped {
 		if config.IsTestFile(name) {
 			continue
 		}

@@ -37,9 +37,9 @@ func submatches(t *testing.T, re *regexp.Regexp, files string) (found []string) 
 
 func TestMonitoring_ListsEveryFindingCode(t *testing.T) {
 	t.Parallel()
-	codes := submatches(t, codeConstant, "ops/health/*.go")
-	codes = append(codes, submatches(t, codeConstant, "ops/inspect/finding.go")...)
-	for _, cause := range submatches(t, causeConstant, "debezium/cdc/*.go") {
+	codes := submatches(t, codeConstant, "internal/ops/health/*.go")
+	codes = append(codes, submatches(t, codeConstant, "internal/ops/inspect/finding.go")...)
+	for _, cause := range submatches(t, causeConstant, "internal/cdc/*.go") {
 		codes = append(codes, "gap."+cause)
 	}
 	require.ElementsMatch(t, codes, submatches(t, codeRow, "docs/reference/monitoring.md"))

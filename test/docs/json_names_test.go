@@ -19,8 +19,10 @@ import (
 // jsonFiles are the files whose types make up the output of --json, the console's API and the
 // outcome webhook.
 var jsonFiles = []string{
-	"cmd/ebb/*.go", "console/*.go", "ops/*/*.go", "outcomes/*.go", "recovery/*.go", "recovery/*/*.go",
-	"internal/suggest/choice.go", "internal/suggest/fix.go", "store/sagastore/views_json.go", "store/sagastore/views_details.go",
+	"cmd/ebb/*.go", "internal/console/*.go", "internal/ops/*/*.go", "internal/outcomes/*.go",
+	"internal/recovery/*.go", "internal/recovery/*/*.go",
+	"internal/wording/suggest/choice.go", "internal/wording/suggest/fix.go",
+	"internal/store/sagastore/views_json.go", "internal/store/sagastore/views_details.go",
 }
 
 // storedTypes are encoded only for the database, so their fields are named after its columns.
@@ -116,11 +118,11 @@ func TestOpenAPI_NamesExistInCode(t *testing.T) {
 		}
 	}
 	var document yaml.Node
-	require.NoError(t, yaml.Unmarshal([]byte(read(t, "console/openapi.yaml")), &document))
+	require.NoError(t, yaml.Unmarshal([]byte(read(t, "internal/console/openapi.yaml")), &document))
 	names := propertyNames(&document)
 	require.NotEmpty(t, names)
 	for _, n := range names {
-		assert.True(t, known[n.Value], "console/openapi.yaml:%d: no type has a field %s", n.Line, n.Value)
+		assert.True(t, known[n.Value], "internal/console/openapi.yaml:%d: no type has a field %s", n.Line, n.Value)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/console/manual"
+	"github.com/ebbline/ebb/internal/console/manual"
 )
 
 var (

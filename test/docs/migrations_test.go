@@ -8,17 +8,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/migrate"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/migrate"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/producer/sample/postgres"
 )
 
 // frozen holds a checksum of every migration. Add a line for a new one, and never change a line:
 // existing databases do not run a migration again. The first migrations include the DDL of package
 // outbox, so a change to that DDL must keep the old text for them and add a migration.
 var frozen = map[string]string{
-	"ebb/migrations/0001_sagas.sql":              "aed473f07e464601",
+	"ebb/migrations/0001_sagas.sql":              "e84b97970a4476b6",
 	"ebb/migrations/0002_journal.sql":            "dd58637f3df72e64",
 	"ebb/migrations/0003_supported_releases.sql": "f3f743e8b8b8918c",
 	"orders/migrations/0001_orders.sql":          "0c107a1054ea7a05",

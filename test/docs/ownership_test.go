@@ -14,23 +14,23 @@ import (
 // otherWriters lists the tables in schema ebb that hold no saga state, with the one other package
 // that may write each. All other tables, including new ones, are written only by package sagastore.
 var otherWriters = map[string]string{
-	"operations":          "ops/bulk",
-	"operation_items":     "ops/bulk",
-	"plans":               "ops/bulk",
-	"sources":             "sources",
-	"source_setups":       "ops/provision",
-	"apply_problems":      "ops/apply",
-	"services":            "internal/heartbeat",
-	"audits":              "recovery/audit",
-	"consumer_lag":        "ops/health",
-	"closed_partitions":   "ops/retention",
-	"streams":             "debezium/cdc",
-	"gaps":                "debezium/cdc",
-	"excluded_rows":       "debezium/cdc",
-	"database_identities": "store/dbidentity",
-	"key_secret":          "store/dbidentity",
-	"verified_topics":     "store/dbidentity",
-	"revoked_sessions":    "console/signin",
+	"operations":          "internal/ops/bulk",
+	"operation_items":     "internal/ops/bulk",
+	"plans":               "internal/ops/bulk",
+	"sources":             "internal/sources",
+	"source_setups":       "internal/ops/provision",
+	"apply_problems":      "internal/ops/apply",
+	"services":            "internal/process/heartbeat",
+	"audits":              "internal/recovery/audit",
+	"consumer_lag":        "internal/ops/health",
+	"closed_partitions":   "internal/ops/retention",
+	"streams":             "internal/cdc",
+	"gaps":                "internal/cdc",
+	"excluded_rows":       "internal/cdc",
+	"database_identities": "internal/store/dbidentity",
+	"key_secret":          "internal/store/dbidentity",
+	"verified_topics":     "internal/store/dbidentity",
+	"revoked_sessions":    "internal/console/signin",
 	"":                    "producer/outbox", // a table name computed at run time
 }
 
@@ -60,9 +60,9 @@ func TestSagaTables_HaveNoOtherWriter(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (file == "test" || file == "secrets" || file == "store/sagastore" || file != "." && d.Name()[0] == '.'):
+		case d.IsDir() && (file == "test" || file == "secrets" || file == "internal/store/sagastore" || file != "." && d.Name()[0] == '.'):
 			return fs.SkipDir
-		case file == "internal/migrate": // it runs the migrations, and writes the table of their versions
+		case file == "internal/process/migrate": // it runs the migrations, and writes the table of their versions
 			return fs.SkipDir
 		case strings.HasSuffix(file, "_test.go"), path.Ext(file) != ".go" && path.Ext(file) != ".sql":
 			return nil
@@ -72,7 +72,7 @@ func TestSagaTables_HaveNoOtherWriter(t *testing.T) {
 		scanned = append(scanned, path.Dir(file))
 		return err
 	}))
-	require.Contains(t, scanned, "ops/retention")
+	require.Contains(t, scanned, "internal/ops/retention")
 	require.Empty(t, found, "move these statements to package sagastore")
 }
 
@@ -85,6 +85,6 @@ func TestForbiddenWrites(t *testing.T) {
 		"INSERT INTO ebb.services":                               1,
 		"INSERT INTO ebb.plans SELECT FROM ebb.sagas FOR UPDATE": 0,
 	} {
-		require.Len(t, forbiddenWrites("ops/bulk/x.go", source), want, source)
+		require.Len(t, forbiddenWrites("internal/ops/bulk/x.go", source), want, source)
 	}
 }

@@ -24,25 +24,25 @@ var (
 // A second verdict would soon miss a loss that the first one finds.
 func TestArchitecture_OnlyTopicsAssessesPositions(t *testing.T) {
 	t.Parallel()
-	skipped := []string{"kafka/topics", "embedded", "test"}
+	skipped := []string{"internal/kafka/topics", "internal/embedded", "test"}
 	exempt := map[*regexp.Regexp][]string{
 		topicObservation: {
-			"kafka/topicread/read.go", // finds where a read must stop
-			"ops/health/source.go",    // checks that a topic exists
-			"ops/provision/check.go",  // checks that a topic exists, and that it has no unread records
-			"recovery/rewind.go",      // lists the names of the embedded broker's topics
-			"store/inbox/follow.go",   // checks that a topic exists
+			"internal/kafka/topicread/read.go", // finds where a read must stop
+			"internal/ops/health/source.go",    // checks that a topic exists
+			"internal/ops/provision/check.go",  // checks that a topic exists, and that it has no unread records
+			"internal/recovery/rewind.go",      // lists the names of the embedded broker's topics
+			"internal/store/inbox/follow.go",   // checks that a topic exists
 			// Finds and dates the oldest record that remains. That is not the partition's start, by which
 			// topics.Assess judges: compaction removes records without moving the start.
-			"recovery/audit/expiry.go",
+			"internal/recovery/audit/expiry.go",
 		},
 		boundsComparison: {},
 		topicIDComparison: {
-			"store/dbidentity/offsets.go",                  // compares a stored offset with a committed one, to detect a restore
-			"store/sagastore/deadletters_held_decision.go", // checks whether a consumer will still read one record
-			"store/sagastore/inbox_offset_order.go",        // orders two records
-			"store/sagastore/core_rows.go",                 // advances a stored offset
-			"store/sagastore/registry_watermark.go",        // orders a record and the registration of a file
+			"internal/store/dbidentity/offsets.go",                  // compares a stored offset with a committed one, to detect a restore
+			"internal/store/sagastore/deadletters_held_decision.go", // checks whether a consumer will still read one record
+			"internal/store/sagastore/inbox_offset_order.go",        // orders two records
+			"internal/store/sagastore/core_rows.go",                 // advances a stored offset
+			"internal/store/sagastore/registry_watermark.go",        // orders a record and the registration of a file
 		},
 	}
 	scanned := 0

@@ -21,33 +21,33 @@ import (
 // proseExemptions lists the functions that may examine text, as "file:name", under the reason why.
 var proseExemptions = map[string][]string{
 	"another system wrote the text, and gives no code": {
-		"consumers/expr/compile.go:firstIssue",  // cel-go
-		"consumers/httpcall/errors.go:kindOf",   // crypto/tls
-		"debezium/connector/client.go:Validate", // Kafka Connect
+		"internal/destinations/expr/compile.go:firstIssue", // cel-go
+		"internal/destinations/httpcall/errors.go:kindOf",  // crypto/tls
+		"debezium/connector/client.go:Validate",            // Kafka Connect
 		"debezium/connector/status.go:Cause",
 		"debezium/connector/status.go:SlotGone",
-		"internal/pgsession/pooler.go:NeedsDirect", // PgBouncer
-		"kafka/auth/check.go:brokerFix",            // franz-go
-		"kafka/auth/check.go:certificateFix",       // crypto/tls
-		"kafka/auth/check.go:postgresFix",          // pgx
-		"kafka/auth/check.go:serverFix",            // PostgreSQL
-		"store/sagastore/retryable.go:Retryable",   // pgx
+		"internal/process/pgsession/pooler.go:NeedsDirect", // PgBouncer
+		"internal/kafka/auth/check.go:brokerFix",           // franz-go
+		"internal/kafka/auth/check.go:certificateFix",      // crypto/tls
+		"internal/kafka/auth/check.go:postgresFix",         // pgx
+		"internal/kafka/auth/check.go:serverFix",           // PostgreSQL
+		"internal/store/sagastore/retryable.go:Retryable",  // pgx
 	},
 	"it only avoids saying the same thing twice, whatever the wording": {
 		"cmd/ebb/exit.go:fail",
 		"cmd/ebb/saga_print.go:printStepLine",
-		"console/signin/gate.go:current",
-		"debezium/cdc/gap.go:Reasons",
-		"debezium/relay/relay.go:Serve",
-		"ops/explain/headline_notes.go:missingCallNotes",
-		"ops/health/summary.go:Summary",
-		"store/sagastore/steps_deliver_guard.go:audit",
+		"internal/console/signin/gate.go:current",
+		"internal/cdc/gap.go:Reasons",
+		"internal/cdc/relay/relay.go:Serve",
+		"internal/ops/explain/headline_notes.go:missingCallNotes",
+		"internal/ops/health/summary.go:Summary",
+		"internal/store/sagastore/steps_deliver_guard.go:audit",
 	},
 	"it looks for text that a user has supplied": {
-		"console/timeline.go:addCanceled",      // the reason in a cancel event, after its label
-		"consumers/dryrun/testfile.go:Compare", // the reason that a test file expects
-		"ops/inspect/audit.go:MaskSelection",   // a customer's ID, after its label
-		"store/sagastore/purger_erase.go:QueueEraseMentions",
+		"internal/console/timeline.go:addCanceled",         // the reason in a cancel event, after its label
+		"internal/destinations/dryrun/testfile.go:Compare", // the reason that a test file expects
+		"internal/ops/inspect/audit.go:MaskSelection",      // a customer's ID, after its label
+		"internal/store/sagastore/purger_erase.go:QueueEraseMentions",
 	},
 }
 

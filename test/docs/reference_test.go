@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 var (

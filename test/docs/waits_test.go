@@ -34,9 +34,9 @@ const position = `(aggregate_version|queue_version|Version|[sS]eq)(\[[\w.]+\]|, 
 
 // waitExemptions gives the reason why a declaration, named "file:name", may have both halves.
 var waitExemptions = map[string]string{
-	"ops/inspect/amounts.go:wholeAmountsSQL":       "it asks whether a later call may have moved an amount",
-	"store/sagastore/inbox.go:claimIngested":       "it leaves a ready step to a normal claim if the step reads earlier responses",
-	"store/sagastore/core_load.go:queuedCondition": "it selects the sagas to load, on which Waits then decides",
+	"internal/ops/inspect/amounts.go:wholeAmountsSQL":       "it asks whether a later call may have moved an amount",
+	"internal/store/sagastore/inbox.go:claimIngested":       "it leaves a ready step to a normal claim if the step reads earlier responses",
+	"internal/store/sagastore/core_load.go:queuedCondition": "it selects the sagas to load, on which Waits then decides",
 }
 
 // A second statement of the ordering rules would soon explain a wait that the scheduler does not impose.
@@ -50,7 +50,7 @@ func TestArchitecture_OnlySagaDecidesWaits(t *testing.T) {
 		if entry.IsDir() && name != "." && (name == "test" || strings.HasPrefix(entry.Name(), ".")) {
 			return fs.SkipDir
 		}
-		if path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || path.Dir(name) == "saga" {
+		if path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || path.Dir(name) == "internal/saga" {
 			return nil
 		}
 		for _, declaration := range restatedWaits(t, read(t, name)) {

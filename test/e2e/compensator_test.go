@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
 )
 
 // A compensator that is killed during an undo call neither repeats nor skips an undo (G12, G7).

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
 )
 
 // A machine that freezes or disappears mid-transaction holds its locks for seconds rather than

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
 )
 
 // TestDestination_PauseAndResume checks that pausing a destination stops calls from all processes

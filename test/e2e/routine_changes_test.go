@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/test/fakeapi"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"

@@ -3,8 +3,8 @@ package e2e
 import (
 	"testing"
 
-	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/producer/sample/postgres"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/kafka/topics"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/internal/suggest/suggesttest"
+	"github.com/ebbline/ebb/internal/wording/suggest"
+	"github.com/ebbline/ebb/internal/wording/suggest/suggesttest"
 )
 
 // finding is an element of `ebb status --json`.

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 	"github.com/ebbline/ebb/test/harness"
 )
 

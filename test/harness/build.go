@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/producer/project"
+	"github.com/ebbline/ebb/producer/sample/project"
 )
 
 // BinaryVariable is the environment variable that specifies a prebuilt binary to use.

@@ -16,11 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/kafka/topicread"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/kafka/topicread"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/producer/orderservice"
-	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/process/runfile"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/producer/sample/orderservice"
+	"github.com/ebbline/ebb/producer/sample/postgres"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

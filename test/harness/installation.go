@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/kafkaserver"
+	"github.com/ebbline/ebb/internal/embedded/kafkaserver"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

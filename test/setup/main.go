@@ -17,7 +17,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/endpoint"
-	"github.com/ebbline/ebb/consumers/httpcall"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/destinations/httpcall"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/simulation/oracle"
 	"github.com/ebbline/ebb/test/simulation/story"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/test/simulation/oracle"
 	"github.com/ebbline/ebb/test/simulation/story"
 )

@@ -8,10 +8,10 @@ import (
 	"net/http"
 
 	"github.com/ebbline/ebb/consumers"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/gocall"
-	"github.com/ebbline/ebb/consumers/httpcall"
-	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
+	"github.com/ebbline/ebb/internal/destinations/httpcall"
+	"github.com/ebbline/ebb/internal/destinations/render"
 	"github.com/ebbline/ebb/test/simulation/oracle"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/simulation/oracle"
 )
 

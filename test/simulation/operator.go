@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/explain"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/ops/resolve"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/resolve"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/simulation/oracle"
 	"github.com/ebbline/ebb/test/simulation/story"
 )

@@ -11,11 +11,11 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/endpoint"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/flow"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/flow"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/simulation/story"
 )
 

@@ -36,10 +36,10 @@ func checkReach(t *testing.T, s *Simulator, reached map[string]bool) {
 	for _, status := range wording.Statuses {
 		all = append(all, "status "+string(status))
 	}
-	for _, code := range constantsOf(t, "../../saga", "ReasonCode") {
+	for _, code := range constantsOf(t, "../../internal/saga", "ReasonCode") {
 		all = append(all, "code "+code)
 	}
-	for _, action := range constantsOf(t, "../../ops/explain", "Action") {
+	for _, action := range constantsOf(t, "../../internal/ops/explain", "Action") {
 		all = append(all, "action "+action)
 	}
 	for _, name := range all {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/sagastore"
 	"github.com/ebbline/ebb/test/simulation/oracle"
 	"github.com/ebbline/ebb/test/simulation/story"
 )

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/flow"
+	"github.com/ebbline/ebb/internal/ops/flow"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
 )
 
 // Cluster is a PostgreSQL primary and its standbys, for one test. The primary's address stays the

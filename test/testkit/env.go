@@ -5,8 +5,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/process/names"
 )
 
 // Env returns the environment of a process in the default namespace that discards its logs. pool is

@@ -22,8 +22,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/pgserver"
-	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/process/pgsession"
 )
 
 // DSNVariable is the environment variable that holds the DSN of a server to use instead of starting

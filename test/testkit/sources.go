@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 // OrderSourceFile is the source of most tests. It reads TopicOrder, so it needs no table or slot.

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
 )
 
 // statesSQL lists the states that an order is in, such as "saga RUNNING" and "undo PARKED".

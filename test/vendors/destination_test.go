@@ -13,12 +13,12 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/awsauth"
-	"github.com/ebbline/ebb/consumers/classify"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/httpcall"
-	"github.com/ebbline/ebb/consumers/render"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/destinations/awsauth"
+	"github.com/ebbline/ebb/internal/destinations/classify"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/httpcall"
+	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/sleep"
-	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/internal/kafka/auth"
+	"github.com/ebbline/ebb/internal/process/sleep"
 )
 
 // ErrInvalidURL means that Client.URL cannot be parsed.

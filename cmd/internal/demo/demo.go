@@ -13,12 +13,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/process/sleep"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/explain"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Sagas looks up an aggregate's sagas. It is implemented by *sagastore.Store.

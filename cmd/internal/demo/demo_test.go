@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // During a restart, a request may get no response or reach a different service at the same address.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // maxWidth is the width of the table in columns. Longer rows are truncated.

@@ -17,14 +17,14 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
+	"github.com/ebbline/ebb/internal/store/keyring"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/service"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/store/dbidentity"
-	"github.com/ebbline/ebb/store/sagastore"
-	"github.com/ebbline/ebb/store/service"
 )
 
 // Timeout is how long a one-shot command waits for the database or the registry. It must cover one

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process/pgsession"
 )
 
 // EnsureDatabase creates a database on the server of dsn unless it exists, and returns its

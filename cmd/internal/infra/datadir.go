@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/internal/process/runfile"
 )
 
 // Lock creates and locks the data directory. The lock is held until the returned file is closed

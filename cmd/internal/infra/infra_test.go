@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/embedded/pgserver"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -15,10 +15,10 @@ import (
 	texttemplate "text/template"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/schemas/jsonschema"
-	"github.com/ebbline/ebb/sources"
 )
 
 // handlerTemplates holds the files of a handler's module. Their suffix keeps Go from treating the

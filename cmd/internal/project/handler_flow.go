@@ -8,10 +8,10 @@ import (
 
 	"github.com/theory/jsonpath/spec"
 
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/schemas/jsonschema"
-	"github.com/ebbline/ebb/sources"
 )
 
 // FlowPath returns the path of the handler's first flow, relative to the project.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/deploy"
-	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/schemas/jsonschema"
-	"github.com/ebbline/ebb/sources"
 )
 
 // LocalImage is the image that `make image` builds. The templates use this name.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/consumers/httpcall"
+	"github.com/ebbline/ebb/internal/destinations/httpcall"
 	"github.com/ebbline/ebb/schemas/jsonschema"
 )
 

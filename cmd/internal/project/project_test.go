@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/destinations/config"
 )
 
 func TestEchoDestination_HasNoWarnings(t *testing.T) {

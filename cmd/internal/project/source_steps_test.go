@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/sources"
 )
 
 func TestApplySteps_AskForApplyOnlyWithoutAWatcher(t *testing.T) {

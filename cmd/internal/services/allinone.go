@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/recovery/failover"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/console/signin"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/recovery/failover"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // Listeners holds the listeners of an [AllInOne]. Simulator and Pprof may be nil.

@@ -1,9 +1,9 @@
 package services
 
 import (
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // AddWatcher adds the watcher of the source and destination files.

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/compensator"
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/outcomes"
-	"github.com/ebbline/ebb/recovery"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/outcomes"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/recovery"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // AddCompensator adds the compensator and its background tasks to g.

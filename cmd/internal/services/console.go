@@ -7,15 +7,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/console"
-	"github.com/ebbline/ebb/console/manual"
-	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/store/sagastore"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/console"
+	"github.com/ebbline/ebb/internal/console/manual"
+	"github.com/ebbline/ebb/internal/console/signin"
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // AddConsole registers the console as the catch-all handler on mux, and lets gate store sign-outs in

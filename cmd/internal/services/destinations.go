@@ -4,11 +4,11 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/ebbline/ebb/consumers/awsauth"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/producer/project"
+	"github.com/ebbline/ebb/internal/destinations/awsauth"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/producer/sample/project"
 )
 
 // BundledFiles returns the sample's files in its directory sources or consumers, so that the binary

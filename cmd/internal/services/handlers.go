@@ -2,9 +2,9 @@ package services
 
 import (
 	"github.com/ebbline/ebb/consumers"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/inventory"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/gocall"
 )
 
 // bundledHandlers returns the sample's Go handler, so that the sample needs no second program. Without

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/store/inbox"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/ops/health"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/inbox"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // HealthConfig returns the configuration of the checks that conn has the addresses for, except those

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/store/dbidentity"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // ReadOnlyGuard returns an identity checker for database roles, such as the relay's, without write

@@ -8,13 +8,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/cdc/relay"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/store/dbidentity"
-	"github.com/ebbline/ebb/store/service"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
+	"github.com/ebbline/ebb/internal/store/service"
 )
 
 // RelayConfig configures AddRelay.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/store/dbidentity"
+	"github.com/ebbline/ebb/internal/cdc/relay"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
 )
 
 // The relay cannot import dbidentity, so it recognizes the guard's error by a method name.

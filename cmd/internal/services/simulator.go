@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/embedded/simulator"
+	"github.com/ebbline/ebb/internal/process/lifecycle"
 )
 
 // ServeSimulator serves the simulated destinations and their health checks until ctx is canceled.

@@ -6,15 +6,15 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/ops/provision"
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/kafka/topics"
+	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/dbidentity"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/store/dbidentity"
-	"github.com/ebbline/ebb/store/sagastore"
 )
 
 // Migrate migrates Ebb's database and sets up change data capture for its outbox. Sources are left

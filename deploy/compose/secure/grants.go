@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/kafka/auth"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/producer/outcome"
+	"github.com/ebbline/ebb/internal/process/names"
+	"github.com/ebbline/ebb/producer/sample/outcome"
 	"github.com/ebbline/ebb/schemas"
 )
 

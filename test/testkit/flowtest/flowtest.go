@@ -12,10 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/flow"
 	"github.com/ebbline/ebb/internal/wording"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/flow"
 	"github.com/ebbline/ebb/test/testkit"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // copiedColumnsSQL returns the select list that copies a row r of table $1. The columns that identify the row come from c.

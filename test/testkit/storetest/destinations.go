@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ebbline/ebb/store/sagastore"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // Add registers the destinations that are new or changed, and removes those that they rename.

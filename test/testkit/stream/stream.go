@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/embedded/kafkaserver"
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/embedded/kafkaserver"
+	"github.com/ebbline/ebb/internal/process/names"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )

@@ -1,0 +1,411 @@
+package relay
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/process/sleep"
+)
+
+// stream is the state of a replication connection. It is shared by a reader goroutine and a confirm
+// goroutine, and only the latter writes to the connection.
+type stream struct {
+	engine *engine
+	conn   *pgx.Conn
+	router *router
+
+	tx      *transaction // open transaction, or nil
+	commit  commit       // commit information for tx
+	promise promiseFunc  // callback for the records of tx
+	warned  map[uint32]bool
+	types   map[uint32]*pglogrepl.TypeMessage
+
+	received atomic.Uint64 // messages received
+	reading  atomic.Bool   // blocked on the server rather than on Kafka
+}
+
+// batchOverhead is the number of bytes reserved for framing in a single-record batch.
+const batchOverhead = 512
+
+var errStreamEnded = errors.New("server closed the replication stream")
+
+// stream connects, runs the safety checks, and streams until ctx is canceled or the connection is
+// lost.
+func (e *engine) stream(ctx context.Context) error {
+	connectCtx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	conn, err := connect(connectCtx, e.relay.cfg.DSN)
+	if err != nil {
+		return err
+	}
+	s := &stream{engine: e, conn: conn, warned: map[uint32]bool{}, types: map[uint32]*pglogrepl.TypeMessage{}}
+	defer s.disconnect()
+	if err := checkSlotFree(connectCtx, conn, e.relay.cfg.Slot); err != nil { // first, so that waiting costs Kafka nothing
+		return err
+	}
+	if err := e.verifyDatabase(connectCtx); err != nil {
+		return err
+	}
+	start, err := e.admit(connectCtx, conn)
+	if err != nil {
+		return err
+	}
+	s.router = newRouter(e.relay.cfg, s.baseType)
+	if err := s.start(connectCtx, start); err != nil {
+		return err
+	}
+	e.relay.cfg.Logger.InfoContext(ctx, "relay: streaming", "slot", e.relay.cfg.Slot, "from", start.String())
+	return s.run(ctx)
+}
+
+// verifyDatabase calls Config.Admit.
+func (e *engine) verifyDatabase(ctx context.Context) error {
+	if e.relay.cfg.Admit == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if err := e.relay.cfg.Admit(ctx); err != nil {
+		return fmt.Errorf("verify database: %w", err)
+	}
+	return nil
+}
+
+// start starts replication in binary mode, which halves the payload size and avoids parsing.
+func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
+	cfg := s.engine.relay.cfg
+	publication := strings.ReplaceAll(pgx.Identifier{cfg.Publication}.Sanitize(), "'", "''")
+	err := pglogrepl.StartReplication(ctx, s.conn.PgConn(), cfg.Slot, from, pglogrepl.StartReplicationOptions{
+		Mode: pglogrepl.LogicalReplication,
+		PluginArgs: []string{
+			"proto_version '1'", "binary 'true'", "publication_names '" + publication + "'",
+		},
+	})
+	if cdc.IsSlotInUse(err) { // acquired by another session since admit
+		busy := s.withConn(func(ctx context.Context, conn *pgx.Conn) error { return checkSlotFree(ctx, conn, cfg.Slot) })
+		return cmp.Or(busy, err)
+	}
+	if err != nil {
+		return fmt.Errorf("start replication: %w", err)
+	}
+	return nil
+}
+
+// run reads until the connection is lost or ctx is canceled, confirming progress in a separate
+// goroutine. In both cases, it then stores the position.
+func (s *stream) run(ctx context.Context) error {
+	interrupt := func() { _ = s.conn.PgConn().Conn().SetReadDeadline(time.Unix(1, 0)) }
+	defer context.AfterFunc(ctx, interrupt)()
+	defer context.AfterFunc(s.engine.failed, interrupt)()
+
+	confirmCtx, stopConfirming := context.WithCancel(context.WithoutCancel(ctx))
+	confirmed := make(chan error, 1)
+	go func() {
+		err := s.confirm(confirmCtx)
+		if err != nil {
+			interrupt()
+		}
+		confirmed <- err
+	}()
+	go s.engine.relay.cfg.watchGaps(confirmCtx, interrupt) // the next connection is rejected
+
+	err := s.read(ctx)
+	if s.tx != nil {
+		s.engine.tracker.abandon(s.tx)
+	}
+	switch {
+	case s.engine.failure() != nil:
+	case ctx.Err() != nil:
+		err = s.drain(s.engine.ctx)
+	default:
+		s.drainBriefly()
+	}
+	stopConfirming()
+	return errors.Join(err, <-confirmed)
+}
+
+// read processes messages until the stream ends. To interrupt it, set a read deadline in the past.
+// Using a context instead would cost the client library a goroutine per message.
+func (s *stream) read(ctx context.Context) error {
+	pg := s.conn.PgConn()
+	for ctx.Err() == nil && s.engine.failure() == nil {
+		s.reading.Store(true)
+		msg, err := pg.ReceiveMessage(context.Background())
+		s.reading.Store(false)
+		if err != nil {
+			return fmt.Errorf("read from PostgreSQL: %w", err)
+		}
+		s.received.Add(1)
+		switch msg := msg.(type) {
+		case *pgproto3.CopyData:
+			err = s.copyData(ctx, msg.Data)
+		case *pgproto3.ErrorResponse:
+			err = s.serverError(msg)
+		case *pgproto3.NoticeResponse:
+			err = s.notice(msg)
+		case *pgproto3.CopyDone:
+			err = errStreamEnded
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (s *stream) serverError(msg *pgproto3.ErrorResponse) error {
+	if msg.Code == "42704" { // undefined_object: the publication, as of the WAL being decoded
+		return s.publicationTooNew()
+	}
+	return fmt.Errorf("stream: %w", pgconn.ErrorResponseToPgError(msg))
+}
+
+// notice detects the warning that PostgreSQL 18 and later emit when skipping rows that predate the
+// publication. Older versions return an error instead.
+func (s *stream) notice(msg *pgproto3.NoticeResponse) error {
+	if msg.SeverityUnlocalized == "WARNING" && msg.Code == "55000" {
+		return s.publicationTooNew()
+	}
+	return nil
+}
+
+// publicationTooNew stores a gap that only decoding reveals if the stream has no record.
+func (s *stream) publicationTooNew() error {
+	cfg := s.engine.relay.cfg
+	return s.checkAgain(fmt.Sprintf("publication %s is newer than the pending WAL of slot %s", cfg.Publication, cfg.Slot))
+}
+
+// requireColumns stops the stream before rows that lack mapped columns, so that a recovery sends them from the
+// table. Even if lacking is empty, it stops a stream whose publication has changed: a column that seems to have
+// been renamed or added later may then have been omitted instead.
+func (s *stream) requireColumns(lacking []string) error {
+	if len(lacking) == 0 {
+		return s.checkAgain("")
+	}
+	return s.checkAgain(fmt.Sprintf("slot %s has rows that lack column %s", s.engine.relay.cfg.Slot, strings.Join(lacking, ", ")))
+}
+
+// checkAgain checks the open stream. If it has a gap, checkAgain stores that and returns a [*cdc.GapError].
+// unpublished is the reason for a gap that decoding has revealed, or "".
+func (s *stream) checkAgain(unpublished string) error {
+	cfg := s.engine.relay.cfg
+	return s.withConn(func(ctx context.Context, conn *pgx.Conn) error {
+		a, err := cdc.Check(ctx, cfg.ebbDatabase(), conn, cfg.Stream(), nil)
+		if err != nil {
+			return err
+		}
+		if unpublished != "" {
+			a.Add(cdc.Gap{Source: a.Stream.Source(), Cause: cdc.Unpublished, Reason: unpublished, From: a.Record.StreamedUntil})
+		}
+		return cfg.reject(ctx, a)
+	})
+}
+
+// copyData handles a replication protocol message.
+func (s *stream) copyData(ctx context.Context, data []byte) error {
+	if len(data) == 0 {
+		return errors.New("empty replication message")
+	}
+	switch data[0] {
+	case pglogrepl.PrimaryKeepaliveMessageByteID:
+		m, err := pglogrepl.ParsePrimaryKeepaliveMessage(data[1:])
+		if err != nil {
+			return fmt.Errorf("keepalive: %w", err)
+		}
+		s.keepalive(m)
+		return nil
+	case pglogrepl.XLogDataByteID:
+		// The start LSN, end LSN and timestamp (8 bytes each) precede the output plugin message.
+		if len(data) < 26 {
+			return fmt.Errorf("truncated data message (%d bytes)", len(data))
+		}
+		return s.change(ctx, data[25:])
+	default:
+		return fmt.Errorf("unknown replication message type %q", data[0])
+	}
+}
+
+// keepalive handles a keepalive, which indicates that the server has sent everything up to its
+// position. Between transactions this counts as progress, so that the slot does not retain WAL for
+// other tables.
+func (s *stream) keepalive(m pglogrepl.PrimaryKeepaliveMessage) {
+	if s.tx == nil {
+		s.engine.tracker.idle(m.ServerWALEnd, time.Now())
+	}
+	if m.ReplyRequested {
+		s.engine.wake()
+	}
+}
+
+// change handles an output plugin message.
+func (s *stream) change(ctx context.Context, data []byte) error {
+	if data[0] == insertMessage {
+		return s.insert(ctx, data[1:])
+	}
+	msg, err := pglogrepl.Parse(data)
+	if err != nil {
+		return fmt.Errorf("message of type %q: %w", data[0], err)
+	}
+	e := s.engine
+	switch m := msg.(type) {
+	case *pglogrepl.BeginMessage:
+		s.tx = e.tracker.open(time.Now())
+		s.commit = commit{lsn: m.FinalLSN, at: m.CommitTime}
+		s.promise = e.promise(s.tx, s.commit)
+	case *pglogrepl.CommitMessage:
+		if s.tx == nil {
+			return errors.New("received a commit outside a transaction")
+		}
+		e.tracker.commit(s.tx, m.TransactionEndLSN)
+		e.received = m.TransactionEndLSN
+		s.tx = nil
+		s.promise = nil
+	case *pglogrepl.TypeMessage:
+		s.types[m.DataType] = m
+	case *pglogrepl.RelationMessage:
+		if e.relay.cfg.Source != nil {
+			if err := s.sourceRelation(ctx, m); err != nil {
+				return err
+			}
+			// The server also sends this message when a table rejoins the publication. Its new rows
+			// must not overtake those that were missed.
+			return e.verifyDatabase(ctx)
+		}
+		if lacking := e.relay.cfg.Stream().MissingColumns(m); len(lacking) > 0 {
+			return s.requireColumns(lacking)
+		}
+		return s.skipRow(ctx, m.RelationID, s.router.relation(m))
+	case *pglogrepl.UpdateMessage:
+		s.warnUnexpected(m.RelationID, "update")
+	case *pglogrepl.DeleteMessage:
+		s.warnUnexpected(m.RelationID, "delete")
+	case *pglogrepl.TruncateMessage:
+		for _, id := range m.RelationIDs {
+			s.warnUnexpected(id, "truncate")
+		}
+	}
+	return nil
+}
+
+func (s *stream) insert(ctx context.Context, data []byte) error {
+	if s.tx == nil {
+		return errors.New("received a row outside a transaction")
+	}
+	record, err := s.router.record(data)
+	if err != nil {
+		return s.skipRow(ctx, binary.BigEndian.Uint32(data), err)
+	}
+	if record == nil {
+		return nil
+	}
+	return s.engine.publish(s.router.plans[binary.BigEndian.Uint32(data)].table, record, s.tx, s.promise)
+}
+
+// skipRow handles a row or table that cannot be published. It returns nil once skipping is safe:
+// either the table is not an outbox and is included only by FOR ALL TABLES, or an operator has
+// removed it from the publication in response to the error. Until then it blocks with the stream
+// open, because reconnecting would resend the transaction's records.
+func (s *stream) skipRow(ctx context.Context, relation uint32, err error) error {
+	var bad *RowError
+	if !errors.As(err, &bad) {
+		return err
+	}
+	cfg := s.engine.relay.cfg
+	bad.LSN = s.commit.lsn
+	if cfg.Source != nil {
+		bad.fix = "raise the relay's record size limit" // other invalid rows are published
+		return bad
+	}
+	bad.fix = fmt.Sprintf("to skip these rows, run ALTER PUBLICATION %s DROP TABLE %s; then reinsert the skipped events, or stream "+
+		"the table as a source (see `ebb source add --help`)", cfg.Publication, bad.Table)
+	for {
+		var tables []cdc.PublishedTable
+		err := s.withConn(func(ctx context.Context, conn *pgx.Conn) (err error) {
+			tables, err = cdc.PublishedTables(ctx, conn, cfg.Publication)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(tables, func(t cdc.PublishedTable) bool { return t.OID == relation })
+		if i < 0 || tables[i].Implicit && errors.Is(bad.Err, errNoOutbox) {
+			cfg.Logger.WarnContext(ctx, "relay: skipped row from a table that is not a published outbox",
+				"table", bad.Table, "id", bad.ID, "reason", bad.Err)
+			return nil
+		}
+		s.engine.relay.setRowError(ctx, bad)
+		if !sleep.For(ctx, 2*time.Second) || s.engine.failure() != nil {
+			return bad
+		}
+	}
+}
+
+func (s *stream) queryRow(sql string, args []any, into ...any) error {
+	return s.withConn(func(ctx context.Context, conn *pgx.Conn) error { return conn.QueryRow(ctx, sql, args...).Scan(into...) })
+}
+
+// withConn calls f with a new connection, because the stream's connection is busy.
+func (s *stream) withConn(f func(context.Context, *pgx.Conn) error) error {
+	ctx, cancel := context.WithTimeout(s.engine.ctx, 30*time.Second)
+	defer cancel()
+	conn, err := connect(ctx, s.engine.relay.cfg.DSN)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return f(ctx, conn)
+}
+
+// warnUnexpected logs a non-insert change, once per table per stream. The change is ignored,
+// matching the EventRouter default.
+func (s *stream) warnUnexpected(relation uint32, what string) {
+	if p := s.router.plans[relation]; p != nil && !s.warned[relation] {
+		s.warned[relation] = true
+		s.engine.relay.cfg.Logger.Warn("relay: ignoring change to an outbox row; make the publication insert-only",
+			"table", p.table, "change", what)
+	}
+}
+
+// disconnect closes the connection and waits for the server to close its side, which releases the
+// slot. Without the wait, the next reader would find the slot in use.
+func (s *stream) disconnect() {
+	pg := s.conn.PgConn()
+	deadline := time.Now().Add(5 * time.Second)
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	defer cancel()
+	if !pg.IsClosed() {
+		_ = pg.Conn().SetDeadline(deadline)
+		pg.Frontend().Send(&pgproto3.Terminate{})
+		err := pg.Frontend().Flush()
+		for err == nil {
+			_, err = pg.ReceiveMessage(context.Background())
+		}
+	}
+	_ = s.conn.Close(ctx)
+	// The client library closes broken connections asynchronously.
+	select {
+	case <-pg.CleanupDone():
+	case <-ctx.Done():
+	}
+}
+
+// buildFrontend returns a frontend with buffered reads, because the stream consists of many small
+// rows.
+func buildFrontend(r io.Reader, w io.Writer) *pgproto3.Frontend {
+	return pgproto3.NewFrontend(bufio.NewReaderSize(r, 128<<10), w)
+}

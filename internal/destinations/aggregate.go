@@ -1,0 +1,98 @@
+package destinations
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// ResolveAggregates gives each file that omits its aggregate the only active source. The error is a
+// *yamlfile.Problems with the files for which that would be a guess: there is not exactly one source,
+// or the destination is active for another one. registered may be nil.
+func ResolveAggregates(files []*config.Spec, known sources.Set, registered []*sagastore.Version) error {
+	names := known.Names()
+	latest := sagastore.Latest(registered)
+	var problems []yamlfile.Problem
+	for _, file := range files {
+		if file.Aggregate != "" {
+			continue
+		}
+		problem := yamlfile.Problem{File: file.File, Line: 1, Column: 1}
+		current := latest[file.Name]
+		isActive := current != nil && !current.Removed
+		switch {
+		case isActive && !slices.Equal(names, []string{current.Aggregate}):
+			problem.Message = "aggregate is required, because " + current.Aggregate + " is not the only source"
+			problem.Suggestion = "add `aggregate: " + current.Aggregate + "` to keep receiving its events"
+		case len(names) == 0:
+			problem.Message = "aggregate is required, because there is no source"
+			problem.Suggestion = "add a source file"
+		case len(names) > 1:
+			problem.Message = "aggregate is required, because there are several sources"
+			problem.Suggestion = "add `aggregate: NAME` with one of " + strings.Join(names, ", ")
+		default:
+			file.Aggregate = names[0]
+			continue
+		}
+		problems = append(problems, problem)
+	}
+	if len(problems) > 0 {
+		return &yamlfile.Problems{List: problems}
+	}
+	return nil
+}
+
+// CheckSource returns a *yamlfile.Problems if the aggregate of s is not one of the active sources.
+// Sagas would otherwise complete without the destination.
+func CheckSource(s *config.Spec, known sources.Set) error {
+	names := known.Names()
+	if slices.Contains(names, s.Aggregate) {
+		return nil
+	}
+	problem := yamlfile.Problem{
+		File: s.File, Line: 1, Column: 1,
+		Message:    "no source declares the aggregate " + s.Aggregate,
+		Suggestion: "add a source file for it, or set aggregate to the name of a source",
+	}
+	if nearest := yamlfile.Nearest(s.Aggregate, names); nearest != "" {
+		problem.Suggestion = fmt.Sprintf("did you mean %q?", nearest)
+	}
+	return &yamlfile.Problems{List: []yamlfile.Problem{problem}}
+}
+
+// Warnings returns the settings of s that are valid but should be reviewed. set holds the project's destinations.
+// An event type that looks misspelled is not an error, because a source file lists only its create and cancel events.
+func Warnings(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
+	warnings := slices.Concat(s.Warnings, slowNoticeWarnings(s, set))
+	source := known.Get(s.Aggregate)
+	warnings = append(warnings, delayWarnings(s, set, source.Spec)...)
+	declared := slices.Concat(source.CreatedBy, source.CanceledBy)
+	for _, eventType := range s.EventTypes {
+		i := slices.IndexFunc(declared, func(name string) bool { return differsByOneByte(name, eventType) })
+		if i >= 0 && !slices.Contains(declared, eventType) {
+			warnings = append(warnings, yamlfile.Problem{
+				File: s.File, Line: 1, Column: 1,
+				Message: fmt.Sprintf("unknown event type %q", eventType), Suggestion: fmt.Sprintf("did you mean %q?", declared[i]),
+			})
+		}
+	}
+	return warnings
+}
+
+// differsByOneByte reports whether adding, removing or replacing at most one byte turns a into b,
+// ignoring case. A looser match would take OrderUpdated for a misspelling of OrderCreated.
+func differsByOneByte(a, b string) bool {
+	a = strings.ToLower(a)
+	b = strings.ToLower(b)
+	common := 0
+	for common < min(len(a), len(b)) && a[common] == b[common] {
+		common++
+	}
+	rest := max(len(a), len(b)) - common - 1
+	return rest <= 0 || rest <= min(len(a), len(b))-common && a[len(a)-rest:] == b[len(b)-rest:]
+}

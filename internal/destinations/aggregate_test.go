@@ -1,0 +1,89 @@
+package destinations
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+const withoutAggregate = "destination: billing\non: Placed\nhandler: go\nidempotent: true\n"
+
+func activeSources(names ...string) sources.Set {
+	var set sources.Set
+	for _, name := range names {
+		set = append(set, &sources.Version{Spec: &sources.Spec{Aggregate: name}, Number: 1})
+	}
+	return set
+}
+
+func billingRegisteredFor(aggregate string) []*sagastore.Version {
+	billing := sagastore.Destination{Name: "billing", Aggregate: aggregate, Source: []byte(withoutAggregate)}
+	return []*sagastore.Version{{Destination: billing, Version: 1}}
+}
+
+func TestResolveAggregates(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		line       string
+		sources    []string
+		registered []*sagastore.Version
+		want       string
+		problem    string
+	}{
+		"one source":           {sources: []string{"booking"}, want: "booking"},
+		"still the one source": {sources: []string{"booking"}, registered: billingRegisteredFor("booking"), want: "booking"},
+		"named in the file":    {line: "aggregate: invoice", sources: []string{"booking", "invoice"}, want: "invoice"},
+		"no source":            {problem: "billing.yaml:1:1: aggregate is required, because there is no source"},
+		"several sources":      {sources: []string{"booking", "invoice"}, problem: "with one of booking, invoice"},
+		"a source was added": {
+			sources: []string{"booking", "invoice"}, registered: billingRegisteredFor("invoice"), problem: "add `aggregate: invoice`",
+		},
+		"the source was replaced": {
+			sources: []string{"booking"}, registered: billingRegisteredFor("invoice"), problem: "add `aggregate: invoice`",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			file, err := config.Parse("billing.yaml", []byte(withoutAggregate+tc.line))
+			require.NoError(t, err)
+
+			err = ResolveAggregates([]*config.Spec{file}, activeSources(tc.sources...), tc.registered)
+			if tc.problem == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, tc.problem)
+			}
+			require.Equal(t, tc.want, file.Aggregate)
+		})
+	}
+}
+
+func TestActiveSpecs_KeepResolvedAggregate(t *testing.T) {
+	t.Parallel()
+	specs := ActiveSpecs(billingRegisteredFor("booking"))
+	require.Len(t, specs, 1)
+	require.Equal(t, "booking", specs[0].Aggregate)
+}
+
+func TestCheckSource(t *testing.T) {
+	t.Parallel()
+	file := &config.Spec{File: "billing.yaml", Aggregate: "bookings"}
+	require.NoError(t, CheckSource(file, activeSources("bookings")))
+	require.EqualError(t, CheckSource(file, activeSources("booking")),
+		`billing.yaml:1:1: no source declares the aggregate bookings (did you mean "booking"?)`)
+}
+
+func TestWarnings_MisspelledEventType(t *testing.T) {
+	t.Parallel()
+	known := activeSources("order")
+	known[0].CreatedBy = []string{"OrderCreated"}
+	file := &config.Spec{File: "billing.yaml", Aggregate: "order", EventTypes: []string{"OrderCreated", "OrderUpdated", "OrderCreate"}}
+
+	warnings := Warnings(file, nil, known)
+	require.Len(t, warnings, 1, "a source does not list its change events")
+	require.Equal(t, `billing.yaml:1:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`, warnings[0].String())
+}

@@ -1,0 +1,59 @@
+package destinations
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/sources"
+)
+
+func fileOn(name, source, eventTypes, extra string) yamlfile.File {
+	return edited(destinationFile(name, "/"+name, extra), "aggregate: order\non: OrderCreated", "aggregate: "+source+"\non: "+eventTypes)
+}
+
+func TestPlan_DependenciesAcrossEvents(t *testing.T) {
+	t.Parallel()
+	known := orderSource(t, "created_by: Placed\ncanceled_by: Canceled\nunique_by: { Shipped: id, Returned: id }")
+	known = append(known, &sources.Version{Spec: &sources.Spec{Aggregate: "trip"}, Number: 1})
+	for name, c := range map[string]struct {
+		first, second yamlfile.File
+		want          string
+	}{
+		"earlier create":     {fileOn("a", "order", "Placed", ""), fileOn("b", "order", "Shipped", parks+"when: has(from.a.id)"), ""},
+		"earlier change":     {fileOn("a", "order", "Shipped", ""), fileOn("b", "order", "[Placed, Returned]", parks+"after: a"), ""},
+		"same cancel":        {fileOn("a", "order", "Canceled", ""), fileOn("b", "order", "Canceled", "after: a"), ""},
+		"before the create":  {fileOn("a", "order", "Shipped", ""), fileOn("b", "order", "Placed", "after: a"), "no event precedes"},
+		"earlier cancel":     {fileOn("a", "order", "Canceled", ""), fileOn("b", "order", "Shipped", "after: a"), "only on cancel events"},
+		"other source":       {fileOn("a", "trip", "Shipped", ""), fileOn("b", "order", "Shipped", "after: a"), "belongs to the source trip"},
+		"without created_by": {fileOn("a", "trip", "Booked", ""), fileOn("b", "trip", "Ended", "when: has(from.a.id)"), "without created_by"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			plan := NewPlan(PlanConfig{Files: files{c.first, c.second, fileOn("stock", "order", "Placed", "")}, Sources: known})
+			if c.want == "" {
+				require.NoError(t, refusals(plan))
+				return
+			}
+			require.Equal(t, "a added 1, b refused, stock added 1", changes(plan))
+			require.ErrorContains(t, refusals(plan), c.want)
+		})
+	}
+}
+
+func TestPlan_WarnsIfSourceBreaksDependency(t *testing.T) {
+	t.Parallel()
+	cfg := PlanConfig{
+		Files:   files{fileOn("a", "order", "Placed", ""), fileOn("b", "order", "Shipped", parks+"after: a")},
+		Sources: orderSource(t, lifecycle),
+	}
+	cfg.Registered = NewPlan(cfg).Next
+	cfg.Sources = orderSource(t, "")
+	cfg.Files = append(cfg.Files, fileOn("c", "order", "Placed", ""))
+
+	plan := NewPlan(cfg)
+	require.Equal(t, "c added 1", changes(plan))
+	require.Len(t, plan.Entries[1].Warnings, 1)
+	require.Contains(t, plan.Entries[1].Warnings[0].Message, "without created_by")
+}

@@ -1,0 +1,52 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ebbline/ebb/internal/destinations/classify"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/process/failpoint"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// abort returns the step's abort, or nil. It comes from the latest file, so that removing a wrong abort
+// takes effect. The pinned file applies only if the latest one no longer has a pending rule.
+func (t target) abort() *config.Abort {
+	if t.pinned == nil {
+		return nil
+	}
+	if t.latest.MayBePending() {
+		return t.latest.Abort
+	}
+	return t.pinned.Abort
+}
+
+func (t target) isAborting() bool { return t.Aborting && t.abort().Mode() == saga.AbortDue }
+
+// sendAbort asks the API to stop a pending request. The outcome is always OutcomeAbort, even if
+// nothing could be sent, because only the poll that follows tells how the request ended.
+func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult {
+	accepted, err := h.accepted(ctx, t)
+	if err != nil {
+		return sagastore.AttemptResult{Released: true}
+	}
+	abort := t.abort()
+	describe := func(_ *config.Query, scope render.Scope) classify.Verdict {
+		return classify.Verdict{Result: saga.Result{Reason: fmt.Sprintf("%s: status %d", abort.Name, scope.Response.Status())}}
+	}
+	a := h.query(ctx, t, "abort", &config.Query{Name: abort.Name, Call: *abort.Call}, t.scope(accepted), describe)
+	if err := failpoint.HitIn("endpoint.after-abort", t.Dest); err != nil {
+		return sagastore.AttemptResult{Released: true}
+	}
+	unrendered := a.Outcome == saga.OutcomeParked
+	a.Outcome = saga.OutcomeAbort
+	out := h.queryResult(ctx, t, a)
+	out.VendorID = ""
+	if unrendered {
+		out.Exchange.Err = a.Reason
+	}
+	return out
+}

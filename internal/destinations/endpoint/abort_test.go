@@ -1,0 +1,48 @@
+package endpoint_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+func (versions) StoredResponse(context.Context, sagastore.Claimed) (sagastore.Exchange, error) {
+	return sagastore.Exchange{Status: http.StatusAccepted, Body: []byte(`{"ref":"7"}`)}, nil
+}
+
+func TestAbort_FollowsLatestFile(t *testing.T) {
+	t.Parallel()
+	const polled = vault + `lookup: { url: /find, result: &states [ { succeeded: response.ok }, { pending: response.open } ] }
+poll: { url: "/cards/{{ response.ref }}", result: *states }
+`
+	const pinned = polled + "abort: { method: POST, url: /wrong }"
+	for _, c := range []struct {
+		abort, sent string
+		outcome     saga.Outcome
+	}{
+		{`abort: { method: POST, url: "/cards/{{ response.ref }}/stop" }`, "POST /cards/7/stop  ", saga.OutcomeAbort},
+		{`abort: { method: POST, url: "/cards/{{ response.missing }}/stop" }`, "", saga.OutcomeAbort},
+		{"", "GET /cards/7  ", saga.OutcomeSucceeded},
+	} {
+		b := setup(t)
+		b.respondWith(http.StatusOK, `{"ok":true,"ref":"7"}`)
+		h := b.endpoint(versions{text: pinned, latest: polled + c.abort})
+		claim := attempt(saga.Do, b.prepare(h))
+		claim.LookingUp = true
+		claim.Aborting = true
+		claim.Stored.Kind = saga.Polled
+		got := h.Attempt(t.Context(), claim)
+		require.Equal(t, c.outcome, got.Result.Outcome, c.abort)
+		if c.sent == "" {
+			require.Empty(t, b.seen)
+			require.Contains(t, got.Exchange.Err, "response.missing")
+			continue
+		}
+		require.Equal(t, []string{c.sent}, b.seen)
+	}
+}

@@ -1,0 +1,192 @@
+package endpoint
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/expr"
+	"github.com/ebbline/ebb/internal/destinations/httpcall"
+	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// downstreamReads holds, for each destination that reads another's responses through from, the values
+// that it reads.
+type downstreamReads [][]*config.Ref
+
+// downstream is like readDownstream, but caches the result for a second, and keeps it after an error.
+func (h *HTTP) downstream(ctx context.Context) downstreamReads {
+	h.downstreamMu.Lock()
+	defer h.downstreamMu.Unlock()
+	if time.Since(h.downstreamReadsAt) < time.Second {
+		return h.downstreamReads
+	}
+	reads, err := h.readDownstream(ctx)
+	h.downstreamReadsAt = time.Now()
+	if err != nil {
+		h.cfg.Logger.WarnContext(ctx, "failed to load destinations", "error", err)
+		return h.downstreamReads
+	}
+	h.downstreamReads = reads
+	return reads
+}
+
+// readDownstream returns what other destinations, at their latest versions, read from this destination's
+// responses under any of its names.
+func (h *HTTP) readDownstream(ctx context.Context) (downstreamReads, error) {
+	versions, err := h.cfg.Store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	latest := sagastore.Latest(versions)
+	names := sagastore.Lineage(latest, h.cfg.Live.Name)
+	var out downstreamReads
+	for _, v := range latest {
+		if !slices.ContainsFunc(v.Rules.After, func(name string) bool { return slices.Contains(names, name) }) {
+			continue
+		}
+		other, err := h.parse(v)
+		if err != nil {
+			continue // a newer release registered it
+		}
+		for _, name := range names {
+			out = append(out, other.ReadFrom(name))
+		}
+	}
+	return out, nil
+}
+
+// undoIdentifiers returns the identifiers that the undo of a route reads from a response.
+func undoIdentifiers(s *config.Spec, route int, response render.Response) []render.Identifier {
+	undo := s.Undo(route)
+	switch {
+	case s.Handler && undo != nil && !undo.ByKey: // Undo gets the whole output
+		return response.BodyIdentifiers()
+	case undo == nil:
+		return nil
+	case undo.Reads(expr.Body):
+		return response.BodyIdentifiers()
+	}
+	return response.UndoIdentifiers(undo)
+}
+
+// identityOf returns the identity of a response. undos holds the identifiers of each undo that may read it.
+func identityOf(response render.Response, undos [][]render.Identifier, downstream downstreamReads, vendorID string) sagastore.Identity {
+	var out sagastore.Identity
+	for _, ids := range undos {
+		out = addIdentifiers(out, ids)
+	}
+	for _, refs := range downstream {
+		out = addIdentifiers(out, response.Identifiers(refs))
+	}
+	if vendorID != "" {
+		out = addIdentifiers(out, []render.Identifier{{Member: "id", Value: vendorID}})
+	}
+	// A record's own ID identifies it, whatever the rest of the response says.
+	for _, id := range response.Identifiers([]*config.Ref{config.RecordID}) {
+		if slices.Contains(out.Values(), identifierText(id)) {
+			out = addIdentifiers(out, []render.Identifier{id})
+		}
+	}
+	return out
+}
+
+func identifierText(id render.Identifier) string { return id.Member + "=" + id.Value }
+
+// addIdentifiers adds a set to the identity, unless it is empty or already there.
+func addIdentifiers(identity sagastore.Identity, ids []render.Identifier) sagastore.Identity {
+	set := make([]string, len(ids))
+	for i, id := range ids {
+		set[i] = identifierText(id)
+	}
+	if len(set) == 0 || slices.ContainsFunc(identity, func(other []string) bool { return slices.Equal(other, set) }) {
+		return identity
+	}
+	return append(identity, set)
+}
+
+// identity returns the identity of a response to the step, given what other destinations read from it.
+// Nothing reads the response to an undo, so only its vendor ID counts.
+func (h *HTTP) identity(t target, response render.Response, downstream downstreamReads, vendorID string) sagastore.Identity {
+	if t.Dir == saga.Undo {
+		return identityOf(response, nil, nil, vendorID)
+	}
+	undos := [][]render.Identifier{undoIdentifiers(t.spec, t.Route, response)}
+	if live := h.cfg.Live; live.Hash != t.spec.Hash { // a retry sends the corrected undo
+		undos = append(undos, undoIdentifiers(live, live.SameRoute(t.spec, t.Route), response))
+	}
+	return identityOf(response, undos, downstream, vendorID)
+}
+
+// exchangeIdentity returns the identity of x if its response is about the step's own request. An error
+// may name another request, as may a record that a lookup has not accepted.
+func (h *HTTP) exchangeIdentity(ctx context.Context, t target, x httpcall.Exchange, vendorID string) sagastore.Identity {
+	if x.Outcome != saga.OutcomeSucceeded && x.Outcome != saga.OutcomePending && x.Outcome != saga.OutcomeUnmatched {
+		return nil
+	}
+	return h.identity(t, x.Response, h.downstream(ctx), vendorID)
+}
+
+// Review is what the destination files make of a response that an operator has supplied for a step.
+type Review struct {
+	Identity sagastore.Identity
+	// VendorID is the value of callback.id, if any.
+	VendorID string
+	// Contradicts reports whether a result rule says that the response is not a success.
+	Contradicts bool
+	// Missing names a value that the response lacks, although the undo or a later step reads it.
+	Missing string
+}
+
+// ReviewResponse examines an unmasked response that an operator has supplied for a step.
+func (r *Reviser) ReviewResponse(ctx context.Context, step sagastore.OpenStep, response sagastore.Response) (Review, error) {
+	h, err := r.endpoint(ctx, step.Dest)
+	if err != nil {
+		return Review{}, err
+	}
+	if _, err := h.decodeRequest(step.Claimed); err != nil {
+		step.Sent = false // an unreadable request must not keep an operator from resolving its step
+	}
+	t, err := h.openTarget(ctx, step)
+	if err != nil {
+		return Review{}, err
+	}
+	downstream, err := h.readDownstream(ctx)
+	if err != nil {
+		return Review{}, err
+	}
+	x := httpcall.Exchange{Response: render.NewResponse(response.Status, nil, response.Body), Complete: true}
+	review := Review{VendorID: t.vendorID(x)}
+	review.Identity = h.identity(t, x.Response, downstream, review.VendorID)
+	if t.pinned != nil && !t.spec.Handler {
+		verdict := t.classify(x.Response, false)
+		review.Contradicts = verdict.Rule != nil && verdict.Outcome != saga.OutcomeSucceeded
+	}
+	if t.Dir == saga.Undo {
+		return review, nil
+	}
+	reads := slices.Concat(downstream...)
+	if undo := t.spec.Undo(t.Route); undo != nil {
+		reads = slices.Concat(undo.ReadsResponse, reads)
+	}
+	review.Missing = x.Response.Missing(reads)
+	return review, nil
+}
+
+// IdentifyRestored returns the identity of the masked response to a do step that a recovery has found
+// in a step event. It uses the undos of all routes, because the step's version may be unknown.
+func (r *Reviser) IdentifyRestored(ctx context.Context, dest string, response sagastore.Response) (sagastore.Identity, error) {
+	h, err := r.endpoint(ctx, dest)
+	if err != nil {
+		return nil, err
+	}
+	restored := render.NewResponse(response.Status, nil, response.Body)
+	var undos [][]render.Identifier
+	for route := range h.cfg.Live.Routes {
+		undos = append(undos, undoIdentifiers(h.cfg.Live, route, restored))
+	}
+	return identityOf(restored, undos, h.downstream(ctx), ""), nil
+}

@@ -1,0 +1,345 @@
+package endpoint
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/internal/destinations/classify"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/expr"
+	"github.com/ebbline/ebb/internal/destinations/httpcall"
+	"github.com/ebbline/ebb/internal/destinations/render"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// storedExchange rebuilds an exchange from storage.
+func storedExchange(stored sagastore.Exchange) httpcall.Exchange {
+	x := httpcall.Exchange{Status: stored.Status, Header: http.Header{}, Body: stored.Body, Complete: true}
+	_ = json.Unmarshal(stored.Header, &x.Header) // empty if the response had none
+	x.Response = render.StoredResponse(x.Status, x.Header, x.Body, stored.Err != "")
+	return x
+}
+
+// isLossy reports whether storage has masked or truncated a part of the response.
+func isLossy(stored sagastore.Exchange) bool {
+	return stored.Err != "" || bytes.Contains(stored.Body, []byte(render.Mask)) || bytes.Contains(stored.Header, []byte(render.Mask))
+}
+
+// offlineEndpoint returns an endpoint whose live file is v, a version of dest, for use without calling it.
+func offlineEndpoint(store Store, dest string, v *sagastore.Version) (*HTTP, error) {
+	if v == nil {
+		return nil, fmt.Errorf("%w: %s", sagastore.ErrUnknownVersion, dest)
+	}
+	file, err := ParseVersion(v)
+	if err != nil {
+		return nil, err
+	}
+	h, err := New(Config{Live: file, Store: store})
+	if err != nil {
+		return nil, err
+	}
+	h.liveVersion = v.Version
+	h.specs[versionKey{dest, v.Version}] = file
+	return h, nil
+}
+
+// openTarget returns the target of a step that was loaded outside an attempt.
+func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target, error) {
+	s, err := h.version(ctx, step.SpecVersion)
+	if err != nil {
+		return target{}, err
+	}
+	var request render.Request
+	if step.Sent {
+		request, err = h.decodeRequest(step.Claimed)
+		if err != nil {
+			return target{}, err
+		}
+	}
+	t := newTarget(s, h.cfg.Live, step.Claimed, request)
+	if err := h.followRename(&t); err != nil {
+		return target{}, err
+	}
+	return t, nil
+}
+
+// Reviser implements [sagastore.Reviser]. It reads each destination's latest version once, and is not
+// safe for concurrent use.
+type Reviser struct {
+	store     Store
+	endpoints map[string]*HTTP
+}
+
+// NewReviser returns a Reviser.
+func NewReviser(store Store) *Reviser { return &Reviser{store: store, endpoints: map[string]*HTTP{}} }
+
+func (r *Reviser) endpoint(ctx context.Context, dest string) (*HTTP, error) {
+	if h := r.endpoints[dest]; h != nil {
+		return h, nil
+	}
+	versions, err := r.store.Versions(ctx)
+	if err == nil {
+		r.endpoints[dest], err = offlineEndpoint(r.store, dest, sagastore.LatestFile(versions, dest))
+	}
+	return r.endpoints[dest], err
+}
+
+// CorrectUndo implements [sagastore.Reviser].
+func (r *Reviser) CorrectUndo(
+	ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange,
+) (*sagastore.CorrectedUndo, error) {
+	h, err := r.endpoint(ctx, undo.Dest)
+	if err != nil {
+		return nil, err
+	}
+	if h.liveVersion <= undo.SpecVersion {
+		return nil, nil
+	}
+	if !undo.Sent {
+		undo.Route = do.Route
+	}
+	old, err := h.openTarget(ctx, undo)
+	if err != nil {
+		return nil, err
+	}
+	forward, err := h.openTarget(ctx, do)
+	live := h.cfg.Live
+	route := h.cfg.Live.SameRoute(old.spec, undo.Route)
+	if err != nil {
+		return nil, err
+	}
+	if live.Undo(route) == nil || live.Handler { // a handler's undo is corrected in its code
+		return nil, nil
+	}
+	scope := forward.scope(storedExchange(stored).Response)
+	scope.Undo = true
+	scope.Request.Route = route
+	scope.Input.Key = undo.UndoKey
+	corrected := scope.Render(live, live.Undo(route))
+	if corrected.Outcome != 0 {
+		return nil, nil
+	}
+	if undo.Sent {
+		scope.Input.Key = undo.Key // the key may be part of the request
+		if same := scope.Render(live, live.Undo(route)); same.Outcome != 0 || sameRequest(same.Request, old.request) {
+			return nil, nil
+		}
+	}
+	redactor := h.redactor(old.spec)
+	redactor.Learn(forward.request)
+	content, err := h.encodeRequest(corrected.Request, redactor, undo.Claimed, saga.Undo)
+	if err != nil {
+		return nil, err
+	}
+	return &sagastore.CorrectedUndo{Version: h.liveVersion, Route: route, Content: content}, nil
+}
+
+// RenewUndo implements [sagastore.Reviser].
+func (r *Reviser) RenewUndo(
+	ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange,
+) (*sagastore.CorrectedUndo, error) {
+	if !undo.Sent {
+		return nil, saga.ErrNoUndo
+	}
+	v, err := r.store.VersionOf(ctx, undo.Dest, undo.SpecVersion)
+	if err != nil {
+		return nil, err
+	}
+	file, err := ParseVersion(v)
+	if err != nil {
+		return nil, err
+	}
+	out := &sagastore.CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: undo.Content}
+	if call := file.Undo(undo.Route); call == nil || !call.Reads(expr.Key) {
+		return out, nil // a copy needs no encryption key, which only a Go handler's process may have
+	}
+	out.Content, err = r.renderWithNewKey(ctx, undo, do, stored)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// renderWithNewKey returns the encoded request of an undo that contains its key.
+func (r *Reviser) renderWithNewKey(ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange) ([]byte, error) {
+	h, err := r.endpoint(ctx, undo.Dest)
+	if err != nil {
+		return nil, err
+	}
+	old, err := h.openTarget(ctx, undo)
+	if err != nil {
+		return nil, err
+	}
+	forward, err := h.openTarget(ctx, do)
+	if err != nil {
+		return nil, err
+	}
+	forward.request.Route = undo.Route
+	renderWith := func(key string) render.Rendered {
+		in := input(do.Claimed)
+		in.Key = key
+		return renderUndo(old.spec, in, forward.request, storedExchange(stored).Response)
+	}
+	// The stored response cannot reproduce a request that reads masked fields.
+	renewed := old.request.WithKeysReplaced(undo.Key, undo.UndoKey)
+	same := renderWith(undo.Key)
+	next := renderWith(undo.UndoKey)
+	if same.Outcome == 0 && next.Outcome == 0 && sameRequest(same.Request, old.request) {
+		renewed = next.Request
+	}
+	redactor := h.redactor(old.spec)
+	redactor.Learn(forward.request)
+	return h.encodeRequest(renewed, redactor, undo.Claimed, saga.Undo)
+}
+
+// RenderUndo implements [sagastore.UndoRenderer].
+func (r *Reviser) RenderUndo(ctx context.Context, do sagastore.OpenStep, stored sagastore.Exchange) (saga.UndoMode, []byte, error) {
+	h, err := r.endpoint(ctx, do.Dest)
+	if err != nil {
+		return 0, nil, err
+	}
+	t, err := h.openTarget(ctx, do)
+	if err != nil {
+		return 0, nil, err
+	}
+	redactor := h.redactor(t.spec)
+	redactor.Learn(t.request)
+	var response render.Response
+	if !t.spec.Handler || usableOutput(stored.Body) {
+		response = storedExchange(stored).Response
+	}
+	mode, content, _ := h.undo(ctx, t.spec, do.Claimed, t.request, response, redactor)
+	return mode, content, nil
+}
+
+func sameRequest(a, b render.Request) bool {
+	return a.Method == b.Method && a.URL == b.URL && slices.Equal(a.Header, b.Header) && bytes.Equal(a.Payload(), b.Payload())
+}
+
+// Reclassify implements [sagastore.Reviser].
+func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, stored sagastore.Exchange) (*sagastore.AttemptResult, error) {
+	h, err := r.endpoint(ctx, step.Dest)
+	if err != nil {
+		return nil, err
+	}
+	t, err := h.openTarget(ctx, step)
+	if err != nil {
+		return nil, err
+	}
+	if t.pinned == nil {
+		return nil, nil
+	}
+	if t.spec.Handler {
+		return h.reclassifyHandler(ctx, t, stored), nil
+	}
+	x := storedExchange(stored)
+	v := t.classify(x.Response, false)
+	// The code is not ReasonUnmatched, because no new rule can read data that was not stored. A lookup can still decide.
+	unavailable := saga.Result{
+		Outcome: saga.OutcomeUnmatched, InDoubt: true, Code: saga.ReasonHTTPStatus,
+		Reason: fmt.Sprintf("status %d: the result rules or the undo need data that was masked or truncated in storage", x.Status),
+	}
+	unreadable := v.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do && h.unreadable(ctx, t.spec, t.Route, x.Response) != ""
+	switch {
+	case unreadable && step.InDoubt && !isLossy(stored):
+		return nil, nil // a resend or lookup may get a readable response
+	case v.Rule != nil && unreadable:
+		x.Result = unavailable
+	case v.Rule != nil:
+		x.Result = v.Result
+	case errors.Is(v.Err, expr.ErrUnavailable) && isLossy(stored) && (v.Outcome == saga.OutcomeUnmatched || x.Status/100 == 2):
+		x.Result = unavailable
+	default:
+		return nil, nil
+	}
+	out := h.maskedResult(ctx, t, x, h.redactor(t.spec))
+	if out.Result.UndoMode == saga.UndoBroken && isLossy(stored) {
+		out.Result = unavailable
+	}
+	// The copy must stay as usable as the original, whose Err marks it as truncated.
+	out.Exchange.Header = stored.Header
+	out.Exchange.Body = stored.Body
+	if out.Result.Outcome != saga.OutcomeSucceeded {
+		out.Exchange.Err = stored.Err
+	}
+	return &out, nil
+}
+
+// ClassifyPayload classifies a result that was delivered for a step, using the latest callback rules. The
+// outcome is OutcomeSucceeded, OutcomeRejected, OutcomePending or OutcomeUnmatched. The payload is
+// masked, and the undo is rendered from it if a do step has succeeded. The error wraps
+// sagastore.ErrUnusablePayload if the call has no callback.result, or the payload has no readable ID.
+func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
+	h, err := offlineEndpoint(store, step.Dest, step.Latest)
+	if err != nil {
+		return nil, err
+	}
+	return h.ClassifyPayload(ctx, step, payload)
+}
+
+// ClassifyPayload is like the function [ClassifyPayload], but uses the endpoint's own file and keys.
+func (h *HTTP) ClassifyPayload(ctx context.Context, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
+	t, err := h.openTarget(ctx, step)
+	if err != nil {
+		return nil, err
+	}
+	if t.callback() == nil {
+		return nil, fmt.Errorf("%w: the destination file has no callback section for this call", sagastore.ErrUnusablePayload)
+	}
+	callback := t.payloadCallback()
+	if callback == nil {
+		return nil, fmt.Errorf("%w: the callback has no result; deliver only the id, without direction and payload", sagastore.ErrUnusablePayload)
+	}
+	scope := t.scope(render.NewResponse(http.StatusOK, nil, payload))
+	scope.Accepted, err = h.accepted(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	v := classify.Callback(callback, scope)
+	now := time.Now()
+	id, err := classify.PayloadID(callback, scope, v.Record)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", sagastore.ErrUnusablePayload, err)
+	}
+	x := httpcall.Exchange{Result: v.Result, Status: http.StatusOK, Body: payload, Started: now, Ended: now}
+	if v.Outcome == saga.OutcomeSucceeded {
+		x.Result.Reason = ""
+	}
+	out := h.recordResult(ctx, t, x, v.Record)
+	out.Claimed = step.Claimed
+	out.VendorID = id
+	return &out, nil
+}
+
+// HasCallback reports whether a call or an undo of v has a callback. v may be nil.
+func HasCallback(v *sagastore.Version) bool {
+	if v == nil {
+		return false
+	}
+	file, err := ParseVersion(v)
+	if err != nil {
+		return true // a newer release registered it, so it may have one
+	}
+	return slices.ContainsFunc(file.Routes, func(r config.Route) bool {
+		return r.Call.Callback != nil || r.Undo != nil && r.Undo.Callback != nil
+	})
+}
+
+// accepted returns the step's pending response, or the zero Response if it has none.
+func (h *HTTP) accepted(ctx context.Context, t target) (render.Response, error) {
+	if t.Stored.Kind != saga.Polled && t.Stored.Kind != saga.Awaited {
+		return render.Response{}, nil
+	}
+	stored, err := h.cfg.Store.StoredResponse(ctx, t.Claimed)
+	if errors.Is(err, saga.ErrNoResponse) {
+		return render.Response{}, nil
+	}
+	return storedExchange(stored).Response, err
+}

@@ -1,0 +1,69 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// versionKey identifies a registered version of a destination.
+type versionKey struct {
+	name    string
+	version int
+}
+
+// version returns the spec of version n. The error wraps a *yamlfile.Problems if this release cannot
+// parse it.
+func (h *HTTP) version(ctx context.Context, n int) (*config.Spec, error) {
+	if s := h.cached(versionKey{h.cfg.Live.Name, n}); s != nil {
+		return s, nil
+	}
+	v, err := h.cfg.Store.VersionOf(ctx, h.cfg.Live.Name, n)
+	if err != nil {
+		return nil, err
+	}
+	return h.parse(v)
+}
+
+func (h *HTTP) cached(key versionKey) *config.Spec {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.specs[key]
+}
+
+// parse returns the spec of v, caching the result.
+func (h *HTTP) parse(v *sagastore.Version) (*config.Spec, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	key := versionKey{v.Name, v.Version}
+	if s := h.specs[key]; s != nil {
+		return s, nil
+	}
+	s, err := ParseVersion(v)
+	if err != nil {
+		return nil, err
+	}
+	h.specs[key] = s
+	return s, nil
+}
+
+// ParseVersion parses a registered version. The error wraps a *yamlfile.Problems.
+func ParseVersion(v *sagastore.Version) (*config.Spec, error) {
+	s, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+	if err != nil {
+		return nil, fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)
+	}
+	s.Aggregate = v.Aggregate // the file may omit it
+	return s, nil
+}
+
+// latest returns the latest spec as of a claim. Live lags until this endpoint is replaced, and a
+// corrected rule must not miss the calls that are made in the meantime.
+func (h *HTTP) latest(ctx context.Context, c sagastore.Claimed) (*config.Spec, error) {
+	if c.LatestVersion == 0 {
+		return h.cfg.Live, nil
+	}
+	return h.version(ctx, c.LatestVersion)
+}

@@ -1,0 +1,206 @@
+package destinations
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/sources"
+)
+
+// CheckRelations reports the problems of s that involve its source or the other destinations in set: the
+// dependencies that can never refer to a step, or else those of [CheckLifecycle].
+func CheckRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
+	if problems := checkDependencies(s, set, known); len(problems) > 0 {
+		return problems // they may be the only reason why s looks like a follow-up
+	}
+	if !slices.Contains(known.Names(), s.Aggregate) {
+		return nil
+	}
+	return checkLifecycle(s, set, known.Get(s.Aggregate).Spec)
+}
+
+// CheckLifecycle reports what a source and its destinations in set must declare so that an event after the
+// create cannot leave an aggregate wrong unnoticed. Each problem is located in a destination's file.
+func CheckLifecycle(source *sources.Spec, set []*config.Spec) []yamlfile.Problem {
+	var problems []yamlfile.Problem
+	for _, s := range ofSource(set, source) {
+		problems = append(problems, checkLifecycle(s, set, source)...)
+	}
+	return problems
+}
+
+// checkLifecycle returns the problems of [CheckLifecycle] that are located in the file of s.
+func checkLifecycle(s *config.Spec, set []*config.Spec, source *sources.Spec) []yamlfile.Problem {
+	c := &lifecycleChecker{spec: s, source: source, siblings: ofSource(set, source)}
+	c.checkPivotEvent()
+	if len(c.problems) > 0 {
+		return c.problems
+	}
+	c.checkFollowUp()
+	c.checkParkedSiblings()
+	return c.problems
+}
+
+// ofSource returns the destinations that receive the events of a source.
+func ofSource(set []*config.Spec, source *sources.Spec) []*config.Spec {
+	return slices.DeleteFunc(slices.Clone(set), func(s *config.Spec) bool { return s.Aggregate != source.Aggregate })
+}
+
+type lifecycleChecker struct {
+	spec     *config.Spec
+	source   *sources.Spec
+	siblings []*config.Spec // the destinations of source
+	problems []yamlfile.Problem
+}
+
+// add records a problem at a top-level key, or at the start of the file if it lacks that key.
+func (c *lifecycleChecker) add(key, message, suggestion string) {
+	c.problems = append(c.problems, yamlfile.ProblemAt(c.spec.File, c.spec.KeyPos(key), message, suggestion))
+}
+
+// laterEvents returns the event types of the destination that do not create an aggregate.
+func (c *lifecycleChecker) laterEvents() []string {
+	return slices.DeleteFunc(slices.Clone(c.spec.EventTypes), func(eventType string) bool {
+		return slices.Contains(c.source.CreatedBy, eventType)
+	})
+}
+
+// sibling returns the named destination if it receives the event type, and otherwise nil.
+func (c *lifecycleChecker) sibling(name, eventType string) *config.Spec {
+	s := specNamed(c.siblings, name)
+	if s == nil || !slices.Contains(s.EventTypes, eventType) {
+		return nil
+	}
+	return s
+}
+
+func (c *lifecycleChecker) checkPivotEvent() {
+	if !c.spec.Rules.PivotEvent {
+		return
+	}
+	if len(c.source.CreatedBy) == 0 {
+		c.add("pivot", "pivot: event requires created_by in the source "+c.source.Aggregate, "add created_by to "+c.source.File)
+		return
+	}
+	for _, eventType := range c.spec.EventTypes {
+		switch {
+		case slices.Contains(c.source.CreatedBy, eventType):
+			c.add("pivot", "pivot: event cannot apply to the create event "+eventType+", because every cancel would come too late",
+				"use pivot: true to make the success of this call the point of no return")
+		case slices.Contains(c.source.CanceledBy, eventType):
+			c.add("pivot", "pivot: event cannot apply to the cancel event "+eventType,
+				"move it to a destination on the event that is the point of no return, such as the shipment")
+		}
+	}
+}
+
+// whyFollowUp returns what makes the destination a follow-up, or "" if it is not one.
+func (c *lifecycleChecker) whyFollowUp() string {
+	if c.spec.Rules.PivotEvent {
+		return "has pivot: event"
+	}
+	for _, eventType := range c.laterEvents() {
+		for _, name := range c.spec.Rules.After {
+			if specNamed(c.siblings, name) != nil && c.sibling(name, eventType) == nil {
+				return "depends on " + name + " in an earlier event"
+			}
+		}
+	}
+	return ""
+}
+
+// checkFollowUp requires the declarations that have no safe default once an aggregate has had effects: a
+// rejected capture is a debt, and a repeated return is a second refund.
+func (c *lifecycleChecker) checkFollowUp() {
+	reason := c.whyFollowUp()
+	if reason == "" {
+		return
+	}
+	if !c.spec.HasKey("on_rejected") {
+		c.add("on", fmt.Sprintf("on_rejected is required, because %s %s", c.spec.Name, reason),
+			"add on_rejected: park if a rejection leaves a debt, as for a capture or refund; "+
+				"compensate undoes only this event, and ignore continues without the call")
+	}
+	for _, eventType := range c.laterEvents() { // the source's own check covers the create events
+		if _, declared := c.source.UniqueBy[eventType]; !declared {
+			message := fmt.Sprintf("the source %s needs unique_by for %s, because %s %s", c.source.Aggregate, eventType, c.spec.Name, reason)
+			c.add("on", message, "in "+c.source.File+", "+sources.SuggestUniqueBy(eventType))
+		}
+	}
+}
+
+// checkParkedSiblings reports a destination whose rejection would compensate a later event while the rejected
+// step of another destination is parked. That would end the saga, and nobody would collect the debt.
+func (c *lifecycleChecker) checkParkedSiblings() {
+	if c.spec.Rules.ParkRejections || c.spec.Rules.IgnoreRejections {
+		return
+	}
+	for _, other := range c.siblings {
+		if !other.Rules.ParkRejections {
+			continue
+		}
+		for _, eventType := range c.laterEvents() {
+			if slices.Contains(other.EventTypes, eventType) && !c.precedes(other, eventType) {
+				message := fmt.Sprintf("a rejection by %s would compensate %s, and erase a rejection that %s has parked",
+					c.spec.Name, eventType, other.Name)
+				c.add("on_rejected", message, c.suggestParkOrOrder(other, eventType))
+				break
+			}
+		}
+	}
+}
+
+func (c *lifecycleChecker) suggestParkOrOrder(parking *config.Spec, eventType string) string {
+	const setRule = "set on_rejected to park or ignore"
+	if slices.Contains(c.upstream(c.spec, eventType), parking.Name) { // the other order would be a cycle
+		return setRule
+	}
+	return fmt.Sprintf("%s, or add %s to after in %s", setRule, c.spec.Name, parking.File)
+}
+
+// precedes reports whether other waits for the destination in events of the given type.
+func (c *lifecycleChecker) precedes(other *config.Spec, eventType string) bool {
+	return slices.Contains(c.upstream(other, eventType), c.spec.Name)
+}
+
+// upstream returns the destinations that s waits for, directly or not, within an event of the given type.
+func (c *lifecycleChecker) upstream(s *config.Spec, eventType string) []string {
+	var names []string
+	var visit func(*config.Spec)
+	visit = func(s *config.Spec) {
+		for _, name := range s.Rules.After {
+			next := c.sibling(name, eventType)
+			if next != nil && !slices.Contains(names, name) {
+				names = append(names, name)
+				visit(next)
+			}
+		}
+	}
+	visit(s)
+	return names
+}
+
+// UnusedUniqueRules returns a warning for each entry of a source's unique_by whose event type neither the
+// source nor a destination in set mentions. That is not an error, because the entry must be applied
+// before the follow-up that needs it.
+func UnusedUniqueRules(source *sources.Spec, set []*config.Spec) []yamlfile.Problem {
+	mentioned := slices.Concat(source.CreatedBy, source.CanceledBy)
+	for _, s := range ofSource(set, source) {
+		mentioned = append(mentioned, s.EventTypes...)
+	}
+	var warnings []yamlfile.Problem
+	for _, eventType := range source.UniqueTypes() {
+		if slices.Contains(mentioned, eventType) {
+			continue
+		}
+		suggestion := "add a destination for it, or remove the entry"
+		if nearest := yamlfile.Nearest(eventType, mentioned); nearest != "" {
+			suggestion = fmt.Sprintf("did you mean %q?", nearest)
+		}
+		message := "unique_by has no effect on " + eventType + ", which no destination receives"
+		warnings = append(warnings, yamlfile.ProblemAt(source.File, source.UniqueBy[eventType].Pos, message, suggestion))
+	}
+	return warnings
+}

@@ -1,0 +1,103 @@
+package render
+
+import (
+	"encoding/json"
+
+	pathspec "github.com/theory/jsonpath/spec"
+
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/parse/jsondoc"
+)
+
+// find returns the intact value that a path selects, or nil if it selects none or several. n may be
+// nil.
+func find(n *jsondoc.Node, path config.Path) *jsondoc.Node {
+	if found := findAll(n, path); len(found) == 1 {
+		return found[0]
+	}
+	return nil
+}
+
+// findAll returns the intact values that a path selects. n may be nil.
+func findAll(n *jsondoc.Node, path config.Path) []*jsondoc.Node {
+	if steps, simple := path.Simple(); simple {
+		for _, step := range steps {
+			n = child(n, step)
+		}
+		if n == nil || n.Invalid {
+			return nil
+		}
+		return []*jsondoc.Node{n}
+	}
+	if n == nil || n.Invalid {
+		return nil
+	}
+	var out []*jsondoc.Node
+	for _, at := range path.Query().SelectLocated(generic(n)) {
+		if found := located(n, at); found != nil {
+			out = append(out, found)
+		}
+	}
+	return out
+}
+
+func child(n *jsondoc.Node, step config.Step) *jsondoc.Node {
+	if n == nil {
+		return nil
+	}
+	if !step.IsIndex {
+		return n.Member(step.Name)
+	}
+	if step.Index < 0 {
+		step.Index += len(n.Items)
+	}
+	if step.Index < 0 || step.Index >= len(n.Items) {
+		return nil
+	}
+	return &n.Items[step.Index]
+}
+
+func located(n *jsondoc.Node, at *pathspec.LocatedNode) *jsondoc.Node {
+	for _, step := range at.Path {
+		switch s := step.(type) {
+		case pathspec.Name:
+			n = child(n, config.Step{Name: string(s)})
+		case pathspec.Index:
+			n = child(n, config.Step{Index: int(s), IsIndex: true})
+		}
+	}
+	return n
+}
+
+func generic(n *jsondoc.Node) any {
+	switch n.Kind {
+	case jsondoc.Bool:
+		return n.Raw[0] == 't'
+	case jsondoc.Number:
+		return json.Number(n.Raw)
+	case jsondoc.String:
+		return scalar(n)
+	case jsondoc.Object:
+		object := make(map[string]any, len(n.Members))
+		for i := range n.Members {
+			object[string(n.Members[i].Name)] = generic(&n.Members[i].Value)
+		}
+		return object
+	case jsondoc.Array:
+		array := make([]any, len(n.Items))
+		for i := range n.Items {
+			array[i] = generic(&n.Items[i])
+		}
+		return array
+	}
+	return nil
+}
+
+// scalar returns the value of a string, or the JSON of any other value.
+func scalar(n *jsondoc.Node) string {
+	if n.Kind != jsondoc.String {
+		return string(n.Raw)
+	}
+	text, _ := n.Text()
+	return text
+}

@@ -1,0 +1,52 @@
+package destinations
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// ActiveSpecs returns the latest spec of every active destination, sorted by name. It skips any that
+// this release cannot parse.
+func ActiveSpecs(registered []*sagastore.Version) []*config.Spec {
+	latest := sagastore.Latest(registered)
+	var set []*config.Spec
+	for _, name := range slices.Sorted(maps.Keys(latest)) {
+		s, err := parseLatest(latest[name])
+		if err == nil && !latest[name].Removed {
+			set = append(set, s)
+		}
+	}
+	return set
+}
+
+// parsed caches one parsedVersion per destination name, because readiness checks need every file.
+var parsed sync.Map
+
+type parsedVersion struct {
+	version *sagastore.Version
+	spec    func() (*config.Spec, error)
+}
+
+// parseLatest is endpoint.ParseVersion for a destination's latest version. The result is shared and must not
+// be modified.
+func parseLatest(v *sagastore.Version) (*config.Spec, error) {
+	cached, _ := parsed.Load(v.Name)
+	p, ok := cached.(parsedVersion)
+	if !ok || p.version.Version != v.Version || !bytes.Equal(p.version.Source, v.Source) {
+		p = parsedVersion{v, sync.OnceValues(func() (*config.Spec, error) { return endpoint.ParseVersion(v) })}
+		parsed.Store(v.Name, p)
+	}
+	return p.spec()
+}
+
+// IsHandler reports whether a version declares "handler: go".
+func IsHandler(v *sagastore.Version) bool {
+	file, err := parseLatest(v)
+	return err == nil && file.Handler
+}

@@ -1,0 +1,113 @@
+package auth
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/ebbline/ebb/internal/parse/secretfile"
+)
+
+// Environment variables.
+const (
+	KafkaTLS      = "EBB_KAFKA_TLS"
+	KafkaCA       = "EBB_KAFKA_CA"
+	KafkaCert     = "EBB_KAFKA_CERT"
+	KafkaKey      = "EBB_KAFKA_KEY"
+	KafkaSASL     = "EBB_KAFKA_SASL"
+	KafkaUser     = "EBB_KAFKA_USER"
+	KafkaPassword = "EBB_KAFKA_PASSWORD_FILE"
+	KafkaToken    = "EBB_KAFKA_TOKEN_FILE"
+	KafkaTokenURL = "EBB_KAFKA_TOKEN_URL"
+	KafkaScope    = "EBB_KAFKA_SCOPE"
+
+	RegistryCA       = "EBB_REGISTRY_CA"
+	RegistryUser     = "EBB_REGISTRY_USER"
+	RegistryPassword = "EBB_REGISTRY_PASSWORD_FILE"
+)
+
+// Lookup returns an environment variable, as os.LookupEnv does.
+type Lookup func(name string) (string, bool)
+
+// value returns a variable's value, or "" if it is unset.
+func (l Lookup) value(name string) string {
+	v, _ := l(name)
+	return v
+}
+
+// boolean parses a boolean variable. An unset variable is false.
+func (l Lookup) boolean(name string) (bool, error) {
+	v := l.value(name)
+	if v == "" {
+		return false, nil
+	}
+	on, err := strconv.ParseBool(v)
+	if err != nil {
+		return false, &SettingError{name, fmt.Sprintf("invalid boolean (%d characters)", len(v)), "set it to true, or unset it"}
+	}
+	return on, nil
+}
+
+// SettingError describes an invalid setting. It never contains secrets.
+type SettingError struct {
+	Variable, Problem, Fix string
+}
+
+func (e *SettingError) Error() string {
+	return e.Variable + ": " + e.Problem + "; " + e.Fix
+}
+
+// readSecret reads a secret from a file, trimming trailing newlines.
+func readSecret(variable, path string) (string, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return "", &SettingError{variable, err.Error(), secretfile.Advice(err, "set it to a readable file")}
+	}
+	text = bytes.TrimRight(text, "\r\n")
+	if len(text) == 0 {
+		return "", &SettingError{variable, path + " is empty", "write the secret to the file"}
+	}
+	return string(text), nil
+}
+
+// loadCertPool reads a file of CA certificates.
+func loadCertPool(variable, path string) (*x509.CertPool, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, &SettingError{variable, err.Error(), secretfile.Advice(err, "set it to a readable file")}
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		return nil, &SettingError{
+			variable, fmt.Sprintf("no certificate found in %s (%d bytes)", path, len(text)),
+			"use a PEM file that starts with -----BEGIN CERTIFICATE-----",
+		}
+	}
+	return pool, nil
+}
+
+// dialTLS returns a dial function that loads its certificates for every new connection.
+func dialTLS(load func() (*tls.Config, error)) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		cfg, err := load()
+		if err != nil {
+			return nil, err
+		}
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: cfg}
+		return dialer.DialContext(ctx, network, address)
+	}
+}
+
+// check returns a *SettingError if the setting is bad.
+func check(bad bool, variable, problem, fix string) error {
+	if !bad {
+		return nil
+	}
+	return &SettingError{variable, problem, fix}
+}

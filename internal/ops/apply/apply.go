@@ -1,0 +1,158 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/ops/mapping"
+	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/process/pgsession"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// Config describes an installation and its files. The caller must have verified that services would
+// accept the database, because a restored one does not know all of its sources.
+type Config struct {
+	// A dry run also works without the installation's database. Nothing is then registered.
+	provision.Config
+
+	Sources, Destinations Dir
+	// Prune removes the sources and destinations that have no file. [NewWatcher] rejects it.
+	Prune bool
+	// DryRun changes and stores nothing. It also checks the tables and topics of unchanged sources.
+	DryRun bool
+}
+
+// Kind is the kind of thing that is applied.
+type Kind string
+
+// Kind values, in the order in which they are applied.
+const (
+	Source      Kind = "source"
+	Connector   Kind = "connector"
+	Destination Kind = "destination"
+)
+
+var kinds = []Kind{Source, Connector, Destination}
+
+// Action is what a pass did, or what a dry run would do.
+type Action string
+
+// Action values.
+const (
+	Added     = Action(sagastore.Added)
+	Changed   = Action(sagastore.Changed)
+	Removed   = Action(sagastore.Removed)
+	Unchanged = Action(sagastore.Unchanged)
+	// Kept marks a source or destination that has no file and was not pruned.
+	Kept   Action = "kept"
+	Failed Action = "failed"
+)
+
+// Result is the outcome for one source, connector or destination, or for a directory that cannot be
+// read.
+type Result struct {
+	Kind Kind `json:"kind"`
+	// Name is empty for a directory, and a guess for an invalid file.
+	Name string `json:"name,omitempty"`
+	// File is empty if there is none. A source's connector has the source's file.
+	File   string `json:"file,omitempty"`
+	Action Action `json:"action"`
+	// Version is the latest version of a source or destination after the pass, or zero.
+	Version int `json:"version,omitempty"`
+	// Changes and State describe a connector.
+	Changes  []connector.Change `json:"changes,omitempty"`
+	State    connector.State    `json:"state,omitempty"`
+	Warnings []string           `json:"warnings,omitempty"`
+	// Preview is set in a dry run for a source that would change or fail.
+	Preview *mapping.Report `json:"preview,omitempty"`
+
+	// Err, its text Reason, and Fix are set if the action is Failed.
+	Err    error  `json:"-"`
+	Reason string `json:"reason,omitempty"`
+	Fix    string `json:"next,omitempty"`
+}
+
+// failed returns r as a failure.
+func (r Result) failed(err error, fix string) Result {
+	r.Action = Failed
+	r.Err = err
+	r.Reason = err.Error()
+	r.Fix = fix
+	return r
+}
+
+// fileMissing reports whether r is the failure of a source or destination that a watcher keeps without a file.
+func (r Result) fileMissing() bool { return errors.Is(r.Err, errNoFile) }
+
+// key identifies the subject of a result across passes.
+type key struct {
+	kind       Kind
+	name, file string
+}
+
+func (r Result) key() key { return key{r.Kind, r.Name, r.File} }
+
+func compareResults(a, b Result) int {
+	return cmp.Or(cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), cmp.Compare(a.Name, b.Name),
+		cmp.Compare(a.File, b.File))
+}
+
+// Failures returns the errors of the results that failed, each with its subject and fix, or nil.
+func Failures(results []Result) error {
+	var errs []error
+	for _, r := range results {
+		if r.Action != Failed {
+			continue
+		}
+		subject := strings.TrimSpace(string(r.Kind) + " " + r.Name)
+		errs = append(errs, fmt.Errorf("%s: %w\n  fix: %s", subject, r.Err, r.Fix))
+	}
+	return errors.Join(errs...)
+}
+
+// ErrNoFiles indicates that there is nothing to work on, as when a command runs outside its project.
+var ErrNoFiles = errors.New("found no source or destination files")
+
+// Run applies all files once. It returns the results in the order of their kinds, also with an
+// error. A file that fails is a result, so an error means that the pass could not finish, or that a
+// required directory cannot be read.
+func Run(ctx context.Context, cfg Config) ([]Result, error) {
+	unlock, err := lock(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	files := cfg.readFiles()
+	if err := errors.Join(files.sources.err, files.destinations.err); err != nil {
+		return nil, err
+	}
+	if files.sources.absent && files.destinations.absent && cfg.Connect == nil {
+		return nil, ErrNoFiles
+	}
+	p := &pass{Config: cfg, files: files}
+	return p.run(ctx)
+}
+
+// lock waits until no other process is applying files. It uses its own session, which ends if the
+// process dies.
+func lock(ctx context.Context, cfg Config) (unlock func(), err error) {
+	if cfg.DryRun {
+		return func() {}, nil
+	}
+	conn, err := pgsession.Connect(ctx, cfg.DSN, "ebb-apply")
+	if err != nil {
+		return nil, err
+	}
+	unlock = func() { _ = conn.Close(context.WithoutCancel(ctx)) }
+	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock(hashtextextended('ebb apply', 0))"); err != nil {
+		unlock()
+		return nil, fmt.Errorf("wait for another `ebb apply`: %w", err)
+	}
+	return unlock, nil
+}

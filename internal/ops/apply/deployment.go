@@ -1,0 +1,144 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// Deployment is what the services will have once a new version of them is deployed.
+//
+// It must be able to serve its files, and also whatever stays in use without a file. For example, a rollback may take away
+// a destination's file together with its secret. Only a prune removes the destination, so every order would wait for a call
+// that nobody can make.
+type Deployment struct {
+	// Store holds the installation's registered sources and destinations.
+	Store *sagastore.Store
+	// Lookup resolves the references of destinations and outcome webhooks. A source's connection string is always read from
+	// this process's environment.
+	Lookup config.Lookup
+	// Handlers lists the destinations whose Go handlers run.
+	Handlers []string
+	// CanEncrypt reports whether the services have an encryption key.
+	CanEncrypt bool
+}
+
+// These texts follow the error about a source or destination that has no file.
+const (
+	pruneFirst  = "it has no file, but is still active: keep its secrets and handler until you have pruned it"
+	finishFirst = "it has no file, but still has calls to make: keep its secrets and handler until they have finished"
+)
+
+// CheckSources returns an error for each source that the deployment could not serve after applying the files.
+func (d Deployment) CheckSources(ctx context.Context, files sources.Set) error {
+	registered, err := d.Store.Registry.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, file := range files {
+		if err := d.checkSource(file.Spec); err != nil {
+			errs = append(errs, fmt.Errorf("source %s: %w", file.Aggregate, err))
+		}
+	}
+	for _, v := range registered.Active() {
+		if slices.Contains(files.Names(), v.Aggregate) {
+			continue
+		}
+		if err := d.checkSource(v.Spec); err != nil {
+			errs = append(errs, fmt.Errorf("source %s: %w\n  %s", v.Aggregate, err, pruneFirst))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (d Deployment) checkSource(spec *sources.Spec) error {
+	if spec.Outbox != nil {
+		if _, err := spec.Outbox.DSN(""); err != nil {
+			return err
+		}
+	}
+	webhook, err := config.ParseWebhook(spec.File, spec.Text)
+	if err != nil {
+		return err
+	}
+	if webhook == nil {
+		return nil
+	}
+	_, err = webhook.Spec.Resolve(d.Lookup)
+	return err
+}
+
+// CheckDestinations is like [Deployment.CheckSources], for destinations.
+func (d Deployment) CheckDestinations(ctx context.Context, files []*config.Spec) error {
+	versions, err := d.Store.Registry.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	latest := sagastore.Latest(versions)
+	withoutFile := maps.Clone(latest)
+	var errs []error
+	for _, file := range files {
+		delete(withoutFile, file.Name)
+		errs = append(errs, d.checkDestination(file, slices.Concat(destinations.HandlerNames(latest, file.Name), file.RenamedFrom)))
+	}
+	for _, name := range slices.Sorted(maps.Keys(withoutFile)) {
+		handlerNames := destinations.HandlerNames(latest, name)
+		staysActive := !latest[name].Removed
+		for _, file := range files {
+			if slices.Contains(file.RenamedFrom, name) {
+				handlerNames = append(handlerNames, file.Name)
+				staysActive = false
+			}
+		}
+		errs = append(errs, d.checkWithoutFile(ctx, latest[name], handlerNames, staysActive))
+	}
+	return errors.Join(errs...)
+}
+
+// checkWithoutFile checks a registered destination, unless it has no calls left to make.
+func (d Deployment) checkWithoutFile(ctx context.Context, v *sagastore.Version, handlerNames []string, staysActive bool) error {
+	advice := pruneFirst
+	if !staysActive {
+		hasCalls, err := d.Store.Views.HasCallsToMake(ctx, v.Name)
+		if err != nil {
+			return err
+		}
+		if !hasCalls {
+			return nil
+		}
+		advice = finishFirst
+	}
+	spec, err := endpoint.ParseVersion(v)
+	if err != nil {
+		return fmt.Errorf("destination %s is still in use, but this release of Ebb cannot read it: %w", v.Name, err)
+	}
+	if err := d.checkDestination(spec, handlerNames); err != nil {
+		return fmt.Errorf("%w\n  %s", err, advice)
+	}
+	return nil
+}
+
+// checkDestination takes the names under which a Go handler may serve the destination.
+func (d Deployment) checkDestination(spec *config.Spec, handlerNames []string) error {
+	isDeployed := func(name string) bool { return slices.Contains(d.Handlers, name) }
+	if spec.Handler && !slices.ContainsFunc(handlerNames, isDeployed) {
+		return fmt.Errorf("destination %s: no program serves its Go handler; "+
+			"with Helm, list it in handlers.NAME.destinations or in externalHandlers", spec.Name)
+	}
+	if _, err := spec.Resolve(d.Lookup); err != nil {
+		return err
+	}
+	if d.CanEncrypt {
+		return nil
+	}
+	return config.CheckEncrypted([]*config.Spec{spec})
+}

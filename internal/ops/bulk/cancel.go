@@ -1,0 +1,199 @@
+package bulk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/process/failpoint"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+const (
+	releaseCancelsSQL = `UPDATE ebb.operation_items SET state = 'RELEASED', batch = $2
+WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1
+	AND state = 'PENDING' ORDER BY number LIMIT $3)`
+
+	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, fingerprint, epoch FROM ebb.operation_items
+WHERE operation = $1 AND state = 'RELEASED' AND response = '' ORDER BY number`
+
+	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END,
+	reason = $3, changed = $4
+WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND response = ''`
+)
+
+// releaseCancels only marks items as released, so that a stop can tell which aggregates may have
+// been canceled. sendCancels sends the cancels.
+func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
+	return pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
+		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit())
+		if err != nil {
+			return err
+		}
+		return o.recordRelease(ctx, tx, int(done.RowsAffected()))
+	})
+}
+
+// unsentCancel is a released item that has not been canceled yet.
+type unsentCancel struct {
+	Number int
+	Saga   [16]byte
+	sagastore.Key
+	Fingerprint string
+	Creates     int64 // the aggregate's create sagas at the time of the preview
+}
+
+// sendCancels cancels the aggregates of released items.
+func (r *Runner) sendCancels(ctx context.Context, o operation) error {
+	rows, _ := r.cfg.Pool.Query(ctx, unsentSQL, o.id) // CollectRows returns the error
+	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[unsentCancel])
+	if err != nil {
+		return err
+	}
+	for _, i := range list {
+		skip, err := r.cancel(ctx, i, o.by)
+		if err != nil {
+			return fmt.Errorf("cancel %s: %w", i.Key, err)
+		}
+		if err := failpoint.Hit("bulk.cancel.sent"); err != nil {
+			return err
+		}
+		if _, err := r.cfg.Pool.Exec(ctx, sentSQL, o.id, i.Number, skip.reason, skip.changed); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// skippedCancel says why an item was not canceled. It is zero if the item was.
+type skippedCancel struct {
+	reason  string
+	changed bool // it no longer matches the preview
+}
+
+func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (skippedCancel, error) {
+	err := i.cancel(ctx, r.cfg.Pool, r.cfg.Store.Operator, by)
+	switch {
+	case errors.Is(err, saga.ErrAlreadyCompensated): // possibly by this item, before a crash
+		return skippedCancel{}, nil
+	case errors.Is(err, ErrChanged):
+		return skippedCancel{reason: ErrChanged.Error(), changed: true}, nil
+	case IsRejected(err), IsNotFound(err):
+		return skippedCancel{reason: err.Error()}, nil
+	}
+	return skippedCancel{}, err
+}
+
+// cancel cancels the item's aggregate, or returns ErrChanged.
+func (i unsentCancel) cancel(ctx context.Context, pool *pgxpool.Pool, operator *sagastore.Operator, by sagastore.Action) error {
+	if err := i.checkNotRecreated(ctx, pool); err != nil {
+		return err
+	}
+	by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
+		return i.check(results[0].Impact)
+	}
+	return operator.CancelSaga(ctx, i.Saga, by)
+}
+
+// checkNotRecreated returns ErrChanged if the aggregate has been created again since the preview.
+// Canceling the previewed saga would leave the new one in effect.
+func (i unsentCancel) checkNotRecreated(ctx context.Context, pool *pgxpool.Pool) error {
+	var creates int64
+	err := pool.QueryRow(ctx, "SELECT count(*) FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create'",
+		i.Type, i.ID).Scan(&creates)
+	if err != nil {
+		return fmt.Errorf("count create sagas of %s: %w", i.Key, err)
+	}
+	if creates > i.Creates {
+		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
+	}
+	return nil
+}
+
+// check returns ErrChanged unless the cancel has the previewed impact. One that causes no work
+// passes, so that it can be repeated after a crash.
+func (i unsentCancel) check(impact saga.Impact) error {
+	if len(impact.Work) > 0 && impact.Fingerprint != i.Fingerprint {
+		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
+	}
+	return nil
+}
+
+// CancelAggregate executes a saved Cancel plan for one aggregate at once, without an operation. It
+// may return ErrNoPlan, ErrInvalid, ErrChanged, or an error of sagastore.Operator.CancelSaga.
+func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastore.Key, plan string, by sagastore.Action) error {
+	_, items, err := loadFor[planItem](ctx, cfg.Pool, plan, Cancel, "")
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(items, func(i planItem) bool { return i.AggregateType != key.Type || i.AggregateID != key.ID }) {
+		return fmt.Errorf("%w: the plan includes aggregates other than %s", ErrInvalid, key)
+	}
+	for n, item := range items {
+		i := unsentCancel{Saga: item.Saga, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
+		err := i.cancel(ctx, cfg.Pool, cfg.Store.Operator, by)
+		if n > 0 && errors.Is(err, saga.ErrAlreadyCompensated) { // a second attempt is canceled with the first
+			continue
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkCancel reports a named aggregate or source that cannot be canceled at all. The selection
+// would otherwise just be empty.
+func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Target) error {
+	if s.Source != "" && s.ID == "" {
+		if reason := sagastore.CancelRejection(p.sources.Get(s.Source)); reason != "" {
+			return fmt.Errorf("%w: %s", ErrBlocked, reason)
+		}
+	}
+	if s.ID == "" {
+		return nil
+	}
+	var created bool
+	err := p.cfg.Pool.QueryRow(ctx,
+		"SELECT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create')",
+		named.Key.Type, named.Key.ID).Scan(&created)
+	if err != nil {
+		return err
+	}
+	if created {
+		return nil
+	}
+	reason, err := inspect.CancelRejection(ctx, p.cfg, named.Key)
+	p.addStep(named.Key, PlannedStep{Effect: Skip, Reason: reason})
+	return err
+}
+
+// simulateCancels returns what canceling the aggregates would undo. It skips those that their
+// source does not let operators cancel.
+func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
+	var sagas []saga.ID
+	for _, t := range steps {
+		source := p.sources.Get(p.aggregates[t.Saga].Type)
+		if reason := sagastore.CancelRejection(source); reason != "" {
+			p.addStep(p.aggregates[t.Saga], PlannedStep{Saga: t.Saga, Effect: Skip, Reason: reason})
+			p.skipped[t] = true
+			continue
+		}
+		sagas = append(sagas, t.Saga)
+	}
+	impacts, err := p.cfg.Store.Operator.PreviewCancel(ctx, sagas)
+	if err != nil {
+		return nil, err
+	}
+	results := make([]sagastore.Released, len(steps))
+	for i, t := range steps {
+		results[i] = sagastore.Released{SelectedStep: t, Impact: impacts[t.Saga]}
+	}
+	return results, nil
+}

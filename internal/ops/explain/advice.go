@@ -1,0 +1,318 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
+)
+
+// evidence returns the command that shows the saga's requests, responses and idempotency keys.
+func (x *explainer) evidence() suggest.Command { return suggest.ShowSaga(x.saga.Key().String()) }
+
+// noun returns the word for the saga's aggregate, such as "booking".
+func (x *explainer) noun() string { return Noun([]string{x.saga.Aggregate.Type}) }
+
+// decisionAdvice returns the advice for a saga that requires operator action as a whole.
+func (x *explainer) decisionAdvice() suggest.Fix {
+	ref := decisionReference(x.saga.Aggregate, x.saga.Saga)
+	return x.evidence().WithChoice(suggest.Ask("Should the completed steps stay in effect?",
+		suggest.Keep(ref).If("they should"), suggest.Compensate(ref).If("they must be undone")))
+}
+
+// stepAdvice returns the advice for an unfinished step, or the zero Fix.
+func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
+	switch {
+	case f.HasConflict():
+		return x.conflictAdvice(f.StepView)
+	case IsParked(f.StepView):
+		return x.parkedAdvice(f.StepView)
+	case f.State == saga.Waiting:
+		return f.blocker.next()
+	case f.isScheduled(), f.Response.Kind == saga.Awaited, f.State == saga.Calling && !f.Outage:
+		return suggest.Fix{}
+	case f.stall != nil && f.stall.Kind != Behind:
+		return f.stall.Fix
+	case f.overdue:
+		return StartHint(heartbeat.Consumer(""))
+	}
+	return suggest.Fix{}
+}
+
+// conflictAdvice returns the advice for a step with an open conflict.
+func (x *explainer) conflictAdvice(t sagastore.StepView) suggest.Fix {
+	accept := suggest.Answer{If: "it does", Note: "reconcile that result with " + t.Dest + " yourself, and then dismiss the conflict"}
+	if x.allows(t, AcceptConflict) {
+		accept = x.command(t, AcceptConflict).If("it does")
+	}
+	ref := stepReference(x.saga.Aggregate, x.saga.Saga, t.Dest)
+	dismiss := suggest.Resolve(ref, t.Dest, t.Dir.String(), suggest.DismissConflict)
+	return x.evidence().WithChoice(suggest.Ask("Does "+t.Dest+" confirm the delivered result?",
+		accept, dismiss.If("it does not, or you have reconciled it")))
+}
+
+// parkedAdvice returns the advice for a parked step. It offers the step's options together, and leads with a
+// retry only if that cannot be wrong.
+func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
+	if x.saga.MayBeDuplicate(t.Step) && x.allows(t, Retry) {
+		return x.wholeEventAdvice(t)
+	}
+	options := x.options(t)
+	if len(options) < 2 || x.isBeforeItsTurn(t) {
+		return x.evidence().WithNote("first resolve the steps that must finish before it; you can then make the " + x.callNoun(t) + " yourself")
+	}
+	answers := make([]suggest.Answer, len(options))
+	for i, option := range options {
+		answers[i] = option.Command.If(x.condition(t, option.Action))
+	}
+	choice := suggest.Ask(x.question(t), answers[0], answers[1], answers[2:]...)
+	if x.leadsWithRetry(t) {
+		return x.command(t, Retry).WithChoice(choice).AddNote(retryHint(t.Step))
+	}
+	if t.Code == saga.ReasonNoRequest && isUndo(t) && !t.Rules.Handler {
+		return x.evidence().WithChoice(choice).AddNote("if you can correct the undo in the destination file, Ebb then offers a retry")
+	}
+	return x.evidence().WithChoice(choice)
+}
+
+// givenUpAdvice returns the advice for a call that its saga lacks.
+func (x *explainer) givenUpAdvice(t sagastore.StepView) suggest.Fix {
+	var others []suggest.Answer
+	if x.allows(t, Happened) {
+		others = append(others, x.command(t, Happened).If(t.Dest+" processed it after all"))
+	}
+	return x.evidence().WithChoice(suggest.Ask("Has the "+x.callNoun(t)+" been settled since?",
+		x.command(t, Manual).If(x.condition(t, Manual)), x.command(t, NotNeeded).If(x.condition(t, NotNeeded)), others...))
+}
+
+// isBeforeItsTurn reports whether a step has to be made manually, but must wait for other steps. An example is the
+// refund of an erased order, behind the return of its goods. The only thing that it allows yet is to give up.
+func (x *explainer) isBeforeItsTurn(t sagastore.StepView) bool {
+	needsManualWork := !x.allows(t, Retry) || t.Code == saga.ReasonCreateCompensated
+	return needsManualWork && !t.InDoubt() && !x.allows(t, Manual)
+}
+
+// leadsWithRetry reports whether a retry of a parked step is the likeliest remedy, and sends only what the order asks for.
+func (x *explainer) leadsWithRetry(t sagastore.StepView) bool {
+	best := x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) })
+	return best.Action == Retry && !mayBeUnwanted(t.Code)
+}
+
+// options returns the allowed actions that decide a parked step, likeliest first.
+func (x *explainer) options(t sagastore.StepView) []AvailableAction {
+	options := slices.DeleteFunc(slices.Clone(x.actions), func(m AvailableAction) bool { return !m.AppliesTo(x.saga, t) })
+	if x.allows(t, Happened) { // what became of the call comes first, and a skip would leave that open
+		return slices.DeleteFunc(options, func(m AvailableAction) bool {
+			return m.Action == Manual || m.Action == Skip && !t.HasPriorSuccess()
+		})
+	}
+	retry := x.action(t, Retry)
+	compensate := x.compensation()
+	if t.Code == saga.ReasonCanceledFirst && x.allows(t, Retry) && compensate.Action == Compensate {
+		return []AvailableAction{compensate, retry}
+	}
+	switch {
+	case t.Dir == saga.Undo, compensate.Action != Compensate, !mayJustifyUndo(t.Step):
+		return options
+	case t.Debt: // its file says that a rejection should undo nothing
+		return append(options, compensate)
+	}
+	return slices.Insert(options, min(1, len(options)), compensate)
+}
+
+// compensation returns the action that undoes the saga, or the zero AvailableAction if operators may not do that.
+func (x *explainer) compensation() AvailableAction {
+	if sagastore.CompensateRejection(x.Sources.Get(x.saga.Aggregate.Type), x.saga.Saga) != "" {
+		return AvailableAction{}
+	}
+	return x.firstAction(func(m AvailableAction) bool { return m.Action == Compensate })
+}
+
+// question returns the question that decides between the options of a parked step.
+func (x *explainer) question(t sagastore.StepView) string {
+	switch {
+	case x.allows(t, Happened):
+		return "Did " + t.Dest + " process the " + x.callNoun(t) + "?"
+	case t.Code == saga.ReasonCanceledFirst:
+		return "Was the earlier cancel meant for this " + x.noun() + "?"
+	case t.Code == saga.ReasonInvalidDelay:
+		return "When should Ebb send the " + x.callNoun(t) + "?"
+	case x.leadsWithRetry(t):
+		return "Can the " + x.callNoun(t) + " still succeed?"
+	}
+	return "Does the " + x.noun() + " still need the " + x.callNoun(t) + "?"
+}
+
+// condition returns the case in which an action is right for a parked step.
+func (x *explainer) condition(t sagastore.StepView, action Action) string {
+	switch action {
+	case Retry:
+		return x.retryCondition(t)
+	case SendNow:
+		return "the " + x.callNoun(t) + " need not wait"
+	case Happened:
+		return "it did"
+	case NotHappened:
+		return "it did not, and no longer can"
+	case Rejected:
+		return t.Dest + " declined it"
+	case Manual:
+		return "you have made the " + x.callNoun(t) + " yourself"
+	case NotNeeded:
+		return "the " + x.noun() + " no longer needs it"
+	case Compensate:
+		if t.Code == saga.ReasonCanceledFirst {
+			return "it was"
+		}
+		if x.saga.OutlivesCreate {
+			return "nothing is owed, and the " + x.saga.EventType + " event must be undone too"
+		}
+		return "the completed steps must be undone instead"
+	default:
+		return x.skipCondition(t)
+	}
+}
+
+func (x *explainer) retryCondition(t sagastore.StepView) string {
+	switch {
+	case t.Pending():
+		return "the result may still arrive"
+	case x.allows(t, Happened):
+		return "Ebb should try again to find out"
+	case t.Code == saga.ReasonCanceledFirst:
+		return "the " + x.noun() + " is new"
+	case t.Code == saga.ReasonMissingResponse:
+		return "you have corrected the file, or the earlier step has succeeded since"
+	case t.Code == saga.ReasonInvalidDelay:
+		return "you have corrected `delay` in the file"
+	case t.Code == saga.ReasonConditionFalse:
+		return "you have corrected the condition in the file"
+	case x.leadsWithRetry(t):
+		return "it can"
+	}
+	return "Ebb should send it anyway"
+}
+
+func (x *explainer) skipCondition(t sagastore.StepView) string {
+	switch {
+	case t.HasPriorSuccess():
+		return "the result from before the resend should stand"
+	case t.Dir == saga.Undo:
+		return "you give up on it, and " + t.Dest + " may stay in effect"
+	case x.saga.SkipGivesUp(t.Step):
+		return "you give up on it, and the " + x.noun() + " may stay partly completed"
+	}
+	return "the " + x.noun() + " may stand without the " + x.callNoun(t)
+}
+
+// wholeEventAdvice returns the advice for a step whose code parks the whole event. Its commands
+// name the saga itself, because with the aggregate's ID they would select all of its parked steps.
+func (x *explainer) wholeEventAdvice(t sagastore.StepView) suggest.Fix {
+	question := "Does it repeat an earlier " + x.saga.EventType + " event?"
+	send := suggest.RetrySaga(x.saga.ID.String()).If("it is new")
+	skip := suggest.SkipSaga(x.saga.ID.String()).If("it does")
+	if isProbablyNew(x.saga.Aggregate, x.saga.Saga, t.Step) {
+		return x.evidence().WithChoice(suggest.Ask(question, send, skip))
+	}
+	return x.evidence().WithChoice(suggest.Ask(question, skip, send))
+}
+
+// retriesGroup reports whether the advice for all steps that are parked for the same reason as t leads with their retry.
+func (x *explainer) retriesGroup(t sagastore.StepView) bool {
+	isHarmless := x.leadsWithRetry(t) || t.Code == saga.ReasonMissingResponse // a retry that still lacks the response sends nothing
+	return isHarmless && t.Next.Choice.Index(x.command(t, Retry)) >= 0
+}
+
+// groupAdvice is like parkedAdvice, for all steps that are parked for the same reason as t, whose Next must be set.
+// An answer that needs evidence about each step, such as its response, applies only to t.
+func (x *explainer) groupAdvice(t sagastore.StepView) suggest.Fix {
+	next := t.Next.Fix
+	if next.Choice.IsZero() {
+		return next
+	}
+	group := suggest.Steps{
+		Destination: t.Dest, Direction: t.Dir.String(), Code: string(cmp.Or(t.Code, CodeOther)), Error: cmp.Or(t.Error, NoError),
+	}
+	var answers []suggest.Answer
+	for _, answer := range next.Choice.Answers {
+		answers = append(answers, answer.WithNote(cmp.Or(answer.Note, "only for "+suggest.Quote(x.saga.Key().String()))))
+	}
+	switch {
+	case t.Pending() && x.allows(t, Rejected):
+		answers = append(answers, suggest.ResolveAll(group, suggest.Rejected).If(t.Dest+" declined all of them"))
+	case x.allows(t, NotHappened):
+		none := "you have checked each one, and " + t.Dest + " processed none"
+		answers = append(answers, suggest.ResolveAll(group, suggest.NotHappened).If(none))
+	}
+	retry := next.Choice.Index(x.command(t, Retry))
+	next.Choice.Answers = answers
+	if !x.retriesGroup(t) {
+		return next
+	}
+	answers[retry] = suggest.RetryAll(group).If(answers[retry].If)
+	return suggest.RetryAll(group).WithChoice(next.Choice).AddNote(retryHint(t.Step))
+}
+
+// retryHint returns a note that says when a retry of a parked step helps.
+func retryHint(t *saga.Step) string {
+	switch {
+	case t.Code == saga.ReasonUnmatched && !t.InDoubt():
+		return afterRuleHint + ", or fixing the request"
+	case t.Code == saga.ReasonUnmatched:
+		return afterRuleHint
+	case t.Pending():
+		return "to keep waiting"
+	case t.Code == saga.ReasonNoRequest:
+		return "to send the request of the latest destination file"
+	}
+	return AfterFixHint
+}
+
+// AfterFixHint is the note of a command that only helps once the cause is fixed.
+const AfterFixHint = "after fixing the cause"
+
+// afterRuleHint is like AfterFixHint, for a step with an unmatched response.
+const afterRuleHint = "after adding a result rule for the response"
+
+// callNoun returns the word for a step's call, such as "refund".
+func (x *explainer) callNoun(t sagastore.StepView) string {
+	return callNoun(x.Words.Labels[t.Dest], t.Dir)
+}
+
+// action returns an action on a step, or the zero AvailableAction if the step does not allow it.
+func (x *explainer) action(t sagastore.StepView, action Action) AvailableAction {
+	return x.firstAction(func(m AvailableAction) bool { return m.AppliesTo(x.saga, t) && m.Action == action })
+}
+
+// command returns the command for an action on a step, or the zero Command if the step does not allow it.
+func (x *explainer) command(t sagastore.StepView, action Action) suggest.Command {
+	return x.action(t, action).Command
+}
+
+func (x *explainer) allows(t sagastore.StepView, action Action) bool {
+	return !x.command(t, action).IsZero()
+}
+
+// firstAction returns the first action that matches, or the zero AvailableAction.
+func (x *explainer) firstAction(match func(AvailableAction) bool) AvailableAction {
+	if i := slices.IndexFunc(x.actions, match); i >= 0 {
+		return x.actions[i]
+	}
+	return AvailableAction{}
+}
+
+const keepsTrying = "Ebb keeps trying, and asks for a decision if that does not help"
+
+// RetryingAdvice returns the advice for a step t of v that keeps failing, or stays in doubt.
+func RetryingAdvice(v sagastore.SagaView, t sagastore.StepView) suggest.Fix {
+	if t.Code != saga.ReasonUnmatched {
+		return suggest.Why(sagaReference(v.Aggregate, v.Saga)).WithNote(keepsTrying)
+	}
+	retry := retryCommand(v.Aggregate, v.Saga, t.Step)
+	wait := suggest.Answer{If: "it does not", Note: "wait; " + keepsTrying}
+	choice := suggest.Ask("Does the response tell what became of the call?", retry.If("it does"), wait)
+	return retry.WithChoice(choice).AddNote(afterRuleHint)
+}

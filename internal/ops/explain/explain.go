@@ -1,0 +1,124 @@
+package explain
+
+import (
+	"slices"
+
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// NeedsAttention reports whether a saga or one of its steps requires operator action.
+func NeedsAttention(v sagastore.SagaView) bool {
+	return v.Attention != "" || slices.ContainsFunc(v.Steps, IsParked)
+}
+
+// IsParked reports whether a step waits for an operator.
+func IsParked(t sagastore.StepView) bool { return t.State == saga.Parked }
+
+// Surroundings is everything that explanations depend on besides the sagas.
+type Surroundings struct {
+	Words  Vocabulary
+	Stalls []Stall
+	// Sources is needed only if a saga requires operator action.
+	Sources sources.Set
+	// StoredActions holds each saga's actions that depend on stored responses, such as its [ConflictActions].
+	StoredActions map[saga.ID][]AvailableAction
+	// NoCompensator is true if no process is running to compensate a FAILING saga.
+	NoCompensator bool
+}
+
+// Annotate gives sagas and their steps a headline, and the unfinished ones a suggested command.
+func (around Surroundings) Annotate(sagas []sagastore.SagaView) {
+	for i, v := range sagas {
+		x := explainer{Surroundings: around, saga: v}
+		if NeedsAttention(v) || v.LacksCall() {
+			x.actions = AllowedActions(v, around.Words.Labels, around.StoredActions[v.ID])
+		}
+		for j := range v.Steps {
+			x.annotateStep(&v.Steps[j])
+		}
+		x.annotateSaga(&sagas[i])
+	}
+}
+
+// explainer gathers the facts about a saga and its steps, and suggests commands for them.
+type explainer struct {
+	Surroundings
+	saga    sagastore.SagaView
+	actions []AvailableAction // set only if the saga requires operator action or lacks a call
+}
+
+// annotateSaga sets the headline and the suggested command of a saga whose steps are annotated.
+func (x *explainer) annotateSaga(v *sagastore.SagaView) {
+	v.Headline = sagaFacts{SagaView: *v, labels: x.Words.Labels, noCompensator: x.NoCompensator}.describe()
+	if !v.Unfinished() {
+		if givenUp := DecidingStep(*v); givenUp != nil {
+			v.Next = givenUp.Next
+		}
+		return
+	}
+	v.Waits = v.Headline.String()
+	t := MostUrgentStep(v.Steps)
+	switch {
+	case v.AwaitsDecision():
+		v.Next.Fix = x.decisionAdvice()
+	case t != nil:
+		v.Next = t.Next
+	case v.State == saga.Failing && x.NoCompensator:
+		v.Next.Fix = StartHint(heartbeat.Compensator)
+	}
+}
+
+// annotateStep sets the status, the headline and the suggested commands of a step.
+func (x *explainer) annotateStep(t *sagastore.StepView) {
+	t.Failure = x.Words.Mask(t.Failure, t.Dest, t.SpecVersion)
+	t.Error = ErrorOf(t.Failure)
+	f := x.factsOf(*t)
+	t.Status, t.Headline = f.describe()
+	t.Headline.Effect = effectOf(*t, x.saga, f.labels)
+	if t.State.Terminal() && !t.HasConflict() {
+		if t.Lacking {
+			t.Next.Fix = x.givenUpAdvice(*t)
+		}
+		return
+	}
+	t.Waits = t.Headline.String()
+	t.Next.Fix = x.stepAdvice(f)
+	retrying := t.Status == wording.Waiting && !t.Pending() && t.Failure != (saga.Failure{})
+	t.Paused = f.stall != nil && f.stall.Kind == Paused
+	if retrying && !t.Paused && t.Due != 0 {
+		t.NextTry = new(t.Due.Time())
+	}
+	if IsParked(*t) || t.Asleep() {
+		t.Blocks = blockedEvent(x.saga, *t)
+	}
+	if IsParked(*t) {
+		t.NextIsRetry = x.retriesGroup(*t)
+		t.NextForAll = x.groupAdvice(*t)
+	}
+}
+
+func (x *explainer) factsOf(t sagastore.StepView) stepFacts {
+	now := x.saga.Env.Now
+	f := stepFacts{StepView: t, labels: x.Words.Labels[t.Dest], now: now.Time(), stall: x.stallOf(t)}
+	f.nextIsLookup = t.State == saga.Resolving && t.Rules.HasLookup(t.Dir)
+	f.nextIsAbort = x.saga.NextIsAbort(t.Step)
+	f.overdue = t.State == saga.Expected && x.saga.Attention != "" && t.ExpectBy != 0 && t.ExpectBy <= now
+	if t.State == saga.Waiting {
+		f.blocker = blockerOf(x.saga, t)
+	}
+	return f
+}
+
+// stallOf returns the reason why calls to the step's destination are stalled, or nil if they are not.
+func (x *explainer) stallOf(t sagastore.StepView) *Stall {
+	for i, d := range x.Stalls {
+		if d.Destination == t.Dest && (d.Direction == "" || d.Direction == t.Dir.String()) {
+			return &x.Stalls[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package explain
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
+	t.Parallel()
+	type steps = []*saga.Step
+	labels := map[string]wording.Labels{"authorize": {Effect: "authorized"}, "capture": {Do: "capture", Effect: "charged"}}
+	authorized := with(doStep("authorize", saga.Succeeded), func(t *saga.Step) { t.UndoMode = saga.UndoPinned })
+	pending := with(doStep("authorize", saga.Resolving), func(t *saga.Step) {
+		t.Response.Kind = saga.Polled
+		t.FirstAttempt = testEnv.Now.Add(-time.Hour)
+		t.Rules.PendingTimeout = time.Minute
+	})
+	compensateOnTimeout := func(t *saga.Step) { t.Rules.CompensateOnTimeout = true }
+	expired := with(doStep("authorize", saga.Rejected), compensateOnTimeout)
+	capture := func(state saga.StepState) *saga.Step {
+		return with(doStep("capture", state), func(t *saga.Step) { t.Rules.Pivot = true })
+	}
+	inDoubt := with(capture(saga.Parked), func(t *saga.Step) { t.Doubt = saga.AttemptInDoubt })
+	label := func(code saga.ReasonCode) *saga.Step {
+		return with(doStep("label", saga.Parked), func(t *saga.Step) { t.Code = code })
+	}
+	canceled := func(s *saga.Saga) *saga.Aggregate {
+		a := aggregateOf(s)
+		a.CancelLimit = 2
+		return a
+	}
+	placed := createSaga(saga.Completed, authorized)
+	shipped := &saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Completed, Steps: steps{capture(saga.Succeeded)}}
+	const pivot = " capture is a pivot, so Ebb undoes nothing on its own once that step has succeeded."
+
+	for _, tt := range []struct {
+		want      string
+		aggregate *saga.Aggregate
+	}{
+		{"Completed. 1 step succeeded for shipped.", aggregateOf(placed, shipped)},
+		{"Change rejected. capture rejected the request. Only the shipped event is affected.", aggregateOf(
+			placed,
+			&saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Cause: "capture", Steps: steps{capture(saga.Rejected)}},
+			&saga.Saga{Kind: saga.Change, EventType: "noted", State: saga.Completed},
+		)},
+		{"Change undone. An operator requested the undo. Only the shipped event is affected.", aggregateOf(
+			placed, &saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Steps: steps{authorized}},
+		)},
+		{"Kept despite a cancel. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
+			&saga.Saga{Kind: saga.Create, State: saga.Completed, PendingCancelLimit: 3}, shipped,
+		)},
+		{"Decision needed. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
+			&saga.Saga{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x"}, shipped,
+		)},
+		{
+			"Cancel waiting for capture. capture is next. 5.00 EUR is still authorized." + pivot,
+			canceled(createSaga(saga.Running, authorized, capture(saga.Ready))),
+		},
+		{ // The capture may have taken the amount.
+			"Outcome unknown. capture has not confirmed the request. A cancel is waiting." + pivot,
+			canceled(createSaga(saga.Running, authorized, inDoubt)),
+		},
+		{
+			"Call blocked. label rejected the request." + pivot,
+			aggregateOf(createSaga(saga.Running, capture(saga.Succeeded), label(saga.ReasonRejected))),
+		},
+		{
+			"Undo on hold. label rejected the request. 5.00 EUR is still authorized. " +
+				"Unusually many requests have failed at label, so Ebb undoes nothing until an operator decides.",
+			aggregateOf(createSaga(saga.Running, authorized, label(saga.ReasonHeld))),
+		},
+		{
+			"Waiting for a result. authorize has no time left. If no result arrives in time, Ebb asks an operator.",
+			aggregateOf(createSaga(saga.Running, pending)),
+		},
+		{
+			"Waiting for a result. authorize has no time left. If no result arrives in time, Ebb normally undoes the completed steps.",
+			aggregateOf(createSaga(saga.Running, with(pending, compensateOnTimeout))),
+		},
+		{
+			"Undone. authorize did not report a result in time.",
+			aggregateOf(&saga.Saga{State: saga.Compensated, TimedOut: true, Steps: steps{expired}}),
+		},
+	} {
+		assert.Equal(t, tt.want, headlineWithNotes(headlines(labels, tt.aggregate)))
+	}
+}

@@ -1,0 +1,116 @@
+package explain
+
+import (
+	"time"
+
+	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/process/heartbeat"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/keyring"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/internal/wording/suggest"
+)
+
+// StallKind is the primary reason why calls to a destination wait.
+type StallKind int
+
+// StallKind values.
+const (
+	Behind        StallKind = iota // calls are queued behind others
+	Paused                         // an operator has paused the destination
+	Misconfigured                  // calls fail because of a bad file, variable, credential or key
+	Failing                        // the API fails
+	Blocked                        // events cannot be decoded without the schema registry
+	Unattended                     // no process serves the destination
+)
+
+// Stall says why the calls to a destination wait, and what to do about it.
+type Stall struct {
+	Kind        StallKind
+	Destination string
+	Direction   string // the only one that it applies to, or "" for both
+	Steps       int64
+	Since       time.Time
+	Headline    wording.Headline
+	Fix         suggest.Fix
+}
+
+// Stall returns the primary reason why the queue's steps are waiting. It counts all of them, whatever their errors,
+// because they have one remedy and most have not been tried. It omits only a direction that is known to work.
+func (q *Queue) Stall() Stall {
+	kind, since, fix := q.classify()
+	d := Stall{Kind: kind, Destination: q.Name, Steps: q.Steps, Since: since.UTC(), Headline: q.headline(kind), Fix: fix}
+	switch {
+	case kind == Unattended:
+		d.Direction = q.Unattended
+	case kind != Paused && q.Outage != nil && q.Outage.OtherDirectionWorks:
+		d.Direction = q.Outage.Direction
+		d.Steps = q.Outage.Steps
+	}
+	return d
+}
+
+// classify returns the primary reason, when it began and what to do about it.
+func (q *Queue) classify() (kind StallKind, since time.Time, fix suggest.Fix) {
+	switch {
+	case q.Pause != nil:
+		resume := suggest.ResumeDestination(q.Name)
+		return Paused, q.Pause.Since, resume.WithChoice(ResumeChoice(resume))
+	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonUnreadableEvent:
+		const note = "start the schema registry, or register the schema; calls resume automatically"
+		return Blocked, q.Outage.Since, suggest.Fix{Note: note}
+	case q.Outage != nil && q.Outage.NeedsOperator():
+		return Misconfigured, q.Outage.Since, suggest.Fix{Note: q.suggestedFix()}
+	case q.Outage != nil && !q.Outage.Throttled:
+		pause := suggest.PauseDestination(q.Name).Code()
+		note := "wait for the destination to recover, or run " + pause + " to stop retrying"
+		return Failing, q.Outage.Since, suggest.Fix{Note: note}
+	case q.Unattended != "" && q.isHandler():
+		return Unattended, q.Since, suggest.Fix{Note: startHandler}
+	case q.Unattended == saga.Undo.String():
+		return Unattended, q.Since, StartHint(heartbeat.Compensator)
+	case q.Unattended != "":
+		return Unattended, q.Since, StartHint(heartbeat.Consumer(""))
+	case q.Outage != nil:
+		note := "wait for the calls to be retried, or check the limits of the destination's API"
+		return Behind, q.Outage.Since, suggest.Fix{Note: note}
+	case q.FailingLong: // failures hold slots and open the circuit breaker, so a higher limit may not help
+		return Behind, q.Since, suggest.Fix{Note: "wait for the backlog to drain, and first fix the calls that keep failing"}
+	}
+	key, _ := q.limit()
+	return Behind, q.Since, suggest.Fix{Note: "wait for the backlog to drain, or raise " + key + " in the destination file"}
+}
+
+func (q *Queue) isHandler() bool {
+	return destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: q.File}})
+}
+
+// suggestedFix returns the suggested fix for a misconfigured destination.
+func (q *Queue) suggestedFix() string {
+	switch q.Outage.Code {
+	case saga.ReasonUnauthorized:
+		return "update the credential that `auth` references in the destination file; calls resume automatically"
+	case saga.ReasonNoEncryptionKey:
+		return "add that key to `" + keyring.Env + "`, after the current one and a comma, and restart the services; calls resume automatically"
+	case saga.ReasonInvalidEnv:
+		return suggest.SetVariable(q.Outage.Failure.Name, "destinations.env")
+	}
+	if q.isHandler() {
+		return "fix the handler's credentials or settings; calls resume automatically"
+	}
+	return "fix the destination file or the value it references; calls resume automatically, but a changed undo waits for `ebb saga retry`"
+}
+
+const startHandler = "start the program that registers the handler with `consumers.Add`; " +
+	"if it is running, correct the error that `ebb status` shows"
+
+// StartHint returns the suggestion to start a service.
+func StartHint(service string) suggest.Fix {
+	return suggest.Start(service).WithNote("or run " + suggest.Start(heartbeat.AllInOne).Code()).AddNote(suggest.WithCompose())
+}
+
+// ResumeChoice returns the choice whether to resume something that an operator has paused.
+func ResumeChoice(resume suggest.Command) suggest.Choice {
+	return suggest.Ask("Is the reason for the pause gone?", resume.If("it is"), suggest.Answer{If: "it is not", Note: "leave it paused"})
+}

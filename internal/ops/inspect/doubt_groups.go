@@ -1,0 +1,73 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
+)
+
+// fewCalls is the most calls in doubt that an operator would rather look up one by one.
+const fewCalls = 3
+
+// offerExport makes the destination's export the first answer for a large group of calls in doubt.
+func (f *Finding) offerExport() {
+	if !f.Impact.SuitsExport() || f.Fix.Choice.IsZero() {
+		return
+	}
+	name := f.Impact.Destination
+	answer := suggest.ResolveFromExport(name, f.Impact.Filter.Direction).If("you can export from " + name + " what it has processed")
+	answer = answer.WithNote("answers for all, after a preview")
+	f.Fix.Choice.Answers = append([]suggest.Answer{answer}, f.Fix.Choice.Answers...)
+}
+
+// SuitsExport reports whether so many calls are parked in doubt that an operator should answer from the destination's export.
+func (im *Impact) SuitsExport() bool {
+	return im.inDoubt && im.Destination != "" && im.Aggregates > fewCalls
+}
+
+// sortDoubts reorders the findings about calls in doubt among themselves, into the order in which the calls run. An answer
+// can put later steps in doubt, so in any other order, an operator would have to return to a destination.
+func sortDoubts(ctx context.Context, registry *sagastore.Registry, findings []Finding) error {
+	doubts := slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return !f.Impact.inDoubt })
+	if len(doubts) < 2 {
+		return nil
+	}
+	versions, err := registry.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	depths := dependencyDepths(sagastore.Latest(versions))
+	turn := func(f Finding) int {
+		depth := depths[f.Impact.Destination]
+		if f.Impact.Filter.Direction == saga.Undo.String() { // after all calls, and in reverse
+			return math.MaxInt - depth
+		}
+		return depth
+	}
+	slices.SortStableFunc(doubts, func(x, y Finding) int { return cmp.Compare(turn(x), turn(y)) })
+	for i, f := range findings {
+		if f.Impact.inDoubt {
+			findings[i] = doubts[0]
+			doubts = doubts[1:]
+		}
+	}
+	return nil
+}
+
+// dependencyDepths returns, for each destination, the length of the longest chain of destinations that it runs after.
+func dependencyDepths(latest map[string]*sagastore.Version) map[string]int {
+	depths := map[string]int{}
+	for range len(latest) { // no chain is longer
+		for name, v := range latest {
+			for _, earlier := range v.Rules.After {
+				depths[name] = max(depths[name], depths[earlier]+1)
+			}
+		}
+	}
+	return depths
+}

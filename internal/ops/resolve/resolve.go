@@ -1,0 +1,185 @@
+// Package resolve applies an operator's decision about a saga or one of its steps. The CLI and the
+// console reach [Apply] through package bulk, which previews it first.
+package resolve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
+)
+
+// Errors returned by Apply. Nothing is changed in either case.
+var (
+	ErrInvalid = errors.New("invalid request")
+	// ErrUnconfirmed means that the step could not be undone automatically afterward, and
+	// Request.WithoutResponse is not set.
+	ErrUnconfirmed = errors.New("nothing was changed: the undo request needs the destination's response, which is missing or unusable")
+)
+
+// Request is an operator's decision.
+type Request struct {
+	Action explain.Action `json:"action"`
+	// Destination and Direction (do by default, or undo) name the step. Keep and Compensate apply
+	// to the whole saga and take neither.
+	Destination string `json:"destination"`
+	Direction   string `json:"direction"`
+	// Reference refers to the record of manual work, such as a ticket. Manual requires it.
+	Reference string `json:"reference"`
+	// Response and Status (200 by default) are the destination's response, for Happened and Manual.
+	Response string `json:"response"`
+	Status   int    `json:"status,omitempty"`
+	// WithoutResponse confirms that the step may have to be undone manually.
+	WithoutResponse bool `json:"withoutResponse,omitempty"`
+}
+
+// Validate returns ErrInvalid if the request lacks a field, or has one that its action ignores.
+func (r Request) Validate() error {
+	var problem string
+	switch succeeded := r.Action == explain.Happened || r.Action == explain.Manual; {
+	case (r.Action == explain.Keep || r.Action == explain.Compensate) && r.Destination+r.Direction != "":
+		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
+	case r.Action == explain.SendNow && r.Direction == saga.Undo.String():
+		problem = "an undo has no delay"
+	case r.Action == explain.Manual && strings.TrimSpace(r.Reference) == "":
+		problem = "a reference to the manual work is required, such as a ticket number"
+	case suggest.IsPlaceholder(r.Reference):
+		problem = "the reference is still the placeholder " + r.Reference + "; replace it with a ticket number or transaction ID"
+	case r.Action != explain.Manual && r.Reference != "":
+		problem = "reference applies only to a step that was completed manually"
+	case !succeeded && (r.Response != "" || r.WithoutResponse):
+		problem = "the response options apply only to a step that happened or was completed manually"
+	case r.Status != 0 && (r.Response == "" || r.Status < 100 || r.Status > 599):
+		problem = "status must be an HTTP status code and requires a response"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrInvalid, problem)
+}
+
+// StepDirection returns the direction of the step that the request names, or ErrInvalid.
+func (r Request) StepDirection() (saga.Direction, error) {
+	dir, err := saga.ParseDirection(cmp.Or(r.Direction, saga.Do.String()))
+	if err != nil {
+		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return dir, nil
+}
+
+// verdicts holds what each action on a step records about it.
+var verdicts = map[explain.Action]string{
+	explain.Happened:        "took effect",
+	explain.NotHappened:     "had no effect",
+	explain.Rejected:        "was rejected",
+	explain.AcceptConflict:  "takes the conflicting result",
+	explain.Manual:          "was completed manually",
+	explain.Skip:            "is skipped",
+	explain.NotNeeded:       "is no longer needed",
+	explain.SendNow:         "is sent without its delay",
+	explain.DismissConflict: "keeps its result despite the conflict",
+}
+
+// Resolutions returns a request for each action that resolves a step, sorted by action.
+func Resolutions() []Request {
+	var requests []Request
+	for _, action := range slices.Sorted(maps.Keys(verdicts)) {
+		requests = append(requests, Request{Action: action})
+	}
+	return requests
+}
+
+// Verdict completes a sentence about the step, as in "took effect". It returns "" unless the action
+// resolves a step.
+func (r Request) Verdict() string {
+	if r.Reference != "" {
+		return verdicts[r.Action] + " (" + r.Reference + ")"
+	}
+	return verdicts[r.Action]
+}
+
+// Apply applies the decision to the saga. Retries and cancels are handled by package bulk. Apply
+// may return ErrInvalid, ErrUnconfirmed or a saga store error.
+func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, by sagastore.Action) error {
+	if err := r.Validate(); err != nil {
+		return err
+	}
+	dir, err := r.StepDirection()
+	if err != nil {
+		return err
+	}
+	switch r.Action {
+	case explain.Keep:
+		return store.Operator.KeepPastPivot(ctx, id, by)
+	case explain.Compensate:
+		return store.Operator.CompensateSaga(ctx, id, by)
+	case explain.NotHappened:
+		return store.Operator.ResolveNotHappened(ctx, id, r.Destination, dir, by)
+	case explain.Rejected:
+		return store.Operator.ResolveRejected(ctx, id, r.Destination, dir, by)
+	case explain.AcceptConflict:
+		return store.Operator.AcceptConflict(ctx, id, r.Destination, dir, endpoint.NewReviser(endpoint.StoreOf(store)), by)
+	case explain.Skip:
+		return store.Operator.Skip(ctx, id, r.Destination, dir, by)
+	case explain.SendNow:
+		return store.Operator.SendNow(ctx, id, r.Destination, by)
+	case explain.NotNeeded:
+		return store.Operator.ResolveNotNeeded(ctx, id, r.Destination, dir, by)
+	case explain.DismissConflict:
+		return store.Operator.DismissConflict(ctx, id, r.Destination, dir, by)
+	case explain.Happened, explain.Manual:
+		return markSucceeded(ctx, store, id, dir, r, by)
+	default:
+		return fmt.Errorf("%w: unsupported action %q", ErrInvalid, r.Action)
+	}
+}
+
+func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir saga.Direction, r Request, by sagastore.Action) error {
+	step, err := store.Steps.OpenStep(ctx, id, r.Destination, dir)
+	if err != nil {
+		return err
+	}
+	resolution, err := resolutionOf(ctx, store, step, r)
+	switch {
+	case err != nil:
+		return err
+	case resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse:
+		return ErrUnconfirmed
+	case r.Action == explain.Manual:
+		err = store.Operator.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
+	default:
+		err = store.Operator.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
+	}
+	if foreign, ok := errors.AsType[*sagastore.ForeignResponseError](err); ok {
+		return foreign // the console shows its text, which needs no context
+	}
+	return err
+}
+
+// resolutionOf renders the step's undo from the response in r, and identifies that response.
+func resolutionOf(ctx context.Context, store *sagastore.Store, step sagastore.OpenStep, r Request) (sagastore.Resolution, error) {
+	if r.Response == "" {
+		return endpoint.ResolutionOf(ctx, endpoint.StoreOf(store), step, nil)
+	}
+	response := sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
+	resolution, err := endpoint.ResolutionOf(ctx, endpoint.StoreOf(store), step, &response)
+	if err != nil {
+		return resolution, err
+	}
+	review, err := endpoint.NewReviser(endpoint.StoreOf(store)).ReviewResponse(ctx, step, response)
+	if err != nil {
+		return resolution, err
+	}
+	resolution.Identity = review.Identity
+	resolution.VendorID = review.VendorID
+	return resolution, nil
+}

@@ -1,0 +1,128 @@
+package traces
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
+	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/ebbline/ebb/internal/parse/tracecontext"
+)
+
+// Collector is a client for an OTLP trace collector.
+type Collector struct {
+	url      string
+	header   http.Header
+	resource *resourcepb.Resource
+	client   http.Client
+}
+
+// NewCollector returns the collector configured by the standard OpenTelemetry environment
+// variables, or nil if none is configured.
+func NewCollector(getenv func(name string) string) (*Collector, error) {
+	c := &Collector{
+		url: tracecontext.Collector(getenv), header: http.Header{}, resource: &resourcepb.Resource{},
+		client: http.Client{Timeout: 10 * time.Second},
+	}
+	if c.url == "" {
+		return nil, nil
+	}
+	if !isHTTPURL(c.url) {
+		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT must be an http or https URL, such as http://tempo:4318")
+	}
+	service := cmp.Or(getenv("OTEL_SERVICE_NAME"), "ebb")
+	err := eachPair(getenv, "OTEL_RESOURCE_ATTRIBUTES", func(name, value string) {
+		if name != "service.name" {
+			c.resource.Attributes = append(c.resource.Attributes, stringAttr(name, value))
+		} else if getenv("OTEL_SERVICE_NAME") == "" {
+			service = value
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.resource.Attributes = append(c.resource.Attributes, stringAttr("service.name", service))
+	for _, name := range []string{"OTEL_EXPORTER_OTLP_HEADERS", "OTEL_EXPORTER_OTLP_TRACES_HEADERS"} {
+		if err := eachPair(getenv, name, c.header.Set); err != nil {
+			return nil, err
+		}
+	}
+	c.header.Set("Content-Type", "application/x-protobuf")
+	return c, nil
+}
+
+func isHTTPURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+}
+
+// eachPair calls f for each name-value pair in a variable such as a=1,b=two%20words.
+func eachPair(getenv func(name string) string, variable string, f func(name, value string)) error {
+	for pair := range strings.SplitSeq(getenv(variable), ",") {
+		name, value, ok := strings.Cut(pair, "=")
+		name = strings.TrimSpace(name)
+		value, err := url.PathUnescape(strings.TrimSpace(value))
+		switch {
+		case !ok && name == "":
+		case !ok || name == "" || err != nil:
+			return fmt.Errorf("%s must be a list of key=value pairs, such as a=1,b=two%%20words", variable)
+		default:
+			f(name, value)
+		}
+	}
+	return nil
+}
+
+// maxSpansPerRequest is the maximum number of spans per request, because collectors reject
+// oversized requests.
+const maxSpansPerRequest = 5000
+
+// send blocks until the collector has received the spans. Spans rejected as invalid are dropped,
+// because a retry would fail too.
+func (c *Collector) send(ctx context.Context, spans []*tracepb.Span, log *slog.Logger) error {
+	for part := range slices.Chunk(spans, maxSpansPerRequest) {
+		body, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{{
+			Resource: c.resource, ScopeSpans: []*tracepb.ScopeSpans{{Scope: &commonpb.InstrumentationScope{Name: "ebb"}, Spans: part}},
+		}}})
+		if err != nil {
+			return fmt.Errorf("encode spans: %w", err)
+		}
+		status, response, err := c.post(ctx, body)
+		switch {
+		case err != nil:
+			return fmt.Errorf("send spans: %w", err)
+		case status == http.StatusBadRequest:
+			log.ErrorContext(ctx, "dropped spans that the collector rejected as invalid", "spans", len(part), "response", response)
+		case status < 200 || status > 299:
+			return fmt.Errorf("send spans: collector returned status %d: %s", status, response)
+		}
+	}
+	return nil
+}
+
+func (c *Collector) post(ctx context.Context, body []byte) (status int, response string, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url, bytes.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	req.Header = c.header
+	resp, err := c.client.Do(req)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, 500))
+	return resp.StatusCode, string(bytes.ToValidUTF8(text, nil)), err
+}

@@ -1,0 +1,35 @@
+package timetext_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/parse/timetext"
+)
+
+func TestParseTime(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 26, 1, 0, 0, 0, time.FixedZone("", 2*60*60)) // December 25 in UTC
+	for text, want := range map[string]string{
+		"1d":                        "2026-12-24 23:00:00",
+		"1.5d":                      "2026-12-24 11:00:00",
+		"1d30m ago":                 "2026-12-24 22:30:00",
+		"2h ago":                    "2026-12-25 21:00:00",
+		"09:00":                     "2026-12-25 09:00:00",
+		"2026-12-24":                "2026-12-24 00:00:00",
+		"2026-12-24 09:30":          "2026-12-24 09:30:00",
+		"2026-12-24 09:30:05Z":      "2026-12-24 09:30:05", // as the CLI prints it
+		"2026-12-24 09:30:05 UTC":   "2026-12-24 09:30:05", // as the console prints it
+		"2026-12-24T09:30:00+01:00": "2026-12-24 08:30:00",
+	} {
+		got, err := timetext.ParseTime(text, now)
+		require.NoError(t, err, text)
+		require.Equal(t, want, got.UTC().Format(time.DateTime), text)
+	}
+	for _, text := range []string{" ", "d", ".d", "7", "-2h", "0s", "1d2", "1d-2h", "999999d", "09:00 ago", "2026-02-30", "0001-01-01"} {
+		_, err := timetext.ParseTime(text, now)
+		require.Error(t, err, text)
+	}
+}

@@ -1,0 +1,179 @@
+package saga_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/saga"
+)
+
+// done returns an aggregate with one completed saga whose step at A has succeeded.
+func done(t *testing.T, r saga.Rules) (*saga.Aggregate, *saga.Saga, saga.Env) {
+	t.Helper()
+	r.MaxAttempts = 3
+	a := &saga.Aggregate{}
+	env := saga.Env{Now: early}
+	a.Ingest(env, saga.Event{ID: eventID(0), Kind: saga.Create, Version: 10},
+		[]saga.Planned{{Dest: "A", SpecVersion: 1, Rules: &r}}, "A", deadline)
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
+	require.Equal(t, saga.Completed, a.Sagas[0].State)
+	return a, a.Sagas[0], env
+}
+
+// claimAndRecord claims the step at A and records its result.
+func claimAndRecord(t *testing.T, a *saga.Aggregate, env saga.Env, dir saga.Direction, c saga.Outcome) {
+	t.Helper()
+	epoch, err := a.Claim(env, eventID(0), "A", dir, "w", env.Now)
+	require.NoError(t, err)
+	require.NoError(t, a.Record(env, eventID(0), "A", dir, epoch, saga.Result{Outcome: c, UndoMode: saga.UndoPinned, Reason: "no"}))
+}
+
+// A response sent before the destination lost its data does not prove that the effect still exists.
+func TestResend_IgnoresEarlierResponses(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+	seq := s.Steps[0].Seq
+	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+	late := saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
+	require.ErrorIs(t, a.Record(env, s.ID, "A", saga.Do, 1, late), saga.ErrFenced)
+	require.Equal(t, saga.Ready, s.Steps[0].State)
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
+	require.Equal(t, seq, s.Steps[0].Seq, "undo order is unchanged")
+}
+
+func TestResend_AsksBeforeUnsafeResend(t *testing.T) {
+	t.Parallel()
+	for name, r := range map[string]saga.Rules{
+		"not idempotent":          {},
+		"a notice":                {UndoNone: true, IgnoreRejections: true},
+		"idempotency key expired": {Idempotency: saga.SameResponse, Window: time.Microsecond},
+		"credential changed":      {Idempotency: saga.SameResponse},
+	} {
+		a, s, env := done(t, r)
+		s.Steps[0].Credential = "sandbox"
+		env.Now += 10
+		require.NoError(t, a.Resend(env, s.ID, "A", saga.Do), name)
+		_, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
+		require.ErrorIs(t, err, saga.ErrNotClaimable, name)
+		require.True(t, s.Steps[0].AwaitsConfirmation(), name)
+
+		require.NoError(t, a.ResolveNotHappened(env, s.ID, "A", saga.Do), name)
+		claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
+		require.Empty(t, s.Attention, name)
+	}
+}
+
+// The stored undo request may name an object in a sandbox.
+func TestResend_UndoAwaitsConfirmation(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{})
+	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+	a.Cancel(env, 99, "changed my mind")
+	a.StartCompensation(env, s.ID)
+
+	confirmed := a.Clone()
+	require.NoError(t, confirmed.SkipStep(env, s.ID, "A", saga.Do, "the live API has it"))
+	claimAndRecord(t, confirmed, env, saga.Undo, saga.OutcomeSucceeded)
+
+	require.NoError(t, a.ResolveNotHappened(env, s.ID, "A", saga.Do))
+	require.Equal(t, saga.Compensated, s.State)
+	require.Nil(t, s.Step("A", saga.Undo))
+}
+
+func TestResend_SkippingLostCallGivesItUp(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{})
+	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+	require.NoError(t, a.ResolveNotHappened(env, s.ID, "A", saga.Do))
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeRejected)
+	require.NoError(t, a.SkipStep(env, s.ID, "A", saga.Do, "sold out"))
+	require.True(t, s.LacksCall())
+}
+
+// The destination may have applied the resend, so the earlier success is undone only once a rule or
+// an operator says that it did not.
+func TestResend_UnmatchedResendIsUndoneOnceRejected(t *testing.T) {
+	t.Parallel()
+	for name, reject := range map[string]func(a *saga.Aggregate, env saga.Env, epoch int64) error{
+		"by a rule": func(a *saga.Aggregate, env saga.Env, epoch int64) error {
+			return a.Reclassify(env, eventID(0), "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeRejected})
+		},
+		"by an operator": func(a *saga.Aggregate, env saga.Env, _ int64) error {
+			return a.ResolveRejected(env, eventID(0), "A", saga.Do, "duplicate")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+			step := s.Steps[0]
+			require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+			epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
+			require.NoError(t, err)
+			unmatched := saga.Result{Outcome: saga.OutcomeUnmatched, Code: saga.ReasonUnmatched}
+			require.NoError(t, a.Record(env, s.ID, "A", saga.Do, epoch, unmatched))
+			a.Cancel(env, 99, "changed my mind")
+			a.StartCompensation(env, s.ID)
+			require.Equal(t, saga.Parked, step.State)
+
+			require.NoError(t, reject(a, env, epoch))
+			require.Equal(t, saga.Succeeded, step.State)
+			claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+			require.Equal(t, saga.Compensated, s.State)
+		})
+	}
+}
+
+func TestResend_ThrottledResendKeepsKnownSuccess(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.Idempotent})
+	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+	epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
+	require.NoError(t, err)
+	require.NoError(t, a.Record(env, s.ID, "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeRetry, Unmatched: true}))
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeRejected)
+
+	a.Cancel(env, 99, "changed my mind")
+	a.StartCompensation(env, s.ID)
+	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+	require.Equal(t, saga.Compensated, s.State)
+}
+
+// A rejected redo parks the step. A later cancel undoes the second success, not the first.
+func TestRedo_CancelUndoesLatestSuccess(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+	next := saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}
+	require.NoError(t, a.Redo(env, s.ID, next))
+	require.ErrorIs(t, a.Redo(env, s.ID, next), saga.ErrNotSucceeded, "already in progress")
+	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeRejected)
+	require.Equal(t, []any{saga.Completed, saga.Parked}, []any{s.State, s.Steps[0].State})
+	require.NoError(t, a.Retry(env, s.ID, "A", saga.Do))
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
+
+	a.Cancel(env, 99, "changed my mind")
+	a.StartCompensation(env, s.ID)
+	undo := s.Step("A", saga.Undo)
+	require.Equal(t, []any{saga.Ready, 2}, []any{undo.State, undo.SpecVersion})
+	require.ErrorIs(t, a.Record(env, s.ID, "A", saga.Undo, 1, saga.Result{Outcome: saga.OutcomeSucceeded}),
+		saga.ErrFenced, "a response to the first undo")
+	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+	require.Equal(t, saga.Compensated, s.State)
+}
+
+// A success that is delivered for manual work is a second effect, whatever the step's texts say.
+func TestRedo_RemembersManualUndo(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+	require.NoError(t, a.Redo(env, s.ID, saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}))
+	require.NoError(t, a.ResolveManually(env, s.ID, "A", saga.Undo, 0, "ticket 7"))
+	undo := s.Step("A", saga.Undo)
+	require.Equal(t, saga.ReasonUndoneByRedo, undo.Code)
+	undo.Resolution = ""
+
+	delivery, err := a.Deliver(env, s.ID, "A", saga.Undo, saga.Result{Outcome: saga.OutcomeSucceeded})
+	require.NoError(t, err)
+	require.Equal(t, saga.DeliveryConflict, delivery)
+}

@@ -1,0 +1,454 @@
+package sagastore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/kafka/topics"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/sources"
+)
+
+// Inbox turns the records that a consumer has read into sagas, and stores its offsets with them.
+type Inbox struct{ *core }
+
+// Record is a Kafka record to ingest. Exactly one of Event, DeadLetter and Skip is set.
+type Record struct {
+	Position
+	// Event is the record's event.
+	Event *Event
+	// DeadLetter is set if the record's ID, type or key is unreadable.
+	DeadLetter *DeadLetter
+	// Skip is set if the record has a null value or is not meant for this consumer.
+	Skip bool
+	// Reject converts the record to a dead letter. If Reject is nil, Ingest fails on an event that
+	// it cannot accept.
+	Reject func(reason string) *DeadLetter
+	// Label is needed for a dead letter and for Poll.RejectUnmentioned. It is nil if the record has
+	// no readable name.
+	Label *Label
+
+	// cancel is set on admission if the record is a cancel to apply.
+	cancel *Cancel
+}
+
+// Event is a decoded event.
+type Event struct {
+	ID        saga.ID
+	Type      string
+	Aggregate Key
+	Version   int64
+	// PublishedID is the service's own event ID, from which ID is derived.
+	PublishedID string
+	// Unversioned is set if Version is the record's offset plus one. The store adds a base to it.
+	Unversioned bool
+	// SchemaID and Payload hold the wire format. Body is the event as JSON with exact numbers, or
+	// nil if it cannot be decoded yet; see Unread.
+	SchemaID    int
+	Payload     []byte
+	Body        []byte
+	TraceParent string
+	// CreatedAt is the event's timestamp. If zero, the ingestion time is used.
+	CreatedAt time.Time
+	// OccurredAt is the value of the source's time field, or zero. It may be skewed or in local time,
+	// so it never decides that an event is too old to run.
+	OccurredAt time.Time
+	// NoPayload is the reason why the record has no payload where its source expects one. The record
+	// becomes a dead letter if the event has a destination.
+	NoPayload error
+	// BodyOmitted is set if the payload was not decoded because of Registry.NeedsBody.
+	BodyOmitted bool
+	// Origin is zero for an event that was not read from Kafka.
+	Origin Origin
+	// Row is nil if the source has no table.
+	Row *OutboxRow `json:"-"`
+
+	// reusedID is the ID that the event was published with, if a redrive gave it a new one.
+	reusedID saga.ID
+	// redriven is set for the event of a dead letter.
+	redriven bool
+	// lost is the period in which the event may have been sent without a record, if any.
+	lost saga.LostPeriod
+	// heldAt is the record of a released event, whose Origin may now be that of another.
+	heldAt Origin
+	// unmentioned is set, along with redriven, if no file in effect for the record mentioned the event's type.
+	unmentioned bool
+}
+
+// Reader identifies a consumer group, whose offsets are kept in the saga store.
+type Reader struct {
+	// Name is the name of the group, for example "ebb.billing".
+	Name string
+	// Destination is the destination whose steps the consumer advances, or empty if it has no
+	// steps.
+	Destination string
+	// TopicIDs holds the IDs of the consumed topics, which distinguish a recreated topic from the
+	// original.
+	TopicIDs map[string][16]byte
+}
+
+// IngestResult is the result of an Ingest.
+type IngestResult struct {
+	Events      int // events for the destination, including duplicates
+	Skipped     int // null values and events not planned for the destination
+	DeadLetters int
+	// Claimed lists steps that were due immediately and were claimed in the same transaction.
+	Claimed []Claimed
+}
+
+// errStale indicates that an ingestion must start over, because its plans or its announcement are out of date.
+var errStale = errors.New("destinations or announcements have changed")
+
+// ErrSourceChanged is returned for records that must be read again under a newer source version.
+var ErrSourceChanged = errors.New("source has changed")
+
+// ErrBodyOmitted is returned if a registration has made an omitted body or one of Poll.OmittedTypes
+// necessary. The records must be decoded and ingested again.
+var ErrBodyOmitted = errors.New("event body is needed but was not decoded")
+
+// maxIDRaces limits how often one Ingest starts over after losing a race for an event ID.
+const maxIDRaces = 3
+
+// Poll holds the records from one consumer poll.
+type Poll struct {
+	Reader  Reader
+	Records []Record
+	// OmittedTypes lists the types of the events that are marked as skipped because another
+	// destination's consumer has stored them. The reader's destination must not subscribe to any.
+	OmittedTypes []string
+	// Source is the version under which the records were read. If it is set and no longer the latest,
+	// Ingest returns ErrSourceChanged.
+	Source *sources.Version
+	// DeferCancels stores cancels without applying them. Restore applies them once it has marked the
+	// steps that may have been sent, and only then parks extra creates.
+	DeferCancels bool
+	// RejectUnmentioned stores a dead letter for each record that [Registry.IsUnmentioned] selects. It
+	// requires Source, and Reject in every record that has a Label.
+	RejectUnmentioned bool
+	// Claim requests claims on steps that are due immediately and depend on no other destination. A
+	// zero Limit claims nothing.
+	Claim ClaimRequest
+}
+
+// Ingest stores polls from one or more consumers in one transaction. It applies each poll in offset
+// order and advances the offsets past its records (G2). It is idempotent (G11).
+func (in *Inbox) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, error) {
+	for races := 0; ; {
+		got, err := in.ingest(ctx, polls)
+		if lostIDRace(err) && races < maxIDRaces {
+			races++
+			continue // the next attempt sees the other event
+		}
+		if !errors.Is(err, errStale) {
+			return got, err
+		}
+		if err := in.registry.refresh(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (in *Inbox) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error) {
+	announced, err := in.announce(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("ingest: %w", err)
+	}
+	conn, err := in.acquire(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("ingest: %w", err)
+	}
+	defer conn.Release()
+	revision := in.catalog.at()
+	plans := make([][][]saga.Planned, len(polls))
+	var needs []loadScope
+	var events, mayBePrior []*Event
+	var canceled []Key
+	roles := make([][]role, len(polls))
+	for i, p := range polls {
+		plans[i], err = in.registry.planAll(ctx, conn, p)
+		if err != nil {
+			return nil, fmt.Errorf("ingest: %w", err)
+		}
+		roles[i] = in.catalog.roles(p, plans[i])
+		for j, rec := range p.Records {
+			if roles[i][j].cancels {
+				needs = append(needs, loadScope{key: rec.Event.Aggregate, from: wholeHistory})
+				canceled = append(canceled, rec.Event.Aggregate)
+			}
+			if roles[i][j].held {
+				needs = append(needs, scopeForSaga(rec.Event.Aggregate, rec.Event.ID))
+			}
+			if roles[i][j].starts {
+				needs = append(needs, in.scopeForEvent(rec.Event, p.Reader))
+				events = append(events, rec.Event)
+			}
+			if (roles[i][j].starts || roles[i][j].cancels) && in.catalog.hasPriorRows(rec.Event.Aggregate.Type) {
+				mayBePrior = append(mayBePrior, rec.Event)
+			}
+		}
+	}
+	var prior priorEvents
+	u, err := in.begin(ctx, conn, needs, func(b *pgx.Batch) {
+		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
+	}, announced.queue, func(b *pgx.Batch) {
+		prior = queuePriorEvents(b, events, canceled)
+		if len(needs) > 0 {
+			prior.holds.queue(b, needs)
+			prior.lost.queue(b)
+			prior.rows.queue(b, mayBePrior)
+		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("ingest: %w", err)
+	}
+	if u.revision != revision {
+		u.rollback(ctx)
+		return nil, errStale
+	}
+	if set := in.catalog.sourceSet(); slices.ContainsFunc(polls, func(p Poll) bool { return p.Source != nil && !set.IsLatest(p.Source) }) {
+		u.rollback(ctx)
+		return nil, ErrSourceChanged
+	}
+	if err := announced.noteCommit(polls); err != nil {
+		u.rollback(ctx)
+		return nil, fmt.Errorf("ingest: %w", err)
+	}
+	got := make([]IngestResult, len(polls))
+	polls = slices.Clone(polls)
+	for i, p := range polls {
+		u.addScope(p.Reader.Destination)
+		u.env.Restoring = p.DeferCancels
+		if p.RejectUnmentioned {
+			got[i].DeadLetters = u.rejectUnmentioned(p)
+		}
+		polls[i].Records, err = u.admit(ctx, p, roles[i], prior)
+		if err == nil {
+			err = u.applyRecords(ctx, polls[i], plans[i], &got[i])
+		}
+		if err != nil {
+			u.rollback(ctx)
+			return nil, fmt.Errorf("ingest: %w", err)
+		}
+	}
+	if err := u.saveIgnoredCount(ctx); err != nil {
+		u.rollback(ctx)
+		return nil, fmt.Errorf("ingest: %w", err)
+	}
+	for i, p := range polls {
+		u.claimIngested(ctx, p.Claim, p.Records, &got[i])
+		u.rows.advance(p.Reader, p.Records)
+	}
+	if err := u.commit(ctx, "ingest"); err != nil {
+		return nil, err
+	}
+	in.texts.add(u.waiting)
+	return got, nil
+}
+
+// scopeForEvent returns the sagas that ingesting an event requires. A create needs all later ones,
+// because it may be rejected at once.
+func (in *Inbox) scopeForEvent(e *Event, r Reader) loadScope {
+	scope := loadScope{key: e.Aggregate, saga: e.ID, from: e.Version}
+	if in.catalog.kindOf(e) != saga.Create {
+		scope.claimedAt = r.Destination
+	}
+	return scope
+}
+
+// applyRecords applies one consumer's admitted records in order.
+func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Planned, got *IngestResult) error {
+	if err := u.prepareComparisons(ctx, u.unstoredEvents(p.Records)...); err != nil { // one query instead of one for each event
+		return err
+	}
+	for i, rec := range p.Records {
+		if rec.cancel != nil {
+			if err := u.ingestCancel(ctx, p, rec.cancel); err != nil {
+				return err
+			}
+		}
+		switch {
+		case rec.DeadLetter != nil:
+			got.DeadLetters++
+			u.rows.deadLetter(rec.Position, p.Reader.TopicIDs[rec.Topic], rec.DeadLetter)
+		case rec.Event != nil:
+			got.Events++
+			if err := u.applyEvent(ctx, p.Reader.Destination, rec, plans[i]); err != nil {
+				return err
+			}
+			u.cacheWaiting(p.Reader, rec.Event)
+		default:
+			got.Skipped++
+		}
+	}
+	return nil
+}
+
+// ingestCancel applies an admitted cancel of poll p, unless p defers its cancels.
+func (u *unitOfWork) ingestCancel(ctx context.Context, p Poll, c *Cancel) error {
+	if err := u.limitToAttempt(ctx, c); err != nil {
+		return err
+	}
+	// The compensator does not always store creates, so it may read a cancel before anyone has.
+	if p.Reader.Destination != "" {
+		u.cancelsToMatch = append(u.cancelsToMatch, c)
+	}
+	if p.DeferCancels {
+		return nil
+	}
+	return u.applyCancel(c)
+}
+
+// unstoredEvents returns the events among admitted records that have no saga yet.
+func (u *unitOfWork) unstoredEvents(records []Record) []*Event {
+	var events []*Event
+	for _, rec := range records {
+		if rec.Event != nil && u.aggs[rec.Event.Aggregate].agg.Find(rec.Event.ID) == nil {
+			events = append(events, rec.Event)
+		}
+	}
+	return events
+}
+
+// cacheWaiting caches an event whose step is waiting for a result that this process may record.
+func (u *unitOfWork) cacheWaiting(r Reader, e *Event) {
+	agg := u.aggs[e.Aggregate].agg
+	if t := step(agg, e.ID, r.Destination, saga.Do); t == nil || t.State != saga.Waiting {
+		return
+	}
+	if e.Body != nil {
+		u.waiting[e.ID] = eventData{e.Body, u.eventTime(e), e.TraceParent}
+	}
+}
+
+// claimIngested claims steps that became READY on ingestion. It leaves a step to Claim if the step
+// needs another destination's response, may need one under a newer destination version, or has an
+// undecoded event.
+func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, records []Record, got *IngestResult) {
+	req.Direction = saga.Do
+	out := ClaimBatch{}
+	for _, rec := range records {
+		if len(out.Claimed) == req.Limit {
+			break
+		}
+		if rec.Event == nil || rec.Event.Body == nil {
+			continue
+		}
+		e := rec.Event
+		t := step(u.aggs[e.Aggregate].agg, e.ID, req.Destination, saga.Do)
+		if t == nil || t.State != saga.Ready || t.Epoch > 0 || len(t.Rules.After) > 0 || u.newerVersion(e.Type, t) != nil {
+			continue
+		}
+		if t.Asleep() { // the event was redelivered
+			continue
+		}
+		u.claimedFor(req.Destination)
+		u.claim(ctx, req, candidate{e.ID, e.Aggregate}, &requestInput{body: e.Body, at: u.eventTime(e), traceparent: e.TraceParent}, &out)
+	}
+	got.Claimed = out.Claimed
+}
+
+func planned(plan []saga.Planned, dest string) bool {
+	return slices.ContainsFunc(plan, func(p saga.Planned) bool { return p.Dest == dest })
+}
+
+// applyEvent applies an event consumed by dest to its aggregate.
+func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, plan []saga.Planned) error {
+	e := rec.Event
+	l := u.aggs[e.Aggregate]
+	if l.err != nil {
+		return l.err
+	}
+	agg := l.agg
+	ev := saga.Event{ID: e.ID, Type: e.Type, Kind: u.store.catalog.kindOf(e), Version: e.Version, Lost: e.lost}
+	if agg.Find(e.ID) == nil {
+		purged, err := u.ignoreIfPurged(ctx, u.createdAt(e))
+		if err != nil {
+			return err
+		}
+		if purged {
+			return nil
+		}
+		compared, err := u.compareNew(ctx, e)
+		if err != nil {
+			return err
+		}
+		compared.apply(&ev)
+		plan = u.withNotBefore(plan, e)
+		u.saveEvent(e, u.createdAt(e), compared.hash)
+		if u.rows.positions == nil {
+			u.rows.positions = map[saga.ID]Position{}
+		}
+		u.rows.positions[e.ID] = rec.Position
+	}
+	agg.Ingest(u.env, ev, plan, dest, u.env.Now.Add(consumeTimeout))
+	return nil
+}
+
+// eventTime returns the stored time that [EventTime] takes.
+func (u *unitOfWork) eventTime(e *Event) time.Time {
+	return cmp.Or(saga.At(e.OccurredAt), u.createdAt(e)).Time()
+}
+
+// createdAt returns the event's timestamp at the database's precision.
+func (u *unitOfWork) createdAt(e *Event) saga.Instant {
+	if e.CreatedAt.IsZero() {
+		return u.env.Now
+	}
+	return saga.At(e.CreatedAt)
+}
+
+func (u *unitOfWork) saveEvent(e *Event, at saga.Instant, uniqueHash []byte) {
+	keys := u.store.cfg.Keyring
+	payload := e.Payload
+	if e.Body != nil {
+		payload = nil
+	}
+	w := u.rows.events.row(newEvent)
+	w.text(e.PublishedID)
+	u.writeFacts(w, e)
+	w.uuid(e.ID)
+	w.text(e.Type)
+	w.name(e.Aggregate.Type)
+	w.name(e.Aggregate.ID)
+	w.int64(e.Version)
+	w.int32(int32(e.SchemaID))
+	w.bytes(encryptEvent(keys, payload, e.ID))
+	w.bytes(encryptEvent(keys, e.Body, e.ID))
+	w.bool(!keys.IsZero())
+	w.text(e.TraceParent)
+	w.time(at)
+	w.time(saga.At(e.OccurredAt))
+	w.bytes(e.digest())
+	w.optionalUUID(e.reusedID)
+	w.bool(e.Unversioned)
+	w.uuid(e.Origin.TopicID)
+	w.int32(e.Origin.Partition)
+	w.bytes(uniqueHash)
+}
+
+// advance records the next offset to read in each partition.
+func (r *rows) advance(reader Reader, records []Record) {
+	last := map[topics.TopicPartition]int64{}
+	var order []topics.TopicPartition
+	for _, rec := range records {
+		p := topics.TopicPartition{Topic: rec.Topic, Partition: rec.Partition}
+		if _, seen := last[p]; !seen {
+			order = append(order, p)
+		}
+		last[p] = max(last[p], rec.Offset+1)
+	}
+	for _, p := range order {
+		w := r.offsets.row(newOffset)
+		w.name(reader.Name)
+		w.name(p.Topic)
+		w.uuid(reader.TopicIDs[p.Topic])
+		w.int32(p.Partition)
+		w.int64(last[p])
+	}
+}

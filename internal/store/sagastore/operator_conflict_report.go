@@ -1,0 +1,41 @@
+package sagastore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ebbline/ebb/internal/saga"
+)
+
+// reportedSQL is an expression for the outcome that the latest conflict of step t reports, or "".
+const reportedSQL = `coalesce((SELECT c.outcome FROM ebb.calls c
+	WHERE (c.saga_id, c.destination, c.direction) = (t.saga_id, t.destination, t.direction) AND c.delivered AND c.fenced
+	ORDER BY c.recorded_at DESC LIMIT 1), '')`
+
+// reportedOutcome converts a value of reportedSQL. It returns zero for "".
+func reportedOutcome(name string) saga.Outcome {
+	switch name {
+	case saga.OutcomeSucceeded.String():
+		return saga.OutcomeSucceeded
+	case saga.OutcomeRejected.String():
+		return saga.OutcomeRejected
+	}
+	return 0
+}
+
+// conflictReports returns the transaction's saga.Env.Reported, which queries each step at most once.
+func (u *unitOfWork) conflictReports(ctx context.Context) func(saga.ID, string, saga.Direction) saga.Outcome {
+	return func(id saga.ID, dest string, dir saga.Direction) saga.Outcome {
+		k := stepKey{id, dest, dir}
+		if outcome, known := u.reported[k]; known {
+			return outcome
+		}
+		var name string
+		err := u.tx.QueryRow(ctx, "SELECT "+reportedSQL+" FROM ebb.steps t WHERE "+ofStep, [16]byte(id), dest, dir.String()).Scan(&name)
+		if err != nil {
+			u.fail(fmt.Errorf("load conflicting result: %w", err))
+		}
+		u.reported[k] = reportedOutcome(name)
+		return u.reported[k]
+	}
+}
