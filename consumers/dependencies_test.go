@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -16,8 +17,16 @@ func TestDependencies_OmitWhatOnlyEbbUses(t *testing.T) {
 	require.NoError(t, err)
 	packages := strings.Fields(string(out))
 	require.Contains(t, packages, "github.com/jackc/pgx/v5")
+
+	forbidden := []string{"github.com/aws", "github.com/twmb/franz-go/pkg/kfake"}
+	for _, dir := range []string{"cmd", "docs", "internal/console", "internal/embedded", "internal/ops", "internal/recovery", "test"} {
+		require.DirExists(t, "../"+dir)
+		forbidden = append(forbidden, "github.com/ebbline/ebb/"+dir)
+	}
 	for _, path := range packages {
-		require.NotRegexp(t, `^github\.com/aws/|^github\.com/ebbline/ebb/(cmd|docs|test|internal/(console|embedded|ops|recovery))\b`, path)
+		for _, prefix := range forbidden {
+			assert.False(t, strings.HasPrefix(path+"/", prefix+"/"), "handlers must not depend on %s", path)
+		}
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -23,14 +22,6 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
-
-func TestImports_ExcludeConsoleAndEmbeddedServers(t *testing.T) {
-	t.Parallel()
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
-	require.NoError(t, err)
-	require.Contains(t, string(out), "/ebb/consumers/worker")
-	require.NotRegexp(t, `/ebb/(console|embedded|ops|cmd|test)\b|/kfake`, string(out))
-}
 
 type record struct {
 	ID  int64 `json:"id"`

@@ -213,6 +213,8 @@ var builtByHand = regexp.MustCompile(`\bebb( [a-z]+)+ (--[a-z-]+|%|$)`)
 func TestMentionedCommands_Exist(t *testing.T) {
 	t.Parallel()
 	ebb := testParser(t)
+	const sagaDir = "../../internal/saga"
+	require.DirExists(t, sagaDir)
 	mentions := 0
 	for _, p := range passages(t) {
 		if !strings.Contains(p.text, "ebb ") { // most passages, and much faster than the patterns
@@ -225,7 +227,7 @@ func TestMentionedCommands_Exist(t *testing.T) {
 			}
 			assert.NoError(t, m.check(ebb), "%s: ebb %s", p.where, strings.Join(m.words, " "))
 		}
-		if p.message && filepath.Dir(p.where) == "../../internal/saga" {
+		if p.message && filepath.Dir(p.where) == sagaDir {
 			assert.Empty(t, findMentions(p.text), "%s: package saga stores facts, not commands", p.where)
 		}
 		command := builtByHand.FindString(notCommand.ReplaceAllString(p.text, ""))

@@ -69,6 +69,7 @@ func fixtures(t *testing.T, tests bool, patterns ...string) (files []yamlfile.Fi
 	for _, pattern := range patterns {
 		paths, err := filepath.Glob("../../" + pattern)
 		require.NoError(t, err)
+		require.NotEmpty(t, paths, pattern)
 		for _, path := range slices.DeleteFunc(paths, func(path string) bool { return config.IsTestFile(path) != tests }) {
 			data, err := os.ReadFile(path)
 			require.NoError(t, err)

@@ -5,12 +5,16 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/producer/sample/order"
 )
 
 func TestArchitecture_LinkedFilesExist(t *testing.T) {
@@ -31,6 +35,7 @@ var sampleReference = regexp.MustCompile(`ebbline/ebb/(producer/sample[\w/]*|con
 // The sample is an ordinary source, so it can be deleted without changing the engine or its tests.
 func TestArchitecture_EngineDoesNotKnowTheSample(t *testing.T) {
 	t.Parallel()
+	require.Regexp(t, sampleReference, strconv.Quote(reflect.TypeFor[order.Order]().PkgPath()), "the sample has moved")
 	engine := []string{"compensator", "consumers", "debezium", "internal", "test/testkit"}
 	for _, dir := range engine {
 		err := fs.WalkDir(os.DirFS(root), dir, func(name string, _ fs.DirEntry, err error) error {

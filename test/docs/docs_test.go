@@ -58,8 +58,8 @@ var guaranteeNumber = regexp.MustCompile(`(?m)^\s*//.*\bG[0-9]{1,2}\b`)
 // A reader of a package's documentation cannot guess what "G9" means.
 func TestGuarantees_PackagesExplainTheirNumbers(t *testing.T) {
 	t.Parallel()
-	for _, name := range glob(t, "*/*.go", "*/*/*.go", "*/*/*/*.go", "*/*/*/*/*.go") {
-		if strings.HasSuffix(name, "_test.go") || !guaranteeNumber.MatchString(read(t, name)) {
+	for _, name := range repositoryFiles(t) {
+		if filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || !guaranteeNumber.MatchString(read(t, name)) {
 			continue
 		}
 		doc := filepath.Join(filepath.Dir(name), "doc.go")

@@ -462,6 +462,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(valid))
 	files, err := filepath.Glob("../catalog/*.yaml")
 	require.NoError(f, err)
+	require.NotEmpty(f, files)
 	more, err := filepath.Glob("testdata/problems/*.yaml")
 	require.NoError(f, err)
 	for _, file := range append(files, more...) {
