@@ -2,6 +2,8 @@
 //
 // Numbers such as G9 refer to the guarantees in docs/guarantees.md.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Model
 //
 // When a destination rejects a step or an aggregate is canceled, the transaction that records it
@@ -18,9 +20,11 @@
 //   - A sweeper runs every second and applies the same transitions to sagas that have been FAILING
 //     for too long or have passed a deadline.
 //
-// internal/saga/compensate.go decides which step to undo next. internal/store/sagastore/compensations_hold.go detects
-// when one destination fails too many sagas in a row. Its further rejections then park until an
-// operator retries them or runs `ebb saga resolve --compensate --destination NAME --step HELD`.
+// internal/saga/compensate.go decides which step to undo next.
+//
+// internal/store/sagastore/compensations_hold.go detects when one destination fails too many sagas
+// in a row. Its further rejections then park until an operator retries them or runs
+// `ebb saga resolve --compensate --destination NAME --step HELD`.
 //
 // Package consumers/worker makes undo calls the same way as forward calls, with leases, retries,
 // lookups, a circuit breaker and the destination's limits. The compensator serves every registered

@@ -1,5 +1,7 @@
 // Package deploy holds the deployment files that `ebb init` copies to a project. The repository's own
 // stack uses the same files, and adds the sample to them.
+//
+// This package is not a supported API, and can change in any release.
 package deploy
 
 import "embed"

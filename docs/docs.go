@@ -1,4 +1,6 @@
 // Package docs embeds Ebb's documentation, so that the console can serve the pages of its own release.
+//
+// This package is not a supported API, and can change in any release.
 package docs
 
 import "embed"

@@ -5,6 +5,8 @@
 // Events are encoded with hamba/avro and decoded with twmb/avro. The hamba decoders are unsafe on
 // untrusted input and must not be used; see SECURITY.md.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Model
 //
 //	value ──Codec.Encode──▶ 0x00 | schema ID (4 bytes, big endian) | Avro body

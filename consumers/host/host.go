@@ -1,5 +1,7 @@
 // Package host assembles the consumer service. [Run] is the entry point of both `ebb run consumer`
 // and programs that serve Go handlers.
+//
+// This package is not a supported API, and can change in any release.
 package host
 
 import (

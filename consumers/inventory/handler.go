@@ -3,6 +3,8 @@
 //
 // The destination file, inventory.yaml in the parent directory, says when Ebb calls the handler and
 // with which input. The program in cmd/inventory serves it.
+//
+// This package is not a supported API, and can change in any release.
 package inventory
 
 import (

@@ -3,6 +3,8 @@
 //
 // Numbers such as G2 refer to the guarantees in docs/guarantees.md.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Model
 //
 //	Consumer, per destination                 Process.Undo, per destination (compensator)

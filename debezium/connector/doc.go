@@ -2,6 +2,8 @@
 // Connect REST API, and restarts it when it fails. Ebb's own outbox has no connector, because the
 // relay always streams it.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Configuration
 //
 // [Config.Render] returns a connector's options, and debezium/connector.json shows those of the

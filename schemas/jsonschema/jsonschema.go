@@ -3,6 +3,8 @@
 // They are generated from the parsers and the reference documentation:
 //
 //	go test ./internal/destinations/config -run Reference -update
+//
+// This package is not a supported API, and can change in any release.
 package jsonschema
 
 import "embed"

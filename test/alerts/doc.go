@@ -2,6 +2,8 @@
 // running pipeline, with one process per service. The tests require the prometheus build tag;
 // `test/alerts/run` downloads Prometheus and runs them.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Rules
 //
 // Every alert is triggered externally, as it would be in production. The test then follows the

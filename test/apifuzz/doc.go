@@ -7,4 +7,6 @@
 // with a fixed seed. For a longer search:
 //
 //	make api-fuzz FUZZ_FLAGS='-seed 7 -examples 200'
+//
+// This package is not a supported API, and can change in any release.
 package apifuzz

@@ -16,4 +16,6 @@
 // kills. It does not reproduce process timing.
 //
 // Numbers such as G12 refer to the guarantees in docs/guarantees.md.
+//
+// This package is not a supported API, and can change in any release.
 package chaos

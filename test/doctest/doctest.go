@@ -15,6 +15,8 @@
 //     the omitted part of a line. Spacing, UUIDs, times and durations may differ.
 //
 // Other blocks are ignored.
+//
+// This package is not a supported API, and can change in any release.
 package doctest
 
 import (

@@ -20,6 +20,8 @@
 //
 // Tests judge Ebb by these records, so the package imports only the standard library. For the
 // destinations of the sample, use package simulator instead.
+//
+// This package is not a supported API, and can change in any release.
 package fakeapi
 
 import (

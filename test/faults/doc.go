@@ -7,6 +7,8 @@
 // idempotency. The test uses only the binary, the service's SQL, the servers' administration and the
 // APIs' ledger.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # The check
 //
 // When the faults have ended:

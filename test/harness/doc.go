@@ -4,6 +4,8 @@
 //
 // Numbers such as G3 refer to the guarantees in docs/guarantees.md.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Model
 //
 //	test process                               child processes (SIGKILL, SIGSTOP, failpoints)

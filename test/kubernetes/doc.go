@@ -11,4 +11,6 @@
 //     127.0.0.1:8443. Without it, no request is sent through the Ingress.
 //
 // The script node starts a temporary cluster that needs no image registry.
+//
+// This package is not a supported API, and can change in any release.
 package kubernetes

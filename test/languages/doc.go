@@ -3,4 +3,6 @@
 //
 // The test installs libraries from PyPI, Maven Central and npm, so it requires the build tag
 // languages, which `make examples` passes.
+//
+// This package is not a supported API, and can change in any release.
 package languages

@@ -6,6 +6,8 @@
 // previews, from one goroutine and under a virtual clock. After each move, package oracle judges the orders that have
 // changed. [Simulator.Shrink] reduces a failure to a short story, which [Simulator.Play] replays without the generator.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # What is not real
 //
 //   - The topic is a slice, so records are not decoded, and dead letters are not retried.

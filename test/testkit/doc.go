@@ -1,6 +1,8 @@
 // Package testkit provides per-test PostgreSQL databases, in-memory Kafka clusters, and helpers
 // that wait for conditions without sleeping.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Model
 //
 // All tests in a process share one PostgreSQL server. Unless EBB_TEST_DSN specifies a server, the

@@ -20,6 +20,8 @@
 // It uses the relay, a stand-in for Kafka and one database role. It does not cover Debezium, the
 // sample's schema, or a recovery from records that the other version has written.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Running
 //
 //	make upgrade-test FROM=v0.3.0

@@ -9,6 +9,8 @@
 //
 // The file openapi.yaml describes each request and response.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Requests
 //
 // A request body is a single UTF-8 JSON object of at most 64 KiB and 20 fields, with content type

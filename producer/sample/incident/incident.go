@@ -3,6 +3,8 @@
 //
 // An incident changes the simulator's settings and places ordinary orders. It has no state of its
 // own: its orders are those of its customers, and what is broken is in the simulator's settings.
+//
+// This package is not a supported API, and can change in any release.
 package incident
 
 import (

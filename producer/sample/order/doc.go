@@ -1,6 +1,8 @@
 // Package order is the order service's domain model. It defines the order state machine, order
 // events and the effects of saga outcomes, independently of any database or wire format.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # State machine
 //
 // Clients can ship, deliver and cancel an order, and the pipeline reports the outcomes of the saga

@@ -13,6 +13,8 @@
 // The pages show what the service itself knows, and link to Ebb's console for an order's sagas.
 // They work without JavaScript, which only keeps them up to date. The content security policy
 // blocks inline code and other hosts, and cross-origin POST requests are rejected.
+//
+// This package is not a supported API, and can change in any release.
 package orderpages
 
 import (

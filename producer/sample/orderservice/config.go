@@ -12,6 +12,8 @@
 //
 // After a restore, `ebb recover` lists the orders that it has lost, as for any service. Their IDs must
 // not be used again; see [postgres.SkipIDs].
+//
+// This package is not a supported API, and can change in any release.
 package orderservice
 
 import (

@@ -5,6 +5,8 @@
 //
 // Numbers such as G2 refer to the guarantees in docs/guarantees.md.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Invariants
 //
 //   - An offset is committed only after its record has been stored, dead-lettered or found to be

@@ -1,6 +1,8 @@
 // Package postgres stores orders in PostgreSQL and writes each order event to the outbox in the
 // same transaction as the change.
 //
+// This package is not a supported API, and can change in any release.
+//
 // # Data model
 //
 // The service has its own database. Migrate creates these tables in its "orders" schema:

@@ -1,5 +1,7 @@
 // Package project holds the sample's source and destination files, so that `ebb up` runs the sample
 // from any directory.
+//
+// This package is not a supported API, and can change in any release.
 package project
 
 import "embed"

@@ -1,5 +1,7 @@
 // Package child runs a program in the background, with its output in a file. It is the part of
 // package harness that needs no testing.TB, so the benchmark can use it too.
+//
+// This package is not a supported API, and can change in any release.
 package child
 
 import (

@@ -7,4 +7,6 @@
 // Numbers such as T1 and G7 refer to the guarantees in docs/guarantees.md.
 //
 // Every check returns its first violation, or nil.
+//
+// This package is not a supported API, and can change in any release.
 package oracle

@@ -2,6 +2,8 @@
 //
 // After each move, Ebb does all the work that is due, and every call succeeds unless a move has said otherwise. A move
 // that is impossible does nothing, so any part of a story is a story too.
+//
+// This package is not a supported API, and can change in any release.
 package story
 
 import (

@@ -1,5 +1,7 @@
 // Package connecttest provides a fake Kafka Connect REST API that simulates a single worker with
 // the Debezium plugin. See test/contract/compose for tests against a real worker.
+//
+// This package is not a supported API, and can change in any release.
 package connecttest
 
 import (

@@ -1,5 +1,7 @@
 // Package flowtest brings orders into a state by playing flows, for the tests of the packages that read the saga
 // store. Unlike rows that a test writes, such a state is one that Ebb can reach.
+//
+// This package is not a supported API, and can change in any release.
 package flowtest
 
 import (

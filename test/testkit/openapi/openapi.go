@@ -1,4 +1,6 @@
 // Package openapi validates test requests and responses against an OpenAPI document.
+//
+// This package is not a supported API, and can change in any release.
 package openapi
 
 import (

@@ -1,4 +1,6 @@
 // Package orders provides fakes for Avro and the schema registry in tests that need neither.
+//
+// This package is not a supported API, and can change in any release.
 package orders
 
 import (

@@ -1,4 +1,6 @@
 // Package storetest seeds a saga store for the tests of the packages that read it.
+//
+// This package is not a supported API, and can change in any release.
 package storetest
 
 import (
