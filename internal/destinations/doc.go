@@ -3,6 +3,6 @@
 //
 //	files ── NewPlan ──▶ versions in PostgreSQL ── Runner ──▶ one function per destination
 //
-// Package internal/ops/apply registers what a [Plan] proposes. Consumers and the compensator read no files:
+// Package apply registers what a [Plan] proposes. Consumers and the compensator read no files:
 // a [Runner] starts, restarts and stops their work for the latest version of each destination.
 package destinations

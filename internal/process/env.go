@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/process/names"
 )
 
-// Env holds the connections and names of one installation. Package internal/store/service builds it once per
+// Env holds the connections and names of one installation. Package service builds it once per
 // process, and tests use testkit.Env. A component embeds it in its configuration, applies no
 // defaults to it and never closes its pool.
 type Env struct {

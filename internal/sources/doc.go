@@ -2,8 +2,6 @@
 // Its file names one aggregate type, which is a kind of business object such as "order". It also
 // says where the events are, and what they mean. docs/reference/source-files.md describes the format.
 //
-// The package is not a supported API. The YAML file in its directory is the source of the sample.
-//
 // # From row to event
 //
 // An outbox table is streamed to the aggregate's topic by Debezium or the relay. They only copy

@@ -60,7 +60,8 @@
 //     oldest first, and only after the replication slot has confirmed its rows. Keep rows for at
 //     least a day, and longer if you can, because `ebb recover` resends lost events from them.
 //
-// The sample service does both in producer/sample/postgres/maintain.go, and keeps rows for 30 days.
+// The sample service does both in producer/sample/postgres/maintain.go, and keeps rows for
+// 30 days.
 //
 // # Errors
 //

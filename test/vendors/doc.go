@@ -1,4 +1,4 @@
-// Package vendors checks the ready-made destinations in internal/destinations/catalog against validators that
+// Package vendors checks the ready-made destinations of package catalog against validators that
 // were written by others: stripe-mock, localstripe, moto, the Standard Webhooks library and
 // kin-openapi. `make vendors` installs them and runs the tests.
 //

@@ -19,8 +19,9 @@ import (
 
 // Filter selects sagas. Lists and bulk operations share it, so that a list previews an action. Empty fields match all.
 //
-// The tags make each field a flag of the CLI and a query parameter of the console and the API. To add a filter, add a
-// field, its line in Terms and its SQL condition, and list the parameter in internal/console/openapi.yaml.
+// The tags make each field a flag of the CLI and a query parameter of the console and the API.
+// To add a filter, add a field, its line in Terms and its SQL condition, and list the parameter in
+// internal/console/openapi.yaml.
 type Filter struct {
 	// ID refers to an aggregate or a saga; see Resolve.
 	ID string `json:"id,omitempty" arg:"" optional:"" help:"Aggregate (SOURCE/ID or ID) or saga ID." nonempty:""`

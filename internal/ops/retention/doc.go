@@ -5,7 +5,7 @@
 //
 // Before deleting any saga, Cleaner advances the horizon, which is the time from which the saga
 // store holds every event. An unknown event older than the horizon causes no call; see package
-// internal/store/sagastore. It is therefore safe to reread a topic or to kill the cleaner at any time.
+// sagastore. It is therefore safe to reread a topic or to kill the cleaner at any time.
 //
 // An aggregate's sagas are deleted together, once all have finished and it has had no activity
 // since the horizon, or for the longer retention of its source. An aggregate with a missed event, a
