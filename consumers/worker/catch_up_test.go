@@ -71,7 +71,7 @@ func TestCatchUp_HoldsLostCalls(t *testing.T) {
 func testLostCallIsHeld(t *testing.T, state string) {
 	b := setupSleepingOrders(t)
 	// Remove both delays. Then mark one call as lost, and put it first in the queue.
-	_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET delayed = false, not_before = now(), next_attempt_at = now();
+	_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET delayed = false, asleep = false, not_before = now(), next_attempt_at = now();
 		UPDATE ebb.sagas SET lost_from = created_at, lost_until = now() WHERE id = (SELECT id FROM ebb.sagas LIMIT 1);
 		UPDATE ebb.steps SET doubt = 'history', state = '`+state+`',
 			first_sent_at = lost_from, sent_until = lost_until, next_attempt_at = lost_from

@@ -83,7 +83,7 @@ func (r *listRow) dropLeastUrgentDot() {
 func dotsOf(steps []sagastore.StepView) []dot {
 	undos := map[string]wording.Status{}
 	for _, t := range steps {
-		if t.Dir == saga.Undo && t.Code != saga.ReasonUndoneByRedo {
+		if t.Dir == saga.Undo && !t.UndoneByRedo {
 			undos[t.Dest] = t.Status
 		}
 	}

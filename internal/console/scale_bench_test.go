@@ -53,11 +53,11 @@ var manySagas = map[string]string{
 		CASE WHEN bench.rejected(i) THEN bench.at(i) END, CASE WHEN bench.finished(i) THEN bench.at(i) + i %% 900 * interval '1 ms' END
 	FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.steps": `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version,
-		state, outage, failure_status, reason_code, next_attempt_at, created_at, updated_at)
+		state, outage, failure_status, effect_remains, next_attempt_at, created_at, updated_at)
 	SELECT bench.nth(i), 'billing', 'do', 0, 1,
 		CASE WHEN bench.rejected(i) THEN 'REJECTED' WHEN bench.finished(i) THEN 'SUCCEEDED' WHEN bench.parked(i) THEN 'PARKED' ELSE 'READY' END,
 		bench.retrying(i), CASE WHEN bench.retrying(i) THEN 503 WHEN bench.parked(i) THEN 422 WHEN bench.rejected(i) THEN 402 ELSE 0 END,
-		CASE WHEN bench.rejected(i) AND i %% 50000 = 0 THEN 'effect_remains' ELSE '' END, now(), bench.at(i), bench.at(i)
+		bench.rejected(i) AND i %% 50000 = 0, now(), bench.at(i), bench.at(i)
 	FROM generate_series(1, %[1]d::bigint) i`,
 }
 

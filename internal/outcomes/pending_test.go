@@ -52,7 +52,7 @@ func TestOf_ReportsKeptCancel(t *testing.T) {
 	b.source("booking", nil)
 	b.destination("pay", "booking", "pivot: true")
 	id := b.complete("pay", "1")
-	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET pending_decision = 'canceled', pending_cancel_limit = 2")
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET pending_decision = 'canceled', pivot_cancel_limit = 2")
 	require.NoError(t, err)
 	require.Contains(t, b.current("booking", "1"), `"kept":false`)
 	require.NoError(t, b.store.Operator.KeepPastPivot(t.Context(), id, by))

@@ -217,7 +217,7 @@ func TestRecovery_RestoresReasonCodes(t *testing.T) {
 		backup := b.snapshot()
 		b.run("call")
 		b.recover(withoutTopic(b.restore(backup, b.snapshot()), testkit.TopicJournal))
-		require.Equal(t, []string{"billing undo undone_by_redo "}, b.query(codes))
+		require.Equal(t, []string{"billing undo"}, b.query("SELECT destination || ' ' || direction FROM ebb.steps WHERE undone_by_redo"))
 	})
 	t.Run("the API's error", func(t *testing.T) {
 		t.Parallel()

@@ -32,7 +32,7 @@ func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[saga
 		}
 		request := saga.PublishedSaga{
 			ID: saga.ID(u.Saga), Kind: saga.CompensationRequested, Reason: "undone before the data loss",
-			Cause: u.Cause, TimedOut: u.TimedOut, CanceledByOperator: u.CancelLimit == saga.OperatorCancel,
+			Cause: u.Cause, TimedOut: u.TimedOut, CanceledByOperator: u.CanceledByOperator,
 		}
 		lost.Sagas = append(lost.Sagas, sagastore.LostSaga{PublishedSaga: request})
 	}

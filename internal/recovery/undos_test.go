@@ -129,8 +129,8 @@ func TestUndos_LostCancelIsRestoredInDoubt(t *testing.T) {
 	require.Empty(t, out.Changes.AllInDoubt)
 	require.Empty(t, out.Losses)
 	o.changeOrder(3)
-	const canceledSQL = "SELECT state FROM ebb.sagas WHERE cancel_limit = $1 ORDER BY aggregate_version"
-	require.Equal(t, []string{"FAILING", "FAILING", "COMPENSATED"}, o.query(canceledSQL, saga.OperatorCancel))
+	const canceledSQL = "SELECT state FROM ebb.sagas WHERE canceled_by_operator ORDER BY aggregate_version"
+	require.Equal(t, []string{"FAILING", "FAILING", "COMPENSATED"}, o.query(canceledSQL))
 	o.kafka.Canceled(stream.EventID(101), 1, 4)
 	o.kafka.Canceled(stream.EventID(102), 2, 2)
 	o.consume()

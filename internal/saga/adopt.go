@@ -15,7 +15,7 @@ func (a *Aggregate) Adopt(env Env, id ID, dest string, version int, rules *Rules
 		return false
 	}
 	if t.NotBefore == 0 && t.Rules.Delay.IsZero() && !rules.Delay.IsZero() {
-		t.endDelay(env)
+		t.NotBefore = env.Now
 	}
 	t.SpecVersion = version
 	t.Rules = rules

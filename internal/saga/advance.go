@@ -27,7 +27,7 @@ func (a *Aggregate) parkPaused(env Env) bool {
 	changed := false
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			if !t.InDoubt() || t.Asleep() || t.State != Ready && t.State != Resolving {
+			if !t.InDoubt() || t.Asleep || t.State != Ready && t.State != Resolving {
 				continue
 			}
 			if t.FirstAttempt == 0 {
@@ -171,8 +171,8 @@ func (a *Aggregate) makeReady(env Env) bool {
 			if t.Code == ReasonDependencyGivenUp && s.isForward() && a.findGivenUpDependency(s, t) == nil {
 				t.restart(env)
 			}
-			if t.Asleep() && a.isUnwanted(s, t) { // a cancel waits for its result
-				t.State = Waiting
+			if t.Asleep && a.isUnwanted(s, t) { // a cancel waits for its result
+				t.moveTo(Waiting)
 			}
 			if t.Dir == Do && t.State == Waiting && a.mayStart(s, t) {
 				a.start(env, s, t)

@@ -48,108 +48,138 @@ type Policy struct {
 }
 
 // Saga tracks the execution of the plan for one event of an aggregate.
+//
+// An ordinary order uses only the first two groups of fields. Each other group belongs to one of the
+// special cases in the package documentation, and is zero until that case occurs.
 type Saga struct {
+	// ID, EventType, Kind and Version are those of the event.
 	ID        ID
 	EventType string
 	Kind      EventKind
 	Version   int64
 	State     State
+	// Steps holds the do steps in plan order, followed by the undo steps in creation order.
+	Steps []*Step
 	// Revision counts the saga's published events, so that consumers can ignore stale ones.
 	Revision int64
 	// Attention is the reason the saga requires operator action, if any.
 	Attention string
-	// Reason is the reason for compensation.
-	Reason string
-	// CancelLimit is the limit of the cancel that compensated the saga, OperatorCancel, or zero.
-	CancelLimit int64
+
+	// Compensation.
+
 	// FailingSince is when the saga became FAILING, or zero if it has not.
 	FailingSince Instant
+	// Reason is the reason for compensation.
+	Reason string
 	// Cause is the destination whose rejection or missing callback triggered compensation. It is empty
 	// otherwise, including for a cancel, an operator action, or a timeout that a poll has confirmed.
 	Cause string
-	// TimedOut is set if the timeout of one of the saga's pending steps triggered compensation.
-	TimedOut bool
+	// CancelLimit is the limit of the service's cancel that compensated the saga, or zero.
+	CancelLimit int64
+	// CanceledByOperator is set if an operator's cancel compensated the saga.
+	CanceledByOperator bool
 	// FailedWithCreate is set if the saga is compensated because it follows a create that was rejected, timed out
 	// or was compensated by an operator. It is not set if that create was canceled.
 	FailedWithCreate bool
+
+	// Pivots. Only the first saga of a lifecycle has these fields.
+
+	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
+	PendingDecision string
+	// PivotCancelLimit is the [CancelLimit] of the latest cancel that followed a pivot, if that was the
+	// service's. PivotCancelByOperator is set if it was an operator's. Both remain after the decision.
+	PivotCancelLimit      int64
+	PivotCancelByOperator bool
+
+	// Pending results.
+
+	// TimedOut is set if the timeout of one of the saga's pending steps triggered compensation.
+	TimedOut bool
+
+	// Events that outlive their create.
+
 	// OutlivesCreate is set if the aggregate's create was undone, and the saga was not compensated with it. It is
 	// not set for the cancel itself, or for the notices that follow it.
 	OutlivesCreate bool
-	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
-	// Only the first saga of a lifecycle has one.
-	PendingDecision string
-	// PendingCancelLimit is the [CancelLimit] of the latest cancel that followed a pivot, or zero. It
-	// remains set after the decision.
-	PendingCancelLimit int64
-	// LostFrom and LostUntil bound a period for which the saga store lost data, or are zero. An
-	// undo created now may already have been sent in that period.
+
+	// Lost history.
+
+	// LostFrom and LostUntil bound a period for which the saga store lost data. An undo created now
+	// may already have been sent in that period.
 	LostFrom, LostUntil Instant
-	// Steps holds the do steps in plan order, followed by the undo steps in creation order.
-	Steps []*Step
 }
 
 // Step is a saga's do or undo operation at one destination.
+//
+// An ordinary order uses only the first four groups of fields. Each other group belongs to one of the
+// special cases in the package documentation, and is zero until that case occurs.
 type Step struct {
 	Dest  string
 	Dir   Direction
 	State StepState
-	// Doubt says which effect of the step is unconfirmed (G3); see [Step.InDoubt].
-	Doubt Doubt
-	// Attempt counts attempts without a definitive response, excluding those due to an outage.
+	// SpecVersion is the destination version that the step is pinned to, and Rules holds its rules.
+	SpecVersion int
+	Rules       *Rules
+	// ExpectBy is the deadline after which an EXPECTED step requires attention.
+	ExpectBy Instant
+	// Due is when the step may next be claimed.
+	Due Instant
+	// Superseded marks a step that is parked because a later event was sent to its destination first.
+	// It blocks no other step.
+	Superseded bool
+	// SentByOperator marks a call that an operator has retried, added or replayed. A rejection then
+	// parks the step instead of compensating the saga.
+	SentByOperator bool
+
+	// Claims and retries.
+
 	// Epoch counts all claims and fences their results.
-	Attempt int
-	Epoch   int64
+	Epoch int64
+	// Since is the first valid epoch after the latest restart by Resend or Redo, or with a new key.
+	// Results from earlier epochs are ignored, even successes.
+	Since int64
+	// Worker holds the current claim, which expires at Lease.
+	Worker string
+	Lease  Instant
 	// ExpiredLeases counts the claims that have expired since the step's request or poll last had a
 	// result.
 	ExpiredLeases int
-	// Credential is the [Env.Credential] of the attempts that are in doubt or in flight.
-	Credential string
-	// Since is the first valid epoch after the latest restart by Resend or Redo, or with a new key.
-	// Results from earlier epochs are ignored, even successes.
-	Since  int64
-	Worker string
-	// Lease is when the current claim expires.
-	Lease Instant
-	// LookingUp indicates that the claim is for a lookup rather than the step's request.
-	LookingUp bool
-	// SentUntil is the lease expiry of the last attempt that may have sent the request.
-	SentUntil Instant
-	// Due is when the step may next be claimed.
-	Due Instant
-	// NotBefore is when the delay of a do step ends, or zero. A new version of the destination does not change it.
-	NotBefore Instant
+	// Attempt counts attempts without a definitive response, excluding those due to an outage.
+	Attempt int
 	// FirstAttempt is the time from which Rules.MaxElapsed is counted. It is reset when the step becomes
 	// pending.
 	FirstAttempt Instant
-	// FirstSent is the earliest time any part of a request may have been sent with the step's
-	// current key. It is never reset for that key.
-	FirstSent Instant
-	// ExpectBy is the deadline after which an EXPECTED step requires attention.
-	ExpectBy Instant
-	// Seq is the step's position in the aggregate's completion order (G7), or zero until it
-	// succeeds. Resending does not change it. An undo step has the Seq of the success it undoes.
-	Seq int64
-	// SpecVersion is the destination version that the step is pinned to.
-	SpecVersion int
-	// Superseded marks a parked step that blocks no other, because its event arrived after a later event
-	// was claimed, or is an [ExtraCreate].
-	Superseded bool
-	// ParkRejection marks a step sent at an operator's request. A rejection parks it instead of
-	// compensating the saga.
-	ParkRejection bool
-	// Response refers to a pending or provisional response. It is zero for terminal steps.
-	Response StoredResponse
-	// Abort applies while the step is pending.
-	Abort Abort
-	// Conflict is set if a delivered result has contradicted the step's final result.
-	Conflict Conflict
 	// Outage indicates that the last attempt was not counted because the destination is down,
 	// misconfigured or throttling.
 	Outage bool
+
+	// Calls in doubt.
+
+	// Doubt says which effect of the step is unconfirmed (G3); see [Step.InDoubt].
+	Doubt Doubt
+	// FirstSent is the earliest time any part of a request may have been sent with the step's
+	// current key. It is never reset for that key.
+	FirstSent Instant
+	// SentUntil is the lease expiry of the last attempt that may have sent the request.
+	SentUntil Instant
+	// Credential is the [Env.Credential] of the attempts that are in doubt or in flight.
+	// CredentialChanged is set if the step was claimed with another one while it was in doubt.
+	Credential        string
+	CredentialChanged bool
+	// LookingUp indicates that the claim is for a lookup or a poll rather than the step's request.
+	LookingUp bool
 	// UndoByKey marks a do step that was abandoned while in doubt and must be undone by key.
 	UndoByKey bool
+
+	// The result.
+
+	// Seq is the step's position in the aggregate's completion order (G7), or zero until it
+	// succeeds. Resending does not change it. An undo step has the Seq of the success it undoes.
+	Seq int64
 	// UndoMode specifies how to undo a successful do step.
 	UndoMode UndoMode
+	// CompletedManually marks a success that is an operator's work rather than that of the step's request.
+	CompletedManually bool
 	// Resolution is a human-readable description of how the step finished. Reason explains why it was
 	// parked, rejected or retried.
 	Resolution string
@@ -159,9 +189,71 @@ type Step struct {
 	CodeArg string
 	// Failure describes the latest attempt of an unfinished or rejected step, if it failed.
 	Failure Failure
-	// Rules holds the rules of the pinned destination version.
-	Rules *Rules
+	// Response refers to a response that is not final, because it is pending or matches no rule. It is
+	// zero for terminal steps.
+	Response StoredResponse
+
+	// Pending results.
+
+	// Abort is what compensation does about the step while it is pending.
+	Abort Abort
+
+	// Delays.
+
+	// NotBefore is when the delay of a do step ends. A new version of the destination does not change it.
+	NotBefore Instant
+	// Asleep marks a READY step that waits only for NotBefore. It stays set until the step is claimed,
+	// so the time may have passed.
+	Asleep bool
+
+	// Second creates.
+
+	// SetAside marks a parked step of an [ExtraCreate] that blocks no other step.
+	SetAside bool
+
+	// Giving up.
+
+	// GivenUp marks a call that an operator has skipped although its saga needed it.
+	GivenUp bool
+	// EffectRemains marks a skipped step that may have left an effect which Ebb will not undo.
+	// EffectCertain is set too if the step is an undo that is known not to have been applied.
+	EffectRemains bool
+	EffectCertain bool
+	// SentAnyway marks an unfinished call that an operator has retried although it runs after a
+	// given-up one.
+	SentAnyway bool
+
+	// Resend and redo.
+
+	// UndoneByRedo marks a successful undo that [Aggregate.Redo] requested.
+	UndoneByRedo bool
+
+	// Conflicts.
+
+	// Conflict is set if a delivered result has contradicted the step's final result.
+	Conflict Conflict
 }
+
+// moveTo changes the step's state, and clears the fields that were true only of the previous one. For
+// example, a call that was given up is no longer given up once its late success arrives.
+func (t *Step) moveTo(state StepState) {
+	t.State = state
+	if t.Asleep {
+		t.Asleep = false
+		t.Due = 0
+	}
+	if state == Parked || state.Terminal() {
+		t.SentAnyway = false
+	}
+	t.CompletedManually = false
+	t.GivenUp = false
+	t.EffectRemains = false
+	t.EffectCertain = false
+	t.UndoneByRedo = false
+}
+
+// hasLeftQueue reports whether later events pass the parked step t instead of waiting for it.
+func (t *Step) hasLeftQueue() bool { return t.Superseded || t.SetAside }
 
 // Idempotency describes how a destination handles a request resent with the same key.
 type Idempotency uint8

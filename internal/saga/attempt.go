@@ -87,7 +87,7 @@ func (s *Saga) hasStarted() bool {
 func (s *Saga) parkAside() {
 	s.parkAndBlock(reasonAlreadyCreated)
 	for _, t := range s.Steps {
-		t.Superseded = t.State == Parked
+		t.SetAside = t.State == Parked
 	}
 }
 
@@ -105,6 +105,7 @@ func (s *Saga) parkAndBlock(reason string) {
 func (t *Step) parkAsExtraCreate(reason string) {
 	t.park(ReasonExtraCreate, reason)
 	t.Superseded = false
+	t.SetAside = false
 	t.ExpectBy = 0
 }
 
@@ -134,11 +135,10 @@ func (a *Aggregate) promoteExtraCreate(env Env) bool {
 	s := a.Sagas[i]
 	s.Kind = Create
 	for _, t := range s.Steps {
-		if t.Code == ReasonExtraCreate {
-			t.Superseded = false
-		}
+		t.SetAside = false
 		if t.isRequired() && t.State == Skipped && t.Epoch == 0 { // the order now needs what was skipped as a duplicate
-			t.markGivenUp()
+			t.Code = ""
+			t.GivenUp = true
 		}
 	}
 	a.republish(env, s)
@@ -156,7 +156,7 @@ func (a *Aggregate) mayBeginLifecycle(s *Saga) bool {
 
 // isSentByOperator reports whether an operator has retried or recorded a step of the extra create s.
 func (s *Saga) isSentByOperator() bool {
-	return s.hasStarted() || slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.ParkRejection })
+	return s.hasStarted() || slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.SentByOperator })
 }
 
 // isUnsentExtra reports whether t is a step of an extra create, and no operator has sent it.

@@ -71,7 +71,7 @@ func (a *Aggregate) undecided() [][]*Saga {
 }
 
 // holdsDecision reports whether the latest cancel was kept, or left to an operator, at saga s.
-func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PendingCancelLimit >= a.CancelLimit }
+func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PivotCancelLimit >= a.CancelLimit }
 
 // coveredBy returns the running and completed sagas that a cancel with the given limit applies to. It spares
 // those that are meant to follow an earlier cancel, so that canceling twice does not undo a cancellation fee. It also
@@ -104,7 +104,7 @@ func (a *Aggregate) decideCancel(env Env) bool {
 			if first.hasPendingOperatorCancel() { // later events were free to run while the pivot stood
 				covered = append(covered, a.dependentsOf(covered)...)
 			}
-			a.cancelAll(env, covered, a.CancelLimit, a.CancelReason)
+			a.cancelAll(env, covered, cancel{limit: a.CancelLimit, reason: a.CancelReason})
 			changed = true
 		}
 	}
@@ -150,13 +150,25 @@ func (a *Aggregate) hasTimedOutPivot() bool {
 	})
 }
 
+// A cancel is a request to undo a lifecycle, from the service or from an operator.
+type cancel struct {
+	// limit is the [CancelLimit] of the service's cancel. An operator's has no event, and therefore none.
+	limit      int64
+	byOperator bool
+	reason     string
+}
+
 // cancelAll requests compensation of running and completed sagas because of a cancel.
-func (a *Aggregate) cancelAll(env Env, sagas []*Saga, limit int64, reason string) {
+func (a *Aggregate) cancelAll(env Env, sagas []*Saga, c cancel) {
 	for _, s := range sagas {
-		s.CancelLimit = limit
-		a.startFailing(env, s, Step{}, 0, reason)
+		s.CancelLimit = c.limit
+		s.CanceledByOperator = c.byOperator
+		a.startFailing(env, s, Step{}, 0, c.reason)
 	}
 }
+
+// hasCancel reports whether a cancel has compensated the saga, whether the service's or an operator's.
+func (s *Saga) hasCancel() bool { return s.CancelLimit != 0 || s.CanceledByOperator }
 
 // pastPivot reports whether a pivot of the saga has succeeded. One that is being resent keeps its Seq.
 func (s *Saga) pastPivot() bool {
@@ -182,7 +194,7 @@ func (a *Aggregate) hasDuePivot(sagas []*Saga, now Instant) bool {
 	var pivots []*Step
 	for _, s := range sagas {
 		for _, t := range s.Steps {
-			if s.Kind != Create && t.isPivot() && !t.State.Terminal() && !t.Superseded {
+			if s.Kind != Create && t.isPivot() && !t.State.Terminal() && !t.hasLeftQueue() {
 				pivots = append(pivots, t)
 			}
 		}
@@ -201,7 +213,8 @@ func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }
 // keepOrAsk applies the policy for a cancel that follows a pivot. It records the decision on s, the
 // first saga of the lifecycle. A decision that an operator is already asked for stays theirs.
 func (a *Aggregate) keepOrAsk(env Env, s *Saga) {
-	s.PendingCancelLimit = a.CancelLimit
+	s.PivotCancelLimit = a.CancelLimit
+	s.PivotCancelByOperator = false
 	if a.Policy.KeepAfterPivot && s.PendingDecision == "" {
 		a.emitKept(env, s)
 		return
@@ -219,7 +232,8 @@ func (a *Aggregate) Keep(env Env, id ID) error {
 		return ErrNoPendingDecision
 	}
 	if s.hasPendingOperatorCancel() && s.precedesCancel(a.CancelLimit) && a.isLifecyclePastPivot(s) {
-		s.PendingCancelLimit = a.CancelLimit
+		s.PivotCancelLimit = a.CancelLimit
+		s.PivotCancelByOperator = false
 	}
 	s.PendingDecision = ""
 	a.emitKept(env, s)
@@ -238,16 +252,17 @@ func (a *Aggregate) emitKept(env Env, s *Saga) {
 // Kept reports whether a cancel of the saga's lifecycle followed a pivot and was not applied. It is true
 // only for the first saga of the lifecycle.
 func (s *Saga) Kept() bool {
-	return s.isForward() && s.PendingCancelLimit != 0 && s.PendingDecision == ""
+	wasCanceled := s.PivotCancelLimit != 0 || s.PivotCancelByOperator
+	return s.isForward() && wasCanceled && s.PendingDecision == ""
 }
 
 // applyPendingCancel compensates the sagas that the pending decision of s is about. The operator has decided against
 // the pivots, so that includes those which have run since the cancel.
 func (a *Aggregate) applyPendingCancel(env Env, s *Saga, reason string) {
-	limit := s.PendingCancelLimit
+	c := cancel{limit: s.PivotCancelLimit, byOperator: s.PivotCancelByOperator, reason: reason}
 	covered := forward(a.cancelScopeOf(s))
-	if limit != OperatorCancel {
-		covered = slices.DeleteFunc(covered, func(x *Saga) bool { return !x.precedesCancel(limit) && !x.hasRunPivot() })
+	if !c.byOperator {
+		covered = slices.DeleteFunc(covered, func(x *Saga) bool { return !x.precedesCancel(c.limit) && !x.hasRunPivot() })
 	}
-	a.cancelAll(env, slices.Concat(covered, a.dependentsOf(covered)), limit, reason)
+	a.cancelAll(env, slices.Concat(covered, a.dependentsOf(covered)), c)
 }

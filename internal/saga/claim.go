@@ -46,14 +46,14 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	}
 	isBlocked := t.State == Ready && (!a.mayStart(s, t) || a.GivenUpDependency(s, t) != nil)
 	if isBlocked || !isLookup && a.isUnwanted(s, t) {
-		t.State = Waiting
+		t.moveTo(Waiting)
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
 	if !isLookup && t.isEarly(env) {
 		return 0, ErrEarly
 	}
-	t.State = Calling
+	t.moveTo(Calling)
 	t.Epoch++
 	t.Worker = worker
 	t.Lease = lease
@@ -119,7 +119,7 @@ func (a *Aggregate) findStep(id ID, dest string, dir Direction) (*Saga, *Step) {
 }
 
 func (t *Step) park(code ReasonCode, reason string) {
-	t.State = Parked
+	t.moveTo(Parked)
 	t.Due = 0
 	t.setReasonFrom(Result{Code: code, Reason: reason})
 }

@@ -67,10 +67,10 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 			case t.State == Parked && t.Unmatched() && !t.Rules.HasLookup(Do):
 				// A resend would get the same response, so it stays parked.
 			case t.Doubt == HistoryInDoubt:
-				t.State = Waiting
+				t.moveTo(Waiting)
 				t.ExpectBy = 0
 			case t.resolvable():
-				t.State = Resolving
+				t.moveTo(Resolving)
 				t.Due = max(t.Due, env.Now)
 			case t.State != Parked:
 				t.park(ReasonUnsafeToResend, "in doubt, and the request is not safe to resend")

@@ -52,7 +52,7 @@ func (a *Aggregate) AcceptFailure(env Env, id ID, dest string, dir Direction, re
 		return ErrNoConflict
 	case t.State != Succeeded:
 		return ErrInProgress
-	case t.CompletedManually():
+	case t.CompletedManually:
 		return ErrOtherSuccess
 	}
 	var err error
@@ -105,7 +105,7 @@ func (a *Aggregate) revokeSuccess(env Env, s *Saga, t *Step, reason string) erro
 	t.Seq = 0
 	t.UndoMode = 0
 	t.Resolution = ""
-	t.ParkRejection = true
+	t.SentByOperator = true
 	s.reopenCompensation() // so that the outcome is published again
 	env.OnHold = nil
 	a.reject(env, s, t, OutcomeRejected, reason)

@@ -83,7 +83,7 @@ func compareProspects(before, after prospect) (kind ConsequenceKind, dependency 
 		return 0, ""
 	case after.later.lacksBasis() && after.later.Code != before.later.Code:
 		return CallParks, after.later.CodeArg
-	case isRetriedWithoutCreate, before.now.lacksBasis() && after.now.Code == ReasonSentAnyway:
+	case isRetriedWithoutCreate, before.now.lacksBasis() && after.now.SentAnyway:
 		return CallSentAnyway, before.now.CodeArg
 	case wasStuck && after.later.State == Succeeded:
 		return CallReleased, ""
@@ -112,12 +112,12 @@ func (a *Aggregate) assumeSuccess(env Env, s *Saga, t *Step) {
 		return
 	}
 	if t.State == Expected {
-		t.State = Waiting
+		t.moveTo(Waiting)
 	}
 	if t.State == Waiting && a.mayStart(s, t) {
 		a.start(env, s, t)
 	}
 	if t.State != Waiting && t.State != Parked {
-		t.State = Succeeded
+		t.moveTo(Succeeded)
 	}
 }

@@ -36,10 +36,6 @@ var (
 	ErrNoDelay = errors.New("the call is not scheduled: it has no delay, has already started, or still waits for its turn")
 )
 
-// Asleep reports whether the step waits only for its time. It stays true until the step is claimed, so the time may
-// have passed.
-func (t *Step) Asleep() bool { return t.State == Ready && t.NotBefore != 0 && t.Due == t.NotBefore }
-
 // LacksNotBefore reports whether t has a delay whose time is unknown. For example, its event could not be decoded when it
 // was planned. The caller must call [Aggregate.SetNotBefore] before the first request, or else park the step.
 func (t *Step) LacksNotBefore() bool {
@@ -62,6 +58,7 @@ func (t *Step) isEarly(env Env) bool {
 // Sleep makes a step due at its time, after Claim has returned ErrEarly. That is not an attempt, so no limit starts to count.
 func (a *Aggregate) Sleep(env Env, id ID, dest string) {
 	s, t := a.findStep(id, dest, Do)
+	t.Asleep = true
 	t.Due = t.NotBefore
 	t.FirstAttempt = 0
 	if !t.InDoubt() {
@@ -79,7 +76,7 @@ func (a *Aggregate) Sleep(env Env, id ID, dest string) {
 // clearDoubtBehind ends the doubt of the calls that run after t, which has just fallen asleep. Its condition is true,
 // so it was not skipped in a lost period either.
 func (s *Saga) clearDoubtBehind(t *Step) {
-	if t.InDoubt() || t.ParkRejection {
+	if t.InDoubt() || t.SentByOperator {
 		return
 	}
 	for _, later := range s.Steps {
@@ -104,7 +101,7 @@ func (a *Aggregate) RecordUnsent(env Env, id ID, dest string, r Result) {
 
 // CanSendNow reports whether the step is asleep, or is parked because its event has no valid time.
 func (t *Step) CanSendNow() bool {
-	return t.Asleep() || t.State == Parked && t.Code == ReasonInvalidDelay
+	return t.Asleep || t.State == Parked && t.Code == ReasonInvalidDelay
 }
 
 // SendNow ends a step's delay. Its result counts as usual, so a rejection compensates the saga. SendNow may return
@@ -123,16 +120,14 @@ func (a *Aggregate) SendNow(env Env, id ID, dest string) error {
 			return err
 		}
 	}
-	t.endDelay(env)
+	t.NotBefore = env.Now
+	t.Asleep = false
 	if t.State == Ready {
 		t.Due = env.Now
 	}
 	a.advance(env)
 	return nil
 }
-
-// endDelay moves the step's time into the past. It must differ from the step's next due time, or the step would be asleep.
-func (t *Step) endDelay(env Env) { t.NotBefore = env.Now.Add(-time.Microsecond) }
 
 // delayedSteps says which calls cannot be sent up to some time.
 type delayedSteps struct {
@@ -145,14 +140,14 @@ type delayedSteps struct {
 
 // contains reports whether step t cannot be sent, because of its own delay or one that it waits for.
 func (d delayedSteps) contains(t *Step) bool {
-	hasOwnDelay := t.NotBefore > d.until || d.includesOverdue && t.Asleep()
+	hasOwnDelay := t.NotBefore > d.until || d.includesOverdue && t.Asleep
 	return d.open[t] || hasOwnDelay && !t.mayTakeEffect()
 }
 
 // staysOpen reports whether the step's own delay keeps it from finishing. Until it is asleep, it may yet prove to have
 // nothing to send.
 func (d delayedSteps) staysOpen(t *Step) bool {
-	mayEndUnsent := !t.Asleep() && (t.Rules.Conditional || t.Rules.IgnoreRejections)
+	mayEndUnsent := !t.Asleep && (t.Rules.Conditional || t.Rules.IgnoreRejections)
 	return d.contains(t) && !mayEndUnsent
 }
 
@@ -215,7 +210,7 @@ func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t 
 	switch {
 	case create == nil, create != a.createOf(earlier), !endsWithCreate:
 		return false
-	case !slices.ContainsFunc(earlier.Steps, (*Step).Asleep): // s may have arrived first
+	case !slices.ContainsFunc(earlier.Steps, func(t *Step) bool { return t.Asleep }): // s may have arrived first
 		return false
 	}
 	mayHaveFailed := func(other *Step) bool { return !other.unblocksDependents() && !delayed.open[other] }

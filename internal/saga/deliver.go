@@ -67,7 +67,7 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 	case succeeded && (t.Reclassifiable() || t.ResultUnknown()): // neither has a final result
 		a.succeed(env, s, t, r)
 	case t.State.Terminal() || t.State == Parked && !t.InDoubt() && t.FirstSent != 0:
-		if succeeded == (t.State == Succeeded) && !t.CompletedManually() || t.UndoByKey {
+		if succeeded == (t.State == Succeeded) && !t.CompletedManually || t.UndoByKey {
 			return DeliveryDuplicate, nil
 		}
 		t.Conflict = max(t.Conflict, ConflictOpen)
@@ -107,7 +107,7 @@ func (a *Aggregate) PollNow(env Env, id ID, dest string, dir Direction) (bool, e
 		return false, fmt.Errorf("the destination is paused: %w", ErrTooEarly)
 	}
 	if t.State == Parked {
-		t.State = Resolving
+		t.moveTo(Resolving)
 		t.Due = env.Now
 		t.setReason("")
 	}
@@ -151,7 +151,7 @@ func (s *Saga) describeConflict(env Env, t *Step) string {
 	if env.Reported == nil {
 		return text
 	}
-	direction := DescribeConflict(t.State, t.CompletedManually(), env.Reported(s.ID, t.Dest, t.Dir), "succeeded")
+	direction := DescribeConflict(t.State, t.CompletedManually, env.Reported(s.ID, t.Dest, t.Dir), "succeeded")
 	if direction == "" {
 		return text
 	}

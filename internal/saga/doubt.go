@@ -69,25 +69,22 @@ func (t *Step) clearDoubt() {
 // assumed to have caught up, even if no later call proves it.
 const UnprovenFactor = 10
 
-// credentialChanged is the Credential of a step that was claimed with different credentials while
-// it was in doubt.
-const credentialChanged = "changed"
-
 // trackCredential records the fingerprint of the credential that a claim would send. If a restore
 // has lost the earlier fingerprint, the credential is assumed to be unchanged.
 func (t *Step) trackCredential(fingerprint string) {
 	switch {
 	case !t.InDoubt(), t.Credential == "":
 		t.Credential = fingerprint
+		t.CredentialChanged = false
 	case fingerprint != t.Credential:
-		t.Credential = credentialChanged
+		t.CredentialChanged = true
 	}
 }
 
 // deduplicated reports whether the destination is known to recognize a resend of the step's request.
 // Many destinations keep keys for a limited time, and separately for each credential.
 func (t *Step) deduplicated(env Env) bool {
-	return t.Rules.canResend(t.Dir) && !t.keyWindowElapsed(env) && t.Credential != credentialChanged
+	return t.Rules.canResend(t.Dir) && !t.keyWindowElapsed(env) && !t.CredentialChanged
 }
 
 // mustLookUp reports whether a lookup has to precede the next resend.
@@ -102,7 +99,7 @@ func (t *Step) NextIsLookup(env Env) bool {
 
 // replaysResponse reports whether the response to a resend is also the response to earlier attempts.
 func (t *Step) replaysResponse() bool {
-	return t.Rules.KeyPolicy(t.Dir).Idempotency == SameResponse && t.Credential != credentialChanged
+	return t.Rules.KeyPolicy(t.Dir).Idempotency == SameResponse && !t.CredentialChanged
 }
 
 // exhausted reports whether the step has used all of its attempts. An attempt that ended with its

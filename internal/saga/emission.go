@@ -42,7 +42,7 @@ func (e Emission) Redo() bool { return e.Kind == StepUndone && e.Saga.isForward(
 
 // Canceled reports whether a cancel event or an operator started the saga's compensation.
 func (s *Saga) Canceled() bool {
-	return !s.isForward() && (s.CancelLimit != 0 || s.Cause == "" && !s.TimedOut && !s.FailedWithCreate)
+	return !s.isForward() && (s.hasCancel() || s.Cause == "" && !s.TimedOut && !s.FailedWithCreate)
 }
 
 // Undone reports whether t is a do step whose latest effect has been undone. A skipped undo leaves

@@ -143,14 +143,13 @@ const (
 )
 
 // stepSize is the length of a step's encoding.
-const stepSize = 6
+const stepSize = 7
 
 // codes lists the reason codes that affect transitions.
 var codes = []saga.ReasonCode{
 	saga.ReasonUnsafeToResend, // stands for all codes of a step that awaits confirmation
-	saga.ReasonUndoneByRedo, saga.ReasonCompletedManually, saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched,
-	saga.ReasonEffectRemains, saga.ReasonRepeated, saga.ReasonExtraCreate, saga.ReasonUncompared, saga.ReasonCreateCompensated,
-	saga.ReasonGivenUp, saga.ReasonDependencyGivenUp, saga.ReasonSentAnyway, saga.ReasonRetriesExhausted, saga.ReasonHistoryLost,
+	saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched, saga.ReasonRepeated, saga.ReasonExtraCreate, saga.ReasonUncompared,
+	saga.ReasonCreateCompensated, saga.ReasonDependencyGivenUp, saga.ReasonRetriesExhausted, saga.ReasonHistoryLost,
 }
 
 // encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within
@@ -159,14 +158,36 @@ func (w *world) encodeCode(t *saga.Step) byte {
 	if t.AwaitsConfirmation() {
 		return byte(slices.Index(codes, saga.ReasonUnsafeToResend) + 1)
 	}
-	if t.Code == saga.ReasonUnsafeToResend || t.Code == saga.ReasonCompletedManually && !w.b.reversals {
+	if t.Code == saga.ReasonUnsafeToResend {
 		return 0
 	}
-	return byte(slices.Index(codes, t.Code)+1) | bit(t.EffectRemains() && t.GivenUp(), 7)
+	return byte(slices.Index(codes, t.Code) + 1)
 }
 
-// flagAlsoGivenUp is set in the code of a step that was given up in doubt.
-const flagAlsoGivenUp = 1 << 7
+// Flags in the encoding of what has been decided about a step.
+const (
+	flagSetAside = 1 << iota
+	flagGivenUp
+	flagEffectRemains
+	flagSentAnyway
+	flagUndoneByRedo
+	flagCompletedManually
+)
+
+// encodeDecisions omits what has no effect within the bounds.
+func (w *world) encodeDecisions(t *saga.Step) byte {
+	return bit(t.SetAside, 0) | bit(t.GivenUp, 1) | bit(t.EffectRemains, 2) | bit(t.SentAnyway && t.Epoch == 0, 3) |
+		bit(t.UndoneByRedo, 4) | bit(t.CompletedManually && w.b.reversals, 5)
+}
+
+func decodeDecisions(in byte, t *saga.Step) {
+	t.SetAside = in&flagSetAside != 0
+	t.GivenUp = in&flagGivenUp != 0
+	t.EffectRemains = in&flagEffectRemains != 0
+	t.SentAnyway = in&flagSentAnyway != 0
+	t.UndoneByRedo = in&flagUndoneByRedo != 0
+	t.CompletedManually = in&flagCompletedManually != 0
+}
 
 // flagUndoByKey encodes ABANDONED with UndoByKey set.
 const flagUndoByKey = 11
@@ -182,10 +203,10 @@ func (w *world) encodeStore(out []byte) []byte {
 			s = &saga.Saga{}
 		}
 		out = append(out,
-			byte(s.State)|bit(s.CancelLimit != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
-				5)|bit(s.PendingCancelLimit != 0, 6)|bit(s.OutlivesCreate, 7),
+			byte(s.State)|bit(s.CancelLimit != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "", 5)|
+				bit(s.PivotCancelLimit != 0, 6)|bit(s.OutlivesCreate, 7),
 			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.ExtraCreate, 2)|bit(s.TimedOut, 3)|bit(s.Kind == saga.Repeat, 4)|
-				bit(s.LostUntil == overdue, 5))
+				bit(s.LostUntil == overdue, 5)|bit(s.CanceledByOperator, 6)|bit(s.PivotCancelByOperator, 7))
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
 				out = w.encodeStep(out, stepOf(s, d, dir))
@@ -209,12 +230,13 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if t.Outage {
 		bits |= flagOutage
 	}
-	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRejection, 2) | bit(t.Conflict == saga.ConflictOpen, 3) |
+	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.SentByOperator, 2) | bit(t.Conflict == saga.ConflictOpen, 3) |
 		bit(t.UndoMode != 0, 4)
 	if w.b.losses > 0 {
 		flags |= byte((t.Since+generation-1)/generation) << 5
 	}
-	return append(out, bits, flags, w.rank(t.Seq)|byte(t.Response.Kind)<<5, w.encodeCode(t), w.encodeDoubt(t), w.encodeTimes(t))
+	result := w.rank(t.Seq) | byte(t.Response.Kind)<<5
+	return append(out, bits, flags, result, w.encodeCode(t), w.encodeDoubt(t), w.encodeTimes(t), w.encodeDecisions(t))
 }
 
 // generation is the distance between canonical values of Step.Since. Rounding up to a multiple of
@@ -246,7 +268,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 	for e := range w.b.plans {
 		s := &saga.Saga{ID: eventID(e), Kind: w.b.kinds[e], Version: version(e), State: saga.State(in[0] & 7)}
 		if in[0]>>3&1 != 0 {
-			s.CancelLimit = w.b.cancelVersion()
+			s.CancelLimit = w.b.cancel
 		}
 		if in[0]>>4&1 != 0 {
 			s.Attention = "set"
@@ -255,7 +277,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 			s.PendingDecision = "set"
 		}
 		if in[0]>>6&1 != 0 {
-			s.PendingCancelLimit = w.b.cancelVersion()
+			s.PivotCancelLimit = w.b.cancel
 		}
 		if in[1]&1 != 0 {
 			s.Cause = "set"
@@ -275,6 +297,8 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 		}
 		s.OutlivesCreate = in[0]>>7 != 0
 		s.TimedOut = in[1]>>3&1 != 0
+		s.CanceledByOperator = in[1]>>6&1 != 0
+		s.PivotCancelByOperator = in[1]>>7 != 0
 		in = in[2:]
 		steps := make([]saga.Step, 0, 2*len(w.b.plans[e]))
 		s.Steps = make([]*saga.Step, 0, cap(steps))
@@ -299,7 +323,7 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	t := saga.Step{
 		Dest: destNames[d], Dir: dir, State: saga.StepState(bits & 15),
 		Superseded: bits&flagSuperseded != 0, Outage: bits&flagOutage != 0,
-		LookingUp: in[1]&flagLookingUp != 0, ParkRejection: in[1]&flagParks != 0, Conflict: saga.Conflict(in[1] & flagConflict / flagConflict),
+		LookingUp: in[1]&flagLookingUp != 0, SentByOperator: in[1]&flagParks != 0, Conflict: saga.Conflict(in[1] & flagConflict / flagConflict),
 		Seq: int64(in[2] & 31), Response: saga.StoredResponse{Kind: saga.ResponseKind(in[2] >> 5)}, SpecVersion: 1, Rules: &w.rules[d],
 	}
 	if t.State == flagUndoByKey {
@@ -321,11 +345,9 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 		t.FirstSent = early
 	}
 	if in[3] != 0 {
-		t.Code = codes[in[3]&^flagAlsoGivenUp-1]
+		t.Code = codes[in[3]-1]
 	}
-	if in[3]&flagAlsoGivenUp != 0 {
-		t.CodeArg = string(saga.ReasonGivenUp)
-	}
+	decodeDecisions(in[6], &t)
 	switch t.State {
 	case saga.Expected:
 		t.ExpectBy = deadline
@@ -336,13 +358,4 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	}
 	decodeTimes(in[5], &t)
 	return t
-}
-
-// cancelVersion returns the only nonzero cancel version within the bounds, which makes one bit
-// enough to encode it.
-func (b *bounds) cancelVersion() int64 {
-	if b.operatorCancels {
-		return saga.OperatorCancel
-	}
-	return b.cancel
 }

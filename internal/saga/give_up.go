@@ -55,10 +55,8 @@ func (s *Saga) skipUndo(u *Step, reason string) {
 		u.Seq = 0 // abort the redo; a later cancel still undoes the step
 		return
 	}
-	u.Code = ReasonEffectRemains
-	if isCertain {
-		u.CodeArg = EffectCertain
-	}
+	u.EffectRemains = true
+	u.EffectCertain = isCertain
 }
 
 // skipCall skips a do step.
@@ -67,11 +65,9 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 	mayLeaveEffect := (t.InDoubt() || t.Conflict == ConflictOpen) && !t.Rules.UndoNone
 	t.finish(Skipped, "skipped")
 	t.setReason(reason)
-	if mayLeaveEffect {
-		t.Code = ReasonEffectRemains
-	}
+	t.EffectRemains = mayLeaveEffect
+	t.GivenUp = givesUp
 	if givesUp {
-		t.markGivenUp()
 		a.republish(env, s)
 	}
 }
@@ -87,27 +83,20 @@ func (s *Saga) SkipGivesUp(t *Step) bool {
 	return s.State == Running || wasUndoneForRedo || wasLost
 }
 
-// IsObsolete reports whether a later event has replaced step t, as a newer address does. Nothing replaces the call
-// of a create, or one that leaves a debt: a second refund does not pay for the first.
+// IsObsolete reports whether the order has no use for step t, because another event has taken its place.
 func (s *Saga) IsObsolete(t *Step) bool {
-	return t.Superseded && (s.Kind == ExtraCreate || s.Kind != Create && !t.Rules.ParkRejections)
-}
-
-func (t *Step) markGivenUp() {
-	if t.EffectRemains() { // compensation depends on that code
-		t.CodeArg = string(ReasonGivenUp)
-		return
+	switch s.Kind {
+	case Create: // no later event replaces the call of a create
+		return false
+	case ExtraCreate: // the create that stands has made the call
+		return t.hasLeftQueue()
 	}
-	t.Code = ReasonGivenUp
-}
-
-// GivenUp reports whether an operator has skipped a call that its saga needed, and has not resolved it since.
-func (t *Step) GivenUp() bool {
-	return t.Code == ReasonGivenUp || t.EffectRemains() && t.CodeArg == string(ReasonGivenUp)
+	// A newer address replaces an older one, but a second refund does not pay for the first.
+	return t.Superseded && !t.Rules.ParkRejections
 }
 
 // Lacks reports whether step t was given up and is still missing. A saga that is compensated lacks no call.
-func (s *Saga) Lacks(t *Step) bool { return s.isForward() && t.GivenUp() }
+func (s *Saga) Lacks(t *Step) bool { return s.isForward() && t.GivenUp }
 
 // GivenUp returns the destinations of the calls that the saga lacks.
 func (s *Saga) GivenUp() []string {
@@ -137,10 +126,7 @@ func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction)
 		return ErrNotGivenUp
 	}
 	t.Resolution = "an operator confirmed that it is no longer needed"
-	t.CodeArg = ""
-	if !t.EffectRemains() {
-		t.Code = ""
-	}
+	t.GivenUp = false
 	a.republish(env, s)
 	a.advance(env)
 	return nil
@@ -152,7 +138,7 @@ func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction)
 // Among earlier events, only the latest call to a destination counts. For example, a capture may run after a label
 // that was given up, once an edit has bought another one.
 func (a *Aggregate) GivenUpDependency(s *Saga, t *Step) *Step {
-	if t.Dir != Do || t.Epoch > 0 || t.Code == ReasonSentAnyway {
+	if t.Dir != Do || t.Epoch > 0 || t.SentAnyway {
 		return nil
 	}
 	return a.findGivenUpDependency(s, t)
@@ -168,7 +154,7 @@ func (a *Aggregate) findGivenUpDependency(s *Saga, t *Step) *Step {
 		case dependency.IsNotice() && dependency.State == Skipped: // skipping it says nothing about what it waited for
 			dependency = a.GivenUpDependency(s, dependency)
 		}
-		if dependency != nil && dependency.GivenUp() {
+		if dependency != nil && dependency.GivenUp {
 			return dependency
 		}
 	}
@@ -183,7 +169,7 @@ func (a *Aggregate) latestCallBefore(s *Saga, name string) *Step {
 			continue
 		}
 		for _, t := range e.Steps {
-			if t.Dir == Do && t.isNamed(name) && (t.State == Succeeded || t.GivenUp()) {
+			if t.Dir == Do && t.isNamed(name) && (t.State == Succeeded || t.GivenUp) {
 				return t
 			}
 		}
@@ -226,7 +212,7 @@ func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
 // an undone create, it parks again instead, because the retry would end a debt without anyone deciding so.
 func (s *Saga) handleFalseCondition(t *Step, reason string) {
 	mayBeOwed := t.Since > 0 || s.OutlivesCreate
-	if t.ParkRejection && mayBeOwed && s.State == Running && s.SkipGivesUp(t) {
+	if t.SentByOperator && mayBeOwed && s.State == Running && s.SkipGivesUp(t) {
 		t.park(ReasonConditionFalse, "the call may still be owed, but was not sent: "+reason)
 		return
 	}

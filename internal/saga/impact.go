@@ -113,7 +113,7 @@ func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 			work = append(work, Work{Saga: s.ID, Manual: ReasonDecisionRequired})
 		}
 		for _, t := range s.Steps {
-			if t.EffectRemains() {
+			if t.EffectRemains {
 				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, Compensating: !s.isForward()})
 			}
 			if t.State.Terminal() || t.State == Parked && t.Dir == Do && s.isForward() {
@@ -165,7 +165,7 @@ func (p undoUnit) blocker() Blocker {
 
 // workOf describes an unfinished step.
 func (s *Saga) workOf(t *Step) Work {
-	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward(), asleep: t.Asleep()}
+	w := Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, InDoubt: t.InDoubt(), Compensating: !s.isForward(), asleep: t.Asleep}
 	if t.Dir == Do {
 		w.InDoubt = t.InDoubt() || w.Compensating // otherwise it would have been abandoned
 		return w

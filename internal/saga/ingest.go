@@ -50,7 +50,7 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 		s = a.createSaga(env, ev, plan, expectBy)
 	}
 	if t := s.Step(dest, Do); t != nil && t.State == Expected {
-		t.State = Waiting
+		t.moveTo(Waiting)
 		t.ExpectBy = 0
 		if later := a.claimedAfter(s, t); later != nil {
 			t.supersede()
@@ -165,7 +165,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 		return ErrAlreadyCompensated
 	}
 	t := p.newStep(Waiting)
-	t.ParkRejection = true
+	t.SentByOperator = true
 	if a.claimedAfter(s, t) != nil {
 		return ErrSuperseded
 	}

@@ -83,17 +83,17 @@ func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason st
 	}
 	switch {
 	case wasLookup, t.InDoubt() && !t.Rules.canResend(t.Dir) && t.Rules.HasLookup(t.Dir):
-		t.State = Resolving
+		t.moveTo(Resolving)
 		t.Due = env.Now
 	case t.InDoubt() && !t.Rules.canResend(t.Dir):
 		t.park(ReasonUnsafeToResend, "in doubt, and the request is not safe to resend: "+reason)
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt():
 		t.finish(Abandoned, "not sent: "+reason)
 	case t.Dir == Do && s.State.BeingCompensated():
-		t.State = Resolving
+		t.moveTo(Resolving)
 		t.Due = env.Now
 	default:
-		t.State = Ready
+		t.moveTo(Ready)
 		t.Due = env.Now
 	}
 }

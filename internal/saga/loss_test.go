@@ -210,7 +210,7 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 			case t.Dir == saga.Undo && t.State == saga.Succeeded && level == publishedAll:
 				p.Kind = saga.StepUndone
 				p.Seq = t.Seq
-				p.Redo = t.Code == saga.ReasonUndoneByRedo
+				p.Redo = t.UndoneByRedo
 				if p.Redo { // between two successes
 					done := saga.PublishedStep{
 						Saga: s.ID, Dest: t.Dest, Kind: saga.StepSucceeded, Seq: t.Seq, UndoMode: w.undoMode(eventIndex(s), destIndex(t.Dest)),

@@ -93,7 +93,7 @@ func (a *Aggregate) clearDoubtAfterAbsence(s *Saga, t *Step) {
 // clearLostPeriodIfNothingSucceeded keeps the saga's future undos out of doubt. An undo can have been sent only after its
 // call succeeded.
 func (s *Saga) clearLostPeriodIfNothingSucceeded() {
-	mayHaveSucceeded := func(t *Step) bool { return t.mayTakeEffect() || t.Seq != 0 || t.EffectRemains() }
+	mayHaveSucceeded := func(t *Step) bool { return t.mayTakeEffect() || t.Seq != 0 || t.EffectRemains }
 	if !slices.ContainsFunc(s.Steps, mayHaveSucceeded) {
 		s.LostFrom = 0
 		s.LostUntil = 0
@@ -103,12 +103,12 @@ func (s *Saga) clearLostPeriodIfNothingSucceeded() {
 // isBarrier reports whether the steps after t can have run only if its current request succeeded. That is not so if its
 // rejections are ignored, if it has succeeded before, or if an operator may have added it later.
 func (t *Step) isBarrier() bool {
-	return t.Dir == Do && !t.Rules.IgnoreRejections && t.Seq == 0 && t.Conflict == 0 && !t.ParkRejection
+	return t.Dir == Do && !t.Rules.IgnoreRejections && t.Seq == 0 && t.Conflict == 0 && !t.SentByOperator
 }
 
 // awaitsTurnInDoubt reports whether t has HistoryInDoubt, and is not known to have had its turn.
 func (t *Step) awaitsTurnInDoubt() bool {
-	return t.Doubt == HistoryInDoubt && t.awaitsTurn() && t.Epoch == 0 && !t.ParkRejection
+	return t.Doubt == HistoryInDoubt && t.awaitsTurn() && t.Epoch == 0 && !t.SentByOperator
 }
 
 // markNeverSent ends the doubt of a call that cannot have been sent in the lost period.
@@ -194,7 +194,7 @@ func (a *Aggregate) yieldEarlierDoubts(s *Saga, t *Step, yield func(Wait) bool) 
 			break
 		}
 		for _, earlier := range e.Steps {
-			isUnknown := earlier.Dir == Do && earlier.mayTakeEffect() && !earlier.State.Terminal() && !earlier.Superseded
+			isUnknown := earlier.Dir == Do && earlier.mayTakeEffect() && !earlier.State.Terminal() && !earlier.hasLeftQueue()
 			precedes := e == create || (e == s || s.Step(earlier.Dest, Do) == nil) && s.runsAfter(t, earlier)
 			if isUnknown && precedes && !yield(Wait{ForStep, e, earlier}) {
 				return false
@@ -210,9 +210,6 @@ func (t *Step) lookUpOrPark(env Env) {
 		t.park(ReasonHistoryLost, reasonUnwanted)
 		return
 	}
-	if t.Due == t.NotBefore { // only its request had to wait
-		t.Due = 0
-	}
-	t.State = Resolving
+	t.moveTo(Resolving)
 	t.Due = max(t.Due, env.Now)
 }

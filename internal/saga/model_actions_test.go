@@ -281,7 +281,7 @@ func (w *world) stepActions(out []action, t *saga.Step, m action) []action {
 	if t.State == saga.Parked && int(w.retries) < w.b.retries {
 		add(actRetry, false)
 	}
-	if t.Asleep() && int(w.retries) < w.b.retries {
+	if t.Asleep && int(w.retries) < w.b.retries {
 		add(actSendNow, false)
 	}
 	out = w.resendActions(out, t, m)

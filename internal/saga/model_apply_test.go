@@ -209,7 +209,7 @@ func (w *world) checkSkipReported(e, d, dir int) {
 	t := w.step(e, d, dir)
 	standing := w.effect[e][d] == applied && w.undid[e][d] == 0 && w.undoMode(e, d) != saga.UndoNone
 	abortedRedo := dir == undo && t.Seq == 0
-	if t.State == saga.Skipped && standing && !abortedRedo && !t.EffectRemains() {
+	if t.State == saga.Skipped && standing && !abortedRedo && !t.EffectRemains {
 		w.violate("G9: %s %s was skipped, and its remaining effect is not reported", undoUnit{e, d}, t.Dir)
 	}
 }

@@ -41,7 +41,7 @@ func (w *world) isBeforeItsTime(d int) bool { return w.b.delayed[d] && !w.overdu
 func (w *world) waitsForDelay(e, d int) bool {
 	return w.isBeforeItsTime(d) || slices.ContainsFunc(w.b.plans[e], func(earlier int) bool {
 		t := w.step(e, earlier, do)
-		return w.isBeforeItsTime(earlier) && t != nil && t.Asleep() && w.comesAfter(e, d, earlier)
+		return w.isBeforeItsTime(earlier) && t != nil && t.Asleep && w.comesAfter(e, d, earlier)
 	})
 }
 
@@ -53,9 +53,12 @@ func (w *world) checkDelays(s *saga.Saga) {
 		if t == nil {
 			continue
 		}
+		if t.Asleep && (t.State != saga.Ready || t.Due != t.NotBefore) {
+			w.violate("%s is asleep, but does not wait for its time", undoUnit{e, d})
+		}
 		// An overdue step no longer excuses the pivot of another event.
 		excusesPivot := !w.overdue || slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Rules.Pivot })
-		if t.Asleep() && excusesPivot && w.agg.HasUndecidedCancel() && !w.hasAwakeStep() {
+		if t.Asleep && excusesPivot && w.agg.HasUndecidedCancel() && !w.hasAwakeStep() {
 			w.violate("the cancel waits for %s, which is asleep", undoUnit{e, d})
 		}
 		if !w.waitsForDelay(e, d) {
@@ -66,7 +69,7 @@ func (w *world) checkDelays(s *saga.Saga) {
 			w.violate("%s is sent before its time", undoUnit{e, d})
 		case t.InDoubt():
 			w.violate("%s is in doubt before its time", undoUnit{e, d})
-		case t.Asleep() && w.b.skip[e][d]:
+		case t.Asleep && w.b.skip[e][d]:
 			w.violate("%s sleeps, although it has nothing to send", undoUnit{e, d})
 		}
 	}
@@ -75,7 +78,7 @@ func (w *world) checkDelays(s *saga.Saga) {
 // hasAwakeStep reports whether a worker or an operator has something to do other than to wake a step.
 func (w *world) hasAwakeStep() bool {
 	isAwake := func(t *saga.Step) bool {
-		return !t.State.Terminal() && t.State != saga.Waiting && (!t.Asleep() || t.InDoubt())
+		return !t.State.Terminal() && t.State != saga.Waiting && (!t.Asleep || t.InDoubt())
 	}
 	hasWork := func(s *saga.Saga) bool { return s.State == saga.Failing || slices.ContainsFunc(s.Steps, isAwake) }
 	return slices.ContainsFunc(w.agg.Sagas, hasWork)
@@ -92,7 +95,7 @@ func (w *world) encodeTimes(t *saga.Step) byte {
 	if !w.b.hasDelay() {
 		return 0
 	}
-	return bit(t.NotBefore == deadline, 0) | bit(t.Asleep(), 1) | bit(w.b.losses > 0 && t.FirstSent == overdue, 2)
+	return bit(t.NotBefore == deadline, 0) | bit(t.Asleep, 1) | bit(w.b.losses > 0 && t.FirstSent == overdue, 2)
 }
 
 func decodeTimes(in byte, t *saga.Step) {
@@ -100,6 +103,7 @@ func decodeTimes(in byte, t *saga.Step) {
 		t.NotBefore = deadline
 	}
 	if in&flagAsleep != 0 {
+		t.Asleep = true
 		t.Due = deadline
 	}
 	if in&flagSentAfterDeadline != 0 {

@@ -7,7 +7,10 @@ import (
 )
 
 // credentials lists the values of Step.Credential in a world whose credential rotates.
-var credentials = []string{"", "old", "new", "changed"}
+var credentials = []string{"", "old", "new"}
+
+// changedCredential encodes Step.CredentialChanged, after which Step.Credential no longer matters.
+const changedCredential = 3
 
 // credential returns the fingerprint of the current credential.
 func (w *world) credential() string {
@@ -69,11 +72,19 @@ func (w *world) encodeDoubt(t *saga.Step) byte {
 	}
 	countsLeases := w.b.crashLoop || t.Rules.MaxAttempts != noLimit
 	credential := byte(slices.Index(credentials, t.Credential))
+	if t.CredentialChanged {
+		credential = changedCredential
+	}
 	return credential | bit(countsLeases && t.ExpiredLeases > 0, 2) | byte(t.Doubt)<<3 | byte(t.Abort)<<6
 }
 
 func (w *world) decodeDoubt(in byte, t *saga.Step) {
-	t.Credential = credentials[in&3]
+	if in&3 == changedCredential {
+		t.Credential = "old"
+		t.CredentialChanged = true
+	} else {
+		t.Credential = credentials[in&3]
+	}
 	t.Abort = saga.Abort(in >> 6)
 	t.Doubt = saga.Doubt(in >> 3 & 7)
 	switch {

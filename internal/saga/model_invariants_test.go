@@ -123,7 +123,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
 	t := stepOf(s, me.d, do)
 	mayBeFirst := !t.InDoubt() || t.Doubt == saga.HistoryInDoubt
-	if mayBeFirst && !t.ParkRejection && w.heldUpTo(s) {
+	if mayBeFirst && !t.SentByOperator && w.heldUpTo(s) {
 		return "G10: " + me.String() + " is claimed while a rejection is held"
 	}
 	if why := w.checkEarlierEvents(s, me); why != "" {
@@ -155,7 +155,7 @@ func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
 
 // holds reports whether do step t, which may be nil, blocks later events at its destination.
 func (w *world) holds(t *saga.Step) bool {
-	return t != nil && !t.State.Terminal() && !t.Superseded
+	return t != nil && !t.State.Terminal() && !t.Superseded && !t.SetAside
 }
 
 // deliverDo simulates the API applying a do request.
@@ -368,7 +368,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
 			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s) && !w.followsOperatorCompensation(s) &&
-			!w.followsRejectedCreate(s) && s.CancelLimit != saga.OperatorCancel:
+			!w.followsRejectedCreate(s) && !s.CanceledByOperator:
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
 		w.checkPivotRan(s)

@@ -231,7 +231,7 @@ func (w *world) checkCreateAfterCancel(s *saga.Saga) {
 	if s.Kind != saga.ExtraCreate || !isForward(s) || !w.canceled || !w.cancels(w.saga(first)) || w.cancels(s) {
 		return
 	}
-	if slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Superseded && t.State == saga.Parked }) {
+	if slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return (t.Superseded || t.SetAside) && t.State == saga.Parked }) {
 		w.violate("e%d follows the cancel, but counts as a duplicate", eventIndex(s)+1)
 	}
 }
@@ -259,7 +259,7 @@ func (w *world) checkProtected(s *saga.Saga) {
 			continue
 		}
 		awaited = awaited || x.Kind != saga.Create && hasPivot(x, w.holds)
-		if x.PendingCancelLimit == w.b.cancel {
+		if x.PivotCancelLimit == w.b.cancel {
 			decisions++
 		}
 	}

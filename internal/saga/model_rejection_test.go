@@ -111,7 +111,7 @@ func (w *world) reversalActions(out []action, t *saga.Step, m action) []action {
 		return out
 	}
 	undone := w.undid[m.e][m.d] > 0
-	succeeded := t.State == saga.Succeeded && t.Code != saga.ReasonCompletedManually && (m.dir == undo || !undone)
+	succeeded := t.State == saga.Succeeded && !t.CompletedManually && (m.dir == undo || !undone)
 	if succeeded || t.State == saga.Rejected || isRejected(t) {
 		m.kind = actReverse
 		out = append(out, m)
@@ -231,7 +231,7 @@ func (w *world) checkDebt(m action, s *saga.Saga) {
 			w.violate("the debt of %s is held, so a release would erase it", me)
 		case startsFailing && s.Cause == t.Dest && m.kind != actCompensate:
 			w.violate("the rejection of %s was compensated away", me)
-		case wasDebt && t.State == saga.Skipped && !t.GivenUp():
+		case wasDebt && t.State == saga.Skipped && !t.GivenUp:
 			w.violate("the debt of %s was skipped without being reported", me)
 		}
 	}

@@ -78,7 +78,7 @@ func (w *world) deliverResult(m action, result call) error {
 	before := *t
 	got, err := w.agg.Deliver(w.env(), eventID(int(m.e)), t.Dest, t.Dir, w.result(m, result))
 	before.Conflict = t.Conflict
-	contradicts := m.kind == actContradict || before.Code == saga.ReasonCompletedManually
+	contradicts := m.kind == actContradict || before.CompletedManually
 	switch {
 	case got != saga.DeliveryApplied && before != *t, got == saga.DeliveryApplied && before.State.Terminal() && !before.ResultUnknown():
 		w.violate("%q changed a step that was %s", m, before.State)

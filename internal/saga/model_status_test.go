@@ -56,7 +56,7 @@ func (w *world) checkComplete(s *saga.Saga) {
 func (w *world) whyUntimely(e, d, dir int) string {
 	t := w.step(e, d, dir)
 	wasAttempted := t.Epoch > 0 && t.Doubt != saga.HistoryInDoubt
-	if dir == undo || wasAttempted || t.ParkRejection || t.NextIsLookup(w.env()) {
+	if dir == undo || wasAttempted || t.SentByOperator || t.NextIsLookup(w.env()) {
 		return ""
 	}
 	s := w.saga(e)
@@ -108,7 +108,7 @@ func (w *world) lacksDependency(e, d int) bool {
 // isApproved reports whether an operator has sent or recorded a call of event e, which had parked without its create.
 func (w *world) isApproved(e int) bool {
 	s := w.saga(e)
-	isSent := func(t *saga.Step) bool { return t.ParkRejection || t.Epoch > 0 || t.State == saga.Succeeded }
+	isSent := func(t *saga.Step) bool { return t.SentByOperator || t.Epoch > 0 || t.State == saga.Succeeded }
 	return isForward(s) && w.retries+w.resolutions > 0 && slices.ContainsFunc(s.Steps, isSent)
 }
 

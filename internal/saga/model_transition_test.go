@@ -173,7 +173,7 @@ func (w *world) record(m action, finished call) error {
 		w.violate("G5: a success from %q did not finish the step: %s", m, t.State)
 	case r.Outcome != saga.OutcomeSucceeded && (err == nil) != current:
 		w.violate("G5: result %s of %q was not from the lease holder: %v", r.Outcome, m, err)
-	case before.ParkRejection && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated() && !w.canceled:
+	case before.SentByOperator && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated() && !w.canceled:
 		w.violate("%q compensated a saga whose step an operator has retried", m)
 	case err != nil && before != *t:
 		w.violate("G5: the fenced result of %q changed the step", m)

@@ -67,13 +67,12 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	}
 	isSentAnyway := t.Code == ReasonDependencyGivenUp
 	t.restart(env)
-	if isSentAnyway {
-		t.Code = ReasonSentAnyway
-	}
+	t.SentAnyway = isSentAnyway
 	s.giveUpDismissedSteps()
 	t.Superseded = false
+	t.SetAside = false
 	if dir == Do && s.State.BeingCompensated() || t.InDoubt() && t.Rules.HasLookup(dir) {
-		t.State = Resolving
+		t.moveTo(Resolving)
 	}
 	t.awaitResult(env)
 	a.advance(env)
@@ -83,7 +82,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 // checkResend returns why a parked step must not be sent again even if that has no second effect.
 func (a *Aggregate) checkResend(s *Saga, t *Step) error {
 	switch {
-	case t.Superseded && s.Kind != ExtraCreate, t.Dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
+	case t.Superseded, t.Dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
 		return ErrSuperseded
 	case t.Conflict == ConflictOpen:
 		return ErrOpenConflict
@@ -98,19 +97,20 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 		return err
 	}
 	_, t := a.findStep(id, dest, dir)
-	t.ParkRejection = dir == Do
+	t.SentByOperator = dir == Do
 	a.advance(env) // a hold no longer blocks the step
 	return nil
 }
 
 // restart returns the step to WAITING and resets its attempt count and retry timeout.
 func (t *Step) restart(env Env) {
-	t.State = Waiting
+	t.moveTo(Waiting)
 	t.Attempt = 0
 	t.FirstAttempt = 0
 	t.Outage = false
 	t.Due = env.Now
 	t.ExpiredLeases = 0
+	t.SentAnyway = false
 	t.setReason("")
 	t.Failure = Failure{}
 }
@@ -143,7 +143,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	if err := a.resolveHappened(env, s, t, undoMode, "completed manually: "+reference); err != nil {
 		return err
 	}
-	t.markCompletedManually()
+	t.CompletedManually = true
 	a.advance(env)
 	return nil
 }
@@ -151,11 +151,11 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 // mayBeOutOfOrder reports whether an operator can resolve step t although it is not known to be next.
 func (s *Saga) mayBeOutOfOrder(t *Step) bool {
 	parkedBeforeItsTurn := s.Kind == ExtraCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis()
-	return t.State == Ready || parkedBeforeItsTurn || t.Dir == Undo && !t.EffectRemains()
+	return t.State == Ready || parkedBeforeItsTurn || t.Dir == Undo && !t.EffectRemains
 }
 
 func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode, outcome string) error {
-	if !t.isIdle() && !t.EffectRemains() && !s.Lacks(t) {
+	if !t.isIdle() && !t.EffectRemains && !s.Lacks(t) {
 		return ErrInProgress
 	}
 	s.giveUpDismissedSteps()
@@ -179,7 +179,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case dir == Do && t.EffectRemains():
+	case dir == Do && t.EffectRemains:
 		t.clearRemainingEffect()
 		a.republish(env, s)
 		return nil
@@ -202,9 +202,9 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		t.finish(Abandoned, "an operator confirmed that it had no effect")
 	case t.State == Parked && t.Code.needsApproval():
 		// A restore has put it in doubt. The answer does not say that it should be sent.
-	case t.Superseded && s.Kind == ExtraCreate:
+	case s.Kind == ExtraCreate && t.hasLeftQueue():
 		t.parkAsExtraCreate(reasonAlreadyCreated)
-		t.Superseded = true
+		t.SetAside = true
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
 		t.park(ReasonSuperseded, "had no effect and is superseded by a later event")
 		t.Superseded = true

@@ -6,10 +6,6 @@ import (
 	"slices"
 )
 
-// OperatorCancel is the CancelLimit and PendingCancelLimit of an operator's cancel, which has no
-// event and therefore no version.
-const OperatorCancel = -1
-
 // ErrNotCreate is returned by CancelByOperator for a saga that a create event did not start.
 var ErrNotCreate = errors.New("the event is not a create event")
 
@@ -31,17 +27,24 @@ func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	covered := forward(a.cancelScopeOf(create))
 	if a.isLifecyclePastPivot(create) || slices.ContainsFunc(covered, (*Saga).hasPivotInDoubt) {
 		first := covered[0]
-		first.PendingDecision = cmp.Or(first.PendingDecision, reason)
-		first.PendingCancelLimit = OperatorCancel // it covers more than any cancel event
+		first.askAboutOperatorCancel(cmp.Or(first.PendingDecision, reason))
 	} else {
-		a.cancelAll(env, covered, OperatorCancel, reason)
+		a.cancelAll(env, covered, cancel{byOperator: true, reason: reason})
 	}
 	a.advance(env)
 	return nil
 }
 
+// askAboutOperatorCancel makes s wait for the decision on an operator's cancel. That replaces the
+// question about the service's cancel, because an operator's covers more than any cancel event.
+func (s *Saga) askAboutOperatorCancel(reason string) {
+	s.PendingDecision = reason
+	s.PivotCancelLimit = 0
+	s.PivotCancelByOperator = true
+}
+
 func (s *Saga) hasPendingOperatorCancel() bool {
-	return s.PendingDecision != "" && s.PendingCancelLimit == OperatorCancel
+	return s.PendingDecision != "" && s.PivotCancelByOperator
 }
 
 // passOnOperatorCancel moves the undecided operator's cancel of s, which is about to fail, to the second attempt
@@ -52,8 +55,7 @@ func (a *Aggregate) passOnOperatorCancel(s *Saga) {
 	}
 	scope := a.cancelScopeOf(s)
 	if i := slices.IndexFunc(scope, a.isSecondAttempt); i >= 0 {
-		scope[i].PendingDecision = s.PendingDecision
-		scope[i].PendingCancelLimit = OperatorCancel
+		scope[i].askAboutOperatorCancel(s.PendingDecision)
 	}
 }
 

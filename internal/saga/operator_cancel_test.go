@@ -19,9 +19,9 @@ func TestAwaitsCompensation(t *testing.T) {
 		"parked without its create":         {Saga{State: Running, Steps: withoutCreate}, true},
 		"parked for another reason":         {Saga{State: Running, Steps: []*Step{{Dir: Do, State: Parked}}}, false},
 		"completed, with a rejected replay": {Saga{State: Completed, Steps: rejected}, false},
-		"canceled by its service":           {Saga{State: Completed, PendingDecision: "withdrawn", PendingCancelLimit: 2}, true},
-		"kept after that cancel":            {Saga{State: Completed, PendingCancelLimit: 2}, false},
-		"canceled by an operator":           {Saga{State: Completed, PendingDecision: "fraud", PendingCancelLimit: OperatorCancel}, false},
+		"canceled by its service":           {Saga{State: Completed, PendingDecision: "withdrawn", PivotCancelLimit: 2}, true},
+		"kept after that cancel":            {Saga{State: Completed, PivotCancelLimit: 2}, false},
+		"canceled by an operator":           {Saga{State: Completed, PendingDecision: "fraud", PivotCancelByOperator: true}, false},
 	} {
 		require.Equal(t, c.want, c.saga.AwaitsCompensation(), name)
 	}

@@ -88,7 +88,7 @@ func (a *Aggregate) handlePending(env Env, s *Saga, t *Step, r Result) {
 	case overdue && s.TimeoutCompensates(t):
 		a.timeOut(env, s, t, r)
 	case s.NextIsAbort(t) && !wasAborted: // compensation began during the call
-		t.State = Resolving
+		t.moveTo(Resolving)
 		t.Due = env.Now.Add(r.RetryAfter)
 	case t.maxElapsedExceeded(env):
 		t.park(ReasonPendingTimeout, stillPending(t.timeout(), r.Reason))
@@ -115,7 +115,7 @@ func (a *Aggregate) timeOut(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case slices.ContainsFunc(a.scopeOf(s), (*Saga).pastPivot):
 		t.park(ReasonPendingTimeout, reason+" (saga is past its pivot)")
-	case t.ParkRejection || s.State == Completed:
+	case t.SentByOperator || s.State == Completed:
 		t.park(ReasonPendingTimeout, reason)
 	case unconfirmed && s.mayHaveResent(t):
 		t.park(ReasonPendingTimeout, reason+" (a failover or restore may have lost it)")
@@ -141,7 +141,7 @@ func (t *Step) recordAbort(env Env, r Result) {
 	t.release()
 	t.setReasonFrom(r)
 	t.Abort = AbortSent
-	t.State = Resolving
+	t.moveTo(Resolving)
 	t.Due = env.Now.Add(r.RetryAfter)
 }
 
@@ -157,7 +157,7 @@ func (t *Step) fencePending(env Env) {
 func (t *Step) awaitResult(env Env) {
 	switch t.Response.Kind {
 	case Polled:
-		t.State = Resolving
+		t.moveTo(Resolving)
 		t.Due = env.Now
 	case Awaited:
 		t.resolve(env, Result{})

@@ -89,7 +89,8 @@ func (w *world) checkAction(m action) (requested uint8) {
 				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}
-		if (m.isInconclusive() || m.kind == actUnmatched) && was.state != saga.Failing && s.State == saga.Failing && s.CancelLimit == 0 {
+		if (m.isInconclusive() || m.kind == actUnmatched) && was.state != saga.Failing && s.State == saga.Failing && s.CancelLimit == 0 &&
+			!s.CanceledByOperator {
 			w.violate("G10: %q started a compensation", m)
 		}
 	}

@@ -3,17 +3,11 @@ package saga
 // ReasonCode classifies a step's Reason or its Failure. Logic and headlines depend on the code, never on the
 // text, which is a detail for operators and may change.
 //
-// The values are stored in the database and in journal checkpoints. Step events have no code field
-// because [PublishedStep.Redo] carries ReasonUndoneByRedo, and the other codes of a terminal
-// step come with a checkpoint, or follow from the order of the events.
+// The values are stored in the database and in journal checkpoints. Step events have no code field,
+// because the code of a terminal step comes with a checkpoint, or follows from the order of the events.
 type ReasonCode string
 
 const (
-	// ReasonUndoneByRedo marks a successful undo that [Aggregate.Redo] requested. CodeArg is
-	// ReasonCompletedManually if an operator carried it out.
-	ReasonUndoneByRedo ReasonCode = "undone_by_redo"
-	// ReasonCompletedManually marks a success that an operator brought about outside Ebb.
-	ReasonCompletedManually ReasonCode = "completed_manually"
 	// ReasonRejected marks a step that is parked with a definitive rejection. For a do step, CodeArg
 	// is the destination's reason.
 	ReasonRejected ReasonCode = "rejected"
@@ -35,16 +29,9 @@ const (
 	ReasonExtraCreate ReasonCode = "extra_create"
 	// ReasonMissingResponse marks a parked step that reads a response which never existed or is no longer stored.
 	ReasonMissingResponse ReasonCode = "missing_response"
-	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
-	ReasonEffectRemains ReasonCode = "effect_remains"
-	// ReasonGivenUp marks a skipped step; see [Step.GivenUp]. If an effect may remain too, it is the CodeArg of
-	// ReasonEffectRemains.
-	ReasonGivenUp ReasonCode = "given_up"
 	// ReasonDependencyGivenUp marks a step that is parked because it depends on a given-up call. CodeArg is the
 	// destination of that call.
 	ReasonDependencyGivenUp ReasonCode = "dependency_given_up"
-	// ReasonSentAnyway replaces ReasonDependencyGivenUp from an operator's retry until the step's first result.
-	ReasonSentAnyway ReasonCode = "sent_anyway"
 	// ReasonConditionFalse marks a parked step that may be owed, although its retry found nothing to send.
 	ReasonConditionFalse ReasonCode = "condition_false"
 	// ReasonUnsafeToResend marks a step that is parked in doubt because its destination is not idempotent.
@@ -162,22 +149,4 @@ func (t *Step) setReasonFrom(r Result) {
 	if r.Code == ReasonHandlerError { // the Failure of a step omits the errors of its lookups
 		t.CodeArg = r.CodeArg
 	}
-}
-
-func (t *Step) markUndoneByRedo() {
-	t.setReasonFrom(Result{Code: ReasonUndoneByRedo, Reason: "undone for a redo"})
-}
-
-// markCompletedManually records that the step's success is an operator's work rather than that of its request.
-func (t *Step) markCompletedManually() {
-	if t.Code == ReasonUndoneByRedo { // a restore depends on that code
-		t.CodeArg = string(ReasonCompletedManually)
-		return
-	}
-	t.Code = ReasonCompletedManually
-}
-
-// CompletedManually reports whether the step's success is an operator's work rather than that of its request.
-func (t *Step) CompletedManually() bool {
-	return t.Code == ReasonCompletedManually || t.Code == ReasonUndoneByRedo && t.CodeArg == string(ReasonCompletedManually)
 }

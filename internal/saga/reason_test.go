@@ -64,7 +64,7 @@ func TestCompensate_KeepsReasonOfParkedRejection(t *testing.T) {
 	a, s, env := done(t, saga.Rules{})
 	step := s.Step("A", saga.Do)
 	s.State = saga.Running
-	*step = saga.Step{Dest: "A", Dir: saga.Do, State: saga.Ready, Rules: step.Rules, ParkRejection: true}
+	*step = saga.Step{Dest: "A", Dir: saga.Do, State: saga.Ready, Rules: step.Rules, SentByOperator: true}
 	epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
 	require.NoError(t, err)
 	const reason = "too late (saga is past its pivot)"

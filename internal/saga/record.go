@@ -121,7 +121,7 @@ func (a *Aggregate) succeed(env Env, s *Saga, t *Step, r Result) {
 	if t.State == Succeeded {
 		return
 	}
-	remained := t.EffectRemains()
+	remained := t.EffectRemains
 	t.finish(Succeeded, "succeeded")
 	if t.Dir == Undo {
 		if s.isForward() {
@@ -149,14 +149,15 @@ func (a *Aggregate) succeed(env Env, s *Saga, t *Step, r Result) {
 
 // finish moves the step to a terminal state.
 func (t *Step) finish(st StepState, outcome string) {
-	t.State = st
+	t.moveTo(st)
 	t.Resolution = outcome
 	t.setReason("")
 	t.Failure = Failure{}
 	t.release()
 	t.Doubt = NoDoubt
 	t.Superseded = false
-	t.ParkRejection = false
+	t.SetAside = false
+	t.SentByOperator = false
 	t.Response = StoredResponse{}
 	t.Abort = 0
 	t.Due = 0
@@ -211,7 +212,7 @@ func (t *Step) release() {
 // resolve schedules an attempt to determine whether the step took effect. A step that awaits a
 // callback is due only at its deadline.
 func (t *Step) resolve(env Env, r Result) {
-	t.State = Resolving
+	t.moveTo(Resolving)
 	t.Due = t.nextAttemptAt(env, r.RetryAfter)
 	if t.Response.Kind == Awaited {
 		t.FirstAttempt = cmp.Or(t.FirstAttempt, env.Now)
@@ -277,7 +278,7 @@ func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
 	case t.maxElapsedExceeded(env):
 		t.park(ReasonUnresolved, "in doubt, and the lookup is inconclusive: "+r.Reason)
 	case r.Outcome == OutcomeNotFound && r.InDoubt && mayResend:
-		t.State = Ready
+		t.moveTo(Ready)
 		t.Due = t.nextAttemptAt(env, r.RetryAfter)
 	case caughtUp && !s.needsResult(t):
 		t.park(ReasonUnresolved, "in doubt, and the lookup is inconclusive: "+r.Reason)
@@ -418,9 +419,9 @@ func (a *Aggregate) handleUnknown(env Env, s *Saga, t *Step, r Result) {
 // scheduleRetry makes a step claimable after a backoff of at least wait. A do step of a
 // compensating saga becomes RESOLVING, and any other step READY.
 func (a *Aggregate) scheduleRetry(env Env, s *Saga, t *Step, wait time.Duration) {
-	t.State = Ready
+	t.moveTo(Ready)
 	if t.Dir == Do && s.State.BeingCompensated() {
-		t.State = Resolving
+		t.moveTo(Resolving)
 	}
 	t.Due = t.nextAttemptAt(env, wait)
 }

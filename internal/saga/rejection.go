@@ -19,7 +19,7 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 		t.parkRejectedDo(ReasonRejected, reason, " (saga is past its pivot)")
 	case s.State == Running && env.isOnHold(t):
 		t.parkRejectedDo(ReasonHeld, reason, " (held by compensation_hold)")
-	case t.ParkRejection || s.State == Completed:
+	case t.SentByOperator || s.State == Completed:
 		t.parkRejectedDo(ReasonRejected, reason, "")
 	default:
 		a.finishRejected(s, t, c, reason)
@@ -131,7 +131,7 @@ func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, 
 	t.release()
 	t.clearDoubtByOperator()
 	env.OnHold = nil
-	t.ParkRejection = t.ParkRejection && t.HasPriorSuccess()
+	t.SentByOperator = t.SentByOperator && t.HasPriorSuccess()
 	a.reject(env, s, t, OutcomeRejected, reason)
 	a.advance(env)
 	return nil

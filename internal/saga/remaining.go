@@ -27,28 +27,18 @@ func (s *Saga) ReportedState() string {
 func (s *Saga) RemainingEffects() []string {
 	var names []string
 	for _, t := range s.Steps {
-		if t.EffectRemains() {
+		if t.EffectRemains {
 			names = append(names, t.Dest)
 		}
 	}
 	return names
 }
 
-// EffectRemains reports whether an operator skipped the step and thereby left an effect that Ebb
-// will not undo. For a do step, that effect is possible but not certain. The mark is removed by a
-// late success, or when an operator resolves the step after all.
-func (t *Step) EffectRemains() bool { return t.Code == ReasonEffectRemains }
-
-// EffectCertain is the CodeArg of a skipped undo that is known not to have taken effect.
-const EffectCertain = "certain"
-
 // clearRemainingEffect records that a skipped do step had no effect. If it was given up, it still is.
 func (t *Step) clearRemainingEffect() {
-	wasGivenUp := t.GivenUp()
+	wasGivenUp := t.GivenUp
 	t.finish(Skipped, "an operator confirmed that it had no effect")
-	if wasGivenUp {
-		t.markGivenUp()
-	}
+	t.GivenUp = wasGivenUp
 }
 
 // republish publishes the outcome of a finished saga again, after its given-up calls or remaining

@@ -26,6 +26,6 @@ func TestSkipLeavesEffect(t *testing.T) {
 		} else {
 			new(Aggregate).skipCall(Env{}, &s, &c.step, "")
 		}
-		require.Equal(t, c.want, c.step.EffectRemains(), name)
+		require.Equal(t, c.want, c.step.EffectRemains, name)
 	}
 }

@@ -44,7 +44,8 @@ func (s *Saga) skipAsRepeat() {
 	s.Kind = Repeat
 	s.State = Completed
 	s.PendingDecision = ""
-	s.PendingCancelLimit = 0
+	s.PivotCancelLimit = 0
+	s.PivotCancelByOperator = false
 	for _, t := range s.Steps {
 		t.skipAsRepeated()
 	}
@@ -102,7 +103,7 @@ func (s *Saga) giveUpDismissedSteps() {
 	for _, t := range s.Steps {
 		if t.Code == ReasonRepeated && s.SkipGivesUp(t) {
 			t.setReason("skipped as a repeat, but the event was then taken for new")
-			t.markGivenUp()
+			t.GivenUp = true
 		}
 	}
 }

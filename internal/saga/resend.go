@@ -39,7 +39,7 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	t.Doubt = SuccessInDoubt
 	switch {
 	case t.Rules.HasLookup(dir):
-		t.State = Resolving
+		t.moveTo(Resolving)
 	case !t.Rules.canResend(dir):
 		t.park(ReasonUnsafeToResend, "not resent, because the destination is not idempotent and there is no lookup")
 	case t.keyWindowElapsed(env):
@@ -138,13 +138,18 @@ func (a *Aggregate) redo(env Env, s *Saga) bool {
 	return changed
 }
 
+func (t *Step) markUndoneByRedo() {
+	t.UndoneByRedo = true
+	t.setReason("undone for a redo")
+}
+
 // reopen restarts a successful step and fences off the results of earlier attempts.
 func (t *Step) reopen(env Env) {
 	t.restart(env)
 	t.Epoch++
 	t.Since = t.Epoch
 	t.Resolution = ""
-	t.ParkRejection = t.Dir == Do
+	t.SentByOperator = t.Dir == Do
 }
 
 // isResent reports whether the unfinished step t is a do step that Resend has reopened.
@@ -160,7 +165,7 @@ func (t *Step) hasKnownSuccess() bool {
 // resendWouldDuplicate reports whether a claim would repeat a prior success with another credential,
 // under which the destination may not recognize its key.
 func (t *Step) resendWouldDuplicate(env Env) bool {
-	changed := t.Credential != "" && t.Credential != env.Credential
+	changed := t.CredentialChanged || t.Credential != "" && t.Credential != env.Credential
 	return t.HasPriorSuccess() && changed && !t.Pending() && !t.Rules.HasLookup(t.Dir)
 }
 

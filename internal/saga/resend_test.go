@@ -170,7 +170,7 @@ func TestRedo_RemembersManualUndo(t *testing.T) {
 	require.NoError(t, a.Redo(env, s.ID, saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}))
 	require.NoError(t, a.ResolveManually(env, s.ID, "A", saga.Undo, 0, "ticket 7"))
 	undo := s.Step("A", saga.Undo)
-	require.Equal(t, saga.ReasonUndoneByRedo, undo.Code)
+	require.True(t, undo.UndoneByRedo)
 	undo.Resolution = ""
 
 	delivery, err := a.Deliver(env, s.ID, "A", saga.Undo, saga.Result{Outcome: saga.OutcomeSucceeded})

@@ -128,7 +128,7 @@ func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	covered := coveredBy(a.Sagas, p.Limit)
 	isProtected := slices.ContainsFunc(covered, func(s *Saga) bool { return a.wasProtected(s, p.Limit) })
 	if !isProtected && !a.meetsPivot(env, covered) {
-		a.cancelAll(env, covered, p.Limit, p.Reason)
+		a.cancelAll(env, covered, cancel{limit: p.Limit, reason: p.Reason})
 	}
 }
 
@@ -137,7 +137,7 @@ func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 // checkpoint shows that the cancel met it.
 func (a *Aggregate) wasProtected(s *Saga, cancel int64) bool {
 	return slices.ContainsFunc(a.cancelScopeOf(s), func(e *Saga) bool {
-		return e.isPivotEvent() && (e.Version < cancel || s.PendingCancelLimit >= cancel)
+		return e.isPivotEvent() && (e.Version < cancel || s.PivotCancelLimit >= cancel)
 	})
 }
 
@@ -199,7 +199,7 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 // isUndone reports whether Redo is known to have undone the published success.
 func (s *Saga) isUndone(p PublishedStep) bool {
 	u := s.Step(p.Dest, Undo)
-	return u != nil && u.Code == ReasonUndoneByRedo && p.Seq <= u.Seq
+	return u != nil && u.UndoneByRedo && p.Seq <= u.Seq
 }
 
 func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
@@ -229,17 +229,17 @@ func (a *Aggregate) restoreFinished(p PublishedSaga, as StepState, outcome strin
 		return
 	}
 	for _, t := range s.Steps {
-		if t.Dir == Do && !t.State.Terminal() && (as == Abandoned || !t.ParkRejection && !slices.Contains(p.Succeeded, t.Dest)) {
+		if t.Dir == Do && !t.State.Terminal() && (as == Abandoned || !t.SentByOperator && !slices.Contains(p.Succeeded, t.Dest)) {
 			t.finish(as, outcome)
 			if slices.Contains(p.GivenUp, t.Dest) { // the checkpoint of the operator's skip could not be restored
-				t.markGivenUp()
+				t.GivenUp = true
 			}
 		}
 	}
 }
 
 // restoreRejection compensates the sagas affected by a published rejection. It need not check for
-// ParkRejection or a pivot, because in those cases a rejection is terminal only if the saga is
+// SentByOperator or a pivot, because in those cases a rejection is terminal only if the saga is
 // already being compensated.
 func (a *Aggregate) restoreRejection(env Env, p PublishedStep) {
 	s, t := a.findStep(p.Saga, p.Dest, Do)
@@ -263,7 +263,7 @@ func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
 	case p.Kind == SagaCompleted && s.State == Running && a.done(s):
 		s.State = Completed
 	case p.CanceledByOperator && s.isForward():
-		a.cancelAll(env, []*Saga{s}, OperatorCancel, p.Reason)
+		a.cancelAll(env, []*Saga{s}, cancel{byOperator: true, reason: p.Reason})
 	case p.Kind == SagaCompensated || p.Kind == CompensationRequested:
 		a.resumeCompensation(env, s, p.Cause, p.Reason)
 		if p.FailedAt != 0 { // otherwise old failures would count toward a new compensation hold
@@ -287,7 +287,7 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 	if s.Kind == Change && cause == "" { // it may have arrived before its own create
 		create = a.latestUndoneCreateBefore(s)
 	}
-	if s.CancelLimit == 0 && create != nil && !create.isForward() && (cause == "" || cause == create.Cause) {
+	if !s.hasCancel() && create != nil && !create.isForward() && (cause == "" || cause == create.Cause) {
 		s.inheritCancel(create)
 	}
 	a.startFailing(env, s, Step{Dest: cause}, 0, reason)
@@ -363,11 +363,11 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod, delayed delayedSteps) {
 			t.awaitResult(env)
 		case t.Dir == Undo || !s.State.BeingCompensated() || t.Doubt == HistoryInDoubt:
 			t.release()
-			t.State = Waiting
+			t.moveTo(Waiting)
 			t.Due = 0
 		case t.Rules.resolvable(Do):
 			t.release()
-			t.State = Resolving
+			t.moveTo(Resolving)
 			t.Due = max(t.Due, env.Now)
 		default:
 			t.release()
@@ -403,9 +403,9 @@ func (t *Step) resume(env Env) {
 	t.Due = max(t.Due, env.Now)
 	switch {
 	case !t.InDoubt(), t.Dir == Undo && t.Rules.canResend(Undo), t.Dir == Do && t.Rules.canResend(Do):
-		t.State = Ready
+		t.moveTo(Ready)
 	case t.Rules.HasLookup(t.Dir):
-		t.State = Resolving
+		t.moveTo(Resolving)
 	default:
 		t.park(ReasonHistoryLost, reasonHistoryLost)
 	}

@@ -62,7 +62,7 @@ func (t *Step) makesOrderWait(env Env) bool {
 	if t.State == Calling {
 		finishedAttempts--
 	}
-	return t.Asleep() || t.Outage || t.State == Resolving || finishedAttempts > 0 || t.Pending() || env.paused(t.Dest)
+	return t.Asleep || t.Outage || t.State == Resolving || finishedAttempts > 0 || t.Pending() || env.paused(t.Dest)
 }
 
 // isUndone reports whether all creates of a finished aggregate are compensated. If it has none, its changes decide,
@@ -86,7 +86,7 @@ func (a *Aggregate) sagasOfKind(kind EventKind) []*Saga {
 // that an undo would remove. An example is a capture that an operator has recorded after the authorization failed.
 func (s *Saga) HasEffectWithoutCreate() bool {
 	mayBeInEffect := func(t *Step) bool {
-		return t.Dir == Do && (t.State == Succeeded && t.UndoMode != UndoNone || t.EffectRemains())
+		return t.Dir == Do && (t.State == Succeeded && t.UndoMode != UndoNone || t.EffectRemains)
 	}
 	return s.OutlivesCreate && s.State == Completed && slices.ContainsFunc(s.Steps, mayBeInEffect)
 }

@@ -70,7 +70,7 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, inDoubt bool, 
 	if inDoubt {
 		t.Doubt = saga.AttemptInDoubt
 	}
-	t.ParkRejection = state == saga.Completed
+	t.SentByOperator = state == saga.Completed
 	if dir == saga.Undo {
 		t.Seq = 2
 		s.Steps = append(s.Steps, &saga.Step{Dest: "A", Dir: saga.Do, State: saga.Succeeded, Seq: 2, UndoMode: saga.UndoPinned, Rules: r})

@@ -156,7 +156,7 @@ func (a *Aggregate) beginsLiveLifecycle(create *Saga) bool {
 // the service has written a cancel after it.
 func (s *Saga) UndoneWithCreate() bool {
 	followsCancel := s.CancelLimit > 0 && s.CancelLimit <= s.Version
-	return s.Kind == Change && (s.FailedWithCreate || s.CancelLimit == OperatorCancel || followsCancel)
+	return s.Kind == Change && (s.FailedWithCreate || s.CanceledByOperator || followsCancel)
 }
 
 // latestUndoneCreateBefore returns the latest create before s that is being compensated or has been, or nil.
@@ -174,7 +174,7 @@ func (a *Aggregate) failWithCreate(env Env, s *Saga) {
 	create := a.createOf(s)
 	s.inheritCancel(create)
 	switch {
-	case create.CancelLimit != 0:
+	case create.hasCancel():
 		a.startFailing(env, s, Step{}, 0, create.Reason)
 	case create.Cause == "", create.TimedOut: // with the Cause of a timeout, s would report a rejection
 		a.startFailing(env, s, Step{}, 0, reasonFailedWithCreate)
@@ -186,7 +186,8 @@ func (a *Aggregate) failWithCreate(env Env, s *Saga) {
 // inheritCancel records that s is compensated because create is.
 func (s *Saga) inheritCancel(create *Saga) {
 	s.CancelLimit = create.CancelLimit
-	s.FailedWithCreate = create.CancelLimit == 0
+	s.CanceledByOperator = create.CanceledByOperator
+	s.FailedWithCreate = !create.hasCancel()
 }
 
 // parkWithoutCreate leaves the saga's unsent required calls to an operator, along with the notices that they

@@ -66,7 +66,7 @@ func (s *Saga) yieldDependencies(t *Step, yield func(Wait) bool) bool {
 // yieldHolds yields s and the earlier sagas if they have a held step, because they may yet be compensated.
 // A hold never blocks a step that has an attempt in doubt, or that an operator has sent.
 func (a *Aggregate) yieldHolds(s *Saga, t *Step, yield func(Wait) bool) bool {
-	if t.hasAttemptInDoubt() || t.ParkRejection {
+	if t.hasAttemptInDoubt() || t.SentByOperator {
 		return true
 	}
 	for _, e := range a.Sagas {
@@ -132,7 +132,7 @@ func (a *Aggregate) yieldEarlierEvents(s *Saga, t *Step, yield func(Wait) bool) 
 // For example, a capture waits for the shipping label, whose rejection would void the authorization.
 func (s *Saga) followsStep(t, earlier *Step) bool {
 	switch {
-	case earlier.State.Terminal(), earlier.Superseded:
+	case earlier.State.Terminal(), earlier.hasLeftQueue():
 		return false
 	case earlier.Dest == t.Dest:
 		return true

@@ -155,7 +155,7 @@ func (b *bench) measureBurst(ctx context.Context, s shop, asleep int) error {
 	const woken = "ebb.sagas WHERE state = 'COMPLETED' AND woke_at IS NOT NULL AND NOT asleep"
 	// The steps are late enough to be a problem, which gives the console the most to do.
 	_, err := s.db.Exec(ctx, `UPDATE ebb.steps SET not_before = now() - $1::interval, next_attempt_at = now() - $1::interval
-		WHERE next_attempt_at = not_before`, 10*time.Minute)
+		WHERE asleep`, 10*time.Minute)
 	if err != nil {
 		return err
 	}

@@ -21,9 +21,9 @@ import (
 // SQL, probably restates one.
 var (
 	// precedence matches a comparison of two events' versions or two steps' places in the completion order, and a use of a
-	// step's dependencies or of the mark that exempts it from its queue.
+	// step's dependencies or of a mark that exempts it from its queue.
 	precedence = regexp.MustCompile(`\b` + position + ` [<>]=? \S*\b` + position +
-		`|[rR]ules\.After\b|\.Superseded\b|NOT (\w+\.)?superseded\b`)
+		`|[rR]ules\.After\b|\.(Superseded|SetAside)\b|NOT (\w+\.)?(superseded|set_aside)\b`)
 	// progress matches a test of whether a saga or step is unfinished.
 	progress = regexp.MustCompile(`'(EXPECTED|WAITING|READY|CALLING|RESOLVING|PARKED|FAILING|COMPENSATING|ABANDONED)'|attention <> ''` +
 		`|saga\.(Expected|Waiting|Ready|Calling|Resolving|Parked|Failing|Compensating)\b` +

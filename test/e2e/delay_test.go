@@ -24,7 +24,7 @@ func TestDelay_SurvivesCrashes(t *testing.T) {
 		ids[order] = s.event(order, "Placed", tomorrow)
 	}
 	s.event("still-asleep", "Placed", tomorrow)
-	s.awaitRows(3, "ebb.steps WHERE state = 'READY' AND next_attempt_at = not_before")
+	s.awaitRows(3, "ebb.steps WHERE asleep")
 
 	for _, order := range orders {
 		failpoint := "sagastore.claim." + order + ".kitchen"
@@ -54,7 +54,7 @@ func TestDelay_WaitsForCancelWrittenDuringOutage(t *testing.T) {
 	s := api.pipeline(t, map[string]string{"kitchen": file})
 	canceled := s.event("canceled", "Placed", `{}`)
 	wanted := s.event("wanted", "Placed", `{}`)
-	s.awaitRows(2, "ebb.steps WHERE state = 'READY' AND next_attempt_at = not_before")
+	s.awaitRows(2, "ebb.steps WHERE asleep")
 
 	s.kill()
 	s.versionedEvent("canceled", "OrderCanceled", 2, `{}`)

@@ -16,7 +16,6 @@ import (
 // unreached says why the simulation never shows a status, reason code or action.
 var unreached = map[string]string{
 	"code history_lost":       "needs a recovery",
-	"code undone_by_redo":     "needs a replay",
 	"code credential_changed": "needs a replay",
 	"code erased":             "needs an erasure",
 	"code unreadable_event":   "events are not decoded",

@@ -27,7 +27,7 @@ func (p *planner) query() string {
 		return givenUpQuery(p.predicate)
 	}
 	if p.resolution.Action == explain.SendNow {
-		const canSendNow = "(t.state = 'READY' AND t.next_attempt_at = t.not_before OR t.state = 'PARKED' AND t.reason_code = 'invalid_delay')"
+		const canSendNow = "(t.asleep OR t.state = 'PARKED' AND t.reason_code = 'invalid_delay')"
 		return stepsQuery(canSendNow + p.predicate.Steps())
 	}
 	if p.export != nil {

@@ -75,7 +75,8 @@ func TestReplay_WaitingStepIsScheduledOnlyIfItsSagaIsAsleep(t *testing.T) {
 		runner := New(Config{Env: b.config().Env, Store: b.store})
 		runUntilIdle(t, runner)
 		_, err = b.pool.Exec(t.Context(), `UPDATE ebb.steps SET state = 'WAITING', delayed = true WHERE destination = 'shipping';
-			UPDATE ebb.steps SET state = 'READY', not_before = now() + '1h', next_attempt_at = now() + '1h' WHERE destination = 'billing'`)
+			UPDATE ebb.steps SET state = 'READY', asleep = true, not_before = now() + '1h', next_attempt_at = now() + '1h'
+				WHERE destination = 'billing'`)
 		require.NoError(t, err)
 		_, err = b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET asleep = $1", asleep)
 		require.NoError(t, err)

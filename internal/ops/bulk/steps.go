@@ -85,10 +85,10 @@ FROM (
 	LEFT JOIN LATERAL ( -- the step or its whole saga is asleep, and the time is still ahead
 		SELECT true AS scheduled FROM ebb.sagas o, LATERAL (SELECT * FROM ebb.steps WHERE saga_id = o.id OFFSET 0) AS w
 		WHERE t.delayed AND CASE t.state
-				WHEN 'READY' THEN t.next_attempt_at = t.not_before AND t.not_before > statement_timestamp()
+				WHEN 'READY' THEN t.asleep AND t.not_before > statement_timestamp()
 				WHEN 'WAITING' THEN (SELECT asleep FROM ebb.sagas WHERE id = t.saga_id) END
 			AND (o.aggregate_type, o.aggregate_id) = (i.aggregate_type, i.aggregate_id)
-			AND w.state = 'READY' AND w.next_attempt_at = w.not_before AND w.not_before > statement_timestamp()
+			AND w.asleep AND w.not_before > statement_timestamp()
 		LIMIT 1
 	) AS d ON true
 	WHERE i.operation = $1 AND i.state = 'RELEASED'

@@ -56,7 +56,7 @@ func AllowedActions(v sagastore.SagaView, labels map[string]wording.Labels, stor
 	for _, t := range s.Steps {
 		if t.State == saga.Parked {
 			parked = append(parked, stepActions(a, v.Env, s, t, labels[t.Dest])...)
-		} else if !t.State.Terminal() || t.EffectRemains() || s.Lacks(t) {
+		} else if !t.State.Terminal() || t.EffectRemains || s.Lacks(t) {
 			others = append(others, stepActions(a, v.Env, s, t, labels[t.Dest])...)
 		}
 	}
@@ -102,10 +102,10 @@ func wholeEventActions(a *saga.Aggregate, s *saga.Saga, ofSteps []AvailableActio
 }
 
 // isProbablyNew reports whether the event of a step whose code parks the whole event should probably be sent. An extra
-// create that is not superseded follows a cancel. An uncompared event that is the first of its type has nothing to repeat.
+// create that is not set aside follows a cancel. An uncompared event that is the first of its type has nothing to repeat.
 func isProbablyNew(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
 	if t.Code == saga.ReasonExtraCreate {
-		return !t.Superseded
+		return !t.SetAside
 	}
 	return !slices.ContainsFunc(a.Sagas, func(other *saga.Saga) bool { return other.Version < s.Version && other.EventType == s.EventType })
 }
@@ -138,7 +138,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	if t.CanSendNow() {
 		add(SendNow, resolve(suggest.SendNow), a.Clone().SendNow(env, s.ID, t.Dest))
 	}
-	if t.InDoubt() || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
+	if t.InDoubt() || t.Dir == saga.Do && t.EffectRemains { // otherwise it definitely had no effect
 		add(Happened, resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
 		add(NotHappened, resolve(suggest.NotHappened), a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}

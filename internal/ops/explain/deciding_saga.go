@@ -48,7 +48,7 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 
 func isOnlyAsleep(v sagastore.SagaView) bool {
 	t := MostUrgentStep(v.Steps)
-	return t != nil && t.Asleep()
+	return t != nil && t.Asleep
 }
 
 func hasRemainingEffect(v sagastore.SagaView) bool { return len(v.RemainingEffects()) > 0 }

@@ -63,7 +63,7 @@ func (all *Effects) add(v sagastore.SagaView, do sagastore.StepView) {
 
 // mayTakeEffect reports whether Ebb does not know what a step has done.
 func mayTakeEffect(t sagastore.StepView) bool {
-	return t.InDoubt() || t.EffectRemains() || t.HasConflict() || t.State == saga.Calling || t.Pending()
+	return t.InDoubt() || t.EffectRemains || t.HasConflict() || t.State == saga.Calling || t.Pending()
 }
 
 // ResponseValue returns a value of the masked response that completed a step, or "". The step must have been passed to inspect.Details.

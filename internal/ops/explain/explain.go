@@ -92,7 +92,7 @@ func (x *explainer) annotateStep(t *sagastore.StepView) {
 	if retrying && !t.Paused && t.Due != 0 {
 		t.NextTry = new(t.Due.Time())
 	}
-	if IsParked(*t) || t.Asleep() {
+	if IsParked(*t) || t.Asleep {
 		t.Blocks = blockedEvent(x.saga, *t)
 	}
 	if IsParked(*t) {

@@ -152,7 +152,7 @@ func (w stepWords) retry() (title, description string) {
 
 func (w stepWords) afterNotHappened() string {
 	switch t := w.step; {
-	case t.EffectRemains():
+	case t.EffectRemains:
 		return "Ebb stops reporting that it may be in effect, and does not send it again."
 	case t.AwaitsConfirmation():
 		return "Ebb discards the earlier success, and sends the same request again if it is still needed."

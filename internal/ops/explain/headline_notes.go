@@ -32,7 +32,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	for _, t := range v.Steps {
 		switch {
 		case t.Blocks == "":
-		case t.Asleep():
+		case t.Asleep:
 			notes = append(notes, "The later "+t.Blocks+" event waits for "+t.Dest)
 		default:
 			notes = append(notes, "The later "+t.Blocks+" event is blocked behind "+t.Dest)

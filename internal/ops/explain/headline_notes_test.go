@@ -52,7 +52,7 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 			placed, &saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Steps: steps{authorized}},
 		)},
 		{"Kept despite a cancel. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
-			&saga.Saga{Kind: saga.Create, State: saga.Completed, PendingCancelLimit: 3}, shipped,
+			&saga.Saga{Kind: saga.Create, State: saga.Completed, PivotCancelLimit: 3}, shipped,
 		)},
 		{"Decision needed. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
 			&saga.Saga{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x"}, shipped,

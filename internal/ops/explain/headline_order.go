@@ -74,7 +74,7 @@ func effectWithoutCreateHeadline(v sagastore.SagaView) wording.Headline {
 		switch {
 		case IsInEffect(t, v):
 			effects = append(effects, t.Dest+" is still in effect")
-		case t.EffectRemains():
+		case t.EffectRemains:
 			effects = append(effects, t.Headline.Effect)
 		}
 	}
@@ -151,7 +151,7 @@ func MostUrgentStep(steps []sagastore.StepView) *sagastore.StepView {
 		func(t sagastore.StepView) bool { return IsParked(t) && !t.Next.Choice.IsZero() }, // the others wait for such a step
 		IsParked,
 		func(t sagastore.StepView) bool { return t.Status == wording.NeedsAction },
-		func(t sagastore.StepView) bool { return t.Status == wording.Waiting && !t.Asleep() },
+		func(t sagastore.StepView) bool { return t.Status == wording.Waiting && !t.Asleep },
 		func(t sagastore.StepView) bool { return wakesFirst(t, steps) },
 		func(t sagastore.StepView) bool { return t.Status == wording.InProgress },
 		func(t sagastore.StepView) bool { return t.Waits != "" },
@@ -165,7 +165,7 @@ func MostUrgentStep(steps []sagastore.StepView) *sagastore.StepView {
 
 // wakesFirst reports whether t has the earliest time among the sleeping steps.
 func wakesFirst(t sagastore.StepView, steps []sagastore.StepView) bool {
-	return t.Asleep() && !slices.ContainsFunc(steps, func(other sagastore.StepView) bool { return other.Asleep() && other.Due < t.Due })
+	return t.Asleep && !slices.ContainsFunc(steps, func(other sagastore.StepView) bool { return other.Asleep && other.Due < t.Due })
 }
 
 func (f sagaFacts) describe() wording.Headline {
@@ -268,7 +268,7 @@ func (f sagaFacts) partlyCompleted() wording.Headline {
 		if t.Lacking {
 			calls = append(calls, callName(f.labels[t.Dest], t.Dest))
 		}
-		if t.EffectRemains() {
+		if t.EffectRemains {
 			effects = append(effects, t.Headline.Effect)
 		}
 	}
@@ -289,7 +289,7 @@ func (f sagaFacts) partlyUndone() wording.Headline {
 	}
 	for _, t := range f.Steps {
 		switch {
-		case !t.EffectRemains():
+		case !t.EffectRemains:
 		case h.Detail == "":
 			h.Detail = t.Headline.Detail
 			h.Effect = t.Headline.Effect
@@ -313,7 +313,7 @@ func undoTrigger(title string, v sagastore.SagaView) wording.Headline {
 		h.Error = rejected.Headline.Error
 	case v.Cause != "":
 		h.Detail = v.Cause + " rejected the request"
-	case v.CancelLimit == saga.OperatorCancel:
+	case v.CanceledByOperator:
 		h.Detail = "Canceled by an operator"
 	case v.CancelLimit != 0:
 		h.Detail = "Canceled by your service"
@@ -355,9 +355,9 @@ func (f sagaFacts) amountInEffect() string {
 func effectOf(t sagastore.StepView, v sagastore.SagaView, labels wording.Labels) string {
 	do := v.FindStep(t.Dest, saga.Do)
 	switch {
-	case !isUndo(t) && t.EffectRemains():
+	case !isUndo(t) && t.EffectRemains:
 		return t.Dest + " may still be in effect"
-	case !isUndo(t) || do == nil || !t.EffectRemains() && t.State.Terminal():
+	case !isUndo(t) || do == nil || !t.EffectRemains && t.State.Terminal():
 		return ""
 	case do.Amount != "":
 		return do.Amount + " is still " + labels.Effect
@@ -374,12 +374,12 @@ func IsInEffect(do sagastore.StepView, v sagastore.SagaView) bool {
 	}
 	undo := v.FindStep(do.Dest, saga.Undo)
 	switch {
-	case undo == nil, undo.Code == saga.ReasonUndoneByRedo:
+	case undo == nil, undo.UndoneByRedo:
 		return true
 	case undo.InDoubt(), undo.Pending(), undo.HasConflict(), undo.State == saga.Calling:
 		return false
 	}
-	return undo.EffectRemains() && undo.CodeArg == saga.EffectCertain || !undo.State.Terminal()
+	return undo.EffectCertain || !undo.State.Terminal()
 }
 
 // RepeatHeadline returns the headline of an event that is the same as an earlier one.

@@ -68,7 +68,7 @@ func (f stepFacts) describeConflict() string {
 	if !isUndo(f.StepView) {
 		success = cmp.Or(f.labels.Effect, success)
 	}
-	direction := saga.DescribeConflict(f.State, f.CompletedManually(), f.Reported, success)
+	direction := saga.DescribeConflict(f.State, f.CompletedManually, f.Reported, success)
 	if direction == "" {
 		return f.Dest + " reported a result that contradicts the recorded one"
 	}
@@ -77,7 +77,7 @@ func (f stepFacts) describeConflict() string {
 
 func (f stepFacts) finished() (wording.Status, wording.Headline) {
 	done := wording.Headline{Title: f.title("succeeded")}
-	if f.CompletedManually() {
+	if f.CompletedManually {
 		done.Title = f.title("completed manually")
 	}
 	switch {
@@ -93,7 +93,7 @@ func (f stepFacts) finished() (wording.Status, wording.Headline) {
 		return "", h
 	case f.State == saga.Rejected:
 		return "", f.rejection(f.title("rejected"))
-	case f.EffectRemains():
+	case f.EffectRemains:
 		return wording.PartlyUndone, wording.Headline{Title: f.title("skipped"), Detail: "An operator skipped the " + f.noun()}
 	case f.InDoubt():
 		return "", wording.Headline{Title: titleUnknown, Detail: f.Dest + " may have processed the request"}
@@ -291,7 +291,7 @@ func (f stepFacts) unread() wording.Headline {
 }
 
 // isScheduled reports whether the step is asleep, and its time has not come.
-func (f stepFacts) isScheduled() bool { return f.Asleep() && f.NotBefore.Time().After(f.now) }
+func (f stepFacts) isScheduled() bool { return f.Asleep && f.NotBefore.Time().After(f.now) }
 
 // active describes a step that proceeds without an operator.
 func (f stepFacts) active() (wording.Status, wording.Headline) {
@@ -311,7 +311,7 @@ func (f stepFacts) active() (wording.Status, wording.Headline) {
 		return wording.Waiting, describeFailure(f.stall.Headline.Title, f.Dest, f.Failure)
 	case stopped:
 		return wording.Waiting, f.stall.Headline
-	case f.Asleep():
+	case f.Asleep:
 		return wording.Waiting, wording.Headline{Title: "Queued", Detail: "The call to " + f.Dest + " is due"}
 	case f.State == saga.Expected:
 		return wording.InProgress, wording.Headline{Title: "Queued", Detail: f.Dest + " has not read the event yet"}

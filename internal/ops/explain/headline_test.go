@@ -123,11 +123,12 @@ func TestOrderHeadline(t *testing.T) {
 		s.Code = saga.ReasonUnsafeToResend
 		s.Failure = saga.Failure{Code: saga.ReasonTimeout}
 	})
-	skippedInDoubt := with(undoStep("pay", saga.Skipped), func(s *saga.Step) { s.Code = saga.ReasonEffectRemains })
-	skipped := with(skippedInDoubt, func(s *saga.Step) { s.CodeArg = saga.EffectCertain })
+	skippedInDoubt := with(undoStep("pay", saga.Skipped), func(s *saga.Step) { s.EffectRemains = true })
+	skipped := with(skippedInDoubt, func(s *saga.Step) { s.EffectCertain = true })
 	reminder := with(doStep("remind", saga.Ready), func(s *saga.Step) {
 		s.NotBefore = saga.At(time.Date(2070, time.January, 1, 0, 0, 0, 0, time.UTC))
 		s.Due = s.NotBefore
+		s.Asleep = true
 	})
 	const scheduled = "Scheduled. Ebb calls remind at 2070-01-01 00:00:00 UTC."
 	type sagas = []*saga.Saga
@@ -151,7 +152,7 @@ func TestOrderHeadline(t *testing.T) {
 		{"Undone. pay returned 402 card_declined.", nil, sagas{{State: saga.Compensated, Cause: "pay", Steps: steps{declined}}}},
 		{"Undone. pay reported card_declined.", nil, sagas{{State: saga.Compensated, Cause: "pay", Steps: steps{reported}}}},
 		{"Undone. Canceled by your service.", nil, sagas{{State: saga.Compensated, CancelLimit: 2}}},
-		{"Undone. Canceled by an operator.", nil, sagas{{State: saga.Compensated, CancelLimit: saga.OperatorCancel}}},
+		{"Undone. Canceled by an operator.", nil, sagas{{State: saga.Compensated, CanceledByOperator: true}}},
 		{"Undone. A result did not arrive in time.", nil, sagas{{State: saga.Compensated, TimedOut: true}}},
 		{"Change rejected. pay returned 402 card_declined. Only the changed event is affected.", nil, sagas{
 			createSaga(saga.Completed, charged),
@@ -159,7 +160,7 @@ func TestOrderHeadline(t *testing.T) {
 		}},
 		{"Completed. 1 step succeeded.", payLabels, sagas{createSaga(saga.Completed, charged), {Kind: saga.Repeat, State: saga.Completed}}},
 		{"Kept despite a cancel. The cancel came after the pivot.", nil, sagas{
-			{Kind: saga.Create, State: saga.Completed, PendingCancelLimit: 3}, {Kind: saga.Change, State: saga.Completed},
+			{Kind: saga.Create, State: saga.Completed, PivotCancelLimit: 3}, {Kind: saga.Change, State: saga.Completed},
 		}},
 		{"Decision needed. The cancel came after the pivot. 5.00 EUR is still charged.", payLabels, sagas{
 			{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x", Steps: steps{charged}},
@@ -177,7 +178,7 @@ func TestOrderHeadline(t *testing.T) {
 			createSaga(saga.Compensated), {Kind: saga.Canceling, State: saga.Running, Steps: steps{reminder}},
 		}},
 		{scheduled + " The order was kept despite a cancel.", nil, sagas{
-			{Kind: saga.Create, State: saga.Running, PendingCancelLimit: 3, Steps: steps{reminder}},
+			{Kind: saga.Create, State: saga.Running, PivotCancelLimit: 3, Steps: steps{reminder}},
 		}},
 		{"Calling rooms.", nil, sagas{createSaga(saga.Running, doStep("pay", saga.Waiting), doStep("rooms", saga.Calling))}},
 	} {
@@ -190,6 +191,7 @@ func TestNotes_NameACallThatDoesNotWaitForADecision(t *testing.T) {
 	reminder := doStep("remind", saga.Ready)
 	reminder.NotBefore = saga.At(time.Date(2070, time.January, 1, 0, 0, 0, 0, time.UTC))
 	reminder.Due = reminder.NotBefore
+	reminder.Asleep = true
 	create := createSaga(saga.Running, reminder)
 	require.Empty(t, Notes(headlines(nil, aggregateOf(create))...), "the headline has the time")
 

@@ -24,7 +24,7 @@ func delaysOf(sagas []sagastore.SagaView) []Delay {
 	var delays []Delay
 	for _, s := range sagas {
 		for _, step := range s.Steps {
-			if step.Asleep() && step.NotBefore > s.Env.Now {
+			if step.Asleep && step.NotBefore > s.Env.Now {
 				delays = append(delays, Delay{Destination: step.Dest, Until: step.NotBefore.Time().UTC()})
 			}
 		}

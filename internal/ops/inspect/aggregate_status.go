@@ -14,7 +14,7 @@ import (
 // true during a retry, so that the status does not change with each attempt.
 const waitingStep = `w.state IN ('EXPECTED', 'READY', 'CALLING', 'RESOLVING') AND (
 	w.outage OR w.state = 'RESOLVING' OR w.attempt > (w.state = 'CALLING')::int OR w.response_kind IN ('polled', 'awaited')
-	OR (w.next_attempt_at = w.not_before) IS TRUE OR w.destination = ANY (ARRAY(SELECT name FROM ebb.paused_destinations)))`
+	OR w.asleep OR w.destination = ANY (ARRAY(SELECT name FROM ebb.paused_destinations)))`
 
 // statusSQL returns the status of the aggregate that the saga or event with the given alias belongs to. It is the
 // twin of [saga.Aggregate.Status], and has the same cases in the same order.
@@ -44,11 +44,11 @@ const (
 	sagaWithRemainingEffect = `EXISTS (SELECT FROM ` + remainingSteps + ` AND t.saga_id = u.id OFFSET 0)`
 
 	sagaWithEffectWithoutCreate = outlivingSaga + ` AND EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = u.id AND t.direction = 'do'
-		AND (t.state = 'SUCCEEDED' AND t.undo_mode <> 'none' OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `') OFFSET 0)`
+		AND (t.state = 'SUCCEEDED' AND t.undo_mode <> 'none' OR t.effect_remains) OFFSET 0)`
 )
 
 // LackingStepSQL is [saga.Saga.Lacks] for the step t of the saga o.
-const LackingStepSQL = "o.lacks_call AND t.state = 'SKIPPED' AND '" + string(saga.ReasonGivenUp) + "' IN (t.reason_code, t.reason_arg)"
+const LackingStepSQL = "o.lacks_call AND t.given_up"
 
 // statusFactsSQL sums up the sagas u of an aggregate.
 const statusFactsSQL = `bool_or(attention <> '') AS needs_action,
@@ -236,7 +236,7 @@ func (f Filter) OldestFirst() bool { return setOf(f.Normalize().Status).unfinish
 
 // remainingSteps selects the steps t that have left an effect. It matches the index
 // steps_remaining.
-const remainingSteps = "ebb.steps t WHERE t.reason_code = '" + string(saga.ReasonEffectRemains) + "'"
+const remainingSteps = "ebb.steps t WHERE t.effect_remains"
 
 // remainingEffectsSQL selects the destinations at which the aggregate of a saga s has left an
 // effect.

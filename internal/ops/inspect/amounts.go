@@ -26,14 +26,14 @@ LEFT JOIN ebb.steps own ON (own.saga_id, own.destination, own.direction) = (s.id
 WHERE s.kind = 'create' AND NOT EXISTS (
 	SELECT FROM ebb.sagas o JOIN ebb.steps t ON t.saga_id = o.id
 	WHERE ` + sameAggregate + ` AND o.aggregate_version > s.aggregate_version
-		AND (t.state IN ('SUCCEEDED', 'CALLING') OR t.doubt <> '' OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `')
+		AND (t.state IN ('SUCCEEDED', 'CALLING') OR t.doubt <> '' OR t.effect_remains)
 		AND NOT EXISTS (SELECT FROM ebb.sagas n WHERE (n.aggregate_type, n.aggregate_id) = (s.aggregate_type, s.aggregate_id)
 			AND n.kind = 'create' AND n.aggregate_version > s.aggregate_version AND n.aggregate_version <= o.aggregate_version)
 ) AND NOT EXISTS (
 	SELECT FROM ebb.steps t
 	WHERE t.saga_id = s.id AND t.direction = 'do' AND t.destination <> c.destination AND $3::jsonb ->> t.destination <> '' AND (
 		$3::jsonb ->> t.destination = $3::jsonb ->> c.destination
-			AND (t.state <> 'SKIPPED' OR t.reason_code = '` + string(saga.ReasonEffectRemains) + `')
+			AND (t.state <> 'SKIPPED' OR t.effect_remains)
 		OR own.seq > 0 AND t.seq > own.seq))`
 
 // wholeAmounts returns the formatted amounts of the calls that wholeAmountsSQL selects. An unknown amount is "".

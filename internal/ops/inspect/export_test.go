@@ -59,7 +59,7 @@ var StepTwins = map[string]Twin{
 	"whole event":   {WholeEventSQL, func(_ sagaView, t stepView) any { return t.Code.ParksWholeEvent() }},
 	"effect remains": {
 		"(t.saga_id, t.destination, t.direction) IN (SELECT saga_id, destination, direction FROM " + remainingSteps + ")",
-		func(_ sagaView, t stepView) any { return t.EffectRemains() },
+		func(_ sagaView, t stepView) any { return t.EffectRemains },
 	},
 	"awaits Ebb": {
 		"coalesce(" + awaitsEbb + ", false)",

@@ -40,7 +40,7 @@ func TestSQL_AgreesWithGo(t *testing.T) {
 	h.compareTwins(inspect.SagaTwins, seen)
 
 	// A code, a state and a response are independent columns, so a few updates yield combinations that take long to reach.
-	codes := append([]saga.ReasonCode{"", saga.ReasonEffectRemains}, saga.ReasonCodes...)
+	codes := append([]saga.ReasonCode{""}, saga.ReasonCodes...)
 	for round := range 12 {
 		_, err := h.pool.Exec(t.Context(), scrambleStepsSQL, codes, round)
 		require.NoError(t, err)
@@ -62,6 +62,7 @@ const scrambleStepsSQL = `UPDATE ebb.steps t SET
 	state = (ARRAY['PARKED', 'RESOLVING', 'SKIPPED'])[1 + n % 3],
 	response_kind = (ARRAY['', 'provisional', 'provisional_repeat', 'polled', 'awaited'])[1 + n % 5],
 	next_attempt_at = now() + interval '1 day' * (ARRAY[-1, 1])[1 + n / 5 % 2],
+	effect_remains = (n + $2::int) % 7 = 0,
 	failure_status = (ARRAY[0, 409])[1 + n % 2],
 	failure_name = (ARRAY['', 'low'])[1 + n / 3 % 2]
 FROM (SELECT saga_id, destination, direction, (row_number() OVER (ORDER BY saga_id, destination, direction))::int AS n FROM ebb.steps) AS x

@@ -114,7 +114,7 @@ const sagasSQL = `SELECT coalesce(array_agg(id), '{}'), coalesce(max(updated_at)
 	coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened), false),
 	EXISTS (SELECT FROM ebb.held_events WHERE aggregate_type = $1 AND aggregate_id = $2 AND resolution = ''),
 	max((SELECT max(not_before) FROM ebb.steps t
-		WHERE t.saga_id = s.id AND t.state = 'READY' AND next_attempt_at = not_before AND not_before > statement_timestamp()))
+		WHERE t.saga_id = s.id AND t.asleep AND not_before > statement_timestamp()))
 FROM ebb.sagas s WHERE aggregate_type = $1 AND aggregate_id = $2`
 
 // refresh reads the aggregate's current state into a.

@@ -151,7 +151,7 @@ func TestCleaner_CountsFromTheEndOfADelay(t *testing.T) {
 	}
 	requireKept()
 
-	b.exec("UPDATE ebb.steps SET not_before = now(), next_attempt_at = now() WHERE next_attempt_at = not_before")
+	b.exec("UPDATE ebb.steps SET not_before = now(), next_attempt_at = now() WHERE asleep")
 	batch, err := store.Steps.Claim(t.Context(), sagastore.ClaimRequest{
 		Destination: "billing", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {

@@ -23,10 +23,10 @@ type UndoNotice struct {
 	Redo string `json:"redo,omitempty"`
 	// Since is the saga.Step.Since of a redo's undo step, which tells it from earlier redos.
 	Since int64 `json:"since,omitempty"`
-	// Cause, TimedOut and CancelLimit are those of the saga.Saga that is being compensated.
-	Cause       string `json:"cause,omitempty"`
-	TimedOut    bool   `json:"timedOut,omitempty"`
-	CancelLimit int64  `json:"cancelLimit,omitempty"`
+	// Cause, TimedOut and CanceledByOperator are those of the saga.Saga that is being compensated.
+	Cause              string `json:"cause,omitempty"`
+	TimedOut           bool   `json:"timedOut,omitempty"`
+	CanceledByOperator bool   `json:"canceledByOperator,omitempty"`
 }
 
 func (comp *Compensations) announceUndos(ctx context.Context, notices []UndoNotice) error {
@@ -38,7 +38,7 @@ func (comp *Compensations) announceUndos(ctx context.Context, notices []UndoNoti
 
 // lateCompensationsSQL selects the notices of sagas that have been FAILING for $1. If $3 is true, it selects those that
 // a rejection or a timeout has caused, and otherwise the others. Sagas that fail with a timed-out create have no cause.
-const lateCompensationsSQL = `SELECT id AS saga, cause, timed_out, cancel_limit FROM ebb.sagas s WHERE state = 'FAILING'
+const lateCompensationsSQL = `SELECT id AS saga, cause, timed_out, canceled_by_operator FROM ebb.sagas s WHERE state = 'FAILING'
 	AND $3 = (cause <> '' OR timed_out OR failed_with_create AND EXISTS (SELECT FROM ebb.sagas o
 		WHERE (o.aggregate_type, o.aggregate_id) = (s.aggregate_type, s.aggregate_id)
 			AND o.timed_out AND o.state IN ('FAILING', 'COMPENSATING')))

@@ -69,7 +69,7 @@ func (l *loaded) currentMarks() delayMarks {
 	heldBack := map[*saga.Step]bool{}
 	for _, s := range l.agg.Sagas {
 		for _, t := range s.Steps {
-			if t.Asleep() {
+			if t.Asleep {
 				heldBack[t] = true
 			}
 		}
@@ -99,7 +99,7 @@ func (l *loaded) stepsSentNow() []*saga.Step {
 	for _, s := range l.agg.Sagas {
 		for i, was := range l.sagas[s.ID].steps {
 			t := s.Steps[i]
-			if was.CanSendNow() && t.NotBefore != was.NotBefore && t.State == saga.Ready && !t.Asleep() {
+			if was.CanSendNow() && t.NotBefore != was.NotBefore && t.State == saga.Ready && !t.Asleep {
 				steps = append(steps, t)
 			}
 		}
@@ -107,7 +107,9 @@ func (l *loaded) stepsSentNow() []*saga.Step {
 	return steps
 }
 
-func hasSleepingStep(s *saga.Saga) bool { return slices.ContainsFunc(s.Steps, (*saga.Step).Asleep) }
+func hasSleepingStep(s *saga.Saga) bool {
+	return slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Asleep })
+}
 
 // addWaitingSteps adds the do steps that wait for a step of the set, directly or through others.
 func addWaitingSteps(a *saga.Aggregate, set map[*saga.Step]bool) {
@@ -151,7 +153,7 @@ func (u *unitOfWork) loadSagasBehindDelay(ctx context.Context, k Key) error {
 
 func (l *loaded) hasStepFallenAsleep(s *saga.Saga) bool {
 	for i, was := range l.sagas[s.ID].steps {
-		if s.Steps[i].Asleep() && !was.Asleep() {
+		if s.Steps[i].Asleep && !was.Asleep {
 			return true
 		}
 	}

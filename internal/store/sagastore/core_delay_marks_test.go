@@ -32,7 +32,7 @@ func (b *testBundle) readReminder(e *Event, after time.Duration) {
 func (b *testBundle) endDelays() {
 	b.t.Helper()
 	b.mustExec(`UPDATE ebb.steps SET not_before = now() - interval '1 min', next_attempt_at = now() - interval '1 min'
-		WHERE next_attempt_at = not_before`)
+		WHERE asleep`)
 }
 
 func (b *testBundle) claimFirst(dest string, oldestFirst bool) Claimed {

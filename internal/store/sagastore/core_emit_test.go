@@ -18,7 +18,7 @@ func TestSagaEvent_ReportsUnknownResult(t *testing.T) {
 
 func TestSagaEvent_HasItsOwnTypeIfACallWasGivenUp(t *testing.T) {
 	t.Parallel()
-	skipped := &saga.Step{Dest: "capture", Dir: saga.Do, State: saga.Skipped, Code: saga.ReasonGivenUp}
+	skipped := &saga.Step{Dest: "capture", Dir: saga.Do, State: saga.Skipped, GivenUp: true}
 	completed := saga.Saga{State: saga.Completed, Steps: []*saga.Step{skipped}}
 	for kind, want := range map[saga.EmissionKind]string{saga.SagaCompleted: "SagaPartiallyCompleted", saga.SagaResumed: "SagaResumed"} {
 		got := sagaEvent(Key{Type: "order", ID: "7"}, saga.Emission{Kind: kind, Saga: completed})

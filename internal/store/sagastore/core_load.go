@@ -86,7 +86,8 @@ const (
 	OR (kind = 'create' AND state = 'COMPENSATED'))`
 
 	// queuedCondition matches the index steps_queue.
-	queuedCondition = `queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED') AND NOT superseded`
+	queuedCondition = `queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED')
+		AND NOT superseded AND NOT set_aside`
 
 	cancelMarkersSQL = `SELECT d.aggregate_type, d.aggregate_id, d.version, d.reason
 FROM unnest($1::text[], $2::text[]) AS k (t, i)

@@ -19,12 +19,14 @@ var sagaColumns = columnList[saga.Saga]{
 	column("failing_since", asTime, func(s *saga.Saga) *saga.Instant { return &s.FailingSince }),
 	column("cause", asText, func(s *saga.Saga) *string { return &s.Cause }),
 	column("pending_decision", asText, func(s *saga.Saga) *string { return &s.PendingDecision }),
-	column("pending_cancel_limit", asBigint, func(s *saga.Saga) *int64 { return &s.PendingCancelLimit }),
+	column("pivot_cancel_limit", asBigint, func(s *saga.Saga) *int64 { return &s.PivotCancelLimit }),
 	column("lost_from", asTime, func(s *saga.Saga) *saga.Instant { return &s.LostFrom }),
 	column("lost_until", asTime, func(s *saga.Saga) *saga.Instant { return &s.LostUntil }),
 	column("timed_out", asBool, func(s *saga.Saga) *bool { return &s.TimedOut }),
 	column("failed_with_create", asBool, func(s *saga.Saga) *bool { return &s.FailedWithCreate }),
 	column("outlives_create", asBool, func(s *saga.Saga) *bool { return &s.OutlivesCreate }),
+	column("canceled_by_operator", asBool, func(s *saga.Saga) *bool { return &s.CanceledByOperator }),
+	column("pivot_cancel_by_operator", asBool, func(s *saga.Saga) *bool { return &s.PivotCancelByOperator }),
 }
 
 // mutableSagaColumns omits the four columns that describe the saga's event. Of those, only the kind can change, and

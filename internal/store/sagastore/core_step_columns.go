@@ -28,7 +28,7 @@ var stepColumns = columnList[saga.Step]{
 	column("seq", asBigint, func(t *saga.Step) *int64 { return &t.Seq }),
 	column("spec_version", asInt, func(t *saga.Step) *int { return &t.SpecVersion }),
 	column("superseded", asBool, func(t *saga.Step) *bool { return &t.Superseded }),
-	column("park_rejection", asBool, func(t *saga.Step) *bool { return &t.ParkRejection }),
+	column("sent_by_operator", asBool, func(t *saga.Step) *bool { return &t.SentByOperator }),
 	column("response_kind", asEnum(saga.ParseResponseKind), func(t *saga.Step) *saga.ResponseKind { return &t.Response.Kind }),
 	column("response_epoch", asEpoch, func(t *saga.Step) *int64 { return &t.Response.Epoch }),
 	column("abort", asEnum(saga.ParseAbort), func(t *saga.Step) *saga.Abort { return &t.Abort }),
@@ -44,6 +44,15 @@ var stepColumns = columnList[saga.Step]{
 	column("failure_status", asInt, func(t *saga.Step) *int { return &t.Failure.Status }),
 	column("failure_name", asText, func(t *saga.Step) *string { return &t.Failure.Name }),
 	column("not_before", asTime, func(t *saga.Step) *saga.Instant { return &t.NotBefore }),
+	column("asleep", asBool, func(t *saga.Step) *bool { return &t.Asleep }),
+	column("credential_changed", asBool, func(t *saga.Step) *bool { return &t.CredentialChanged }),
+	column("completed_manually", asBool, func(t *saga.Step) *bool { return &t.CompletedManually }),
+	column("set_aside", asBool, func(t *saga.Step) *bool { return &t.SetAside }),
+	column("given_up", asBool, func(t *saga.Step) *bool { return &t.GivenUp }),
+	column("effect_remains", asBool, func(t *saga.Step) *bool { return &t.EffectRemains }),
+	column("effect_certain", asBool, func(t *saga.Step) *bool { return &t.EffectCertain }),
+	column("sent_anyway", asBool, func(t *saga.Step) *bool { return &t.SentAnyway }),
+	column("undone_by_redo", asBool, func(t *saga.Step) *bool { return &t.UndoneByRedo }),
 }
 
 // mutableStepColumns omits the destination and direction, which are part of the primary key.

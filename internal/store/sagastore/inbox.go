@@ -344,7 +344,7 @@ func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, record
 		if t == nil || t.State != saga.Ready || t.Epoch > 0 || len(t.Rules.After) > 0 || u.newerVersion(e.Type, t) != nil {
 			continue
 		}
-		if t.Asleep() { // the event was redelivered
+		if t.Asleep { // the event was redelivered
 			continue
 		}
 		u.claimedFor(req.Destination)

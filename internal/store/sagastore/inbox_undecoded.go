@@ -96,7 +96,7 @@ func (u *unitOfWork) postpone(r UndecodedStep) {
 	case r.Failure == TooLarge:
 		outcome = saga.OutcomeParked
 		code = saga.ReasonEventTooLarge
-	case r.Failure == InvalidBody, r.Failure == SchemaMissing && (t.ParkRejection || hasWaited):
+	case r.Failure == InvalidBody, r.Failure == SchemaMissing && (t.SentByOperator || hasWaited):
 		outcome = saga.OutcomeParked
 	}
 	result := saga.Result{Outcome: outcome, Code: code, Reason: "failed to decode event: " + r.Reason}

@@ -66,7 +66,7 @@ func TestCancelSaga_SurvivesRestore(t *testing.T) {
 	restored.read("pay", bookingEvent(3, "moved", "7", "{}"))
 
 	require.Equal(t, []string{
-		"FAILING -1 guest request", "FAILING -1 guest request", "COMPENSATED -1 undone along with the aggregate's create event",
-	}, restored.texts("SELECT concat_ws(' ', state, cancel_limit, reason) FROM ebb.sagas ORDER BY id"))
+		"FAILING t guest request", "FAILING t guest request", "COMPENSATED t undone along with the aggregate's create event",
+	}, restored.texts("SELECT concat_ws(' ', state, canceled_by_operator, reason) FROM ebb.sagas ORDER BY id"))
 	require.Equal(t, []string{"ada: cancel: guest request"}, restored.actions())
 }

@@ -48,11 +48,7 @@ func QueueErase(b *pgx.Batch, e Erasure) {
 }
 
 // keptCodes lists the codes of finished steps that an erasure keeps, because outcomes and transitions depend on them.
-// Their arguments are constants, which hold no data.
-var keptCodes = []string{
-	string(saga.ReasonEffectRemains), string(saga.ReasonRepeated), string(saga.ReasonCompletedManually), string(saga.ReasonUndoneByRedo),
-	string(saga.ReasonGivenUp), string(saga.ReasonCreateCompensated),
-}
+var keptCodes = []string{string(saga.ReasonRepeated), string(saga.ReasonCreateCompensated)}
 
 // QueueErasureAudit queues the journal entry and the audit entry for an erasure.
 func QueueErasureAudit(b *pgx.Batch, e Erasure, by Action) {
@@ -123,8 +119,7 @@ const (
 	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED')
 ), steps AS (
 	UPDATE ebb.steps t SET reason = '', failure_name = '', undo_mode = replace(undo_mode, 'pinned', 'erased'),
-		reason_code = CASE WHEN t.reason_code = ANY ($5::text[]) THEN t.reason_code ELSE '' END,
-		reason_arg = CASE WHEN t.reason_code = ANY ($5::text[]) THEN t.reason_arg ELSE '' END
+		reason_code = CASE WHEN t.reason_code = ANY ($5::text[]) THEN t.reason_code ELSE '' END, reason_arg = ''
 	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')
 ), cancels AS (
 	UPDATE ebb.cancels SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2

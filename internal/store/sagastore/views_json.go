@@ -35,30 +35,32 @@ type SagaJSON struct {
 
 // StepJSON is the output format of a StepView.
 type StepJSON struct {
-	Destination   string          `json:"destination"`
-	Direction     string          `json:"direction"`
-	State         string          `json:"state"`
-	Key           string          `json:"key"`
-	Pending       string          `json:"pending,omitempty"` // "polled" or "awaited"
-	Deadline      *time.Time      `json:"overdueAt,omitempty"`
-	Code          saga.ReasonCode `json:"code,omitempty"`
-	Error         string          `json:"error,omitempty"`
-	InDoubt       bool            `json:"inDoubt,omitempty"` // a pending step is reported as in doubt only once it is parked
-	Attempt       int             `json:"attempt"`
-	Seq           int64           `json:"seq,omitempty"` // of a do step only
-	SpecVersion   int             `json:"specVersion"`
-	Resolution    string          `json:"resolution,omitempty"`
-	Reason        string          `json:"reason,omitempty"`
-	DueAt         *time.Time      `json:"dueAt,omitempty"`
-	NotBefore     *time.Time      `json:"notBefore,omitempty"`
-	Outage        bool            `json:"outage,omitempty"`
-	UpdatedAt     time.Time       `json:"updatedAt"`
-	Conflict      string          `json:"conflict,omitempty"`
-	Debt          bool            `json:"debt,omitempty"`
-	GivenUp       bool            `json:"givenUp,omitempty"`
-	EffectRemains bool            `json:"effectRemains,omitempty"`
-	Waits         string          `json:"waits,omitempty"`
-	Next          suggest.Inline  `json:"next,omitzero"`
+	Destination       string          `json:"destination"`
+	Direction         string          `json:"direction"`
+	State             string          `json:"state"`
+	Key               string          `json:"key"`
+	Pending           string          `json:"pending,omitempty"` // "polled" or "awaited"
+	Deadline          *time.Time      `json:"overdueAt,omitempty"`
+	Code              saga.ReasonCode `json:"code,omitempty"`
+	Error             string          `json:"error,omitempty"`
+	InDoubt           bool            `json:"inDoubt,omitempty"` // a pending step is reported as in doubt only once it is parked
+	Attempt           int             `json:"attempt"`
+	Seq               int64           `json:"seq,omitempty"` // of a do step only
+	SpecVersion       int             `json:"specVersion"`
+	Resolution        string          `json:"resolution,omitempty"`
+	Reason            string          `json:"reason,omitempty"`
+	DueAt             *time.Time      `json:"dueAt,omitempty"`
+	NotBefore         *time.Time      `json:"notBefore,omitempty"`
+	Outage            bool            `json:"outage,omitempty"`
+	UpdatedAt         time.Time       `json:"updatedAt"`
+	Conflict          string          `json:"conflict,omitempty"`
+	Debt              bool            `json:"debt,omitempty"`
+	GivenUp           bool            `json:"givenUp,omitempty"`
+	EffectRemains     bool            `json:"effectRemains,omitempty"`
+	CompletedManually bool            `json:"completedManually,omitempty"`
+	UndoneByRedo      bool            `json:"undoneByRedo,omitempty"`
+	Waits             string          `json:"waits,omitempty"`
+	Next              suggest.Inline  `json:"next,omitzero"`
 	*StepDetails
 }
 
@@ -83,7 +85,8 @@ func (t StepView) json() StepJSON {
 		Code: t.Code, Error: t.Error, InDoubt: t.InDoubt() && (!t.Pending() || t.State == saga.Parked),
 		Attempt: t.Attempt, SpecVersion: t.SpecVersion, Resolution: t.Resolution, Reason: t.Reason,
 		DueAt: timeOrNil(t.Due), NotBefore: timeOrNil(t.NotBefore), Outage: t.Outage, UpdatedAt: t.UpdatedAt, Conflict: t.Conflict.String(),
-		Debt: t.Debt, GivenUp: t.Lacking, EffectRemains: t.EffectRemains(), Waits: t.Waits, Next: t.Next, StepDetails: t.StepDetails,
+		Debt: t.Debt, GivenUp: t.Lacking, EffectRemains: t.EffectRemains, CompletedManually: t.CompletedManually, UndoneByRedo: t.UndoneByRedo,
+		Waits: t.Waits, Next: t.Next, StepDetails: t.StepDetails,
 	}
 	if t.Pending() {
 		out.Pending = t.Response.Kind.String()

@@ -13,7 +13,7 @@ import (
 // FailedChangeSQL is the condition that a row of ebb.sagas is a later event which has been compensated because of a
 // rejection, a timeout or the undo of a create. It matches the indexes on such sagas.
 const FailedChangeSQL = `state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
-	OR kind = 'change' AND (failed_with_create OR cancel_limit <> 0 AND cancel_limit <= aggregate_version))`
+	OR kind = 'change' AND (failed_with_create OR canceled_by_operator OR cancel_limit <> 0 AND cancel_limit <= aggregate_version))`
 
 // RejectedChangeSQL is the condition that the saga s gives its aggregate the status "Change rejected", as
 // [saga.Aggregate.Status] defines it. The query must select from s alone.

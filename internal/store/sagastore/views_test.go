@@ -23,7 +23,7 @@ func TestSagaView_MarshalsOutputFormat(t *testing.T) {
 				Dest: "ship", Dir: saga.Do, State: saga.Resolving, Doubt: saga.AttemptInDoubt, Attempt: 1, SpecVersion: 2, Rules: rules,
 				Response: saga.StoredResponse{Kind: saga.Awaited}, FirstAttempt: now, Due: now,
 			},
-			{Dest: "pay", Dir: saga.Undo, State: saga.Skipped, Doubt: saga.AttemptInDoubt, Seq: 4, Code: saga.ReasonEffectRemains, Rules: rules},
+			{Dest: "pay", Dir: saga.Undo, State: saga.Skipped, Doubt: saga.AttemptInDoubt, Seq: 4, EffectRemains: true, Rules: rules},
 			{Dest: "pay", Dir: saga.Do, State: saga.Succeeded, Seq: 4, Conflict: saga.ConflictOpen, Rules: rules},
 		},
 	}
@@ -44,7 +44,7 @@ func TestSagaView_MarshalsOutputFormat(t *testing.T) {
 			{"destination": "ship", "direction": "do", "state": "RESOLVING", "key": "", "attempt": 1, "specVersion": 2, "pending": "awaited",
 				"dueAt": "2026-01-02T03:00:00Z", "overdueAt": "2026-01-02T04:00:00Z", "updatedAt": ZERO},
 			{"destination": "pay", "direction": "undo", "state": "SKIPPED", "key": "", "attempt": 0, "specVersion": 0, "inDoubt": true,
-				"code": "effect_remains", "effectRemains": true, "updatedAt": ZERO}
+				"effectRemains": true, "updatedAt": ZERO}
 		]}`, "ZERO", `"0001-01-01T00:00:00Z"`), out.String())
 }
 

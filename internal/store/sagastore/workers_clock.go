@@ -17,7 +17,7 @@ const rebaseSQL = `WITH heartbeats AS (
 	FROM ebb.steps
 	WHERE destination = ANY ($1::text[]) AND updated_at > (SELECT clock_timestamp()) + interval '1 second'
 		AND (state = 'CALLING' OR ` + RegularQueueSQL + ` AND next_attempt_at > statement_timestamp())
-		AND (next_attempt_at = not_before) IS NOT TRUE
+		AND NOT asleep
 	LIMIT 1000 * cardinality($1)
 ), locked AS MATERIALIZED (
 	SELECT * FROM future WHERE pg_try_advisory_xact_lock(lock_key)

@@ -51,9 +51,11 @@ CREATE TABLE ebb.sagas (
 	failed_with_create     boolean     NOT NULL DEFAULT false, -- compensated because its create failed, and not by a cancel
 	outlives_create        boolean     NOT NULL DEFAULT false, -- its create was undone, and it was not compensated with it
 	failing_since          timestamptz,
-	cancel_limit           bigint      NOT NULL DEFAULT 0, -- limit of the cancel that triggered compensation; -1 for an operator
+	cancel_limit           bigint      NOT NULL DEFAULT 0, -- limit of the service's cancel that triggered compensation
+	canceled_by_operator   boolean     NOT NULL DEFAULT false, -- an operator's cancel triggered compensation
 	pending_decision       text        NOT NULL DEFAULT '', -- reason for a cancel that followed a pivot; set on the lifecycle's first saga
-	pending_cancel_limit   bigint      NOT NULL DEFAULT 0, -- limit of the latest such cancel
+	pivot_cancel_limit     bigint      NOT NULL DEFAULT 0, -- limit of the latest such cancel, if it was the service's
+	pivot_cancel_by_operator boolean   NOT NULL DEFAULT false, -- the latest such cancel was an operator's
 	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
 	lacks_call             boolean     NOT NULL DEFAULT false, -- RUNNING or COMPLETED, and an operator has given up on a required call
 	asleep                 boolean     NOT NULL DEFAULT false, -- each of its open steps is asleep, or waits for one that is
@@ -89,11 +91,11 @@ CREATE INDEX sagas_woken ON ebb.sagas (state, woke_at) WHERE woke_at IS NOT NULL
 CREATE INDEX sagas_reopened ON ebb.sagas (created_at, id) WHERE reopened AND NOT asleep;
 CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id)
 	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
-		OR kind = 'change' AND (failed_with_create OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
+		OR kind = 'change' AND (failed_with_create OR canceled_by_operator OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
 -- Finds an aggregate's rejected changes without reading its history.
 CREATE INDEX sagas_rejected_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version)
 	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
-		OR kind = 'change' AND (failed_with_create OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
+		OR kind = 'change' AND (failed_with_create OR canceled_by_operator OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
 -- Rare sagas that affect the status of their aggregate and its later events, even once they have finished.
 CREATE INDEX sagas_partial ON ebb.sagas (aggregate_type, aggregate_id) WHERE lacks_call OR outlives_create;
 -- Counts failures per destination for compensation holds.
@@ -105,7 +107,7 @@ CREATE TABLE ebb.steps (
 	saga_id          uuid        NOT NULL,
 	lease_until      timestamptz,
 	next_attempt_at  timestamptz,
-	not_before       timestamptz, -- when its delay ends; a READY step is asleep while this equals next_attempt_at
+	not_before       timestamptz, -- when its delay ends
 	first_attempt_at timestamptz,
 	first_sent_at    timestamptz,
 	sent_until       timestamptz, -- "not found" is trusted only after this lease expiry (G3)
@@ -126,8 +128,17 @@ CREATE TABLE ebb.steps (
 	delayed          boolean     NOT NULL DEFAULT false, -- it has slept, or has waited for a step that is delayed
 	looking_up       boolean     NOT NULL DEFAULT false, -- the claim is for a lookup, not the request
 	undo_by_key      boolean     NOT NULL DEFAULT false, -- abandoned in doubt; undone by idempotency key
-	park_rejection   boolean     NOT NULL DEFAULT false, -- sent by an operator, so a rejection parks it
-	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first, or this one is an extra create; blocks no other step
+	sent_by_operator boolean     NOT NULL DEFAULT false, -- retried, added or replayed by an operator, so a rejection parks it
+	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first; blocks no other step
+	set_aside        boolean     NOT NULL DEFAULT false, -- belongs to an extra create, and blocks no other step
+	asleep           boolean     NOT NULL DEFAULT false, -- READY, and waits only for not_before
+	given_up         boolean     NOT NULL DEFAULT false, -- skipped by an operator, although its saga needed the call
+	effect_remains   boolean     NOT NULL DEFAULT false, -- skipped, and may have left an effect that will not be undone
+	effect_certain   boolean     NOT NULL DEFAULT false, -- that effect is known to remain
+	sent_anyway      boolean     NOT NULL DEFAULT false, -- retried by an operator, although it runs after a given-up call
+	undone_by_redo   boolean     NOT NULL DEFAULT false, -- a successful undo that a redo requested
+	completed_manually boolean   NOT NULL DEFAULT false, -- its success is an operator's work
+	credential_changed boolean   NOT NULL DEFAULT false, -- claimed with another credential while in doubt
 	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
 	destination      text        NOT NULL,
 	direction        text        NOT NULL, -- do, undo
@@ -135,7 +146,7 @@ CREATE TABLE ebb.steps (
 	queue_id         text        NOT NULL DEFAULT '',
 	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REJECTED, ABANDONED
 	doubt            text        NOT NULL DEFAULT '', -- attempt, success, resend, history: what is unconfirmed (G3); see saga.Doubt
-	credential       text        NOT NULL DEFAULT '', -- 32-bit fingerprint of the credential of attempts in doubt, or "changed"
+	credential       text        NOT NULL DEFAULT '', -- 32-bit fingerprint of the credential of attempts in doubt
 	worker           text        NOT NULL DEFAULT '',
 	undo_mode        text        NOT NULL DEFAULT '', -- none, pinned, broken, erased
 	response_kind    text        NOT NULL DEFAULT '', -- provisional, provisional_repeat, polled, awaited; see saga.ResponseKind
@@ -164,14 +175,15 @@ CREATE INDEX steps_lease ON ebb.steps (destination, direction, lease_until) WHER
 CREATE INDEX steps_expected ON ebb.steps (expect_by) WHERE state = 'EXPECTED';
 -- Finds the head of an aggregate's queue at a destination, so that the rest need not be loaded.
 CREATE INDEX steps_queue ON ebb.steps (queue_id, destination, queue_type, queue_version, saga_id)
-	WHERE queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED') AND NOT superseded;
+	WHERE queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED')
+		AND NOT superseded AND NOT set_aside;
 -- Finds the success that a later event reads, without scanning the aggregate's history.
 CREATE INDEX steps_succeeded ON ebb.steps (queue_id, destination, queue_type, queue_version, saga_id)
 	WHERE queue_type <> '' AND state = 'SUCCEEDED';
 -- Finds the sagas that have a rare error.
 CREATE INDEX steps_failed ON ebb.steps (destination) INCLUDE (saga_id, spec_version, failure_code, failure_status, failure_name)
 	WHERE failure_code <> '' OR failure_status <> 0;
-CREATE INDEX steps_remaining ON ebb.steps (saga_id) WHERE reason_code = 'effect_remains';
+CREATE INDEX steps_remaining ON ebb.steps (saga_id) WHERE effect_remains;
 -- Finds the latest calls whose undo could not be rendered.
 CREATE INDEX steps_undo_broken ON ebb.steps (destination, updated_at) WHERE undo_mode = 'broken' AND state = 'SUCCEEDED';
 -- Count the notices that ran out of retries, and the events that arrived after their lifecycle was undone.
@@ -807,8 +819,9 @@ CREATE TYPE ebb.saga_row AS (
 	asleep boolean,
 	-- The rest follows sagaColumns in core_saga_columns.go.
 	id uuid, event_type text, kind text, aggregate_version bigint, state text, revision bigint, attention text, reason text,
-	cancel_limit bigint, failing_since timestamptz, cause text, pending_decision text, pending_cancel_limit bigint,
-	lost_from timestamptz, lost_until timestamptz, timed_out boolean, failed_with_create boolean, outlives_create boolean
+	cancel_limit bigint, failing_since timestamptz, cause text, pending_decision text, pivot_cancel_limit bigint,
+	lost_from timestamptz, lost_until timestamptz, timed_out boolean, failed_with_create boolean, outlives_create boolean,
+	canceled_by_operator boolean, pivot_cancel_by_operator boolean
 );
 CREATE TYPE ebb.step_row AS (
 	saga_id uuid, plan_position smallint, queue_type text, queue_id text, queue_version bigint, delayed boolean,
@@ -816,9 +829,10 @@ CREATE TYPE ebb.step_row AS (
 	destination text, direction text, state text, doubt text, attempt int, epoch int, expired_leases int, credential text,
 	since_epoch int, worker text, lease_until timestamptz, looking_up boolean, sent_until timestamptz, next_attempt_at timestamptz,
 	first_attempt_at timestamptz, first_sent_at timestamptz, expect_by timestamptz, seq bigint, spec_version int, superseded boolean,
-	park_rejection boolean, response_kind text, response_epoch int, abort text, conflict text, outage boolean, undo_by_key boolean,
+	sent_by_operator boolean, response_kind text, response_epoch int, abort text, conflict text, outage boolean, undo_by_key boolean,
 	undo_mode text, resolution text, reason text, reason_code text, reason_arg text, failure_code text, failure_status int,
-	failure_name text, not_before timestamptz
+	failure_name text, not_before timestamptz, asleep boolean, credential_changed boolean, completed_manually boolean, set_aside boolean,
+	given_up boolean, effect_remains boolean, effect_certain boolean, sent_anyway boolean, undone_by_redo boolean
 );
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],
