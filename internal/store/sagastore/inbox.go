@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/kafka/topics"
 	"github.com/ebbline/ebb/internal/saga"
@@ -34,6 +35,8 @@ type Record struct {
 	// no readable name.
 	Label *Label
 
+	// role is set by assignRoles, in its copy of the record.
+	role role
 	// cancel is set on admission if the record is a cancel to apply.
 	cancel *Cancel
 }
@@ -154,6 +157,18 @@ func (in *Inbox) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, err
 	}
 }
 
+// ingestion is one attempt of Ingest.
+type ingestion struct {
+	announced *announcement
+	// revision is the catalog revision from which the records got their roles.
+	revision int64
+	// polls are copies whose records have roles. Admission changes those records.
+	polls []Poll
+	// prior is loaded under the aggregates' locks.
+	prior priorEvents
+}
+
+// ingest makes one attempt to store polls. It leaves them unchanged, so that Ingest can try again.
 func (in *Inbox) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error) {
 	announced, err := in.announce(ctx)
 	if err != nil {
@@ -164,91 +179,122 @@ func (in *Inbox) ingest(ctx context.Context, polls []Poll) ([]IngestResult, erro
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
 	defer conn.Release()
-	revision := in.catalog.at()
-	plans := make([][][]saga.Planned, len(polls))
-	var needs []loadScope
-	var events, mayBePrior []*Event
-	var canceled []Key
-	roles := make([][]role, len(polls))
-	for i, p := range polls {
-		plans[i], err = in.registry.planAll(ctx, conn, p)
+
+	// The roles decide which aggregates to lock, so they come from the cached catalog, before any
+	// lock is held. applyIngestion finds out whether that catalog was current.
+	attempt := &ingestion{announced: announced, revision: in.catalog.at()}
+	for _, p := range polls {
+		p.Records, err = in.assignRoles(ctx, conn, p)
 		if err != nil {
 			return nil, fmt.Errorf("ingest: %w", err)
 		}
-		roles[i] = in.catalog.roles(p, plans[i])
-		for j, rec := range p.Records {
-			if roles[i][j].cancels {
-				needs = append(needs, loadScope{key: rec.Event.Aggregate, from: wholeHistory})
-				canceled = append(canceled, rec.Event.Aggregate)
-			}
-			if roles[i][j].held {
-				needs = append(needs, scopeForSaga(rec.Event.Aggregate, rec.Event.ID))
-			}
-			if roles[i][j].starts {
-				needs = append(needs, in.scopeForEvent(rec.Event, p.Reader))
-				events = append(events, rec.Event)
-			}
-			if (roles[i][j].starts || roles[i][j].cancels) && in.catalog.hasPriorRows(rec.Event.Aggregate.Type) {
-				mayBePrior = append(mayBePrior, rec.Event)
-			}
-		}
+		attempt.polls = append(attempt.polls, p)
 	}
-	var prior priorEvents
-	u, err := in.begin(ctx, conn, needs, func(b *pgx.Batch) {
-		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
-	}, announced.queue, func(b *pgx.Batch) {
-		prior = queuePriorEvents(b, events, canceled)
-		if len(needs) > 0 {
-			prior.holds.queue(b, needs)
-			prior.lost.queue(b)
-			prior.rows.queue(b, mayBePrior)
-		}
-	})
+
+	u, err := in.beginIngestion(ctx, conn, attempt)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
-	if u.revision != revision {
-		u.rollback(ctx)
-		return nil, errStale
-	}
-	if set := in.catalog.sourceSet(); slices.ContainsFunc(polls, func(p Poll) bool { return p.Source != nil && !set.IsLatest(p.Source) }) {
-		u.rollback(ctx)
-		return nil, ErrSourceChanged
-	}
-	if err := announced.noteCommit(polls); err != nil {
+	results, err := u.applyIngestion(ctx, attempt)
+	if err != nil {
 		u.rollback(ctx)
 		return nil, fmt.Errorf("ingest: %w", err)
-	}
-	got := make([]IngestResult, len(polls))
-	polls = slices.Clone(polls)
-	for i, p := range polls {
-		u.addScope(p.Reader.Destination)
-		u.env.Restoring = p.DeferCancels
-		if p.RejectUnmentioned {
-			got[i].DeadLetters = u.rejectUnmentioned(p)
-		}
-		polls[i].Records, err = u.admit(ctx, p, roles[i], prior)
-		if err == nil {
-			err = u.applyRecords(ctx, polls[i], plans[i], &got[i])
-		}
-		if err != nil {
-			u.rollback(ctx)
-			return nil, fmt.Errorf("ingest: %w", err)
-		}
-	}
-	if err := u.saveIgnoredCount(ctx); err != nil {
-		u.rollback(ctx)
-		return nil, fmt.Errorf("ingest: %w", err)
-	}
-	for i, p := range polls {
-		u.claimIngested(ctx, p.Claim, p.Records, &got[i])
-		u.rows.advance(p.Reader, p.Records)
 	}
 	if err := u.commit(ctx, "ingest"); err != nil {
 		return nil, err
 	}
 	in.texts.add(u.waiting)
-	return got, nil
+	return results, nil
+}
+
+// beginIngestion starts a transaction, and locks and loads what the records' roles require, in one
+// round trip. It fills attempt.prior.
+func (in *Inbox) beginIngestion(ctx context.Context, conn *pgxpool.Conn, attempt *ingestion) (*unitOfWork, error) {
+	var needs []loadScope
+	var starting, mayBePrior []*Event
+	var canceled []Key
+	for _, p := range attempt.polls {
+		// A record can have several roles. For example, a cancel to which a destination subscribes
+		// both cancels earlier sagas and starts its own. A skipped record needs no lock.
+		for _, rec := range p.Records {
+			e := rec.Event
+			if rec.role.cancels {
+				needs = append(needs, loadScope{key: e.Aggregate, from: wholeHistory})
+				canceled = append(canceled, e.Aggregate)
+			}
+			if rec.role.held {
+				needs = append(needs, scopeForSaga(e.Aggregate, e.ID))
+			}
+			if rec.role.starts {
+				needs = append(needs, in.scopeForEvent(e, p.Reader))
+				starting = append(starting, e)
+			}
+			if (rec.role.starts || rec.role.cancels) && in.catalog.hasPriorRows(e.Aggregate.Type) {
+				mayBePrior = append(mayBePrior, e)
+			}
+		}
+	}
+
+	lockConfig := func(b *pgx.Batch) {
+		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
+	}
+	// This runs under the aggregates' locks, so it sees what another consumer has just stored.
+	loadPrior := func(b *pgx.Batch) {
+		attempt.prior = queuePriorEvents(b, starting, canceled)
+		if len(needs) > 0 {
+			attempt.prior.holds.queue(b, needs)
+			attempt.prior.lost.queue(b)
+			attempt.prior.rows.queue(b, mayBePrior)
+		}
+	}
+	return in.begin(ctx, conn, needs, lockConfig, attempt.announced.queue, loadPrior)
+}
+
+// applyIngestion applies the records, claims the steps that are due and advances the offsets. It
+// returns one result for each poll. The caller commits, or rolls back after an error.
+func (u *unitOfWork) applyIngestion(ctx context.Context, attempt *ingestion) ([]IngestResult, error) {
+	// Check what was decided before the transaction. configLock keeps it true until the commit. For
+	// example, if `ebb apply` has just added a destination, the plans lack it and must be made again.
+	if u.revision != attempt.revision {
+		return nil, errStale
+	}
+	registered := u.store.catalog.sourceSet()
+	for _, p := range attempt.polls {
+		if p.Source != nil && !registered.IsLatest(p.Source) {
+			return nil, ErrSourceChanged
+		}
+	}
+	if err := attempt.announced.noteCommit(attempt.polls); err != nil {
+		return nil, err
+	}
+
+	// Apply each poll before the next is admitted. If two consumers have read the same event, the
+	// first creates its saga, and the second finds it.
+	results := make([]IngestResult, len(attempt.polls))
+	for i, p := range attempt.polls {
+		u.addScope(p.Reader.Destination)
+		u.env.Restoring = p.DeferCancels
+		if p.RejectUnmentioned { // before admit, which drops the events that have no role
+			results[i].DeadLetters = u.rejectUnmentioned(p)
+		}
+		if err := u.admit(ctx, p, attempt.prior); err != nil {
+			return nil, err
+		}
+		if err := u.applyRecords(ctx, p, &results[i]); err != nil {
+			return nil, err
+		}
+	}
+	if err := u.saveIgnoredCount(ctx); err != nil {
+		return nil, err
+	}
+
+	// Claim only after all records are applied. For example, if one poll has an order and another
+	// has its cancel, the order's first call must not be claimed in between.
+	for i, p := range attempt.polls {
+		u.claimIngested(ctx, p.Claim, p.Records, &results[i])
+		u.rows.advance(p.Reader, p.Records)
+	}
+	return results, nil
 }
 
 // scopeForEvent returns the sagas that ingesting an event requires. A create needs all later ones,
@@ -262,11 +308,11 @@ func (in *Inbox) scopeForEvent(e *Event, r Reader) loadScope {
 }
 
 // applyRecords applies one consumer's admitted records in order.
-func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Planned, got *IngestResult) error {
+func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, got *IngestResult) error {
 	if err := u.prepareComparisons(ctx, u.unstoredEvents(p.Records)...); err != nil { // one query instead of one for each event
 		return err
 	}
-	for i, rec := range p.Records {
+	for _, rec := range p.Records {
 		if rec.cancel != nil {
 			if err := u.ingestCancel(ctx, p, rec.cancel); err != nil {
 				return err
@@ -278,7 +324,7 @@ func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Pl
 			u.rows.deadLetter(rec.Position, p.Reader.TopicIDs[rec.Topic], rec.DeadLetter)
 		case rec.Event != nil:
 			got.Events++
-			if err := u.applyEvent(ctx, p.Reader.Destination, rec, plans[i]); err != nil {
+			if err := u.applyEvent(ctx, p.Reader.Destination, rec, rec.role.plan); err != nil {
 				return err
 			}
 			u.cacheWaiting(p.Reader, rec.Event)

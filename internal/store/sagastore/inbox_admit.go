@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/saga"
 )
@@ -37,24 +38,32 @@ func (c *catalog) roleOf(e *Event, destination string, subscribed, hasPlan bool)
 	return role{starts: subscribed || hasPlan && startsForOthers, cancels: kind == saga.Canceling, held: e.Origin.HoldReason != ""}
 }
 
-// roles returns the role of each record.
-func (c *catalog) roles(p Poll, plans [][]saga.Planned) []role {
-	out := make([]role, len(p.Records))
-	for i, rec := range p.Records {
+// assignRoles returns a copy of a poll's records in which each has its role.
+func (in *Inbox) assignRoles(ctx context.Context, conn *pgxpool.Conn, p Poll) ([]Record, error) {
+	plans, err := in.registry.planAll(ctx, conn, p)
+	if err != nil {
+		return nil, err
+	}
+	c := in.catalog
+	records := slices.Clone(p.Records)
+	for i := range records {
+		rec := &records[i]
 		topicID := p.Reader.TopicIDs[rec.Topic]
 		switch {
-		case rec.DeadLetter != nil && p.Source != nil && rec.Label != nil && c.treatment(p.Source.Aggregate, rec.Label.EventName) == excused:
+		case rec.DeadLetter != nil && p.Source == nil:
+			rec.role.reports = true
 		case rec.DeadLetter != nil:
-			out[i].reports = p.Source == nil || !c.predatesSource(p.Source.Aggregate,
-				Origin{Position: rec.Position, Timestamp: rec.DeadLetter.Time, TopicID: topicID})
+			isExcused := rec.Label != nil && c.treatment(p.Source.Aggregate, rec.Label.EventName) == excused
+			origin := Origin{Position: rec.Position, Timestamp: rec.DeadLetter.Time, TopicID: topicID}
+			rec.role.reports = !isExcused && !c.predatesSource(p.Source.Aggregate, origin)
 		case rec.Event != nil:
 			e := *rec.Event
 			e.Origin.TopicID = topicID
-			out[i] = c.roleOf(&e, p.Reader.Destination, planned(plans[i], p.Reader.Destination), len(plans[i]) > 0)
-			out[i].plan = plans[i]
+			rec.role = c.roleOf(&e, p.Reader.Destination, planned(plans[i], p.Reader.Destination), len(plans[i]) > 0)
+			rec.role.plan = plans[i]
 		}
 	}
-	return out
+	return records, nil
 }
 
 // priorEvents holds what is known about the IDs and aggregates of incoming events.
@@ -79,47 +88,47 @@ func queuePriorEvents(b *pgx.Batch, events []*Event, canceled []Key) priorEvents
 	return p
 }
 
-// admit returns a copy of a poll's records in which only the events and cancels to apply are left,
-// with their final versions. The others are skipped or become dead letters.
-func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior priorEvents) ([]Record, error) {
+// admit changes a poll's records so that only the events and cancels to apply are left, with their
+// final versions. The others are skipped or become dead letters. The records must be the copies
+// that assignRoles returned.
+func (u *unitOfWork) admit(ctx context.Context, p Poll, prior priorEvents) error {
 	if slices.ContainsFunc(p.OmittedTypes, func(t string) bool { return u.store.registry.MaySubscribe(p.Reader.Destination, t) }) {
-		return nil, ErrBodyOmitted
+		return ErrBodyOmitted
 	}
-	out := slices.Clone(p.Records)
 	events := make([]*Event, len(p.Records))
-	for i := range out {
-		rec := &out[i]
-		if roles[i].needsBody() {
+	for i := range p.Records {
+		rec := &p.Records[i]
+		if rec.role.needsBody() {
 			if rec.Event.BodyOmitted {
-				return nil, ErrBodyOmitted
+				return ErrBodyOmitted
 			}
 			e := *rec.Event
 			e.Origin.TopicID = p.Reader.TopicIDs[rec.Topic]
 			prior.lost.mark(&e)
 			rec.Event = &e
 			events[i] = &e
-		} else if !roles[i].reports {
+		} else if !rec.role.reports {
 			rec.DeadLetter = nil
 			rec.skip()
 		}
 	}
 	for _, i := range mergeByTime(events) {
-		if err := u.admitRecord(ctx, &out[i], roles[i], prior); err != nil {
-			return nil, err
+		if err := u.admitRecord(ctx, &p.Records[i], prior); err != nil {
+			return err
 		}
 	}
-	return out, nil
+	return nil
 }
 
-func (u *unitOfWork) admitRecord(ctx context.Context, rec *Record, r role, prior priorEvents) error {
+func (u *unitOfWork) admitRecord(ctx context.Context, rec *Record, prior priorEvents) error {
 	if prior.holds.withholds(rec.Event) {
 		rec.skip()
 		return nil
 	}
-	if !r.starts && !r.cancels {
+	if !rec.role.starts && !rec.role.cancels {
 		return u.admitHeld(ctx, rec, prior.holds)
 	}
-	if r.cancels {
+	if rec.role.cancels {
 		if err := u.admitCancel(ctx, rec, prior); err != nil {
 			return err
 		}
@@ -127,14 +136,14 @@ func (u *unitOfWork) admitRecord(ctx context.Context, rec *Record, r role, prior
 			return nil
 		}
 	}
-	if !r.starts {
+	if !rec.role.starts {
 		rec.skip()
 		return nil
 	}
-	return u.admitEvent(ctx, rec, r.plan, prior)
+	return u.admitEvent(ctx, rec, prior)
 }
 
-func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Planned, prior priorEvents) error {
+func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, prior priorEvents) error {
 	e := rec.Event
 	if e.NoPayload != nil {
 		return rec.reject(e.NoPayload)
@@ -164,7 +173,7 @@ func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Pl
 	case prior.rows.has(e):
 		return rec.reject(errPriorRow)
 	}
-	switch old, err := u.mayBeHistory(ctx, e, plan); {
+	switch old, err := u.mayBeHistory(ctx, e, rec.role.plan); {
 	case err != nil:
 		return err
 	case old:
