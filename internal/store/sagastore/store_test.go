@@ -366,6 +366,7 @@ func TestIngest_ClaimsDueSteps(t *testing.T) {
 	}
 	got := ingest("a", 2, 1, 2, 3, 4)
 	require.Len(t, got.Claimed, 2, "claims up to the limit")
+	require.Equal(t, "SKIPPED", b.saga(2).state("a", "do"), "a step that needs no call is settled at once")
 	require.Equal(t, `{"orderId":"o-1"}`, string(got.Claimed[0].Content))
 	require.Empty(t, ingest("b", 10, 1, 2, 3, 4).Claimed, "b comes after a, and loads its response when it is claimed")
 	require.Empty(t, ingest("a", 10, 1).Claimed, "redelivery claims nothing")
