@@ -96,7 +96,7 @@ func (in *Inbox) Latest(ctx context.Context, destination string) (*Version, erro
 	if err := in.registry.refresh(ctx); err != nil {
 		return nil, err
 	}
-	v := Latest(in.catalog.list())[destination]
+	v := in.catalog.lastVersion(destination)
 	if v == nil || v.Removed {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownVersion, destination)
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -86,7 +87,7 @@ func (r *Registry) Register(ctx context.Context, next []*Version) ([]Change, err
 				return v.Aggregate == source.Aggregate || latest[v.Name] != nil && latest[v.Name].Aggregate == source.Aggregate
 			})
 		})
-		if err := CheckPlans(affected, activeAfter(next, known), latest); err != nil {
+		if err := CheckPlans(affected, activeAfter(next, latest), latest); err != nil {
 			return err
 		}
 		watermarks := r.watermarks(ctx, registered, next)
@@ -179,9 +180,13 @@ func changesOf(next []*Version, latest map[string]*Version) []Change {
 }
 
 // activeAfter returns the destinations that will be active once next is registered.
-func activeAfter(next, known []*Version) []Destination {
+func activeAfter(next []*Version, latest map[string]*Version) []Destination {
+	after := maps.Clone(latest)
+	for _, v := range next {
+		after[v.Name] = v
+	}
 	var set []Destination
-	for _, v := range Latest(slices.Concat(known, next)) {
+	for _, v := range after {
 		if !v.Removed {
 			set = append(set, v.Destination)
 		}

@@ -2,6 +2,7 @@ package sagastore
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -193,14 +194,29 @@ func (r *Registry) DestinationCount() int {
 }
 
 func readVersions(ctx context.Context, from pgsession.Database) ([]*Version, error) {
-	rows, _ := from.Query(ctx, `SELECT d.name, d.version, d.hash, d.spec AS source, d.aggregate, d.event_types, d.rules, d.removed,
-	d.applied_at, d.former_names, d.watermark
-FROM ebb.destinations d ORDER BY d.name, d.version`) // CollectRows returns the error
-	versions, err := pgx.CollectRows(rows, pgx.RowToAddrOfStructByName[Version])
+	// CollectRows returns the error
+	rows, _ := from.Query(ctx, `SELECT name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark
+FROM ebb.destinations ORDER BY name, version`)
+	versions, err := pgx.CollectRows(rows, scanVersion)
 	if err != nil {
 		return nil, fmt.Errorf("read destinations: %w", err)
 	}
 	return versions, nil
+}
+
+// scanVersion decodes the rules itself, so that an error can name the version that has them.
+func scanVersion(row pgx.CollectableRow) (*Version, error) {
+	v := &Version{}
+	var rules []byte
+	err := row.Scan(&v.Name, &v.Version, &v.Hash, &v.Source, &v.Aggregate, &v.EventTypes, &rules, &v.Removed,
+		&v.AppliedAt, &v.FormerNames, &v.Watermark)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(rules, &v.Rules); err != nil {
+		return nil, fmt.Errorf("decode rules of %s version %d: %w", v.Name, v.Version, err)
+	}
+	return v, nil
 }
 
 // VersionOf returns a registered version, or ErrUnknownVersion.
@@ -231,12 +247,17 @@ func (c *catalog) find(name string, version int) *Version {
 	return all[version-1]
 }
 
+// lastVersion returns a destination's latest version, which may be its removal, or nil if it has none.
+func (c *catalog) lastVersion(name string) *Version {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return activeAt(c.versions[name], time.Time{})
+}
+
 // latest returns the latest version, which steps adopt until they may have taken effect. It returns
 // nil if the destination was removed or no longer subscribes to eventType.
 func (c *catalog) latest(name, eventType string) *Version {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	v := activeAt(c.versions[name], time.Time{})
+	v := c.lastVersion(name)
 	if v == nil || v.Removed || !slices.Contains(v.EventTypes, eventType) {
 		return nil
 	}

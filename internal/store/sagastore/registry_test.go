@@ -33,3 +33,13 @@ func TestRegister_RequiresNextVersion(t *testing.T) {
 	require.True(t, versions[3].Removed)
 	require.Equal(t, dest("b").Source, versions[3].Source, "remaining steps use the last version")
 }
+
+func TestVersions_NamesTheVersionWithUndecodableRules(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("a"))
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
+		SELECT name, 2, hash, spec, aggregate, event_types, '[]', now() FROM ebb.destinations`)
+	require.NoError(t, err)
+	_, err = b.Registry.Versions(t.Context())
+	require.ErrorContains(t, err, "decode rules of a version 2")
+}
