@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/ebbline/ebb/internal/process/loop"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/sources"
 )
@@ -20,15 +19,14 @@ type core struct {
 	// keySecret is set before acquire first returns a connection.
 	keySecret atomic.Pointer[saga.KeySecret]
 
-	cfg            Config
-	pool           *pgxpool.Pool
-	log            *slog.Logger
-	catalog        *catalog
-	hub            *hub
-	starts         scanStarts
-	follower       *sources.Follower
-	announcer      Announcer    // nil unless the process reads topics as a service
-	listenFailures loop.Failure // Listen's connection failures
+	cfg       Config
+	pool      *pgxpool.Pool
+	log       *slog.Logger
+	catalog   *catalog
+	hub       *hub
+	starts    scanStarts
+	follower  *sources.Follower
+	announcer Announcer // nil unless the process reads topics as a service
 	// histories caches which aggregates are loaded partially.
 	histories *longHistories
 	// responses and texts cache the data needed to render requests for later steps.
@@ -55,7 +53,7 @@ func newCore(cfg Config) *core {
 	c.registry = &Registry{c}
 	c.inbox = &Inbox{c}
 	c.steps = &Steps{c}
-	c.workers = &Workers{c}
+	c.workers = &Workers{core: c}
 	c.operator = &Operator{c}
 	c.deadLetters = &DeadLetters{c}
 	c.views = &Views{c}

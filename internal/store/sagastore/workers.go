@@ -9,11 +9,15 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/process/loop"
 	"github.com/ebbline/ebb/internal/saga"
 )
 
 // Workers tracks the processes that make calls, and wakes them when steps are due.
-type Workers struct{ *core }
+type Workers struct {
+	*core
+	listenFailures loop.Failure // Listen's connection failures
+}
 
 // Caller describes the calls that a process makes to one destination.
 type Caller struct {
