@@ -48,10 +48,14 @@ func (k *kafka) identities(ctx context.Context) ([]identityRecord, error) {
 	k.cache.start = start
 	for _, r := range records {
 		k.cache.last = r
-		var published identityRecord
-		if strings.HasPrefix(string(r.Key), identityPrefix) && json.Unmarshal(r.Value, &published) == nil {
-			k.cache.identities = append(k.cache.identities, published)
+		if !strings.HasPrefix(string(r.Key), identityPrefix) {
+			continue
 		}
+		var published identityRecord
+		if err := json.Unmarshal(r.Value, &published); err != nil {
+			continue
+		}
+		k.cache.identities = append(k.cache.identities, published)
 	}
 	return slices.Clone(k.cache.identities), nil
 }

@@ -21,12 +21,15 @@ func (outcomes *Outcomes) SagaStates(ctx context.Context, k Key) ([]schemas.Saga
 	var states []schemas.SagaEvent
 	err := outcomes.readSnapshot(ctx, []loadScope{{key: k, from: wholeHistory}}, func(u *unitOfWork) error {
 		l := u.aggs[k]
+		if l.err != nil {
+			return l.err
+		}
 		for _, x := range l.agg.Sagas {
 			if x.Kind != saga.Repeat {
 				states = append(states, sagaEvent(k, saga.Emission{Saga: *x}))
 			}
 		}
-		return l.err
+		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read sagas of %s: %w", k, err)
