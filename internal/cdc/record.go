@@ -52,19 +52,32 @@ func (r Record) Exists() bool { return r.Server != Server{} }
 
 // advance returns the record after an observation in which Assess found no gap.
 func (r Record) advance(now Observation) Record {
+	// Adopt the changes that Assess has found harmless, so that it next compares with them. For
+	// example, a new owner explains one change of the publication, and must not excuse later ones.
 	r.Publication.Xmin = now.Publication.Xmin
 	r.Publication.Owner = now.Publication.Owner
 	r.Location = now.Location
-	// An idle slot may have been recreated. A reader has compared it with its own position.
+
+	// Only the position of a slot that is in use counts as progress, because its reader has compared
+	// it with what Kafka has. An idle slot may have been recreated, and then is ahead of unsent rows.
 	if !now.Slot.Active() {
 		return r
 	}
+	// A crash can set the slot back, but Kafka still has what the slot had confirmed.
 	r.Confirmed = max(r.Confirmed, now.Slot.Confirmed)
-	if now.Slot.Confirmed >= r.mark {
-		r.StreamedUntil = r.MarkedAt
-		r.mark = now.WALInserted
-		r.MarkedAt = now.At
+
+	// A slot reports a WAL position, but a recovery needs a time. The mark links the two. For
+	// example, if the WAL ended at 500 at 10:00, then once the slot confirms 500, Kafka has every
+	// commit from before 10:00.
+	//
+	// The mark stays until the slot reaches it. If every observation moved it, a slot that is always
+	// slightly behind would never reach one.
+	if now.Slot.Confirmed < r.mark {
+		return r
 	}
+	r.StreamedUntil = r.MarkedAt
+	r.mark = now.WALInserted
+	r.MarkedAt = now.At
 	return r
 }
 
