@@ -213,38 +213,55 @@ func (g graph) HasEarlierEdge() bool {
 	})
 }
 
-// columnsOf places each node in the first column after all of its dependencies.
-func columnsOf(nodes []graphNode) (columns []graphColumn) {
-	among := func(nodes []graphNode) func(string) bool {
-		return func(name string) bool {
-			return slices.ContainsFunc(nodes, func(n graphNode) bool { return n.Name == name })
-		}
+// columnsOf places each node in the first column after all of its dependencies. It removes the
+// dependencies that have no node from After.
+func columnsOf(nodes []graphNode) []graphColumn {
+	// A removed destination is not in any plan, so nothing waits for it.
+	exists := map[string]bool{}
+	for _, n := range nodes {
+		exists[n.Name] = true
 	}
-	for i, n := range nodes { // a removed destination is not in any plan
-		nodes[i].After = slices.DeleteFunc(slices.Clone(n.After), func(name string) bool { return !among(nodes)(name) })
+	for i, n := range nodes {
+		nodes[i].After = slices.DeleteFunc(slices.Clone(n.After), func(name string) bool { return !exists[name] })
 	}
-	for len(nodes) > 0 {
+
+	var columns []graphColumn
+	placed := map[string]bool{} // the nodes of the earlier columns
+	for remaining := nodes; len(remaining) > 0; {
+		// The next column takes the nodes whose dependencies are all placed.
 		var column, later []graphNode
-		for _, n := range nodes {
-			if slices.ContainsFunc(n.After, among(nodes)) {
+		for _, n := range remaining {
+			if slices.ContainsFunc(n.After, func(name string) bool { return !placed[name] }) {
 				later = append(later, n)
 			} else {
 				column = append(column, n)
 			}
 		}
-		if len(column) == 0 { // an earlier event, or a removed destination with unfinished steps, can close a cycle
-			column = later
-			later = nil
+
+		// If there are none, the remaining nodes contain a cycle, and share the last column. An earlier
+		// event, or a removed destination with unfinished steps, can close a cycle.
+		if len(column) == 0 {
+			return append(columns, graphColumn{Nodes: later})
 		}
+
+		// Edges connect only adjacent columns, so a longer one needs a node in each column that it
+		// crosses. For example, if payment runs after stock, and email runs after both, then the edge
+		// from stock to email crosses the column of payment. Edges from the same node share a crossing.
+		crosses := map[string]bool{}
 		for _, n := range later {
 			for _, name := range n.After {
-				if !among(nodes)(name) && !among(column)(name) {
+				if placed[name] && !crosses[name] {
+					crosses[name] = true
 					column = append(column, graphNode{DestinationState: inspect.DestinationState{Name: name}, After: []string{name}, Through: true})
 				}
 			}
 		}
+
+		for _, n := range column {
+			placed[n.Name] = true
+		}
 		columns = append(columns, graphColumn{Nodes: column})
-		nodes = later
+		remaining = later
 	}
 	return columns
 }
