@@ -22,8 +22,6 @@ const (
 	maxWaiting = 500
 )
 
-var errTooManyWaiting = fmt.Errorf("%d requests are already waiting for outcomes; ask again, or without wait", maxWaiting)
-
 // aggregateOutcomes is the response of the query API for services.
 type aggregateOutcomes struct {
 	Aggregate string              `json:"source"`
@@ -85,12 +83,6 @@ func (c *Console) awaitOutcome(ctx context.Context, e outcomes.Event, wait time.
 	defer cancel()
 	if wait == 0 {
 		return c.querier.OfEvent(ctx, e)
-	}
-	select {
-	case c.waiting <- struct{}{}:
-		defer func() { <-c.waiting }()
-	default:
-		return nil, &statusError{http.StatusTooManyRequests, errTooManyWaiting}
 	}
 	waiting, stopWaiting := context.WithTimeout(lifecycle.ServerContext(ctx), wait)
 	defer stopWaiting()

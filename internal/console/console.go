@@ -35,8 +35,6 @@ type Console struct {
 	templates map[string]*template.Template
 	handler   http.Handler
 	querier   *outcomes.Querier
-	// waiting has an element for each request that is waiting for an outcome.
-	waiting chan struct{}
 }
 
 // New checks the configuration and returns a Console that handles all paths.
@@ -54,8 +52,7 @@ func New(cfg Config) (*Console, error) {
 	c := &Console{
 		Config:    cfg,
 		templates: templates,
-		querier:   outcomes.NewQuerier(cfg.Pool, cfg.Store),
-		waiting:   make(chan struct{}, maxWaiting),
+		querier:   outcomes.NewQuerier(cfg.Pool, cfg.Store, maxWaiting),
 	}
 	c.handler = c.routes()
 	return c, nil

@@ -1,6 +1,10 @@
 package console
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/ebbline/ebb/internal/outcomes"
+)
 
 // APIRoutes maps each API route to its minimum role.
 func APIRoutes() map[string]string {
@@ -22,7 +26,7 @@ func Routes() (out [][2]string) {
 }
 
 // Waiting returns the number of requests that are waiting for an outcome.
-func (c *Console) Waiting() int { return len(c.waiting) }
+func (c *Console) Waiting() int { return c.querier.Waiters() }
 
 // LimitWaiting replaces maxWaiting. It must precede all requests.
-func (c *Console) LimitWaiting(n int) { c.waiting = make(chan struct{}, n) }
+func (c *Console) LimitWaiting(n int) { c.querier = outcomes.NewQuerier(c.Pool, c.Store, n) }

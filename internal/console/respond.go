@@ -274,6 +274,8 @@ func statusOf(err error) int {
 		return http.StatusMethodNotAllowed
 	case bulk.IsRejected(err), errors.As(err, new(*keyring.KeyError)), errors.As(err, new(*outcomes.RepeatError)):
 		return http.StatusConflict
+	case errors.As(err, new(*outcomes.TooManyWaitersError)):
+		return http.StatusTooManyRequests
 	case errors.As(err, new(*pgconn.ConnectError)), errors.Is(err, context.DeadlineExceeded):
 		return http.StatusServiceUnavailable
 	}

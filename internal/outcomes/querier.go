@@ -3,7 +3,7 @@ package outcomes
 import (
 	"context"
 	"errors"
-	"sync/atomic"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -29,14 +29,27 @@ type Querier struct {
 	pool        *pgxpool.Pool
 	store       *sagastore.Store
 	connections *semaphore.Weighted
-	waiters     atomic.Int64
+	// waiters has an element for each call of Await that is in progress.
+	waiters chan struct{}
 }
 
-// NewQuerier returns a Querier for a store and its pool.
-func NewQuerier(pool *pgxpool.Pool, store *sagastore.Store) *Querier {
-	share := max(1, pool.Config().MaxConns/4)
-	return &Querier{pool: pool, store: store, connections: semaphore.NewWeighted(int64(share))}
+// TooManyWaitersError is returned by [Querier.Await] if the Querier is at its limit of waiting requests.
+type TooManyWaitersError struct {
+	Limit int
 }
+
+func (e *TooManyWaitersError) Error() string {
+	return fmt.Sprintf("%d requests are already waiting for outcomes; ask again, or without wait", e.Limit)
+}
+
+// NewQuerier returns a Querier for a store and its pool. At most maxWaiters requests can wait at the same time.
+func NewQuerier(pool *pgxpool.Pool, store *sagastore.Store, maxWaiters int) *Querier {
+	share := max(1, pool.Config().MaxConns/4)
+	return &Querier{pool: pool, store: store, connections: semaphore.NewWeighted(int64(share)), waiters: make(chan struct{}, maxWaiters)}
+}
+
+// Waiters returns the number of requests that are waiting in [Querier.Await].
+func (q *Querier) Waiters() int { return len(q.waiters) }
 
 // Of is like the function [Of].
 func (q *Querier) Of(ctx context.Context, k sagastore.Key) ([]*Outcome, error) {
@@ -68,10 +81,15 @@ func (q *Querier) OfEvent(ctx context.Context, e Event) (*Outcome, error) {
 
 // Await is like [Querier.OfEvent], but first waits until the event's saga has finished, requires action or
 // has a pending step. The event need not be stored yet. Once stop is closed, Await returns whatever
-// OfEvent does. It holds no database connection between its queries.
+// OfEvent does. It holds no database connection between its queries. If too many requests are waiting
+// already, it returns a [*TooManyWaitersError] at once.
 func (q *Querier) Await(ctx context.Context, e Event, stop <-chan struct{}) (*Outcome, error) {
-	q.waiters.Add(1)
-	defer q.waiters.Add(-1)
+	select {
+	case q.waiters <- struct{}{}:
+		defer func() { <-q.waiters }()
+	default:
+		return nil, &TooManyWaitersError{Limit: cap(q.waiters)}
+	}
 	var seenRevision int64
 	for pause := minPause; ; pause = min(pause+pause/10, maxPause) {
 		found, err := q.findSaga(ctx, e)
@@ -93,7 +111,7 @@ func (q *Querier) Await(ctx context.Context, e Event, stop <-chan struct{}) (*Ou
 			return nil, ctx.Err()
 		case <-stop:
 			return q.OfEvent(ctx, e)
-		case <-time.After(max(pause, time.Duration(q.waiters.Load())*pausePerWaiter)):
+		case <-time.After(max(pause, time.Duration(q.Waiters())*pausePerWaiter)):
 		}
 	}
 }
