@@ -55,10 +55,8 @@ func promoteMidVoucher(in *installation) func() {
 		in.resolveWhenParked(declined, "voucher", "--happened", "--response", in.writeResponse(declined.reference))
 		in.resolveWhenParked(declined, "payment", "--rejected")
 		in.waitFor("the operator could not end the bookings", (&operator{installation: in}).work)
-		for _, b := range []*booking{declined, canceled} {
-			got := in.api.ledger()[b.reference]
-			require.Zero(in.t, got.charges+got.emails, "%s has %s", b.reference, got)
-		}
+		in.requireNoChargeOrEmail(declined)
+		in.requireNoChargeOrEmail(canceled)
 	}
 }
 
@@ -81,9 +79,15 @@ func promoteMidCharge(in *installation) func() {
 	return func() {
 		in.awaitCancel(b)
 		in.waitFor("the operator could not end the booking", (&operator{installation: in}).work)
-		got := in.api.ledger()[b.reference]
-		require.Zero(in.t, got.charges+got.emails, "%s has %s", b.reference, got)
+		in.requireNoChargeOrEmail(b)
 	}
+}
+
+// requireNoChargeOrEmail checks in the API's ledger that a booking was never charged and got no email.
+func (in *installation) requireNoChargeOrEmail(b *booking) {
+	in.t.Helper()
+	got := in.api.ledger()[b.reference]
+	require.Zero(in.t, got.charges+got.emails, "%s has %s", b.reference, got)
 }
 
 // awaitCancel waits until Ebb has read the cancel of a booking. Until then, it is right to charge the card.
