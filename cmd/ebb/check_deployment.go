@@ -10,21 +10,16 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/process/names"
-	"github.com/ebbline/ebb/internal/store/keyring"
 )
 
 // checkDeployment checks that services with this process's environment could serve the sources or the destinations.
 func (c *checkCmd) checkDeployment(e *env, checked apply.Checked) error {
-	keys, err := keyring.Load(os.LookupEnv, os.ReadFile)
-	if err != nil {
-		return cmderr.Usage(err)
-	}
 	r, err := e.openReaderFromEnvironment()
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	deployment := apply.Deployment{Store: r.Store, Lookup: services.Lookup(), Handlers: c.Handlers, CanEncrypt: !keys.IsZero()}
+	deployment := apply.Deployment{Store: r.Store, Lookup: services.Lookup(), Handlers: c.Handlers, CanEncrypt: r.Store.Keys.EncryptsData()}
 	if c.Deployment == "sources" {
 		return deployment.CheckSources(e.ctx, checked.Project.Sources)
 	}
