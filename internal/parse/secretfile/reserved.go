@@ -22,7 +22,8 @@ func IsReservedVariable(name string) bool { return reservedVariable.MatchString(
 // ErrReserved indicates that a reference leads to a file with Ebb's own secrets.
 var ErrReserved = errors.New("the file is reserved for Ebb's own secrets")
 
-// keyFileVariables name the files that hold Ebb's own keys and passwords.
+// keyFileVariables name the files that hold Ebb's own keys and passwords. Packages keyring and auth
+// import this one, so their names are repeated here, and a test compares them.
 var keyFileVariables = []string{
 	"EBB_ENCRYPTION_KEY_FILE", "EBB_KAFKA_KEY", "EBB_KAFKA_PASSWORD_FILE", "EBB_KAFKA_TOKEN_FILE", "EBB_REGISTRY_PASSWORD_FILE",
 	"PGPASSFILE", "PGSERVICEFILE", "PGSSLKEY",
