@@ -20,125 +20,8 @@ func (a *Aggregate) decideLifecycles(env Env) bool {
 	return a.undoLifecycles(env) || a.parkExtraCreates() || a.promoteExtraCreate(env) || a.joinNewLifecycles(env) || a.decideCancel(env)
 }
 
-// parkPaused parks in-doubt steps that have exceeded Rules.MaxElapsed at a paused destination (G9).
-// No lookups run during a pause, and an outage would have the same result. It also starts the
-// timeout of due steps if necessary, because a pause prevents the claim that normally starts it.
-func (a *Aggregate) parkPaused(env Env) bool {
-	changed := false
-	for _, s := range a.Sagas {
-		for _, t := range s.Steps {
-			if !t.InDoubt() || t.Asleep || t.State != Ready && t.State != Resolving {
-				continue
-			}
-			if t.FirstAttempt == 0 {
-				t.FirstAttempt = env.Now
-			}
-			if t.maxElapsedExceeded(env) && env.paused(t.Dest) {
-				t.park(ReasonUnresolved, "in doubt, and retry.max_elapsed exceeded: destination is paused")
-				changed = true
-			}
-		}
-	}
-	return changed
-}
-
-// compensate creates undo steps, releases the unblocked ones, and finishes fully compensated sagas.
-func (a *Aggregate) compensate(env Env) bool {
-	changed := false
-	for _, s := range a.Sagas {
-		changed = s.dropParkedResends() || changed
-		changed = a.abandonForUndoByKey(s) || changed
-		changed = s.abandonInDoubt() || changed
-		changed = s.abandonPending() || changed
-		switch {
-		case s.State == Compensating:
-			changed = a.createUndos(s) || changed
-		case s.isForward():
-			changed = a.redo(env, s) || changed
-		}
-	}
-	units := a.undoUnits()
-	for _, s := range a.Sagas {
-		if s.State != Compensating {
-			continue
-		}
-		for _, t := range s.Steps {
-			if t.Dir == Undo && t.State == Waiting && yieldLaterUndos(units, s, t, stopAtFirst) {
-				t.resume(env)
-				changed = true
-			}
-		}
-		if s.fullyUndone() {
-			s.State = Compensated
-			a.emitSaga(env, SagaCompensated, s)
-			changed = true
-		}
-	}
-	return changed
-}
-
-// ReasonNoUndoRequest is the Reason of an undo step that has no request to send.
-const ReasonNoUndoRequest = "failed to render the undo request when the step succeeded"
-
-// ReasonUndoErased is the Reason of an undo step whose request was erased.
-const ReasonUndoErased = "the aggregate was erased, including the undo request"
-
-// createUndos creates an undo step for every successful step that lacks one.
-func (a *Aggregate) createUndos(s *Saga) bool {
-	changed := false
-	for _, t := range s.Steps {
-		if t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil {
-			continue
-		}
-		u := s.createUndo(t)
-		if s.LostUntil != 0 && !s.sleptThroughLoss(t) {
-			u.markInDoubt(s.LostFrom, s.LostUntil)
-		}
-		switch t.UndoMode {
-		case UndoNone:
-			u.finish(Skipped, "undo: none")
-		case UndoBroken:
-			u.park(ReasonNoRequest, t.UndoMode.parkReason())
-		case UndoErased:
-			u.park(ReasonErased, t.UndoMode.parkReason())
-		}
-		changed = true
-	}
-	return changed
-}
-
-// createUndo returns a step that undoes the do step's latest success. If an earlier success was
-// undone, it resets and reuses that undo step.
-func (s *Saga) createUndo(t *Step) *Step {
-	u := s.Step(t.Dest, Undo)
-	if u == nil {
-		u = &Step{}
-		s.Steps = append(s.Steps, u)
-	} else {
-		u.Epoch++
-	}
-	*u = Step{
-		Dest: t.Dest, Dir: Undo, State: Waiting, Epoch: u.Epoch, Since: u.Epoch, Seq: t.Seq, SpecVersion: t.SpecVersion, Rules: t.Rules,
-		Conflict: u.Conflict,
-	}
-	return u
-}
-
 // fullyUndone reports whether there is proof, `undo: none` or an operator skip for every step (G9).
 func (s *Saga) fullyUndone() bool { return s.isUndoneExcept(func(*Step) bool { return false }) }
-
-// isUndoneExcept is like fullyUndone, but disregards the steps for which exempt is true.
-func (s *Saga) isUndoneExcept(exempt func(*Step) bool) bool {
-	for _, t := range s.Steps {
-		if !t.State.Terminal() && !exempt(t) {
-			return false
-		}
-		if t.Dir == Do && t.needsUndo() && s.undoOf(t) == nil {
-			return false
-		}
-	}
-	return true
-}
 
 // complete marks running sagas COMPLETED once all their do steps are done. A create whose steps were all
 // skipped still waits for the one before it, so that the aggregate never has two completed creates.
@@ -236,3 +119,23 @@ func (s *Saga) attentionReason(env Env) string {
 	}
 	return strings.Join(reasons, "; ")
 }
+
+// start makes a do step READY now that it is its turn, or parks it if it depends on a call that was given up. An
+// unwanted call is only resolved.
+func (a *Aggregate) start(env Env, s *Saga, t *Step) {
+	if a.isUnwanted(s, t) {
+		t.lookUpOrPark(env)
+		return
+	}
+	dependency := a.GivenUpDependency(s, t)
+	if dependency == nil {
+		t.resume(env)
+		return
+	}
+	t.park(ReasonDependencyGivenUp, "depends on "+dependency.Dest+", which an operator has given up on")
+	t.CodeArg = dependency.Dest
+}
+
+// Advance applies time-driven transitions: deadlines, and the compensator's check for sagas whose
+// message is late.
+func (a *Aggregate) Advance(env Env) { a.advance(env) }

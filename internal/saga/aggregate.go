@@ -109,270 +109,6 @@ type Saga struct {
 	LostFrom, LostUntil Instant
 }
 
-// Step is a saga's do or undo operation at one destination.
-//
-// An ordinary order uses only the first four groups of fields. Each other group belongs to one of the
-// special cases in the package documentation, and is zero until that case occurs.
-type Step struct {
-	Dest  string
-	Dir   Direction
-	State StepState
-	// SpecVersion is the destination version that the step is pinned to, and Rules holds its rules.
-	SpecVersion int
-	Rules       *Rules
-	// ExpectBy is the deadline after which an EXPECTED step requires attention.
-	ExpectBy Instant
-	// Due is when the step may next be claimed.
-	Due Instant
-	// Superseded marks a step that is parked because a later event was sent to its destination first.
-	// It blocks no other step.
-	Superseded bool
-	// SentByOperator marks a call that an operator has retried, added or replayed. A rejection then
-	// parks the step instead of compensating the saga.
-	SentByOperator bool
-
-	// Claims and retries.
-
-	// Epoch counts all claims and fences their results.
-	Epoch int64
-	// Since is the first valid epoch after the latest restart by Resend or Redo, or with a new key.
-	// Results from earlier epochs are ignored, even successes.
-	Since int64
-	// Worker holds the current claim, which expires at Lease.
-	Worker string
-	Lease  Instant
-	// ExpiredLeases counts the claims that have expired since the step's request or poll last had a
-	// result.
-	ExpiredLeases int
-	// Attempt counts attempts without a definitive response, excluding those due to an outage.
-	Attempt int
-	// FirstAttempt is the time from which Rules.MaxElapsed is counted. It is reset when the step becomes
-	// pending.
-	FirstAttempt Instant
-	// Outage indicates that the last attempt was not counted because the destination is down,
-	// misconfigured or throttling.
-	Outage bool
-
-	// Calls in doubt.
-
-	// Doubt says which effect of the step is unconfirmed (G3); see [Step.InDoubt].
-	Doubt Doubt
-	// FirstSent is the earliest time any part of a request may have been sent with the step's
-	// current key. It is never reset for that key.
-	FirstSent Instant
-	// SentUntil is the lease expiry of the last attempt that may have sent the request.
-	SentUntil Instant
-	// Credential is the [Env.Credential] of the attempts that are in doubt or in flight.
-	// CredentialChanged is set if the step was claimed with another one while it was in doubt.
-	Credential        string
-	CredentialChanged bool
-	// LookingUp indicates that the claim is for a lookup or a poll rather than the step's request.
-	LookingUp bool
-	// UndoByKey marks a do step that was abandoned while in doubt and must be undone by key.
-	UndoByKey bool
-
-	// The result.
-
-	// Seq is the step's position in the aggregate's completion order (G7), or zero until it
-	// succeeds. Resending does not change it. An undo step has the Seq of the success it undoes.
-	Seq int64
-	// UndoMode specifies how to undo a successful do step.
-	UndoMode UndoMode
-	// CompletedManually marks a success that is an operator's work rather than that of the step's request.
-	CompletedManually bool
-	// Resolution is a human-readable description of how the step finished. Reason explains why it was
-	// parked, rejected or retried.
-	Resolution string
-	Reason     string
-	// Code classifies Reason. CodeArg is the argument of a code that has one, such as ReasonRejected.
-	Code    ReasonCode
-	CodeArg string
-	// Failure describes the latest attempt of an unfinished or rejected step, if it failed.
-	Failure Failure
-	// Response refers to a response that is not final, because it is pending or matches no rule. It is
-	// zero for terminal steps.
-	Response StoredResponse
-
-	// Pending results.
-
-	// Abort is what compensation does about the step while it is pending.
-	Abort Abort
-
-	// Delays.
-
-	// NotBefore is when the delay of a do step ends. A new version of the destination does not change it.
-	NotBefore Instant
-	// Asleep marks a READY step that waits only for NotBefore. It stays set until the step is claimed,
-	// so the time may have passed.
-	Asleep bool
-
-	// Second creates.
-
-	// SetAside marks a parked step of an [ExtraCreate] that blocks no other step.
-	SetAside bool
-
-	// Giving up.
-
-	// GivenUp marks a call that an operator has skipped although its saga needed it.
-	GivenUp bool
-	// EffectRemains marks a skipped step that may have left an effect which Ebb will not undo.
-	// EffectCertain is set too if the step is an undo that is known not to have been applied.
-	EffectRemains bool
-	EffectCertain bool
-	// SentAnyway marks an unfinished call that an operator has retried although it runs after a
-	// given-up one.
-	SentAnyway bool
-
-	// Resend and redo.
-
-	// UndoneByRedo marks a successful undo that [Aggregate.Redo] requested.
-	UndoneByRedo bool
-
-	// Conflicts.
-
-	// Conflict is set if a delivered result has contradicted the step's final result.
-	Conflict Conflict
-}
-
-// moveTo changes the step's state, and clears the fields that were true only of the previous one. For
-// example, a call that was given up is no longer given up once its late success arrives.
-func (t *Step) moveTo(state StepState) {
-	t.State = state
-	if t.Asleep {
-		t.Asleep = false
-		t.Due = 0
-	}
-	if state == Parked || state.Terminal() {
-		t.SentAnyway = false
-	}
-	t.CompletedManually = false
-	t.GivenUp = false
-	t.EffectRemains = false
-	t.EffectCertain = false
-	t.UndoneByRedo = false
-}
-
-// hasLeftQueue reports whether later events pass the parked step t instead of waiting for it.
-func (t *Step) hasLeftQueue() bool { return t.Superseded || t.SetAside }
-
-// Idempotency describes how a destination handles a request resent with the same key.
-type Idempotency uint8
-
-// Idempotency levels.
-const (
-	NotIdempotent Idempotency = iota // may apply the request twice
-	Idempotent                       // applies it once; a rejected resend proves nothing
-	SameResponse                     // replays the first response, even a rejection
-)
-
-// KeyPolicy describes what a destination does with an idempotency key.
-type KeyPolicy struct {
-	Idempotency Idempotency
-	// Window is how long the destination retains a key after the first send. Zero means forever.
-	Window time.Duration
-}
-
-// Rules holds the parts of a destination spec that affect transitions.
-type Rules struct {
-	// After lists the destinations whose steps must run first. One that is not in the plan refers to
-	// earlier events; see [Aggregate.EarlierSuccess].
-	After []string
-	// Delay postpones the do steps.
-	Delay Delay `json:",omitzero"`
-	// LaterNames lists the names to which the destination has been renamed since this version.
-	LaterNames  []string `json:"-"`
-	Idempotency Idempotency
-	// Lookup indicates that the destination can report whether a do step took effect. A "not found"
-	// result is definitive once ConsistencyDelay has elapsed since the last attempt's lease expired.
-	Lookup           bool
-	ConsistencyDelay time.Duration
-	// UndoLookup and UndoConsistencyDelay are the equivalents of Lookup and ConsistencyDelay for undo
-	// steps.
-	UndoLookup           bool          `json:",omitempty"`
-	UndoConsistencyDelay time.Duration `json:",omitempty"`
-	// UndoByKey indicates that an in-doubt step can be undone by key: the undo request can be
-	// rendered without a response, and the destination will not apply the original request after
-	// processing the undo.
-	UndoByKey bool `json:",omitempty"`
-	// Handler indicates that Go code makes the calls, so they can change without a new version of the destination.
-	Handler bool `json:",omitempty"`
-	// UndoNone indicates that no route of the destination has an undo.
-	UndoNone bool `json:",omitempty"`
-	// UndoKeyPolicy, if not nil, replaces Idempotency and Window for undo steps.
-	UndoKeyPolicy *KeyPolicy `json:",omitempty"`
-	// Pivot indicates that the lifecycle only moves forward once this step has succeeded.
-	Pivot bool `json:",omitempty"`
-	// PivotEvent indicates that the step's event is itself the point of no return, whatever becomes of
-	// the step. A cancel that follows such an event never compensates on its own. It requires Pivot.
-	PivotEvent bool `json:",omitempty"`
-	// Window is how long the destination retains a key after the first send. Zero means forever.
-	Window time.Duration
-	// Conditional indicates that the step may be skipped because its condition is false.
-	Conditional bool `json:",omitempty"`
-	// IgnoreRejections prevents a rejection from triggering compensation.
-	IgnoreRejections bool `json:",omitempty"`
-	// ParkRejections makes a rejection park the step, because it leaves a debt that compensation would
-	// not settle. It excludes IgnoreRejections and CompensateOnTimeout.
-	ParkRejections bool `json:",omitempty"`
-	// MaxAttempts limits the attempts that get no definitive response while other sagas succeed. It
-	// is at least 1, and is doubled for undo steps.
-	MaxAttempts int
-	// BackoffBase doubles with every attempt up to BackoffMax.
-	BackoffBase time.Duration
-	BackoffMax  time.Duration
-	// Hold sets the failure threshold at which compensation is put on hold. The store enforces it;
-	// sagas see only whether a hold is active.
-	Hold HoldPolicy `json:",omitzero"`
-	// MaxElapsed limits how long a step is retried while the destination is down or throttling,
-	// measured from the first attempt. Zero means no limit.
-	MaxElapsed time.Duration
-	// PendingTimeout, if nonzero, replaces MaxElapsed for a pending step.
-	PendingTimeout time.Duration `json:",omitempty"`
-	// CompensateOnTimeout makes PendingTimeout start compensation instead of parking a do step, which then
-	// parks MaxElapsed later. It requires PendingTimeout and excludes IgnoreRejections.
-	CompensateOnTimeout bool `json:",omitempty"`
-}
-
-// Attempts returns the maximum number of attempts without a definitive response for dir.
-func (r *Rules) Attempts(dir Direction) int {
-	if dir == Undo {
-		return 2 * r.MaxAttempts
-	}
-	return r.MaxAttempts
-}
-
-// KeyPolicy returns what the destination does with the keys of requests in direction dir.
-func (r *Rules) KeyPolicy(dir Direction) KeyPolicy {
-	if dir == Undo && r.UndoKeyPolicy != nil {
-		return *r.UndoKeyPolicy
-	}
-	return KeyPolicy{Idempotency: r.Idempotency, Window: r.Window}
-}
-
-// canResend reports whether a request can be resent without duplicating its effect.
-func (r *Rules) canResend(dir Direction) bool {
-	return r.KeyPolicy(dir).Idempotency != NotIdempotent
-}
-
-// resolvable reports whether Ebb can determine the outcome of an in-doubt step in direction dir.
-func (r *Rules) resolvable(dir Direction) bool { return r.canResend(dir) || r.HasLookup(dir) }
-
-// HasLookup reports whether the destination has a lookup for dir.
-func (r *Rules) HasLookup(dir Direction) bool {
-	if dir == Undo {
-		return r.UndoLookup
-	}
-	return r.Lookup
-}
-
-// ConsistencyDelayFor returns how long a request may still take effect after its lease expires.
-func (r *Rules) ConsistencyDelayFor(dir Direction) time.Duration {
-	if dir == Undo {
-		return r.UndoConsistencyDelay
-	}
-	return r.ConsistencyDelay
-}
-
 // Env is the external state that transitions read.
 type Env struct {
 	// Now is the current database time.
@@ -397,19 +133,6 @@ type Env struct {
 	// Restoring is set while a recovery ingests events whose results Restore has yet to apply.
 	Restoring bool
 }
-
-// HoldPolicy limits how many aggregates in a row a destination may fail before compensation is put on hold.
-type HoldPolicy struct {
-	// Count is the limit for a version that has succeeded before. Zero means 15. If 30 percent of all
-	// orders are declined at random, about one order in 300 million starts a longer run.
-	Count int `json:",omitzero"`
-}
-
-// OrDefault returns the policy with defaults for its zero values.
-func (p HoldPolicy) OrDefault() HoldPolicy { return HoldPolicy{Count: cmp.Or(p.Count, 15)} }
-
-// UnprovenCount returns the limit for a version that has never succeeded: a third of Count, rounded up.
-func (p HoldPolicy) UnprovenCount() int { return (p.Count + 2) / 3 }
 
 func (e Env) isOnHold(t *Step) bool { return e.OnHold != nil && e.OnHold(t) }
 
@@ -510,3 +233,23 @@ func (a *Aggregate) nextSeq() int64 {
 
 // before reports whether x comes before y in the aggregate's order of events.
 func before(x, y *Saga) bool { return compareSagas(x, y) < 0 }
+
+func (a *Aggregate) findStep(id ID, dest string, dir Direction) (*Saga, *Step) {
+	s := a.Find(id)
+	if s == nil {
+		return nil, nil
+	}
+	return s, s.Step(dest, dir)
+}
+
+// isForward reports whether the saga is running or completed.
+func (s *Saga) isForward() bool { return s.State == Running || s.State == Completed }
+
+// hasStarted reports whether a step of the saga has been claimed or has succeeded.
+func (s *Saga) hasStarted() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Epoch > 0 || t.State == Succeeded })
+}
+
+func (a *Aggregate) sagasOfKind(kind EventKind) []*Saga {
+	return slices.DeleteFunc(slices.Clone(a.Sagas), func(s *Saga) bool { return s.Kind != kind })
+}

@@ -92,34 +92,3 @@ func (a *Aggregate) canClaim(s *Saga, t *Step) bool {
 		return s.isForward()
 	}
 }
-
-// keyExpired reports whether a resend could duplicate the effect because the key has expired at the
-// destination.
-func (t *Step) keyExpired(env Env) bool {
-	return t.InDoubt() && t.keyWindowElapsed(env)
-}
-
-// keyWindowElapsed reports whether the destination's idempotency window has elapsed.
-func (t *Step) keyWindowElapsed(env Env) bool {
-	window := t.Rules.KeyPolicy(t.Dir).Window
-	return window > 0 && env.Now >= t.FirstSent.Add(window)
-}
-
-// unblocksDependents reports whether the steps after a do step may start.
-func (t *Step) unblocksDependents() bool {
-	return t.State == Succeeded || t.State == Skipped || (t.State == Rejected || t.ResultUnknown()) && t.Rules.IgnoreRejections
-}
-
-func (a *Aggregate) findStep(id ID, dest string, dir Direction) (*Saga, *Step) {
-	s := a.Find(id)
-	if s == nil {
-		return nil, nil
-	}
-	return s, s.Step(dest, dir)
-}
-
-func (t *Step) park(code ReasonCode, reason string) {
-	t.moveTo(Parked)
-	t.Due = 0
-	t.setReasonFrom(Result{Code: code, Reason: reason})
-}

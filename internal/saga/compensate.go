@@ -25,9 +25,6 @@ func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string
 	a.startFailing(env, s, *t, c, reason)
 }
 
-// isForward reports whether the saga is running or completed.
-func (s *Saga) isForward() bool { return s.State == Running || s.State == Completed }
-
 func (a *Aggregate) startFailing(env Env, s *Saga, cause Step, c Outcome, reason string) {
 	s.State = Failing
 	s.Reason = reason
@@ -79,107 +76,104 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 	}
 }
 
-// undoUnit pairs a do step of a compensating saga with its undo step, which is nil until created.
-type undoUnit struct {
-	saga     *Saga
-	do, undo *Step
-}
-
-// undoUnits returns a unit for every do step of every saga that is being compensated, except for the
-// steps that are undone later.
-func (a *Aggregate) undoUnits() []undoUnit {
-	var out []undoUnit
+// compensate creates undo steps, releases the unblocked ones, and finishes fully compensated sagas.
+func (a *Aggregate) compensate(env Env) bool {
+	changed := false
 	for _, s := range a.Sagas {
-		if !s.State.BeingCompensated() {
+		changed = s.dropParkedResends() || changed
+		changed = a.abandonForUndoByKey(s) || changed
+		changed = s.abandonInDoubt() || changed
+		changed = s.abandonPending() || changed
+		switch {
+		case s.State == Compensating:
+			changed = a.createUndos(s) || changed
+		case s.isForward():
+			changed = a.redo(env, s) || changed
+		}
+	}
+	units := a.undoUnits()
+	for _, s := range a.Sagas {
+		if s.State != Compensating {
 			continue
 		}
 		for _, t := range s.Steps {
-			if t.Dir == Do && !s.UndoesLater(t) {
-				out = append(out, undoUnit{s, t, s.undoOf(t)})
+			if t.Dir == Undo && t.State == Waiting && yieldLaterUndos(units, s, t, stopAtFirst) {
+				t.resume(env)
+				changed = true
 			}
 		}
-	}
-	return out
-}
-
-// pending reports whether the unit still needs to be undone.
-func (p undoUnit) pending() bool {
-	return p.do.needsUndo() && (p.undo == nil || !p.undo.State.Terminal())
-}
-
-// open reports whether the outcome of the unit's do step is unknown.
-func (p undoUnit) open() bool {
-	awaitsEarlierResult := p.do.State == Waiting && !p.do.IsNotice()
-	return p.do.State == Resolving || p.do.State == Parked || awaitsEarlierResult
-}
-
-// stuck reports whether the unit is currently unable to make progress.
-func (p undoUnit) stuck() bool {
-	return p.open() || p.undo != nil && !p.undo.State.Terminal() &&
-		(p.undo.State == Parked || p.undo.State == Resolving || p.undo.Outage)
-}
-
-// dependsOn reports whether p depends on q: p follows q in its plan, or belongs to a later event at
-// or downstream of q's destination. Regardless of the plan, a step known to have completed before q
-// does not depend on it. That can happen because two events may reach different destinations in
-// either order, and a destination may join late.
-func (p undoUnit) dependsOn(q undoUnit) bool {
-	if p.do.Seq != 0 && q.do.Seq != 0 && p.do.Seq < q.do.Seq {
-		return false
-	}
-	if p.saga == q.saga {
-		return p.do.Dest != q.do.Dest && p.saga.runsAfter(p.do, q.do)
-	}
-	return before(q.saga, p.saga) && (p.do.Dest == q.do.Dest || p.saga.runsAfter(p.do, q.do))
-}
-
-// runsAfter reports whether t depends on the destination of other, directly or through the plan.
-func (s *Saga) runsAfter(t, other *Step) bool {
-	upstream := append(make([]string, 0, 8), t.Rules.After...)
-	for i := 0; i < len(upstream); i++ {
-		if other.isNamed(upstream[i]) {
-			return true
-		}
-		if d := s.Step(upstream[i], Do); d != nil {
-			for _, dep := range d.Rules.After {
-				if !slices.Contains(upstream, dep) {
-					upstream = append(upstream, dep)
-				}
-			}
+		if s.fullyUndone() {
+			s.State = Compensated
+			a.emitSaga(env, SagaCompensated, s)
+			changed = true
 		}
 	}
-	return false
+	return changed
 }
 
-// unblocked returns the pending units that are not stuck and do not transitively wait for a stuck unit.
-func unblocked(all []undoUnit) []undoUnit {
-	var free, blocked []undoUnit
-	for _, p := range all {
-		switch {
-		case !p.open() && !p.pending():
-		case p.stuck():
-			blocked = append(blocked, p)
-		default:
-			free = append(free, p)
+// ReasonNoUndoRequest is the Reason of an undo step that has no request to send.
+const ReasonNoUndoRequest = "failed to render the undo request when the step succeeded"
+
+// ReasonUndoErased is the Reason of an undo step whose request was erased.
+const ReasonUndoErased = "the aggregate was erased, including the undo request"
+
+// createUndos creates an undo step for every successful step that lacks one.
+func (a *Aggregate) createUndos(s *Saga) bool {
+	changed := false
+	for _, t := range s.Steps {
+		if t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil {
+			continue
+		}
+		u := s.createUndo(t)
+		if s.LostUntil != 0 && !s.sleptThroughLoss(t) {
+			u.markInDoubt(s.LostFrom, s.LostUntil)
+		}
+		switch t.UndoMode {
+		case UndoNone:
+			u.finish(Skipped, "undo: none")
+		case UndoBroken:
+			u.park(ReasonNoRequest, t.UndoMode.parkReason())
+		case UndoErased:
+			u.park(ReasonErased, t.UndoMode.parkReason())
+		}
+		changed = true
+	}
+	return changed
+}
+
+// createUndo returns a step that undoes the do step's latest success. If an earlier success was
+// undone, it resets and reuses that undo step.
+func (s *Saga) createUndo(t *Step) *Step {
+	u := s.Step(t.Dest, Undo)
+	if u == nil {
+		u = &Step{}
+		s.Steps = append(s.Steps, u)
+	} else {
+		u.Epoch++
+	}
+	*u = Step{
+		Dest: t.Dest, Dir: Undo, State: Waiting, Epoch: u.Epoch, Since: u.Epoch, Seq: t.Seq, SpecVersion: t.SpecVersion, Rules: t.Rules,
+		Conflict: u.Conflict,
+	}
+	return u
+}
+
+// isUndoneExcept is like fullyUndone, but disregards the steps for which exempt is true.
+func (s *Saga) isUndoneExcept(exempt func(*Step) bool) bool {
+	for _, t := range s.Steps {
+		if !t.State.Terminal() && !exempt(t) {
+			return false
+		}
+		if t.Dir == Do && t.needsUndo() && s.undoOf(t) == nil {
+			return false
 		}
 	}
-	_, free = splitWaiting(free, blocked...)
-	return free
+	return true
 }
 
-// splitWaiting separates the units that transitively wait for one of the stuck units from the others.
-// It modifies units.
-func splitWaiting(units []undoUnit, stuck ...undoUnit) (waiting, free []undoUnit) {
-	free = units
-	blocked := slices.Clip(stuck)
-	for i := 0; i < len(blocked); i++ {
-		free = slices.DeleteFunc(free, func(p undoUnit) bool {
-			waits := blocked[i].dependsOn(p)
-			if waits {
-				blocked = append(blocked, p)
-			}
-			return waits
-		})
+// reopenCompensation returns a compensated saga to COMPENSATING.
+func (s *Saga) reopenCompensation() {
+	if s.State == Compensated {
+		s.State = Compensating
 	}
-	return blocked[len(stuck):], free
 }

@@ -2,6 +2,31 @@ package saga
 
 import "errors"
 
+// Conflict tracks a delivered result that contradicts a step's final result.
+type Conflict uint8
+
+// Conflict states. The zero value means that there has been no conflict.
+const (
+	ConflictOpen      Conflict = iota + 1 // requires operator action
+	ConflictDismissed                     // accepted or dismissed; redeliveries do not reopen it
+)
+
+var conflictNames = [...]string{"", "open", "dismissed"}
+
+func (c Conflict) String() string { return name(conflictNames[:], int(c)) }
+
+// ParseConflict parses a conflict state's name; the empty string is the zero value.
+func ParseConflict(s string) (Conflict, error) {
+	if s == "" {
+		return 0, nil
+	}
+	n, err := parse(conflictNames[:], s, "conflict")
+	return Conflict(n), err
+}
+
+// ErrNoConflict is returned for a step without a conflict to accept or dismiss.
+var ErrNoConflict = errors.New("step has no conflicting result")
+
 // ErrOtherSuccess is returned by AcceptSuccess and AcceptFailure if accepting the result would hide
 // or cause a second effect.
 var ErrOtherSuccess = errors.New("the step also succeeded under another key or by manual work; " +
@@ -116,12 +141,61 @@ func (a *Aggregate) revokeSuccess(env Env, s *Saga, t *Step, reason string) erro
 	return nil
 }
 
-// mayTakeEffect reports whether the outcome of a request of the step is still unknown.
-func (t *Step) mayTakeEffect() bool { return t.InDoubt() || t.State == Calling }
-
-// reopenCompensation returns a compensated saga to COMPENSATING.
-func (s *Saga) reopenCompensation() {
-	if s.State == Compensated {
-		s.State = Compensating
+// OpenConflict alerts an operator to a contradicting result that has not been reported before, such
+// as the success of a superseded attempt. It reopens a dismissed conflict.
+func (a *Aggregate) OpenConflict(env Env, id ID, dest string, dir Direction) {
+	if _, t := a.findStep(id, dest, dir); t != nil {
+		t.Conflict = ConflictOpen
+		a.advance(env)
 	}
+}
+
+// DismissConflict records that an operator has dealt with a step's conflicting result.
+func (a *Aggregate) DismissConflict(env Env, id ID, dest string, dir Direction) error {
+	_, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case t.Conflict != ConflictOpen:
+		return ErrNoConflict
+	}
+	t.Conflict = ConflictDismissed
+	a.advance(env)
+	return nil
+}
+
+// DescribeConflict says which way a conflict goes, as in "recorded as paid, now reported as failed".
+// state and manual describe the step, and success is the word for its success, such as "paid". It
+// returns "" unless reported is OutcomeSucceeded or OutcomeRejected.
+func DescribeConflict(state StepState, manual bool, reported Outcome, success string) string {
+	switch {
+	case reported == OutcomeRejected && manual:
+		return "recorded as completed manually, now reported as failed"
+	case reported == OutcomeRejected && state == Succeeded:
+		return "recorded as " + success + ", now reported as failed"
+	case reported == OutcomeRejected:
+		return "an earlier request was recorded as " + success + ", now reported as failed"
+	case reported != OutcomeSucceeded:
+		return ""
+	case manual:
+		return "recorded as completed manually, now also reported as " + success
+	case state == Succeeded:
+		return "recorded as " + success + ", and a second request is now also reported as " + success
+	case state == Skipped || state == Abandoned:
+		return "recorded as not needed, now reported as " + success
+	}
+	return "recorded as failed, now reported as " + success
+}
+
+// describeConflict returns the part of the Attention of s that describes the open conflict of step t.
+func (s *Saga) describeConflict(env Env, t *Step) string {
+	text := t.Dest + " " + t.Dir.String() + ": a delivered result contradicts the recorded one"
+	if env.Reported == nil {
+		return text
+	}
+	direction := DescribeConflict(t.State, t.CompletedManually, env.Reported(s.ID, t.Dest, t.Dir), "succeeded")
+	if direction == "" {
+		return text
+	}
+	return text + " (" + direction + ")"
 }

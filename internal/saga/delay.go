@@ -73,19 +73,6 @@ func (a *Aggregate) Sleep(env Env, id ID, dest string) {
 	a.advance(env)
 }
 
-// clearDoubtBehind ends the doubt of the calls that run after t, which has just fallen asleep. Its condition is true,
-// so it was not skipped in a lost period either.
-func (s *Saga) clearDoubtBehind(t *Step) {
-	if t.InDoubt() || t.SentByOperator {
-		return
-	}
-	for _, later := range s.Steps {
-		if later.awaitsTurnInDoubt() && s.isBlockedBy(later, t) {
-			s.markNeverSent(later)
-		}
-	}
-}
-
 // RecordUnsent applies the result of a step that has no request to send, after Claim has returned ErrEarly. r.Outcome must
 // be OutcomeSkipped, OutcomeRejected, OutcomeParked, OutcomeNotSent or OutcomeMisconfigured.
 func (a *Aggregate) RecordUnsent(env Env, id ID, dest string, r Result) {
@@ -191,35 +178,4 @@ func (a *Aggregate) stepsDelayedAt(now Instant) delayedSteps {
 func (a *Aggregate) stepsStillAsleep(now Instant) delayedSteps {
 	never := func(delayedSteps, *Saga, *Saga, *Step) bool { return false }
 	return a.findDelayedSteps(delayedSteps{until: now, includesOverdue: true}, never)
-}
-
-// stepsUnsentDuring returns the calls that cannot have been sent in a lost period. Its Until may lie in the future,
-// but no call has been sent whose time is still to come.
-func (a *Aggregate) stepsUnsentDuring(env Env, lost LostPeriod) delayedSteps {
-	return a.findDelayedSteps(delayedSteps{until: min(lost.Until, env.Now)}, a.blockedDuringLoss)
-}
-
-// blockedDuringLoss is the blocksFunc for a lost period, in which the earlier saga may have been compensated. That would have
-// abandoned its sleeping step. It proves nothing about s, unless s would have been undone too.
-func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t *Step) bool {
-	if a.requiredCreate(s, t) == earlier {
-		return true
-	}
-	create := a.createOf(s)
-	endsWithCreate := s.Kind == Change && !s.OutlivesCreate && slices.ContainsFunc(s.Steps, (*Step).isRequired)
-	switch {
-	case create == nil, create != a.createOf(earlier), !endsWithCreate:
-		return false
-	case !slices.ContainsFunc(earlier.Steps, func(t *Step) bool { return t.Asleep }): // s may have arrived first
-		return false
-	}
-	mayHaveFailed := func(other *Step) bool { return !other.unblocksDependents() && !delayed.open[other] }
-	return earlier == create || !slices.ContainsFunc(earlier.Steps, mayHaveFailed)
-}
-
-// sleptThroughLoss reports whether a delay has postponed do step t until after the saga's lost period. Its undo
-// cannot have been sent in that period either.
-func (s *Saga) sleptThroughLoss(t *Step) bool {
-	delaysIt := func(d *Step) bool { return d.NotBefore > s.LostUntil && (d == t || s.runsAfter(t, d)) }
-	return t.FirstSent > s.LostUntil && slices.ContainsFunc(s.Steps, delaysIt)
 }

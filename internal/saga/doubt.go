@@ -102,10 +102,6 @@ func (t *Step) replaysResponse() bool {
 	return t.Rules.KeyPolicy(t.Dir).Idempotency == SameResponse && !t.CredentialChanged
 }
 
-// exhausted reports whether the step has used all of its attempts. An attempt that ended with its
-// worker says nothing about the destination, so only MaxExpiredLeases keeps it from being repeated.
-func (t *Step) exhausted() bool { return t.Attempt >= t.Rules.Attempts(t.Dir) && t.ExpiredLeases == 0 }
-
 // needsResult reports whether what the saga does next depends on the result of step t.
 func (s *Saga) needsResult(t *Step) bool {
 	nothingToUndo := t.Dir == Do && t.Rules.UndoNone && s.State.BeingCompensated()
@@ -136,3 +132,60 @@ func (s *Saga) abandonInDoubt() bool {
 
 // ResultUnknown reports whether the step has finished although it may or may not have taken effect.
 func (t *Step) ResultUnknown() bool { return t.State == Abandoned && t.InDoubt() }
+
+// mayTakeEffect reports whether the outcome of a request of the step is still unknown.
+func (t *Step) mayTakeEffect() bool { return t.InDoubt() || t.State == Calling }
+
+// keyExpired reports whether a resend could duplicate the effect because the key has expired at the
+// destination.
+func (t *Step) keyExpired(env Env) bool {
+	return t.InDoubt() && t.keyWindowElapsed(env)
+}
+
+// keyWindowElapsed reports whether the destination's idempotency window has elapsed.
+func (t *Step) keyWindowElapsed(env Env) bool {
+	window := t.Rules.KeyPolicy(t.Dir).Window
+	return window > 0 && env.Now >= t.FirstSent.Add(window)
+}
+
+// parkPaused parks in-doubt steps that have exceeded Rules.MaxElapsed at a paused destination (G9).
+// No lookups run during a pause, and an outage would have the same result. It also starts the
+// timeout of due steps if necessary, because a pause prevents the claim that normally starts it.
+func (a *Aggregate) parkPaused(env Env) bool {
+	changed := false
+	for _, s := range a.Sagas {
+		for _, t := range s.Steps {
+			if !t.InDoubt() || t.Asleep || t.State != Ready && t.State != Resolving {
+				continue
+			}
+			if t.FirstAttempt == 0 {
+				t.FirstAttempt = env.Now
+			}
+			if t.maxElapsedExceeded(env) && env.paused(t.Dest) {
+				t.park(ReasonUnresolved, "in doubt, and retry.max_elapsed exceeded: destination is paused")
+				changed = true
+			}
+		}
+	}
+	return changed
+}
+
+// abandonForUndoByKey abandons a compensating saga's unresolvable in-doubt steps if they can be
+// undone by key, which prevents the destination from applying them later. Each such step is placed
+// last in the completion order.
+func (a *Aggregate) abandonForUndoByKey(s *Saga) bool {
+	if !s.State.BeingCompensated() {
+		return false
+	}
+	changed := false
+	for _, t := range s.Steps {
+		if t.Dir == Do && t.State == Parked && t.InDoubt() && !t.Pending() && t.Rules.UndoByKey {
+			t.finish(Abandoned, "in doubt: undone by idempotency key")
+			t.UndoByKey = true
+			t.Seq = a.nextSeq()
+			t.UndoMode = UndoPinned
+			changed = true
+		}
+	}
+	return changed
+}

@@ -111,3 +111,14 @@ func (s *Saga) snapshot() Saga {
 	}
 	return c
 }
+
+// republish publishes the outcome of a finished saga again, after its given-up calls or remaining
+// effects have changed.
+func (a *Aggregate) republish(env Env, s *Saga) {
+	switch s.State {
+	case Completed:
+		a.emitSaga(env, SagaCompleted, s)
+	case Compensated:
+		a.emitSaga(env, SagaCompensated, s)
+	}
+}

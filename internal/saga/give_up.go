@@ -177,25 +177,6 @@ func (a *Aggregate) latestCallBefore(s *Saga, name string) *Step {
 	return nil
 }
 
-// awaitsTurn reports whether the step waits for its event or for other steps.
-func (t *Step) awaitsTurn() bool { return t.State == Expected || t.State == Waiting }
-
-// start makes a do step READY now that it is its turn, or parks it if it depends on a call that was given up. An
-// unwanted call is only resolved.
-func (a *Aggregate) start(env Env, s *Saga, t *Step) {
-	if a.isUnwanted(s, t) {
-		t.lookUpOrPark(env)
-		return
-	}
-	dependency := a.GivenUpDependency(s, t)
-	if dependency == nil {
-		t.resume(env)
-		return
-	}
-	t.park(ReasonDependencyGivenUp, "depends on "+dependency.Dest+", which an operator has given up on")
-	t.CodeArg = dependency.Dest
-}
-
 // awaitGivenUpResponse applies to a step that has parked for lack of a response. If that is the response to a given-up
 // call, the step returns to waiting for that call, so that recording the call releases it.
 func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
@@ -217,4 +198,45 @@ func (s *Saga) handleFalseCondition(t *Step, reason string) {
 		return
 	}
 	t.finish(Skipped, "skipped: "+reason)
+}
+
+// Names under which a finished saga is reported if an operator has given up on one of its steps. The state machine
+// treats them as Completed and Compensated.
+const (
+	PartiallyCompleted   = "PARTIALLY_COMPLETED"   // a required call is missing
+	PartiallyCompensated = "PARTIALLY_COMPENSATED" // an effect remains
+)
+
+// Report returns the state's name for services and operators.
+func (s State) Report(lacksCall, effectRemains bool) string {
+	switch {
+	case s == Completed && lacksCall:
+		return PartiallyCompleted
+	case s == Compensated && effectRemains:
+		return PartiallyCompensated
+	}
+	return s.String()
+}
+
+// ReportedState returns the name of the saga's state for services and operators.
+func (s *Saga) ReportedState() string {
+	return s.State.Report(s.LacksCall(), len(s.RemainingEffects()) > 0)
+}
+
+// RemainingEffects returns the destinations of the steps whose effect remains.
+func (s *Saga) RemainingEffects() []string {
+	var names []string
+	for _, t := range s.Steps {
+		if t.EffectRemains {
+			names = append(names, t.Dest)
+		}
+	}
+	return names
+}
+
+// clearRemainingEffect records that a skipped do step had no effect. If it was given up, it still is.
+func (t *Step) clearRemainingEffect() {
+	wasGivenUp := t.GivenUp
+	t.finish(Skipped, "an operator confirmed that it had no effect")
+	t.GivenUp = wasGivenUp
 }

@@ -1,7 +1,6 @@
 package saga
 
 import (
-	"cmp"
 	"errors"
 	"iter"
 	"slices"
@@ -21,16 +20,6 @@ func (a *Aggregate) createOf(s *Saga) *Saga {
 	}
 	return nil
 }
-
-// cancelScopes returns the groups of sagas that share the decision about a cancel. They are the lifecycles,
-// except that a second attempt stays with the create that it waits for. Until that one has ended, it is
-// unknown which of the two the following events belong to.
-func (a *Aggregate) cancelScopes() [][]*Saga {
-	return a.splitBefore(func(x *Saga) bool { return x.Kind == Create && !a.isSecondAttempt(x) })
-}
-
-// cancelScopeOf returns the cancel scope that contains s, which must be a saga of the aggregate.
-func (a *Aggregate) cancelScopeOf(s *Saga) []*Saga { return partOf(a.cancelScopes(), s) }
 
 // splitBefore splits the aggregate's sagas before each one that begins a part. The first part begins with
 // another saga if its create is unknown.
@@ -100,45 +89,6 @@ func (t *Step) isNamed(name string) bool {
 // all earlier events have finished, because until then a rejection could undo what it builds on.
 func (s *Saga) followsEarlierEvents(t *Step) bool {
 	return t.Rules.Pivot || len(s.EarlierDependencies(t)) > 0
-}
-
-// beforePivotEvent returns the sagas that precede the first pivot event, or all of them if there is none.
-func beforePivotEvent(sagas []*Saga) []*Saga {
-	first := slices.IndexFunc(sagas, (*Saga).isPivotEvent)
-	if first < 0 {
-		return sagas
-	}
-	return sagas[:first]
-}
-
-// hasRunPivot reports whether a pivot of the saga has been attempted or has finished.
-func (s *Saga) hasRunPivot() bool {
-	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && (t.Epoch > 0 || t.State.Terminal()) })
-}
-
-// NextAttempt returns the create at which a cancel of the given attempt has to stop, or nil if the cancel covers all
-// events below its limit. Only creates of the given event types count.
-//
-// The cancel must cover every event that builds on the attempt. It therefore passes an extra create that is followed
-// by such an event, and a create that may yet prove to be a repeat. It also passes a create with the attempt's own
-// version, because stopping there would spare the attempt too.
-func (a *Aggregate) NextAttempt(attempt *Saga, limit int64, eventTypes []string) *Saga {
-	var extra *Saga
-	for _, s := range a.Sagas {
-		if s.Version <= attempt.Version || s.Version >= limit || s.Kind == Repeat {
-			continue
-		}
-		isAttempt := slices.Contains(eventTypes, s.EventType) && !s.isUncompared()
-		switch {
-		case isAttempt && s.Kind == Create:
-			return cmp.Or(extra, s)
-		case isAttempt && s.Kind == ExtraCreate:
-			extra = cmp.Or(extra, s)
-		default:
-			extra = nil
-		}
-	}
-	return extra
 }
 
 // ErrUnknownCreate is returned by EarlierSuccess if the beginning of the lifecycle is missing, because

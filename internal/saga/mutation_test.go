@@ -52,7 +52,7 @@ func mutations() []mutation {
 			{"claim.go", "t.isEarly(env)", "$0 && !MUTATED"},
 		}},
 		{"a cancel waits for a delay", orders(plans([]saga.Rules{after(), after()}, []int{0}, []int{1}), delayed(1), pivot(1)), []edit{
-			{"cancel.go", "if len(pivots) == 0 {", "if MUTATED { return len(pivots) > 0 }\n $0"},
+			{"pivot.go", "if len(pivots) == 0 {", "if MUTATED { return len(pivots) > 0 }\n $0"},
 		}},
 		{"a cancel waits for an overdue step", orders(plans([]saga.Rules{after(), after()}, []int{0}, []int{1}), delayed(1), pivot(1)), []edit{
 			{"delay.go", "includesOverdue: true", "includesOverdue: !MUTATED"},
@@ -79,13 +79,13 @@ func mutations() []mutation {
 			{"pending.go", "env.isOnHold(t)", "$0 && !MUTATED"},
 		}},
 		{"a cancel overtakes a pivot that has timed out", checkout(abortable, faults(1)), []edit{
-			{"cancel.go", "return s.TimedOut &&", "return !MUTATED && s.TimedOut &&"},
+			{"pivot.go", "return s.TimedOut &&", "return !MUTATED && s.TimedOut &&"},
 		}},
 		{"no undo waits for a pending step", orders(chain, abortable, faults(1)), []edit{
 			{"pending.go", "t.Abort == AbortUndoLater", "($0 || MUTATED)"},
 		}},
 		{"a step that is undone later blocks undos", orders(chain, abortable, undoLater, faults(1)), []edit{
-			{"compensate.go", "!s.UndoesLater(t)", "($0 || MUTATED)"},
+			{"undo_order.go", "!s.UndoesLater(t)", "($0 || MUTATED)"},
 		}},
 		{"a step that is undone later blocks the next card", anotherCard(abortable, undoLater, faults(1), cancelAt(15)), []edit{
 			{"pending.go", "!s.isUndoneExcept(s.UndoesLater)", "($0 || MUTATED)"},
@@ -115,10 +115,10 @@ func mutations() []mutation {
 			{"ingest.go", "expectBy Instant) {\n\ts := a.Find(ev.ID)", "$0\n if MUTATED { a.CancelLimit = 0 }"},
 		}},
 		{"a rejected create compensates only its own saga", faulty, []edit{
-			{"undone_lifecycle.go", "case create == nil, create.isForward()", "$0, MUTATED"},
+			{"outlive_create.go", "case create == nil, create.isForward()", "$0, MUTATED"},
 		}},
 		{"an event runs after the cancel", edited(cancelAt(15)), []edit{
-			{"undone_lifecycle.go", "return isTheCancel", "$0 || MUTATED"},
+			{"outlive_create.go", "return isTheCancel", "$0 || MUTATED"},
 		}},
 		{"a rejected create also voids later creates", orders(recreated, cancelAt(0)), []edit{
 			{"lifecycle.go", "if c.Kind == Create && !before(s, c)", "$0 && !(MUTATED && c == s)"},
@@ -133,16 +133,16 @@ func mutations() []mutation {
 			{"wait.go", "if live != nil", "$0 && !MUTATED"},
 		}},
 		{"a second create runs beside the first", orders(recreated, cancelAt(0)), []edit{
-			{"attempt.go", "if s.Kind != Create || s.State != Running", "$0 || MUTATED"},
+			{"second_create.go", "if s.Kind != Create || s.State != Running", "$0 || MUTATED"},
 		}},
 		{"a second attempt is given up while the first may fail", createdTwice(cancelAt(0)), []edit{
-			{"attempt.go", "case live.State == Running && before(live, s)", "$0 && !MUTATED"},
+			{"second_create.go", "case live.State == Running && before(live, s)", "$0 && !MUTATED"},
 		}},
 		{"a cancel ignores a pivot behind a second attempt", createdTwice(pivotEvent), []edit{
-			{"lifecycle.go", "!a.isSecondAttempt(x)", "($0 || MUTATED)"},
+			{"second_create.go", "!a.isSecondAttempt(x)", "($0 || MUTATED)"},
 		}},
 		{"a late cancel loses the next create", createdTwice(cancelAt(15), lateCancel), []edit{
-			{"attempt.go", "if i < 0 || !a.Sagas[i].isForward()", "$0 || MUTATED"},
+			{"second_create.go", "if i < 0 || !a.Sagas[i].isForward()", "$0 || MUTATED"},
 		}},
 		{"a repeat runs", createdTwice(repeats(1), cancelAt(0)), []edit{
 			{"ingest.go", "if ev.Kind == Repeat", "$0 && !MUTATED"},
@@ -151,16 +151,16 @@ func mutations() []mutation {
 			{"ingest.go", "s.parkUncompared(ev.Uncompared)", "if !MUTATED { $0 }"},
 		}},
 		{"a cancel ignores a pivot event", checkout(pivotEvent, free), []edit{
-			{"cancel.go", "return slices.ContainsFunc(scope,", "return !MUTATED && slices.ContainsFunc(scope,"},
+			{"pivot.go", "return slices.ContainsFunc(scope,", "return !MUTATED && slices.ContainsFunc(scope,"},
 		}},
 		{"a compensated pivot event no longer protects", checkout(pivotEvent), []edit{
-			{"cancel.go", "return s.Kind != Repeat", "$0 && (!MUTATED || s.isForward())"},
+			{"pivot.go", "return s.Kind != Repeat", "$0 && (!MUTATED || s.isForward())"},
 		}},
 		{"a restored cancel ignores a pivot event", checkout(pivotEvent, free, loss), []edit{
 			{"restore.go", "if !isProtected", "if (MUTATED || !isProtected)"},
 		}},
 		{"a pivot event fails with its create", checkout(pivotEvent, cancelAt(0)), []edit{
-			{"undone_lifecycle.go", "case s.isPivotEvent()", "$0 && !MUTATED"},
+			{"outlive_create.go", "case s.isPivotEvent()", "$0 && !MUTATED"},
 		}},
 		{"events outlive the pivot event that protected them", returned(pivotEvent, compensations(1)), []edit{
 			{"compensate.go", "if s.OutlivesCreate", "$0 && !MUTATED"},
@@ -181,7 +181,7 @@ func mutations() []mutation {
 			{"cancel.go", "case !a.awaitsPivot(env, covered)", "$0 || MUTATED"},
 		}},
 		{"a late cancel ignores a later pivot", checkout(cancelAt(15), lateCancel), []edit{
-			{"cancel.go", "slices.ContainsFunc(last, (*Saga).hasSentPivot)", "$0 && !MUTATED"},
+			{"pivot.go", "slices.ContainsFunc(last, (*Saga).hasSentPivot)", "$0 && !MUTATED"},
 		}},
 		{"an earlier event is compensated alone", authorizedTwice(cancelAt(0), compensations(1)), []edit{
 			{"lifecycle.go", "a.buildsOn(s, all)", "$0 && !MUTATED"},
@@ -193,20 +193,20 @@ func mutations() []mutation {
 			{"advance.go", "if t.Dir == Do && !t.unblocksDependents()", "$0 && !(MUTATED && t.State == Expected)"},
 		}},
 		{"an undo does not wait for later steps", orders(faults(2), independent), []edit{
-			{"wait.go", "(p.open() || p.pending()) && p.dependsOn(unit)", "$0 && !MUTATED"},
-			{"wait.go", "if p.do.Seq > unit.do.Seq", "$0 && !MUTATED"},
+			{"undo_order.go", "(p.open() || p.pending()) && p.dependsOn(unit)", "$0 && !MUTATED"},
+			{"undo_order.go", "if p.do.Seq > unit.do.Seq", "$0 && !MUTATED"},
 		}},
 		{"an undo does not wait for attempts in flight", faulty, []edit{
-			{"wait.go", "p.do.State == Calling", "$0 && !MUTATED"},
+			{"undo_order.go", "p.do.State == Calling", "$0 && !MUTATED"},
 		}},
 		{"a rejected resend is trusted", orders(faults(2), idempotency(saga.Idempotent)), []edit{
-			{"record.go", "case !t.InDoubt() || t.replaysResponse()", "$0 || MUTATED"},
+			{"lookup.go", "case !t.InDoubt() || t.replaysResponse()", "$0 || MUTATED"},
 		}},
 		{"a paused step stays in doubt forever", orders(faults(1), maxElapsedExpires, pausable), []edit{
-			{"advance.go", "func (a *Aggregate) parkPaused(env Env) bool {", "$0\n if MUTATED { return false }"},
+			{"doubt.go", "func (a *Aggregate) parkPaused(env Env) bool {", "$0\n if MUTATED { return false }"},
 		}},
 		{"a saga is compensated past its pivot", orders(pivot(0)), []edit{
-			{"cancel.go", "func (s *Saga) pastPivot() bool {", "$0\n if MUTATED { return false }"},
+			{"pivot.go", "func (s *Saga) pastPivot() bool {", "$0\n if MUTATED { return false }"},
 		}},
 		{"an unmatched response is a rejection", orders(unmatched(1)), []edit{
 			{"record.go", "t.handleUnmatched(env, r)", `if MUTATED && t.Dir == Do && !t.Rules.HasLookup(Do) {
@@ -217,7 +217,7 @@ func mutations() []mutation {
 			{"response.go", "t.clearDoubt() // any doubt came from this response\n\t}", "$0 else if MUTATED { t.clearDoubt() }"},
 		}},
 		{"not found is trusted for a pending step", orders(single, faults(1), asynchronous(polls)), []edit{
-			{"record.go", "case t.Pending():", "case t.Pending() && !MUTATED:"},
+			{"lookup.go", "case t.Pending():", "case t.Pending() && !MUTATED:"},
 		}},
 		{
 			"a result is delivered during a request",
@@ -234,29 +234,29 @@ func mutations() []mutation {
 			{"ingest.go", "s.markInDoubt(env, ev.Lost, a.stepsUnsentDuring(env, ev.Lost))", "if !MUTATED { $0 }"},
 		}},
 		{"a cancel from a lost period is treated as new", orders(lossOfTopics, oneStep, idempotency(saga.NotIdempotent)), []edit{
-			{"restore.go", "s.markInDoubt(env, lost, delayed)", "if !MUTATED { $0 }"},
+			{"lost_history.go", "s.markInDoubt(env, lost, delayed)", "if !MUTATED { $0 }"},
 		}},
 		{"a lost call is sent to learn its result", orders(loss, oneStep), []edit{
-			{"lost_calls.go", "\tif t.Doubt != HistoryInDoubt", "$0 || MUTATED"},
+			{"lost_history.go", "\tif t.Doubt != HistoryInDoubt", "$0 || MUTATED"},
 		}},
 		{"a lost pivot lets a canceled order go on", ticketed(pivot(2)), []edit{
-			{"lost_calls.go", "t.isPivot() && t.Doubt == HistoryInDoubt", "$0 && !MUTATED"},
+			{"lost_history.go", "t.isPivot() && t.Doubt == HistoryInDoubt", "$0 && !MUTATED"},
 		}},
 		{"a skipped call ends the doubt of the next", ticketed(skipped(0), idempotency(saga.NotIdempotent)), []edit{
-			{"lost_calls.go", "!t.Rules.Conditional", "$0 || MUTATED"},
+			{"lost_history.go", "!t.Rules.Conditional", "$0 || MUTATED"},
 		}},
 		{"an optional call ends the doubt of the next", ticketed(ignoreRejections(0), idempotency(saga.NotIdempotent)), []edit{
-			{"lost_calls.go", "!t.Rules.IgnoreRejections", "($0 || MUTATED)"},
+			{"lost_history.go", "!t.Rules.IgnoreRejections", "($0 || MUTATED)"},
 		}},
 		{"an undo by key is skipped", orders(faults(1), undoByKey, idempotency(saga.NotIdempotent)), []edit{
-			{"undo_by_key.go", "t.UndoByKey = true", "t.UndoByKey = !MUTATED"},
+			{"doubt.go", "t.UndoByKey = true", "t.UndoByKey = !MUTATED"},
 		}},
 		{"a resend forgets the earlier success", orders(oneStep, resends(1)), []edit{
 			{"resend.go", "t.reopen(env)\n\tt.Doubt = SuccessInDoubt", "$0\n if MUTATED { t.Doubt = NoDoubt }"},
 		}},
 		{"not found is trusted too early", orders(faults(2), lookup, earlyLookups, idempotency(saga.NotIdempotent)), []edit{
-			{"record.go", "consistent := env.Now >= t.consistentAt()", "$0 || MUTATED"},
-			{"record.go", "return env.Now >= t.consistentAt()", "$0 || MUTATED"},
+			{"lookup.go", "consistent := env.Now >= t.consistentAt()", "$0 || MUTATED"},
+			{"lookup.go", "return env.Now >= t.consistentAt()", "$0 || MUTATED"},
 		}},
 	}
 }

@@ -11,20 +11,6 @@ func (t *Step) isRequired() bool { return t.Dir == Do && !t.IsNotice() }
 // IsUnsentNotice reports whether t is a notice that ran out of retries without taking effect. Resend sends it.
 func (t *Step) IsUnsentNotice() bool { return t.State == Rejected && t.Code == ReasonRetriesExhausted }
 
-// endRetries parks a step that has no attempts or time left. A notice that had no effect counts as an ignored
-// rejection instead, so that no order waits for an operator because of an email (T6).
-func (a *Aggregate) endRetries(s *Saga, t *Step, reason string) {
-	switch {
-	case t.InDoubt():
-		t.park(ReasonUnresolved, reason)
-	case t.IsNotice():
-		a.finishRejected(s, t, OutcomeRetry, reason)
-		t.Code = ReasonRetriesExhausted
-	default:
-		t.park(ReasonRetriesExhausted, reason)
-	}
-}
-
 // resendNotice restarts an unsent notice, unless it has become obsolete.
 func (a *Aggregate) resendNotice(env Env, s *Saga, t *Step) error {
 	if !s.isForward() {

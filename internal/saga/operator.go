@@ -102,19 +102,6 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 	return nil
 }
 
-// restart returns the step to WAITING and resets its attempt count and retry timeout.
-func (t *Step) restart(env Env) {
-	t.moveTo(Waiting)
-	t.Attempt = 0
-	t.FirstAttempt = 0
-	t.Outage = false
-	t.Due = env.Now
-	t.ExpiredLeases = 0
-	t.SentAnyway = false
-	t.setReason("")
-	t.Failure = Failure{}
-}
-
 // ResolveHappened marks a step as succeeded after an operator has verified its effect at the
 // destination. For a do step, undo specifies how to undo it.
 func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, undoMode UndoMode) error {
@@ -219,11 +206,6 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	return nil
 }
 
-// isIdle reports whether the step is parked or awaiting a claim, with no attempt in flight.
-func (t *Step) isIdle() bool {
-	return t.State == Parked || t.State == Resolving || t.State == Ready
-}
-
 // Compensate requests compensation of a saga, even past a pivot. It applies the saga's pending
 // cancel if there is one. Otherwise it acts like a rejection, which for a create compensates the
 // lifecycle. If a step is parked with a rejection, the saga reports that rejection as its Cause
@@ -300,6 +282,28 @@ func (s *Saga) owesCall() bool {
 	})
 }
 
-// Advance applies time-driven transitions: deadlines, and the compensator's check for sagas whose
-// message is late.
-func (a *Aggregate) Advance(env Env) { a.advance(env) }
+// ResolveRejected records that an operator has verified that the destination declined a request
+// that is pending, in doubt or answered by an unmatched response. The saga is compensated unless it
+// is completed, past its pivot or left with a debt, even during a hold. An undo step is parked for a retry.
+// A resent step stays in doubt, because a declined resend says nothing about the earlier success.
+// ResolveRejected may return ErrNoStep, ErrInProgress, ErrNotInDoubt or ErrOpenConflict.
+func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, reason string) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !t.isIdle():
+		return ErrInProgress
+	case !t.InDoubt() && t.Response.Kind == 0:
+		return ErrNotInDoubt
+	case t.Conflict == ConflictOpen:
+		return ErrOpenConflict
+	}
+	t.release()
+	t.clearDoubtByOperator()
+	env.OnHold = nil
+	t.SentByOperator = t.SentByOperator && t.HasPriorSuccess()
+	a.reject(env, s, t, OutcomeRejected, reason)
+	a.advance(env)
+	return nil
+}

@@ -196,14 +196,3 @@ func (a *Aggregate) emitPending(env Env, s *Saga, t *Step) {
 		a.emitSaga(env, SagaPending, s)
 	}
 }
-
-// restoreTimeouts compensates the sagas that are known to have timed out. It precedes the published
-// cancels and rejections, which would otherwise pass for the cause.
-func (a *Aggregate) restoreTimeouts(env Env, published []PublishedSaga) {
-	for _, s := range a.Sagas {
-		i := slices.IndexFunc(published, func(p PublishedSaga) bool { return p.ID == s.ID && p.TimedOut })
-		if i >= 0 && s.isForward() {
-			a.failFrom(env, s, &Step{Dest: published[i].Cause}, OutcomePending, published[i].Reason)
-		}
-	}
-}

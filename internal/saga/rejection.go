@@ -111,28 +111,5 @@ func (t *Step) retireKey() {
 	t.Response = StoredResponse{}
 }
 
-// ResolveRejected records that an operator has verified that the destination declined a request
-// that is pending, in doubt or answered by an unmatched response. The saga is compensated unless it
-// is completed, past its pivot or left with a debt, even during a hold. An undo step is parked for a retry.
-// A resent step stays in doubt, because a declined resend says nothing about the earlier success.
-// ResolveRejected may return ErrNoStep, ErrInProgress, ErrNotInDoubt or ErrOpenConflict.
-func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, reason string) error {
-	s, t := a.findStep(id, dest, dir)
-	switch {
-	case t == nil:
-		return ErrNoStep
-	case !t.isIdle():
-		return ErrInProgress
-	case !t.InDoubt() && t.Response.Kind == 0:
-		return ErrNotInDoubt
-	case t.Conflict == ConflictOpen:
-		return ErrOpenConflict
-	}
-	t.release()
-	t.clearDoubtByOperator()
-	env.OnHold = nil
-	t.SentByOperator = t.SentByOperator && t.HasPriorSuccess()
-	a.reject(env, s, t, OutcomeRejected, reason)
-	a.advance(env)
-	return nil
-}
+// reasonForSaga prefixes reason with the step's destination, for use as the saga's reason.
+func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reason }

@@ -2,16 +2,6 @@ package saga
 
 import "slices"
 
-// LostPeriod is a period for which the saga store has lost data. The zero value means none.
-type LostPeriod struct {
-	// From is the start of the period. Until is the time after which no request sent in the period can
-	// take effect.
-	From, Until Instant
-}
-
-// IsZero reports whether there is no lost period.
-func (p LostPeriod) IsZero() bool { return p.Until == 0 }
-
 // PublishedHistory holds the published events of an aggregate whose saga store has lost data.
 type PublishedHistory struct {
 	Lost    LostPeriod
@@ -330,83 +320,13 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	return u
 }
 
-// CancelInDoubt is like Cancel, for a cancel that may have been processed in a period of which no
-// record remains. Its undo steps start in doubt (G3).
-func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost LostPeriod) {
-	delayed := a.stepsUnsentDuring(env, lost)
-	for _, s := range coveredBy(a.Sagas, limit) {
-		if s.LostUntil < lost.Until {
-			s.markInDoubt(env, lost, delayed)
+// restoreTimeouts compensates the sagas that are known to have timed out. It precedes the published
+// cancels and rejections, which would otherwise pass for the cause.
+func (a *Aggregate) restoreTimeouts(env Env, published []PublishedSaga) {
+	for _, s := range a.Sagas {
+		i := slices.IndexFunc(published, func(p PublishedSaga) bool { return p.ID == s.ID && p.TimedOut })
+		if i >= 0 && s.isForward() {
+			a.failFrom(env, s, &Step{Dest: published[i].Cause}, OutcomePending, published[i].Reason)
 		}
-	}
-	a.admitCancel(limit, reason)
-	a.advance(env)
-}
-
-// markInDoubt marks the steps that may have been sent in the lost period.
-func (s *Saga) markInDoubt(env Env, lost LostPeriod, delayed delayedSteps) {
-	s.LostFrom = lost.From
-	s.LostUntil = max(s.LostUntil, lost.Until)
-	for _, t := range s.Steps {
-		if t.State.Terminal() || delayed.contains(t) {
-			continue
-		}
-		wasInDoubt := t.InDoubt()
-		t.markInDoubt(lost.From, lost.Until)
-		switch {
-		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt && !t.Code.needsApproval():
-			// The old reason implies that the step had no effect and can be retried.
-			t.park(ReasonHistoryLost, reasonHistoryLost)
-		case t.State == Expected || t.State == Resolving || t.State == Parked:
-		case t.Pending():
-			t.release()
-			t.awaitResult(env)
-		case t.Dir == Undo || !s.State.BeingCompensated() || t.Doubt == HistoryInDoubt:
-			t.release()
-			t.moveTo(Waiting)
-			t.Due = 0
-		case t.Rules.resolvable(Do):
-			t.release()
-			t.moveTo(Resolving)
-			t.Due = max(t.Due, env.Now)
-		default:
-			t.release()
-			t.park(ReasonHistoryLost, reasonHistoryLost)
-		}
-	}
-	s.delayLostCalls(env)
-}
-
-// markInDoubt records that the step may have been sent in the lost period.
-func (t *Step) markInDoubt(from, until Instant) {
-	switch {
-	case t.Dir == Undo, t.HasPriorSuccess():
-		t.setInDoubt()
-	case !t.InDoubt():
-		t.Doubt = HistoryInDoubt
-	}
-	if t.Response.Kind == Provisional {
-		t.Response.Kind = ProvisionalRepeat
-	}
-	t.SentUntil = max(t.SentUntil, until)
-	if t.FirstSent == 0 || t.FirstSent > from {
-		t.FirstSent = from
-	}
-}
-
-// reasonHistoryLost is the reason for parking a step that may have been sent in the lost period.
-const reasonHistoryLost = "in doubt after a failover or restore, and the request is not safe to resend"
-
-// resume makes an unblocked step READY. An in-doubt step that is unsafe to resend is looked up or
-// parked instead.
-func (t *Step) resume(env Env) {
-	t.Due = max(t.Due, env.Now)
-	switch {
-	case !t.InDoubt(), t.Dir == Undo && t.Rules.canResend(Undo), t.Dir == Do && t.Rules.canResend(Do):
-		t.moveTo(Ready)
-	case t.Rules.HasLookup(t.Dir):
-		t.moveTo(Resolving)
-	default:
-		t.park(ReasonHistoryLost, reasonHistoryLost)
 	}
 }

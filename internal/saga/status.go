@@ -78,10 +78,6 @@ func (a *Aggregate) isUndone() bool {
 	return !slices.ContainsFunc(deciding, (*Saga).isForward)
 }
 
-func (a *Aggregate) sagasOfKind(kind EventKind) []*Saga {
-	return slices.DeleteFunc(slices.Clone(a.Sagas), func(s *Saga) bool { return s.Kind != kind })
-}
-
 // HasEffectWithoutCreate reports whether s has completed although its create was undone, and may have an effect
 // that an undo would remove. An example is a capture that an operator has recorded after the authorization failed.
 func (s *Saga) HasEffectWithoutCreate() bool {

@@ -146,38 +146,6 @@ func (s *Saga) followsStep(t, earlier *Step) bool {
 	return !earlier.Rules.IgnoreRejections || slices.ContainsFunc(s.EarlierDependencies(t), earlier.isNamed)
 }
 
-// yieldLaterUndos yields what undo step t of s awaits among all undo units (G7). No undo starts while a call is
-// in flight. Every unit that completed later must be undone first, unless it is blocked and does not depend
-// on t's unit.
-func yieldLaterUndos(all []undoUnit, s *Saga, t *Step, yield func(Wait) bool) bool {
-	i := slices.IndexFunc(all, func(p undoUnit) bool { return p.undo == t })
-	if i < 0 { // t undoes no current success
-		return yield(Wait{Kind: ForCompensation, Saga: s})
-	}
-	unit := all[i]
-	for j, p := range slices.Backward(all) { // the latest units are the most likely to block
-		isDependent := j != i && (p.open() || p.pending()) && p.dependsOn(unit)
-		isInFlight := j != i && p.do.State == Calling
-		if (isDependent || isInFlight) && !yield(p.wait()) {
-			return false
-		}
-	}
-	for _, p := range unblocked(all) {
-		if p.do.Seq > unit.do.Seq && !yield(p.wait()) {
-			return false
-		}
-	}
-	return true
-}
-
-// wait returns the Wait for the unit's unfinished step.
-func (p undoUnit) wait() Wait {
-	if p.pending() && p.undo != nil {
-		return Wait{ForStep, p.saga, p.undo}
-	}
-	return Wait{ForStep, p.saga, p.do}
-}
-
 // AwaitedAttention returns a saga that requires operator action and keeps s from finishing, or nil if s can
 // proceed by itself. That is s itself, or a saga that s waits for, directly or through others.
 func (a *Aggregate) AwaitedAttention(s *Saga) *Saga {
@@ -207,4 +175,22 @@ func (a *Aggregate) awaitedSagas(s *Saga) []*Saga {
 		}
 	}
 	return awaited
+}
+
+// runsAfter reports whether t depends on the destination of other, directly or through the plan.
+func (s *Saga) runsAfter(t, other *Step) bool {
+	upstream := append(make([]string, 0, 8), t.Rules.After...)
+	for i := 0; i < len(upstream); i++ {
+		if other.isNamed(upstream[i]) {
+			return true
+		}
+		if d := s.Step(upstream[i], Do); d != nil {
+			for _, dep := range d.Rules.After {
+				if !slices.Contains(upstream, dep) {
+					upstream = append(upstream, dep)
+				}
+			}
+		}
+	}
+	return false
 }

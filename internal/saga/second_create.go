@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 )
@@ -75,11 +76,6 @@ func (a *Aggregate) liveCreateBeside(s *Saga) *Saga {
 		}
 	}
 	return nil
-}
-
-// hasStarted reports whether a step of the saga has been claimed or has succeeded.
-func (s *Saga) hasStarted() bool {
-	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Epoch > 0 || t.State == Succeeded })
 }
 
 // parkAside leaves an extra create to an operator, who can skip its steps or send them as a change. They
@@ -170,4 +166,39 @@ func (s *Saga) MayBeDuplicate(t *Step) bool { return t.Code == ReasonUncompared 
 // earlyExtraCreates returns the extra creates that sort before the standing create which they duplicate.
 func (a *Aggregate) earlyExtraCreates() []*Saga {
 	return slices.DeleteFunc(a.sagasOfKind(ExtraCreate), func(s *Saga) bool { return s.OutlivesCreate || a.createOf(s) != nil })
+}
+
+// cancelScopes returns the groups of sagas that share the decision about a cancel. They are the lifecycles,
+// except that a second attempt stays with the create that it waits for. Until that one has ended, it is
+// unknown which of the two the following events belong to.
+func (a *Aggregate) cancelScopes() [][]*Saga {
+	return a.splitBefore(func(x *Saga) bool { return x.Kind == Create && !a.isSecondAttempt(x) })
+}
+
+// cancelScopeOf returns the cancel scope that contains s, which must be a saga of the aggregate.
+func (a *Aggregate) cancelScopeOf(s *Saga) []*Saga { return partOf(a.cancelScopes(), s) }
+
+// NextAttempt returns the create at which a cancel of the given attempt has to stop, or nil if the cancel covers all
+// events below its limit. Only creates of the given event types count.
+//
+// The cancel must cover every event that builds on the attempt. It therefore passes an extra create that is followed
+// by such an event, and a create that may yet prove to be a repeat. It also passes a create with the attempt's own
+// version, because stopping there would spare the attempt too.
+func (a *Aggregate) NextAttempt(attempt *Saga, limit int64, eventTypes []string) *Saga {
+	var extra *Saga
+	for _, s := range a.Sagas {
+		if s.Version <= attempt.Version || s.Version >= limit || s.Kind == Repeat {
+			continue
+		}
+		isAttempt := slices.Contains(eventTypes, s.EventType) && !s.isUncompared()
+		switch {
+		case isAttempt && s.Kind == Create:
+			return cmp.Or(extra, s)
+		case isAttempt && s.Kind == ExtraCreate:
+			extra = cmp.Or(extra, s)
+		default:
+			extra = nil
+		}
+	}
+	return extra
 }

@@ -14,6 +14,83 @@ import (
 // It is never sent only to learn its result (T4). If the order has been canceled or has failed, sending the charge
 // could be what creates it. The charge is looked up, or left to an operator.
 
+// LostPeriod is a period for which the saga store has lost data. The zero value means none.
+type LostPeriod struct {
+	// From is the start of the period. Until is the time after which no request sent in the period can
+	// take effect.
+	From, Until Instant
+}
+
+// IsZero reports whether there is no lost period.
+func (p LostPeriod) IsZero() bool { return p.Until == 0 }
+
+// CancelInDoubt is like Cancel, for a cancel that may have been processed in a period of which no
+// record remains. Its undo steps start in doubt (G3).
+func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost LostPeriod) {
+	delayed := a.stepsUnsentDuring(env, lost)
+	for _, s := range coveredBy(a.Sagas, limit) {
+		if s.LostUntil < lost.Until {
+			s.markInDoubt(env, lost, delayed)
+		}
+	}
+	a.admitCancel(limit, reason)
+	a.advance(env)
+}
+
+// markInDoubt marks the steps that may have been sent in the lost period.
+func (s *Saga) markInDoubt(env Env, lost LostPeriod, delayed delayedSteps) {
+	s.LostFrom = lost.From
+	s.LostUntil = max(s.LostUntil, lost.Until)
+	for _, t := range s.Steps {
+		if t.State.Terminal() || delayed.contains(t) {
+			continue
+		}
+		wasInDoubt := t.InDoubt()
+		t.markInDoubt(lost.From, lost.Until)
+		switch {
+		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt && !t.Code.needsApproval():
+			// The old reason implies that the step had no effect and can be retried.
+			t.park(ReasonHistoryLost, reasonHistoryLost)
+		case t.State == Expected || t.State == Resolving || t.State == Parked:
+		case t.Pending():
+			t.release()
+			t.awaitResult(env)
+		case t.Dir == Undo || !s.State.BeingCompensated() || t.Doubt == HistoryInDoubt:
+			t.release()
+			t.moveTo(Waiting)
+			t.Due = 0
+		case t.Rules.resolvable(Do):
+			t.release()
+			t.moveTo(Resolving)
+			t.Due = max(t.Due, env.Now)
+		default:
+			t.release()
+			t.park(ReasonHistoryLost, reasonHistoryLost)
+		}
+	}
+	s.delayLostCalls(env)
+}
+
+// markInDoubt records that the step may have been sent in the lost period.
+func (t *Step) markInDoubt(from, until Instant) {
+	switch {
+	case t.Dir == Undo, t.HasPriorSuccess():
+		t.setInDoubt()
+	case !t.InDoubt():
+		t.Doubt = HistoryInDoubt
+	}
+	if t.Response.Kind == Provisional {
+		t.Response.Kind = ProvisionalRepeat
+	}
+	t.SentUntil = max(t.SentUntil, until)
+	if t.FirstSent == 0 || t.FirstSent > from {
+		t.FirstSent = from
+	}
+}
+
+// reasonHistoryLost is the reason for parking a step that may have been sent in the lost period.
+const reasonHistoryLost = "in doubt after a failover or restore, and the request is not safe to resend"
+
 // reasonUnwanted is the reason for parking a call that is no longer wanted, and may have been sent in a lost period.
 const reasonUnwanted = "in doubt after a failover or restore, and not resent because it is no longer wanted"
 
@@ -213,3 +290,51 @@ func (t *Step) lookUpOrPark(env Env) {
 	t.moveTo(Resolving)
 	t.Due = max(t.Due, env.Now)
 }
+
+// stepsUnsentDuring returns the calls that cannot have been sent in a lost period. Its Until may lie in the future,
+// but no call has been sent whose time is still to come.
+func (a *Aggregate) stepsUnsentDuring(env Env, lost LostPeriod) delayedSteps {
+	return a.findDelayedSteps(delayedSteps{until: min(lost.Until, env.Now)}, a.blockedDuringLoss)
+}
+
+// blockedDuringLoss is the blocksFunc for a lost period, in which the earlier saga may have been compensated. That would have
+// abandoned its sleeping step. It proves nothing about s, unless s would have been undone too.
+func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t *Step) bool {
+	if a.requiredCreate(s, t) == earlier {
+		return true
+	}
+	create := a.createOf(s)
+	endsWithCreate := s.Kind == Change && !s.OutlivesCreate && slices.ContainsFunc(s.Steps, (*Step).isRequired)
+	switch {
+	case create == nil, create != a.createOf(earlier), !endsWithCreate:
+		return false
+	case !slices.ContainsFunc(earlier.Steps, func(t *Step) bool { return t.Asleep }): // s may have arrived first
+		return false
+	}
+	mayHaveFailed := func(other *Step) bool { return !other.unblocksDependents() && !delayed.open[other] }
+	return earlier == create || !slices.ContainsFunc(earlier.Steps, mayHaveFailed)
+}
+
+// sleptThroughLoss reports whether a delay has postponed do step t until after the saga's lost period. Its undo
+// cannot have been sent in that period either.
+func (s *Saga) sleptThroughLoss(t *Step) bool {
+	delaysIt := func(d *Step) bool { return d.NotBefore > s.LostUntil && (d == t || s.runsAfter(t, d)) }
+	return t.FirstSent > s.LostUntil && slices.ContainsFunc(s.Steps, delaysIt)
+}
+
+// clearDoubtBehind ends the doubt of the calls that run after t, which has just fallen asleep. Its condition is true,
+// so it was not skipped in a lost period either.
+func (s *Saga) clearDoubtBehind(t *Step) {
+	if t.InDoubt() || t.SentByOperator {
+		return
+	}
+	for _, later := range s.Steps {
+		if later.awaitsTurnInDoubt() && s.isBlockedBy(later, t) {
+			s.markNeverSent(later)
+		}
+	}
+}
+
+// mayHaveResent reports whether the step's response predates a period of lost data, in which an
+// operator may have retried it.
+func (s *Saga) mayHaveResent(t *Step) bool { return s.LostUntil != 0 && t.SentUntil <= s.LostUntil }

@@ -1,0 +1,65 @@
+package saga
+
+import (
+	"errors"
+	"slices"
+)
+
+// ErrAlreadyPlanned is returned by Join if the destination is already in the saga's plan.
+var ErrAlreadyPlanned = errors.New("destination already has a step for the event")
+
+// Join adds a destination to the plan of a running or completed saga. No response from that
+// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrRepeat, ErrExtraCreate,
+// ErrAlreadyCompensated or, if the destination has already been sent a later event, ErrSuperseded.
+func (a *Aggregate) Join(env Env, id ID, p Planned) error {
+	s := a.Find(id)
+	switch {
+	case s == nil:
+		return ErrNoStep
+	case s.Step(p.Dest, Do) != nil:
+		return ErrAlreadyPlanned
+	case s.Kind == Repeat:
+		return ErrRepeat
+	case s.Kind == ExtraCreate:
+		return ErrExtraCreate
+	case !s.isForward():
+		return ErrAlreadyCompensated
+	}
+	t := p.newStep(Waiting)
+	t.SentByOperator = true
+	if a.claimedAfter(s, t) != nil {
+		return ErrSuperseded
+	}
+	if i := slices.IndexFunc(s.Steps, func(other *Step) bool { return other.Code == ReasonUncompared }); i >= 0 {
+		t.park(ReasonUncompared, s.Steps[i].Reason)
+	}
+	s.Steps = append(s.Steps, t)
+	if a.isTooLateToJoin(s) {
+		s.Steps = s.Steps[:len(s.Steps)-1]
+		return ErrAlreadyCompensated
+	}
+	a.advance(env)
+	return nil
+}
+
+// isTooLateToJoin reports whether the step that has just been added to s would follow the undo of its lifecycle.
+func (a *Aggregate) isTooLateToJoin(s *Saga) bool {
+	isNew := len(s.Steps) == 1
+	fate := a.fateOf(s, a.createOf(s))
+	return fate == fateUndone || fate == fateParked || isNew && a.isCanceledOnArrival(s)
+}
+
+// JoinNew is like Join, but creates the saga for an event that no destination has received.
+func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
+	s := &Saga{ID: ev.ID, EventType: ev.Type, Kind: ev.Kind, Version: ev.Version, State: Running}
+	a.insert(s)
+	err := a.Join(env, ev.ID, p)
+	if err != nil {
+		a.Sagas = slices.DeleteFunc(a.Sagas, func(x *Saga) bool { return x == s })
+		return err
+	}
+	if ev.Uncompared != "" {
+		a.ParkUncompared(env, ev.ID, ev.Uncompared)
+	}
+	return nil
+}
