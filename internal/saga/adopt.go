@@ -11,23 +11,24 @@ import (
 // may be sent. Only its time stays, so a step that was planned without a delay gets none.
 func (a *Aggregate) Adopt(env Env, id ID, dest string, version int, rules *Rules) bool {
 	s, t := a.findStep(id, dest, Do)
-	if t == nil || s.reaches(rules.After, dest, len(s.Steps)) || s.replacesDependency(t.Rules.After, rules.After) {
+	if t == nil || s.reaches(rules.After, dest, len(s.Steps)) {
 		return false
 	}
+
+	// After a rename, the new version may swap a dependency in this saga for one outside it. The step
+	// would no longer wait for that call or see its response.
+	isDropped := func(name string) bool { return s.Step(name, Do) != nil && !slices.Contains(rules.After, name) }
+	isAddedOutside := func(name string) bool { return s.Step(name, Do) == nil && !slices.Contains(t.Rules.After, name) }
+	if slices.ContainsFunc(t.Rules.After, isDropped) && slices.ContainsFunc(rules.After, isAddedOutside) {
+		return false
+	}
+
 	if t.NotBefore == 0 && t.Rules.Delay.IsZero() && !rules.Delay.IsZero() {
 		t.NotBefore = env.Now
 	}
 	t.SpecVersion = version
 	t.Rules = rules
 	return true
-}
-
-// replacesDependency reports whether a new version swaps a dependency in this saga for one outside
-// it, as after a rename. The step would no longer wait for that call or see its response.
-func (s *Saga) replacesDependency(old, next []string) bool {
-	dropped := func(name string) bool { return s.Step(name, Do) != nil && !slices.Contains(next, name) }
-	unplanned := func(name string) bool { return s.Step(name, Do) == nil && !slices.Contains(old, name) }
-	return slices.ContainsFunc(old, dropped) && slices.ContainsFunc(next, unplanned)
 }
 
 // reaches reports whether any destination in from is dest, or depends on it through at most depth

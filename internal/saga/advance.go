@@ -1,34 +1,61 @@
 package saga
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
-// advance applies all automatic transitions. Every other transition calls it last. It loops until
-// nothing changes, because a skipped undo may release another undo and a terminal step may unblock
-// the next event.
+// An automaticTransition is a change that follows from the aggregate's state, without any new input.
+type automaticTransition func(*Aggregate, Env) (changed bool)
+
+var (
+	// lifecycleTransitions decide which creates begin a lifecycle, what becomes of the events that follow
+	// them, and what a cancel does.
+	lifecycleTransitions = []automaticTransition{
+		(*Aggregate).undoLifecycles,
+		(*Aggregate).parkExtraCreates,
+		(*Aggregate).promoteExtraCreate,
+		(*Aggregate).joinNewLifecycles,
+		(*Aggregate).decideCancel,
+	}
+	// sagaTransitions carry out those decisions.
+	sagaTransitions = []automaticTransition{
+		(*Aggregate).parkPaused,
+		(*Aggregate).compensate,
+		(*Aggregate).complete,
+		(*Aggregate).makeReady,
+	}
+	// automaticTransitions is in order of precedence. For example, a cancel is decided before another call
+	// becomes ready.
+	automaticTransitions = slices.Concat(lifecycleTransitions, sagaTransitions)
+)
+
+// advance applies the automatic transitions until none changes anything. Every other transition calls
+// it last.
+//
+// Afterward, an open saga has a due step, a call in flight or Attention set, or it waits for a saga
+// of its aggregate that does (G9).
 func (a *Aggregate) advance(env Env) {
-	for a.decideLifecycles(env) || a.parkPaused(env) || a.compensate(env) || a.complete(env) || a.makeReady(env) {
+	transitions := automaticTransitions
+	if env.Restoring { // decisions about lifecycles depend on the results that have yet to be restored
+		transitions = sagaTransitions
+	}
+	for next := 0; next < len(transitions); {
+		changed := transitions[next](a, env)
+		if changed {
+			next = 0 // an earlier one may apply again, as when a skipped undo releases another
+		} else {
+			next++
+		}
 	}
 	a.setAttention(env)
 }
 
-// decideLifecycles decides which creates begin a lifecycle, what becomes of the events that follow them, and what a cancel
-// does. All of that depends on results, so it waits while those are being restored.
-func (a *Aggregate) decideLifecycles(env Env) bool {
-	if env.Restoring {
-		return false
-	}
-	return a.undoLifecycles(env) || a.parkExtraCreates() || a.promoteExtraCreate(env) || a.joinNewLifecycles(env) || a.decideCancel(env)
-}
-
-// fullyUndone reports whether there is proof, `undo: none` or an operator skip for every step (G9).
-func (s *Saga) fullyUndone() bool { return s.isUndoneExcept(func(*Step) bool { return false }) }
-
 // complete marks running sagas COMPLETED once all their do steps are done. A create whose steps were all
 // skipped still waits for the one before it, so that the aggregate never has two completed creates.
-func (a *Aggregate) complete(env Env) bool {
-	changed := false
+func (a *Aggregate) complete(env Env) (changed bool) {
 	for _, s := range a.Sagas {
-		if s.State == Running && a.done(s) && a.liveCreateBeside(s) == nil {
+		if s.State == Running && s.callsAreDone() && a.liveCreateBeside(s) == nil {
 			s.State = Completed
 			a.emitSaga(env, SagaCompleted, s)
 			changed = true
@@ -37,7 +64,8 @@ func (a *Aggregate) complete(env Env) bool {
 	return changed
 }
 
-func (a *Aggregate) done(s *Saga) bool {
+// callsAreDone reports whether every do step has succeeded, was skipped, or has a failure that is ignored.
+func (s *Saga) callsAreDone() bool {
 	for _, t := range s.Steps {
 		if t.Dir == Do && !t.unblocksDependents() {
 			return false
@@ -46,15 +74,16 @@ func (a *Aggregate) done(s *Saga) bool {
 	return true
 }
 
-// makeReady starts unblocked do steps. That includes those whose given-up dependency has been resolved.
-func (a *Aggregate) makeReady(env Env) bool {
-	changed := false
+// makeReady starts the do steps that no longer wait for anything.
+func (a *Aggregate) makeReady(env Env) (changed bool) {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
+			// The given-up call for which the step has parked may have been resolved since.
 			if t.Code == ReasonDependencyGivenUp && s.isForward() && a.findGivenUpDependency(s, t) == nil {
 				t.restart(env)
 			}
-			if t.Asleep && a.isUnwanted(s, t) { // a cancel waits for its result
+			// A cancel may need the result of a lost call, and never waits for a delay.
+			if t.Asleep && a.isUnwanted(s, t) {
 				t.moveTo(Waiting)
 			}
 			if t.Dir == Do && t.State == Waiting && a.mayStart(s, t) {

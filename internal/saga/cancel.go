@@ -83,32 +83,33 @@ func coveredBy(sagas []*Saga, limit int64) []*Saga {
 }
 
 // decideCancel applies the latest cancel to the lifecycles whose pivots allow a decision.
-func (a *Aggregate) decideCancel(env Env) bool {
-	changed := false
+func (a *Aggregate) decideCancel(env Env) (changed bool) {
 	for _, covered := range a.undecided() {
 		first := covered[0]
-		past := a.isLifecyclePastPivot(first)
-		switch {
-		case past && first.hasPendingOperatorCancel(): // its decision also answers this cancel
-		case past:
-			a.keepOrAsk(env, first)
-			changed = true
-		case !a.awaitsPivot(env, covered):
-			if first.hasPendingOperatorCancel() { // later events were free to run while the pivot stood
-				covered = append(covered, a.dependentsOf(covered)...)
+
+		// It is too late: for example, the payment has been captured.
+		if a.isLifecyclePastPivot(first) {
+			if !first.hasPendingOperatorCancel() { // otherwise the decision on that one answers both
+				a.keepOrAsk(env, first)
+				changed = true
 			}
-			a.cancelAll(env, covered, cancel{limit: a.CancelLimit, reason: a.CancelReason})
-			changed = true
+			continue
 		}
+
+		// It may be too late, so the cancel waits for the pivot's result. A pivot in doubt counts in any
+		// lifecycle, because after a restore the create that precedes it may yet prove to be an extra one.
+		allCovered := coveredBy(a.Sagas, a.CancelLimit)
+		if a.meetsPivot(env, covered) || slices.ContainsFunc(allCovered, (*Saga).hasPivotInDoubt) {
+			continue
+		}
+
+		if first.hasPendingOperatorCancel() { // later events were free to run while the pivot stood
+			covered = append(covered, a.dependentsOf(covered)...)
+		}
+		a.cancelAll(env, covered, cancel{limit: a.CancelLimit, reason: a.CancelReason})
+		changed = true
 	}
 	return changed
-}
-
-// awaitsPivot reports whether the cancel of a lifecycle has to wait. A pivot that is in doubt counts in any
-// lifecycle, because after a restore the create that precedes it may yet prove to be an extra one.
-func (a *Aggregate) awaitsPivot(env Env, covered []*Saga) bool {
-	all := coveredBy(a.Sagas, a.CancelLimit)
-	return a.meetsPivot(env, covered) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
 }
 
 // A cancel is a request to undo a lifecycle, from the service or from an operator.
@@ -130,10 +131,3 @@ func (a *Aggregate) cancelAll(env Env, sagas []*Saga, c cancel) {
 
 // hasCancel reports whether a cancel has compensated the saga, whether the service's or an operator's.
 func (s *Saga) hasCancel() bool { return s.CancelLimit != 0 || s.CanceledByOperator }
-
-// hasSentPivot is like mayBePastPivot, but ignores a pivot that is in doubt only because of a restore.
-func (s *Saga) hasSentPivot() bool {
-	return s.pastPivot() || slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.mayTakeEffect() && t.Epoch > 0 })
-}
-
-func (s *Saga) mayBePastPivot() bool { return s.pastPivot() || s.hasPivotInDoubt() }

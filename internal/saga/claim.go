@@ -13,46 +13,28 @@ var (
 	ErrFenced = errors.New("claim is stale")
 )
 
-// Claim marks the step CALLING, assigns it to worker until lease, and returns its new epoch. It
-// rechecks every precondition because the candidate was selected without the lock, and an older
-// event may have arrived since (G8). It may return ErrNoStep, ErrNotClaimable or ErrEarly.
+// Claim marks the step CALLING, assigns it to worker until lease, and returns its new epoch. It may
+// return ErrNoStep, ErrNotClaimable or ErrEarly.
 func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker string, lease Instant) (int64, error) {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
 		return 0, ErrNoStep
 	}
-	if t.Due > env.Now {
+	if !s.isDue(t, env.Now) {
 		return 0, ErrNotClaimable
 	}
-	if !a.canClaim(s, t) {
-		return 0, ErrNotClaimable
-	}
-	if t.Response.Kind == Awaited {
-		a.handleMissingCallback(env, s, t)
+	stopped := a.stopUnsafeAttempt(env, s, t)
+	if stopped {
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
-	if t.resendWouldDuplicate(env) {
-		t.park(ReasonCredentialChanged, "not resent, because the credential has changed since the call succeeded and there is no lookup")
-		a.advance(env)
-		return 0, ErrNotClaimable
-	}
-	t.trackCredential(env.Credential)
+
+	// A delay holds back only a first request. Whatever resolves an earlier attempt never waits.
 	isLookup := t.NextIsLookup(env)
-	if !isLookup && t.keyExpired(env) {
-		t.park(ReasonKeyExpired, "in doubt, and the idempotency key has expired")
-		a.advance(env)
-		return 0, ErrNotClaimable
-	}
-	isBlocked := t.State == Ready && (!a.mayStart(s, t) || a.GivenUpDependency(s, t) != nil)
-	if isBlocked || !isLookup && a.isUnwanted(s, t) {
-		t.moveTo(Waiting)
-		a.advance(env)
-		return 0, ErrNotClaimable
-	}
-	if !isLookup && t.isEarly(env) {
+	if t.State == Ready && t.NotBefore > env.Now && !isLookup && !t.hasAttemptInDoubt() {
 		return 0, ErrEarly
 	}
+
 	t.moveTo(Calling)
 	t.Epoch++
 	t.Worker = worker
@@ -77,18 +59,49 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	return t.Epoch, nil
 }
 
-// canClaim reports whether the step and saga states allow a claim.
-func (a *Aggregate) canClaim(s *Saga, t *Step) bool {
-	switch {
-	case t.State == Resolving && t.Dir == Undo:
-		return (t.Pending() || t.Rules.HasLookup(Undo)) && s.State != Failing
-	case t.State == Resolving:
-		return t.resolvable()
-	case t.State != Ready:
+// isDue reports whether step t of s has an attempt to make now.
+func (s *Saga) isDue(t *Step, now Instant) bool {
+	if t.Due > now || t.State != Ready && t.State != Resolving {
 		return false
-	case t.Dir == Undo:
-		return s.State != Failing
-	default:
+	}
+	if t.Dir == Undo {
+		canAttempt := t.State == Ready || t.Pending() || t.Rules.HasLookup(Undo)
+		return canAttempt && s.State != Failing // undos wait for the compensator
+	}
+	if t.State == Ready {
 		return s.isForward()
 	}
+	return t.resolvable() // even a failed saga must learn whether there is something to undo
+}
+
+// stopUnsafeAttempt parks a due step, or returns it to waiting, if its next attempt must not be made.
+// Otherwise it only records the credential that the attempt will use.
+func (a *Aggregate) stopUnsafeAttempt(env Env, s *Saga, t *Step) (stopped bool) {
+	// A step that awaits a callback has nothing to send. It is due only because its deadline has passed.
+	if t.Response.Kind == Awaited {
+		a.handleMissingCallback(env, s, t)
+		return true
+	}
+
+	// Under another credential, the destination may not recognize the key of a call that has succeeded.
+	hasOtherCredential := t.CredentialChanged || t.Credential != "" && t.Credential != env.Credential
+	if t.HasPriorSuccess() && hasOtherCredential && !t.Pending() && !t.Rules.HasLookup(t.Dir) {
+		t.park(ReasonCredentialChanged, "not resent, because the credential has changed since the call succeeded and there is no lookup")
+		return true
+	}
+	t.trackCredential(env.Credential)
+
+	sendsRequest := !t.NextIsLookup(env)
+	if sendsRequest && t.keyExpired(env) {
+		t.park(ReasonKeyExpired, "in doubt, and the idempotency key has expired")
+		return true
+	}
+
+	// The step was selected without the lock, so an older event or a cancel may have arrived since (G8).
+	isBlocked := t.State == Ready && (!a.mayStart(s, t) || a.GivenUpDependency(s, t) != nil)
+	if isBlocked || sendsRequest && a.isUnwanted(s, t) {
+		t.moveTo(Waiting)
+		return true
+	}
+	return false
 }

@@ -77,13 +77,9 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 }
 
 // compensate creates undo steps, releases the unblocked ones, and finishes fully compensated sagas.
-func (a *Aggregate) compensate(env Env) bool {
-	changed := false
+func (a *Aggregate) compensate(env Env) (changed bool) {
 	for _, s := range a.Sagas {
-		changed = s.dropParkedResends() || changed
-		changed = a.abandonForUndoByKey(s) || changed
-		changed = s.abandonInDoubt() || changed
-		changed = s.abandonPending() || changed
+		changed = a.endUnknownCalls(s) || changed
 		switch {
 		case s.State == Compensating:
 			changed = a.createUndos(s) || changed
@@ -102,7 +98,7 @@ func (a *Aggregate) compensate(env Env) bool {
 				changed = true
 			}
 		}
-		if s.fullyUndone() {
+		if !slices.ContainsFunc(s.Steps, s.delaysCompensation) {
 			s.State = Compensated
 			a.emitSaga(env, SagaCompensated, s)
 			changed = true
@@ -118,8 +114,7 @@ const ReasonNoUndoRequest = "failed to render the undo request when the step suc
 const ReasonUndoErased = "the aggregate was erased, including the undo request"
 
 // createUndos creates an undo step for every successful step that lacks one.
-func (a *Aggregate) createUndos(s *Saga) bool {
-	changed := false
+func (a *Aggregate) createUndos(s *Saga) (changed bool) {
 	for _, t := range s.Steps {
 		if t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil {
 			continue
@@ -158,17 +153,12 @@ func (s *Saga) createUndo(t *Step) *Step {
 	return u
 }
 
-// isUndoneExcept is like fullyUndone, but disregards the steps for which exempt is true.
-func (s *Saga) isUndoneExcept(exempt func(*Step) bool) bool {
-	for _, t := range s.Steps {
-		if !t.State.Terminal() && !exempt(t) {
-			return false
-		}
-		if t.Dir == Do && t.needsUndo() && s.undoOf(t) == nil {
-			return false
-		}
-	}
-	return true
+// delaysCompensation reports whether step t is unfinished, or has an effect and no undo step yet. A saga
+// without such a step is COMPENSATED: each of its effects was undone, has `undo: none`, or was left in
+// place by an operator (G9).
+func (s *Saga) delaysCompensation(t *Step) bool {
+	lacksUndo := t.Dir == Do && t.needsUndo() && s.undoOf(t) == nil
+	return !t.State.Terminal() || lacksUndo
 }
 
 // reopenCompensation returns a compensated saga to COMPENSATING.

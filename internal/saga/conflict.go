@@ -2,6 +2,12 @@ package saga
 
 import "errors"
 
+// A conflict is a delivered result that contradicts a final one, as when a bank reverses a payment that it
+// has confirmed. Ebb cannot know which is right, so the step keeps its result and the saga needs action.
+//
+// An operator then dismisses the conflict, or changes the step with AcceptSuccess or AcceptFailure. A
+// COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
+
 // Conflict tracks a delivered result that contradicts a step's final result.
 type Conflict uint8
 

@@ -25,9 +25,6 @@ type Consequence struct {
 	Dependency string
 }
 
-// isDecided reports whether c is the operator's own decision. The other kinds depend on the progress of other steps.
-func (c Consequence) isDecided() bool { return c.Kind == CallGivenUp || c.Kind == CallSentAnyway }
-
 // consequencesSince returns the consequences of the transition that has turned old into a.
 func (a *Aggregate) consequencesSince(env Env, old *Aggregate) []Consequence {
 	outlivesCreate := slices.ContainsFunc(old.Sagas, func(s *Saga) bool { return s.OutlivesCreate })

@@ -6,11 +6,14 @@ import (
 	"time"
 )
 
-// A delay keeps a do step from being sent before Step.NotBefore. This file has its rules.
+// A delay keeps a do step from being sent before Step.NotBefore.
 //
-// The step becomes READY when its turn comes, like any other. Its first claim then makes it due at its time, and the
-// step is asleep. That claim is the caller's chance to find that the step has nothing to send, in which case nothing
-// should wait for it.
+// The step becomes READY when its turn comes, like any other. Its first claim then puts it to sleep until
+// its time. That claim is the caller's chance to find that the step has nothing to send, in which case
+// nothing should wait for it.
+//
+// Neither a delayed step nor one that waits for it holds up a cancel, even if it is a pivot; see
+// hasDuePivot. Nor is either put in doubt by a lost period that ends before its time; see stepsUnsentDuring.
 
 // MaxDelay is how far a step's time may lie after its event, which is about ten years. A later time is more likely a
 // placeholder for "never", such as 9999-12-31.
@@ -50,11 +53,6 @@ func (a *Aggregate) SetNotBefore(id ID, dest string, at Instant) {
 	}
 }
 
-// isEarly reports whether a request would precede the step's time. One that resolves an earlier attempt never waits.
-func (t *Step) isEarly(env Env) bool {
-	return t.State == Ready && t.NotBefore > env.Now && !t.hasAttemptInDoubt()
-}
-
 // Sleep makes a step due at its time, after Claim has returned ErrEarly. That is not an attempt, so no limit starts to count.
 func (a *Aggregate) Sleep(env Env, id ID, dest string) {
 	s, t := a.findStep(id, dest, Do)
@@ -89,6 +87,11 @@ func (a *Aggregate) RecordUnsent(env Env, id ID, dest string, r Result) {
 // CanSendNow reports whether the step is asleep, or is parked because its event has no valid time.
 func (t *Step) CanSendNow() bool {
 	return t.Asleep || t.State == Parked && t.Code == ReasonInvalidDelay
+}
+
+// HasSleepingStep reports whether a step of the saga is asleep.
+func (s *Saga) HasSleepingStep() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Asleep })
 }
 
 // SendNow ends a step's delay. Its result counts as usual, so a rejection compensates the saga. SendNow may return
@@ -131,13 +134,6 @@ func (d delayedSteps) contains(t *Step) bool {
 	return d.open[t] || hasOwnDelay && !t.mayTakeEffect()
 }
 
-// staysOpen reports whether the step's own delay keeps it from finishing. Until it is asleep, it may yet prove to have
-// nothing to send.
-func (d delayedSteps) staysOpen(t *Step) bool {
-	mayEndUnsent := !t.Asleep && (t.Rules.Conditional || t.Rules.IgnoreRejections)
-	return d.contains(t) && !mayEndUnsent
-}
-
 // blocksFunc reports whether step t of s is certain to wait for the delayed steps of an earlier saga.
 type blocksFunc func(delayed delayedSteps, earlier, s *Saga, t *Step) bool
 
@@ -157,7 +153,10 @@ func (a *Aggregate) findDelayedSteps(delayed delayedSteps, blocks blocksFunc) de
 					}
 					return s.followsStep(t, w.Step) && blocks(delayed, w.Saga, s, t)
 				}
-				if delayed.staysOpen(t) || t.awaitsTurn() && slices.ContainsFunc(blockers, isBehind) {
+				// Until a step is asleep, it may yet prove to have nothing to send, and so end before its time.
+				mayEndUnsent := !t.Asleep && (t.Rules.Conditional || t.Rules.IgnoreRejections)
+				staysOpen := delayed.contains(t) && !mayEndUnsent
+				if staysOpen || t.awaitsTurn() && slices.ContainsFunc(blockers, isBehind) {
 					delayed.open[t] = true
 					blockers = append(blockers, Wait{ForStep, s, t})
 				}

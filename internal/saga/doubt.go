@@ -1,5 +1,15 @@
 package saga
 
+// An attempt that may have sent any data and ends without a definitive response leaves its step in doubt
+// (G3). Only a definitive result clears the doubt, from the destination or from an operator who has
+// verified it there.
+//
+// A request in doubt is resent only if the destination will recognize its key. After the idempotency window
+// or a change of credential, it is looked up first. Without a lookup, it parks in the former case. In the
+// latter it is resent, unless it has a prior success.
+//
+// A saga does not ask an operator for a result that it can do without; see endUnknownCalls.
+
 // Doubt says which effect of a step may or may not exist at its destination.
 //
 // For example, a charge that times out has AttemptInDoubt. A charge that succeeded, and that [Aggregate.Resend]
@@ -108,23 +118,44 @@ func (s *Saga) needsResult(t *Step) bool {
 	return !t.IsNotice() && !nothingToUndo
 }
 
-// abandonInDoubt abandons the in-doubt steps whose results the saga does not need, instead of
-// leaving them to an operator. A notice does not delay an undo either. The steps stay in doubt,
-// because they may have taken effect.
-func (s *Saga) abandonInDoubt() bool {
-	changed := false
+// endUnknownCalls ends the calls of s whose result is unknown, if the saga can go on without it. All others
+// are left to Ebb's lookups or to an operator.
+func (a *Aggregate) endUnknownCalls(s *Saga) (changed bool) {
+	isCompensating := s.State.BeingCompensated()
 	for _, t := range s.Steps {
-		delaysUndo := t.State == Resolving && t.IsNotice() && s.State.BeingCompensated()
-		if !t.InDoubt() || t.State != Parked && !delaysUndo || s.needsResult(t) {
+		if t.Dir != Do {
 			continue
 		}
-		if t.AwaitsConfirmation() && s.isForward() { // an operator has asked for this notice
+		isStuck := t.State == Parked && t.InDoubt()
+		noticeDelaysUndo := t.State == Resolving && t.InDoubt() && t.IsNotice() && isCompensating
+		switch {
+		case isStuck && isCompensating && t.hasKnownSuccess() && !t.AwaitsConfirmation():
+			// Only a resend has failed. The earlier success is known, and is undone as usual.
+			t.dropResend()
+
+		case isStuck && isCompensating && t.Rules.UndoByKey && !t.Pending():
+			// An undo by key is right whether or not the call took effect.
+			a.abandonForUndoByKey(t)
+
+		case isStuck && t.AwaitsConfirmation() && s.isForward():
+			// An operator has asked for this resend, so even a notice waits for their answer.
+			continue
+
+		case isStuck && !s.needsResult(t), noticeDelaysUndo:
+			// For example, an email has timed out. Ebb would do the same whether or not it was sent.
+			reason := t.Reason
+			t.finish(Abandoned, "may have taken effect, and has no undo")
+			t.setReason("result unknown: " + reason)
+			t.Doubt = AttemptInDoubt
+
+		case s.UndoesLater(t) && t.Rules.UndoNone && t.State != Calling:
+			// The pending call may still succeed, but there would be nothing to undo.
+			t.finish(Abandoned, "was pending, and has no undo")
+			t.Doubt = AttemptInDoubt
+
+		default:
 			continue
 		}
-		reason := t.Reason
-		t.finish(Abandoned, "may have taken effect, and has no undo")
-		t.setReason("result unknown: " + reason)
-		t.Doubt = AttemptInDoubt
 		changed = true
 	}
 	return changed
@@ -151,8 +182,7 @@ func (t *Step) keyWindowElapsed(env Env) bool {
 // parkPaused parks in-doubt steps that have exceeded Rules.MaxElapsed at a paused destination (G9).
 // No lookups run during a pause, and an outage would have the same result. It also starts the
 // timeout of due steps if necessary, because a pause prevents the claim that normally starts it.
-func (a *Aggregate) parkPaused(env Env) bool {
-	changed := false
+func (a *Aggregate) parkPaused(env Env) (changed bool) {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
 			if !t.InDoubt() || t.Asleep || t.State != Ready && t.State != Resolving {
@@ -170,22 +200,11 @@ func (a *Aggregate) parkPaused(env Env) bool {
 	return changed
 }
 
-// abandonForUndoByKey abandons a compensating saga's unresolvable in-doubt steps if they can be
-// undone by key, which prevents the destination from applying them later. Each such step is placed
-// last in the completion order.
-func (a *Aggregate) abandonForUndoByKey(s *Saga) bool {
-	if !s.State.BeingCompensated() {
-		return false
-	}
-	changed := false
-	for _, t := range s.Steps {
-		if t.Dir == Do && t.State == Parked && t.InDoubt() && !t.Pending() && t.Rules.UndoByKey {
-			t.finish(Abandoned, "in doubt: undone by idempotency key")
-			t.UndoByKey = true
-			t.Seq = a.nextSeq()
-			t.UndoMode = UndoPinned
-			changed = true
-		}
-	}
-	return changed
+// abandonForUndoByKey ends a call that is in doubt, and has it undone by its key. That also keeps the
+// destination from applying the call later. It is undone first, as if it had been the last to succeed.
+func (a *Aggregate) abandonForUndoByKey(t *Step) {
+	t.finish(Abandoned, "in doubt: undone by idempotency key")
+	t.UndoByKey = true
+	t.Seq = a.nextSeq()
+	t.UndoMode = UndoPinned
 }

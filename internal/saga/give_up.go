@@ -5,6 +5,14 @@ import (
 	"slices"
 )
 
+// An operator can give up on one call or one undo with SkipStep. The saga goes on, and is reported as
+// [PartiallyCompleted] if it lacks a call, or as [PartiallyCompensated] if an effect remains.
+//
+// The calls that run after a given-up one park, in its own event and in later ones. They are released if
+// the operator records that call after all or finds it no longer needed, and a retry sends them anyway.
+//
+// A notice that runs out of retries needs no operator; see [Step.IsNotice].
+
 // ErrNotGivenUp is returned by ResolveNotNeeded for a step that no operator has given up on.
 var ErrNotGivenUp = errors.New("the call has not been given up")
 

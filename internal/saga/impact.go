@@ -85,7 +85,8 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 	}
 	settled := a.settledSince(old)
 	for _, c := range impact.Consequences {
-		if c.isDecided() {
+		// These are the operator's own decisions. The other kinds depend on the progress of other steps.
+		if c.Kind == CallGivenUp || c.Kind == CallSentAnyway {
 			settled = append(settled, fmt.Sprint(c))
 		}
 	}

@@ -35,11 +35,11 @@ func (p Planned) newStep(state StepState) *Step {
 // destinations, which only Join can extend. A step requires attention if its group has not read the
 // event by expectBy. Ingest is idempotent (G11).
 //
-// A saga starts as COMPENSATED and makes no calls if a cancel covers it, or its create has been undone. The
-// package documentation lists the exceptions.
+// A saga starts as COMPENSATED and makes no calls if a cancel covers it, or its create has been undone.
+// The exceptions are in outlive_create.go.
 //
-// A create begins a new lifecycle, unless it becomes an [ExtraCreate]. Its steps park if it follows a cancel
-// that canceled no create. A [Repeat] starts as COMPLETED, whatever became of the original.
+// A create begins a new lifecycle, unless it becomes an [ExtraCreate]. A [Repeat] starts as COMPLETED,
+// whatever became of the original.
 //
 // The steps of an event with a lost period start in doubt (G3). If the event is already canceled, its
 // saga starts as FAILING, because it may have effects to undo.
@@ -49,15 +49,28 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 		s = a.createSaga(env, ev, plan, expectBy)
 	}
 	if t := s.Step(dest, Do); t != nil && t.State == Expected {
-		t.moveTo(Waiting)
-		t.ExpectBy = 0
-		if later := a.claimedAfter(s, t); later != nil {
-			t.supersede()
-		} else if a.followsStrayCancel(s) {
-			t.park(ReasonCanceledFirst, "the aggregate's cancel arrived before this create, and may have been meant for it")
-		}
+		a.enqueue(s, t)
 	}
 	a.advance(env)
+}
+
+// enqueue makes a step wait for its turn, now that its consumer has read the event. It stops the step
+// instead if events have arrived in the wrong order.
+func (a *Aggregate) enqueue(s *Saga, t *Step) {
+	t.moveTo(Waiting)
+	t.ExpectBy = 0
+
+	// For example, an old address must not overwrite the newer one that has overtaken it.
+	if a.claimedAfter(s, t) != nil {
+		t.supersede()
+		return
+	}
+
+	// A cancel that canceled no create may have been meant for this one, and written before it by mistake.
+	isCanceledCreate := func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelLimit }
+	if s.Kind == Create && a.CancelLimit != 0 && !slices.ContainsFunc(a.Sagas, isCanceledCreate) {
+		t.park(ReasonCanceledFirst, "the aggregate's cancel arrived before this create, and may have been meant for it")
+	}
 }
 
 // supersede stops a step that a later event has overtaken. A notice is dropped, because it needs no decision (T6).
@@ -91,6 +104,8 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	if ev.Uncompared != "" {
 		s.parkUncompared(ev.Uncompared)
 	}
+
+	// The order may already have ended when the event arrives.
 	fate := a.fateOf(s, a.createOf(s))
 	isCanceled := a.isCanceledOnArrival(s)
 	switch {
@@ -126,21 +141,13 @@ func (a *Aggregate) dropOnArrival(env Env, s *Saga, code ReasonCode, reason stri
 
 // isCanceledOnArrival reports whether a cancel has overtaken the new saga s, and has been applied.
 func (a *Aggregate) isCanceledOnArrival(s *Saga) bool {
-	return s.precedesCancel(a.CancelLimit) && !s.isMeantToFollowCancelOf(a.createOf(s)) && !a.joinsProtectedLifecycle(s)
-}
-
-// joinsProtectedLifecycle reports whether a pivot has kept the cancel from compensating the lifecycle of
-// s, a new saga below CancelLimit.
-func (a *Aggregate) joinsProtectedLifecycle(s *Saga) bool {
+	if !s.precedesCancel(a.CancelLimit) || s.isMeantToFollowCancelOf(a.createOf(s)) {
+		return false
+	}
+	// If the cancel had been applied, s would be the only saga left for it to cover. Otherwise a pivot has
+	// protected the lifecycle, or the create that s would duplicate, and s shares their fate.
 	covered := coveredBy(a.lifecycleOf(s), a.CancelLimit)
-	return len(covered) > 1 || a.liveCreateBeside(s) != nil
-}
-
-// followsStrayCancel reports whether s is a create that was written after a cancel which canceled no
-// create. The service may have written the two in the wrong order.
-func (a *Aggregate) followsStrayCancel(s *Saga) bool {
-	return s.Kind == Create && a.CancelLimit != 0 &&
-		!slices.ContainsFunc(a.Sagas, func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelLimit })
+	return len(covered) <= 1 && a.liveCreateBeside(s) == nil
 }
 
 // claimedAfter returns a later saga whose step at t's destination has been claimed or has

@@ -34,19 +34,17 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 		t.park(ReasonUncompared, s.Steps[i].Reason)
 	}
 	s.Steps = append(s.Steps, t)
-	if a.isTooLateToJoin(s) {
+
+	// The new step may change the saga's fate. For example, a saga with only notices runs after a cancel,
+	// but one with a charge does not.
+	fate := a.fateOf(s, a.createOf(s))
+	isNewSaga := len(s.Steps) == 1
+	if fate == fateUndone || fate == fateParked || isNewSaga && a.isCanceledOnArrival(s) {
 		s.Steps = s.Steps[:len(s.Steps)-1]
 		return ErrAlreadyCompensated
 	}
 	a.advance(env)
 	return nil
-}
-
-// isTooLateToJoin reports whether the step that has just been added to s would follow the undo of its lifecycle.
-func (a *Aggregate) isTooLateToJoin(s *Saga) bool {
-	isNew := len(s.Steps) == 1
-	fate := a.fateOf(s, a.createOf(s))
-	return fate == fateUndone || fate == fateParked || isNew && a.isCanceledOnArrival(s)
 }
 
 // JoinNew is like Join, but creates the saga for an event that no destination has received.

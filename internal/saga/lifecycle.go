@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// A lifecycle is an aggregate's sagas from one create up to the next. It is derived from their order, and is
+// not stored.
+
 // lifecycleOf returns the lifecycle that contains s, which must be a saga of the aggregate.
 func (a *Aggregate) lifecycleOf(s *Saga) []*Saga {
 	return partOf(a.splitBefore(func(x *Saga) bool { return x.Kind == Create }), s)

@@ -2,6 +2,9 @@ package saga
 
 import "cmp"
 
+// A lookup asks the destination whether a call in doubt took effect. "Rejected" and "not found" are
+// definitive only once no request of the step can still be in flight (G3).
+
 // resolve schedules an attempt to determine whether the step took effect. A step that awaits a
 // callback is due only at its deadline.
 func (t *Step) resolve(env Env, r Result) {

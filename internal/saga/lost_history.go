@@ -5,14 +5,18 @@ import (
 	"time"
 )
 
-// After a loss of data, Ebb has no record of whether an open call was sent, so its step has HistoryInDoubt. This
-// file has the two rules for such a call.
+// After a loss of data, Ebb has no record of whether an open call was sent, so its step has HistoryInDoubt.
+// The saga's future undos start in doubt too. Restore first reapplies the results that Kafka still has.
+// These rules apply to the remaining calls.
 //
-// Its doubt follows `after`. A ticket that runs after a charge can have been sent only if the charge succeeded. The
-// ticket therefore waits while the charge is in doubt, and its doubt ends if the charge was rejected or never made.
+// Doubt follows `after`. A ticket that runs after a charge can have been sent only if the charge succeeded.
+// The ticket therefore stays WAITING while the charge is in doubt, even during compensation. Its doubt ends
+// if the charge was rejected or never made.
 //
-// It is never sent only to learn its result (T4). If the order has been canceled or has failed, sending the charge
-// could be what creates it. The charge is looked up, or left to an operator.
+// A call is never sent only to learn its result (T4). If the order has been canceled or has failed, sending
+// the charge could be what creates it. The charge is looked up, or left to an operator.
+//
+// A call is not in doubt if a delay has held it back throughout the lost period.
 
 // LostPeriod is a period for which the saga store has lost data. The zero value means none.
 type LostPeriod struct {
@@ -48,7 +52,7 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod, delayed delayedSteps) {
 		wasInDoubt := t.InDoubt()
 		t.markInDoubt(lost.From, lost.Until)
 		switch {
-		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt && !t.Code.needsApproval():
+		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt && !t.Code.NeedsApproval():
 			// The old reason implies that the step had no effect and can be retried.
 			t.park(ReasonHistoryLost, reasonHistoryLost)
 		case t.State == Expected || t.State == Resolving || t.State == Parked:
@@ -112,7 +116,9 @@ func (s *Saga) delayLostCalls(env Env) {
 // clearDoubtAfter ends the doubt of the calls that had to wait for step t. The caller has learned that t did not
 // succeed in the lost period, and was not skipped.
 func (a *Aggregate) clearDoubtAfter(s *Saga, t *Step) {
-	if !t.isBarrier() {
+	// The later calls may have run regardless if the rejection of t is ignored, if t has succeeded under
+	// an earlier request, or if an operator may have added t after they had run.
+	if t.Dir != Do || t.Rules.IgnoreRejections || t.Seq != 0 || t.Conflict != 0 || t.SentByOperator {
 		return
 	}
 	for _, later := range s.Steps {
@@ -177,12 +183,6 @@ func (s *Saga) clearLostPeriodIfNothingSucceeded() {
 	}
 }
 
-// isBarrier reports whether the steps after t can have run only if its current request succeeded. That is not so if its
-// rejections are ignored, if it has succeeded before, or if an operator may have added it later.
-func (t *Step) isBarrier() bool {
-	return t.Dir == Do && !t.Rules.IgnoreRejections && t.Seq == 0 && t.Conflict == 0 && !t.SentByOperator
-}
-
 // awaitsTurnInDoubt reports whether t has HistoryInDoubt, and is not known to have had its turn.
 func (t *Step) awaitsTurnInDoubt() bool {
 	return t.Doubt == HistoryInDoubt && t.awaitsTurn() && t.Epoch == 0 && !t.SentByOperator
@@ -208,7 +208,7 @@ func (a *Aggregate) requiredCreate(s *Saga, t *Step) *Saga {
 	switch {
 	case create == nil, create != a.sagasOfKind(Create)[0], !s.followsEarlierEvents(t):
 		return nil
-	case s.Kind != Change, s.OutlivesCreate, !slices.ContainsFunc(s.Steps, (*Step).isRequired):
+	case s.Kind != Change, s.OutlivesCreate, !s.hasRequiredCall():
 		return nil
 	case !slices.Contains(beforePivotEvent(a.lifecycleOf(s)), s):
 		return nil
@@ -216,40 +216,62 @@ func (a *Aggregate) requiredCreate(s *Saga, t *Step) *Saga {
 	return create
 }
 
-// isUnwanted reports whether t has HistoryInDoubt, and must not be sent because its saga has failed or was canceled.
-// While a cancel waits for a lost pivot, that is true only of the calls that decide it. The others may yet be wanted.
+// isUnwanted reports whether t is a call that may have been sent in a lost period, and must not be sent now.
+// If it never reached its destination, a resend would create an effect that the order no longer wants.
 func (a *Aggregate) isUnwanted(s *Saga, t *Step) bool {
 	if t.Doubt != HistoryInDoubt {
 		return false
 	}
+
+	// The order has failed or was canceled.
 	if s.State.BeingCompensated() {
 		return true
 	}
-	_, isDelayed := a.lostPivotDelayingCancel(s)
+
+	// Or its cancel is waiting to learn whether a lost pivot was sent.
 	undecided := a.UndecidedSagas()
-	decidesPivotOf := func(e *Saga) bool {
-		return slices.ContainsFunc(e.Steps, func(p *Step) bool { return p.isLostPivot() && (p == t || e.runsAfter(p, t)) })
+	if !slices.Contains(undecided, s) {
+		return false
 	}
-	return isDelayed && slices.Contains(undecided, s) && slices.ContainsFunc(undecided, decidesPivotOf)
+	if _, pivot := a.lostPivotDelayingCancel(s, undecided); pivot == nil {
+		return false
+	}
+
+	// Sending that pivot, or a call that it runs after, could be what defeats the cancel. For example, an
+	// order was canceled before its ticket was issued, and a resend would issue the ticket. The other calls
+	// only wait, because they are wanted again if the ticket exists and the order is kept.
+	for _, e := range undecided {
+		for _, pivot := range e.Steps {
+			if pivot.isLostPivot() && (pivot == t || e.runsAfter(pivot, t)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (t *Step) isLostPivot() bool { return t.isPivot() && t.Doubt == HistoryInDoubt }
 
-// lostPivotDelayingCancel returns a pivot with HistoryInDoubt, if the cancel of the lifecycle of s waits for one. Unless
-// that pivot was sent, the cancel should already have stopped the lifecycle, so no call may start in the meantime.
-//
-// The pivot of a later event is different. The cancel waits for it anyway, and the calls that lead to it are wanted.
-func (a *Aggregate) lostPivotDelayingCancel(s *Saga) (Wait, bool) {
-	undecided := a.UndecidedSagas()
-	isUndecided := func(e *Saga) bool { return slices.Contains(undecided, e) }
+// lostPivotDelayingCancel returns a pivot with HistoryInDoubt and its saga, if the cancel of the lifecycle
+// of s waits for one. Unless that pivot was sent, the cancel should already have stopped the lifecycle, so
+// no call may start in the meantime. undecided must be the result of UndecidedSagas.
+func (a *Aggregate) lostPivotDelayingCancel(s *Saga, undecided []*Saga) (*Saga, *Step) {
 	for _, e := range undecided {
-		for _, t := range e.Steps {
-			if t.isLostPivot() {
-				return Wait{ForStep, e, t}, !a.hasDuePivot(undecided, e.LostUntil) && slices.ContainsFunc(a.cancelScopeOf(s), isUndecided)
-			}
+		i := slices.IndexFunc(e.Steps, (*Step).isLostPivot)
+		if i < 0 {
+			continue
 		}
+		// The cancel waits for the pivot of a later event anyway, so the calls that lead to it are wanted.
+		if a.hasDuePivot(undecided, e.LostUntil) {
+			return nil, nil
+		}
+		// The cancel may not concern the lifecycle of s, which may be that of a new order.
+		if !slices.ContainsFunc(a.cancelScopeOf(s), func(x *Saga) bool { return slices.Contains(undecided, x) }) {
+			return nil, nil
+		}
+		return e, e.Steps[i]
 	}
-	return Wait{}, false
+	return nil, nil
 }
 
 // yieldLostPivot yields the result of lostPivotDelayingCancel. A call that is known to have been attempted does not wait,
@@ -258,8 +280,8 @@ func (a *Aggregate) yieldLostPivot(s *Saga, t *Step, yield func(Wait) bool) bool
 	if t.hasAttemptInDoubt() {
 		return true
 	}
-	pivot, isDelayed := a.lostPivotDelayingCancel(s)
-	return !isDelayed || yield(pivot)
+	owner, pivot := a.lostPivotDelayingCancel(s, a.UndecidedSagas())
+	return pivot == nil || yield(Wait{ForStep, owner, pivot})
 }
 
 // yieldEarlierDoubts yields what the unwanted call t awaits, which is the unknown results of the calls that it runs
@@ -297,22 +319,47 @@ func (a *Aggregate) stepsUnsentDuring(env Env, lost LostPeriod) delayedSteps {
 	return a.findDelayedSteps(delayedSteps{until: min(lost.Until, env.Now)}, a.blockedDuringLoss)
 }
 
-// blockedDuringLoss is the blocksFunc for a lost period, in which the earlier saga may have been compensated. That would have
-// abandoned its sleeping step. It proves nothing about s, unless s would have been undone too.
+// blockedDuringLoss reports whether step t of s waited for the delayed steps of an earlier saga throughout
+// a lost period. It is that period's blocksFunc.
+//
+// That t waits for them now proves nothing. The earlier saga may have failed in the lost period, which
+// would have abandoned its sleeping step and let t run. So t is known to be unsent only if such a failure
+// was impossible, or would have stopped t too.
 func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t *Step) bool {
+	// A capture runs only after its create has completed, and a create with a delayed call cannot have.
 	if a.requiredCreate(s, t) == earlier {
 		return true
 	}
+
+	// Otherwise s must be undone whenever the create of the earlier saga is. That is not so for an event of
+	// another lifecycle, a cancel, an event with only notices, or one that has outlived its create.
 	create := a.createOf(s)
-	endsWithCreate := s.Kind == Change && !s.OutlivesCreate && slices.ContainsFunc(s.Steps, (*Step).isRequired)
-	switch {
-	case create == nil, create != a.createOf(earlier), !endsWithCreate:
-		return false
-	case !slices.ContainsFunc(earlier.Steps, func(t *Step) bool { return t.Asleep }): // s may have arrived first
+	if create == nil || create != a.createOf(earlier) {
 		return false
 	}
-	mayHaveFailed := func(other *Step) bool { return !other.unblocksDependents() && !delayed.open[other] }
-	return earlier == create || !slices.ContainsFunc(earlier.Steps, mayHaveFailed)
+	if s.Kind != Change || !s.hasRequiredCall() || s.OutlivesCreate {
+		return false
+	}
+
+	// A sleeping step shows that the earlier event was stored before the loss. Without one, s may have
+	// arrived first and found nothing to wait for.
+	if !earlier.HasSleepingStep() {
+		return false
+	}
+
+	// The failure of the create would have undone s.
+	if earlier == create {
+		return true
+	}
+
+	// A later event fails alone, so none of its calls may have been able to fail. For example, an edit with
+	// a delayed call and an unfinished ordinary one may have been rejected.
+	for _, other := range earlier.Steps {
+		if !other.unblocksDependents() && !delayed.open[other] {
+			return false
+		}
+	}
+	return true
 }
 
 // sleptThroughLoss reports whether a delay has postponed do step t until after the saga's lost period. Its undo

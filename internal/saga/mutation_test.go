@@ -49,7 +49,7 @@ func mutations() []mutation {
 	oneStep := plans([]saga.Rules{after()}, []int{0})
 	return []mutation{
 		{"a delay is ignored", orders(oneStep, delayed(0)), []edit{
-			{"claim.go", "t.isEarly(env)", "$0 && !MUTATED"},
+			{"claim.go", "t.NotBefore > env.Now", "$0 && !MUTATED"},
 		}},
 		{"a cancel waits for a delay", orders(plans([]saga.Rules{after(), after()}, []int{0}, []int{1}), delayed(1), pivot(1)), []edit{
 			{"pivot.go", "if len(pivots) == 0 {", "if MUTATED { return len(pivots) > 0 }\n $0"},
@@ -88,10 +88,10 @@ func mutations() []mutation {
 			{"undo_order.go", "!s.UndoesLater(t)", "($0 || MUTATED)"},
 		}},
 		{"a step that is undone later blocks the next card", anotherCard(abortable, undoLater, faults(1), cancelAt(15)), []edit{
-			{"pending.go", "!s.isUndoneExcept(s.UndoesLater)", "($0 || MUTATED)"},
+			{"pending.go", "!s.UndoesLater(t)", "($0 || MUTATED)"},
 		}},
 		{"a step that is undone later is forgotten", orders(oneStep, abortable, undoLater, faults(1)), []edit{
-			{"pending.go", "t.Rules.UndoNone", "($0 || MUTATED)"},
+			{"doubt.go", "s.UndoesLater(t) && t.Rules.UndoNone", "s.UndoesLater(t) && (t.Rules.UndoNone || MUTATED)"},
 		}},
 		{"the next card does not wait for an undo", anotherCard(cancelAt(15)), []edit{
 			{"wait.go", "if e.blocksLaterEvents()", "$0 && !MUTATED"},
@@ -111,11 +111,11 @@ func mutations() []mutation {
 			{"claim.go", "t.State == Ready && (!a.mayStart(s, t)", "$0 && !MUTATED"},
 		}},
 		{"a cancel ignores events consumed later", faulty, []edit{
-			{"ingest.go", "return s.precedesCancel(a.CancelLimit)", "$0 && !MUTATED"},
+			{"ingest.go", "if !s.precedesCancel(a.CancelLimit)", "$0 || MUTATED"},
 			{"ingest.go", "expectBy Instant) {\n\ts := a.Find(ev.ID)", "$0\n if MUTATED { a.CancelLimit = 0 }"},
 		}},
 		{"a rejected create compensates only its own saga", faulty, []edit{
-			{"outlive_create.go", "case create == nil, create.isForward()", "$0, MUTATED"},
+			{"outlive_create.go", "if create.isForward()", "$0 || MUTATED"},
 		}},
 		{"an event runs after the cancel", edited(cancelAt(15)), []edit{
 			{"outlive_create.go", "return isTheCancel", "$0 || MUTATED"},
@@ -157,10 +157,10 @@ func mutations() []mutation {
 			{"pivot.go", "return s.Kind != Repeat", "$0 && (!MUTATED || s.isForward())"},
 		}},
 		{"a restored cancel ignores a pivot event", checkout(pivotEvent, free, loss), []edit{
-			{"restore.go", "if !isProtected", "if (MUTATED || !isProtected)"},
+			{"restore.go", "if e.isPivotEvent()", "$0 && !MUTATED"},
 		}},
 		{"a pivot event fails with its create", checkout(pivotEvent, cancelAt(0)), []edit{
-			{"outlive_create.go", "case s.isPivotEvent()", "$0 && !MUTATED"},
+			{"outlive_create.go", "if s.isPivotEvent()", "$0 && !MUTATED"},
 		}},
 		{"events outlive the pivot event that protected them", returned(pivotEvent, compensations(1)), []edit{
 			{"compensate.go", "if s.OutlivesCreate", "$0 && !MUTATED"},
@@ -169,25 +169,25 @@ func mutations() []mutation {
 			{"rejection.go", "case t.Rules.ParkRejections", "$0 && !MUTATED"},
 		}},
 		{"a hold takes over a debt", checkout(debts, hold, cancelAt(0)), []edit{
-			{"rejection.go", ": // ahead of a hold", " && !(MUTATED && env.OnHold(t))$0"},
+			{"rejection.go", ":\n\t\t// The call is a debt", " && !(MUTATED && env.OnHold(t))$0"},
 		}},
 		{"a skipped debt is reported as completed", checkout(debts, cancelAt(0), resolutions(1)), []edit{
-			{"give_up.go", "if givesUp", "$0 && !MUTATED"},
+			{"give_up.go", "givesUp := s.SkipGivesUp(t)", "$0 && !MUTATED"},
 		}},
 		{"a step does not wait for earlier events", checkout(cancelAt(0)), []edit{
-			{"wait.go", "case !s.followsEarlierEvents(t)", "$0 || MUTATED"},
+			{"wait.go", "if !s.followsEarlierEvents(t)", "$0 || MUTATED"},
 		}},
 		{"a cancel does not wait for a pivot", checkout(), []edit{
-			{"cancel.go", "case !a.awaitsPivot(env, covered)", "$0 || MUTATED"},
+			{"cancel.go", "a.meetsPivot(env, covered) || slices.ContainsFunc(allCovered, (*Saga).hasPivotInDoubt)", "($0) && !MUTATED"},
 		}},
 		{"a late cancel ignores a later pivot", checkout(cancelAt(15), lateCancel), []edit{
-			{"pivot.go", "slices.ContainsFunc(last, (*Saga).hasSentPivot)", "$0 && !MUTATED"},
+			{"pivot.go", "s.pastPivot() || slices.ContainsFunc(s.Steps, wasSent)", "($0) && !MUTATED"},
 		}},
 		{"an earlier event is compensated alone", authorizedTwice(cancelAt(0), compensations(1)), []edit{
 			{"lifecycle.go", "a.buildsOn(s, all)", "$0 && !MUTATED"},
 		}},
 		{"a create runs after a cancel of no create", orders(strayCancel), []edit{
-			{"ingest.go", "return s.Kind == Create && a.CancelLimit != 0", "$0 && !MUTATED"},
+			{"ingest.go", "if s.Kind == Create && a.CancelLimit != 0", "$0 && !MUTATED"},
 		}},
 		{"a saga completes despite expected steps", faulty, []edit{
 			{"advance.go", "if t.Dir == Do && !t.unblocksDependents()", "$0 && !(MUTATED && t.State == Expected)"},
@@ -203,7 +203,7 @@ func mutations() []mutation {
 			{"lookup.go", "case !t.InDoubt() || t.replaysResponse()", "$0 || MUTATED"},
 		}},
 		{"a paused step stays in doubt forever", orders(faults(1), maxElapsedExpires, pausable), []edit{
-			{"doubt.go", "func (a *Aggregate) parkPaused(env Env) bool {", "$0\n if MUTATED { return false }"},
+			{"doubt.go", "func (a *Aggregate) parkPaused(env Env) (changed bool) {", "$0\n if MUTATED { return false }"},
 		}},
 		{"a saga is compensated past its pivot", orders(pivot(0)), []edit{
 			{"pivot.go", "func (s *Saga) pastPivot() bool {", "$0\n if MUTATED { return false }"},
@@ -246,7 +246,7 @@ func mutations() []mutation {
 			{"lost_history.go", "!t.Rules.Conditional", "$0 || MUTATED"},
 		}},
 		{"an optional call ends the doubt of the next", ticketed(ignoreRejections(0), idempotency(saga.NotIdempotent)), []edit{
-			{"lost_history.go", "!t.Rules.IgnoreRejections", "($0 || MUTATED)"},
+			{"lost_history.go", "t.Rules.IgnoreRejections", "$0 && !MUTATED"},
 		}},
 		{"an undo by key is skipped", orders(faults(1), undoByKey, idempotency(saga.NotIdempotent)), []edit{
 			{"doubt.go", "t.UndoByKey = true", "t.UndoByKey = !MUTATED"},

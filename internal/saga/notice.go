@@ -1,5 +1,7 @@
 package saga
 
+import "slices"
+
 // IsNotice reports whether t is a call, such as an email, whose result does not change the course of its saga.
 func (t *Step) IsNotice() bool {
 	return t.Dir == Do && t.Rules.UndoNone && t.Rules.IgnoreRejections && !t.Rules.Pivot
@@ -7,6 +9,9 @@ func (t *Step) IsNotice() bool {
 
 // isRequired reports whether t is a call other than a notice.
 func (t *Step) isRequired() bool { return t.Dir == Do && !t.IsNotice() }
+
+// hasRequiredCall reports whether the saga has a call other than a notice.
+func (s *Saga) hasRequiredCall() bool { return slices.ContainsFunc(s.Steps, (*Step).isRequired) }
 
 // IsUnsentNotice reports whether t is a notice that ran out of retries without taking effect. Resend sends it.
 func (t *Step) IsUnsentNotice() bool { return t.State == Rejected && t.Code == ReasonRetriesExhausted }
@@ -16,23 +21,16 @@ func (a *Aggregate) resendNotice(env Env, s *Saga, t *Step) error {
 	if !s.isForward() {
 		return ErrAlreadyCompensated
 	}
-	if a.reachedAfter(s, t) {
-		return ErrSuperseded
+	// "Your order has shipped" must not follow "Your order has arrived".
+	for _, x := range a.Sagas {
+		later := x.Step(t.Dest, Do)
+		if later != nil && before(s, x) && (later.State == Succeeded || later.mayTakeEffect()) {
+			return ErrSuperseded
+		}
 	}
 	t.retireKey()
 	t.restart(env)
 	t.Resolution = ""
 	a.advance(env)
 	return nil
-}
-
-// reachedAfter reports whether a later event may have taken effect at the destination of step t.
-func (a *Aggregate) reachedAfter(s *Saga, t *Step) bool {
-	for _, x := range a.Sagas {
-		later := x.Step(t.Dest, Do)
-		if later != nil && before(s, x) && (later.State == Succeeded || later.mayTakeEffect()) {
-			return true
-		}
-	}
-	return false
 }

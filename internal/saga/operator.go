@@ -121,24 +121,23 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 // it early could conflict with calls in flight.
 func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, undoMode UndoMode, reference string) error {
 	s, t := a.findStep(id, dest, dir)
-	switch {
-	case t == nil:
+	if t == nil {
 		return ErrNoStep
-	case s.mayBeOutOfOrder(t) && !a.mayStart(s, t):
+	}
+
+	// A call that has parked after an attempt has had its turn. The others may still have to wait.
+	parkedBeforeItsTurn := s.Kind == ExtraCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis()
+	isOpenUndo := dir == Undo && !t.EffectRemains
+	if (t.State == Ready || parkedBeforeItsTurn || isOpenUndo) && !a.mayStart(s, t) {
 		return ErrOutOfOrder
 	}
+
 	if err := a.resolveHappened(env, s, t, undoMode, "completed manually: "+reference); err != nil {
 		return err
 	}
 	t.CompletedManually = true
 	a.advance(env)
 	return nil
-}
-
-// mayBeOutOfOrder reports whether an operator can resolve step t although it is not known to be next.
-func (s *Saga) mayBeOutOfOrder(t *Step) bool {
-	parkedBeforeItsTurn := s.Kind == ExtraCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis()
-	return t.State == Ready || parkedBeforeItsTurn || t.Dir == Undo && !t.EffectRemains
 }
 
 func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode, outcome string) error {
@@ -163,47 +162,87 @@ func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode
 // a step that [Step.AwaitsConfirmation].
 func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
-	switch {
-	case t == nil:
+	if t == nil {
 		return ErrNoStep
-	case dir == Do && t.EffectRemains:
+	}
+
+	// A call that was skipped in doubt stays skipped. The finding only corrects the saga's outcome.
+	if dir == Do && t.EffectRemains {
 		t.clearRemainingEffect()
 		a.republish(env, s)
 		return nil
-	case !t.isIdle():
+	}
+	if !t.isIdle() {
 		return ErrInProgress
-	case !t.InDoubt():
+	}
+	if !t.InDoubt() {
 		return ErrNotInDoubt
 	}
+
+	// The finding ends the doubt of this step, and that of the lost calls which had to wait for it.
 	t.clearDoubtByOperator()
 	a.clearDoubtAfterAbsence(s, t)
-	needsNewKey := t.mayReplayAnswer() && !t.HasPriorSuccess() && !t.isResent()
+
+	// A destination that has answered may give the same answer to the same key: for example, "pending" for a
+	// payment that will never finish. A server error counts only if the destination is known to keep keys.
+	// A resent step keeps its key regardless, because only that prevents a second effect.
+	wasAnswered := t.Response.Kind != 0
+	mayReplayAnswer := wasAnswered && (t.Pending() || t.Unmatched() || t.Rules.canResend(dir))
+	needsNewKey := mayReplayAnswer && !t.HasPriorSuccess() && !t.isResent()
 	t.Response = StoredResponse{}
-	if needsNewKey && dir == Do {
-		t.retireKey()
-	}
-	switch {
-	case t.hasKnownSuccess() && s.State.BeingCompensated():
-		t.dropResend()
-	case dir == Do && s.State.BeingCompensated():
-		t.finish(Abandoned, "an operator confirmed that it had no effect")
-	case t.State == Parked && t.Code.needsApproval():
-		// A restore has put it in doubt. The answer does not say that it should be sent.
-	case s.Kind == ExtraCreate && t.hasLeftQueue():
-		t.parkAsExtraCreate(reasonAlreadyCreated)
-		t.SetAside = true
-	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
-		t.park(ReasonSuperseded, "had no effect and is superseded by a later event")
-		t.Superseded = true
-	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
-		t.park(ReasonNoRequest, "had no effect and has no request to send")
-	case dir == Undo && needsNewKey:
-		t.parkRejected(ReasonRejected, "had no effect; a retry sends the undo of the latest destination file with a new key")
-	default:
-		t.restart(env)
+
+	if dir == Do {
+		a.continueCallWithoutEffect(env, s, t, needsNewKey)
+	} else {
+		s.continueUndoWithoutEffect(env, t, needsNewKey)
 	}
 	a.advance(env)
 	return nil
+}
+
+// continueCallWithoutEffect restarts a do step that has turned out to have had no effect, if its call is still wanted.
+func (a *Aggregate) continueCallWithoutEffect(env Env, s *Saga, t *Step, needsNewKey bool) {
+	if needsNewKey {
+		t.retireKey()
+	}
+	switch {
+	case s.State.BeingCompensated() && t.hasKnownSuccess():
+		// Only the resend had no effect. The success before it is undone.
+		t.dropResend()
+
+	case s.State.BeingCompensated():
+		t.finish(Abandoned, "an operator confirmed that it had no effect")
+
+	case t.State == Parked && t.Code.NeedsApproval():
+		// It was already waiting for a decision when a restore put it in doubt. For example, that a
+		// possible repeat was not sent does not say that it should be.
+
+	case s.Kind == ExtraCreate && t.hasLeftQueue():
+		// Nor does the finding say that the order should be created twice.
+		t.parkAsExtraCreate(reasonAlreadyCreated)
+		t.SetAside = true
+
+	case t.Superseded || a.claimedAfter(s, t) != nil:
+		// Sending it now would overwrite a later event.
+		t.park(ReasonSuperseded, "had no effect and is superseded by a later event")
+		t.Superseded = true
+
+	default:
+		t.restart(env)
+	}
+}
+
+// continueUndoWithoutEffect restarts an undo step that has turned out to have had no effect, or parks it if
+// it has no stored request to send.
+func (s *Saga) continueUndoWithoutEffect(env Env, u *Step, needsNewKey bool) {
+	switch {
+	case s.Step(u.Dest, Do).UndoMode.parkReason() != "":
+		u.park(ReasonNoRequest, "had no effect and has no request to send")
+	case needsNewKey: // only the caller of Retry can render the new request
+		u.parkRejected(ReasonRejected, "had no effect; a retry sends the undo of the latest destination file with a new key")
+	default:
+		u.restart(env)
+	}
 }
 
 // Compensate requests compensation of a saga, even past a pivot. It applies the saga's pending
@@ -268,18 +307,25 @@ func undoneByOperator(later []*Saga) []*Saga {
 
 // wouldHideDebt reports whether compensating s would end a call that is owed, while the rest of the order stands.
 func (a *Aggregate) wouldHideDebt(s *Saga) bool {
-	if s.Kind == Create || s.OutlivesCreate || s.PendingDecision != "" || s.hasHeldStep() {
+	// In these cases the whole order is undone, or already has been.
+	if s.Kind == Create || s.OutlivesCreate || s.PendingDecision != "" {
 		return false
 	}
-	return s.owesCall() || slices.ContainsFunc(a.dependentsOf([]*Saga{s}), (*Saga).owesCall)
-}
+	// Without the hold, the rejection would have compensated the saga anyway.
+	if s.hasHeldStep() {
+		return false
+	}
 
-// owesCall reports whether a step with Rules.ParkRejections has had its turn, and its call is still missing.
-func (s *Saga) owesCall() bool {
-	return slices.ContainsFunc(s.Steps, func(t *Step) bool {
-		isUnderway := !t.awaitsTurn() && !t.State.Terminal()
-		return t.Rules.ParkRejections && (s.Lacks(t) || isUnderway && s.SkipGivesUp(t))
-	})
+	// A call with Rules.ParkRejections is owed from its turn until it is made, even if it was given up.
+	for _, undone := range append(a.dependentsOf([]*Saga{s}), s) {
+		for _, t := range undone.Steps {
+			isUnderway := !t.awaitsTurn() && !t.State.Terminal() && undone.SkipGivesUp(t)
+			if t.Rules.ParkRejections && (isUnderway || undone.Lacks(t)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // ResolveRejected records that an operator has verified that the destination declined a request

@@ -2,8 +2,22 @@ package saga
 
 import "slices"
 
-// Undoing a create undoes its whole lifecycle, whatever the cause and whenever the lifecycle's events arrive.
-// This file has that rule and its exceptions.
+// Undoing a create undoes its whole lifecycle, whatever the cause and whenever its events arrive. For
+// example, an order ships while its payment is pending, and the payment then fails. Ordinarily the
+// shipment is undone too, and its unsent calls are never made. That includes a pivot, which was still
+// waiting for the payment.
+//
+// These events are the exceptions, and fateOf decides among them:
+//
+//   - A pivot event parks, because it has happened and money may be owed. So does an event that has not
+//     started and has a call with Rules.ParkRejections. The create is undone regardless.
+//   - An extra create that follows the cancel stays parked, because it may be a new order.
+//   - The events after a parked pivot event or extra create wait for it. They run unless an operator gives
+//     it up.
+//   - The service's cancel runs its own steps. After it, so does an event that has only notices.
+//
+// Only the calls that have not been sent park. The order needs action until an operator retries them,
+// completes them manually, gives them up or compensates their event.
 
 // A fate is what becomes of a running or completed saga because of its create.
 type fate uint8
@@ -13,9 +27,8 @@ const (
 	fateUnaffected fate = iota
 	// fateUndone means that the saga is compensated with its create.
 	fateUndone
-	// fateParked means that money may be owed, so an operator decides. For example, an order ships while its
-	// payment is pending, and the payment then fails. Undoing the shipment would leave the order unpaid
-	// without anyone being asked.
+	// fateParked means that money may be owed, so an operator decides. Undoing a shipment that is a pivot
+	// event would leave the order unpaid without anyone being asked.
 	fateParked
 	// fateProtected means that the saga goes on, because it builds on an event that has outlived the create.
 	// An example is the return of that shipment.
@@ -26,11 +39,10 @@ const (
 const reasonFailedWithCreate = "undone along with the aggregate's create event"
 
 // undoLifecycles applies the fate of each saga whose create has been undone.
-func (a *Aggregate) undoLifecycles(env Env) bool {
+func (a *Aggregate) undoLifecycles(env Env) (changed bool) {
 	if !slices.ContainsFunc(a.Sagas, (*Saga).isUndoneCreate) {
 		return false
 	}
-	changed := false
 	for s, create := range forwardWithCreates(a.Sagas) {
 		if s.OutlivesCreate {
 			continue
@@ -52,27 +64,42 @@ func (a *Aggregate) undoLifecycles(env Env) bool {
 
 // fateOf decides the fate of a running or completed saga, whose create may be nil.
 func (a *Aggregate) fateOf(s, create *Saga) fate {
-	switch {
-	case create == nil && s.Kind != Canceling && a.isLatestCreateUndone():
-		return fateProtected // it may belong to an earlier order, whose create Ebb has never seen
-	case create == nil, create.isForward(), s.isMeantToFollowCancelOf(create):
+	// An event that precedes every known create may belong to an earlier order, whose create Ebb has never
+	// seen. It goes on even if the latest order is undone.
+	if create == nil {
+		latest := a.createOf(a.Sagas[len(a.Sagas)-1])
+		if s.Kind != Canceling && latest != nil && !latest.isForward() {
+			return fateProtected
+		}
 		return fateUnaffected
-	case s.isPivotEvent(), s.pastPivot():
+	}
+	if create.isForward() || s.isMeantToFollowCancelOf(create) {
+		return fateUnaffected
+	}
+
+	// The create is undone, but this event cannot be: for example, the parcel has left.
+	if s.isPivotEvent() || s.pastPivot() {
 		return fateParked
-	case s.Kind == ExtraCreate && s.followsCancelOf(create): // it has overtaken the cancel, and is probably a new order
+	}
+
+	// An extra create that has overtaken the cancel is probably a new order.
+	if s.Kind == ExtraCreate && s.followsCancelOf(create) {
 		return fateParked
-	case a.isProtected(s):
-		return fateProtected
-	case s.Kind != ExtraCreate && s.mayLeaveDebt() && !s.hasStarted():
+	}
+
+	// The events after either of those build on it, and no longer on the create.
+	for _, earlier := range a.lifecycleOf(s) {
+		if before(earlier, s) && earlier.protectsLaterEvents() {
+			return fateProtected
+		}
+	}
+
+	// Dropping an unsent call with Rules.ParkRejections, such as a refund, could hide a debt.
+	mayLeaveDebt := slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Rules.ParkRejections })
+	if mayLeaveDebt && s.Kind != ExtraCreate && !s.hasStarted() {
 		return fateParked
 	}
 	return fateUndone
-}
-
-// isLatestCreateUndone reports whether the aggregate's latest create is being compensated or has been.
-func (a *Aggregate) isLatestCreateUndone() bool {
-	latest := a.createOf(a.Sagas[len(a.Sagas)-1])
-	return latest != nil && !latest.isForward()
 }
 
 func (s *Saga) isUndoneCreate() bool { return s.Kind == Create && !s.isForward() }
@@ -88,17 +115,7 @@ func (s *Saga) isMeantToFollowCancelOf(create *Saga) bool {
 		return false
 	}
 	isTheCancel := s.isCancelWithLimit(create.CancelLimit)
-	return isTheCancel || !slices.ContainsFunc(s.Steps, (*Step).isRequired)
-}
-
-// mayLeaveDebt reports whether the saga has a step with Rules.ParkRejections.
-func (s *Saga) mayLeaveDebt() bool {
-	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Rules.ParkRejections })
-}
-
-// isProtected reports whether an earlier saga of its lifecycle keeps s from being undone with their create.
-func (a *Aggregate) isProtected(s *Saga) bool {
-	return slices.ContainsFunc(a.lifecycleOf(s), func(e *Saga) bool { return before(e, s) && e.protectsLaterEvents() })
+	return isTheCancel || !s.hasRequiredCall()
 }
 
 // protectsLaterEvents reports whether s has outlived its create, and later events may build on it instead. That is
@@ -124,12 +141,15 @@ func (a *Aggregate) withdrawProtection(s *Saga) {
 	}
 }
 
-// joinNewLifecycles returns the sagas that have outlived a create to the ordinary rules, once a new create precedes them.
+// joinNewLifecycles puts a saga that has outlived a create back under the ordinary rules, once a new create precedes it.
 // For example, the shipment of an order that was placed again may arrive before its create.
-func (a *Aggregate) joinNewLifecycles(env Env) bool {
-	changed := false
+func (a *Aggregate) joinNewLifecycles(env Env) (changed bool) {
 	for s, create := range forwardWithCreates(a.Sagas) {
-		if !s.OutlivesCreate || create == nil || !a.beginsLiveLifecycle(create) {
+		if !s.OutlivesCreate || create == nil {
+			continue
+		}
+		// The new create must stand, follow every cancel, and no longer be able to become an extra one.
+		if !create.isForward() || create.precedesCancel(a.CancelLimit) || a.liveCreateBeside(create) != nil {
 			continue
 		}
 		s.OutlivesCreate = false
@@ -145,11 +165,6 @@ func (a *Aggregate) joinNewLifecycles(env Env) bool {
 		changed = true
 	}
 	return changed
-}
-
-// beginsLiveLifecycle reports whether a create stands, follows every cancel, and cannot become an extra one.
-func (a *Aggregate) beginsLiveLifecycle(create *Saga) bool {
-	return create.isForward() && !create.precedesCancel(a.CancelLimit) && a.liveCreateBeside(create) == nil
 }
 
 // UndoneWithCreate reports whether s is a change that is compensated only because a create was. That is not so if

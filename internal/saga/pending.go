@@ -6,6 +6,15 @@ import (
 	"time"
 )
 
+// A step is pending if its destination has accepted the request and reports the result later, as for a
+// payment that the customer must confirm. It is RESOLVING until a poll or Deliver has that result.
+//
+// At its deadline, the step parks. With Rules.CompensateOnTimeout, it instead starts compensation wherever
+// a rejection would. It stays pending either way, because it may still succeed.
+//
+// Compensation then sends an abort before each poll, proceeds without the result, or only waits; see
+// [Abort]. A success that arrives after all is undone.
+
 // Abort is what compensation does about a pending do step.
 type Abort uint8
 
@@ -173,21 +182,10 @@ func (s *Saga) UndoesLater(t *Step) bool {
 // blocksLaterEvents reports whether the saga is being compensated, and has more left to do than to wait for
 // the steps that it undoes later.
 func (s *Saga) blocksLaterEvents() bool {
-	return s.State == Failing || s.State == Compensating && !s.isUndoneExcept(s.UndoesLater)
-}
-
-// abandonPending abandons the steps that would be undone later, but have no undo. They stay in doubt, because
-// they may still succeed.
-func (s *Saga) abandonPending() bool {
-	changed := false
-	for _, t := range s.Steps {
-		if s.UndoesLater(t) && t.Rules.UndoNone && t.State != Calling {
-			t.finish(Abandoned, "was pending, and has no undo")
-			t.Doubt = AttemptInDoubt
-			changed = true
-		}
+	if s.State != Compensating {
+		return s.State == Failing
 	}
-	return changed
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return s.delaysCompensation(t) && !s.UndoesLater(t) })
 }
 
 // emitPending publishes that step t has become pending, unless the service can no longer act on that.

@@ -5,6 +5,28 @@ import (
 	"slices"
 )
 
+// A pivot is a call after which the order only moves forward, such as the capture of a payment. With
+// Rules.PivotEvent, the point of no return is its event instead, whatever becomes of the call. For
+// example, a parcel has left even if its capture is rejected.
+//
+// A pivot is sent only once all earlier events have finished, so that no rejection can undo what it
+// builds on; see followsStep. After that, only an operator's Compensate can undo it.
+//
+// A cancel gets one decision for each lifecycle; see decideCancel. That decision needs the sagas of all
+// earlier events, so the caller ingests them before the cancel.
+//
+//	The lifecycle has                                The cancel
+//	a pivot event, or a pivot that has succeeded     is kept by Policy.KeepAfterPivot, or asks an operator
+//	a pivot in flight, in doubt or pending           waits for its result
+//	an unsent pivot that a delay holds back          undoes the lifecycle, and the pivot is never sent
+//	another unsent pivot in its create               does the same
+//	another unsent pivot in a later event            waits until it has been sent
+//
+// A cancel that waits or asks stops no call in the meantime.
+//
+// A rejection or a timeout parks its step if compensation would undo a pivot; see reject. The saga stays
+// RUNNING until an operator retries the step, completes it manually, gives it up or compensates the saga.
+
 func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }
 
 // pastPivot reports whether a pivot of the saga has succeeded. One that is being resent keeps its Seq.
@@ -21,19 +43,43 @@ func (s *Saga) isPivotEvent() bool {
 // isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is applied late, such
 // as from a dead letter, may find one in an event that it does not cover.
 func (a *Aggregate) isLifecyclePastPivot(s *Saga) bool {
-	scope := slices.Concat(a.earlyExtraCreates(), a.cancelScopeOf(s))
+	scope := slices.Clone(a.cancelScopeOf(s))
+
+	// An extra create belongs to the create that stands, even if it sorts first. For example, version 2
+	// overtakes version 1 and runs. If an operator then sends version 1 too, its pivots count.
+	for _, extra := range a.sagasOfKind(ExtraCreate) {
+		if a.createOf(extra) == nil && !extra.OutlivesCreate {
+			scope = append(scope, extra)
+		}
+	}
 	return slices.ContainsFunc(scope, (*Saga).isPivotEvent) || slices.ContainsFunc(forward(scope), (*Saga).pastPivot)
 }
 
-// meetsPivot reports whether a pivot has a say in the cancel of the covered sagas. That of a later event
-// has one only if it was sent before the cancel arrived.
+// meetsPivot reports whether a pivot has a say in the cancel of the covered sagas.
 func (a *Aggregate) meetsPivot(env Env, covered []*Saga) bool {
 	if len(covered) == 0 {
 		return false
 	}
-	last := forward(a.cancelScopeOf(covered[len(covered)-1]))
-	hasOpenPivot := slices.ContainsFunc(covered, (*Saga).mayBePastPivot) || a.hasDuePivot(covered, env.Now)
-	return hasOpenPivot || slices.ContainsFunc(last, (*Saga).hasSentPivot) || a.hasTimedOutPivot()
+
+	// A pivot that precedes the cancel counts if it has succeeded, may have, or is still going to be sent.
+	for _, s := range covered {
+		if s.pastPivot() || s.hasPivotInDoubt() {
+			return true
+		}
+	}
+	if a.hasDuePivot(covered, env.Now) || a.hasTimedOutPivot() {
+		return true
+	}
+
+	// The pivot of a later event counts only if it was sent before the cancel arrived. A restore may put
+	// it in doubt without that, so it must have been claimed.
+	wasSent := func(t *Step) bool { return t.isPivot() && t.mayTakeEffect() && t.Epoch > 0 }
+	for _, s := range forward(a.cancelScopeOf(covered[len(covered)-1])) {
+		if s.pastPivot() || slices.ContainsFunc(s.Steps, wasSent) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasDuePivot reports whether one of the sagas has an unfinished pivot that a cancel does not stop. An event after the
@@ -61,7 +107,7 @@ func (a *Aggregate) hasDuePivot(sagas []*Saga, now Instant) bool {
 // rejected or undone.
 func (a *Aggregate) hasTimedOutPivot() bool {
 	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool {
-		return s.TimedOut && s.State.BeingCompensated() && s.precedesCancel(a.CancelLimit) && s.mayBePastPivot()
+		return s.TimedOut && s.State.BeingCompensated() && s.precedesCancel(a.CancelLimit) && (s.pastPivot() || s.hasPivotInDoubt())
 	})
 }
 

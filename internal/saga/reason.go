@@ -101,8 +101,8 @@ const (
 // have to make no calls at all.
 func (c ReasonCode) ParksWholeEvent() bool { return c == ReasonUncompared || c == ReasonExtraCreate }
 
-// needsApproval reports whether the code parks a call because only an operator can know if it should be made.
-func (c ReasonCode) needsApproval() bool {
+// NeedsApproval reports whether the code parks a call because only an operator can know if it should be made.
+func (c ReasonCode) NeedsApproval() bool {
 	return c.ParksWholeEvent() || c == ReasonCreateCompensated || c == ReasonCanceledFirst
 }
 

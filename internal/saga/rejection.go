@@ -2,25 +2,51 @@ package saga
 
 import "slices"
 
-// reject handles the definitive rejection of a step and its consequences for the saga.
+// A rejection ordinarily compensates its saga. It parks the step instead in the cases that reject lists.
+//
+// With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. Later events
+// wait for the parked step, so a refund, for example, waits for the operator too.
+//
+// During a compensation hold, the parked step blocks the new calls of its saga and of later sagas until
+// Retry, Compensate or a cancel.
+//
+// A request that was answered and had no effect is replaced by one with a new key; see [Step.NeedsNewKey].
+
+// reject handles the definitive rejection of a step and its consequences for the saga. Ordinarily, that is
+// the last case: the step is REJECTED, and its saga is compensated.
 func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	t.clearDoubt()
 	a.clearDoubtAfter(s, t)
 	switch {
 	case t.HasPriorSuccess():
+		// A rejected resend says nothing about the success before it.
 		t.parkRejectedResend(reason)
+
 	case t.Dir == Undo:
+		// The effect remains, so an operator has to act.
 		t.parkRejected(ReasonRejected, "undo rejected: "+reason)
+
 	case t.Rules.IgnoreRejections || !s.isForward():
+		// The saga goes on regardless, or is already being compensated.
 		a.finishRejected(s, t, c, reason)
-	case t.Rules.ParkRejections: // ahead of a hold, whose release would compensate the debt away
+
+	case t.Rules.ParkRejections:
+		// The call is a debt. That comes ahead of a hold, whose release would compensate the debt away.
 		t.parkRejectedDo(ReasonRejected, reason, "")
+
 	case slices.ContainsFunc(a.scopeOf(s), (*Saga).pastPivot):
+		// Compensation would undo a pivot. The pivot of an earlier event is not in scope, so a rejected
+		// return still compensates its own saga after the order was captured.
 		t.parkRejectedDo(ReasonRejected, reason, " (saga is past its pivot)")
+
 	case s.State == Running && env.isOnHold(t):
+		// So many orders are failing that the destination or its file may be at fault.
 		t.parkRejectedDo(ReasonHeld, reason, " (held by compensation_hold)")
+
 	case t.SentByOperator || s.State == Completed:
+		// An operator has asked for this call, and not for the order to be undone.
 		t.parkRejectedDo(ReasonRejected, reason, "")
+
 	default:
 		a.finishRejected(s, t, c, reason)
 		a.failFrom(env, s, t, c, t.reasonForSaga(reason))
@@ -91,15 +117,6 @@ func (s *Saga) hasHeldStep() bool {
 func (t *Step) NeedsNewKey() bool {
 	answered := t.hasRejection() || t.State == Parked && t.Unmatched()
 	return answered && !t.InDoubt() && !t.isResent()
-}
-
-// mayReplayAnswer reports whether the destination has answered the step's request and may answer a
-// resend the same way. A server error counts only if the destination is known to keep keys.
-func (t *Step) mayReplayAnswer() bool {
-	if t.Response.Kind == 0 {
-		return false
-	}
-	return t.Pending() || t.Unmatched() || t.Rules.KeyPolicy(t.Dir).Idempotency != NotIdempotent
 }
 
 // retireKey fences off the results of the step's current request. Its next request has a new key.

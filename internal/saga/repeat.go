@@ -5,6 +5,12 @@ import (
 	"slices"
 )
 
+// A repeat is an event that the service has written twice. The caller recognizes it by the source's
+// unique_by, and ingests the copy as a [Repeat]. Nothing can make a repeat send a call.
+//
+// If the caller cannot tell, for example because the payload lacks the value, the event is uncompared, and
+// its steps park. An operator who skips them all makes it a repeat. One who sends any takes it for new.
+
 // ErrRepeat is returned by Join and Compensate for a [Repeat].
 var ErrRepeat = errors.New("event repeats an earlier one, and makes no calls")
 
@@ -74,11 +80,6 @@ func (s *Saga) parkUncompared(reason string) {
 			t.ExpectBy = 0
 		}
 	}
-}
-
-// isUncompared reports whether an operator has yet to say if the saga's event is a repeat.
-func (s *Saga) isUncompared() bool {
-	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Code == ReasonUncompared })
 }
 
 // skipDismissesRepeat reports whether skipping step t says that its event is a repeat. It cannot say so once an

@@ -5,6 +5,16 @@ import (
 	"slices"
 )
 
+// An operator can repeat a call that has succeeded. Resend is for a destination that may have lost the
+// effect, and uses the same key. Redo is for a call that was wrong: it undoes the call, and then makes it
+// again with a new key.
+//
+// A completed saga stays COMPLETED meanwhile, as it does for a step that Join has added. A rejection parks
+// the step. When the last such step succeeds, the saga publishes another SagaCompleted.
+//
+// A resent step keeps its prior success, and stays in doubt, until it succeeds again or a lookup shows that
+// the effect is gone. Whatever becomes of the resend, compensation undoes that success. See [Doubt].
+
 // Errors returned by Resend and Redo.
 var (
 	// ErrNotSucceeded is returned for a step that has not succeeded or is being undone. Redo also
@@ -113,8 +123,7 @@ func (a *Aggregate) hasDependents(q undoUnit) bool {
 
 // redo continues an operation started by Redo. This is the only case in which a saga has undo steps
 // without being compensated.
-func (a *Aggregate) redo(env Env, s *Saga) bool {
-	changed := false
+func (a *Aggregate) redo(env Env, s *Saga) (changed bool) {
 	for _, u := range s.Steps {
 		if u.Dir != Undo {
 			continue
@@ -162,28 +171,5 @@ func (t *Step) hasKnownSuccess() bool {
 	return t.Dir == Do && t.Doubt == SuccessInDoubt && t.Response.Kind == 0
 }
 
-// resendWouldDuplicate reports whether a claim would repeat a prior success with another credential,
-// under which the destination may not recognize its key.
-func (t *Step) resendWouldDuplicate(env Env) bool {
-	changed := t.CredentialChanged || t.Credential != "" && t.Credential != env.Credential
-	return t.HasPriorSuccess() && changed && !t.Pending() && !t.Rules.HasLookup(t.Dir)
-}
-
 // dropResend returns a resent do step to its prior success.
 func (t *Step) dropResend() { t.finish(Succeeded, "succeeded before it was resent") }
-
-// dropParkedResends returns a compensating saga's parked resends to SUCCEEDED, so that their known
-// success is undone.
-func (s *Saga) dropParkedResends() bool {
-	if !s.State.BeingCompensated() {
-		return false
-	}
-	changed := false
-	for _, t := range s.Steps {
-		if t.State == Parked && t.hasKnownSuccess() && !t.AwaitsConfirmation() {
-			t.dropResend()
-			changed = true
-		}
-	}
-	return changed
-}

@@ -2,6 +2,9 @@ package saga
 
 import "errors"
 
+// A step whose response matched no rule is in doubt, and never counts as rejected (G10). It is looked up if
+// possible. Without a lookup, or after "not found", it parks. Reclassify applies a newer rule to its response.
+
 // StoredResponse refers to the response that an open step's next transition depends on.
 type StoredResponse struct {
 	Kind ResponseKind

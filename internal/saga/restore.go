@@ -116,19 +116,20 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.admitCancel(p.Limit, p.Reason)
 	covered := coveredBy(a.Sagas, p.Limit)
-	isProtected := slices.ContainsFunc(covered, func(s *Saga) bool { return a.wasProtected(s, p.Limit) })
-	if !isProtected && !a.meetsPivot(env, covered) {
+
+	// A recovery reads all events before it applies any cancel. A pivot event that follows the cancel
+	// therefore counts only if a checkpoint shows that the cancel met it.
+	for _, s := range covered {
+		metPivot := s.PivotCancelLimit >= p.Limit
+		for _, e := range a.cancelScopeOf(s) {
+			if e.isPivotEvent() && (e.Version < p.Limit || metPivot) {
+				return
+			}
+		}
+	}
+	if !a.meetsPivot(env, covered) {
 		a.cancelAll(env, covered, cancel{limit: p.Limit, reason: p.Reason})
 	}
-}
-
-// wasProtected reports whether a pivot event is known to have protected s from the cancel with the given limit.
-// A recovery reads all events before it applies any cancel, so an event that follows the cancel counts only if a
-// checkpoint shows that the cancel met it.
-func (a *Aggregate) wasProtected(s *Saga, cancel int64) bool {
-	return slices.ContainsFunc(a.cancelScopeOf(s), func(e *Saga) bool {
-		return e.isPivotEvent() && (e.Version < cancel || s.PivotCancelLimit >= cancel)
-	})
 }
 
 // currentResults returns the indexes of the results that Resend or Redo has not invalidated.
@@ -162,11 +163,15 @@ func (a *Aggregate) applyResults(env Env, results []PublishedStep, indexes []int
 // restoreStep applies a published result to a do step. A step undone by Redo is restarted.
 func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 	s, t := a.findStep(p.Saga, p.Dest, Do)
+	if t == nil {
+		return nil
+	}
+	u := s.Step(p.Dest, Undo)
 	switch {
-	case t == nil, p.Kind == StepSucceeded && s.isUndone(p):
+	case p.Kind == StepSucceeded && u != nil && u.UndoneByRedo && p.Seq <= u.Seq:
+		// Redo has undone this success since.
 	case p.Kind == StepUndone && p.Redo && t.State == Succeeded && t.Seq == p.Seq && s.isForward():
-		u := s.undoOf(t)
-		if u == nil {
+		if s.undoOf(t) == nil {
 			u = s.createUndo(t)
 		}
 		u.finish(Succeeded, "succeeded")
@@ -174,6 +179,7 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 		a.redo(env, s)
 		return u
 	case t.State == Succeeded && p.Since <= t.Since:
+		// The store has not lost this result.
 	case p.Kind == StepFailed && !t.State.Terminal():
 		t.finish(Rejected, "rejected")
 		t.setReason(p.Reason)
@@ -184,12 +190,6 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 		return t
 	}
 	return nil
-}
-
-// isUndone reports whether Redo is known to have undone the published success.
-func (s *Saga) isUndone(p PublishedStep) bool {
-	u := s.Step(p.Dest, Undo)
-	return u != nil && u.UndoneByRedo && p.Seq <= u.Seq
 }
 
 func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
@@ -250,7 +250,7 @@ func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
 	}
 	s.Revision = max(s.Revision, p.Revision)
 	switch {
-	case p.Kind == SagaCompleted && s.State == Running && a.done(s):
+	case p.Kind == SagaCompleted && s.State == Running && s.callsAreDone():
 		s.State = Completed
 	case p.CanceledByOperator && s.isForward():
 		a.cancelAll(env, []*Saga{s}, cancel{byOperator: true, reason: p.Reason})
@@ -306,10 +306,7 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 		s.State = Compensating
 	}
 	if !t.needsUndo() {
-		t.finish(Abandoned, "in doubt: undone by idempotency key")
-		t.UndoByKey = true
-		t.Seq = a.nextSeq()
-		t.UndoMode = UndoPinned
+		a.abandonForUndoByKey(t)
 	}
 	a.createUndos(s)
 	u := s.Step(p.Dest, Undo)

@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// A failure that is not a rejection is retried after a backoff. An outage never starts compensation, and its
+// attempts do not count toward Rules.MaxAttempts (G10). That covers NOT_SENT, MISCONFIGURED and RETRY, and
+// an unknown outcome while the destination is down.
+
 // handleNotProcessed handles a destination that is unreachable, misconfigured or throttling (G10).
 // The attempt is neither counted nor treated as a rejection, so only Rules.MaxElapsed limits the
 // retries.

@@ -6,6 +6,18 @@ import (
 	"slices"
 )
 
+// At most one create of an aggregate makes calls at a time.
+//
+// A create that arrives while another one is running is a second attempt, as when the customer enters
+// another card while the first is pending. It waits, and runs if the first one is compensated. Until then,
+// a cancel gets one decision for both.
+//
+// If the first one completes, the second becomes an [ExtraCreate]. Its steps park, and make no calls unless
+// an operator retries them. They block later events only if a cancel lies between the two creates, because
+// those events may then belong to a new order.
+//
+// An extra create that an operator has sent begins a lifecycle after all if it outlives the first one.
+
 // ErrExtraCreate is returned by Join for an [ExtraCreate].
 var ErrExtraCreate = errors.New("event creates an order that already exists")
 
@@ -19,8 +31,7 @@ const (
 
 // parkExtraCreates parks each create that would begin a second live lifecycle. A create that still waits for
 // the end of the previous one is left alone, because it runs if that one is compensated.
-func (a *Aggregate) parkExtraCreates() bool {
-	changed := false
+func (a *Aggregate) parkExtraCreates(Env) (changed bool) {
 	for _, s := range slices.Backward(a.Sagas) { // of two creates that have not started, the first one stays
 		live := a.liveCreateBeside(s)
 		if live == nil {
@@ -123,12 +134,30 @@ func (a *Aggregate) blockBehindOvertakingCreate() {
 
 // promoteExtraCreate makes an extra create begin a lifecycle, if an operator has sent it and no other create stands.
 // For example, an order is canceled and placed again, and its second create overtakes the cancel.
-func (a *Aggregate) promoteExtraCreate(env Env) bool {
-	i := slices.IndexFunc(a.Sagas, a.mayBeginLifecycle)
-	if i < 0 {
-		return false
+func (a *Aggregate) promoteExtraCreate(env Env) (changed bool) {
+	for _, s := range a.Sagas {
+		// It must have outlived the previous create, and no cancel may follow it.
+		if s.Kind != ExtraCreate || !s.protectsLaterEvents() || s.precedesCancel(a.CancelLimit) {
+			continue
+		}
+		// Only an operator can tell that it is a new order, and says so by retrying or recording a step.
+		wasRetried := slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.SentByOperator })
+		if !wasRetried && !s.hasStarted() {
+			continue
+		}
+		// Every other create must precede it, and be undone.
+		isRival := func(c *Saga) bool { return c.Kind == Create && (c.isForward() || before(s, c)) }
+		if slices.ContainsFunc(a.Sagas, isRival) {
+			continue
+		}
+		a.turnIntoCreate(env, s)
+		return true
 	}
-	s := a.Sagas[i]
+	return false
+}
+
+// turnIntoCreate makes the extra create s an ordinary one, and publishes that.
+func (a *Aggregate) turnIntoCreate(env Env, s *Saga) {
 	s.Kind = Create
 	for _, t := range s.Steps {
 		t.SetAside = false
@@ -138,21 +167,6 @@ func (a *Aggregate) promoteExtraCreate(env Env) bool {
 		}
 	}
 	a.republish(env, s)
-	return true
-}
-
-// mayBeginLifecycle reports whether s is an extra create that an operator has sent, and that follows every cancel and
-// every other create. All of those creates must be undone.
-func (a *Aggregate) mayBeginLifecycle(s *Saga) bool {
-	if s.Kind != ExtraCreate || !s.protectsLaterEvents() || !s.isSentByOperator() || s.precedesCancel(a.CancelLimit) {
-		return false
-	}
-	return !slices.ContainsFunc(a.sagasOfKind(Create), func(c *Saga) bool { return c.isForward() || before(s, c) })
-}
-
-// isSentByOperator reports whether an operator has retried or recorded a step of the extra create s.
-func (s *Saga) isSentByOperator() bool {
-	return s.hasStarted() || slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.SentByOperator })
 }
 
 // isUnsentExtra reports whether t is a step of an extra create, and no operator has sent it.
@@ -160,13 +174,10 @@ func (s *Saga) isUnsentExtra(t *Step) bool {
 	return s.Kind == ExtraCreate && t.Code == ReasonExtraCreate
 }
 
-// MayBeDuplicate reports whether step t is parked because its whole event may duplicate another one.
+// MayBeDuplicate reports whether step t is parked because its whole event may duplicate another one. Unlike
+// [ReasonCode.ParksWholeEvent], it is false once an extra create has begun a lifecycle, because the order
+// then needs its remaining calls.
 func (s *Saga) MayBeDuplicate(t *Step) bool { return t.Code == ReasonUncompared || s.isUnsentExtra(t) }
-
-// earlyExtraCreates returns the extra creates that sort before the standing create which they duplicate.
-func (a *Aggregate) earlyExtraCreates() []*Saga {
-	return slices.DeleteFunc(a.sagasOfKind(ExtraCreate), func(s *Saga) bool { return s.OutlivesCreate || a.createOf(s) != nil })
-}
 
 // cancelScopes returns the groups of sagas that share the decision about a cancel. They are the lifecycles,
 // except that a second attempt stays with the create that it waits for. Until that one has ended, it is
@@ -190,7 +201,8 @@ func (a *Aggregate) NextAttempt(attempt *Saga, limit int64, eventTypes []string)
 		if s.Version <= attempt.Version || s.Version >= limit || s.Kind == Repeat {
 			continue
 		}
-		isAttempt := slices.Contains(eventTypes, s.EventType) && !s.isUncompared()
+		mayBeRepeat := slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Code == ReasonUncompared })
+		isAttempt := slices.Contains(eventTypes, s.EventType) && !mayBeRepeat
 		switch {
 		case isAttempt && s.Kind == Create:
 			return cmp.Or(extra, s)

@@ -87,21 +87,34 @@ func (s *Saga) HasEffectWithoutCreate() bool {
 	return s.OutlivesCreate && s.State == Completed && slices.ContainsFunc(s.Steps, mayBeInEffect)
 }
 
-// isRejectedChange reports whether s is a later event that has failed while the rest of the order stands. That ends
-// when a later event of its type completes, as when next month's charge succeeds.
-//
-// An event has also failed if it arrived before its own create, and was undone with the previous one.
+// isRejectedChange reports whether s is a later event that has failed while the rest of the order stands.
 func (a *Aggregate) isRejectedChange(s *Saga) bool {
-	wasRejected := s.Cause != "" || s.TimedOut
-	hasFailed := s.State == Compensated && s.Kind != Create && (wasRejected || s.UndoneWithCreate())
-	isCompleted := func(e *Saga) bool { return e.State == Completed && e.Kind != Repeat }
-	replacesIt := func(e *Saga) bool { return isCompleted(e) && e.EventType == s.EventType && before(s, e) }
-	if !hasFailed || slices.ContainsFunc(a.Sagas, replacesIt) {
+	if s.State != Compensated || s.Kind == Create {
 		return false
 	}
-	creates := a.sagasOfKind(Create)
-	if len(creates) == 0 { // Ebb cannot have undone a create that it has never seen
-		return wasRejected && (a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted))
+
+	// An event fails through a rejection or a timeout, and not through a cancel. It has also failed if it
+	// overtook its own create, and was undone with the previous one.
+	wasRejected := s.Cause != "" || s.TimedOut
+	if !wasRejected && !s.UndoneWithCreate() {
+		return false
 	}
-	return slices.ContainsFunc(creates, func(c *Saga) bool { return c.isForward() && c.Version <= s.Version })
+
+	// A later event of the same type makes up for it, as when next month's charge succeeds.
+	isCompleted := func(e *Saga) bool { return e.State == Completed && e.Kind != Repeat }
+	for _, later := range a.Sagas {
+		if before(s, later) && later.EventType == s.EventType && isCompleted(later) {
+			return false
+		}
+	}
+
+	// The order stands if a create that the event may belong to has not been undone.
+	creates := a.sagasOfKind(Create)
+	if len(creates) > 0 {
+		return slices.ContainsFunc(creates, func(c *Saga) bool { return c.isForward() && c.Version <= s.Version })
+	}
+
+	// Ebb knows no create. If the source has creates, the order is older than Ebb's records, so Ebb cannot
+	// have undone it. Otherwise the order consists of its events, and stands if one of them has completed.
+	return wasRejected && (a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted))
 }

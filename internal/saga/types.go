@@ -80,9 +80,22 @@ func (i Instant) Sub(u Instant) time.Duration { return time.Duration(i-u) * time
 func (i Instant) Add(d time.Duration) Instant { return i + Instant(d.Microseconds()) }
 
 // State is the state of a saga.
+//
+//	              every do step SUCCEEDED, SKIPPED or ignored
+//	  RUNNING ─────────────────────────────────────────────────▶ COMPLETED
+//	     │ rejected or canceled                                      │ canceled, or create rejected
+//	     ▼                                                           ▼
+//	  FAILING ◀──────────────────────────────────────────────────────┘
+//	     │ the compensator starts
+//	     ▼            every do step terminal, every undo step SUCCEEDED or SKIPPED
+//	COMPENSATING ──────────────────────────────────────────────▶ COMPENSATED
+//	     ▲                                                           │ late success
+//	     └───────────────────────────────────────────────────────────┘
+//
+// A saga may require an operator in any state; see Saga.Attention.
 type State uint8
 
-// Saga states, described in the package documentation. The zero value is invalid.
+// Saga states. The zero value is invalid.
 const (
 	Running State = iota + 1
 	Failing
@@ -114,9 +127,31 @@ func (s State) Open() bool { return s != Completed && s != Compensated }
 func (s State) BeingCompensated() bool { return s == Failing || s == Compensating }
 
 // StepState is the state of a step.
+//
+//	state      meaning                              transitions
+//	EXPECTED   planned, event not yet consumed      Ingest → WAITING; fence → ABANDONED
+//	WAITING    blocked by other steps or events     advance → READY; fence → ABANDONED
+//	READY      claimable at Due; includes retries   Claim → CALLING;
+//	                                                fence → ABANDONED (RESOLVING if in doubt)
+//	CALLING    attempt in flight, fenced by epoch   Record, Release, Expire → READY or any
+//	                                                state below
+//	RESOLVING  in doubt, outcome to be determined   Claim → CALLING (lookup or same-key resend);
+//	                                                any success → SUCCEEDED
+//	PARKED     needs an operator; has a reason      Retry; ResolveNotHappened; fence;
+//	                                                ResolveRejected → REJECTED;
+//	                                                SkipStep → SKIPPED; ResolveHappened,
+//	                                                ResolveManually, any success → SUCCEEDED
+//	SUCCEEDED  done, with receipt and undo request  terminal; compensation adds an undo step;
+//	                                                restarted by Resend, or by Redo once undone
+//	SKIPPED    nothing to do, or ended by SkipStep  terminal
+//	REJECTED   rejected by the destination          terminal; late success → SUCCEEDED
+//	ABANDONED  had no effect, unless in doubt       terminal; late success → SUCCEEDED
+//
+// A saga is fenced when it begins to fail. An operator may also resolve a READY or RESOLVING step, or
+// skip an EXPECTED one.
 type StepState uint8
 
-// Step states, described in the package documentation. The zero value is invalid.
+// Step states. The zero value is invalid.
 const (
 	Expected StepState = iota + 1
 	Waiting

@@ -2,6 +2,9 @@ package saga
 
 import "slices"
 
+// Undo steps are released in reverse order of Step.Seq (G7). A blocked undo delays only the undos of the
+// steps that its call depended on. A step that is undone later delays none; see [Saga.UndoesLater].
+
 // undoUnit pairs a do step of a compensating saga with its undo step, which is nil until created.
 type undoUnit struct {
 	saga     *Saga

@@ -28,6 +28,10 @@ type Wait struct {
 // Waits yields what keeps step t of s from starting. The step may start if and only if it yields nothing.
 // The same saga or step may be yielded by more than one rule.
 //
+// A do step waits for the steps that it runs after, for earlier events at its destination, and for the
+// compensation of any earlier event. A pivot, or a step that depends on an earlier event, waits until all
+// earlier events have finished. An undo step waits for the undos of later successes.
+//
 // These are all the ordering rules (G7 and G8). Whatever schedules a step or explains a delay asks Waits.
 func (a *Aggregate) Waits(s *Saga, t *Step) iter.Seq[Wait] {
 	return func(yield func(Wait) bool) { a.yieldWaits(s, t, yield) }
@@ -41,7 +45,7 @@ func stopAtFirst(Wait) bool { return false }
 // yieldWaits implements Waits. Like the functions that it calls, it returns false as soon as yield does.
 func (a *Aggregate) yieldWaits(s *Saga, t *Step, yield func(Wait) bool) bool {
 	switch {
-	case a.isUnwanted(s, t):
+	case a.isUnwanted(s, t): // it will only be looked up, so the order of calls does not apply
 		return a.yieldEarlierDoubts(s, t, yield)
 	case t.Dir == Do:
 		return s.yieldDependencies(t, yield) && a.yieldHolds(s, t, yield) && a.yieldOwedCalls(s, t, yield) &&
@@ -126,24 +130,40 @@ func (a *Aggregate) yieldEarlierEvents(s *Saga, t *Step, yield func(Wait) bool) 
 }
 
 // followsStep reports whether do step t of s has to wait for a step of an earlier event.
-//
-// Every step waits for the open steps at its own destination. A pivot, or a step that depends on an earlier
-// event, also waits for those at other destinations, because their rejection could undo what it builds on.
-// For example, a capture waits for the shipping label, whose rejection would void the authorization.
 func (s *Saga) followsStep(t, earlier *Step) bool {
-	switch {
-	case earlier.State.Terminal(), earlier.hasLeftQueue():
+	if earlier.State.Terminal() || earlier.hasLeftQueue() {
 		return false
-	case earlier.Dest == t.Dest:
-		return true
-	case !s.followsEarlierEvents(t):
-		return false
-	case s.Kind == Canceling && earlier.isPivot(): // even an ignored rejection decides what the cancel undoes
-		return true
-	case earlier.Code == ReasonUncompared: // its answer decides whether the skipped steps of its event were given up
+	}
+
+	// Each destination receives an aggregate's events in order (G8).
+	if earlier.Dest == t.Dest {
 		return true
 	}
-	return !earlier.Rules.IgnoreRejections || slices.ContainsFunc(s.EarlierDependencies(t), earlier.isNamed)
+
+	// Other destinations matter only to a pivot, or to a step that depends on an earlier event. For example,
+	// the email about a shipment does not wait for the order's label, but the capture of its payment does.
+	if !s.followsEarlierEvents(t) {
+		return false
+	}
+
+	// The capture waits because a rejection of the label would void the authorization that it builds on.
+	if !earlier.Rules.IgnoreRejections {
+		return true
+	}
+
+	// The earlier step's rejection would undo nothing, but t may still need its result. That is so if t
+	// names it in `after`.
+	if slices.ContainsFunc(s.EarlierDependencies(t), earlier.isNamed) {
+		return true
+	}
+
+	// The result of a pivot decides what a cancel undoes, so the cancel's own calls wait for it.
+	if s.Kind == Canceling && earlier.isPivot() {
+		return true
+	}
+
+	// If the earlier event is no repeat after all, its skipped steps count as given up, and t may run after one.
+	return earlier.Code == ReasonUncompared
 }
 
 // AwaitedAttention returns a saga that requires operator action and keeps s from finishing, or nil if s can

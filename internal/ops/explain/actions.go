@@ -171,7 +171,7 @@ func mostUsefulFirst(actions []AvailableAction, s *saga.Saga, t *saga.Step) []Av
 
 // mayBeUnwanted reports whether a code parks a step before its first request, because its order may not want the call.
 func mayBeUnwanted(code saga.ReasonCode) bool {
-	return code == saga.ReasonCanceledFirst || code.LacksBasis() || code.ParksWholeEvent()
+	return code.NeedsApproval() || code == saga.ReasonDependencyGivenUp
 }
 
 // withLast moves an action to the end, if it is present.

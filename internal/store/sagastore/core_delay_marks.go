@@ -62,7 +62,7 @@ func (m *delayMarks) add(row loadedRow) {
 
 // currentMarks returns the marks that the aggregate has after its transitions.
 func (l *loaded) currentMarks() delayMarks {
-	hasSlept := l.marks.delayed != nil || slices.ContainsFunc(l.agg.Sagas, hasSleepingStep)
+	hasSlept := l.marks.delayed != nil || slices.ContainsFunc(l.agg.Sagas, (*saga.Saga).HasSleepingStep)
 	if !hasSlept || l.err != nil {
 		return l.marks
 	}
@@ -105,10 +105,6 @@ func (l *loaded) stepsSentNow() []*saga.Step {
 		}
 	}
 	return steps
-}
-
-func hasSleepingStep(s *saga.Saga) bool {
-	return slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Asleep })
 }
 
 // addWaitingSteps adds the do steps that wait for a step of the set, directly or through others.
