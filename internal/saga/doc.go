@@ -1,153 +1,99 @@
-// Package saga implements the saga and step state machines as pure code.
+// Package saga decides what happens next to an order. It is pure code, without a database, broker,
+// clock or network.
 //
-// It uses no database, broker, clock or network. Package sagastore loads an [Aggregate] under its
-// lock, applies one transition, and stores the changes together with the emissions. An exhaustive
-// model in this package's tests runs the same transitions through every interleaving of two sagas,
-// crashes, lost responses and frozen workers.
+// An [Aggregate] is one order. It has a [Saga] for each of its events, and a saga has a [Step] for each
+// destination. Package sagastore loads an aggregate under its lock, calls one transition, and stores
+// the changes together with the events to publish. A model in this package's tests runs the same
+// transitions through every interleaving of consumers, workers, crashes and lost responses.
 //
-// Read docs/concepts.md first, which introduces aggregates, pivots, parking and calls in doubt.
 // Numbers such as G3 refer to the guarantees in docs/guarantees.md.
 //
-// # Sagas
+// # One ordinary order
 //
-//	              every do step SUCCEEDED, SKIPPED or ignored
-//	  RUNNING ─────────────────────────────────────────────────▶ COMPLETED
-//	     │ rejected or canceled                                      │ canceled, or create rejected
-//	     ▼                                                           ▼
-//	  FAILING ◀──────────────────────────────────────────────────────┘
-//	     │ the compensator starts
-//	     ▼            every do step terminal, every undo step SUCCEEDED or SKIPPED
-//	COMPENSATING ──────────────────────────────────────────────▶ COMPENSATED
-//	     ▲                                                           │ late success
-//	     └───────────────────────────────────────────────────────────┘
+// An order is placed. Its event goes to stock, and then to billing, which runs after stock.
 //
-// Attention is separate from the state. When set, it gives the reason the saga requires operator
-// action.
+//  1. A consumer reads the event. [Aggregate.Ingest] creates a RUNNING saga with two steps (ingest.go).
+//  2. Like every transition, it ends by calling advance (advance.go). That makes the stock step READY,
+//     because it waits for nothing. Billing stays WAITING (wait.go).
+//  3. A worker calls [Aggregate.Claim], and sends the request while the step is CALLING (claim.go).
+//  4. It passes the response to [Aggregate.Record] (record.go). The step has SUCCEEDED, so billing is READY.
+//  5. Billing succeeds in the same way, and the saga is COMPLETED.
 //
-// During a compensation hold, a rejection parks its step, which blocks the new calls of its saga and
-// of later sagas until Retry, Compensate or a cancel.
+// If billing declines instead, the saga is FAILING (rejection.go). Once the compensator has started it,
+// it is COMPENSATING: each success gets an undo step, which is claimed and recorded like any other, in
+// reverse order. Then it is COMPENSATED (compensate.go). A cancel does the same to a running or completed
+// saga (cancel.go).
 //
-// # Lifecycles
+// The event that placed the order is its create. With the events that follow it, such as a shipment, it
+// forms a lifecycle (lifecycle.go). Undoing a create undoes its whole lifecycle, and so does a cancel.
+// Any other event that is rejected is undone alone.
 //
-// A lifecycle is an aggregate's sagas from one create up to the next. At most one create makes calls at a
-// time. A create that arrives while another one is running is a second attempt, and waits. It runs if the
-// first one is compensated. If the first one completes, it becomes an [ExtraCreate], which makes no calls
-// unless an operator retries it. If it is retried and outlives the first one, it begins a lifecycle after all.
+// A call that fails is retried (retry.go). If it may have taken effect, it is in doubt until a resend or
+// a lookup tells (doubt.go, lookup.go). If Ebb cannot tell or must not decide, the step is PARKED until
+// an operator acts (operator.go). [Aggregate.Status] sums up the order (status.go).
 //
-// The caller recognizes events that were written twice, and ingests the copy as a [Repeat]. Nothing can
-// make a repeat send a call.
+// # Ten special cases
 //
-// A step that is a pivot, or depends on a destination outside its plan, waits until all earlier events
-// have finished. No rejection can then undo what it builds on.
+// The ordinary order meets none of these cases. Skip the files and fields of one until you need it. Each
+// case's first file begins with its rules.
 //
-// Only Compensate can compensate a lifecycle past a pivot. A rejection that would undo the pivot parks
-// its step instead. A cancel is decided as [Aggregate.Cancel] describes. That decision needs the sagas
-// of all earlier events, so the caller ingests them before the cancel. With Rules.PivotEvent, the event
-// itself protects the lifecycle from a cancel, even if its step never succeeds.
+//	Case             Switched on by                        Fields                       Files
+//	───────────────  ────────────────────────────────────  ───────────────────────────  ─────────────────
+//	Pivots           Rules.Pivot: the call is a point of   Saga.PendingDecision         pivot.go
+//	                 no return, like a capture.            Saga.PivotCancelLimit
+//	                 Rules.PivotEvent: so is its event,    Saga.PivotCancelByOperator
+//	                 like a shipment.
 //
-// Undoing a create undoes its whole lifecycle, whatever the cause and whenever its events arrive. These
-// events are the exceptions:
+//	Delays           Rules.Delay: the call must wait       Step.NotBefore               delay.go
+//	                 for a time.                           Step.Asleep
 //
-//   - The service's cancel runs its own steps. After it, so does an event that has only notices.
-//   - A pivot event parks, and so does an unsent event that may leave a debt, because money may be owed.
-//   - An extra create that follows the cancel stays parked, because it may be a new order.
-//   - The events that follow a parked pivot event wait for it. They run unless an operator gives it up.
+//	Pending results  OutcomePending: the result comes      Step.Abort                   pending.go
+//	                 later, by a poll or a callback.       Saga.TimedOut                deliver.go
 //
-// With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. It parks its
-// step, so a later refund, for example, waits for the operator too.
+//	Events that      A create is undone, but a later       Saga.OutlivesCreate          outlive_create.go
+//	outlive their    event is a pivot event, or may
+//	create           leave money owed.
 //
-// # Giving up
+//	Second creates   A create arrives while another        Saga.Kind ExtraCreate        second_create.go
+//	                 is running or completed.              Step.SetAside
 //
-// An operator can give up on one call or one undo with SkipStep. The saga goes on, and is reported as
-// [PartiallyCompleted] or [PartiallyCompensated]. A notice that runs out of retries needs no operator; see
-// [Step.IsNotice]. [Aggregate.Status] sums up all sagas of an order.
+//	Repeats          The source's unique_by finds that     Saga.Kind Repeat             repeat.go
+//	                 an event was written twice.
 //
-// # Steps
+//	Giving up        An operator skips a call or an undo   Step.GivenUp, SentAnyway     give_up.go
+//	                 with SkipStep.                        Step.EffectRemains
+//	                                                       Step.EffectCertain
 //
-//	state      meaning                              transitions
-//	EXPECTED   planned, event not yet consumed      Ingest → WAITING; fence → ABANDONED
-//	WAITING    blocked by other steps or events     advance → READY; fence → ABANDONED
-//	READY      claimable at Due; includes retries   Claim → CALLING;
-//	                                                fence → ABANDONED (RESOLVING if in doubt)
-//	CALLING    attempt in flight, fenced by epoch   Record, Release, Expire → READY or any
-//	                                                state below
-//	RESOLVING  in doubt, outcome to be determined   Claim → CALLING (lookup or same-key resend);
-//	                                                any success → SUCCEEDED
-//	PARKED     needs an operator; has a reason      Retry; ResolveNotHappened; fence;
-//	                                                ResolveRejected → REJECTED;
-//	                                                SkipStep → SKIPPED; ResolveHappened,
-//	                                                ResolveManually, any success → SUCCEEDED
-//	SUCCEEDED  done, with receipt and undo request  terminal; compensation adds an undo step;
-//	                                                restarted by Resend, or by Redo once undone
-//	SKIPPED    nothing to do, or ended by SkipStep  terminal
-//	REJECTED   rejected by the destination          terminal; late success → SUCCEEDED
-//	ABANDONED  had no effect, unless in doubt       terminal; late success → SUCCEEDED
+//	Resend and redo  An operator repeats a successful      Step.Doubt SuccessInDoubt    resend.go
+//	                 call with Resend or Redo.             Step.Doubt ResendInDoubt
+//	                                                       Step.UndoneByRedo
 //
-// An operator may also resolve a READY or RESOLVING step, skip an EXPECTED step, or compensate a
-// saga.
+//	Conflicts        A callback contradicts a final        Step.Conflict                conflict.go
+//	                 result.
 //
-// A step with a delay is READY and due at its time; see [Step.Asleep]. Neither it nor a step that waits for it
-// holds up a cancel, or is put in doubt by a lost period that ends before that time.
+//	Lost history     A failover or a restore has lost      Saga.LostFrom, LostUntil     lost_history.go
+//	                 the record of a period.               Step.Doubt HistoryInDoubt    restore.go
 //
-// A saga stays COMPLETED while a step started by Join, Resend or Redo runs, and a rejection parks
-// that step. When the last such step succeeds, the saga publishes another SagaCompleted. Only a
-// saga reopened by Redo has an undo step without being compensated.
+// # Which case wins
 //
-// A step that Resend has reopened keeps its prior success, and stays in doubt, until it succeeds again
-// or a lookup shows that the effect is gone. Whatever becomes of the resend, compensation undoes that
-// success. See [Doubt].
-//
-// A request that was answered and had no effect is replaced by one with a new key. A delivered
-// result that contradicts a final one is a conflict, and changes the step only through AcceptSuccess
-// or AcceptFailure. A COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
-//
-// A pending step is RESOLVING until a poll or Deliver reports its result. At its deadline it parks,
-// or with Rules.CompensateOnTimeout starts compensation wherever a rejection would. Compensation sends
-// an abort before each poll, proceeds without the result, or only waits; see [Abort].
-//
-// A step whose response matched no rule is in doubt. It is looked up if possible, and otherwise or
-// after "not found" it is PARKED. Reclassify applies a newer rule to its response.
-//
-// An in-doubt request is resent only if the destination will recognize its key. After the idempotency
-// window or a change of credential, it is looked up first. Without a lookup, it parks in the former
-// case and is resent in the latter, unless it has a prior success.
-//
-// The steps of an event from a [LostPeriod] start in doubt, and so do the undo steps of such a cancel.
-// Such a call stays WAITING while a call that it runs after is in doubt, even during compensation. If that
-// one had no effect, its own doubt ends. Once its saga has failed or was canceled, it is looked up or
-// parked, and never sent. See [HistoryInDoubt].
-//
-// An in-doubt do step that has no undo becomes ABANDONED instead of PARKED if its rejections are
-// ignored or its saga is being compensated. It stays in doubt.
-//
-// During compensation, a do step that is PARKED and in doubt becomes ABANDONED with UndoByKey set,
-// provided that Rules.UndoByKey is true and the step is not pending.
-// It is then undone by key as if it had been the last step
-// to succeed.
-//
-// # Invariants
-//
-//   - G3: An attempt that may have sent any data and finishes without a definitive response leaves
-//     its step in doubt. Only a definitive result clears the doubt, either from the destination or from
-//     an operator who has verified it there. A lookup result of "rejected" or "not found" is definitive
-//     once no request for the step can still be in flight.
-//   - G5: A result is accepted only from the holder of the step's epoch. The exception is a
-//     success, which is accepted from any worker that has claimed the step since its last restart.
-//   - G7: Undo steps are released in reverse Seq order. A blocked undo delays only the steps it
-//     depended on. A step that is undone later (see [Saga.UndoesLater]) delays none.
-//   - G8: A do step is not claimed while an earlier saga of its aggregate is open at the same
-//     destination or is being compensated. A create also waits until earlier creates have been
-//     compensated, and is not affected by their rejection. A saga that only waits for steps that it
-//     undoes later counts as compensated here. [Aggregate.Waits] implements G7 and G8.
-//   - G9: COMPLETED means that every do step in the plan is done, or was given up and is reported as
-//     [PartiallyCompleted]. COMPENSATED means that every do
-//     step is terminal and every effect was undone, has `undo: none`, or was left in place by
-//     SkipStep and reported as [PartiallyCompensated].
-//     An open saga always has a due step, a call in flight or Attention set, or waits for
-//     a saga of its aggregate that does. It waits for a later saga only during compensation.
-//   - G10: NOT_SENT, MISCONFIGURED, RETRY and 5xx responses during an outage never count as
-//     attempts and never trigger compensation on their own. During a hold, rejections do not start
-//     compensation either. Neither does a response that matches no rule, or a poll that fails.
-//
-// Every transition finishes by calling advance, which applies all automatic transitions.
+//   - A pivot that has succeeded wins over a cancel, which is then kept or left to an operator. A cancel
+//     waits for a pivot whose result is unknown. A pivot event wins from the moment that it is stored.
+//   - A pivot that has succeeded also wins over a rejection that would undo it. That step parks, and
+//     nothing is undone. The rejection of a later event would not undo it, so that event is undone alone.
+//   - A delay loses to a cancel. The cancel does not wait for a pivot that is asleep, so the order is undone
+//     and the pivot is never sent. Only a pivot event still protects the order, because it has happened.
+//   - A pending result is never resent or assumed, even after a cancel or a loss. Its timeout loses to a
+//     pivot, as a rejection does.
+//   - An event that outlives its create wins over the undo of its lifecycle, but does not stop it. The
+//     create is undone, and the event parks. A plain pivot that has not been sent is undone with the create.
+//   - A second create loses to the one that stands, and parks. It runs if that one is undone first.
+//   - A repeat wins over every other case. It makes no calls, and is never a create, a pivot or a cancel.
+//   - Giving up undoes nothing. The calls that run after the skipped one park. It loses to repeats and
+//     resends: skipping a possible repeat or a resend only dismisses the question.
+//   - A resend or a redo loses to a cancel, which undoes whichever success is in effect. If one is rejected,
+//     its step parks, and the saga stays COMPLETED.
+//   - A conflict changes no result by itself. It wins over a retry, which is refused until an operator has
+//     accepted or dismissed the conflict.
+//   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been sent. It
+//     loses to a cancel or a failure: the call is then looked up or parked, and never resent.
 package saga
