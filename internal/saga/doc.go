@@ -19,18 +19,19 @@
 //  4. It passes the response to [Aggregate.Record] (record.go). The step has SUCCEEDED, so billing is READY.
 //  5. Billing succeeds in the same way, and the saga is COMPLETED.
 //
-// If billing declines instead, the saga is FAILING (rejection.go). Once the compensator has started it,
-// it is COMPENSATING: each success gets an undo step, which is claimed and recorded like any other, in
-// reverse order. Then it is COMPENSATED (compensate.go). A cancel does the same to a running or completed
-// saga (cancel.go).
+// If billing rejects its call instead, that step is REJECTED and the saga is FAILING (rejection.go). Steps
+// that have not been sent are ABANDONED. [Aggregate.StartCompensation] then gives each success an undo
+// step. Those are claimed and recorded like any other, in reverse order, and the saga ends as COMPENSATED
+// (compensate.go). A cancel does the same to a running or completed saga (cancel.go).
 //
 // The event that placed the order is its create. With the events that follow it, such as a shipment, it
-// forms a lifecycle (lifecycle.go). Undoing a create undoes its whole lifecycle, and so does a cancel.
-// Any other event that is rejected is undone alone.
+// forms a lifecycle (lifecycle.go). Ordinarily, a cancel or a rejection in the create undoes the whole
+// lifecycle. A rejection in a later event undoes only that event.
 //
-// A call that fails is retried (retry.go). If it may have taken effect, it is in doubt until a resend or
-// a lookup tells (doubt.go, lookup.go). If Ebb cannot tell or must not decide, the step is PARKED until
-// an operator acts (operator.go). [Aggregate.Status] sums up the order (status.go).
+// A call that gets neither a success nor a rejection is retried (retry.go). If it may have taken effect,
+// it is in doubt until a resend or a lookup has its result (doubt.go, lookup.go). If the result cannot be
+// known, or only a person can decide, the step is PARKED until an operator acts (operator.go).
+// [Aggregate.Status] sums up the order (status.go).
 //
 // # Ten special cases
 //
@@ -40,19 +41,20 @@
 //	Case             Switched on by                        Fields                       Files
 //	───────────────  ────────────────────────────────────  ───────────────────────────  ─────────────────
 //	Pivots           Rules.Pivot: the call is a point of   Saga.PendingDecision         pivot.go
-//	                 no return, like a capture.            Saga.PivotCancelLimit
-//	                 Rules.PivotEvent: so is its event,    Saga.PivotCancelByOperator
-//	                 like a shipment.
+//	                 no return, like a capture. With       Saga.PivotCancelLimit
+//	                 Rules.PivotEvent too, its event is    Saga.PivotCancelByOperator
+//	                 one already, like a shipment.
 //
-//	Delays           Rules.Delay: the call must wait       Step.NotBefore               delay.go
-//	                 for a time.                           Step.Asleep
+//	Delays           Rules.Delay: the step sleeps until    Step.NotBefore               delay.go
+//	                 its time.                             Step.Asleep
 //
 //	Pending results  OutcomePending: the result comes      Step.Abort                   pending.go
 //	                 later, by a poll or a callback.       Saga.TimedOut                deliver.go
 //
 //	Events that      A create is undone, but a later       Saga.OutlivesCreate          outlive_create.go
-//	outlive their    event is a pivot event, or may
-//	create           leave money owed.
+//	outlive their    event has Rules.PivotEvent, or has
+//	create           not started and has a call with
+//	                 Rules.ParkRejections.
 //
 //	Second creates   A create arrives while another        Saga.Kind ExtraCreate        second_create.go
 //	                 is running or completed.              Step.SetAside
@@ -76,24 +78,30 @@
 //
 // # Which case wins
 //
-//   - A pivot that has succeeded wins over a cancel, which is then kept or left to an operator. A cancel
-//     waits for a pivot whose result is unknown. A pivot event wins from the moment that it is stored.
-//   - A pivot that has succeeded also wins over a rejection that would undo it. That step parks, and
-//     nothing is undone. The rejection of a later event would not undo it, so that event is undone alone.
-//   - A delay loses to a cancel. The cancel does not wait for a pivot that is asleep, so the order is undone
-//     and the pivot is never sent. Only a pivot event still protects the order, because it has happened.
-//   - A pending result is never resent or assumed, even after a cancel or a loss. Its timeout loses to a
-//     pivot, as a rejection does.
-//   - An event that outlives its create wins over the undo of its lifecycle, but does not stop it. The
-//     create is undone, and the event parks. A plain pivot that has not been sent is undone with the create.
-//   - A second create loses to the one that stands, and parks. It runs if that one is undone first.
+// A pivot is sent only after all earlier events have finished. When it meets a cancel or a rejection:
+//
+//   - A cancel is too late once a pivot has succeeded, or a pivot event has been stored. It is ignored if
+//     Policy.KeepAfterPivot is set, and otherwise left to an operator. The order's calls go on meanwhile.
+//   - A cancel waits for a pivot whose result is unknown, and for the unsent pivot of a later event.
+//   - A cancel never waits for a delay. If the pivot is asleep, the order is undone and the pivot is never
+//     sent. A pivot event still makes the cancel too late, so its call is sent at its time.
+//   - Once a pivot has succeeded, a rejection in its saga or in the create undoes nothing. The rejected step
+//     parks, and its saga stays RUNNING. A rejection in any other event still undoes only that event.
+//   - A pivot event does not protect a create that is rejected or times out. The create is undone, and the
+//     pivot event outlives it: its unsent calls park, and later events wait for them. Without
+//     Rules.PivotEvent or Rules.ParkRejections, the unsent pivot is ABANDONED, and its saga is undone too.
+//
+// When the other cases meet:
+//
+//   - A pending result is never resent or assumed, even after a cancel or lost history. A timeout parks its
+//     step wherever a pivot would make a rejection park.
+//   - A second create waits for the first. It parks if the first one completes, and runs if that is undone.
 //   - A repeat wins over every other case. It makes no calls, and is never a create, a pivot or a cancel.
-//   - Giving up undoes nothing. The calls that run after the skipped one park. It loses to repeats and
-//     resends: skipping a possible repeat or a resend only dismisses the question.
-//   - A resend or a redo loses to a cancel, which undoes whichever success is in effect. If one is rejected,
-//     its step parks, and the saga stays COMPLETED.
-//   - A conflict changes no result by itself. It wins over a retry, which is refused until an operator has
-//     accepted or dismissed the conflict.
-//   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been sent. It
-//     loses to a cancel or a failure: the call is then looked up or parked, and never resent.
+//   - Giving up undoes no call, and the calls that run after the skipped one park. But if it ends an event
+//     that has outlived its create, the later events that have not started are undone with that create.
+//   - Skipping a possible repeat or a resend is not giving up. It only dismisses the question.
+//   - A cancel wins over a resend or a redo, and undoes whichever success is in effect.
+//   - A conflict changes no result by itself. A retry is refused until an operator has dealt with it.
+//   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been sent. After
+//     a cancel or a rejection, such a call is looked up or parked, and never resent.
 package saga

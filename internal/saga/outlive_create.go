@@ -9,15 +9,16 @@ import "slices"
 //
 // These events are the exceptions, and fateOf decides among them:
 //
-//   - A pivot event parks, because it has happened and money may be owed. So does an event that has not
-//     started and has a call with Rules.ParkRejections. The create is undone regardless.
+//   - A pivot event has happened, so money may be owed, and its unsent calls park. So do those of an event
+//     that has not started and has a call with Rules.ParkRejections. The create is undone regardless.
 //   - An extra create that follows the cancel stays parked, because it may be a new order.
-//   - The events after a parked pivot event or extra create wait for it. They run unless an operator gives
-//     it up.
-//   - The service's cancel runs its own steps. After it, so does an event that has only notices.
+//   - The events after a parked pivot event or extra create wait for it. They run once its calls have
+//     succeeded. If an operator gives it up instead, those that have not started are decided again without it.
+//   - The service's cancel runs its own steps. After it, so does an event that has only notices, such as
+//     emails; see [Step.IsNotice].
 //
-// Only the calls that have not been sent park. The order needs action until an operator retries them,
-// completes them manually, gives them up or compensates their event.
+// A saga with parked calls stays RUNNING. The order needs action until an operator retries them, completes
+// them manually, gives them up or compensates their event.
 
 // A fate is what becomes of a running or completed saga because of its create.
 type fate uint8

@@ -6,21 +6,20 @@ import (
 )
 
 // A pivot is a call after which the order only moves forward, such as the capture of a payment. With
-// Rules.PivotEvent, the point of no return is its event instead, whatever becomes of the call. For
-// example, a parcel has left even if its capture is rejected.
+// Rules.PivotEvent too, its event is already the point of no return for a cancel, whatever becomes of the
+// call. For example, a parcel has left even if its capture is rejected.
 //
 // A pivot is sent only once all earlier events have finished, so that no rejection can undo what it
-// builds on; see followsStep. After that, only an operator's Compensate can undo it.
+// builds on; see followsStep. Once it has succeeded, only an operator's Compensate can undo it.
 //
 // A cancel gets one decision for each lifecycle; see decideCancel. That decision needs the sagas of all
-// earlier events, so the caller ingests them before the cancel.
+// earlier events, so the caller ingests them before the cancel. The first row that matches applies:
 //
 //	The lifecycle has                                The cancel
-//	a pivot event, or a pivot that has succeeded     is kept by Policy.KeepAfterPivot, or asks an operator
+//	a pivot event, or a pivot that has succeeded     is ignored with Policy.KeepAfterPivot, or else asks an operator
 //	a pivot in flight, in doubt or pending           waits for its result
-//	an unsent pivot that a delay holds back          undoes the lifecycle, and the pivot is never sent
-//	another unsent pivot in its create               does the same
-//	another unsent pivot in a later event            waits until it has been sent
+//	an unsent pivot in a later event, with no delay  waits until it has been sent and has a result
+//	no pivot, or any other unsent one                undoes the lifecycle, and the pivot is never sent
 //
 // A cancel that waits or asks stops no call in the meantime.
 //
