@@ -12,8 +12,9 @@
 //
 // An order is placed. Its event goes to stock, and then to billing, which runs after stock.
 //
-//  1. A consumer reads the event. [Aggregate.Ingest] creates a RUNNING saga with two steps (ingest.go).
-//  2. Like every transition, it ends by calling advance (advance.go). That makes the stock step READY,
+//  1. Each destination's consumer reads the event and calls [Aggregate.Ingest]. The first creates a RUNNING
+//     saga with two EXPECTED steps, and each makes its own step WAITING (ingest.go).
+//  2. Like every transition, Ingest ends by calling advance (advance.go). That makes the stock step READY,
 //     because it waits for nothing. Billing stays WAITING (wait.go).
 //  3. A worker calls [Aggregate.Claim], and sends the request while the step is CALLING (claim.go).
 //  4. It passes the response to [Aggregate.Record] (record.go). The step has SUCCEEDED, so billing is READY.
@@ -78,11 +79,12 @@
 //
 // # Which case wins
 //
-// A pivot is sent only after all earlier events have finished. When it meets a cancel or a rejection:
+// A pivot is sent only once no earlier event can be rejected any more. When it meets a cancel or a rejection:
 //
 //   - A cancel is too late once a pivot has succeeded, or a pivot event has been stored. It is ignored if
 //     Policy.KeepAfterPivot is set, and otherwise left to an operator. The order's calls go on meanwhile.
-//   - A cancel waits for a pivot whose result is unknown, and for the unsent pivot of a later event.
+//   - A cancel waits for a pivot whose result is unknown, and for the unsent pivot of an event between
+//     the create and the cancel.
 //   - A cancel never waits for a delay. If the pivot is asleep, the order is undone and the pivot is never
 //     sent. A pivot event still makes the cancel too late, so its call is sent at its time.
 //   - Once a pivot has succeeded, a rejection in its saga or in the create undoes nothing. The rejected step
@@ -95,7 +97,8 @@
 //
 //   - A pending result is never resent or assumed, even after a cancel or lost history. A timeout parks its
 //     step wherever a pivot would make a rejection park.
-//   - A second create waits for the first. It parks if the first one completes, and runs if that is undone.
+//   - A second create waits while the first is running, and runs if the first fails. If the first
+//     completes, the second parks.
 //   - A repeat wins over every other case. It makes no calls, and is never a create, a pivot or a cancel.
 //   - Giving up undoes no call, and the calls that run after the skipped one park. But if it ends an event
 //     that has outlived its create, the later events that have not started are undone with that create.

@@ -265,7 +265,7 @@ func (a *Aggregate) lostPivotDelayingCancel(s *Saga, undecided []*Saga) (*Saga, 
 		if a.hasDuePivot(undecided, e.LostUntil) {
 			return nil, nil
 		}
-		// The cancel may not concern the lifecycle of s, which may be that of a new order.
+		// s may belong to a new order, which the cancel does not cover.
 		if !slices.ContainsFunc(a.cancelScopeOf(s), func(x *Saga) bool { return slices.Contains(undecided, x) }) {
 			return nil, nil
 		}
@@ -326,7 +326,7 @@ func (a *Aggregate) stepsUnsentDuring(env Env, lost LostPeriod) delayedSteps {
 // would have abandoned its sleeping step and let t run. So t is known to be unsent only if such a failure
 // was impossible, or would have stopped t too.
 func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t *Step) bool {
-	// A capture runs only after its create has completed, and a create with a delayed call cannot have.
+	// A step such as a capture needs its create to have completed, which the delay has prevented.
 	if a.requiredCreate(s, t) == earlier {
 		return true
 	}
@@ -352,8 +352,8 @@ func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t 
 		return true
 	}
 
-	// A later event fails alone, so none of its calls may have been able to fail. For example, an edit with
-	// a delayed call and an unfinished ordinary one may have been rejected.
+	// Any other event fails alone, which would have released t. So all of its unfinished calls must have
+	// been delayed: one that was free to run may have been rejected.
 	for _, other := range earlier.Steps {
 		if !other.unblocksDependents() && !delayed.open[other] {
 			return false

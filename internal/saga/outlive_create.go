@@ -10,7 +10,7 @@ import "slices"
 // These events are the exceptions, and fateOf decides among them:
 //
 //   - A pivot event has happened, so money may be owed, and its unsent calls park. So do those of an event
-//     that has not started and has a call with Rules.ParkRejections. The create is undone regardless.
+//     whose pivot has succeeded, or that has not started and has a call with Rules.ParkRejections. The create is undone regardless.
 //   - An extra create that follows the cancel stays parked, because it may be a new order.
 //   - The events after a parked pivot event or extra create wait for it. They run once its calls have
 //     succeeded. If an operator gives it up instead, those that have not started are decided again without it.

@@ -9,8 +9,9 @@ import (
 // Rules.PivotEvent too, its event is already the point of no return for a cancel, whatever becomes of the
 // call. For example, a parcel has left even if its capture is rejected.
 //
-// A pivot is sent only once all earlier events have finished, so that no rejection can undo what it
-// builds on; see followsStep. Once it has succeeded, only an operator's Compensate can undo it.
+// A pivot is sent only once no earlier event can be rejected any more, because that would undo what it
+// builds on; see followsStep. Once it has succeeded, only an operator's Compensate can undo it. The
+// exception is a pending pivot that succeeds after its timeout has started compensation.
 //
 // A cancel gets one decision for each lifecycle; see decideCancel. That decision needs the sagas of all
 // earlier events, so the caller ingests them before the cancel. The first row that matches applies:
@@ -18,10 +19,12 @@ import (
 //	The lifecycle has                                The cancel
 //	a pivot event, or a pivot that has succeeded     is ignored with Policy.KeepAfterPivot, or else asks an operator
 //	a pivot in flight, in doubt or pending           waits for its result
-//	an unsent pivot in a later event, with no delay  waits until it has been sent and has a result
+//	an unsent pivot with no delay, in an event       waits until it has been sent and has a result
+//	between the create and the cancel
 //	no pivot, or any other unsent one                undoes the lifecycle, and the pivot is never sent
 //
-// A cancel that waits or asks stops no call in the meantime.
+// A cancel that waits or asks stops no call in the meantime, unless it waits for a pivot that lost history
+// has put in doubt.
 //
 // A rejection or a timeout parks its step if compensation would undo a pivot; see reject. The saga stays
 // RUNNING until an operator retries the step, completes it manually, gives it up or compensates the saga.
@@ -70,7 +73,7 @@ func (a *Aggregate) meetsPivot(env Env, covered []*Saga) bool {
 		return true
 	}
 
-	// The pivot of a later event counts only if it was sent before the cancel arrived. A restore may put
+	// The pivot of an event that follows the cancel counts only if it was sent before the cancel arrived. A restore may put
 	// it in doubt without that, so it must have been claimed.
 	wasSent := func(t *Step) bool { return t.isPivot() && t.mayTakeEffect() && t.Epoch > 0 }
 	for _, s := range forward(a.cancelScopeOf(covered[len(covered)-1])) {

@@ -31,7 +31,7 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 		a.finishRejected(s, t, c, reason)
 
 	case t.Rules.ParkRejections:
-		// The call is a debt. That comes ahead of a hold, whose release would compensate the debt away.
+		// The call is a debt. It is never held, because releasing the hold would undo the saga and hide it.
 		t.parkRejectedDo(ReasonRejected, reason, "")
 
 	case slices.ContainsFunc(a.scopeOf(s), (*Saga).pastPivot):

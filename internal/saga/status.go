@@ -93,8 +93,8 @@ func (a *Aggregate) isRejectedChange(s *Saga) bool {
 		return false
 	}
 
-	// An event fails through a rejection or a timeout, and not through a cancel. It has also failed if it
-	// overtook its own create, and was undone with the previous one.
+	// An event has failed if it was rejected or timed out. It has also failed if it was undone only because
+	// a create was, as when it overtakes its own create. One that the service's cancel covers has not.
 	wasRejected := s.Cause != "" || s.TimedOut
 	if !wasRejected && !s.UndoneWithCreate() {
 		return false

@@ -15,8 +15,8 @@ type Step struct {
 	ExpectBy Instant
 	// Due is when the step may next be claimed.
 	Due Instant
-	// Superseded marks a step that is parked because a later event was sent to its destination first.
-	// It blocks no other step.
+	// Superseded marks a step that has parked because a later event was sent to its destination first.
+	// It blocks no other step until it finishes.
 	Superseded bool
 	// SentByOperator marks a call that an operator has retried, added or replayed. A rejection then
 	// parks the step instead of compensating the saga.
@@ -99,7 +99,7 @@ type Step struct {
 
 	// Second creates.
 
-	// SetAside marks a parked step of an [ExtraCreate] that blocks no other step.
+	// SetAside marks a parked step of an [ExtraCreate] that blocks no other step, until it is retried or finishes.
 	SetAside bool
 
 	// Giving up.

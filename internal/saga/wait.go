@@ -162,7 +162,8 @@ func (s *Saga) followsStep(t, earlier *Step) bool {
 		return true
 	}
 
-	// If the earlier event is no repeat after all, its skipped steps count as given up, and t may run after one.
+	// The earlier event may be a repeat. If it proves to be new, its skipped steps count as given up, and t
+	// may depend on one of them.
 	return earlier.Code == ReasonUncompared
 }
 

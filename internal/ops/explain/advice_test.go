@@ -60,6 +60,7 @@ func parkedVariants(code saga.ReasonCode) (sagas []*saga.Saga) {
 			t.Response.Kind = saga.Awaited
 		},
 		func(t *saga.Step) { t.Superseded = t.Dir == saga.Do },
+		func(t *saga.Step) { t.SetAside = t.Dir == saga.Do },
 		func(t *saga.Step) { t.Rules.ParkRejections = true },
 		func(t *saga.Step) { t.Conflict = saga.ConflictOpen },
 	} {

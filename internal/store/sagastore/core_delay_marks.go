@@ -34,8 +34,9 @@ const AwakeSQL = "state IN ('RUNNING', 'FAILING', 'COMPENSATING') AND (state <> 
 // planner from walking the index of all sleeping sagas.
 const OverdueSagaSQL = "asleep IS TRUE AND id = ANY (ARRAY(SELECT saga_id FROM ebb.steps WHERE " + AllDueAfterDelaySQL + "))"
 
-// delayMarks holds an aggregate's values of two derived columns, with which queries skip the work that a delay
-// holds back. No transition depends on them. Both maps are nil if no step has ever slept.
+// delayMarks holds an aggregate's values of ebb.steps.delayed and ebb.sagas.asleep, with which queries skip the work
+// that a delay holds back. They are derived from saga.Step.Asleep, and no transition depends on them.
+// Both maps are nil if no step has ever slept.
 type delayMarks struct {
 	// delayed holds the steps that have slept, or have waited for a delayed step. Only SendNow removes this mark.
 	delayed map[*saga.Step]bool

@@ -59,6 +59,7 @@ type StepJSON struct {
 	EffectRemains     bool            `json:"effectRemains,omitempty"`
 	CompletedManually bool            `json:"completedManually,omitempty"`
 	UndoneByRedo      bool            `json:"undoneByRedo,omitempty"`
+	SentAnyway        bool            `json:"sentAnyway,omitempty"`
 	Waits             string          `json:"waits,omitempty"`
 	Next              suggest.Inline  `json:"next,omitzero"`
 	*StepDetails
@@ -86,7 +87,7 @@ func (t StepView) json() StepJSON {
 		Attempt: t.Attempt, SpecVersion: t.SpecVersion, Resolution: t.Resolution, Reason: t.Reason,
 		DueAt: timeOrNil(t.Due), NotBefore: timeOrNil(t.NotBefore), Outage: t.Outage, UpdatedAt: t.UpdatedAt, Conflict: t.Conflict.String(),
 		Debt: t.Debt, GivenUp: t.Lacking, EffectRemains: t.EffectRemains, CompletedManually: t.CompletedManually, UndoneByRedo: t.UndoneByRedo,
-		Waits: t.Waits, Next: t.Next, StepDetails: t.StepDetails,
+		SentAnyway: t.SentAnyway, Waits: t.Waits, Next: t.Next, StepDetails: t.StepDetails,
 	}
 	if t.Pending() {
 		out.Pending = t.Response.Kind.String()
