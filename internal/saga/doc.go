@@ -44,7 +44,7 @@
 //	Pivots           Rules.Pivot: the call is a point of   Saga.PendingDecision         pivot.go
 //	                 no return, like a capture. With       Saga.PivotCancelLimit
 //	                 Rules.PivotEvent too, its event is    Saga.PivotCancelByOperator
-//	                 one already, like a shipment.
+//	                 a pivot event, like a shipment.
 //
 //	Delays           Rules.Delay: the step sleeps until    Step.NotBefore               delay.go
 //	                 its time.                             Step.Asleep
@@ -85,13 +85,13 @@
 //     Policy.KeepAfterPivot is set, and otherwise left to an operator. The order's calls go on meanwhile.
 //   - A cancel waits for a pivot whose result is unknown, and for the unsent pivot of an event between
 //     the create and the cancel.
-//   - A cancel never waits for a delay. If the pivot is asleep, the order is undone and the pivot is never
-//     sent. A pivot event still makes the cancel too late, so its call is sent at its time.
+//   - A cancel does not wait for an unsent pivot that has a delay. The lifecycle is undone, and the pivot is
+//     ABANDONED. With Rules.PivotEvent, the cancel is too late instead, and the call is sent at its time.
 //   - Once a pivot has succeeded, a rejection in its saga or in the create undoes nothing. The rejected step
 //     parks, and its saga stays RUNNING. A rejection in any other event still undoes only that event.
-//   - A pivot event does not protect a create that is rejected or times out. The create is undone, and the
-//     pivot event outlives it: its unsent calls park, and later events wait for them. Without
-//     Rules.PivotEvent or Rules.ParkRejections, the unsent pivot is ABANDONED, and its saga is undone too.
+//   - If the create is rejected or times out, it is undone with its lifecycle, and an unsent pivot is
+//     ABANDONED. A pivot event does not protect the create, but outlives it: its unsent calls park, and
+//     the events after it wait for them.
 //
 // When the other cases meet:
 //

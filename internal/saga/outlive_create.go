@@ -13,7 +13,7 @@ import "slices"
 //     whose pivot has succeeded, or that has not started and has a call with Rules.ParkRejections. The create is undone regardless.
 //   - An extra create that follows the cancel stays parked, because it may be a new order.
 //   - The events after a parked pivot event or extra create wait for it. They run once its calls have
-//     succeeded. If an operator gives it up instead, those that have not started are decided again without it.
+//     succeeded or been completed manually. If an operator gives it up instead, those that have not started are decided again without it.
 //   - The service's cancel runs its own steps. After it, so does an event that has only notices, such as
 //     emails; see [Step.IsNotice].
 //

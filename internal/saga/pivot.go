@@ -23,8 +23,8 @@ import (
 //	between the create and the cancel
 //	no pivot, or any other unsent one                undoes the lifecycle, and the pivot is never sent
 //
-// A cancel that waits or asks stops no call in the meantime, unless it waits for a pivot that lost history
-// has put in doubt.
+// The order's other calls continue while a cancel waits for a pivot or for an operator. The exception is a
+// pivot that lost history has put in doubt, which stops new calls.
 //
 // A rejection or a timeout parks its step if compensation would undo a pivot; see reject. The saga stays
 // RUNNING until an operator retries the step, completes it manually, gives it up or compensates the saga.
