@@ -5,6 +5,9 @@ import "errors"
 // A conflict is a delivered result that contradicts a final one, as when a bank reverses a payment that it
 // has confirmed. Ebb cannot know which is right, so the step keeps its result and the saga needs action.
 //
+// A step that is completed manually while its own request is pending has a conflict at once, because Ebb
+// no longer polls that request, and might never hear of its success.
+//
 // An operator then dismisses the conflict, or changes the step with AcceptSuccess or AcceptFailure. A
 // COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
 
@@ -166,6 +169,7 @@ func (a *Aggregate) DismissConflict(env Env, id ID, dest string, dir Direction) 
 		return ErrNoConflict
 	}
 	t.Conflict = ConflictDismissed
+	t.LeftPending = false
 	a.advance(env)
 	return nil
 }
@@ -193,15 +197,23 @@ func DescribeConflict(state StepState, manual bool, reported Outcome, success st
 	return "recorded as failed, now reported as " + success
 }
 
+// ReasonLeftPending describes the conflict of a step with Step.LeftPending, until a result is delivered.
+const ReasonLeftPending = "completed manually, but Ebb's own request is still pending and may also succeed"
+
 // describeConflict returns the part of the Attention of s that describes the open conflict of step t.
 func (s *Saga) describeConflict(env Env, t *Step) string {
-	text := t.Dest + " " + t.Dir.String() + ": a delivered result contradicts the recorded one"
-	if env.Reported == nil {
-		return text
+	var reported Outcome
+	if env.Reported != nil {
+		reported = env.Reported(s.ID, t.Dest, t.Dir)
 	}
-	direction := DescribeConflict(t.State, t.CompletedManually, env.Reported(s.ID, t.Dest, t.Dir), "succeeded")
-	if direction == "" {
-		return text
+	name := t.Dest + " " + t.Dir.String()
+	text := name + ": a delivered result contradicts the recorded one"
+	direction := DescribeConflict(t.State, t.CompletedManually, reported, "succeeded")
+	switch {
+	case direction != "":
+		return text + " (" + direction + ")"
+	case t.LeftPending && t.CompletedManually:
+		return name + ": " + ReasonLeftPending
 	}
-	return text + " (" + direction + ")"
+	return text
 }

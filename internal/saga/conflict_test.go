@@ -3,6 +3,7 @@ package saga
 import (
 	"testing"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/stretchr/testify/require"
 )
 
@@ -21,4 +22,58 @@ func TestAcceptFailure_OfAnUndoFromBeforeALossIsInDoubt(t *testing.T) {
 		require.Equal(t, want, undo.State)
 		require.Equal(t, want == Parked, undo.InDoubt())
 	}
+}
+
+func TestResolveManually_OpensConflictWhileOwnRequestIsPending(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		dest  string
+		dir   Direction
+		skips bool
+	}{
+		"call":                      {"pay", Do, false},
+		"skipped call":              {"pay", Do, true},
+		"skipped call with no undo": {"void", Do, true},
+		"undo":                      {"pay", Undo, false},
+		"skipped undo":              {"pay", Undo, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := newShopOrder(t)
+			placed := o.write(Create, 1, c.dest)
+			ending := wording.Completed
+			if c.dir == Undo {
+				o.run(wording.Completed, "do pay")
+				o.Cancel(o.env, CancelLimit(2), "canceled")
+				o.StartCompensation(o.env, placed.ID)
+				ending = wording.Undone
+			}
+			o.answer(placed, c.dest, c.dir, OutcomePending)
+			if c.skips {
+				require.NoError(t, o.SkipStep(o.env, placed.ID, c.dest, c.dir, "by phone"))
+			}
+
+			impact, err := o.ApplyWithImpact(o.env, func() error {
+				return o.ResolveManually(o.env, placed.ID, c.dest, c.dir, UndoPinned, "ticket 7")
+			})
+			require.NoError(t, err)
+			require.Len(t, impact.Work, 1)
+			require.Equal(t, cancelOwnRequest, impact.Work[0].Manual)
+			require.Contains(t, placed.Attention, ReasonLeftPending)
+			o.run(wording.NeedsAction)
+
+			require.NoError(t, o.DismissConflict(o.env, placed.ID, c.dest, c.dir))
+			o.run(ending)
+		})
+	}
+}
+
+func TestResolveManually_OpensNoConflictOnceOwnRequestHasEnded(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "pay")
+	o.answer(placed, "pay", Do, OutcomePending)
+	require.NoError(t, o.SkipStep(o.env, placed.ID, "pay", Do, "by phone"))
+	require.NoError(t, o.ResolveNotHappened(o.env, placed.ID, "pay", Do))
+	require.NoError(t, o.ResolveManually(o.env, placed.ID, "pay", Do, UndoPinned, "ticket 7"))
+	o.run(wording.Completed)
 }

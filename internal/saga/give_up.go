@@ -35,6 +35,7 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		return ErrInProgress
 	}
 	wasProtecting := s.protectsLaterEvents()
+	wasPending := t.Pending()
 	switch {
 	case s.skipDismissesRepeat(t):
 		a.dismissUncompared(s, t)
@@ -47,6 +48,7 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 	default:
 		a.skipCall(env, s, t, reason)
 	}
+	t.LeftPending = wasPending
 	if wasProtecting && !s.protectsLaterEvents() {
 		a.withdrawProtection(s)
 	}

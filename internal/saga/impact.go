@@ -54,8 +54,9 @@ type Blocker struct {
 const ReasonDecisionRequired = "past its pivot: requires an operator decision"
 
 const (
-	notUndone    = "any effect remains and will not be undone"
-	undoRejected = "the undo was rejected; retry it or complete it manually"
+	notUndone        = "any effect remains and will not be undone"
+	undoRejected     = "the undo was rejected; retry it or complete it manually"
+	cancelOwnRequest = "Ebb's own request may still succeed; cancel it, and then dismiss the conflict"
 )
 
 // ApplyWithImpact calls transition, which must change only a, and returns its impact. To preview a
@@ -116,6 +117,9 @@ func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 		for _, t := range s.Steps {
 			if t.EffectRemains {
 				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, Compensating: !s.isForward()})
+			}
+			if t.LeftPending && t.CompletedManually {
+				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: cancelOwnRequest, Compensating: !s.isForward()})
 			}
 			if t.State.Terminal() || t.State == Parked && t.Dir == Do && s.isForward() {
 				continue

@@ -177,7 +177,11 @@ func (w *world) operate(m action) {
 	e := int(m.e)
 	d := int(m.d)
 	renews := m.kind == actNotHappened && renewsAtOnce(w.step(e, d, int(m.dir)))
+	wasPending := w.step(e, d, int(m.dir)).Pending()
 	made := w.applyTransition(m, callNone)
+	if made && m.kind == actManual && wasPending && w.saga(e).Attention == "" {
+		w.violate("T3: nobody is asked to cancel the pending request of %s, which was completed manually", undoUnit{e, d})
+	}
 	switch {
 	case !made:
 		return

@@ -18,6 +18,7 @@ var shopRules = map[string]*Rules{
 	"ship":    {After: []string{"receipt"}},
 	"email":   {IgnoreRejections: true, UndoNone: true, MaxElapsed: time.Minute},
 	"voucher": {},
+	"void":    {ParkRejections: true, UndoNone: true},
 	"charge":  {After: []string{"voucher"}, Idempotency: Idempotent},
 	"ticket":  {After: []string{"charge"}, Idempotency: Idempotent, Pivot: true},
 	"points":  {Idempotency: Idempotent},

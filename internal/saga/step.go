@@ -121,8 +121,11 @@ type Step struct {
 
 	// Conflicts.
 
-	// Conflict is set if a delivered result has contradicted the step's final result.
+	// Conflict is set if a delivered result has contradicted the step's final result, or may yet do so.
 	Conflict Conflict
+	// LeftPending marks a step that an operator has skipped or completed manually while its own request
+	// was pending. That request may still succeed.
+	LeftPending bool
 }
 
 // moveTo changes the step's state, and clears the fields that were true only of the previous one. For
@@ -141,6 +144,7 @@ func (t *Step) moveTo(state StepState) {
 	t.EffectRemains = false
 	t.EffectCertain = false
 	t.UndoneByRedo = false
+	t.LeftPending = false
 }
 
 // finish moves the step to a terminal state.

@@ -44,12 +44,18 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 
 // conflictAdvice returns the advice for a step with an open conflict.
 func (x *explainer) conflictAdvice(t sagastore.StepView) suggest.Fix {
+	ref := stepReference(x.saga.Aggregate, x.saga.Saga, t.Dest)
+	dismiss := suggest.Resolve(ref, t.Dest, t.Dir.String(), suggest.DismissConflict)
+	if awaitsOwnRequest(t) {
+		cancel := suggest.Answer{If: "it can, or already has", Note: "cancel or reverse it at " + t.Dest + " yourself"}
+		return x.evidence().WithChoice(suggest.Ask("Can Ebb's own request at "+t.Dest+" still succeed?",
+			cancel, dismiss.If("it cannot, and has left no effect")))
+	}
+
 	accept := suggest.Answer{If: "it does", Note: "reconcile that result with " + t.Dest + " yourself, and then dismiss the conflict"}
 	if x.allows(t, AcceptConflict) {
 		accept = x.command(t, AcceptConflict).If("it does")
 	}
-	ref := stepReference(x.saga.Aggregate, x.saga.Saga, t.Dest)
-	dismiss := suggest.Resolve(ref, t.Dest, t.Dir.String(), suggest.DismissConflict)
 	return x.evidence().WithChoice(suggest.Ask("Does "+t.Dest+" confirm the delivered result?",
 		accept, dismiss.If("it does not, or you have reconciled it")))
 }

@@ -186,3 +186,16 @@ func TestAdvice_DoesNotLeadWithRetryAfterCancel(t *testing.T) {
 	require.Equal(t, []Action{Compensate, Retry}, answersOf(v))
 	require.False(t, v.Steps[0].NextIsRetry)
 }
+
+func TestAdvice_AsksToCancelThePendingRequestOfAManualCall(t *testing.T) {
+	t.Parallel()
+	o := newOrder(t, saga.Rules{})
+	o.call(saga.Do, saga.Result{Outcome: saga.OutcomePending})
+	require.NoError(t, o.aggregate.ResolveManually(testEnv, createID, "pay", saga.Do, saga.UndoPinned, "ticket 7"))
+
+	text, _ := o.explain()
+	require.Contains(t, text, "Conflicting result. Charge at pay: completed manually, but Ebb's own request is still pending")
+	advice := advised(o.aggregate)[0].Next.Fix
+	require.NoError(t, suggesttest.Check(advice))
+	require.Equal(t, "Can Ebb's own request at pay still succeed?", advice.Choice.Question)
+}

@@ -95,7 +95,11 @@ func (w stepWords) describe(action Action) (title, description string) {
 	case Rejected:
 		return "Record the " + noun + " as rejected", w.afterRejected() + " First confirm that " + name + " declined it."
 	case Manual:
-		return "Record a manual " + noun, "If you did it at " + name + " yourself, Ebb counts it as done and does not send it."
+		description = "If you did it at " + name + " yourself, Ebb counts it as done and does not send it."
+		if w.step.Pending() || w.step.LeftPending {
+			description += " Ebb's own request may still succeed, so you must then cancel it and dismiss the conflict."
+		}
+		return "Record a manual " + noun, description
 	case NotNeeded:
 		return "Record the " + noun + " as no longer needed", "Ebb stops reporting it as missing, and sends the steps that depend on it."
 	default:

@@ -69,10 +69,18 @@ func (f stepFacts) describeConflict() string {
 		success = cmp.Or(f.labels.Effect, success)
 	}
 	direction := saga.DescribeConflict(f.State, f.CompletedManually, f.Reported, success)
+	if awaitsOwnRequest(f.StepView) {
+		return f.title("at "+f.Dest) + ": " + saga.ReasonLeftPending
+	}
 	if direction == "" {
 		return f.Dest + " reported a result that contradicts the recorded one"
 	}
 	return f.title("at "+f.Dest) + ": " + direction
+}
+
+// awaitsOwnRequest reports whether a step's conflict is only that its pending request may still succeed.
+func awaitsOwnRequest(t sagastore.StepView) bool {
+	return t.CompletedManually && t.LeftPending && t.Reported == 0
 }
 
 func (f stepFacts) finished() (wording.Status, wording.Headline) {

@@ -53,6 +53,7 @@ var stepColumns = columnList[saga.Step]{
 	column("effect_certain", asBool, func(t *saga.Step) *bool { return &t.EffectCertain }),
 	column("sent_anyway", asBool, func(t *saga.Step) *bool { return &t.SentAnyway }),
 	column("undone_by_redo", asBool, func(t *saga.Step) *bool { return &t.UndoneByRedo }),
+	column("left_pending", asBool, func(t *saga.Step) *bool { return &t.LeftPending }),
 }
 
 // mutableStepColumns omits the destination and direction, which are part of the primary key.

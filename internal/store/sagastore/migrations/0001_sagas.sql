@@ -137,6 +137,7 @@ CREATE TABLE ebb.steps (
 	effect_certain   boolean     NOT NULL DEFAULT false, -- that effect is known to remain
 	sent_anyway      boolean     NOT NULL DEFAULT false, -- retried by an operator, although it runs after a given-up call
 	undone_by_redo   boolean     NOT NULL DEFAULT false, -- a successful undo that a redo requested
+	left_pending     boolean     NOT NULL DEFAULT false, -- ended by an operator while its own request was pending
 	completed_manually boolean   NOT NULL DEFAULT false, -- its success is an operator's work
 	credential_changed boolean   NOT NULL DEFAULT false, -- claimed with another credential while in doubt
 	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
@@ -832,7 +833,7 @@ CREATE TYPE ebb.step_row AS (
 	sent_by_operator boolean, response_kind text, response_epoch int, abort text, conflict text, outage boolean, undo_by_key boolean,
 	undo_mode text, resolution text, reason text, reason_code text, reason_arg text, failure_code text, failure_status int,
 	failure_name text, not_before timestamptz, asleep boolean, credential_changed boolean, completed_manually boolean, set_aside boolean,
-	given_up boolean, effect_remains boolean, effect_certain boolean, sent_anyway boolean, undone_by_redo boolean
+	given_up boolean, effect_remains boolean, effect_certain boolean, sent_anyway boolean, undone_by_redo boolean, left_pending boolean
 );
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],
