@@ -53,7 +53,7 @@ func (w *world) transition(m action, finished call) bool {
 		if s := a.Find(id); w.b.operatorCancels && s.Kind == saga.Create && s.PendingDecision == "" {
 			return w.applied(a.CancelByOperator(env, id, "operator request"))
 		}
-		return w.applied(a.Compensate(env, id, "operator request"), saga.ErrRepeat, saga.ErrDebt)
+		return w.applied(a.Compensate(env, id, "operator request"), saga.ErrRepeat, saga.ErrDebt, saga.ErrIrreversible)
 	case actKeep:
 		return w.applied(a.Keep(env, id))
 	case actClaim:

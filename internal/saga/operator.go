@@ -35,6 +35,10 @@ var (
 	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would stand, and
 	// nothing would show that the call is missing.
 	ErrDebt = errors.New("a call is still owed, and undoing the event would hide that; retry it, complete it manually, or skip it")
+	// ErrIrreversible is returned by Compensate for a later event that has made a call which cannot be undone. For
+	// example, an edit has voided the old payment, so undoing its new one would leave the order with neither.
+	ErrIrreversible = errors.New("the event has made a call that cannot be undone, so undoing its other calls would leave the order " +
+		"incomplete; write an event that corrects it, or cancel the order")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
 	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")
@@ -259,7 +263,7 @@ func (s *Saga) continueUndoWithoutEffect(env Env, u *Step, needsNewKey bool) {
 // lifecycle. If a step is parked with a rejection, the saga reports that rejection as its Cause
 // and Reason. Later sagas that build on a compensated one are compensated too, and undone first.
 //
-// Compensate may return ErrNoStep, ErrRepeat, ErrAlreadyCompensated or ErrDebt.
+// Compensate may return ErrNoStep, ErrRepeat, ErrAlreadyCompensated, ErrDebt or ErrIrreversible.
 func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	s := a.Find(id)
 	switch {
@@ -269,8 +273,9 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 		return ErrRepeat
 	case !s.isForward():
 		return ErrAlreadyCompensated
-	case a.wouldHideDebt(s):
-		return ErrDebt
+	}
+	if err := a.checkUndoOfEvent(s); err != nil {
+		return err
 	}
 	if a.isSecondAttempt(s) { // the events that follow it belong to the first attempt from now on
 		s.Kind = ExtraCreate
@@ -314,15 +319,16 @@ func undoneByOperator(later []*Saga) []*Saga {
 	return beforePivotEvent(later)
 }
 
-// wouldHideDebt reports whether compensating s would end a call that is owed, while the rest of the order stands.
-func (a *Aggregate) wouldHideDebt(s *Saga) bool {
+// checkUndoOfEvent returns why an operator must not compensate s. Both reasons are that the rest of the
+// order would stand, and its status would not show what is missing.
+func (a *Aggregate) checkUndoOfEvent(s *Saga) error {
 	// In these cases the whole order is undone, or already has been.
 	if s.Kind == Create || s.OutlivesCreate || s.PendingDecision != "" {
-		return false
+		return nil
 	}
 	// Without the hold, the rejection would have compensated the saga anyway.
 	if s.hasHeldStep() {
-		return false
+		return nil
 	}
 
 	// A call with Rules.ParkRejections is owed from its turn until it is made, even if it was given up.
@@ -330,11 +336,18 @@ func (a *Aggregate) wouldHideDebt(s *Saga) bool {
 		for _, t := range undone.Steps {
 			isUnderway := !t.awaitsTurn() && !t.State.Terminal() && undone.SkipGivesUp(t)
 			if t.Rules.ParkRejections && (isUnderway || undone.Lacks(t)) {
-				return true
+				return ErrDebt
 			}
 		}
 	}
-	return false
+
+	// Once such a call is made and has no undo, the event cannot be taken back. An extra create can, because
+	// the order does not need it.
+	isIrreversible := func(t *Step) bool { return t.Dir == Do && t.Rules.ParkRejections && t.Seq != 0 && t.UndoMode == UndoNone }
+	if s.Kind != ExtraCreate && slices.ContainsFunc(s.Steps, isIrreversible) {
+		return ErrIrreversible
+	}
+	return nil
 }
 
 // ResolveRejected records that an operator has verified that the destination declined a request

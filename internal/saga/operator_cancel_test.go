@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 func TestAwaitsCompensation(t *testing.T) {
@@ -25,4 +27,30 @@ func TestAwaitsCompensation(t *testing.T) {
 	} {
 		require.Equal(t, c.want, c.saga.AwaitsCompensation(), name)
 	}
+}
+
+func TestCompensate_RefusesEventWithIrreversibleCall(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	placed := o.write(Create, 1, "pay")
+	edited := o.write(Change, 2, "pay", "void")
+	o.run(wording.Completed, "do pay", "do pay", "do void")
+
+	require.ErrorIs(t, o.Compensate(o.env, edited.ID, "the edit was a mistake"), ErrIrreversible)
+	o.run(wording.Completed)
+
+	require.NoError(t, o.CancelByOperator(o.env, placed.ID, "the edit was a mistake"))
+	o.run(wording.Undone, "undo pay", "undo pay")
+}
+
+func TestCompensate_AllowsEventWhoseIrreversibleCallWasNotMade(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	edited := o.write(Change, 2, "fee", "void")
+	o.answer(edited, "void", Do, OutcomeSkipped)
+	o.run(wording.Completed, "do pay", "do fee")
+
+	require.NoError(t, o.Compensate(o.env, edited.ID, "the edit was a mistake"))
+	o.run(wording.Completed, "undo fee")
 }
