@@ -26,7 +26,8 @@ func (w *world) transition(m action, finished call) bool {
 	case actOverdue, actWait, actPause:
 		a.Advance(env)
 	case actRetry:
-		return w.applied(w.retryStep(m), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrUnwanted, saga.ErrOpenConflict)
+		return w.applied(w.retryStep(m), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrUnwanted, saga.ErrOpenConflict,
+			saga.ErrBeingUndone)
 	case actResend:
 		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded)
 	case actRedo:

@@ -15,6 +15,9 @@ var (
 	// ErrUnwanted is returned by Retry for a call that is in doubt only because of a [LostPeriod], if its saga has
 	// failed or was canceled.
 	ErrUnwanted = errors.New("the call is no longer wanted, and may never have been sent; check its destination and record what happened")
+	// ErrBeingUndone is returned by Retry for a call that has outlived its create, until the earlier events have
+	// been undone. The call would only wait for that.
+	ErrBeingUndone = errors.New("the call cannot be sent while the earlier events of its order are being undone")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
@@ -63,6 +66,8 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrUnresolved
 	case a.isUnwanted(s, t) && !t.Rules.HasLookup(Do):
 		return ErrUnwanted
+	case t.isParkedWithoutCreate() && slices.ContainsFunc(a.Sagas, func(e *Saga) bool { return before(e, s) && e.blocksLaterEvents() }):
+		return ErrBeingUndone
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		return ErrNoUndo
 	}
@@ -343,7 +348,9 @@ func (a *Aggregate) checkUndoOfEvent(s *Saga) error {
 
 	// Once such a call is made and has no undo, the event cannot be taken back. An extra create can, because
 	// the order does not need it.
-	isIrreversible := func(t *Step) bool { return t.Dir == Do && t.Rules.ParkRejections && t.Seq != 0 && t.UndoMode == UndoNone }
+	isIrreversible := func(t *Step) bool {
+		return t.Dir == Do && t.Rules.ParkRejections && t.Seq != 0 && t.UndoMode == UndoNone
+	}
 	if s.Kind != ExtraCreate && slices.ContainsFunc(s.Steps, isIrreversible) {
 		return ErrIrreversible
 	}

@@ -233,3 +233,35 @@ func (t *Step) isParkedWithoutCreate() bool {
 func (s *Saga) ArrivedTooLate() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Abandoned && t.Code == ReasonCreateCompensated })
 }
+
+// An OwedCall is a parked call of an event that has outlived its create, whose basis has not been undone yet.
+//
+// For example, a cancel crosses the parcel, and the carrier refuses to void the label. The capture is owed,
+// and its authorization is still in effect, but only until the void is resolved. Ebb cannot send the
+// capture, so this is an operator's last chance to collect the payment.
+type OwedCall struct {
+	// Call is the parked step, and Basis is the success of an earlier event that it depends on.
+	Call, Basis *Step
+}
+
+// OwedCalls returns the aggregate's owed calls, in the order of their events. All sagas must be loaded.
+func (a *Aggregate) OwedCalls() []OwedCall {
+	var owed []OwedCall
+	for _, s := range a.Sagas {
+		for _, t := range s.Steps {
+			if !t.isParkedWithoutCreate() {
+				continue
+			}
+			for _, name := range s.EarlierDependencies(t) {
+				earlier, basis, _ := a.EarlierSuccess(s, name) // nil after an error
+				if basis == nil || !earlier.State.BeingCompensated() || basis.UndoMode == UndoNone {
+					continue
+				}
+				if undo := earlier.undoOf(basis); undo == nil || undo.State == Waiting {
+					owed = append(owed, OwedCall{Call: t, Basis: basis})
+				}
+			}
+		}
+	}
+	return owed
+}

@@ -309,6 +309,7 @@ func TestStatus_LateCreateDoesNotReleaseSupersededCall(t *testing.T) {
 	o := newShopOrder(t)
 	o.write(Create, 1, "pay")
 	o.write(Canceling, 2)
+	o.run(wording.Undone)
 	require.NoError(t, o.RetryAndPark(o.env, o.write(Change, 5, "label").ID, "label", Do))
 	o.run(wording.PartlyUndone, "do label")
 	o.write(Change, 4, "label")

@@ -66,6 +66,10 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	if x.saga.MayBeDuplicate(t.Step) && x.allows(t, Retry) {
 		return x.wholeEventAdvice(t)
 	}
+	if slices.ContainsFunc(x.saga.Aggregate.OwedCalls(), func(owed saga.OwedCall) bool { return owed.Call == t.Step }) {
+		return x.evidence().WithNote("if the " + x.callNoun(t) + " is owed, first make it at the provider yourself; " +
+			"then resolve the steps that block it, and record it as manual")
+	}
 	options := x.options(t)
 	if len(options) < 2 || x.isBeforeItsTurn(t) {
 		return x.evidence().WithNote("first resolve the steps that must finish before it; you can then make the " + x.callNoun(t) + " yourself")
@@ -75,6 +79,9 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 		answers[i] = option.Command.If(x.condition(t, option.Action))
 	}
 	choice := suggest.Ask(x.question(t), answers[0], answers[1], answers[2:]...)
+	if x.protectsOwedCall() {
+		return x.evidence().WithChoice(choice).AddNote("first collect what is owed, because any answer lets Ebb undo the rest")
+	}
 	if x.leadsWithRetry(t) {
 		return x.command(t, Retry).WithChoice(choice).AddNote(retryHint(t.Step))
 	}
@@ -82,6 +89,11 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 		return x.evidence().WithChoice(choice).AddNote("if you can correct the undo in the destination file, Ebb then offers a retry")
 	}
 	return x.evidence().WithChoice(choice)
+}
+
+// protectsOwedCall reports whether only the saga's blocked compensation keeps the basis of a [saga.OwedCall] in effect.
+func (x *explainer) protectsOwedCall() bool {
+	return x.saga.State.BeingCompensated() && len(x.saga.Aggregate.OwedCalls()) > 0
 }
 
 // givenUpAdvice returns the advice for a call that its saga lacks.
@@ -229,7 +241,7 @@ func (x *explainer) wholeEventAdvice(t sagastore.StepView) suggest.Fix {
 // retriesGroup reports whether the advice for all steps that are parked for the same reason as t leads with their retry.
 func (x *explainer) retriesGroup(t sagastore.StepView) bool {
 	isHarmless := x.leadsWithRetry(t) || t.Code == saga.ReasonMissingResponse // a retry that still lacks the response sends nothing
-	return isHarmless && t.Next.Choice.Index(x.command(t, Retry)) >= 0
+	return isHarmless && !x.protectsOwedCall() && t.Next.Choice.Index(x.command(t, Retry)) >= 0
 }
 
 // groupAdvice is like parkedAdvice, for all steps that are parked for the same reason as t, whose Next must be set.

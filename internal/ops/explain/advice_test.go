@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 	"github.com/ebbline/ebb/internal/wording/suggest/suggesttest"
 )
@@ -198,4 +199,41 @@ func TestAdvice_AsksToCancelThePendingRequestOfAManualCall(t *testing.T) {
 	advice := advised(o.aggregate)[0].Next.Fix
 	require.NoError(t, suggesttest.Check(advice))
 	require.Equal(t, "Can Ebb's own request at pay still succeed?", advice.Choice.Question)
+}
+
+func TestAdvice_CollectsBeforeTheAuthorizationIsReleased(t *testing.T) {
+	t.Parallel()
+	a := &saga.Aggregate{Type: "order", Key: "1"}
+	call := func(dest string, dir saga.Direction, outcome saga.Outcome) {
+		epoch, err := a.Claim(testEnv, createID, dest, dir, "w", testEnv.Now)
+		require.NoError(t, err)
+		require.NoError(t, a.Record(testEnv, createID, dest, dir, epoch, saga.Result{Outcome: outcome, UndoMode: saga.UndoPinned}))
+	}
+	plan := []saga.Planned{{Dest: "pay", Rules: &saga.Rules{}}, {Dest: "label", Rules: &saga.Rules{After: []string{"pay"}}}}
+	for _, p := range plan {
+		a.Ingest(testEnv, saga.Event{ID: createID, Type: "placed", Kind: saga.Create, Version: 1}, plan, p.Dest, 0)
+		call(p.Dest, saga.Do, saga.OutcomeSucceeded)
+	}
+	a.Cancel(testEnv, saga.CancelLimit(2), "canceled")
+	a.StartCompensation(testEnv, createID)
+	call("label", saga.Undo, saga.OutcomeRejected)
+	o := &order{T: t, aggregate: a}
+	shipped := o.follow("shipped", "capture", saga.Rules{After: []string{"pay"}, Pivot: true, PivotEvent: true})
+
+	require.ErrorIs(t, a.Clone().RetryAndPark(testEnv, shipped, "capture", saga.Do), saga.ErrBeingUndone)
+	text, _ := o.explain()
+	require.Contains(t, text, "Ebb undoes pay as soon as nothing blocks that. If the call to capture is owed, first make it at the provider")
+	for _, v := range advised(a) {
+		require.NoError(t, suggesttest.Check(v.Next.Fix))
+		require.Contains(t, v.Next.Fix.Note, "owed", v.EventType)
+		require.False(t, DecidingStep(v).NextIsRetry, v.EventType)
+	}
+
+	// The operator collects, so the provider refuses the release.
+	require.NoError(t, a.SkipStep(testEnv, createID, "label", saga.Undo, "the parcel has left"))
+	call("pay", saga.Undo, saga.OutcomeRejected)
+	require.Empty(t, a.OwedCalls())
+	require.NoError(t, a.SkipStep(testEnv, createID, "pay", saga.Undo, "captured"))
+	require.NoError(t, a.ResolveManually(testEnv, shipped, "capture", saga.Do, saga.UndoPinned, "dashboard"))
+	require.Equal(t, wording.PartlyUndone, a.Status(testEnv))
 }

@@ -28,6 +28,10 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	if cancelWaits && !headlineSaysSo {
 		notes = append(notes, "A cancel is waiting")
 	}
+	for _, owed := range v.Aggregate.OwedCalls() {
+		notes = append(notes, "Ebb undoes "+owed.Basis.Dest+" as soon as nothing blocks that. If the call to "+owed.Call.Dest+
+			" is owed, first make it at the provider yourself")
+	}
 	notes = append(notes, withheldUndoNote(sagas, step), deadlineNote(sagas, step))
 	for _, t := range v.Steps {
 		switch {
