@@ -43,7 +43,7 @@ func (f dirFlags) destinationDir() apply.Dir {
 type applyCmd struct {
 	dirFlags
 	DryRun bool          `help:"Print the plan and check every source's table and topic, without changing anything." xor:"mode"`
-	Prune  bool          `help:"Remove the sources and destinations that have no file." xor:"prune"`
+	Prune  bool          `help:"Remove the sources and destinations that have no file, and apply moves to another event." xor:"prune"`
 	Watch  bool          `help:"Keep running, apply each change to the files, and retry those that fail. A missing file removes nothing." xor:"mode,prune"`
 	Wait   time.Duration `help:"Wait up to this long, such as 2m, until every destination has a consumer or Go handler that is ready. Exit 1 otherwise." xor:"mode"`
 	topicFlags
@@ -64,6 +64,9 @@ the next apply.
 A source or destination whose file is missing keeps running. With --watch, "ebb status" reports it. Only --prune removes
 it, and not while its directory has an invalid file. The exception is a rename: a destination file with renamed_from
 removes the former name without --prune, also with --watch.
+
+Once a destination has had a successful call, a file that both drops and adds an event type is refused without --prune.
+Open orders could get its call twice, or not at all. See docs/recipes/move-a-call.md for a safe way to move a call.
 
 A dry run also fails if a source's mapping matches none of its recent rows. Without --dry-run, that is only a warning.
 

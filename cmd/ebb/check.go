@@ -37,7 +37,8 @@ With --event, it prints the request, the result of each sample response, and the
 undo. See docs/reference/destination-tests.md.
 
 With --deployment=sources or --deployment=destinations, it also exits 1 if services with this environment could not
-serve one of them. The Helm chart runs both before it changes any service.
+serve one of them, or if "ebb apply" would refuse a destination's move to another event or its change between HTTP and
+Go. The Helm chart runs both before it changes any service.
 
 Examples:
 

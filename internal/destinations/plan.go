@@ -20,6 +20,8 @@ type PlanConfig struct {
 	Files []yamlfile.File
 	// Registered holds all registered versions.
 	Registered []*sagastore.Version
+	// Succeeded names the destinations that have had a successful call. See [History].
+	Succeeded []string
 	// Sources holds the sources that are active or have a file. Unless it is empty, a destination
 	// of any other source is refused.
 	Sources sources.Set
@@ -28,7 +30,7 @@ type PlanConfig struct {
 	// SourcesIncomplete indicates that Sources lacks one whose file is invalid. A new destination must
 	// then name its aggregate.
 	SourcesIncomplete bool
-	// Prune removes the active destinations that have no file.
+	// Prune removes the active destinations that have no file, and accepts the files that cause a [MoveError].
 	Prune bool
 	// CanEncrypt indicates that an encryption key is configured. Without one, a file that uses redact
 	// is refused, because it would stop every consumer that lacks the key.
@@ -76,6 +78,7 @@ func NewPlan(cfg PlanConfig) Plan {
 		latest:     sagastore.Latest(cfg.Registered),
 		before:     ActiveSpecs(cfg.Registered),
 		files:      map[string]*config.Spec{},
+		moves:      map[string]*MoveError{},
 		refused:    map[string]error{},
 	}
 	p.parseFiles()
@@ -91,7 +94,8 @@ type planner struct {
 
 	files   map[string]*config.Spec // the valid files, by destination
 	invalid []Entry
-	refused map[string]error // by destination
+	moves   map[string]*MoveError // by destination, even if a prune accepts them
+	refused map[string]error      // by destination
 }
 
 // changeSet maps each destination that changes to its new file, or to nil for a removal.
@@ -168,6 +172,7 @@ func (p *planner) orphans() []*config.Spec {
 
 // proposeChanges returns the changes that are valid on their own, and refuses the others.
 func (p *planner) proposeChanges() changeSet {
+	history := History{Versions: p.Registered, Succeeded: p.Succeeded}
 	changes := changeSet{}
 	for name, file := range p.files {
 		if p.skips(file) {
@@ -180,13 +185,25 @@ func (p *planner) proposeChanges() changeSet {
 		if p.active(name) && p.latest[name].Same(endpoint.Destination(file)) {
 			continue
 		}
+		if move := history.findMove(file); move != nil {
+			p.moves[name] = move
+			if !p.Prune {
+				p.refused[name] = move
+				continue
+			}
+		}
 		if err := config.CheckEncrypted([]*config.Spec{file}); err != nil && !p.CanEncrypt {
+			p.refused[name] = err
+			continue
+		}
+		if err := history.checkHandlerSwitch(file); err != nil {
 			p.refused[name] = err
 			continue
 		}
 		changes[name] = file
 	}
 	if !p.Prune {
+		p.refuseFormerNamesOfMoves()
 		return changes
 	}
 	for _, orphan := range p.orphans() {
@@ -199,6 +216,29 @@ func (p *planner) proposeChanges() changeSet {
 		}
 	}
 	return changes
+}
+
+// refuseFormerNamesOfMoves gives a destination that a refused move would rename its own reason for staying. If it were
+// reported as a deleted file, the advice would be a prune, which also applies the move.
+func (p *planner) refuseFormerNamesOfMoves() {
+	for _, orphan := range p.orphans() {
+		for _, move := range p.moves {
+			if slices.Contains(move.to.RenamedFrom, orphan.Name) {
+				p.refused[orphan.Name] = errInvalidFile
+			}
+		}
+	}
+}
+
+// unappliedMoves returns the moves that are not among the changes, sorted by destination.
+func (p *planner) unappliedMoves(changes changeSet) []*MoveError {
+	var moves []*MoveError
+	for _, name := range slices.Sorted(maps.Keys(p.moves)) {
+		if changes[name] == nil {
+			moves = append(moves, p.moves[name])
+		}
+	}
+	return moves
 }
 
 func (p *planner) hasNoSources() bool { return len(p.Sources.Active()) == 0 && !p.SourcesIncomplete }
@@ -290,7 +330,7 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 // problems validates the destinations that would be active after the changes.
 func (p *planner) problems(changes changeSet) []yamlfile.Problem {
 	after := p.after(changes)
-	problems := unfinishedReplacements(p.before, after, p.orphans())
+	problems := unfinishedReplacements(p.before, after, p.orphans(), p.unappliedMoves(changes))
 	if len(problems) == 0 { // the advice about a duplicate would not help while the other file is missing
 		problems = duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.latest)
 	}
@@ -398,6 +438,9 @@ func (p *planner) entries(next []*sagastore.Version) []Entry {
 		case i >= 0:
 			e.Action = p.action(next[i])
 			e.Version = next[i].Version
+			if move := p.moves[s.Name]; move != nil {
+				e.Warnings = append(e.Warnings, move.problem())
+			}
 		case p.skips(s):
 			continue
 		default:

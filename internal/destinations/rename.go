@@ -53,12 +53,12 @@ func duplicates(before, after, files []*config.Spec, latest map[string]*sagastor
 	return problems
 }
 
-// unfinishedReplacements reports the new and changed files that share an event with a destination that stays active
-// without a file. If a deployment swaps stripe.yaml for adyen.yaml, both would charge every order. They would also if it
-// deleted stripe.yaml and removed the condition that had limited adyen.yaml to a few orders.
+// unfinishedReplacements reports the new and changed files that may take over from a destination whose old version keeps
+// running, because it has no file or its move is not applied. If a deployment swaps stripe.yaml for adyen.yaml, both would
+// charge every order. So would a new authorization on order.placed, beside a charge that has failed to move away.
 //
 // distinct_from does not lift this, because two providers are distinct and still must not both run.
-func unfinishedReplacements(before, after, orphans []*config.Spec) []yamlfile.Problem {
+func unfinishedReplacements(before, after, orphans []*config.Spec, moves []*MoveError) []yamlfile.Problem {
 	ends := func(name string) bool { return specNamed(before, name) != nil && specNamed(after, name) == nil }
 	var problems []yamlfile.Problem
 	for _, s := range after {
@@ -66,8 +66,17 @@ func unfinishedReplacements(before, after, orphans []*config.Spec) []yamlfile.Pr
 		if previous != nil && previous.Hash == s.Hash && previous.Aggregate == s.Aggregate {
 			continue
 		}
+		for _, move := range moves {
+			if move.concerns(s) {
+				problems = append(problems, yamlfile.Problem{
+					File: s.File, Line: 1, Column: 1,
+					Message:    fmt.Sprintf("%q shares an event with %q, whose move to another event was not applied", s.Name, move.to.Name),
+					Suggestion: "resolve the problem of " + move.to.File + " first",
+				})
+			}
+		}
 		for _, orphan := range orphans {
-			if ends(orphan.Name) || s.Aggregate != orphan.Aggregate || !s.SharesEventType(orphan) {
+			if ends(orphan.Name) || !mayTakeOver(s, previous, orphan) {
 				continue
 			}
 			problems = append(problems, yamlfile.Problem{
@@ -80,6 +89,20 @@ func unfinishedReplacements(before, after, orphans []*config.Spec) []yamlfile.Pr
 		}
 	}
 	return problems
+}
+
+// mayTakeOver reports whether a new or changed file may be meant to do the work of a destination that has no file.
+// previous is the version that the file replaces, or nil.
+//
+// Any edit counts, because removing a condition is enough to take over. The two need not share an event: a charge on
+// order.shipped repeats one on order.placed if it calls the same endpoint, or if it loses the guard !has(from.prepay).
+func mayTakeOver(file, previous, orphan *config.Spec) bool {
+	if file.Aggregate != orphan.Aggregate {
+		return false
+	}
+	dependsOnOrphan := func(s *config.Spec) bool { return s != nil && slices.Contains(s.Rules.After, orphan.Name) }
+	dropsDependency := dependsOnOrphan(previous) && !dependsOnOrphan(file)
+	return file.SharesEventType(orphan) || file.SharesEndpoint(orphan) || dropsDependency
 }
 
 // undeclaredRenames reports the new files that resemble a destination that is being removed. A wrong

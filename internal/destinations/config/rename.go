@@ -57,6 +57,17 @@ func (s *Spec) Overlaps(other *Spec) bool {
 		!slices.Contains(s.DistinctFrom, other.Name) && !slices.Contains(other.DistinctFrom, s.Name)
 }
 
+// SharesEndpoint reports whether two HTTP destinations have a request with the same method and path, whatever their
+// events and hosts.
+func (s *Spec) SharesEndpoint(other *Spec) bool {
+	if s.Handler || other.Handler {
+		return false
+	}
+	return slices.ContainsFunc(s.Routes, func(a Route) bool {
+		return slices.ContainsFunc(other.Routes, func(b Route) bool { return a.Call.SameEndpoint(&b.Call) })
+	})
+}
+
 func (s *Spec) matchesRoute(other *Spec, match func(a, b Route) bool) bool {
 	return s.Overlaps(other) && slices.ContainsFunc(s.Routes, func(a Route) bool {
 		return slices.ContainsFunc(other.Routes, func(b Route) bool { return a.Call.Method == b.Call.Method && match(a, b) })

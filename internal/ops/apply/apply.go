@@ -22,7 +22,7 @@ type Config struct {
 	provision.Config
 
 	Sources, Destinations Dir
-	// Prune removes the sources and destinations that have no file. [NewWatcher] rejects it.
+	// Prune removes the sources and destinations that have no file, and applies moves. [NewWatcher] rejects it.
 	Prune bool
 	// DryRun changes and stores nothing. It also checks the tables and topics of unchanged sources.
 	DryRun bool

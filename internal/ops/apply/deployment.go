@@ -77,17 +77,19 @@ func (d Deployment) checkSource(spec *sources.Spec) error {
 	return err
 }
 
-// CheckDestinations is like [Deployment.CheckSources], for destinations.
+// CheckDestinations is like [Deployment.CheckSources], for destinations. It also returns an error for each file that a
+// pass would refuse because of open orders.
 func (d Deployment) CheckDestinations(ctx context.Context, files []*config.Spec) error {
-	versions, err := d.Store.Registry.Versions(ctx)
+	history, err := readHistory(ctx, d.Store)
 	if err != nil {
 		return err
 	}
-	latest := sagastore.Latest(versions)
+	latest := sagastore.Latest(history.Versions)
 	withoutFile := maps.Clone(latest)
 	var errs []error
 	for _, file := range files {
 		delete(withoutFile, file.Name)
+		errs = append(errs, history.CheckFile(file))
 		errs = append(errs, d.checkDestination(file, slices.Concat(destinations.HandlerNames(latest, file.Name), file.RenamedFrom)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(withoutFile)) {

@@ -91,16 +91,17 @@ func (p *pass) planConfig(ctx context.Context) (destinations.PlanConfig, error) 
 	if err != nil {
 		return destinations.PlanConfig{}, err
 	}
-	var versions []*sagastore.Version
+	var history destinations.History
 	if p.Store != nil {
-		versions, err = p.Store.Registry.Versions(ctx)
+		history, err = readHistory(ctx, p.Store)
 		if err != nil {
 			return destinations.PlanConfig{}, err
 		}
 	}
 	return destinations.PlanConfig{
-		Files:             slices.Concat(p.files.destinations.files, p.retainedFiles(versions)),
-		Registered:        versions,
+		Files:             slices.Concat(p.files.destinations.files, p.retainedFiles(history.Versions)),
+		Registered:        history.Versions,
+		Succeeded:         history.Succeeded,
 		Sources:           p.expectedSources(registered),
 		InactiveSources:   p.inactiveSources(registered),
 		SourcesIncomplete: slices.ContainsFunc(p.invalid, func(f invalidFile) bool { return registeredFrom(registered, f.Path) == nil }),
@@ -110,6 +111,18 @@ func (p *pass) planConfig(ctx context.Context) (destinations.PlanConfig, error) 
 			return p.sourcePending(s.Aggregate) || p.isSettled(key{Destination, s.Name, s.File})
 		},
 	}, nil
+}
+
+func readHistory(ctx context.Context, store *sagastore.Store) (destinations.History, error) {
+	versions, err := store.Registry.Versions(ctx)
+	if err != nil {
+		return destinations.History{}, err
+	}
+	succeeded, err := store.Views.SucceededDestinations(ctx)
+	if err != nil {
+		return destinations.History{}, err
+	}
+	return destinations.History{Versions: versions, Succeeded: succeeded}, nil
 }
 
 // expectedSources returns the active sources and those whose files are not registered yet. In a dry
@@ -167,7 +180,11 @@ func (p *pass) destinationResult(e destinations.Entry) Result {
 	if r.Action == Added && r.Version > 1 {
 		r.Warnings = append(r.Warnings, "it was removed before, and starts again with the next event; `ebb status` reports those that it missed")
 	}
+	_, isMove := errors.AsType[*destinations.MoveError](e.Err)
 	switch {
+	case isMove:
+		return r.failed(e.Err, p.fix("restore the file")+"; only if no order is between these events, preview the move with "+
+			"`ebb apply --prune --dry-run`")
 	case errors.Is(e.Err, destinations.ErrInactiveSource):
 		return r.failed(e.Err, p.fix("solve the source's problem"))
 	case e.Err != nil && e.File != "":

@@ -23,4 +23,10 @@
 // resolved, a new or changed destination for the same events is refused, because it may be the replacement.
 //
 // A file that declares renamed_from removes the former name in any pass, also in a Watcher's.
+//
+// # Open orders
+//
+// Once a destination has had a successful call, two changes to its file are refused: a change between HTTP and Go
+// without a rename, and a move to another event. A prune applies the move. Until then, the move holds back other
+// changes for its events, as a missing file does. See [destinations.History].
 package apply

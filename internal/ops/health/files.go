@@ -21,6 +21,9 @@ const (
 	FileNoSource  inspect.Code = "file.no-source"
 )
 
+// pruneEffects accompanies the advice to prune, which reaches beyond the finding's subject.
+const pruneEffects = "this removes everything that has no file, and applies any refused move to another event"
+
 func checkFiles(ctx context.Context, p *probe) error {
 	problems, err := apply.Problems(ctx, p.Pool)
 	if err != nil {
@@ -52,7 +55,7 @@ func fileFinding(problem apply.Problem) inspect.Finding {
 		f.Code = FileMissing
 		f.Fix = suggest.Fix{Choice: suggest.Ask("Was the file deleted on purpose?",
 			suggest.Answer{If: "it was not", Note: problem.Fix},
-			suggest.Prune().If("it was").WithNote("this removes everything that has no file"))}
+			suggest.Prune().If("it was").WithNote(pruneEffects))}
 	}
 	return f
 }
@@ -78,7 +81,7 @@ func (p *probe) reportMissingSources(ctx context.Context) error {
 			Message: fmt.Sprintf("destination %s receives no new events, because its source %s is not active", name, source.Aggregate),
 			Fix: suggest.Fix{Choice: suggest.Ask("Is "+name+" still needed?",
 				suggest.Apply().If("it is").WithNote("first add the source's file, or correct the destination's"),
-				suggest.Prune().If("it is not").WithNote("first delete its file; this removes everything that has no file"))},
+				suggest.Prune().If("it is not").WithNote("first delete its file; "+pruneEffects))},
 		})
 	}
 	return nil

@@ -117,3 +117,19 @@ FROM unnest($1::text[]) AS d (name), LATERAL (
 	}
 	return out, nil
 }
+
+// SucceededDestinations returns the names of the destinations that have a successful call on record, including removed
+// destinations. The names are sorted.
+func (vs *Views) SucceededDestinations(ctx context.Context) ([]string, error) {
+	// The order makes the planner use calls_succeeded, instead of scanning for a match that may not exist.
+	const sql = `SELECT d.name FROM (SELECT DISTINCT name FROM ebb.destinations) AS d CROSS JOIN LATERAL (
+		SELECT FROM ebb.calls WHERE destination = d.name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
+		ORDER BY recorded_at DESC LIMIT 1
+	) AS success ORDER BY d.name`
+	rows, _ := vs.pool.Query(ctx, sql) // CollectRows returns the error
+	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("find the destinations with a successful call: %w", err)
+	}
+	return names, nil
+}

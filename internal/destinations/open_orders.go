@@ -1,0 +1,137 @@
+package destinations
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+)
+
+// moveAdvice names the procedure that moves a call without harming open orders.
+const moveAdvice = "keep a file on each event, as docs/recipes/move-a-call.md shows"
+
+// History is what an installation has run so far. It decides whether a file is safe for the orders that are open.
+type History struct {
+	// Versions holds all registered versions, in ascending order for each name.
+	Versions []*sagastore.Version
+	// Succeeded names the destinations that have had a successful call.
+	Succeeded []string
+}
+
+// CheckFile returns an error if a file cannot replace what is registered without harming open orders. A prune
+// overrides a [*MoveError], but no other error.
+func (h History) CheckFile(file *config.Spec) error {
+	if err := h.checkHandlerSwitch(file); err != nil {
+		return err
+	}
+	if move := h.findMove(file); move != nil {
+		return move
+	}
+	return nil
+}
+
+// checkHandlerSwitch refuses a change between HTTP and Go under one name. Only a name's latest version makes calls,
+// and it could not send the undos that the other kind has stored. After a rename, the former name still sends them.
+func (h History) checkHandlerSwitch(file *config.Spec) error {
+	last := sagastore.Latest(h.Versions)[file.Name]
+	if last == nil || !slices.Contains(h.Succeeded, file.Name) {
+		return nil
+	}
+	registered, err := parseLatest(last)
+	if err != nil {
+		return nil //nolint:nilerr // a version that this release cannot read must remain replaceable
+	}
+	if registered.Handler == file.Handler {
+		return nil
+	}
+	change := "from a Go handler to HTTP"
+	if file.Handler {
+		change = "from HTTP to a Go handler"
+	}
+	message := fmt.Sprintf("%q would change %s, which would block the undos of its earlier calls", file.Name, change)
+	suggestion := fmt.Sprintf("give the destination a new name, and add `renamed_from: %s`", file.Name)
+	return yamlfile.AsError([]yamlfile.Problem{yamlfile.ProblemAt(file.File, file.KeyPos("destination"), message, suggestion)})
+}
+
+// MoveError refuses a move: a file that both drops and adds an event type, compared with a version that it replaces.
+// If a charge moves from order.placed to order.shipped, the orders between those events are charged twice. If it moves
+// the other way, they are never charged.
+type MoveError struct {
+	from *sagastore.Version
+	to   *config.Spec
+}
+
+// Error returns the file's position, the move and its safe alternative.
+func (m *MoveError) Error() string { return m.problem().String() }
+
+func (m *MoveError) problem() yamlfile.Problem {
+	message := fmt.Sprintf("%q moves the call of %s version %d from %s to %s, so an open order could get it twice or not at all",
+		m.to.Name, m.from.Name, m.from.Version,
+		strings.Join(without(m.from.EventTypes, m.to.EventTypes), ", "),
+		strings.Join(without(m.to.EventTypes, m.from.EventTypes), ", "))
+	return yamlfile.ProblemAt(m.to.File, m.to.KeyPos("on"), message, moveAdvice)
+}
+
+// concerns reports whether a destination receives an event of either side of the move.
+func (m *MoveError) concerns(s *config.Spec) bool {
+	receivesAny := func(source string, eventTypes []string) bool {
+		return s.Aggregate == source && slices.ContainsFunc(s.EventTypes, func(t string) bool { return slices.Contains(eventTypes, t) })
+	}
+	return receivesAny(m.from.Aggregate, m.from.EventTypes) || receivesAny(m.to.Aggregate, m.to.EventTypes)
+}
+
+// findMove returns the move that a file makes, or nil. A destination that has never had a successful call, under any
+// of its names, makes none, so that a mistake in a new file is easy to correct.
+func (h History) findMove(file *config.Spec) *MoveError {
+	latest := sagastore.Latest(h.Versions)
+	hasSucceeded := func(name string) bool { return slices.Contains(h.Succeeded, name) }
+	if !slices.ContainsFunc(lineage(file, latest), hasSucceeded) {
+		return nil
+	}
+	for _, name := range replacedNames(file, latest) {
+		for _, v := range h.versionsSinceLastAddition(name) {
+			drops := len(without(v.EventTypes, file.EventTypes)) > 0
+			adds := len(without(file.EventTypes, v.EventTypes)) > 0
+			if drops && adds {
+				return &MoveError{from: v, to: file}
+			}
+		}
+	}
+	return nil
+}
+
+// replacedNames returns the names whose place a file takes: the active ones among its own name and its renamed_from.
+// If none is active, the file brings a removed destination back, and all of them count.
+func replacedNames(file *config.Spec, latest map[string]*sagastore.Version) []string {
+	names := append([]string{file.Name}, file.RenamedFrom...)
+	active := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return latest[name] == nil || latest[name].Removed })
+	if len(active) > 0 {
+		return active
+	}
+	return names
+}
+
+// versionsSinceLastAddition returns a destination's versions from its latest back to the last one that added an event
+// type. Comparing a file with all of them reveals a move that is split over two deployments. For example, after the
+// versions [a, b] and [a], the file [a, c] moves the call from b to c. The file [a, b] is only a rollback.
+func (h History) versionsSinceLastAddition(name string) []*sagastore.Version {
+	var found []*sagastore.Version
+	for _, v := range slices.Backward(h.Versions) {
+		if v.Name != name || v.Removed {
+			continue
+		}
+		if len(found) > 0 && len(without(found[len(found)-1].EventTypes, v.EventTypes)) > 0 {
+			break
+		}
+		found = append(found, v)
+	}
+	return found
+}
+
+// without returns the event types that are not among the others.
+func without(eventTypes, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(eventTypes), func(eventType string) bool { return slices.Contains(others, eventType) })
+}

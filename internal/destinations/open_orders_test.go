@@ -1,0 +1,141 @@
+package destinations
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
+)
+
+// A deployment is the files that are applied, and the description of their plan by [changes].
+type deployment struct {
+	prune bool
+	files files
+	want  string
+}
+
+// deployInTurn applies deployments to an empty registry, in which only the destination pay has a successful call. It
+// returns the last plan.
+func deployInTurn(t *testing.T, deployments ...deployment) Plan {
+	t.Helper()
+	var r registry
+	var plan Plan
+	creates := fileOn("stock", "order", "OrderCreated", "")
+	r.apply(PlanConfig{Files: files{creates}})
+	for i, d := range deployments {
+		plan = r.apply(PlanConfig{Files: append(d.files, creates), Prune: d.prune, Succeeded: []string{"pay"}})
+		require.Equal(t, d.want, changes(plan), "deployment %d: %v", i, refusals(plan))
+	}
+	return plan
+}
+
+func TestNewPlan_RefusesMoves(t *testing.T) {
+	t.Parallel()
+	on := func(name, eventTypes string) yamlfile.File { return fileOn(name, "order", "["+eventTypes+"]", "") }
+	pay := func(eventTypes string) files { return files{on("pay", eventTypes)} }
+	renamed := func(eventTypes string) files {
+		return files{fileOn("charge", "order", "["+eventTypes+"]", "renamed_from: pay")}
+	}
+	const keep, prune = false, true
+	first := deployment{keep, pay("A, B"), "pay added 1"}
+	for name, deployments := range map[string][]deployment{
+		"move":        {{keep, pay("A, C"), "pay refused"}, {prune, pay("A, C"), "pay changed 2"}, {keep, pay("A, C, D"), "pay changed 3"}},
+		"abandoned":   {{keep, pay("C"), "pay refused"}, {keep, pay("A, B"), ""}},
+		"rolled back": {{prune, pay("C"), "pay changed 2"}, {keep, pay("A, B"), "pay refused"}},
+		"reordered":   {{keep, pay("B, A"), "pay changed 2"}},
+		"addition, rolled back and forth": {
+			{keep, pay("A, B, C"), "pay changed 2"}, {keep, pay("A, B"), "pay changed 3"}, {keep, pay("A, B, C"), "pay changed 4"},
+		},
+		"two drops, one rolled back": {
+			{keep, pay("A, B, C"), "pay changed 2"}, {keep, pay("A, B"), "pay changed 3"},
+			{keep, pay("A"), "pay changed 4"}, {keep, pay("A, B"), "pay changed 5"},
+		},
+		"drop, then add":      {{keep, pay("A"), "pay changed 2"}, {keep, pay("A, C"), "pay refused"}},
+		"add, then drop":      {{keep, pay("A, B, C"), "pay changed 2"}, {keep, pay("A, C"), "pay changed 3"}},
+		"removed, then added": {{prune, nil, "pay removed 2"}, {keep, pay("C"), "pay refused"}, {keep, pay("A, B"), "pay added 3"}},
+		"renamed, then moved": {{keep, renamed("A, B"), "charge added 1, pay removed 2"}, {keep, files{on("charge", "C")}, "charge refused"}},
+		"without any success": {
+			{keep, append(pay("A, B"), on("mail", "A")), "mail added 1"},
+			{keep, append(pay("A, B"), on("mail", "C")), "mail changed 2"},
+		},
+		"to another source":    {{keep, files{fileOn("pay", "trip", "C", "")}, "pay refused"}},
+		"under another name":   {{keep, files{edited(on("charge", "C"), "/charge", "/pay")}, "charge refused"}},
+		"unrelated to missing": {{keep, files{on("mail", "C")}, "mail added 1"}},
+		"renamed and moved": {
+			{keep, renamed("C"), "charge refused, pay refused"},
+			{prune, renamed("C"), "charge added 1, pay removed 2"},
+			{keep, renamed("C, D"), "charge changed 2"},
+		},
+		"other changes wait": {
+			{keep, files{on("pay", "C"), on("old", "B"), on("new", "C"), on("mail", "D")}, "mail added 1, new refused, old refused, pay refused"},
+			{prune, files{on("pay", "C"), on("old", "B"), on("new", "C"), on("mail", "D")}, "new added 1, old added 1, pay changed 2"},
+		},
+		"other changes wait for a pruned move that is invalid": {
+			{prune, files{fileOn("pay", "order", "C", "after: nobody"), on("old", "B")}, "old refused, pay refused"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			deployInTurn(t, append([]deployment{first}, deployments...)...)
+		})
+	}
+}
+
+// A Go handler has no endpoint to compare, so only the lost dependency shows that both would charge.
+func TestNewPlan_KeepsAGuardWhileItsDestinationHasNoFile(t *testing.T) {
+	t.Parallel()
+	const postpay = "destination: postpay\non: Shipped\nhandler: go\non_rejected: park\n"
+	prepay := fileOn("prepay", "order", "Placed", "")
+	guarded := yamlfile.File{Path: "postpay.yaml", Data: []byte(postpay + `when: "!has(from.prepay)"`)}
+	cfg := PlanConfig{
+		Files:   files{prepay, guarded},
+		Sources: orderSource(t, "created_by: Placed\nunique_by: { Placed: once, Shipped: once }"),
+	}
+	first := NewPlan(cfg)
+	require.NoError(t, refusals(first))
+	cfg.Registered = first.Next
+	cfg.Files = files{{Path: "postpay.yaml", Data: []byte(postpay)}}
+	require.ErrorContains(t, refusals(NewPlan(cfg)), `"postpay" may be meant to take over`)
+}
+
+func TestNewPlan_ExplainsAMove(t *testing.T) {
+	t.Parallel()
+	const want = `pay.yaml:3:1: "pay" moves the call of pay version 1 from B to C, so an open order could get it twice or not at all ` +
+		"(keep a file on each event, as docs/recipes/move-a-call.md shows)"
+	first := deployment{files: files{fileOn("pay", "order", "[A, B]", "")}, want: "pay added 1"}
+	moved := files{fileOn("pay", "order", "[A, C]", "")}
+
+	refused := deployInTurn(t, first, deployment{files: moved, want: "pay refused"})
+	require.EqualError(t, refusals(refused), want)
+
+	pruned := deployInTurn(t, first, deployment{prune: true, files: moved, want: "pay changed 2"})
+	require.Len(t, pruned.Entries[0].Warnings, 1)
+	require.Equal(t, want, pruned.Entries[0].Warnings[0].String())
+}
+
+func TestNewPlan_RefusesASwitchBetweenHTTPAndGo(t *testing.T) {
+	t.Parallel()
+	http := func(name string) files { return files{fileOn(name, "order", "A", "")} }
+	handler := func(name, extra string) files {
+		return files{{Path: name + ".yaml", Data: []byte("destination: " + name + "\naggregate: order\non: A\nhandler: go\n" + extra)}}
+	}
+	const keep, prune = false, true
+	for name, deployments := range map[string][]deployment{
+		"to Go":               {{keep, http("pay"), "pay added 1"}, {prune, handler("pay", ""), "pay refused"}},
+		"to HTTP":             {{keep, handler("pay", ""), "pay added 1"}, {prune, http("pay"), "pay refused"}},
+		"without any success": {{keep, http("mail"), "mail added 1"}, {keep, handler("mail", ""), "mail changed 2"}},
+		"after a removal":     {{keep, http("pay"), "pay added 1"}, {prune, nil, "pay removed 2"}, {keep, handler("pay", ""), "pay refused"}},
+		"renamed, and rolled back": {
+			{keep, http("pay"), "pay added 1"},
+			{keep, handler("charge", "renamed_from: pay"), "charge added 1, pay removed 2"},
+			{prune, handler("pay", "renamed_from: charge"), "charge refused, pay refused"},
+			{prune, http("pay"), "charge removed 2, pay added 3"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			deployInTurn(t, deployments...)
+		})
+	}
+}
