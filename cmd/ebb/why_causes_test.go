@@ -310,7 +310,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 		},
-			want: "Decision needed. The cancel came after the pivot. %s is still in effect. pivot is a pivot, ",
+			want: "Decision needed. The cancel reached Ebb after the pivot. %s is still in effect. pivot is a pivot, ",
 			next: "ebb saga resolve %s --keep --reason TEXT"},
 		{name: "undo", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
 			want: "Queued. %s is next. %s is still in effect. Canceled by your service.$"},

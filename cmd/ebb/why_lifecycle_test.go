@@ -40,7 +40,7 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 		require.Equal(t, exitOK, status, stderr)
 		require.Contains(t, stdout, "the OrderCreated saga of order 1")
 	}
-	c.requireWhy("order/1", "Decision needed. The cancel came after the pivot.", "ebb saga resolve order/1 --keep")
+	c.requireWhy("order/1", "Decision needed. The cancel reached Ebb after the pivot.", "ebb saga resolve order/1 --keep")
 	c.requireWhy("order/1", "^order 1: Kept despite a cancel", "")
 }
 

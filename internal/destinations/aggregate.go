@@ -71,6 +71,7 @@ func Warnings(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.
 	warnings := slices.Concat(s.Warnings, slowNoticeWarnings(s, set))
 	source := known.Get(s.Aggregate)
 	warnings = append(warnings, delayWarnings(s, set, source.Spec)...)
+	warnings = append(warnings, cancelTimeWarnings(s, set, source.Spec)...)
 	declared := slices.Concat(source.CreatedBy, source.CanceledBy)
 	for _, eventType := range s.EventTypes {
 		i := slices.IndexFunc(declared, func(name string) bool { return differsByOneByte(name, eventType) })

@@ -36,6 +36,24 @@ func delayWarnings(s *config.Spec, set []*config.Spec, source *sources.Spec) []y
 	return warnings
 }
 
+// cancelTimeWarnings returns a warning if the delay of s holds back a pivot, and the source would keep a cancel that was
+// written in time but read too late. Only the cancel's own time tells it from one that was written too late.
+func cancelTimeWarnings(s *config.Spec, set []*config.Spec, source *sources.Spec) []yamlfile.Problem {
+	hasEventTimes := !source.Fields.Time.IsZero() || source.Format == sources.CloudEvents
+	if s.Rules.Delay.IsZero() || !source.KeepsAfterPivot() || hasEventTimes {
+		return nil
+	}
+	// A pivot of another event that waits without saying so has a warning from delayWarnings.
+	for _, other := range withDependents(s, ofSource(set, source)) {
+		if other.Rules.Pivot && !other.Rules.PivotEvent {
+			message := "the pivot " + other.Name + " waits for this delay, but the source " + source.Aggregate + " has no fields.time, " +
+				"so cancel_after_pivot: keep also keeps an order that was canceled in time during an outage"
+			return []yamlfile.Problem{yamlfile.ProblemAt(s.File, s.KeyPos("delay"), message, "map fields.time in "+source.File)}
+		}
+	}
+	return nil
+}
+
 // delayChecker finds the calls that wait for the delay of spec.
 type delayChecker struct {
 	spec       *config.Spec

@@ -132,7 +132,11 @@ func (t *Step) describeParked() string {
 // attentionReason returns the reasons the saga requires operator action, in plan order.
 func (s *Saga) attentionReason(env Env) string {
 	var reasons []string
-	if s.PendingDecision != "" {
+	switch {
+	case s.PendingDecision == "":
+	case s.CanceledBeforePivotDue:
+		reasons = append(reasons, s.PendingDecision+", before the pivot was due, but read too late to stop it")
+	default:
 		reasons = append(reasons, s.PendingDecision+", after the pivot")
 	}
 	for _, t := range s.Steps {

@@ -90,6 +90,8 @@ type Saga struct {
 	// service's. PivotCancelByOperator is set if it was an operator's. Both remain after the decision.
 	PivotCancelLimit      int64
 	PivotCancelByOperator bool
+	// CanceledBeforePivotDue is set if the service wrote a cancel while a delay still held back the lifecycle's pivot.
+	CanceledBeforePivotDue bool
 
 	// Pending results.
 

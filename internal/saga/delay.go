@@ -119,6 +119,66 @@ func (a *Aggregate) SendNow(env Env, id ID, dest string) error {
 	return nil
 }
 
+// CompareCancelTime sets Saga.CanceledBeforePivotDue for the lifecycles that a cancel would have stopped, had it
+// been read as soon as it was written. Call it before Cancel or CancelInDoubt, with the same limit. It does nothing if
+// writtenAt is zero, which means unknown.
+//
+// For example, a dinner goes to the kitchen at 18:00, and is canceled at 17:59 while the stream is down. Ebb sends the
+// order, and reads the cancel at 18:05. Keeping it unasked would charge a customer who canceled in time. But the meal
+// is being cooked, and the service's clock may be wrong, so the time never undoes anything by itself.
+func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
+	if writtenAt == 0 {
+		return
+	}
+	for _, scope := range a.cancelScopes() {
+		covered := coveredBy(scope, limit)
+		isUndecided := len(covered) > 0 && covered[0].PivotCancelLimit == 0
+		if isUndecided && werePivotsDelayedAt(scope, limit, writtenAt) {
+			covered[0].CanceledBeforePivotDue = true
+		}
+	}
+}
+
+// werePivotsDelayedAt reports whether the scope has a pivot that was not yet due at the time of a cancel, and none that
+// may have come before that cancel.
+func werePivotsDelayedAt(scope []*Saga, limit int64, at Instant) bool {
+	if slices.ContainsFunc(scope, func(s *Saga) bool { return s.isPivotEvent() && s.precedesCancel(limit) }) {
+		return false
+	}
+	sagas := forward(scope)
+	hasDelayedPivot := false
+	for _, s := range sagas {
+		for _, t := range s.Steps {
+			switch {
+			case !t.isPivot() || t.endedWithoutSuccess():
+			case s.dueTimeOf(t, sagas) > at:
+				hasDelayedPivot = true
+			case s.precedesCancel(limit) && (t.Seq != 0 || t.mayTakeEffect()):
+				return false
+			}
+		}
+	}
+	return hasDelayedPivot
+}
+
+// dueTimeOf returns the end of the last delay that a pivot of s has to wait for, or zero if there is none. That is its own,
+// or that of a call which precedes it in one of the sagas. A call that was skipped has not waited for its time.
+func (s *Saga) dueTimeOf(pivot *Step, sagas []*Saga) Instant {
+	due := pivot.NotBefore
+	for _, e := range sagas {
+		for _, t := range e.Steps {
+			precedesInEvent := e == s && s.runsAfter(pivot, t)
+			precedesEvent := before(e, s) && (!t.Rules.IgnoreRejections || s.runsAfter(pivot, t))
+			if (precedesInEvent || precedesEvent) && !t.endedWithoutSuccess() {
+				due = max(due, t.NotBefore)
+			}
+		}
+	}
+	return due
+}
+
+func (t *Step) endedWithoutSuccess() bool { return t.State.Terminal() && t.Seq == 0 }
+
 // delayedSteps says which calls cannot be sent up to some time.
 type delayedSteps struct {
 	until Instant

@@ -34,6 +34,22 @@ func TestDelay_PostponesCallsButNoCancel(t *testing.T) {
 	})
 }
 
+// timelyCancel requires bounds in which every pivot waits for a delay.
+func timelyCancel(b *bounds) {
+	b.timelyCancel = true
+	b.policy.KeepAfterPivot = true
+}
+
+func TestDelay_TimelyCancelIsNotKeptUnasked(t *testing.T) {
+	t.Parallel()
+	abc := []saga.Rules{after(), after(), after("B")}
+	checkAll(t, map[string]bounds{
+		"pivot of the create": orders(timelyCancel, delayed(1), pivot(1), faults(1), resolutions(1)),
+		"pivot of a change":   orders(plans(abc, []int{0}, []int{1}), timelyCancel, delayed(1), pivot(1), faults(1)),
+		"pivot after a delay": orders(plans(abc, []int{0}, []int{1, 2}), timelyCancel, delayed(1), pivot(2)),
+	})
+}
+
 func TestDelay_OutlastsLostPeriod(t *testing.T) {
 	t.Parallel()
 	once := idempotency(saga.NotIdempotent)

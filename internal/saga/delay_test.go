@@ -91,3 +91,67 @@ func TestDelay_CancelWaitsForLaterPivotBehindOverdueStep(t *testing.T) {
 	o.Cancel(o.env, CancelLimit(3), "canceled")
 	require.True(t, o.HasUndecidedCancel())
 }
+
+// cancelAt applies a cancel that the service wrote at the given time.
+func (o *shopOrder) cancelAt(version int64, writtenAt Instant) {
+	o.CompareCancelTime(CancelLimit(version), writtenAt)
+	o.Cancel(o.env, CancelLimit(version), "canceled")
+}
+
+// overdueTicket returns an order that is kept after its pivot. That pivot is due, and has slept since the returned time.
+func overdueTicket(t *testing.T) (o *shopOrder, create *Saga, sleptFrom Instant) {
+	o, create = sleepingOrder(t, "ticket")
+	o.Policy.KeepAfterPivot = true
+	sleptFrom = o.env.Now
+	o.env.Now = o.env.Now.Add(2 * time.Hour)
+	return o, create, sleptFrom
+}
+
+func TestDelay_TimelyCancelAsksOnce(t *testing.T) {
+	t.Parallel()
+	o, create, sleptFrom := overdueTicket(t)
+	o.run(wording.Completed, "do ticket")
+	o.cancelAt(2, sleptFrom)
+	o.run(wording.NeedsAction)
+
+	require.NoError(t, o.Keep(o.env, create.ID))
+	o.cancelAt(2, sleptFrom)
+	o.cancelAt(3, sleptFrom)
+	require.True(t, create.Kept())
+}
+
+func TestDelay_LaterCancelDoesNotHideTimelyOne(t *testing.T) {
+	t.Parallel()
+	o, create, sleptFrom := overdueTicket(t)
+	epoch, err := o.Claim(o.env, create.ID, "ticket", Do, "worker", o.env.Now.Add(time.Minute))
+	require.NoError(t, err)
+	o.cancelAt(2, sleptFrom)
+	o.cancelAt(3, o.env.Now)
+	require.NoError(t, o.Record(o.env, create.ID, "ticket", Do, epoch, Result{Outcome: OutcomeSucceeded}))
+	o.run(wording.NeedsAction)
+}
+
+func TestDelay_CancelIsKeptUnlessItBeatsEveryPivot(t *testing.T) {
+	t.Parallel()
+	t.Run("its time is unknown", func(t *testing.T) {
+		o, create, _ := overdueTicket(t)
+		o.run(wording.Completed, "do ticket")
+		o.cancelAt(2, 0)
+		require.True(t, create.Kept())
+	})
+	t.Run("it follows a pivot event", func(t *testing.T) {
+		o, create, sleptFrom := overdueTicket(t)
+		o.write(Change, 2, "capture")
+		o.cancelAt(3, sleptFrom)
+		require.True(t, create.Kept())
+	})
+	t.Run("it follows a pivot without a delay", func(t *testing.T) {
+		o := newShopOrder(t)
+		o.Policy.KeepAfterPivot = true
+		create := o.write(Create, 1, "ticket")
+		o.run(wording.Completed, "do ticket")
+		o.write(Change, 2, "ticket").Steps[0].NotBefore = o.env.Now.Add(time.Hour)
+		o.cancelAt(3, o.env.Now)
+		require.True(t, create.Kept())
+	})
+}

@@ -44,7 +44,7 @@
 //	Pivots           Rules.Pivot: the call is a point of   Saga.PendingDecision         pivot.go
 //	                 no return, like a capture. With       Saga.PivotCancelLimit
 //	                 Rules.PivotEvent too, its event is    Saga.PivotCancelByOperator
-//	                 a pivot event, like a shipment.
+//	                 a pivot event, like a shipment.       Saga.CanceledBeforePivotDue
 //
 //	Delays           Rules.Delay: the step sleeps until    Step.NotBefore               delay.go
 //	                 its time.                             Step.Asleep
@@ -72,7 +72,8 @@
 //	                                                       Step.UndoneByRedo
 //
 //	Conflicts        A callback contradicts a final        Step.Conflict                conflict.go
-//	                 result.
+//	                 result, or a pending call is          Step.LeftPending
+//	                 completed manually.
 //
 //	Lost history     A failover or a restore has lost      Saga.LostFrom, LostUntil     lost_history.go
 //	                 the record of a period.               Step.Doubt HistoryInDoubt    restore.go
@@ -87,6 +88,8 @@
 //     the create and the cancel.
 //   - A cancel does not wait for an unsent pivot that has a delay. The lifecycle is undone, and the pivot is
 //     ABANDONED. With Rules.PivotEvent, the cancel is too late instead, and the call is sent at its time.
+//   - If a cancel was written in time, but is read after the delayed pivot has been sent, an operator
+//     decides whatever the policy.
 //   - Once a pivot has succeeded, a rejection in its saga or in the create undoes nothing. The rejected step
 //     parks, and its saga stays RUNNING. A rejection in any other event still undoes only that event.
 //   - If the create is rejected or times out, it is undone with its lifecycle, and an unsent pivot is

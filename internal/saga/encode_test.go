@@ -198,7 +198,11 @@ const flagUndoByKey = 11
 // sequence numbers to ranks. Strings, attempts and times are omitted because they affect no
 // transition within the bounds of an exhaustive run.
 func (w *world) encodeStore(out []byte) []byte {
-	out = append(out, bit(w.agg.CancelLimit != 0, 0))
+	cancelFlags := bit(w.agg.CancelLimit != 0, 0)
+	for _, s := range w.agg.Sagas {
+		cancelFlags |= bit(s.CanceledBeforePivotDue, 1) << eventIndex(s)
+	}
+	out = append(out, cancelFlags)
 	for e := range w.b.plans {
 		s := w.saga(e)
 		if s == nil {
@@ -263,7 +267,8 @@ func (w *world) rank(seq int64) byte {
 
 // decodeJournal decodes the output of encodeStore.
 func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64) {
-	if in[0] != 0 {
+	cancelFlags := in[0]
+	if cancelFlags&1 != 0 {
 		cancelMarker = w.b.cancel
 	}
 	in = in[1:]
@@ -301,6 +306,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 		s.TimedOut = in[1]>>3&1 != 0
 		s.CanceledByOperator = in[1]>>6&1 != 0
 		s.PivotCancelByOperator = in[1]>>7 != 0
+		s.CanceledBeforePivotDue = cancelFlags>>(1+e)&1 != 0
 		in = in[2:]
 		steps := make([]saga.Step, 0, 2*len(w.b.plans[e]))
 		s.Steps = make([]*saga.Step, 0, cap(steps))

@@ -48,6 +48,9 @@ func (w *world) waitsForDelay(e, d int) bool {
 // checkDelays checks that a call which waits for a delay is neither made nor doubted, and that no cancel waits for it.
 func (w *world) checkDelays(s *saga.Saga) {
 	e := eventIndex(s)
+	if w.b.timelyCancel && s.Kept() && w.resolutions == 0 {
+		w.violate("e%d was canceled in time, but is kept without an operator", e+1)
+	}
 	for _, d := range w.b.plans[e] {
 		t := stepOf(s, d, do)
 		if t == nil {

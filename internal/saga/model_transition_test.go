@@ -20,6 +20,9 @@ func (w *world) transition(m action, finished call) bool {
 		w.ingest(int(m.e), int(m.d))
 	case actCancel:
 		w.startCanceled()
+		if w.b.timelyCancel {
+			a.CompareCancelTime(w.b.cancel, early)
+		}
 		a.Cancel(env, w.b.cancel, "canceled")
 	case actStartCompensation, actStartAndRedeliver:
 		a.StartCompensation(env, id)

@@ -54,6 +54,9 @@ func mutations() []mutation {
 		{"a cancel waits for a delay", orders(plans([]saga.Rules{after(), after()}, []int{0}, []int{1}), delayed(1), pivot(1)), []edit{
 			{"pivot.go", "if len(pivots) == 0 {", "if MUTATED { return len(pivots) > 0 }\n $0"},
 		}},
+		{"a timely cancel is kept", orders(oneStep, timelyCancel, delayed(0), pivot(0)), []edit{
+			{"pivot.go", "s.CanceledBeforePivotDue && s.PivotCancelLimit == 0", "$0 && !MUTATED"},
+		}},
 		{"a cancel waits for an overdue step", orders(plans([]saga.Rules{after(), after()}, []int{0}, []int{1}), delayed(1), pivot(1)), []edit{
 			{"delay.go", "includesOverdue: true", "includesOverdue: !MUTATED"},
 		}},

@@ -26,6 +26,9 @@ import (
 // The order's other calls continue while a cancel waits for a pivot or for an operator. The exception is a
 // pivot that lost history has put in doubt, which stops new calls.
 //
+// A cancel that was written in time, but is read only after a delayed pivot has been sent, always asks an
+// operator; see [Aggregate.CompareCancelTime].
+//
 // A rejection or a timeout parks its step if compensation would undo a pivot; see reject. The saga stays
 // RUNNING until an operator retries the step, completes it manually, gives it up or compensates the saga.
 
@@ -135,9 +138,16 @@ func beforePivotEvent(sagas []*Saga) []*Saga {
 // keepOrAsk applies the policy for a cancel that follows a pivot. It records the decision on s, the
 // first saga of the lifecycle. A decision that an operator is already asked for stays theirs.
 func (a *Aggregate) keepOrAsk(env Env, s *Saga) {
+	// Another saga was the first one when the cancel was read, if the create has arrived since.
+	s.CanceledBeforePivotDue = slices.ContainsFunc(a.cancelScopeOf(s), func(x *Saga) bool { return x.CanceledBeforePivotDue })
+
+	// The policy is meant for cancels that are written too late. An operator is asked about a timely one, but not
+	// again if the service repeats it.
+	needsOperator := s.CanceledBeforePivotDue && s.PivotCancelLimit == 0
+
 	s.PivotCancelLimit = a.CancelLimit
 	s.PivotCancelByOperator = false
-	if a.Policy.KeepAfterPivot && s.PendingDecision == "" {
+	if a.Policy.KeepAfterPivot && s.PendingDecision == "" && !needsOperator {
 		a.emitKept(env, s)
 		return
 	}

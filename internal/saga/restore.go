@@ -68,6 +68,8 @@ type PublishedSaga struct {
 type PublishedCancel struct {
 	Limit  int64
 	Reason string
+	// WrittenAt is when the service wrote the cancel, or zero if that is unknown.
+	WrittenAt Instant
 }
 
 // Restore repairs an aggregate whose saga store has lost data. It reapplies the published results.
@@ -114,6 +116,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 // restoreCancel applies a published cancel, unless a pivot may decide it. That decision waits until the
 // rejections are restored, because only they show where each lifecycle begins.
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
+	a.CompareCancelTime(p.Limit, p.WrittenAt)
 	a.admitCancel(p.Limit, p.Reason)
 	covered := coveredBy(a.Sagas, p.Limit)
 

@@ -65,7 +65,9 @@ type bounds struct {
 	spansEvents bool
 	// lateCancel lets later events overtake the cancel, as they do while it is a dead letter.
 	lateCancel bool
-	policy     saga.Policy
+	// timelyCancel dates the cancel before the end of every delay, however late it is read.
+	timelyCancel bool
+	policy       saga.Policy
 	// operatorCancels makes an operator cancel a create instead of compensating it, unless it awaits a
 	// decision. It excludes cancel.
 	operatorCancels bool

@@ -42,7 +42,7 @@ var irrelevantKeys = map[string][]string{
 	"says how a row becomes an event": {
 		".const", "source.aggregate_value", "source.format", "source.ignore", "source.topic",
 		"source.outbox.database", "source.outbox.failover", "source.outbox.rows",
-		"source.fields.aggregate", "source.fields.id", "source.fields.key", "source.fields.payload", "source.fields.time",
+		"source.fields.aggregate", "source.fields.id", "source.fields.key", "source.fields.payload",
 		"source.fields.traceparent", "source.fields.type",
 	},
 	"applies after an event has ended": {"source.outcomes", "source.retention"},

@@ -108,7 +108,8 @@ func (w *world) recordOf(o *order, e *oracle.Event) sagastore.Record {
 		Position: position,
 		Event: &sagastore.Event{
 			ID: id, PublishedID: id.String(), Type: e.Type, Aggregate: o.key(), Version: e.Version, Unversioned: !w.project.Source.Versioned,
-			Payload: payload, Body: payload, CreatedAt: w.now, Origin: sagastore.Origin{Position: position, Timestamp: w.now},
+			Payload: payload, Body: payload, CreatedAt: w.now, OccurredAt: w.now,
+			Origin: sagastore.Origin{Position: position, Timestamp: w.now},
 		},
 		Reject: func(reason string) *sagastore.DeadLetter {
 			e.DeadLetter = true

@@ -256,7 +256,7 @@ func testFirstCardCanceledLate(t *testing.T, in *installation, orderID string) {
 func testShippedBeforePaymentFails(t *testing.T, in *installation, orderID string) {
 	link := awaitChallenge(t, in, orderID)
 	// Unlike the shop, this service does not wait for the authorization.
-	in.writeEvent(t, orderID, "order.shipped", fmt.Sprintf(`{"orderId": %q, "total": 5450}`, orderID))
+	in.writeEvent(t, orderID, "order.shipped", fmt.Sprintf(`{"orderId": %q, "attemptId": "%[1]s/1", "total": 5450}`, orderID))
 	in.awaitIngestion(t)
 	require.NoError(t, post(t.Context(), link+"/fail", nil))
 	in.awaitLedger(t, orderID, challenged+", 3-D Secure failed, stock released")
@@ -273,7 +273,7 @@ func testShippedAfterCancel(t *testing.T, in *installation, orderID string) {
 		step{"place", place(fakeapi.CardValid, "DE"), "confirmed"},
 		step{"cancel", cancel, "canceled"},
 	)
-	in.writeEvent(t, orderID, "order.shipped", fmt.Sprintf(`{"orderId": %q, "total": 5450}`, orderID))
+	in.writeEvent(t, orderID, "order.shipped", fmt.Sprintf(`{"orderId": %q, "attemptId": "%[1]s/1", "total": 5450}`, orderID))
 	require.Contains(t, in.awaitIdle(t), orderID)
 
 	require.NoError(t, resolve(orderID, "capture", "--skip")(t.Context(), in.stack, orderID))
@@ -301,7 +301,8 @@ func testOrderFromBeforeEbb(t *testing.T, in *installation, orderID string) {
 	_, err := in.db.Exec(t.Context(), insert, orderID)
 	require.NoError(t, err)
 
-	in.writeEvent(t, orderID, "order.shipped", fmt.Sprintf(`{"orderId": %q, "total": 5450, "paymentId": %q}`, orderID, paymentID))
+	shipment := fmt.Sprintf(`{"orderId": %q, "attemptId": "old", "total": 5450, "paymentId": %q}`, orderID, paymentID)
+	in.writeEvent(t, orderID, "order.shipped", shipment)
 	require.Empty(t, in.awaitIdle(t))
 	require.Equal(t, "authorized 54.50, captured 54.50", in.ledger(orderID))
 }

@@ -6,7 +6,7 @@ steps:
       { orderId: order-1, attemptId: order-1/1, skus: [kettle, mug], total: 5450, currency: EUR, cardToken: tok_valid, country: DE }
     calls: [stock, authorize, label]
   - event: order.shipped
-    payload: { orderId: order-1, total: 5450 }
+    payload: { orderId: order-1, attemptId: order-1/1, total: 5450 }
     calls:
       - { destination: capture, request: { url: /payments/pay_1/capture } }
   - event: item.returned

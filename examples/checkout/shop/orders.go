@@ -60,8 +60,8 @@ type Order struct {
 	placedEventID string // of the latest attempt
 }
 
-// attemptID identifies the latest attempt. Ebb ignores an order.placed or order.canceled event if
-// it already has one with the same attempt ID.
+// attemptID identifies the latest attempt. Ebb ignores an order.placed, order.canceled or
+// order.shipped event if it already has one with the same attempt ID.
 func (order *Order) attemptID() string {
 	return fmt.Sprintf("%s/%d", order.ID, order.Attempt)
 }
@@ -215,7 +215,7 @@ func (s *Shop) Ship(ctx context.Context, id string) error {
 			return fmt.Errorf("%w: only a confirmed order without a cancellation can ship", ErrConflict)
 		}
 		order.Status = Shipped
-		_, err := publish(ctx, tx, id, "order.shipped", map[string]any{"orderId": id, "total": order.total()})
+		_, err := publish(ctx, tx, id, "order.shipped", map[string]any{"orderId": id, "attemptId": order.attemptID(), "total": order.total()})
 		return err
 	})
 }

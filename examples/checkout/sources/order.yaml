@@ -9,7 +9,7 @@ cancel_after_pivot: keep
 unique_by:
   order.placed: $.attemptId
   order.canceled: $.attemptId
-  order.shipped: once
+  order.shipped: $.attemptId
   item.returned: $.returnId
 amount: $.total
 amount_unit: minor

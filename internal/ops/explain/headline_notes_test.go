@@ -51,10 +51,10 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 		{"Change undone. An operator requested the undo. Only the shipped event is affected.", aggregateOf(
 			placed, &saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Steps: steps{authorized}},
 		)},
-		{"Kept despite a cancel. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
+		{"Kept despite a cancel. The cancel reached Ebb after the pivot. capture is still in effect." + pivot, aggregateOf(
 			&saga.Saga{Kind: saga.Create, State: saga.Completed, PivotCancelLimit: 3}, shipped,
 		)},
-		{"Decision needed. The cancel came after the pivot. capture is still in effect." + pivot, aggregateOf(
+		{"Decision needed. The cancel reached Ebb after the pivot. capture is still in effect." + pivot, aggregateOf(
 			&saga.Saga{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x"}, shipped,
 		)},
 		{

@@ -172,9 +172,7 @@ func (f sagaFacts) describe() wording.Headline {
 	t := MostUrgentStep(f.Steps)
 	switch {
 	case f.AwaitsDecision():
-		h := AfterPivotHeadline
-		h.Effect = f.amountInEffect()
-		return h
+		return wording.Headline{Title: AfterPivotHeadline.Title, Detail: f.cancelTiming(), Effect: f.amountInEffect()}
 	case t != nil:
 		return f.waitingFor(*t)
 	case f.State == saga.Failing && f.noCompensator:
@@ -188,7 +186,16 @@ func (f sagaFacts) describe() wording.Headline {
 }
 
 // AfterPivotHeadline describes a cancel that awaits a decision.
-var AfterPivotHeadline = wording.Headline{Title: "Decision needed", Detail: "The cancel came after the pivot"}
+var AfterPivotHeadline = wording.Headline{Title: "Decision needed", Detail: "The cancel reached Ebb after the pivot"}
+
+// cancelTiming says how a cancel has missed the pivot. Ebb does not always know when the cancel was written, so the
+// usual words speak only of its arrival.
+func (f sagaFacts) cancelTiming() string {
+	if f.CanceledBeforePivotDue {
+		return "The cancel was written before the pivot was due, but reached Ebb too late"
+	}
+	return AfterPivotHeadline.Detail
+}
 
 // NoCompensatorHeadline describes the sagas that wait for a compensator to start.
 var NoCompensatorHeadline = wording.Headline{Title: "Undo not started", Detail: "No compensator is running"}
@@ -231,7 +238,7 @@ func (f sagaFacts) finished() wording.Headline {
 	case IsUndoing(f.SagaView):
 		return undoTrigger(wording.Undone.Title(), f.SagaView)
 	case f.Kept():
-		return wording.Headline{Title: "Kept despite a cancel", Detail: AfterPivotHeadline.Detail, Effect: f.amountInEffect()}
+		return wording.Headline{Title: "Kept despite a cancel", Detail: f.cancelTiming(), Effect: f.amountInEffect()}
 	}
 	h := wording.Headline{Title: wording.Completed.Title(), Detail: "No calls were made"}
 	var succeeded, unknown []string

@@ -187,7 +187,7 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 	case saga.ReasonExtraCreate:
 		return say("Created twice", "The second event has not been sent")
 	case saga.ReasonUncompared:
-		return say("Possible repeat", "The event has not been sent, because it lacks the value that identifies it")
+		return say("Possible repeat", "The event has not been sent, because Ebb cannot tell whether it repeats an earlier one")
 	case saga.ReasonCreateCompensated:
 		return say(f.title("may still be owed"), "The event that "+name+" builds on was undone")
 	case saga.ReasonDependencyGivenUp:

@@ -159,11 +159,17 @@ func TestOrderHeadline(t *testing.T) {
 			{Kind: saga.Change, EventType: "changed", State: saga.Compensated, Cause: "pay", Steps: steps{declined}},
 		}},
 		{"Completed. 1 step succeeded.", payLabels, sagas{createSaga(saga.Completed, charged), {Kind: saga.Repeat, State: saga.Completed}}},
-		{"Kept despite a cancel. The cancel came after the pivot.", nil, sagas{
+		{"Kept despite a cancel. The cancel reached Ebb after the pivot.", nil, sagas{
 			{Kind: saga.Create, State: saga.Completed, PivotCancelLimit: 3}, {Kind: saga.Change, State: saga.Completed},
 		}},
-		{"Decision needed. The cancel came after the pivot. 5.00 EUR is still charged.", payLabels, sagas{
+		{"Decision needed. The cancel reached Ebb after the pivot. 5.00 EUR is still charged.", payLabels, sagas{
 			{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x", Steps: steps{charged}},
+		}},
+		{"Decision needed. The cancel was written before the pivot was due, but reached Ebb too late.", nil, sagas{
+			{Kind: saga.Create, State: saga.Completed, Attention: "x", PendingDecision: "x", CanceledBeforePivotDue: true},
+		}},
+		{"Kept despite a cancel. The cancel was written before the pivot was due, but reached Ebb too late.", nil, sagas{
+			{Kind: saga.Create, State: saga.Completed, PivotCancelLimit: 3, CanceledBeforePivotDue: true},
 		}},
 		{scheduled, nil, sagas{createSaga(saga.Running, reminder)}},
 		{scheduled + ` The changed event ended as "Change rejected".`, nil, sagas{

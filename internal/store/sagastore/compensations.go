@@ -29,6 +29,8 @@ type Cancel struct {
 	Aggregate Key
 	Limit     int64
 	Reason    string
+	// OccurredAt is the value of the source's time field, or zero.
+	OccurredAt saga.Instant
 
 	// stored is the cancel's row. It is nil for a deferred cancel.
 	stored *knownCancel

@@ -24,11 +24,17 @@ func (u *unitOfWork) checkpoint(id saga.ID) {
 
 // needsCheckpoint reports whether a saga changed in a way that its events do not describe: by an
 // operator's action, by moving a step to another destination version, by abandoning it in doubt, by
-// giving it its time late, or by ending the retries of a notice.
+// giving it its time late, by ending the retries of a notice, or by arriving as a possible repeat.
 func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	if u.byOperator {
 		return !mutableSagaColumns.equal(was.head, s) ||
 			!slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
+	}
+	// A recovery compares the rows before it restores their results, so it could take this one for a repeat. Its own
+	// comparisons are provisional, and must not replace the checkpoint that it is about to restore.
+	isUncompared := func(t *saga.Step) bool { return t.Code == saga.ReasonUncompared }
+	if len(was.steps) == 0 && !u.env.Restoring && slices.ContainsFunc(s.Steps, isUncompared) {
+		return true
 	}
 	for i := range was.steps {
 		t := s.Steps[i]

@@ -27,6 +27,7 @@ var sagaColumns = columnList[saga.Saga]{
 	column("outlives_create", asBool, func(s *saga.Saga) *bool { return &s.OutlivesCreate }),
 	column("canceled_by_operator", asBool, func(s *saga.Saga) *bool { return &s.CanceledByOperator }),
 	column("pivot_cancel_by_operator", asBool, func(s *saga.Saga) *bool { return &s.PivotCancelByOperator }),
+	column("canceled_before_pivot_due", asBool, func(s *saga.Saga) *bool { return &s.CanceledBeforePivotDue }),
 }
 
 // mutableSagaColumns omits the four columns that describe the saga's event. Of those, only the kind can change, and

@@ -412,7 +412,8 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 	}
 	agg := l.agg
 	ev := saga.Event{ID: e.ID, Type: e.Type, Kind: u.store.catalog.kindOf(e), Version: e.Version, Lost: e.lost}
-	if agg.Find(e.ID) == nil {
+	isNew := agg.Find(e.ID) == nil
+	if isNew {
 		purged, err := u.ignoreIfPurged(ctx, u.createdAt(e))
 		if err != nil {
 			return err
@@ -433,6 +434,9 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		u.rows.positions[e.ID] = rec.Position
 	}
 	agg.Ingest(u.env, ev, plan, dest, u.env.Now.Add(consumeTimeout))
+	if isNew && ev.Kind == saga.Create {
+		u.doubtRepeatsAfter(e)
+	}
 	return nil
 }
 

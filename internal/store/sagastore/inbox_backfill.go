@@ -108,7 +108,7 @@ func (u *unitOfWork) loadStoredEvent(ctx context.Context, k Key, ev *saga.Event)
 		return err
 	}
 	ev.Kind = u.store.catalog.kind(k.Type, ev.Type)
-	compared, err := u.compareNew(ctx, &Event{ID: ev.ID, Aggregate: k, Type: ev.Type, Body: body})
+	compared, err := u.compareNew(ctx, &Event{ID: ev.ID, Aggregate: k, Type: ev.Type, Version: ev.Version, Body: body})
 	if err != nil {
 		return err
 	}

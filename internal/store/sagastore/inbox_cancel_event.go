@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/sources"
@@ -187,11 +189,11 @@ func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, compared comparis
 	})
 	prior.timelines.add(e, at)
 	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
-	partition, created_at, published_id, type, unique_hash, repeats, reason, cancel_limit)
-VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ON CONFLICT DO NOTHING`,
+	partition, created_at, published_id, type, unique_hash, repeats, reason, cancel_limit, occurred_at)
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) ON CONFLICT DO NOTHING`,
 		e.Aggregate.Type, e.Aggregate.ID, e.Version, [16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID),
 		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type), compared.hash, compared.repeats,
-		sanitize(u.cancelReason(e)), saga.CancelLimit(e.Version))
+		sanitize(u.cancelReason(e)), saga.CancelLimit(e.Version), zeronull.Timestamptz(e.OccurredAt))
 	if err != nil {
 		return fmt.Errorf("save cancel: %w", err)
 	}
@@ -202,7 +204,7 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ON CON
 // that every consumer applies the limit that the first one has stored.
 func (u *unitOfWork) cancelOf(e *Event, stored *knownCancel, isNew bool) *Cancel {
 	out := &Cancel{
-		Event: e.ID, Aggregate: e.Aggregate, Limit: stored.limit, Reason: u.cancelReason(e),
+		Event: e.ID, Aggregate: e.Aggregate, Limit: stored.limit, Reason: u.cancelReason(e), OccurredAt: saga.At(e.OccurredAt),
 		stored: stored, lost: e.lost, origin: e.Origin, at: saga.At(e.CreatedAt),
 	}
 	if isNew {
@@ -228,6 +230,7 @@ func (u *unitOfWork) applyCancel(c *Cancel) error {
 		return l.err
 	}
 	u.addScope("cancel")
+	l.agg.CompareCancelTime(c.Limit, c.OccurredAt)
 	if c.lost.IsZero() {
 		l.agg.Cancel(u.env, c.Limit, c.Reason)
 	} else {
@@ -270,10 +273,12 @@ const deferredCancelSQL = `NOT c.repeats AND NOT EXISTS (SELECT FROM ebb.cancel_
 func (u *unitOfWork) deferredCancels(ctx context.Context, k Key) ([]Cancel, error) {
 	var out []Cancel
 	c := Cancel{Aggregate: k}
+	var occurredAt zeronull.Timestamptz
 	// ForEachRow returns the error
-	rows, _ := u.tx.Query(ctx, `SELECT event_id, cancel_limit, reason FROM ebb.cancels c
+	rows, _ := u.tx.Query(ctx, `SELECT event_id, cancel_limit, reason, occurred_at FROM ebb.cancels c
 WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+deferredCancelSQL+` ORDER BY cancel_limit`, k.Type, k.ID)
-	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Limit, &c.Reason}, func() error {
+	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Limit, &c.Reason, &occurredAt}, func() error {
+		c.OccurredAt = saga.At(time.Time(occurredAt))
 		c.Reason = cmp.Or(c.Reason, plainCancelReason)
 		out = append(out, c)
 		return nil

@@ -20,6 +20,8 @@ import (
 // A source's unique_by says when two rows of an aggregate and type are the same event. Of such rows, only
 // the first one that is stored can cause calls, whatever became of it. The store keeps a keyed hash of each
 // row's value, which outlives an erasure and reveals nothing about the payload.
+//
+// Under the rule once, a later row may be left to an operator instead; see compareWithKnown.
 
 // RepeatSQL is the condition that a row of ebb.sagas is a saga.Repeat.
 const RepeatSQL = "(kind = 'repeat')"
@@ -153,11 +155,43 @@ func (u *unitOfWork) compareNew(ctx context.Context, e *Event) (comparison, erro
 	switch {
 	case bytes.Equal(c.hash, unknown): // compareDecoded takes over
 	case isKnown:
-		c.repeats = true
+		return u.compareWithKnown(ctx, e, c.hash)
 	case followsUndecoded && !u.awaitsDecoding(e.Aggregate, undecoded):
 		c.doubt = errFollowsUndecoded
 	}
 	return c, nil
+}
+
+// onceRowsSQL selects what saga.Aggregate.DoubtOnce needs for an event of the type $3.
+var onceRowsSQL = `WITH chosen AS (SELECT id FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2
+	AND (kind IN ('create', 'extra_create') OR event_type = $3 AND NOT ` + RepeatSQL + `)) ` + selectChosenSQL
+
+// compareWithKnown compares an event that has the hash of another one. That makes it a repeat, except that the rule
+// once says nothing about a change itself. Its place among the aggregate's sagas then decides, so they are loaded.
+func (u *unitOfWork) compareWithKnown(ctx context.Context, e *Event, hash []byte) (comparison, error) {
+	if !u.store.catalog.uniqueRuleOf(e).Once || u.store.catalog.kindOf(e) != saga.Change {
+		return comparison{hash: hash, repeats: true}, nil
+	}
+	if u.isPartial(e.Aggregate) {
+		if err := u.loadMore(ctx, e.Aggregate, onceRowsSQL, e.Type); err != nil {
+			return comparison{}, err
+		}
+	}
+	l := u.aggs[e.Aggregate]
+	if l.err != nil {
+		return comparison{}, l.err
+	}
+	doubt := l.agg.DoubtOnce(saga.Event{ID: e.ID, Type: e.Type, Version: e.Version})
+	return comparison{hash: hash, repeats: doubt == nil, doubt: doubt}, nil
+}
+
+// doubtRepeatsAfter compares the rows again that have overtaken a new create. Its ingestion has loaded all later sagas.
+func (u *unitOfWork) doubtRepeatsAfter(create *Event) {
+	source := u.store.catalog.sourceSet().Get(create.Aggregate.Type)
+	isOnce := func(eventType string) bool {
+		return source.UniqueBy[eventType].Once && EventKindOf(source.Spec, eventType) == saga.Change
+	}
+	u.aggs[create.Aggregate].agg.DoubtRepeatsAfter(u.env, create.ID, isOnce)
 }
 
 // awaitsDecoding reports whether an undecoded event will yet be decoded and compared. One that was canceled
@@ -186,7 +220,8 @@ func (u *unitOfWork) compareDecoded(ctx context.Context, k Key, id saga.ID, body
 	if l.err != nil || l.agg.Find(id) == nil {
 		return nil
 	}
-	e := &Event{ID: id, Aggregate: k, Type: l.agg.Find(id).EventType, Body: body}
+	s := l.agg.Find(id)
+	e := &Event{ID: id, Aggregate: k, Type: s.EventType, Version: s.Version, Body: body}
 	c := u.identify(e)
 	updated, err := u.tx.Exec(ctx, "UPDATE ebb.events SET unique_hash = $2 WHERE id = $1 AND unique_hash = $3",
 		[16]byte(id), c.hash, u.uniqueHash(e, unknownValue))
@@ -204,9 +239,19 @@ func (u *unitOfWork) compareDecoded(ctx context.Context, k Key, id saga.ID, body
 	if err != nil {
 		return err
 	}
-	if same, found := originals[string(c.hash)]; found {
-		l.agg.MarkRepeat(u.env, id, same.id)
+	same, found := originals[string(c.hash)]
+	if !found {
+		return nil
 	}
+	c, err = u.compareWithKnown(ctx, e, c.hash)
+	if err != nil {
+		return err
+	}
+	if c.doubt != nil {
+		l.agg.ParkUncompared(u.env, id, c.doubt.Error())
+		return nil
+	}
+	l.agg.MarkRepeat(u.env, id, same.id)
 	return nil
 }
 

@@ -103,7 +103,7 @@ func (rs *Restorer) Restore(ctx context.Context, loss Loss, lost []*Lost) (Resto
 
 func (u *unitOfWork) restore(history saga.PublishedHistory, l *Lost, cancels []Cancel, a *saga.Aggregate) {
 	for _, c := range cancels {
-		history.Cancels = append(history.Cancels, saga.PublishedCancel{Limit: c.Limit, Reason: c.Reason})
+		history.Cancels = append(history.Cancels, saga.PublishedCancel{Limit: c.Limit, Reason: c.Reason, WrittenAt: c.OccurredAt})
 		u.saveCancelMarker(&c)
 	}
 	for _, p := range l.Steps {

@@ -157,3 +157,52 @@ func TestDelay_RepeatsLostConditionWithTheSameFile(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 1, worker.rendered[0].SpecVersion)
 }
+
+// cookWithoutReadingCancel returns a store that keeps orders after their pivot, and has sent a delayed one. It also
+// returns a cancel of that order, which was written at the given distance from the pivot's time.
+func cookWithoutReadingCancel(t *testing.T, sinceDue time.Duration) (*testBundle, *Event) {
+	b := setup(t, with(kitchen(saga.Delay{Path: "$.cookAt"}), isPivot))
+	b.addToSource("cancel_after_pivot: keep\n")
+	due := time.Now().Add(-time.Minute).Truncate(time.Second)
+	placed := orderEvent(1, "OrderCreated")
+	placed.ID = scheduledID
+	placed.Body = []byte(`{"cookAt":"` + due.Format(time.RFC3339) + `"}`)
+	b.read("kitchen", placed)
+	b.do("kitchen", succeeded)
+
+	cancel := orderEvent(2, "OrderCanceled")
+	cancel.OccurredAt = due.Add(sinceDue)
+	return b, cancel
+}
+
+func TestCancel_AsksIfWrittenBeforeDelayedPivotWasDue(t *testing.T) {
+	t.Parallel()
+	deliveries := map[string]func(b *testBundle, cancel *Event){
+		"by a consumer": func(b *testBundle, cancel *Event) { b.read("kitchen", cancel) },
+		"from a dead letter": func(b *testBundle, cancel *Event) {
+			letter := Record{Position: Position{"orders", 0, 100}, DeadLetter: &DeadLetter{Reason: "unreadable"}}
+			_, err := b.Inbox.Ingest(b.t.Context(), Poll{Reader: reader("kitchen"), Records: []Record{letter}})
+			require.NoError(b.t, err)
+			require.NoError(b.t, b.redriveOldest(cancel))
+		},
+		"by a recovery": func(b *testBundle, cancel *Event) {
+			_, err := b.Inbox.Ingest(b.t.Context(), Poll{Reader: reader("kitchen"), Records: []Record{{Event: cancel}}, DeferCancels: true})
+			require.NoError(b.t, err)
+			_, err = b.Restorer.Restore(b.t.Context(), Loss{}, []*Lost{{Aggregate: cancel.Aggregate}})
+			require.NoError(b.t, err)
+		},
+	}
+	for name, deliver := range deliveries {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, timely := cookWithoutReadingCancel(t, -27*time.Second)
+			deliver(b, timely)
+			require.False(t, b.scheduled().Kept)
+			require.Contains(t, b.scheduled().Attention, "before the pivot was due")
+
+			b, late := cookWithoutReadingCancel(t, time.Second)
+			deliver(b, late)
+			require.True(t, b.scheduled().Kept)
+		})
+	}
+}

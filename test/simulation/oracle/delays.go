@@ -130,6 +130,29 @@ func (o *Order) isDelayedPivot(pivot story.Call, now time.Time, sleepers []story
 	})
 }
 
+// beatsEveryPivot reports whether the service wrote a cancel at a time when, by the files, no pivot of the order could
+// have been sent yet.
+func (o *Order) beatsEveryPivot(cancel *Event) bool {
+	for _, e := range o.Events {
+		for _, d := range o.Project.Receivers(e.Type) {
+			c := o.call(e, d.Name)
+			at, _ := o.timeOf(c)
+			wasMade := o.firstSent(c) != 0 || o.took(c, "manual", "happened")
+			if d.Pivot == "event" || d.Pivot != "" && wasMade && !at.After(cancel.Time) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// hasDelayedCallAfter reports whether a call with a delay was first sent after the service had written a cancel.
+func (o *Order) hasDelayedCallAfter(cancel *Event) bool {
+	return slices.ContainsFunc(o.Requests, func(r Request) bool {
+		return !r.Undo && o.Event(r.Event).Delays[r.At] != "" && cancel.Written.Before(o.firstSent(r.Call))
+	})
+}
+
 // lacksTime reports whether a destination found no valid time in the event when that was stored.
 func (e *Event) lacksTime() bool {
 	for _, delay := range e.Delays {

@@ -274,8 +274,15 @@ func (o *Order) earlierInLifecycle(e *Event) []*Event {
 	})
 }
 
-// isRepeat reports whether unique_by makes e the same as an earlier event.
+// isRepeat reports whether e is the same as an earlier event. Ebb may doubt that of a change under once, which then
+// counts as an event of its own. It still must not cause a call unless the operator says so; see checkRequest.
 func (o *Order) isRepeat(e *Event) bool {
+	isDoubted := o.Project.Source.UniqueBy[e.Type] == "once" && e.Shown.Kind == "change"
+	return o.matchesEarlierRow(e) && !isDoubted
+}
+
+// matchesEarlierRow reports whether unique_by makes e the same as an earlier event.
+func (o *Order) matchesEarlierRow(e *Event) bool {
 	rule := o.Project.Source.UniqueBy[e.Type]
 	return slices.ContainsFunc(o.Events, func(x *Event) bool {
 		sameRef := x.Ref == e.Ref && x.Lacks != "ref" && e.Lacks != "ref"

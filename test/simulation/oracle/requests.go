@@ -17,6 +17,8 @@ func (o *Order) checkRequest(r Request) *Violation {
 		return o.checkUndoOrder(r)
 	case o.isRepeat(o.Event(r.Event)):
 		return o.Violation("L/repeat-causes-call", "the %s was sent for a repeat", r.Call)
+	case o.matchesEarlierRow(o.Event(r.Event)) && !o.took(r.Call, "retry"):
+		return o.Violation("L/possible-repeat-sent-unasked", "the %s was sent for what may be a repeat", r.Call)
 	}
 	return cmp.Or(o.checkNotTooLate(r), o.checkNotTooEarly(r), o.checkDelay(r), o.checkEventOrder(r))
 }

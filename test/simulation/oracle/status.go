@@ -19,7 +19,7 @@ func (o *Order) checkStatus() *Violation {
 	case "undone":
 		return o.checkUndoneOrder()
 	case "completed":
-		return cmp.Or(o.checkNothingGivenUp(), o.checkCompletedOrder())
+		return cmp.Or(o.checkNothingGivenUp(), o.checkCompletedOrder(), first(o.Events, o.checkIgnoredRow))
 	case "change-rejected":
 		return cmp.Or(o.checkNothingGivenUp(), o.checkChangeRejected())
 	case "partly-completed":
@@ -74,6 +74,28 @@ func (o *Order) checkCompletedOrder() *Violation {
 		mayBeIntended := e.Shown.RejectedBy == "" && !e.Shown.TimedOut && (o.mayBeCanceled(e) || o.tookAny("compensate"))
 		if isCurrent && !mayBeIntended && !o.hasCompletedFrom(e.Type, e.Version) {
 			return o.Violation("T2/status-hides-rejected-change", "the order is completed, but event %d was rejected", e.Number)
+		}
+	}
+	return nil
+}
+
+// checkIgnoredRow checks that a completed order has the calls for a row that Ebb has ignored under once. Any row of
+// that type may have made them.
+func (o *Order) checkIgnoredRow(e *Event) *Violation {
+	if e.Shown.Kind != "repeat" || o.Project.Source.UniqueBy[e.Type] != "once" || e.Type == story.Placed || o.isCancel(e) {
+		return nil
+	}
+	create := o.createOf(e)
+	if create == nil || create.Undoing != 0 {
+		return nil
+	}
+	for _, d := range o.Project.Receivers(e.Type) {
+		accountsForCall := func(x *Event) bool {
+			c := o.call(x, d.Name)
+			return x.Type == e.Type && (o.isInEffect(c) || o.isExcused(c) || o.actedOn(x))
+		}
+		if !slices.ContainsFunc(o.Events, accountsForCall) {
+			return o.Violation("T2/repeat-hides-missing-call", "the order is completed, but %s has nothing for event %d", d.Name, e.Number)
 		}
 	}
 	return nil
@@ -163,6 +185,9 @@ func (o *Order) checkCancelEnded(cancel *Event) *Violation {
 		if e.Shown.Kind == "create" && o.covers(cancel, e) && !e.Shown.IsUndone() && !e.Shown.Kept {
 			return o.Violation("T8/cancel-ignored", "event %d is neither undone nor kept after event %d", e.Number, cancel.Number)
 		}
+		if e.Shown.Kept && o.covers(cancel, e) && !o.tookAny("keep") && o.beatsEveryPivot(cancel) {
+			return o.Violation("T8/timely-cancel-kept", "event %d was canceled in time, but was kept without asking", e.Number)
+		}
 	}
 	return nil
 }
@@ -183,7 +208,7 @@ func (o *Order) covers(cancel, create *Event) bool {
 // isCareful reports whether the service has written one create, and then only events that the files provide for.
 func (o *Order) isCareful() bool {
 	hasPivot := slices.ContainsFunc(o.Project.Destinations, func(d story.Destination) bool { return d.Pivot != "" })
-	events := filter(o.Events, func(e *Event) bool { return !o.isRepeat(e) })
+	events := filter(o.Events, func(e *Event) bool { return !o.matchesEarlierRow(e) })
 	for i, e := range events {
 		switch {
 		case e.Lacks != "", e.lacksTime(), e.Unwanted != "", (e.Type == story.Placed) != (i == 0):
@@ -191,6 +216,8 @@ func (o *Order) isCareful() bool {
 		case i > 0 && e.Version <= events[i-1].Version:
 			return false
 		case o.isCancel(e) && (i < len(events)-1 || hasPivot && !o.Project.Source.KeepAfterPivot):
+			return false
+		case o.isCancel(e) && hasPivot && o.hasDelayedCallAfter(e):
 			return false
 		}
 		for _, d := range o.Project.Receivers(e.Type) {

@@ -21,10 +21,11 @@ func (s Source) File() Mapping {
 	for _, eventType := range EventTypes {
 		rules[eventType] = cmp.Or(s.UniqueBy[eventType], "id")
 	}
-	file := Mapping{"aggregate": SourceName, "outbox": Mapping{"table": "shop.outbox"}, "unique_by": rules}
+	fields := Mapping{"time": "created_at"}
 	if s.Versioned {
-		file["fields"] = Mapping{"version": "version"}
+		fields["version"] = "version"
 	}
+	file := Mapping{"aggregate": SourceName, "outbox": Mapping{"table": "shop.outbox"}, "fields": fields, "unique_by": rules}
 	if s.NoLifecycle {
 		return file
 	}

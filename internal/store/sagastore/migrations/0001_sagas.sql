@@ -56,6 +56,7 @@ CREATE TABLE ebb.sagas (
 	pending_decision       text        NOT NULL DEFAULT '', -- reason for a cancel that followed a pivot; set on the lifecycle's first saga
 	pivot_cancel_limit     bigint      NOT NULL DEFAULT 0, -- limit of the latest such cancel, if it was the service's
 	pivot_cancel_by_operator boolean   NOT NULL DEFAULT false, -- the latest such cancel was an operator's
+	canceled_before_pivot_due boolean  NOT NULL DEFAULT false, -- the service wrote a cancel while a delay still held back the pivot
 	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
 	lacks_call             boolean     NOT NULL DEFAULT false, -- RUNNING or COMPLETED, and an operator has given up on a required call
 	asleep                 boolean     NOT NULL DEFAULT false, -- each of its open steps is asleep, or waits for one that is
@@ -532,6 +533,7 @@ CREATE TABLE ebb.cancels (
 	topic_id       uuid        NOT NULL, -- zero if unknown
 	partition      int         NOT NULL,
 	created_at     timestamptz NOT NULL,
+	occurred_at    timestamptz, -- as in ebb.events
 	unique_hash    bytea, -- as in ebb.events
 	repeats        boolean     NOT NULL DEFAULT false, -- it is the same event as an earlier cancel, and was not applied
 	cancel_limit   bigint      NOT NULL, -- version + 1, or the version of the create after the attempt that it names
@@ -822,7 +824,7 @@ CREATE TYPE ebb.saga_row AS (
 	id uuid, event_type text, kind text, aggregate_version bigint, state text, revision bigint, attention text, reason text,
 	cancel_limit bigint, failing_since timestamptz, cause text, pending_decision text, pivot_cancel_limit bigint,
 	lost_from timestamptz, lost_until timestamptz, timed_out boolean, failed_with_create boolean, outlives_create boolean,
-	canceled_by_operator boolean, pivot_cancel_by_operator boolean
+	canceled_by_operator boolean, pivot_cancel_by_operator boolean, canceled_before_pivot_due boolean
 );
 CREATE TYPE ebb.step_row AS (
 	saga_id uuid, plan_position smallint, queue_type text, queue_id text, queue_version bigint, delayed boolean,
