@@ -75,3 +75,58 @@ func TestG09_FailedLookupDoesNotParkUnmatchedStep(t *testing.T) {
 	lookUpAfter(t, a, step, saga.UnprovenFactor*time.Minute, saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true})
 	require.Equal(t, saga.Resolving, step.State)
 }
+
+// newCharge returns an order whose only call is ready, and has not been sent.
+func newCharge(rules saga.Rules) (*saga.Aggregate, *saga.Step) {
+	rules.MaxAttempts = noLimit
+	a := &saga.Aggregate{}
+	event := saga.Event{ID: eventID(0), Kind: saga.Create, Version: 1}
+	a.Ingest(saga.Env{Now: early}, event, []saga.Planned{{Dest: "charge", Rules: &rules}}, "charge", 0)
+	return a, a.Sagas[0].Steps[0]
+}
+
+// sendCharge sends the request of newCharge, and records its outcome.
+func sendCharge(t *testing.T, a *saga.Aggregate, env saga.Env, outcome saga.Outcome) {
+	t.Helper()
+	epoch, err := a.Claim(env, eventID(0), "charge", saga.Do, "w", env.Now.Add(time.Minute))
+	require.NoError(t, err)
+	require.NoError(t, a.Record(env, eventID(0), "charge", saga.Do, epoch, saga.Result{Outcome: outcome}))
+}
+
+// An API forgets a key some time after it has first seen it. A resend does not extend that time.
+func TestG03_IdempotencyWindowCountsFromFirstAttempt(t *testing.T) {
+	t.Parallel()
+	a, step := newCharge(saga.Rules{Idempotency: saga.Idempotent, Window: time.Hour})
+	sendCharge(t, a, saga.Env{Now: early}, saga.OutcomeUnknown)
+	sendCharge(t, a, saga.Env{Now: early.Add(59 * time.Minute)}, saga.OutcomeUnknown)
+
+	expired := saga.Env{Now: early.Add(time.Hour)}
+	_, err := a.Claim(expired, eventID(0), "charge", saga.Do, "w", expired.Now)
+	require.ErrorIs(t, err, saga.ErrNotClaimable)
+	require.Equal(t, saga.ReasonKeyExpired, step.Code)
+	require.ErrorIs(t, a.Retry(expired, eventID(0), "charge", saga.Do), saga.ErrUnresolved)
+}
+
+// An API that repeats its first response may do so only for the same credential. Under another one, a
+// rejection says nothing about the first attempt, which may have charged the card.
+func TestG03_RejectionUnderNewCredentialLeavesDoubt(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		credential string
+		want       saga.State
+		inDoubt    bool
+	}{
+		"same credential": {"old", saga.Failing, false},
+		"new credential":  {"new", saga.Running, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, step := newCharge(saga.Rules{Idempotency: saga.SameResponse})
+			sendCharge(t, a, saga.Env{Now: early, Credential: "old"}, saga.OutcomeUnknown)
+			sendCharge(t, a, saga.Env{Now: early.Add(time.Minute), Credential: c.credential}, saga.OutcomeRejected)
+			require.Equal(t, c.want, a.Sagas[0].State)
+			require.Equal(t, c.inDoubt, step.InDoubt())
+			require.Equal(t, c.inDoubt, step.HasRejectedResend())
+		})
+	}
+}
