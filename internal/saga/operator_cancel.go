@@ -47,6 +47,15 @@ func (s *Saga) hasPendingOperatorCancel() bool {
 	return s.PendingDecision != "" && s.PivotCancelByOperator
 }
 
+// withdrawOperatorCancel ends the question about an operator's cancel of s, which has become an extra create of an
+// order that was kept. Otherwise, undoing s would undo that order too. The steps of s still wait for an operator.
+func (s *Saga) withdrawOperatorCancel() {
+	if s.hasPendingOperatorCancel() {
+		s.PendingDecision = ""
+		s.PivotCancelByOperator = false
+	}
+}
+
 // passOnOperatorCancel moves the undecided operator's cancel of s, which is about to fail, to the second attempt
 // that takes its place.
 func (a *Aggregate) passOnOperatorCancel(s *Saga) {

@@ -43,6 +43,7 @@ func (a *Aggregate) parkExtraCreates(Env) (changed bool) {
 			continue // the cancel may yet compensate the live create
 		case followsCancel:
 			s.parkAndBlock(reasonAfterKeptCancel)
+			s.withdrawOperatorCancel()
 		case live.State == Running && before(live, s):
 			continue // the live create may yet fail
 		default:

@@ -24,6 +24,7 @@ var shopRules = map[string]*Rules{
 	"points":  {Idempotency: Idempotent},
 	"customs": {Conditional: true, Lookup: true},
 	"export":  {After: []string{"customs"}},
+	"refund":  {After: []string{"fee"}, ParkRejections: true},
 }
 
 // shopOrder plays one order through the destinations of shopRules.
@@ -176,6 +177,45 @@ func TestStatus_DebtEndsOnlyByDecision(t *testing.T) {
 	o.run(wording.PartlyCompleted)
 	require.Equal(t, []string{"capture"}, shipped.GivenUp())
 	require.ErrorIs(t, o.Compensate(o.env, shipped.ID, "write-off"), ErrDebt, "the order would read Completed")
+}
+
+// Undoing an event also undoes those that build on it, so their debts count too.
+func TestStatus_DebtOfDependentEventPreventsUndo(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	o.write(Create, 1, "pay")
+	edited := o.write(Change, 2, "fee")
+	o.run(wording.Completed, "do pay", "do fee")
+	returned := o.write(Change, 3, "refund")
+	o.answer(returned, "refund", Do, OutcomeRejected)
+
+	require.ErrorIs(t, o.Compensate(o.env, edited.ID, "wrong fee"), ErrDebt)
+	o.run(wording.NeedsAction)
+
+	require.NoError(t, o.RetryAndPark(o.env, returned.ID, "refund", Do))
+	o.run(wording.Completed, "do refund")
+	require.NoError(t, o.Compensate(o.env, edited.ID, "wrong fee"))
+	o.run(wording.Completed, "undo refund", "undo fee")
+}
+
+// An order has shipped, was canceled, and was placed and shipped again. An operator cancels both attempts, and then
+// keeps the first.
+func TestStatus_UndoOfExtraCreateSparesKeptOrder(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	first := o.write(Create, 1, "label")
+	o.write(Change, 2, "capture")
+	o.run(wording.Completed, "do label", "do capture")
+	o.Cancel(o.env, CancelLimit(3), "canceled")
+	second := o.write(Create, 4, "label")
+	o.write(Change, 5, "capture")
+	require.NoError(t, o.CancelByOperator(o.env, first.ID, "fraud"))
+	require.NoError(t, o.CancelByOperator(o.env, second.ID, "fraud"))
+
+	require.NoError(t, o.Keep(o.env, first.ID))
+	o.run(wording.NeedsAction)
+	require.NoError(t, o.Compensate(o.env, second.ID, "duplicate"))
+	o.run(wording.Completed, "do capture")
 }
 
 func TestStatus_SkippedNoticePassesOnGivenUpCall(t *testing.T) {
