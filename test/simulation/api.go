@@ -163,6 +163,7 @@ func (w *world) process(c story.Call, sent httpcall.Attempt, answer string) conf
 func (w *world) addRecord(c story.Call, key string) *record {
 	o := w.order(c.Order)
 	r := &record{Record: &oracle.Record{Call: c, ID: w.nextRecordID(), State: oracle.Pending, Created: w.now}, key: key}
+	r.Began = w.nextMoment()
 	for _, earlier := range o.Ledger {
 		if c.Undo && earlier.Call == c.Opposite() {
 			r.Undoes = append(r.Undoes, earlier)

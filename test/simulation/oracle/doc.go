@@ -6,6 +6,9 @@
 //
 // Numbers such as T1 and G7 refer to the guarantees in docs/guarantees.md.
 //
+// That page states every exception that a check makes. A change that loosens a check changes the page
+// in the same commit.
+//
 // Every check returns its first violation, or nil.
 //
 // This package is not a supported API, and can change in any release.

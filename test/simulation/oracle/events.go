@@ -15,8 +15,8 @@ func (o *Order) checkEvent(e *Event) *Violation {
 		return nil
 	}
 	return cmp.Or(
-		o.checkUndone(e), o.checkCompleted(e), o.checkPublished(e), o.checkNotices(e), o.checkCause(e), o.checkPivot(e), o.checkDebts(e),
-		o.checkDropped(e),
+		o.checkUndone(e), o.checkCompleted(e), o.checkPublished(e), o.checkNotices(e), o.checkCause(e), o.checkPivotHolds(e),
+		o.checkDebts(e), o.checkDropped(e),
 	)
 }
 
@@ -93,9 +93,10 @@ func (o *Order) hasFalseCondition(c story.Call) bool {
 		if o.Event(from.Event).Shown.Kind == "extra_create" && from.Event != c.Event && !o.firstSent(from).Before(e.Written) {
 			return false // nothing waits for an extra create until an operator sends it
 		}
-		return o.isInEffect(from) && o.Confirmed[from].Before(e.Finished) && !o.took(from, "skip") && !o.file(from).IsNotice()
+		wasKnown := o.Confirmed[from].Before(e.Finished) && !o.took(from, "skip") && !o.file(from).IsNotice()
+		return o.isInEffect(from) && wasKnown && !o.wasReversed(from)
 	}
-	return d.AsksForResponse() && (o.hasReversal() || !slices.ContainsFunc(o.prerequisites(e, d.From), hadResponse))
+	return d.AsksForResponse() && !slices.ContainsFunc(o.prerequisites(e, d.From), hadResponse)
 }
 
 // checkPublished checks that the service has heard what the operator sees.
@@ -131,14 +132,11 @@ func (o *Order) checkNotices(e *Event) *Violation {
 
 // checkCause checks that an undo has a cause (T8), in the event itself or in a create that it may belong to.
 func (o *Order) checkCause(e *Event) *Violation {
-	if !e.Shown.IsUndoing() || o.tookAny("cancel") {
+	if !e.Shown.IsUndoing() || o.tookAny("cancel") || o.mayBeUndoneByOperator(e) {
 		return nil
 	}
 	for _, x := range o.Events {
 		mayBeItsCreate := x.Type == story.Placed && e.Shown.Kind != "create" && !o.Project.Source.NoLifecycle
-		if x.Version <= e.Version && o.took(o.call(x, ""), "compensate") {
-			return nil
-		}
 		if (x == e || mayBeItsCreate && x.Version <= e.Version) && (o.hasFailed(x) || o.mayBeCanceled(x)) {
 			return nil
 		}
@@ -159,59 +157,62 @@ func (o *Order) mayBeCanceled(e *Event) bool {
 	return slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c != e && c.Version >= e.Version })
 }
 
-// checkPivot checks that no cancel has passed a pivot of e without an operator's decision.
-func (o *Order) checkPivot(e *Event) *Violation {
-	create := o.createOf(e)
-	if create == nil || o.isCancel(e) || !create.Shown.Canceled || create.Undoing == 0 || o.tookAny("compensate") {
-		return nil
-	}
-	if slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c.Version >= create.Version && c.Written < create.Written }) {
-		return nil // the create was canceled on arrival, so a pivot had nothing to protect
-	}
-	precedesCancels := !slices.ContainsFunc(o.cancels(), func(c *Event) bool { return c.Written < e.Written })
-	if o.Project.IsPivotEvent(e.Type) && precedesCancels && create.Written < e.Written && !o.tookAny("cancel") {
-		return o.Violation("L/cancel-passes-pivot-event", "event %d was canceled despite event %d", create.Number, e.Number)
-	}
-	for _, d := range o.Project.Receivers(e.Type) {
-		c := o.call(e, d.Name)
-		if d.Pivot != "" && o.Confirmed[c].Before(create.Undoing) && !o.hasFailed(e) && !o.hasReversal() {
-			return o.Violation("L/cancel-passes-pivot", "event %d was canceled despite the %s", create.Number, c)
-		}
-	}
-	return nil
+// mayBeUndoneByOperator reports whether an operator has compensated e, or an event that it may build on.
+func (o *Order) mayBeUndoneByOperator(e *Event) bool {
+	return slices.ContainsFunc(o.Events, func(x *Event) bool { return x.Version <= e.Version && o.wasCompensatedByOperator(x) })
 }
 
-// checkDebts checks that only an operator, or the end of its whole lifecycle, has undone an event with a debt.
+// checkDebts checks that only the end of its whole lifecycle has undone an event with a debt. Not even an
+// operator may undo it otherwise, because nothing would show that the call is missing.
 func (o *Order) checkDebts(e *Event) *Violation {
-	create := o.createOf(e)
-	endedWithLifecycle := e.Shown.Canceled || create != nil && create.Undoing != 0
-	if !e.Shown.IsUndoing() || endedWithLifecycle || e.Type == story.Placed || o.tookAny("compensate") {
+	if !e.Shown.IsUndoing() || e.Type == story.Placed || o.hasLifecycleEnded(e) {
 		return nil
 	}
 	for _, r := range o.Ledger {
 		isDebt := r.Event == e.Number && !r.Undo && r.State == Declined && o.file(r.Call).OnRejected == "park"
-		if isDebt && r.Ended.Before(e.Undoing) && o.Latest(r.Call, Done) == nil && !o.took(r.Call, "skip") {
-			return o.Violation("L/debt-forgotten", "the %s was rejected, and nobody has decided about it", r.Call)
+		isSettled := o.Latest(r.Call, Done) != nil || o.took(r.Call, "skip") && !o.isGivenUp(r.Call)
+		countsAsSuccess := r.Reversed && !o.lastAction(r.Call, "accept-conflict").Taken.Before(e.Undoing)
+		if isDebt && r.Ended.Before(e.Undoing) && !isSettled && !countsAsSuccess {
+			return o.Violation("L/debt-forgotten", "the %s is owed, but its event was undone", r.Call)
 		}
 	}
 	return nil
 }
 
+// hasLifecycleEnded reports whether the lifecycle of e was undone. Outcome.Canceled does not tell, because it is
+// also true of an event that an operator has undone alone.
+func (o *Order) hasLifecycleEnded(e *Event) bool {
+	create := o.createOf(e)
+	if create == nil {
+		isUndoneCreate := func(x *Event) bool { return x.Shown.Kind == "create" && x.Undoing != 0 }
+		return o.mayBeCanceled(e) || slices.ContainsFunc(o.Events, isUndoneCreate)
+	}
+
+	// Until its own create had begun a lifecycle, the event belonged to the one before.
+	beganLate := e.Written < create.Written || create.WasExtra
+	return create.Undoing != 0 || beganLate && o.wasOrphaned(e)
+}
+
 // checkDropped checks that Ebb has not dropped an event that must run or park although its create was undone. It
-// judges only a plain history, in which no operator, other attempt or later cancel can be the cause.
+// judges only a history in which no other attempt, later cancel or decision about the event can be the cause.
 func (o *Order) checkDropped(e *Event) *Violation {
 	create := o.createOf(e)
 	if create == nil || e.Type == story.Placed || !e.Shown.IsUndoing() || o.hasFailed(e) || o.mayBeCanceled(e) {
 		return nil
 	}
 	attempts := filter(o.Events, func(x *Event) bool { return x.Type == story.Placed })
-	if len(attempts) > 1 || o.tookAny("cancel", "compensate", "skip") {
+	wasDecided := slices.ContainsFunc(o.Actions, func(a Action) bool {
+		mayConcernIt := o.Event(a.Event).Version <= e.Version && e.Written < a.Taken && a.Taken < e.Undoing
+		return mayConcernIt && (a.Action == "compensate" || a.Action == "skip")
+	})
+	if len(attempts) > 1 || wasDecided {
 		return nil
 	}
 	isOnlyCancel := o.isCancel(e) && len(o.cancels()) == 1
 	leavesDebt := slices.ContainsFunc(o.Project.Receivers(e.Type), func(d story.Destination) bool { return d.OnRejected == "park" })
+	mayBeOperatorsCancel := o.tookAny("cancel") || o.wasCompensatedByOperator(create)
 	switch {
-	case create.Shown.Canceled && (isOnlyCancel || o.hasOnlyNotices(e)):
+	case create.Shown.Canceled && !mayBeOperatorsCancel && (isOnlyCancel || o.hasOnlyNotices(e)):
 		return o.Violation("T8/dropped-after-cancel", "event %d is meant to follow the cancel, but was undone", e.Number)
 	case create.Undoing.Before(e.Written) && (leavesDebt || o.Project.IsPivotEvent(e.Type)):
 		return o.Violation("L/owed-event-dropped", "event %d may leave a debt, but was dropped without asking", e.Number)

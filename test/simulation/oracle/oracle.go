@@ -26,6 +26,7 @@ func (o *Order) Check() *Violation {
 	return cmp.Or(
 		first(requests, o.checkRequest),
 		first(o.Ledger, o.checkOnce),
+		first(o.Ledger, o.checkParent),
 		first(o.Events, o.checkEvent),
 		o.checkOneCreate(),
 		o.checkStatus(),

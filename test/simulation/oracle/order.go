@@ -117,8 +117,8 @@ type Record struct {
 	Parent *Record
 	// Undoes lists the records that an undo applies to.
 	Undoes []*Record
-	// Ended is when the record got its first final state.
-	Ended Moment
+	// Began is when the record was added, and Ended when it got its first final state.
+	Began, Ended Moment
 	// Reversed reports a failure after a success, and Incomplete that responses lack the field which the undo reads.
 	WasPending, Reversed, Incomplete bool
 }
@@ -240,6 +240,9 @@ func (o *Order) tookAny(names ...string) bool {
 	return slices.ContainsFunc(o.Actions, func(a Action) bool { return slices.Contains(names, a.Action) })
 }
 
+// wasCompensatedByOperator reports whether an operator has asked to undo the event itself.
+func (o *Order) wasCompensatedByOperator(e *Event) bool { return o.took(o.call(e, ""), "compensate") }
+
 // actedOn reports whether the operator has taken any action on an event.
 func (o *Order) actedOn(e *Event) bool {
 	return slices.ContainsFunc(o.Actions, func(a Action) bool { return a.Event == e.Number })
@@ -316,6 +319,11 @@ func (o *Order) wasSmoothSince(since Moment) bool {
 
 func (o *Order) hasReversal() bool {
 	return slices.ContainsFunc(o.Ledger, func(r *Record) bool { return r.Reversed })
+}
+
+// wasReversed reports whether the API has reversed the success of a call, or of its undo.
+func (o *Order) wasReversed(c story.Call) bool {
+	return slices.ContainsFunc(o.Ledger, func(r *Record) bool { return r.Reversed && (r.Call == c || r.Call == c.Opposite()) })
 }
 
 func filter[T any](all []T, keep func(T) bool) []T {

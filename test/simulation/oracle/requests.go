@@ -20,7 +20,9 @@ func (o *Order) checkRequest(r Request) *Violation {
 	case o.matchesEarlierRow(o.Event(r.Event)) && !o.took(r.Call, "retry"):
 		return o.Violation("L/possible-repeat-sent-unasked", "the %s was sent for what may be a repeat", r.Call)
 	}
-	return cmp.Or(o.checkNotTooLate(r), o.checkNotTooEarly(r), o.checkDelay(r), o.checkEventOrder(r))
+	return cmp.Or(
+		o.checkNotTooLate(r), o.checkNotTooEarly(r), o.checkDelay(r), o.checkEventOrder(r), o.checkPivotWaits(r), o.checkPivotStopped(r),
+	)
 }
 
 func (o *Order) checkNotTooLate(r Request) *Violation {
@@ -175,15 +177,39 @@ func (o *Order) checkOnce(r *Record) *Violation {
 	return nil
 }
 
+// checkParent checks that the record which a request has named was in effect when the API processed that
+// request (T4). For example, a capture must not name an authorization that has been voided.
+func (o *Order) checkParent(r *Record) *Violation {
+	parent := r.Parent
+	if parent == nil {
+		return nil
+	}
+	for _, undo := range o.Ledger {
+		if slices.Contains(undo.Undoes, parent) && undo.State != Declined && undo.Began < r.Began {
+			return o.Violation("T4/names-undone-record", "the %s names the %s, which was undone", r.Call, parent.Call)
+		}
+	}
+
+	// Ebb goes by a success that the API has reversed, until an operator accepts the failure. A request that
+	// was first sent before that does not change (G4).
+	accepted := o.lastAction(parent.Call, "accept-conflict").Taken
+	mayStillCount := parent.Reversed && !accepted.Before(o.firstSent(r.Call))
+	hadSucceeded := parent.State == Done && parent.Ended.Before(r.Began)
+	if !hadSucceeded && !mayStillCount {
+		return o.Violation("T4/names-record-without-effect", "the %s names the %s, which had no effect", r.Call, parent.Call)
+	}
+	return nil
+}
+
 // checkOneCreate checks that at most one create is in effect, unless the operator has brought that about.
 func (o *Order) checkOneCreate() *Violation {
-	if o.Project.Source.NoLifecycle || o.hasReversal() {
+	if o.Project.Source.NoLifecycle {
 		return nil
 	}
 	effects := filter(o.effects(), func(r *Record) bool {
 		e := o.Event(r.Event)
 		isSecond := e.WasExtra && o.actedOn(e) || o.took(r.Call, "manual")
-		return e.Type == story.Placed && !isSecond && o.awaitedUndo(r, r.Ended+1)
+		return e.Type == story.Placed && !isSecond && !o.wasReversed(r.Call) && o.awaitedUndo(r, r.Ended+1)
 	})
 	for _, r := range effects {
 		if r.Event != effects[0].Event {

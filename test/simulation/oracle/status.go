@@ -71,7 +71,7 @@ func (o *Order) checkCompletedOrder() *Violation {
 	for _, e := range o.rejectedChanges() {
 		create := o.createOf(e)
 		isCurrent := create != nil && create.Undoing == 0 && e.Shown.Kind == "change"
-		mayBeIntended := e.Shown.RejectedBy == "" && !e.Shown.TimedOut && (o.mayBeCanceled(e) || o.tookAny("compensate"))
+		mayBeIntended := e.Shown.RejectedBy == "" && !e.Shown.TimedOut && (o.mayBeCanceled(e) || o.mayBeUndoneByOperator(e))
 		if isCurrent && !mayBeIntended && !o.hasCompletedFrom(e.Type, e.Version) {
 			return o.Violation("T2/status-hides-rejected-change", "the order is completed, but event %d was rejected", e.Number)
 		}
