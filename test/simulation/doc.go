@@ -8,11 +8,26 @@
 //
 // This package is not a supported API, and can change in any release.
 //
+// # Judging by money
+//
+// Each call can keep its promise while the order ends wrong, for example if an operator undoes an edit that has voided
+// the old authorization. [Simulator.ExploreCheckout] searches for such endings with the same scheduler. It plays the
+// shipped files of examples/checkout and its recipes, with the shop and the providers of package money, which also judges
+// the orders. The operator takes any truthful action that Ebb accepts, replays orders, and deploys one recipe over another
+// with package apply. A refusal is never a failure.
+//
+// That search does not cover yet:
+//
+//   - The recipes that are not in story.Recipes, free orders, and stock that sells out.
+//   - Commands that select several orders, exports, --prune, and callbacks that contradict a result.
+//   - A provider that loses data or forgets a key, so a resend never takes effect.
+//   - Late or lost outcomes. The shop reads them after each move, and only a parcel can leave too late.
+//
 // # What is not real
 //
 //   - The topic is a slice, so records are not decoded, and dead letters are not retried.
 //   - The driver takes the place of package worker. It claims all that is due, and imitates the circuit breaker's verdict.
 //   - An API processes a request at once. Only its response can be late or lost.
 //   - A Go handler returns at once, so it takes no locks.
-//   - There are no recoveries, replays or erasures. The model and the fault table cover those.
+//   - There are no recoveries or erasures, and only recipes have replays. The model and the fault table cover the rest.
 package simulation

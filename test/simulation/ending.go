@@ -16,7 +16,18 @@ func (w *world) calm(ctx context.Context) error {
 	if err := w.endTrouble(ctx); err != nil {
 		return err
 	}
-	if err := w.workAndCheck(ctx); err != nil {
+	if err := w.waitUntilIdle(ctx, w.workAndCheck); err != nil {
+		return err
+	}
+	for _, o := range w.orders {
+		w.report(o.CheckCalm())
+	}
+	return nil
+}
+
+// waitUntilIdle alternates work and ever longer waits, until time alone can change no order or many days have passed.
+func (w *world) waitUntilIdle(ctx context.Context, work func(context.Context) error) error {
+	if err := work(ctx); err != nil {
 		return err
 	}
 	const maxWaits = 40
@@ -28,13 +39,10 @@ func (w *world) calm(ctx context.Context) error {
 		if err := w.wait(ctx, pause); err != nil {
 			return err
 		}
-		if err := w.workAndCheck(ctx); err != nil {
+		if err := work(ctx); err != nil {
 			return err
 		}
 		pause = min(8*pause, 25*time.Hour)
-	}
-	for _, o := range w.orders {
-		w.report(o.CheckCalm())
 	}
 	return nil
 }

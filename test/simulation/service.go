@@ -40,9 +40,7 @@ func (w *world) reader(destination string) *reader {
 func (w *world) write(m story.Move) error {
 	o := w.order(m.Order)
 	if o == nil {
-		o = &order{Order: &oracle.Order{Number: m.Order, Project: &w.project, Confirmed: map[story.Call]oracle.Moment{}}}
-		w.orders = append(w.orders, o)
-		w.run.Orders++
+		o = w.addOrder(m.Order)
 	}
 	if o.Event(m.Event) != nil {
 		return errImpossible
@@ -55,10 +53,22 @@ func (w *world) write(m story.Move) error {
 	w.tick()
 	e.Time = w.now
 	e.SendAt = w.sendAtFor(m)
-	record := w.recordOf(o, e)
-	w.events[record.Event.ID] = story.Call{Order: m.Order, Event: m.Event}
-	w.topic = append(w.topic, record)
+	w.publish(o, e, payloadOf(o, e))
 	return nil
+}
+
+func (w *world) addOrder(number int) *order {
+	o := &order{Order: &oracle.Order{Number: number, Project: &w.project, Confirmed: map[story.Call]oracle.Moment{}}}
+	w.orders = append(w.orders, o)
+	w.run.Orders++
+	return o
+}
+
+// publish appends an event to the topic.
+func (w *world) publish(o *order, e *oracle.Event, payload []byte) {
+	record := w.recordOf(o, e, payload)
+	w.events[record.Event.ID] = story.Call{Order: o.Number, Event: e.Number}
+	w.topic = append(w.topic, record)
 }
 
 // sendAtFor returns the time in a new event's payload, or "" if it has none.
@@ -94,14 +104,18 @@ func (w *world) versionFor(o *order, m story.Move) int64 {
 	return highest - 1
 }
 
-// recordOf returns an event as the topic's next record.
-func (w *world) recordOf(o *order, e *oracle.Event) sagastore.Record {
+func payloadOf(o *order, e *oracle.Event) []byte {
 	members := story.Mapping{"ref": e.Ref, "amount": 100, "unwanted": e.Unwanted, "customer": o.Number % 7}
 	if e.SendAt != "" {
 		members["sendAt"] = e.SendAt
 	}
 	delete(members, e.Lacks)
 	payload, _ := json.Marshal(members) // numbers and strings
+	return payload
+}
+
+// recordOf returns an event as the topic's next record.
+func (w *world) recordOf(o *order, e *oracle.Event, payload []byte) sagastore.Record {
 	id := w.sagaID(o.Number, e.Number)
 	position := sagastore.Position{Topic: w.readers[0].Topic, Offset: int64(len(w.topic))}
 	return sagastore.Record{

@@ -14,15 +14,57 @@ import (
 func (s *Simulator) Shrink(ctx context.Context, run Run, f Failure) (Run, error) {
 	k := &shrinker{play: func(st story.Story) (Run, error) { return s.Play(ctx, st) }, signature: f.Signature, best: run.Story}
 	k.best.Moves = k.best.Moves[:f.Move+1]
-	k.removeOrders(f.Order)
-	k.removeMoves()
-	k.simplifyProject()
-	k.simplifyEvents()
-	k.removeMoves()
+	if k.best.Recipe != "" {
+		k.shrinkCheckout(f.Order)
+	} else {
+		k.shrinkProject(f.Order)
+	}
 	if k.err != nil {
 		return run, k.err
 	}
 	return s.Play(ctx, k.best)
+}
+
+func (k *shrinker) shrinkProject(failing int) {
+	k.removeOrders(failing)
+	k.removeMoves()
+	k.simplifyProject()
+	k.simplifyEvents()
+	k.removeMoves()
+}
+
+// shrinkCheckout also replaces each recipe with the plain checkout, and each choice of a customer with the ordinary one.
+func (k *shrinker) shrinkCheckout(failing int) {
+	if !k.tryWithout(func(m story.Move) bool { return m.Order != failing && m.Order != 0 }) {
+		k.removeOrders(failing)
+	}
+	k.tryWithout(func(m story.Move) bool { return m.Order == 0 && m.Kind != story.Deploy })
+	k.removeDeployments()
+	k.removeMoves()
+	k.removeDeployments()
+	k.try(func(s *story.Story) { s.Recipe = story.Checkout })
+	for i, m := range k.best.Moves {
+		switch m.Kind {
+		case story.Deploy:
+			k.try(func(s *story.Story) { s.Moves[i].What = story.Checkout })
+		case story.Place, story.Change, story.Ship, story.Authenticate:
+			k.try(func(s *story.Story) { s.Moves[i].What = "" })
+		}
+	}
+	k.removeMoves()
+}
+
+// removeDeployments tries to start with each deployed recipe, in case the failure needs only its files.
+func (k *shrinker) removeDeployments() {
+	for i, m := range slices.Backward(k.best.Moves) {
+		if m.Kind != story.Deploy {
+			continue
+		}
+		k.try(func(s *story.Story) {
+			s.Recipe = m.What
+			s.Moves = slices.Delete(s.Moves, i, i+1)
+		})
+	}
 }
 
 // shrinkBudget limits the moves that shrinking plays to those of about 20 seeds.
@@ -47,7 +89,8 @@ func (k *shrinker) try(change func(*story.Story)) (kept bool) {
 	if k.err != nil {
 		return false
 	}
-	if k.played > shrinkBudget || len(candidate.Destinations) == 0 || reflect.DeepEqual(candidate, k.best) {
+	hasFiles := candidate.Recipe != "" || len(candidate.Destinations) > 0
+	if k.played > shrinkBudget || !hasFiles || reflect.DeepEqual(candidate, k.best) {
 		return false
 	}
 	k.played += len(candidate.Moves)

@@ -74,12 +74,13 @@ func TestEachTraceHasAStory(t *testing.T) {
 	}
 }
 
-// testdata/open is the list of known faults. A survey that meets one still fails.
+// testdata/open is the list of known faults. TestSurvey still fails if it meets one, but TestMoney does not.
 func TestOpenFaultsStillFail(t *testing.T) {
 	paths, err := filepath.Glob("testdata/open/*.yaml")
 	require.NoError(t, err)
+	s := newSimulator(t)
 	for _, path := range paths {
-		assert.NotEmpty(t, playFile(t, newSimulator(t), path).Failures, "%s is fixed; move it to testdata", path)
+		assert.NotEmpty(t, playFile(t, s, path).Failures, "%s is fixed; move it to testdata", path)
 	}
 }
 
@@ -116,7 +117,7 @@ func TestPrintedStoryReplaysIdentically(t *testing.T) {
 
 func TestOracleImportsNothingOfTheProduct(t *testing.T) {
 	const module = "github.com/ebbline/ebb/"
-	for _, dir := range []string{"oracle", "story"} {
+	for _, dir := range []string{"money", "oracle", "story"} {
 		pkg, err := build.ImportDir(dir, 0)
 		require.NoError(t, err)
 		for _, path := range pkg.Imports {

@@ -38,6 +38,9 @@ type Run struct {
 type Failure struct {
 	oracle.Violation
 	Move int
+	// Causes lists what was unusual about an order of a recipe, such as "deploy change-order" or "skip capture". It is
+	// sorted. Once the story has been shrunk, these are what the failure needs.
+	Causes []string
 }
 
 // String returns the story's file, with the notes as comments.
@@ -83,6 +86,9 @@ func (o *order) key() sagastore.Key {
 
 // Play plays a story from an empty database. A broken promise is not an error; see Run.Failures.
 func (s *Simulator) Play(ctx context.Context, st story.Story) (Run, error) {
+	if st.Recipe != "" {
+		return s.playCheckout(ctx, st.Seed, st.Recipe, func(c *checkout) error { return c.play(ctx, st.Moves...) })
+	}
 	w, err := s.newWorld(ctx, st.Seed, st.Project)
 	if err != nil {
 		return Run{}, err
@@ -95,15 +101,27 @@ func (s *Simulator) newWorld(ctx context.Context, seed uint64, p story.Project) 
 	if _, err := s.parse(p); err != nil {
 		return nil, err
 	}
+	w, err := s.newEmptyWorld(ctx, story.Story{Seed: seed, Project: p})
+	if err != nil {
+		return nil, err
+	}
+	if err := w.applyFiles(ctx); err != nil {
+		return nil, err
+	}
+	return w, w.startReaders(ctx)
+}
+
+// newEmptyWorld returns the world of a story without moves, before any file is applied.
+func (s *Simulator) newEmptyWorld(ctx context.Context, st story.Story) (*world, error) {
 	if err := s.reset(ctx); err != nil {
 		return nil, err
 	}
 	w := &world{
-		Simulator: s, project: p, events: map[saga.ID]story.Call{}, endpoints: map[string]*endpoint.HTTP{},
+		Simulator: s, project: st.Project, events: map[saga.ID]story.Call{}, endpoints: map[string]*endpoint.HTTP{},
 		workers: newWorkers(), apis: newAPIs(),
-		run: Run{Story: story.Story{Seed: seed, Project: p}, Notes: map[int][]string{}, Reached: map[string]bool{}},
+		run: Run{Story: st, Notes: map[int][]string{}, Reached: map[string]bool{}},
 	}
-	w.project.Destinations = slices.Clone(p.Destinations) // edits must not change the story
+	w.project.Destinations = slices.Clone(st.Destinations) // edits must not change the story
 	w.Env = process.Env{Pool: s.pool, Namespace: names.Default, Logger: slog.New(slog.DiscardHandler)}
 	var err error
 	w.Store, err = sagastore.Open(sagastore.Config{Env: w.Env, Encoder: w, DisableJitter: true})
@@ -111,10 +129,7 @@ func (s *Simulator) newWorld(ctx context.Context, seed uint64, p story.Project) 
 		return nil, err
 	}
 	w.operations = bulk.New(bulk.Config{Env: w.Env, Store: w.Store})
-	if err := w.applyFiles(ctx); err != nil {
-		return nil, err
-	}
-	return w, w.startReaders(ctx)
+	return w, nil
 }
 
 // errImpossible means that a move does not apply to the world as it is, and has changed nothing.

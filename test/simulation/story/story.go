@@ -18,7 +18,9 @@ import (
 // Story is everything that decides a run.
 type Story struct {
 	// Seed decides the event IDs, and the order in which concurrent calls finish.
-	Seed    uint64 `yaml:"seed"`
+	Seed uint64 `yaml:"seed"`
+	// Recipe is one of Recipes, whose shipped files then take the place of Project. Such a story is judged by its money.
+	Recipe  string `yaml:"recipe,omitempty"`
 	Project `yaml:",inline"`
 	Moves   []Move `yaml:"moves"`
 }
@@ -137,6 +139,9 @@ func (s Story) String() string { return s.Annotated(nil) }
 
 // Annotated is like String, but follows each move with the comments that have its index.
 func (s Story) Annotated(comments map[int][]string) string {
+	if s.Recipe != "" {
+		return fmt.Sprintf("seed: %d\nrecipe: %s\n%s", s.Seed, s.Recipe, s.AnnotatedMoves(comments))
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed: %d\nsource: %s\ndestinations:\n", s.Seed, oneLine(s.Source))
 	for _, d := range s.Destinations {

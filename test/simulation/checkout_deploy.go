@@ -1,0 +1,213 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/internal/cdc"
+	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/ops/apply"
+	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/test/doctest"
+	"github.com/ebbline/ebb/test/simulation/story"
+)
+
+// The shipped files, relative to this package's directory, in which its tests run.
+const (
+	checkoutDir = "../../examples/checkout"
+	recipesDir  = "../../docs/recipes"
+)
+
+// writeRecipe writes a recipe's project as a reader of its page would, and returns its directory.
+func (s *Simulator) writeRecipe(name string) (string, error) {
+	page := []byte(doctest.CheckoutSentence)
+	var err error
+	if name != story.Checkout {
+		page, err = os.ReadFile(filepath.Join(recipesDir, name+".md"))
+		if err != nil {
+			return "", err
+		}
+	}
+	recipe, err := doctest.ParseRecipe(string(page))
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(s.dir, "recipe")
+	if err := os.RemoveAll(dir); err != nil {
+		return "", err
+	}
+	if err := recipe.WriteProject(dir, checkoutDir); err != nil {
+		return "", fmt.Errorf("write recipe %s: %w", name, err)
+	}
+	return dir, nil
+}
+
+// install sets up the first recipe. `ebb apply` would need Kafka to add a source, but can change one that has its table and
+// its replication slot. Nothing is written to that table.
+func (c *checkout) install(ctx context.Context) error {
+	c.DSN = c.pool.Config().ConnString()
+	c.Slot = c.pool.Config().ConnConfig.Database // slots belong to the whole server
+	dir, err := c.writeRecipe(c.recipe)
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(dir, apply.SourceDir, story.SourceName+".yaml")
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	c.source, err = sources.Parse(path, text)
+	if err != nil {
+		return err
+	}
+	tables, err := os.ReadFile(filepath.Join(dir, apply.SourceDir, "dev.sql"))
+	if err != nil {
+		return err
+	}
+	if _, err := c.cleaner.Exec(ctx, string(tables)); err != nil {
+		return err
+	}
+	stream := cdc.Config{Publication: c.source.Stream(c.Slot).Publication, Table: c.source.Outbox.Table}
+	if err := cdc.Publish(ctx, c.cleaner, stream); err != nil {
+		return err
+	}
+	if _, err := cdc.StartSource(ctx, c.Pool, c.source, c.DSN, c.Slot); err != nil {
+		return err
+	}
+	if _, err := c.Store.Registry.RegisterSource(ctx, c.source); err != nil {
+		return err
+	}
+	results, err := c.applyDir(ctx, dir)
+	if err != nil {
+		return err
+	}
+	return apply.Failures(results)
+}
+
+// dropSlot drops the source's replication slot, which would keep the server's log for as long as a survey lasts.
+func (c *checkout) dropSlot(ctx context.Context) error {
+	if c.source == nil {
+		return nil
+	}
+	return cdc.DropSlot(ctx, c.cleaner, c.source.Stream(c.Slot).Slot)
+}
+
+// applyDir runs `ebb apply` in a project's directory, and lets the services pick up the new versions.
+func (c *checkout) applyDir(ctx context.Context, dir string) ([]apply.Result, error) {
+	c.tick()
+	results, err := apply.Run(ctx, apply.Config{
+		Config:       provision.Config{Env: c.Env, Store: c.Store},
+		Sources:      apply.Dir{Path: filepath.Join(dir, apply.SourceDir), Optional: true},
+		Destinations: apply.Dir{Path: filepath.Join(dir, apply.DestinationDir)},
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.now = c.now.Add(time.Second) // the next event is clearly later than the files
+	c.touchOpenOrders()
+	if err := c.replaceEndpoints(ctx); err != nil {
+		return nil, err
+	}
+	return results, c.addReaders(ctx)
+}
+
+// replaceEndpoints replaces them all, because each caches for a while what the other files read of its responses.
+func (c *checkout) replaceEndpoints(ctx context.Context) error {
+	versions, err := c.Store.Registry.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	noEnv := config.Lookup{Env: func(string) (string, bool) { return "", false }}
+	for name, version := range sagastore.Latest(versions) {
+		spec, err := endpoint.ParseVersion(version)
+		if err != nil {
+			return err
+		}
+		c.endpoints[name], err = endpoint.New(endpoint.Config{Live: spec, Store: endpoint.StoreOf(c.Store), Lookup: noEnv, Respond: c.respond})
+		if err != nil {
+			return err
+		}
+		c.eventTypes[name] = version.EventTypes
+	}
+	return nil
+}
+
+// addReaders starts the consumers of new destinations at the end of the topic.
+func (c *checkout) addReaders(ctx context.Context) error {
+	subscriptions, err := c.Store.Registry.Subscriptions(ctx)
+	for _, s := range subscriptions {
+		isKnown := slices.ContainsFunc(c.readers, func(r *reader) bool { return r.Group == s.Group })
+		if s.Source == story.SourceName && !isKnown {
+			c.readers = append(c.readers, &reader{Subscription: s, offset: len(c.topic)})
+		}
+	}
+	return err
+}
+
+// deploy applies the files of a recipe. The shop switches to that recipe's events only if Ebb accepts them all.
+func (c *checkout) deploy(ctx context.Context, recipe string) error {
+	dir, err := c.writeRecipe(recipe)
+	if err != nil {
+		return err
+	}
+	results, err := c.applyDir(ctx, dir)
+	if err != nil {
+		return err
+	}
+	var applied, refused []string
+	for _, r := range results {
+		switch r.Action {
+		case apply.Added, apply.Changed:
+			applied = append(applied, r.Name)
+		case apply.Failed:
+			refused = append(refused, r.Name)
+		}
+	}
+	move := len(c.run.Story.Moves)
+	c.run.Notes[move] = append(c.run.Notes[move], fmt.Sprintf("Ebb applies %v and refuses %v", applied, refused))
+	if len(refused) > 0 {
+		if len(applied) > 0 {
+			c.deployments = append(c.deployments, "partial deployment")
+		}
+		return nil
+	}
+	// The checkout is not named, so that a fault which it shows is known for every recipe that builds on it.
+	if c.recipe != story.Checkout {
+		c.deployments = append(c.deployments, "replace "+c.recipe)
+	}
+	if recipe != story.Checkout {
+		c.deployments = append(c.deployments, "deploy "+recipe)
+	}
+	c.recipe = recipe
+	c.run.Reached["deploy"] = true
+	return nil
+}
+
+// edit adds a comment to a destination's file. A redo skips the calls that were made with the latest version.
+func (c *checkout) edit(ctx context.Context, destination string) error {
+	latest, err := c.Store.Inbox.Latest(ctx, destination)
+	if err != nil {
+		return err
+	}
+	dir := filepath.Join(c.dir, "edit")
+	files := filepath.Join(dir, apply.DestinationDir)
+	if err := os.RemoveAll(files); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(files, 0o700); err != nil {
+		return err
+	}
+	text := string(latest.Source) + "# Edited.\n"
+	if err := os.WriteFile(filepath.Join(files, destination+".yaml"), []byte(text), 0o600); err != nil {
+		return err
+	}
+	_, err = c.applyDir(ctx, dir)
+	return err
+}

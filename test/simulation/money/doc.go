@@ -1,0 +1,18 @@
+// Package money judges an order of the checkout by its money: what the providers hold must be what the shop meant.
+//
+// It has both sides of that comparison. An [Order] is the shop's view, which follows docs/guides/checkout.md and the
+// recipes. Its [Account] is what the stock, payment and shipping providers hold for it. The providers share their state
+// among all calls, so a void ends the authorization that a capture needs.
+//
+// Package oracle asks whether each call kept its promise, and so it must know the promises' exceptions. This package
+// asks only about the sum. It imports no package of the product, and knows nothing of steps, pivots or lifecycles. From
+// Ebb, it takes only the order's status and the outcomes that any service can read. [Order.Check] accepts an order if
+//
+//   - its money, label and stock are right,
+//   - it needs action, or
+//   - its status says that something is missing, and its outcomes say what.
+//
+// All amounts are in cents.
+//
+// This package is not a supported API, and can change in any release.
+package money

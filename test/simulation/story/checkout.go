@@ -1,0 +1,61 @@
+package story
+
+// Checkout is the value of Story.Recipe for the files of examples/checkout as they are.
+const Checkout = "checkout"
+
+// The recipes that a story can play besides Checkout. Each is a page in docs/recipes.
+const (
+	AnotherCard      = "another-card"
+	ChangeOrder      = "change-order"
+	CorrectAddress   = "correct-address"
+	GracePeriod      = "grace-period"
+	PartialShipments = "partial-shipments"
+	RefundRemainder  = "refund-remainder"
+	TryConfirmCancel = "try-confirm-cancel"
+)
+
+// Recipes lists the values of Story.Recipe.
+var Recipes = []string{Checkout, AnotherCard, ChangeOrder, CorrectAddress, GracePeriod, PartialShipments, RefundRemainder, TryConfirmCancel}
+
+// The moves for which the shop of a recipe writes events. It numbers them from Move.Event, if that number is free.
+const (
+	Place   Kind = "place"   // the customer orders, or tries another card; What is a card or Unserved
+	Cancel  Kind = "cancel"  // the customer cancels the order, or what is left of it
+	Change  Kind = "change"  // the customer changes the total and the address; What is a card, Unserved, OnlyTotal or OnlyAddress
+	Correct Kind = "correct" // the customer corrects an address that the carrier has refused
+	Ship    Kind = "ship"    // the rest of the order leaves the warehouse; What may be Parcel or Late
+	Return  Kind = "return"  // the customer returns an item
+	Repeat  Kind = "repeat"  // the shop writes the event with the number Ref again
+)
+
+// The moves that happen at a recipe's providers.
+const (
+	Authenticate Kind = "authenticate" // the customer finishes 3-D Secure; What may be Reject or Unreported
+	Renew        Kind = "renew"        // the provider's support makes an expiring or closing card work
+	Scan         Kind = "scan"         // the carrier scans the label of a shipped order, which can then not be voided
+)
+
+// The operator's moves that only a story with a recipe has. In such a story, Act takes any action that Ebb accepts, and
+// Edit adds a comment to a file.
+const (
+	Deploy Kind = "deploy" // applies the files of the recipe What without --prune
+	Replay Kind = "replay" // replays an order to a destination in the mode What: "missed", "resend" or "redo"
+)
+
+// Cards. The provider accepts any other value at once.
+const (
+	DeclinedCard = "declined"
+	SecureCard   = "3ds"      // needs 3-D Secure
+	ExpiringCard = "expiring" // its authorization expires before the capture
+	ClosingCard  = "closing"  // is closed after the capture, so that refunds are refused
+)
+
+// Other values of Move.What in a story with a recipe.
+const (
+	Unserved    = "unserved"     // the carrier does not serve the address
+	OnlyTotal   = "only-total"   // the address stays the same
+	OnlyAddress = "only-address" // the total stays the same
+	Parcel      = "parcel"       // only one item leaves
+	Late        = "late"         // the parcel leaves although the attempt that was confirmed has been canceled since
+	Unreported  = "unreported"   // the payment succeeds, and its webhook is lost
+)
