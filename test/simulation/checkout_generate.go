@@ -247,7 +247,8 @@ func (g *checkoutGenerator) drawAction(o *order) story.Move {
 	if stuck := stuckSteps(o); len(stuck) > 0 && g.percent(75) {
 		steps = stuck
 	} else if len(steps) == 0 || g.percent(40) {
-		action := pick(g.dice, explain.Compensate, explain.Compensate, explain.Compensate, explain.Cancel, explain.Keep, explain.Retry, explain.Skip)
+		action := pick(g.dice, explain.Compensate, explain.Compensate, explain.Compensate,
+			explain.Cancel, explain.Keep, explain.Retry, explain.Skip)
 		return story.Move{Kind: story.Act, What: string(action), Call: story.Call{Order: o.Number, Event: e.Number}}
 	}
 	request := pick(g.dice, append(resolve.Resolutions(), resolve.Request{Action: explain.Retry})...)

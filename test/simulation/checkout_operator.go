@@ -13,8 +13,10 @@ import (
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/resolve"
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/simulation/money"
+	"github.com/ebbline/ebb/test/simulation/oracle"
 	"github.com/ebbline/ebb/test/simulation/story"
 )
 
@@ -91,14 +93,18 @@ func (c *checkout) act(ctx context.Context, m story.Move) error {
 	s := c.sales[m.Order]
 	s.Account = account
 	s.RecordAction(m.What, m.At)
-	s.causes = append(s.causes, causeOf(m, s.Event(m.Event).Type))
+	s.causes = append(s.causes, causeOf(m, c.order(m.Order).Event(m.Event)))
 	c.order(m.Order).changed = true
 	c.run.Reached["action "+m.What] = true
 	return nil
 }
 
 // causeOf describes an Act move in words such as "cancel", "compensate order.edited" or "skip undo of label".
-func causeOf(m story.Move, eventType string) string {
+func causeOf(m story.Move, e *oracle.Event) string {
+	sends := m.What == string(explain.Retry) || m.What == string(explain.Manual)
+	if sends && e.Shown.Kind == saga.ExtraCreate.String() {
+		return "send second create" // whichever of its calls
+	}
 	words := []string{m.What}
 	switch {
 	case m.Undo:
@@ -106,7 +112,7 @@ func causeOf(m story.Move, eventType string) string {
 	case m.At != "":
 		words = append(words, m.At)
 	case m.What != string(explain.Cancel):
-		words = append(words, eventType)
+		words = append(words, e.Type)
 	}
 	return strings.Join(words, " ")
 }

@@ -139,6 +139,8 @@ func (c *checkout) writeEvents(m story.Move) error {
 	switch {
 	case m.Kind == story.Repeat:
 		s.causes = append(s.causes, "repeat "+events[0].Type)
+	case m.Kind == story.Place && len(s.Events) > 0:
+		s.causes = append(s.causes, "another card")
 	case m.What == story.Late:
 		s.causes = append(s.causes, "ship late")
 	}

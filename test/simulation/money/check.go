@@ -10,7 +10,7 @@ type Fault string
 
 // The faults, from the gravest to the mildest.
 const (
-	Overcharged   Fault = "overcharged"    // the customer has paid more than the order's total
+	Overcharged   Fault = "overcharged"    // the customer has paid more than the total, or for a part that has not left
 	Uncharged     Fault = "uncharged"      // goods have left, and were not paid for
 	OverRefunded  Fault = "over-refunded"  // the customer got money back for goods that were not returned
 	Unrefunded    Fault = "unrefunded"     // the customer has paid for goods that were returned or canceled
@@ -61,7 +61,8 @@ func (a *Account) holdings() holdings {
 // String returns a line such as "held 5450, captured 0, refunded 0, labels [DE], reservations 1".
 func (a *Account) String() string {
 	h := a.holdings()
-	return fmt.Sprintf("held %d, captured %d, refunded %d, labels %v, reservations %d", h.held, h.captured, h.refunded, h.labels, h.reservations)
+	const format = "held %d, captured %d, refunded %d, labels %v, reservations %d"
+	return fmt.Sprintf(format, h.held, h.captured, h.refunded, h.labels, h.reservations)
 }
 
 // intent is what the shop means an order to cost. For example, an order of 5450 has shipped a parcel of 1250, which has
@@ -72,7 +73,7 @@ type intent struct {
 	isOpen bool
 	// shipped is the value of the goods that have left and must be paid for, and owed that of those which the customer keeps.
 	shipped, owed int64
-	// worth is what the customer will have paid in the end. It may be charged early, and must be held until then.
+	// worth is what the customer will have paid in the end. It must be held, unless the whole total is charged early.
 	worth int64
 }
 
@@ -104,7 +105,7 @@ func (i intent) faults(h holdings) []Fault {
 			faults = append(faults, f)
 		}
 	}
-	add(Overcharged, i.isOpen && paid > i.total)
+	add(Overcharged, i.isOpen && (paid > i.total || paid > i.shipped && h.captured < i.total))
 	add(Uncharged, paid < i.owed && h.captured < i.shipped)
 	add(OverRefunded, paid < i.owed && h.captured >= i.shipped)
 	add(Unrefunded, paid > i.worth || paid > i.owed && refundsDue > 0)

@@ -55,6 +55,7 @@ func TestCheck_FindsEachFault(t *testing.T) {
 		{"refunded", shipAndReturn, []string{capture, refundItem}, ""},
 		{"canceled", cancel, []string{voidLabel, void, releaseStock}, ""},
 		{"charged twice", ship, []string{capture, authorize, "/payments/pay_1_2/capture"}, Overcharged},
+		{"charged for a parcel that has not left", nil, []string{capture + ` {"amount":1250,"final":false}`}, Overcharged},
 		{"captured after a void", ship, []string{void, capture}, Uncharged},
 		{"refunded twice", shipAndReturn, []string{capture, refundItem, refundItem}, OverRefunded},
 		{"not refunded", shipAndReturn, []string{capture}, Unrefunded},

@@ -1,3 +1,4 @@
+# docs/guides/replay.md says that a redo takes effect twice if the file has `undo: none`.
 seed: 24
 recipe: checkout
 moves:

@@ -1,3 +1,4 @@
+# An operator voids the only label by undoing its event, and the order still reads Completed.
 seed: 1
 recipe: correct-address
 moves:

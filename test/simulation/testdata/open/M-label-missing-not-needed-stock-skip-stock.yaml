@@ -1,3 +1,5 @@
+# The recipe's `when: has(from.stock)` is false if the stock was not needed. The label is skipped,
+# and its outcome tells the shop to ship.
 seed: 1
 recipe: correct-address
 moves:

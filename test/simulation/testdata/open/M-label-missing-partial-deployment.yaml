@@ -1,3 +1,5 @@
+# A rollback is applied in part. The void of the old label stays active, and an edit no longer buys
+# a new one.
 seed: 17
 recipe: change-order
 moves:

@@ -1,3 +1,5 @@
+# A rollback is applied in part. The voids stay active, and an edit no longer gets the authorization
+# and the label that replace what they void.
 seed: 5
 recipe: change-order
 moves:

@@ -1,3 +1,5 @@
+# An operator refunds a shipped order by undoing only its shipment, and the order still reads
+# Completed.
 seed: 5
 recipe: checkout
 moves:

@@ -1,3 +1,5 @@
+# The capture moves to order.placed while an order is open. That order ships without a capture, and
+# reads Completed.
 seed: 44
 recipe: checkout
 moves:

@@ -1,3 +1,5 @@
+# Ebb refuses the source file, but moves the capture to order.placed. An order that was placed
+# earlier ships without a capture.
 seed: 10
 recipe: change-order
 moves:

@@ -1,3 +1,5 @@
+# An operator undoes a return that waits for its turn. Its refund is dropped, and the order reads
+# Completed.
 seed: 1
 recipe: checkout
 moves:

@@ -1,3 +1,5 @@
+# A rollback is applied in part. The shop still ships in parcels, and the first one captures the
+# whole total.
 seed: 28
 recipe: partial-shipments
 moves:

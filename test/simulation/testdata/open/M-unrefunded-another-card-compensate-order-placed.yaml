@@ -1,3 +1,6 @@
+# The first attempt is kept, because its capture came before the cancel. The recipe for another card
+# says to ignore the outcomes of earlier attempts, so the shop closes a paid order when the second
+# one is undone.
 seed: 1
 recipe: try-confirm-cancel
 moves:
