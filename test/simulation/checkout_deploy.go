@@ -49,9 +49,8 @@ func (s *Simulator) writeRecipe(name string) (string, error) {
 	return dir, nil
 }
 
-// install sets up the first recipe. `ebb apply` would need Kafka to add a source, but can change one that has its table and
-// its replication slot. Nothing is written to that table.
-func (c *checkout) install(ctx context.Context) error {
+// install sets up the first recipe. It registers the source itself, because `ebb apply` needs Kafka to add one.
+func (c *checkout) install(ctx context.Context, mayDeploy bool) error {
 	c.DSN = c.pool.Config().ConnString()
 	c.Slot = c.pool.Config().ConnConfig.Database // slots belong to the whole server
 	dir, err := c.writeRecipe(c.recipe)
@@ -67,6 +66,24 @@ func (c *checkout) install(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if mayDeploy {
+		if err := c.startStream(ctx, dir); err != nil {
+			return err
+		}
+	}
+	if _, err := c.Store.Registry.RegisterSource(ctx, c.source); err != nil {
+		return err
+	}
+	results, err := c.applyDir(ctx, dir)
+	if err != nil {
+		return err
+	}
+	return apply.Failures(results)
+}
+
+// startStream creates the outbox table and its replication slot, without which `ebb apply` refuses to change the source.
+// Nothing is written to that table. Creating a slot waits for the transactions of all tests on the server.
+func (c *checkout) startStream(ctx context.Context, dir string) error {
 	tables, err := os.ReadFile(filepath.Join(dir, apply.SourceDir, "dev.sql"))
 	if err != nil {
 		return err
@@ -78,17 +95,8 @@ func (c *checkout) install(ctx context.Context) error {
 	if err := cdc.Publish(ctx, c.cleaner, stream); err != nil {
 		return err
 	}
-	if _, err := cdc.StartSource(ctx, c.Pool, c.source, c.DSN, c.Slot); err != nil {
-		return err
-	}
-	if _, err := c.Store.Registry.RegisterSource(ctx, c.source); err != nil {
-		return err
-	}
-	results, err := c.applyDir(ctx, dir)
-	if err != nil {
-		return err
-	}
-	return apply.Failures(results)
+	_, err = cdc.StartSource(ctx, c.Pool, c.source, c.DSN, c.Slot)
+	return err
 }
 
 // dropSlot drops the source's replication slot, which would keep the server's log for as long as a survey lasts.

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -21,15 +22,16 @@ const (
 // ExploreCheckout plays the story of a seed with one of story.Recipes, and often a deployment of another. It has 12 orders.
 func (s *Simulator) ExploreCheckout(ctx context.Context, seed uint64) (Run, error) {
 	d := newDice(seed)
-	return s.playCheckout(ctx, seed, d.drawRecipe(), func(c *checkout) error {
-		g := checkoutGenerator{dice: d, c: c}
-		for round := range checkoutRounds {
-			if err := g.playRound(ctx, round); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	c, err := s.newCheckout(ctx, seed, d.drawRecipe())
+	if err != nil {
+		return Run{}, err
+	}
+	err = c.install(ctx, true)
+	g := checkoutGenerator{dice: d, c: c}
+	for round := 0; err == nil && round < checkoutRounds; round++ {
+		err = g.playRound(ctx, round)
+	}
+	return c.run, errors.Join(err, c.dropSlot(ctx))
 }
 
 // drawRecipe prefers the plain checkout, over which most others can be deployed, and the recipes that differ most from it.

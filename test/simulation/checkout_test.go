@@ -79,6 +79,18 @@ func TestRecipesEndRight(t *testing.T) {
 	}
 }
 
+func TestPrintedCheckoutReplaysIdentically(t *testing.T) {
+	testkit.Slow(t)
+	s := newSimulator(t)
+	run, err := s.ExploreCheckout(t.Context(), 1)
+	require.NoError(t, err)
+	printed, err := story.Parse([]byte(run.String()))
+	require.NoError(t, err)
+	replayed, err := s.Play(t.Context(), printed)
+	require.NoError(t, err)
+	require.Equal(t, run.String(), replayed.String())
+}
+
 // TestMoney fails for a wrong ending, unless a story in testdata/open or testdata/limits has its causes.
 func TestMoney(t *testing.T) {
 	testkit.Slow(t)

@@ -52,21 +52,27 @@ type sentRequest struct {
 	answer string
 }
 
-// playCheckout installs a recipe in an empty database, and calls makeMoves.
-func (s *Simulator) playCheckout(ctx context.Context, seed uint64, recipe string, makeMoves func(*checkout) error) (Run, error) {
-	w, err := s.newEmptyWorld(ctx, story.Story{Seed: seed, Recipe: recipe})
+// playCheckout plays a story that has a recipe.
+func (s *Simulator) playCheckout(ctx context.Context, st story.Story) (Run, error) {
+	c, err := s.newCheckout(ctx, st.Seed, st.Recipe)
 	if err != nil {
 		return Run{}, err
 	}
-	c := &checkout{
-		world: w, recipe: recipe, eventTypes: map[string][]string{}, sales: map[int]*sale{},
-		sent: map[story.Call]sentRequest{},
-	}
-	err = c.install(ctx)
+	err = c.install(ctx, slices.ContainsFunc(st.Moves, func(m story.Move) bool { return m.Kind == story.Deploy }))
 	if err == nil {
-		err = makeMoves(c)
+		err = c.play(ctx, st.Moves...)
 	}
 	return c.run, errors.Join(err, c.dropSlot(ctx))
+}
+
+// newCheckout returns a world in an empty database. The caller must call install, and in the end dropSlot.
+func (s *Simulator) newCheckout(ctx context.Context, seed uint64, recipe string) (*checkout, error) {
+	w, err := s.newEmptyWorld(ctx, story.Story{Seed: seed, Recipe: recipe})
+	if err != nil {
+		return nil, err
+	}
+	c := &checkout{world: w, recipe: recipe, eventTypes: map[string][]string{}, sales: map[int]*sale{}, sent: map[story.Call]sentRequest{}}
+	return c, nil
 }
 
 // play makes the moves that are possible, and adds them to the run.

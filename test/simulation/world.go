@@ -87,7 +87,7 @@ func (o *order) key() sagastore.Key {
 // Play plays a story from an empty database. A broken promise is not an error; see Run.Failures.
 func (s *Simulator) Play(ctx context.Context, st story.Story) (Run, error) {
 	if st.Recipe != "" {
-		return s.playCheckout(ctx, st.Seed, st.Recipe, func(c *checkout) error { return c.play(ctx, st.Moves...) })
+		return s.playCheckout(ctx, st)
 	}
 	w, err := s.newWorld(ctx, st.Seed, st.Project)
 	if err != nil {

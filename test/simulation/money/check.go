@@ -105,7 +105,7 @@ func (i intent) faults(h holdings) []Fault {
 			faults = append(faults, f)
 		}
 	}
-	add(Overcharged, i.isOpen && (paid > i.total || paid > i.shipped && h.captured < i.total))
+	add(Overcharged, i.isOpen && (paid > i.total || paid > i.shipped && h.held > 0 && h.captured < i.total))
 	add(Uncharged, paid < i.owed && h.captured < i.shipped)
 	add(OverRefunded, paid < i.owed && h.captured >= i.shipped)
 	add(Unrefunded, paid > i.worth || paid > i.owed && refundsDue > 0)
