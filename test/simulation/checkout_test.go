@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -19,6 +20,8 @@ import (
 	"github.com/ebbline/ebb/test/simulation/story"
 	"github.com/ebbline/ebb/test/testkit"
 )
+
+var moneySeeds = flag.Int("money-seeds", 12, "the number of seeds of TestMoney, each of which has 12 orders")
 
 // ending is a way in which an order of a recipe ends wrong: a signature, with the causes that a shrunk story needs.
 type ending struct {
@@ -101,7 +104,7 @@ func TestMoney(t *testing.T) {
 		seed = uint64(rand.Uint32())
 	}
 	t.Logf("starting at seed %d", seed)
-	for s.elapsed < *duration || *duration == 0 && s.seeds < *seeds {
+	for s.elapsed < *duration || *duration == 0 && s.seeds < *moneySeeds {
 		s.explore(t, seed)
 		seed++
 	}

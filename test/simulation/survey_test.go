@@ -21,7 +21,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed of the survey, or 0 for a random one")
-	seeds     = flag.Int("seeds", 1, "the number of seeds, each of which has 30 orders, or 12 in TestMoney")
+	seeds     = flag.Int("seeds", 1, "the number of seeds, each of which has 30 orders")
 	duration  = flag.Duration("for", 0, "search for this long, instead of a number of seeds")
 	shrunk    = flag.String("shrink", "", "shrink only the failures whose signatures match this regular expression")
 	reach     = flag.Bool("reach", false, "require the survey to reach every status, reason code and action")
