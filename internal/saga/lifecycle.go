@@ -98,8 +98,13 @@ func (s *Saga) followsEarlierEvents(t *Step) bool {
 // it predates the source or has been purged.
 var ErrUnknownCreate = errors.New("the create event is unknown")
 
+// ErrUndoUnknown is returned by EarlierSuccess if an operator has skipped an undo that may have taken
+// effect. For example, an authorization may or may not have been voided, so a capture must not name it.
+var ErrUndoUnknown = errors.New("its call may have been undone, because the undo was skipped without a result")
+
 // EarlierSuccess returns the latest success at the named destination that precedes s in its lifecycle
 // and has not been undone. If there is none, it returns nil, or ErrUnknownCreate if there may be one.
+// It returns ErrUndoUnknown if nobody knows whether the latest success is still in effect.
 func (a *Aggregate) EarlierSuccess(s *Saga, name string) (*Saga, *Step, error) {
 	lifecycle := a.lifecycleOf(s)
 	for _, e := range slices.Backward(lifecycle) {
@@ -107,9 +112,13 @@ func (a *Aggregate) EarlierSuccess(s *Saga, name string) (*Saga, *Step, error) {
 			continue
 		}
 		for _, t := range e.Steps {
-			if t.Dir == Do && t.State == Succeeded && t.isNamed(name) && !e.Undone(t) {
-				return e, t, nil
+			if t.Dir != Do || t.State != Succeeded || !t.isNamed(name) || e.Undone(t) {
+				continue
 			}
+			if u := e.undoOf(t); u != nil && u.EffectRemains && !u.EffectCertain {
+				return nil, nil, ErrUndoUnknown
+			}
+			return e, t, nil
 		}
 	}
 	if lifecycle[0].Kind != Create {

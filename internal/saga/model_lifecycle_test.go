@@ -100,7 +100,10 @@ func (w *world) latestLive(e, d int) int {
 	for x := e - 1; x >= first; x-- {
 		switch {
 		case w.step(x, d, do) == nil, w.step(x, d, do).UndoByKey, undoesLater(w.saga(x), w.step(x, d, do)): // no response is known
-		case w.skipped[x][d][undo] && w.step(x, d, undo).State == saga.Skipped: // Ebb must assume that it remains
+		case w.skipped[x][d][undo] && w.step(x, d, undo).State == saga.Skipped:
+			if !w.step(x, d, undo).EffectCertain { // Ebb cannot know whether it remains, and must read nothing
+				return -1
+			}
 			return x
 		case w.isLive(x, d) && w.step(x, d, do).State != saga.Skipped && !w.resultUnknown(x, d):
 			return x

@@ -218,6 +218,25 @@ func TestStatus_UndoOfExtraCreateSparesKeptOrder(t *testing.T) {
 	o.run(wording.Completed, "do capture")
 }
 
+// A skipped undo leaves its call in effect only if the undo is known to have failed.
+func TestEarlierSuccess_AfterSkippedUndo(t *testing.T) {
+	t.Parallel()
+	for outcome, want := range map[Outcome]error{OutcomeRejected: nil, OutcomeUnknown: ErrUndoUnknown} {
+		o := newShopOrder(t)
+		o.write(Create, 1, "pay")
+		edited := o.write(Change, 2, "fee")
+		o.run(wording.Completed, "do pay", "do fee")
+		require.NoError(t, o.Compensate(o.env, edited.ID, "wrong fee"))
+		o.StartCompensation(o.env, edited.ID)
+		o.answer(edited, "fee", Undo, outcome)
+		require.NoError(t, o.SkipStep(o.env, edited.ID, "fee", Undo, "write-off"))
+
+		from, _, err := o.EarlierSuccess(o.write(Change, 3, "refund"), "fee")
+		require.ErrorIs(t, err, want)
+		require.Equal(t, want == nil, from == edited)
+	}
+}
+
 func TestStatus_SkippedNoticePassesOnGivenUpCall(t *testing.T) {
 	t.Parallel()
 	o := newShopOrder(t)
