@@ -101,6 +101,15 @@ func (o *Order) checkCancelAfterPivot(create, e *Event) *Violation {
 	if o.isCancel(e) || create.Undoing == 0 || o.wasCompensatedByOperator(create) {
 		return nil
 	}
+
+	// A second attempt shares the decision of the create that it waits for.
+	sharesDecision := func(x *Event) bool {
+		mayBeAwaited := x.Type == story.Placed && x.Version <= create.Version && create.Written.Before(x.Undoing)
+		return mayBeAwaited && o.wasCompensatedByOperator(x)
+	}
+	if slices.ContainsFunc(o.Events, sharesDecision) {
+		return nil
+	}
 	cancels := filter(o.cancels(), func(c *Event) bool { return c.Version >= create.Version })
 	if slices.ContainsFunc(cancels, func(c *Event) bool { return c.Written < create.Written }) {
 		return nil // the create was canceled on arrival, so a pivot had nothing to protect
