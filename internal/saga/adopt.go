@@ -15,8 +15,8 @@ func (a *Aggregate) Adopt(env Env, id ID, dest string, version int, rules *Rules
 		return false
 	}
 
-	// After a rename, the new version may swap a dependency in this saga for one outside it. The step
-	// would no longer wait for that call or see its response.
+	// After a rename, the new version may swap a dependency in this saga for one outside it. The
+	// step would no longer wait for that call or see its response.
 	isDropped := func(name string) bool { return s.Step(name, Do) != nil && !slices.Contains(rules.After, name) }
 	isAddedOutside := func(name string) bool { return s.Step(name, Do) == nil && !slices.Contains(t.Rules.After, name) }
 	if slices.ContainsFunc(t.Rules.After, isDropped) && slices.ContainsFunc(rules.After, isAddedOutside) {
@@ -43,15 +43,16 @@ func (s *Saga) reaches(from []string, dest string, depth int) bool {
 	})
 }
 
-// CanCorrectUndo reports whether t is a parked undo of s that may get a new request and key, because
-// no attempt can have taken effect and nothing says otherwise.
+// CanCorrectUndo reports whether t is a parked undo of s that may get a new request and key,
+// because no attempt can have taken effect and nothing says otherwise.
 func (s *Saga) CanCorrectUndo(t *Step) bool {
 	return t.Dir == Undo && t.State == Parked && !t.InDoubt() && t.Conflict != ConflictOpen && s.State.BeingCompensated() &&
 		s.Step(t.Dest, Do).UndoMode != UndoErased
 }
 
 // CorrectUndo pins an undo step to another version of its destination, from which the caller has
-// rendered a new request, and retries it. It returns ErrNotParked unless [Saga.CanCorrectUndo] is true.
+// rendered a new request, and retries it. It returns ErrNotParked unless [Saga.CanCorrectUndo] is
+// true.
 func (a *Aggregate) CorrectUndo(env Env, id ID, dest string, version int, rules *Rules) error {
 	s, t := a.findStep(id, dest, Undo)
 	switch {

@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// An automaticTransition is a change that follows from the aggregate's state, without any new input.
+// An automaticTransition is a change that follows from the aggregate's state, without any new
+// input.
 type automaticTransition func(*Aggregate, Env) (changed bool)
 
 var (
-	// lifecycleTransitions decide which creates begin a lifecycle, what becomes of the events that follow
-	// them, and what a cancel does.
+	// lifecycleTransitions decide which creates begin a lifecycle, what becomes of the events that
+	// follow them, and what a cancel does.
 	lifecycleTransitions = []automaticTransition{
 		(*Aggregate).undoLifecycles,
 		(*Aggregate).parkExtraCreates,
@@ -25,13 +26,13 @@ var (
 		(*Aggregate).complete,
 		(*Aggregate).makeReady,
 	}
-	// automaticTransitions is in order of precedence. For example, a cancel is decided before another call
-	// becomes ready.
+	// automaticTransitions is in order of precedence. For example, a cancel is decided before
+	// another call becomes ready.
 	automaticTransitions = slices.Concat(lifecycleTransitions, sagaTransitions)
 )
 
-// advance applies the automatic transitions until none changes anything. Every other transition calls
-// it last.
+// advance applies the automatic transitions until none changes anything. Every other transition
+// calls it last.
 //
 // Afterward, an open saga has a due step, a call in flight or Attention set, or it waits for a saga
 // of its aggregate that does (G9).
@@ -51,8 +52,9 @@ func (a *Aggregate) advance(env Env) {
 	a.setAttention(env)
 }
 
-// complete marks running sagas COMPLETED once all their do steps are done. A create whose steps were all
-// skipped still waits for the one before it, so that the aggregate never has two completed creates.
+// complete marks running sagas COMPLETED once all their do steps are done. A create whose steps
+// were all skipped still waits for the one before it, so that the aggregate never has two completed
+// creates.
 func (a *Aggregate) complete(env Env) (changed bool) {
 	for _, s := range a.Sagas {
 		if s.State == Running && s.callsAreDone() && a.liveCreateBeside(s) == nil {
@@ -64,7 +66,8 @@ func (a *Aggregate) complete(env Env) (changed bool) {
 	return changed
 }
 
-// callsAreDone reports whether every do step has succeeded, was skipped, or has a failure that is ignored.
+// callsAreDone reports whether every do step has succeeded, was skipped, or has a failure that is
+// ignored.
 func (s *Saga) callsAreDone() bool {
 	for _, t := range s.Steps {
 		if t.Dir == Do && !t.unblocksDependents() {
@@ -95,8 +98,9 @@ func (a *Aggregate) makeReady(env Env) (changed bool) {
 	return changed
 }
 
-// setAttention updates each saga's Attention and emits an event when it is set or cleared. It also corrects an outcome
-// from the middle of the transition, as when a cancel resumes a parked step that then parks again.
+// setAttention updates each saga's Attention and emits an event when it is set or cleared. It also
+// corrects an outcome from the middle of the transition, as when a cancel resumes a parked step
+// that then parks again.
 func (a *Aggregate) setAttention(env Env) {
 	reported := map[ID]bool{}
 	for i := range a.emissions {
@@ -153,8 +157,8 @@ func (s *Saga) attentionReason(env Env) string {
 	return strings.Join(reasons, "; ")
 }
 
-// start makes a do step READY now that it is its turn, or parks it if it depends on a call that was given up. An
-// unwanted call is only resolved.
+// start makes a do step READY now that it is its turn, or parks it if it depends on a call that was
+// given up. An unwanted call is only resolved.
 func (a *Aggregate) start(env Env, s *Saga, t *Step) {
 	if a.isUnwanted(s, t) {
 		t.lookUpOrPark(env)

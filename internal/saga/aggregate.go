@@ -11,21 +11,25 @@ import (
 type Aggregate struct {
 	Type string
 	Key  string
-	// Sagas is sorted by Version. At equal versions, creates come first and cancels last, and then the ID decides.
+	// Sagas is sorted by Version. At equal versions, creates come first and cancels last, and then
+	// the ID decides.
 	//
-	// To avoid loading a long history or queue, the caller may omit sagas that the transition neither reads
-	// nor changes. It must include:
+	// To avoid loading a long history or queue, the caller may omit sagas that the transition
+	// neither reads nor changes. It must include:
 	//
 	//   - the sagas that the transition applies to
 	//   - sagas that are being compensated, and completed ones that need attention or are reopened
 	//   - for each destination, the first other saga whose step there is open and not superseded
 	//   - all creates, if one is open, compensated or being ingested, or CancelLimit is set
-	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the lifecycle
-	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
+	//   - for a transition that rejects a create or times it out, all sagas, because it undoes the
+	//     lifecycle
+	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede
+	//     the event
 	//   - sagas that outlive their create
 	//   - sagas with a given-up call, and then all sagas if a step may depend on an earlier event
 	//   - for EarlierSuccess, all creates and the saga that it returns
-	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel is true for the above, all sagas
+	//   - for Cancel, MarkRepeat and operator actions, and if HasUndecidedCancel is true for the
+	//     above, all sagas
 	Sagas []*Saga
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
 	// the lock, and is zero if all sagas are loaded.
@@ -43,14 +47,15 @@ type Aggregate struct {
 type Policy struct {
 	// HasCreates reports whether the source has create events.
 	HasCreates bool
-	// KeepAfterPivot keeps an aggregate that is canceled after a pivot, instead of asking an operator.
+	// KeepAfterPivot keeps an aggregate that is canceled after a pivot, instead of asking an
+	// operator.
 	KeepAfterPivot bool
 }
 
 // Saga tracks the execution of the plan for one event of an aggregate.
 //
-// An ordinary order uses only the first two groups of fields. Each other group belongs to one of the
-// special cases in the package documentation, and is zero until that case occurs.
+// An ordinary order uses only the first two groups of fields. Each other group belongs to one of
+// the special cases in the package documentation, and is zero until that case occurs.
 type Saga struct {
 	// ID, EventType, Kind and Version are those of the event.
 	ID        ID
@@ -71,26 +76,31 @@ type Saga struct {
 	FailingSince Instant
 	// Reason is the reason for compensation.
 	Reason string
-	// Cause is the destination whose rejection or missing callback triggered compensation. It is empty
-	// otherwise, including for a cancel, an operator action, or a timeout that a poll has confirmed.
+	// Cause is the destination whose rejection or missing callback triggered compensation. It is
+	// empty otherwise, including for a cancel, an operator action, or a timeout that a poll has
+	// confirmed.
 	Cause string
 	// CancelLimit is the limit of the service's cancel that compensated the saga, or zero.
 	CancelLimit int64
 	// CanceledByOperator is set if an operator's cancel compensated the saga.
 	CanceledByOperator bool
-	// FailedWithCreate is set if the saga is compensated because it follows a create that was rejected, timed out
-	// or was compensated by an operator. It is not set if that create was canceled.
+	// FailedWithCreate is set if the saga is compensated because it follows a create that was
+	// rejected, timed out or was compensated by an operator. It is not set if that create was
+	// canceled.
 	FailedWithCreate bool
 
 	// Pivots. Only the first saga of a lifecycle has these fields.
 
-	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
+	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's
+	// decision.
 	PendingDecision string
-	// PivotCancelLimit is the [CancelLimit] of the latest cancel that followed a pivot, if that was the
-	// service's. PivotCancelByOperator is set if it was an operator's. Both remain after the decision.
+	// PivotCancelLimit is the [CancelLimit] of the latest cancel that followed a pivot, if that was
+	// the service's. PivotCancelByOperator is set if it was an operator's. Both remain after the
+	// decision.
 	PivotCancelLimit      int64
 	PivotCancelByOperator bool
-	// CanceledBeforePivotDue is set if the service wrote a cancel while a delay still held back the lifecycle's pivot.
+	// CanceledBeforePivotDue is set if the service wrote a cancel while a delay still held back the
+	// lifecycle's pivot.
 	CanceledBeforePivotDue bool
 
 	// Pending results.
@@ -100,8 +110,8 @@ type Saga struct {
 
 	// Events that outlive their create.
 
-	// OutlivesCreate is set if the aggregate's create was undone, and the saga was not compensated with it. It is
-	// not set for the cancel itself, or for the notices that follow it.
+	// OutlivesCreate is set if the aggregate's create was undone, and the saga was not compensated
+	// with it. It is not set for the cancel itself, or for the notices that follow it.
 	OutlivesCreate bool
 
 	// Lost history.
@@ -120,12 +130,12 @@ type Env struct {
 	Credential string
 	// Jitter returns a random duration up to atMost. If nil, no jitter is applied.
 	Jitter func(atMost time.Duration) time.Duration
-	// OnHold reports whether the compensation that do step t would cause is on hold because too many
-	// sagas are failing. It is called once for each rejection of a running saga, which may itself exceed
-	// the step's HoldPolicy. If nil, nothing is on hold.
+	// OnHold reports whether the compensation that do step t would cause is on hold because too
+	// many sagas are failing. It is called once for each rejection of a running saga, which may
+	// itself exceed the step's HoldPolicy. If nil, nothing is on hold.
 	OnHold func(t *Step) bool
-	// Reported returns the outcome of the delivered result that contradicts a step, or zero if it is
-	// unknown. It affects only the text of Saga.Attention, and may be nil.
+	// Reported returns the outcome of the delivered result that contradicts a step, or zero if it
+	// is unknown. It affects only the text of Saga.Attention, and may be nil.
 	Reported func(id ID, dest string, dir Direction) Outcome
 	// Paused reports whether claims for dest are paused. If nil, nothing is paused.
 	Paused func(dest string) bool
@@ -187,7 +197,8 @@ func compareSagas(x, y *Saga) int {
 	return cmp.Or(cmp.Compare(x.rankInVersion(), y.rankInVersion()), slices.Compare(x.ID[:], y.ID[:]))
 }
 
-// rankInVersion orders the events that share a version, as when one transaction places an order and edits it.
+// rankInVersion orders the events that share a version, as when one transaction places an order and
+// edits it.
 func (s *Saga) rankInVersion() int {
 	switch {
 	case s.isAttempt():

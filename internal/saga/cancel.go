@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// CancelLimit returns the lowest version that a cancel event with the given version does not cover. A cancel comes
-// last among the events of its version, so it covers them too.
+// CancelLimit returns the lowest version that a cancel event with the given version does not cover.
+// A cancel comes last among the events of its version, so it covers them too.
 func CancelLimit(eventVersion int64) int64 { return min(eventVersion, math.MaxInt64-1) + 1 }
 
 // isCancelWithLimit reports whether s is the saga of the cancel event that has the given limit.
@@ -19,13 +19,14 @@ func (s *Saga) precedesCancel(limit int64) bool {
 	return s.Version < limit && !s.isCancelWithLimit(limit)
 }
 
-// Cancel cancels every event of the aggregate with a version below limit, including those that have not been
-// consumed yet. Pass the [CancelLimit] of the cancel event, or the version of the first create that it
-// spares. Cancel is idempotent.
+// Cancel cancels every event of the aggregate with a version below limit, including those that have
+// not been consumed yet. Pass the [CancelLimit] of the cancel event, or the version of the first
+// create that it spares. Cancel is idempotent.
 //
-// The cancel gets one decision for each lifecycle. If a pivot has succeeded, or the lifecycle has a pivot
-// event, the decision is Policy.KeepAfterPivot or an operator's. If a pivot may still succeed, the cancel
-// waits, but never for a delay. Otherwise it compensates. Until then it stops no step.
+// The cancel gets one decision for each lifecycle. If a pivot has succeeded, or the lifecycle has a
+// pivot event, the decision is Policy.KeepAfterPivot or an operator's. If a pivot may still
+// succeed, the cancel waits, but never for a delay. Otherwise it compensates. Until then it stops
+// no step.
 func (a *Aggregate) Cancel(env Env, limit int64, reason string) {
 	if limit > a.CancelLimit && !env.Restoring {
 		a.parkCreatesAwaitingCancel()
@@ -44,14 +45,15 @@ func (a *Aggregate) admitCancel(limit int64, reason string) {
 	a.blockBehindOvertakingCreate()
 }
 
-// HasUndecidedCancel reports whether a cancel may be waiting for a pivot. Any transition may then decide it, so
-// all sagas must be loaded.
+// HasUndecidedCancel reports whether a cancel may be waiting for a pivot. Any transition may then
+// decide it, so all sagas must be loaded.
 func (a *Aggregate) HasUndecidedCancel() bool { return len(a.undecided()) > 0 || a.hasTimedOutPivot() }
 
 // UndecidedSagas returns the sagas whose cancel waits for the result of a pivot.
 func (a *Aggregate) UndecidedSagas() []*Saga { return slices.Concat(a.undecided()...) }
 
-// undecided returns the sagas that the latest cancel covers, for each cancel scope that has no decision.
+// undecided returns the sagas that the latest cancel covers, for each cancel scope that has no
+// decision.
 func (a *Aggregate) undecided() [][]*Saga {
 	if a.CancelLimit == 0 {
 		return nil
@@ -66,9 +68,10 @@ func (a *Aggregate) undecided() [][]*Saga {
 	return out
 }
 
-// coveredBy returns the running and completed sagas that a cancel with the given limit applies to. It spares
-// those that are meant to follow an earlier cancel, so that canceling twice does not undo a cancellation fee. It also
-// spares a pivot event that arrived after this cancel had undone its create, because nothing is left to keep.
+// coveredBy returns the running and completed sagas that a cancel with the given limit applies to.
+// It spares those that are meant to follow an earlier cancel, so that canceling twice does not undo
+// a cancellation fee. It also spares a pivot event that arrived after this cancel had undone its
+// create, because nothing is left to keep.
 //
 // sagas must be one or more whole lifecycles.
 func coveredBy(sagas []*Saga, limit int64) []*Saga {
@@ -96,8 +99,9 @@ func (a *Aggregate) decideCancel(env Env) (changed bool) {
 			continue
 		}
 
-		// It may be too late, so the cancel waits for the pivot's result. A pivot in doubt counts in any
-		// lifecycle, because after a restore the create that precedes it may yet prove to be an extra one.
+		// It may be too late, so the cancel waits for the pivot's result. A pivot in doubt counts
+		// in any lifecycle, because after a restore the create that precedes it may yet prove to be
+		// an extra one.
 		allCovered := coveredBy(a.Sagas, a.CancelLimit)
 		if a.meetsPivot(env, covered) || slices.ContainsFunc(allCovered, (*Saga).hasPivotInDoubt) {
 			continue
@@ -114,7 +118,8 @@ func (a *Aggregate) decideCancel(env Env) (changed bool) {
 
 // A cancel is a request to undo a lifecycle, from the service or from an operator.
 type cancel struct {
-	// limit is the [CancelLimit] of the service's cancel. An operator's has no event, and therefore none.
+	// limit is the [CancelLimit] of the service's cancel. An operator's has no event, and therefore
+	// none.
 	limit      int64
 	byOperator bool
 	reason     string
@@ -129,5 +134,6 @@ func (a *Aggregate) cancelAll(env Env, sagas []*Saga, c cancel) {
 	}
 }
 
-// hasCancel reports whether a cancel has compensated the saga, whether the service's or an operator's.
+// hasCancel reports whether a cancel has compensated the saga, whether the service's or an
+// operator's.
 func (s *Saga) hasCancel() bool { return s.CancelLimit != 0 || s.CanceledByOperator }

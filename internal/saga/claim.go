@@ -74,16 +74,18 @@ func (s *Saga) isDue(t *Step, now Instant) bool {
 	return t.resolvable() // even a failed saga must learn whether there is something to undo
 }
 
-// stopUnsafeAttempt parks a due step, or returns it to waiting, if its next attempt must not be made.
-// Otherwise it only records the credential that the attempt will use.
+// stopUnsafeAttempt parks a due step, or returns it to waiting, if its next attempt must not be
+// made. Otherwise it only records the credential that the attempt will use.
 func (a *Aggregate) stopUnsafeAttempt(env Env, s *Saga, t *Step) (stopped bool) {
-	// A step that awaits a callback has nothing to send. It is due only because its deadline has passed.
+	// A step that awaits a callback has nothing to send. It is due only because its deadline has
+	// passed.
 	if t.Response.Kind == Awaited {
 		a.handleMissingCallback(env, s, t)
 		return true
 	}
 
-	// Under another credential, the destination may not recognize the key of a call that has succeeded.
+	// Under another credential, the destination may not recognize the key of a call that has
+	// succeeded.
 	hasOtherCredential := t.CredentialChanged || t.Credential != "" && t.Credential != env.Credential
 	if t.HasPriorSuccess() && hasOtherCredential && !t.Pending() && !t.Rules.HasLookup(t.Dir) {
 		t.park(ReasonCredentialChanged, "not resent, because the credential has changed since the call succeeded and there is no lookup")
@@ -97,7 +99,8 @@ func (a *Aggregate) stopUnsafeAttempt(env Env, s *Saga, t *Step) (stopped bool) 
 		return true
 	}
 
-	// The step was selected without the lock, so an older event or a cancel may have arrived since (G8).
+	// The step was selected without the lock, so an older event or a cancel may have arrived since
+	// (G8).
 	isBlocked := t.State == Ready && (!a.mayStart(s, t) || a.GivenUpDependency(s, t) != nil)
 	if isBlocked || sendsRequest && a.isUnwanted(s, t) {
 		t.moveTo(Waiting)

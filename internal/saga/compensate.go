@@ -153,9 +153,9 @@ func (s *Saga) createUndo(t *Step) *Step {
 	return u
 }
 
-// delaysCompensation reports whether step t is unfinished, or has an effect and no undo step yet. A saga
-// without such a step is COMPENSATED: each of its effects was undone, has `undo: none`, or was left in
-// place by an operator (G9).
+// delaysCompensation reports whether step t is unfinished, or has an effect and no undo step yet. A
+// saga without such a step is COMPENSATED: each of its effects was undone, has `undo: none`, or was
+// left in place by an operator (G9).
 func (s *Saga) delaysCompensation(t *Step) bool {
 	lacksUndo := t.Dir == Do && t.needsUndo() && s.undoOf(t) == nil
 	return !t.State.Terminal() || lacksUndo

@@ -2,14 +2,15 @@ package saga
 
 import "errors"
 
-// A conflict is a delivered result that contradicts a final one, as when a bank reverses a payment that it
-// has confirmed. Ebb cannot know which is right, so the step keeps its result and the saga needs action.
+// A conflict is a delivered result that contradicts a final one, as when a bank reverses a payment
+// that it has confirmed. Ebb cannot know which is right, so the step keeps its result and the saga
+// needs action.
 //
-// A step that is completed manually while its own request is pending has a conflict at once, because Ebb
-// no longer polls that request, and might never hear of its success.
+// A step that is completed manually while its own request is pending has a conflict at once,
+// because Ebb no longer polls that request, and might never hear of its success.
 //
-// An operator then dismisses the conflict, or changes the step with AcceptSuccess or AcceptFailure. A
-// COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
+// An operator then dismisses the conflict, or changes the step with AcceptSuccess or AcceptFailure.
+// A COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
 
 // Conflict tracks a delivered result that contradicts a step's final result.
 type Conflict uint8
@@ -41,8 +42,8 @@ var ErrNoConflict = errors.New("step has no conflicting result")
 var ErrOtherSuccess = errors.New("the step also succeeded under another key or by manual work; " +
 	"reconcile it with the destination and dismiss the conflict")
 
-// AcceptSuccess resolves a step's conflict, even a dismissed one, in favor of the delivered success.
-// A do step is then undone according to undoMode if its saga is, or has been, compensated.
+// AcceptSuccess resolves a step's conflict, even a dismissed one, in favor of the delivered
+// success. A do step is then undone according to undoMode if its saga is, or has been, compensated.
 // AcceptSuccess may return ErrNoStep, ErrNoConflict, ErrOtherSuccess or, until a later request has
 // finished, ErrInProgress.
 func (a *Aggregate) AcceptSuccess(env Env, id ID, dest string, dir Direction, undoMode UndoMode) error {
@@ -103,8 +104,8 @@ func (a *Aggregate) AcceptFailure(env Env, id ID, dest string, dir Direction, re
 	return nil
 }
 
-// restartUndo makes a successful undo step wait for its turn again, with a new key. It is in doubt if an operator may
-// have done the same in a lost period.
+// restartUndo makes a successful undo step wait for its turn again, with a new key. It is in doubt
+// if an operator may have done the same in a lost period.
 func (s *Saga) restartUndo(env Env, u *Step) error {
 	do := s.Step(u.Dest, Do)
 	switch {
@@ -174,9 +175,9 @@ func (a *Aggregate) DismissConflict(env Env, id ID, dest string, dir Direction) 
 	return nil
 }
 
-// DescribeConflict says which way a conflict goes, as in "recorded as paid, now reported as failed".
-// state and manual describe the step, and success is the word for its success, such as "paid". It
-// returns "" unless reported is OutcomeSucceeded or OutcomeRejected.
+// DescribeConflict says which way a conflict goes, as in "recorded as paid, now reported as
+// failed". state and manual describe the step, and success is the word for its success, such as
+// "paid". It returns "" unless reported is OutcomeSucceeded or OutcomeRejected.
 func DescribeConflict(state StepState, manual bool, reported Outcome, success string) string {
 	switch {
 	case reported == OutcomeRejected && manual:
@@ -197,10 +198,12 @@ func DescribeConflict(state StepState, manual bool, reported Outcome, success st
 	return "recorded as failed, now reported as " + success
 }
 
-// ReasonLeftPending describes the conflict of a step with Step.LeftPending, until a result is delivered.
+// ReasonLeftPending describes the conflict of a step with Step.LeftPending, until a result is
+// delivered.
 const ReasonLeftPending = "completed manually, but Ebb's own request is still pending and may also succeed"
 
-// describeConflict returns the part of the Attention of s that describes the open conflict of step t.
+// describeConflict returns the part of the Attention of s that describes the open conflict of step
+// t.
 func (s *Saga) describeConflict(env Env, t *Step) string {
 	var reported Outcome
 	if env.Reported != nil {

@@ -20,8 +20,8 @@ type Consequence struct {
 	// Saga and Dest identify a do step.
 	Saga ID
 	Dest string
-	// Dependency is the destination of the given-up call that the step builds on, for CallSentAnyway and CallParks. It
-	// is empty if the step builds on an undone create instead.
+	// Dependency is the destination of the given-up call that the step builds on, for
+	// CallSentAnyway and CallParks. It is empty if the step builds on an undone create instead.
 	Dependency string
 }
 
@@ -90,7 +90,8 @@ func compareProspects(before, after prospect) (kind ConsequenceKind, dependency 
 
 func (t *Step) lacksBasis() bool { return t.State == Parked && t.Code.LacksBasis() }
 
-// forecast returns a copy of the aggregate in which every call that needs no operator has succeeded.
+// forecast returns a copy of the aggregate in which every call that needs no operator has
+// succeeded.
 func (a *Aggregate) forecast(env Env) *Aggregate {
 	next := a.Clone()
 	for _, s := range forward(next.Sagas) {

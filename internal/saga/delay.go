@@ -8,18 +8,20 @@ import (
 
 // A delay keeps a do step from being sent before Step.NotBefore.
 //
-// The step becomes READY when its turn comes, like any other. Its first claim then puts it to sleep until
-// its time. That claim is the caller's chance to find that the step has nothing to send, in which case
-// nothing should wait for it.
+// The step becomes READY when its turn comes, like any other. Its first claim then puts it to sleep
+// until its time. That claim is the caller's chance to find that the step has nothing to send, in
+// which case nothing should wait for it.
 //
 // Neither a delayed step nor one that waits for it holds up a cancel, even if it is a pivot; see
-// hasDuePivot. Nor is either put in doubt by a lost period that ends before its time; see stepsUnsentDuring.
+// hasDuePivot. Nor is either put in doubt by a lost period that ends before its time; see
+// stepsUnsentDuring.
 
-// MaxDelay is how far a step's time may lie after its event, which is about ten years. A later time is more likely a
-// placeholder for "never", such as 9999-12-31.
+// MaxDelay is how far a step's time may lie after its event, which is about ten years. A later time
+// is more likely a placeholder for "never", such as 9999-12-31.
 const MaxDelay = 3650 * 24 * time.Hour
 
-// Delay is a destination's rule for the time of its calls. The caller evaluates it. At most one field is set.
+// Delay is a destination's rule for the time of its calls. The caller evaluates it. At most one
+// field is set.
 type Delay struct {
 	// Duration counts from the event's time.
 	Duration time.Duration `json:",omitempty"`
@@ -32,15 +34,16 @@ func (d Delay) IsZero() bool { return d == Delay{} }
 
 // Errors that concern delays.
 var (
-	// ErrEarly is returned by Claim if it is a step's turn, but not yet its time. The caller must then call
-	// [Aggregate.Sleep] or [Aggregate.RecordUnsent].
+	// ErrEarly is returned by Claim if it is a step's turn, but not yet its time. The caller must
+	// then call [Aggregate.Sleep] or [Aggregate.RecordUnsent].
 	ErrEarly = errors.New("step must wait for its delay")
 	// ErrNoDelay is returned by SendNow unless [Step.CanSendNow] is true.
 	ErrNoDelay = errors.New("the call is not scheduled: it has no delay, has already started, or still waits for its turn")
 )
 
-// LacksNotBefore reports whether t has a delay whose time is unknown. For example, its event could not be decoded when it
-// was planned. The caller must call [Aggregate.SetNotBefore] before the first request, or else park the step.
+// LacksNotBefore reports whether t has a delay whose time is unknown. For example, its event could
+// not be decoded when it was planned. The caller must call [Aggregate.SetNotBefore] before the
+// first request, or else park the step.
 func (t *Step) LacksNotBefore() bool {
 	return t.Dir == Do && !t.Rules.Delay.IsZero() && t.NotBefore == 0
 }
@@ -53,7 +56,8 @@ func (a *Aggregate) SetNotBefore(id ID, dest string, at Instant) {
 	}
 }
 
-// Sleep makes a step due at its time, after Claim has returned ErrEarly. That is not an attempt, so no limit starts to count.
+// Sleep makes a step due at its time, after Claim has returned ErrEarly. That is not an attempt, so
+// no limit starts to count.
 func (a *Aggregate) Sleep(env Env, id ID, dest string) {
 	s, t := a.findStep(id, dest, Do)
 	t.Asleep = true
@@ -71,8 +75,9 @@ func (a *Aggregate) Sleep(env Env, id ID, dest string) {
 	a.advance(env)
 }
 
-// RecordUnsent applies the result of a step that has no request to send, after Claim has returned ErrEarly. r.Outcome must
-// be OutcomeSkipped, OutcomeRejected, OutcomeParked, OutcomeNotSent or OutcomeMisconfigured.
+// RecordUnsent applies the result of a step that has no request to send, after Claim has returned
+// ErrEarly. r.Outcome must be OutcomeSkipped, OutcomeRejected, OutcomeParked, OutcomeNotSent or
+// OutcomeMisconfigured.
 func (a *Aggregate) RecordUnsent(env Env, id ID, dest string, r Result) {
 	s, t := a.findStep(id, dest, Do)
 	t.Epoch++
@@ -94,8 +99,8 @@ func (s *Saga) HasSleepingStep() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Asleep })
 }
 
-// SendNow ends a step's delay. Its result counts as usual, so a rejection compensates the saga. SendNow may return
-// ErrNoStep, ErrNoDelay or an error of Retry.
+// SendNow ends a step's delay. Its result counts as usual, so a rejection compensates the saga.
+// SendNow may return ErrNoStep, ErrNoDelay or an error of Retry.
 func (a *Aggregate) SendNow(env Env, id ID, dest string) error {
 	_, t := a.findStep(id, dest, Do)
 	switch {
@@ -119,13 +124,14 @@ func (a *Aggregate) SendNow(env Env, id ID, dest string) error {
 	return nil
 }
 
-// CompareCancelTime sets Saga.CanceledBeforePivotDue for the lifecycles that a cancel would have stopped, had it
-// been read as soon as it was written. Call it before Cancel or CancelInDoubt, with the same limit. It does nothing if
-// writtenAt is zero, which means unknown.
+// CompareCancelTime sets Saga.CanceledBeforePivotDue for the lifecycles that a cancel would have
+// stopped, had it been read as soon as it was written. Call it before Cancel or CancelInDoubt, with
+// the same limit. It does nothing if writtenAt is zero, which means unknown.
 //
-// For example, a dinner goes to the kitchen at 18:00, and is canceled at 17:59 while the stream is down. Ebb sends the
-// order, and reads the cancel at 18:05. Keeping it unasked would charge a customer who canceled in time. But the meal
-// is being cooked, and the service's clock may be wrong, so the time never undoes anything by itself.
+// For example, a dinner goes to the kitchen at 18:00, and is canceled at 17:59 while the stream is
+// down. Ebb sends the order, and reads the cancel at 18:05. Keeping it unasked would charge a
+// customer who canceled in time. But the meal is being cooked, and the service's clock may be
+// wrong, so the time never undoes anything by itself.
 func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
 	if writtenAt == 0 {
 		return
@@ -139,8 +145,8 @@ func (a *Aggregate) CompareCancelTime(limit int64, writtenAt Instant) {
 	}
 }
 
-// werePivotsDelayedAt reports whether the scope has a pivot that was not yet due at the time of a cancel, and none that
-// may have come before that cancel.
+// werePivotsDelayedAt reports whether the scope has a pivot that was not yet due at the time of a
+// cancel, and none that may have come before that cancel.
 func werePivotsDelayedAt(scope []*Saga, limit int64, at Instant) bool {
 	if slices.ContainsFunc(scope, func(s *Saga) bool { return s.isPivotEvent() && s.precedesCancel(limit) }) {
 		return false
@@ -161,8 +167,9 @@ func werePivotsDelayedAt(scope []*Saga, limit int64, at Instant) bool {
 	return hasDelayedPivot
 }
 
-// dueTimeOf returns the end of the last delay that a pivot of s has to wait for, or zero if there is none. That is its own,
-// or that of a call which precedes it in one of the sagas. A call that was skipped has not waited for its time.
+// dueTimeOf returns the end of the last delay that a pivot of s has to wait for, or zero if there
+// is none. That is its own, or that of a call which precedes it in one of the sagas. A call that
+// was skipped has not waited for its time.
 func (s *Saga) dueTimeOf(pivot *Step, sagas []*Saga) Instant {
 	due := pivot.NotBefore
 	for _, e := range sagas {
@@ -188,13 +195,15 @@ type delayedSteps struct {
 	open map[*Step]bool
 }
 
-// contains reports whether step t cannot be sent, because of its own delay or one that it waits for.
+// contains reports whether step t cannot be sent, because of its own delay or one that it waits
+// for.
 func (d delayedSteps) contains(t *Step) bool {
 	hasOwnDelay := t.NotBefore > d.until || d.includesOverdue && t.Asleep
 	return d.open[t] || hasOwnDelay && !t.mayTakeEffect()
 }
 
-// blocksFunc reports whether step t of s is certain to wait for the delayed steps of an earlier saga.
+// blocksFunc reports whether step t of s is certain to wait for the delayed steps of an earlier
+// saga.
 type blocksFunc func(delayed delayedSteps, earlier, s *Saga, t *Step) bool
 
 // findDelayedSteps returns delayed with its open steps filled in.
@@ -213,7 +222,8 @@ func (a *Aggregate) findDelayedSteps(delayed delayedSteps, blocks blocksFunc) de
 					}
 					return s.followsStep(t, w.Step) && blocks(delayed, w.Saga, s, t)
 				}
-				// Until a step is asleep, it may yet prove to have nothing to send, and so end before its time.
+				// Until a step is asleep, it may yet prove to have nothing to send, and so end
+				// before its time.
 				mayEndUnsent := !t.Asleep && (t.Rules.Conditional || t.Rules.IgnoreRejections)
 				staysOpen := delayed.contains(t) && !mayEndUnsent
 				if staysOpen || t.awaitsTurn() && slices.ContainsFunc(blockers, isBehind) {
@@ -232,8 +242,9 @@ func (a *Aggregate) stepsDelayedAt(now Instant) delayedSteps {
 	return a.findDelayedSteps(delayedSteps{until: now}, always)
 }
 
-// stepsStillAsleep returns the calls that are asleep even if their time has passed, and those of the same event that run
-// after them. It omits later events: a shipment must not lose its protection because an earlier destination is paused.
+// stepsStillAsleep returns the calls that are asleep even if their time has passed, and those of
+// the same event that run after them. It omits later events: a shipment must not lose its
+// protection because an earlier destination is paused.
 func (a *Aggregate) stepsStillAsleep(now Instant) delayedSteps {
 	never := func(delayedSteps, *Saga, *Saga, *Step) bool { return false }
 	return a.findDelayedSteps(delayedSteps{until: now, includesOverdue: true}, never)

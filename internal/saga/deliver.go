@@ -62,12 +62,12 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 	return DeliveryApplied, nil
 }
 
-// PollNow makes the poll of a pending step due at once, because the destination has reported that its
-// state has changed. It reports false, and changes nothing, for a step that is not pending. A parked
-// step keeps its deadline, so it parks again if the poll has no result.
+// PollNow makes the poll of a pending step due at once, because the destination has reported that
+// its state has changed. It reports false, and changes nothing, for a step that is not pending. A
+// parked step keeps its deadline, so it parks again if the poll has no result.
 //
-// PollNow returns ErrTooEarly during a poll, which may have read the state before the change. It may
-// also return ErrNoStep or ErrNoPoll.
+// PollNow returns ErrTooEarly during a poll, which may have read the state before the change. It
+// may also return ErrNoStep or ErrNoPoll.
 func (a *Aggregate) PollNow(env Env, id ID, dest string, dir Direction) (bool, error) {
 	_, t := a.findStep(id, dest, dir)
 	switch {
@@ -92,8 +92,8 @@ func (a *Aggregate) PollNow(env Env, id ID, dest string, dir Direction) (bool, e
 	return true, nil
 }
 
-// AwaitsResponse reports whether the step's request may have arrived, and Ebb is still working to get
-// a response to it.
+// AwaitsResponse reports whether the step's request may have arrived, and Ebb is still working to
+// get a response to it.
 func (t *Step) AwaitsResponse() bool {
 	return !t.Pending() && t.mayTakeEffect() && t.State != Parked && !t.State.Terminal()
 }

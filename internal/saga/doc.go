@@ -1,10 +1,10 @@
 // Package saga decides what happens next to an order. It is pure code, without a database, broker,
 // clock or network.
 //
-// An [Aggregate] is one order. It has a [Saga] for each of its events, and a saga has a [Step] for each
-// destination. Package sagastore loads an aggregate under its lock, calls one transition, and stores
-// the changes together with the events to publish. A model in this package's tests runs the same
-// transitions through every interleaving of consumers, workers, crashes and lost responses.
+// An [Aggregate] is one order. It has a [Saga] for each of its events, and a saga has a [Step] for
+// each destination. Package sagastore loads an aggregate under its lock, calls one transition, and
+// stores the changes together with the events to publish. A model in this package's tests runs the
+// same transitions through every interleaving of consumers, workers, crashes and lost responses.
 //
 // Numbers such as G3 refer to the guarantees in docs/guarantees.md.
 //
@@ -12,32 +12,34 @@
 //
 // An order is placed. Its event goes to stock, and then to billing, which runs after stock.
 //
-//  1. Each destination's consumer reads the event and calls [Aggregate.Ingest]. The first creates a RUNNING
-//     saga with two EXPECTED steps, and each makes its own step WAITING (ingest.go).
-//  2. Like every transition, Ingest ends by calling advance (advance.go). That makes the stock step READY,
-//     because it waits for nothing. Billing stays WAITING (wait.go).
+//  1. Each destination's consumer reads the event and calls [Aggregate.Ingest]. The first creates a
+//     RUNNING saga with two EXPECTED steps, and each makes its own step WAITING (ingest.go).
+//  2. Like every transition, Ingest ends by calling advance (advance.go). That makes the stock step
+//     READY, because it waits for nothing. Billing stays WAITING (wait.go).
 //  3. A worker calls [Aggregate.Claim], and sends the request while the step is CALLING (claim.go).
-//  4. It passes the response to [Aggregate.Record] (record.go). The step has SUCCEEDED, so billing is READY.
+//  4. It passes the response to [Aggregate.Record] (record.go). The step has SUCCEEDED, so billing
+//     is READY.
 //  5. Billing succeeds in the same way, and the saga is COMPLETED.
 //
-// If billing rejects its call instead, that step is REJECTED and the saga is FAILING (rejection.go). Steps
-// that have not been sent are ABANDONED. [Aggregate.StartCompensation] then gives each success an undo
-// step. Those are claimed and recorded like any other, in reverse order, and the saga ends as COMPENSATED
-// (compensate.go). A cancel does the same to a running or completed saga (cancel.go).
+// If billing rejects its call instead, that step is REJECTED and the saga is FAILING
+// (rejection.go). Steps that have not been sent are ABANDONED. [Aggregate.StartCompensation] then
+// gives each success an undo step. Those are claimed and recorded like any other, in reverse order,
+// and the saga ends as COMPENSATED (compensate.go). A cancel does the same to a running or
+// completed saga (cancel.go).
 //
-// The event that placed the order is its create. With the events that follow it, such as a shipment, it
-// forms a lifecycle (lifecycle.go). Ordinarily, a cancel or a rejection in the create undoes the whole
-// lifecycle. A rejection in a later event undoes only that event.
+// The event that placed the order is its create. With the events that follow it, such as a
+// shipment, it forms a lifecycle (lifecycle.go). Ordinarily, a cancel or a rejection in the create
+// undoes the whole lifecycle. A rejection in a later event undoes only that event.
 //
-// A call that gets neither a success nor a rejection is retried (retry.go). If it may have taken effect,
-// it is in doubt until a resend or a lookup has its result (doubt.go, lookup.go). If the result cannot be
-// known, or only a person can decide, the step is PARKED until an operator acts (operator.go).
-// [Aggregate.Status] sums up the order (status.go).
+// A call that gets neither a success nor a rejection is retried (retry.go). If it may have taken
+// effect, it is in doubt until a resend or a lookup has its result (doubt.go, lookup.go). If the
+// result cannot be known, or only a person can decide, the step is PARKED until an operator acts
+// (operator.go). [Aggregate.Status] sums up the order (status.go).
 //
 // # Ten special cases
 //
-// The ordinary order meets none of these cases. Skip the files and fields of one until you need it. Each
-// case's first file begins with its rules.
+// The ordinary order meets none of these cases. Skip the files and fields of one until you need it.
+// Each case's first file begins with its rules.
 //
 //	Case             Switched on by                        Fields                       Files
 //	───────────────  ────────────────────────────────────  ───────────────────────────  ─────────────────
@@ -80,34 +82,41 @@
 //
 // # Which case wins
 //
-// A pivot is sent only once no earlier event can be rejected any more. When it meets a cancel or a rejection:
+// A pivot is sent only once no earlier event can be rejected any more. When it meets a cancel or a
+// rejection:
 //
-//   - A cancel is too late once a pivot has succeeded, or a pivot event has been stored. It is ignored if
-//     Policy.KeepAfterPivot is set, and otherwise left to an operator. The order's calls go on meanwhile.
-//   - A cancel waits for a pivot whose result is unknown, and for the unsent pivot of an event between
-//     the create and the cancel.
-//   - A cancel does not wait for an unsent pivot that has a delay. The lifecycle is undone, and the pivot is
-//     ABANDONED. With Rules.PivotEvent, the cancel is too late instead, and the call is sent at its time.
-//   - If a cancel was written in time, but is read after the delayed pivot has been sent, an operator
-//     decides whatever the policy.
-//   - Once a pivot has succeeded, a rejection in its saga or in the create undoes nothing. The rejected step
-//     parks, and its saga stays RUNNING. A rejection in any other event still undoes only that event.
-//   - If the create is rejected or times out, it is undone with its lifecycle, and an unsent pivot is
-//     ABANDONED. A pivot event does not protect the create, but outlives it: its unsent calls park, and
-//     the events after it wait for them.
+//   - A cancel is too late once a pivot has succeeded, or a pivot event has been stored. It is
+//     ignored if Policy.KeepAfterPivot is set, and otherwise left to an operator. The order's calls
+//     go on meanwhile.
+//   - A cancel waits for a pivot whose result is unknown, and for the unsent pivot of an event
+//     between the create and the cancel.
+//   - A cancel does not wait for an unsent pivot that has a delay. The lifecycle is undone, and the
+//     pivot is ABANDONED. With Rules.PivotEvent, the cancel is too late instead, and the call is
+//     sent at its time.
+//   - If a cancel was written in time, but is read after the delayed pivot has been sent, an
+//     operator decides whatever the policy.
+//   - Once a pivot has succeeded, a rejection in its saga or in the create undoes nothing. The
+//     rejected step parks, and its saga stays RUNNING. A rejection in any other event still undoes
+//     only that event.
+//   - If the create is rejected or times out, it is undone with its lifecycle, and an unsent pivot
+//     is ABANDONED. A pivot event does not protect the create, but outlives it: its unsent calls
+//     park, and the events after it wait for them.
 //
 // When the other cases meet:
 //
-//   - A pending result is never resent or assumed, even after a cancel or lost history. A timeout parks its
-//     step wherever a pivot would make a rejection park.
+//   - A pending result is never resent or assumed, even after a cancel or lost history. A timeout
+//     parks its step wherever a pivot would make a rejection park.
 //   - A second create waits while the first is running, and runs if the first fails. If the first
 //     completes, the second parks.
-//   - A repeat wins over every other case. It makes no calls, and is never a create, a pivot or a cancel.
-//   - Giving up undoes no call, and the calls that run after the skipped one park. But if it ends an event
-//     that has outlived its create, the later events that have not started are undone with that create.
+//   - A repeat wins over every other case. It makes no calls, and is never a create, a pivot or a
+//     cancel.
+//   - Giving up undoes no call, and the calls that run after the skipped one park. But if it ends
+//     an event that has outlived its create, the later events that have not started are undone with
+//     that create.
 //   - Skipping a possible repeat or a resend is not giving up. It only dismisses the question.
 //   - A cancel wins over a resend or a redo, and undoes whichever success is in effect.
-//   - A conflict changes no result by itself. A retry is refused until an operator has dealt with it.
-//   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been sent. After
-//     a cancel or a rejection, such a call is looked up or parked, and never resent.
+//   - A conflict changes no result by itself. A retry is refused until an operator has dealt with
+//     it.
+//   - Lost history puts every open call in doubt, unless a delay proves that it cannot have been
+//     sent. After a cancel or a rejection, such a call is looked up or parked, and never resent.
 package saga

@@ -1,19 +1,20 @@
 package saga
 
-// An attempt that may have sent any data and ends without a definitive response leaves its step in doubt
-// (G3). Only a definitive result clears the doubt, from the destination or from an operator who has
-// verified it there.
+// An attempt that may have sent any data and ends without a definitive response leaves its step in
+// doubt (G3). Only a definitive result clears the doubt, from the destination or from an operator
+// who has verified it there.
 //
-// A request in doubt is resent only if the destination will recognize its key. After the idempotency window
-// or a change of credential, it is looked up first. Without a lookup, it parks in the former case. In the
-// latter it is resent, unless it has a prior success.
+// A request in doubt is resent only if the destination will recognize its key. After the
+// idempotency window or a change of credential, it is looked up first. Without a lookup, it parks
+// in the former case. In the latter it is resent, unless it has a prior success.
 //
 // A saga does not ask an operator for a result that it can do without; see endUnknownCalls.
 
 // Doubt says which effect of a step may or may not exist at its destination.
 //
-// For example, a charge that times out has AttemptInDoubt. A charge that succeeded, and that [Aggregate.Resend]
-// has reopened, has SuccessInDoubt. If the resend then times out, it has ResendInDoubt.
+// For example, a charge that times out has AttemptInDoubt. A charge that succeeded, and that
+// [Aggregate.Resend] has reopened, has SuccessInDoubt. If the resend then times out, it has
+// ResendInDoubt.
 type Doubt uint8
 
 // Kinds of doubt.
@@ -22,14 +23,14 @@ const (
 	NoDoubt Doubt = iota
 	// AttemptInDoubt means that an attempt may have taken effect without a definitive response.
 	AttemptInDoubt
-	// SuccessInDoubt means that the destination may have lost the effect of a recorded success. If the effect
-	// still exists, the stored undo request covers it.
+	// SuccessInDoubt means that the destination may have lost the effect of a recorded success. If
+	// the effect still exists, the stored undo request covers it.
 	SuccessInDoubt
-	// ResendInDoubt is like SuccessInDoubt, but a resend may also have had an effect of its own, which the stored
-	// undo request does not cover.
+	// ResendInDoubt is like SuccessInDoubt, but a resend may also have had an effect of its own,
+	// which the stored undo request does not cover.
 	ResendInDoubt
-	// HistoryInDoubt means that a do step may have been sent in a [LostPeriod]. No recorded attempt is in doubt, so
-	// a request may be the first to reach the destination.
+	// HistoryInDoubt means that a do step may have been sent in a [LostPeriod]. No recorded attempt
+	// is in doubt, so a request may be the first to reach the destination.
 	HistoryInDoubt
 )
 
@@ -49,11 +50,13 @@ func ParseDoubt(s string) (Doubt, error) {
 // InDoubt reports whether the step may have an effect that no definitive response confirms (G3).
 func (t *Step) InDoubt() bool { return t.Doubt != NoDoubt }
 
-// hasAttemptInDoubt reports whether the step is in doubt because of a request that is known to have been made.
+// hasAttemptInDoubt reports whether the step is in doubt because of a request that is known to have
+// been made.
 func (t *Step) hasAttemptInDoubt() bool { return t.InDoubt() && t.Doubt != HistoryInDoubt }
 
-// HasPriorSuccess reports whether Resend has reopened the step. That lasts until the step finishes, or a lookup
-// or an operator shows that its recorded effect is gone. Such a step is always in doubt.
+// HasPriorSuccess reports whether Resend has reopened the step. That lasts until the step finishes,
+// or a lookup or an operator shows that its recorded effect is gone. Such a step is always in
+// doubt.
 func (t *Step) HasPriorSuccess() bool { return t.Doubt == SuccessInDoubt || t.Doubt == ResendInDoubt }
 
 // setInDoubt records that an attempt may have had an effect, which no stored undo request covers.
@@ -65,8 +68,8 @@ func (t *Step) setInDoubt() {
 	t.Doubt = AttemptInDoubt
 }
 
-// clearDoubt records that no attempt of an unfinished step has had an effect. That says nothing about
-// a prior success, so a resent step stays in doubt and cannot end as if it had no effect.
+// clearDoubt records that no attempt of an unfinished step has had an effect. That says nothing
+// about a prior success, so a resent step stays in doubt and cannot end as if it had no effect.
 func (t *Step) clearDoubt() {
 	if t.HasPriorSuccess() {
 		t.Doubt = SuccessInDoubt
@@ -91,8 +94,8 @@ func (t *Step) trackCredential(fingerprint string) {
 	}
 }
 
-// deduplicated reports whether the destination is known to recognize a resend of the step's request.
-// Many destinations keep keys for a limited time, and separately for each credential.
+// deduplicated reports whether the destination is known to recognize a resend of the step's
+// request. Many destinations keep keys for a limited time, and separately for each credential.
 func (t *Step) deduplicated(env Env) bool {
 	return t.Rules.canResend(t.Dir) && !t.keyWindowElapsed(env) && !t.CredentialChanged
 }
@@ -102,12 +105,14 @@ func (t *Step) mustLookUp(env Env) bool {
 	return t.InDoubt() && t.Rules.HasLookup(t.Dir) && !t.deduplicated(env)
 }
 
-// NextIsLookup reports whether a claim would be for a lookup or poll rather than the step's request.
+// NextIsLookup reports whether a claim would be for a lookup or poll rather than the step's
+// request.
 func (t *Step) NextIsLookup(env Env) bool {
 	return t.Pending() || t.State == Resolving && t.Rules.HasLookup(t.Dir) || t.mustLookUp(env)
 }
 
-// replaysResponse reports whether the response to a resend is also the response to earlier attempts.
+// replaysResponse reports whether the response to a resend is also the response to earlier
+// attempts.
 func (t *Step) replaysResponse() bool {
 	return t.Rules.KeyPolicy(t.Dir).Idempotency == SameResponse && !t.CredentialChanged
 }
@@ -118,8 +123,8 @@ func (s *Saga) needsResult(t *Step) bool {
 	return !t.IsNotice() && !nothingToUndo
 }
 
-// endUnknownCalls ends the calls of s whose result is unknown, if the saga can go on without it. All others
-// are left to Ebb's lookups or to an operator.
+// endUnknownCalls ends the calls of s whose result is unknown, if the saga can go on without it.
+// All others are left to Ebb's lookups or to an operator.
 func (a *Aggregate) endUnknownCalls(s *Saga) (changed bool) {
 	isCompensating := s.State.BeingCompensated()
 	for _, t := range s.Steps {
@@ -142,7 +147,8 @@ func (a *Aggregate) endUnknownCalls(s *Saga) (changed bool) {
 			continue
 
 		case isStuck && !s.needsResult(t), noticeDelaysUndo:
-			// For example, an email has timed out. Ebb would do the same whether or not it was sent.
+			// For example, an email has timed out. Ebb would do the same whether or not it was
+			// sent.
 			reason := t.Reason
 			t.finish(Abandoned, "may have taken effect, and has no undo")
 			t.setReason("result unknown: " + reason)
@@ -200,8 +206,9 @@ func (a *Aggregate) parkPaused(env Env) (changed bool) {
 	return changed
 }
 
-// abandonForUndoByKey ends a call that is in doubt, and has it undone by its key. That also keeps the
-// destination from applying the call later. It is undone first, as if it had been the last to succeed.
+// abandonForUndoByKey ends a call that is in doubt, and has it undone by its key. That also keeps
+// the destination from applying the call later. It is undone first, as if it had been the last to
+// succeed.
 func (a *Aggregate) abandonForUndoByKey(t *Step) {
 	t.finish(Abandoned, "in doubt: undone by idempotency key")
 	t.UndoByKey = true

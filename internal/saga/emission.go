@@ -71,8 +71,8 @@ func (a *Aggregate) emitSaga(env Env, k EmissionKind, s *Saga) {
 }
 
 // Reemit publishes a saga's outcome again, under its current revision. It returns false if the saga
-// does not exist, has no outcome, or is in progress and will publish a newer one. A pending outcome is
-// published again, because the service may have to act on it.
+// does not exist, has no outcome, or is in progress and will publish a newer one. A pending outcome
+// is published again, because the service may have to act on it.
 func (a *Aggregate) Reemit(id ID) bool {
 	var kind EmissionKind
 	s := a.Find(id)

@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// An operator can give up on one call or one undo with SkipStep. The saga goes on, and is reported as
-// [PartiallyCompleted] if it lacks a call, or as [PartiallyCompensated] if an effect remains.
+// An operator can give up on one call or one undo with SkipStep. The saga goes on, and is reported
+// as [PartiallyCompleted] if it lacks a call, or as [PartiallyCompensated] if an effect remains.
 //
-// The calls that run after a given-up one park, in its own event and in later ones. They are released if
-// the operator records that call after all or finds it no longer needed, and a retry sends them anyway.
+// The calls that run after a given-up one park, in its own event and in later ones. They are
+// released if the operator records that call after all or finds it no longer needed, and a retry
+// sends them anyway.
 //
 // A notice that runs out of retries needs no operator; see [Step.IsNotice].
 
@@ -18,12 +19,12 @@ var ErrNotGivenUp = errors.New("the call has not been given up")
 
 // SkipStep ends a do or undo step without a call. It undoes nothing, and lets later events run.
 //
-// Skipping a required call gives it up, so its saga ends as [PartiallyCompleted], and the steps that depend on it
-// park. Skipping an undo leaves an effect, so its saga ends as [PartiallyCompensated]. Either step can be resolved
-// later, and a late success is still recorded.
+// Skipping a required call gives it up, so its saga ends as [PartiallyCompleted], and the steps
+// that depend on it park. Skipping an undo leaves an effect, so its saga ends as
+// [PartiallyCompensated]. Either step can be resolved later, and a late success is still recorded.
 //
-// Two kinds of skip only dismiss a question. A resent step returns to its prior success, and an uncompared event
-// becomes a [Repeat] with its last step.
+// Two kinds of skip only dismiss a question. A resent step returns to its prior success, and an
+// uncompared event becomes a [Repeat] with its last step.
 //
 // SkipStep may return ErrNoStep, ErrInProgress or ErrResendInDoubt.
 func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
@@ -56,7 +57,8 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 	return nil
 }
 
-// skipUndo skips an undo step. The undo of a Redo leaves no effect to report, because its step is meant to stay.
+// skipUndo skips an undo step. The undo of a Redo leaves no effect to report, because its step is
+// meant to stay.
 func (s *Saga) skipUndo(u *Step, reason string) {
 	isCertain := !u.InDoubt() && !u.Pending()
 	u.finish(Skipped, "skipped")
@@ -82,8 +84,9 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 	}
 }
 
-// SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call that it needs. It
-// does not need a notice, an obsolete step, a replay, or a step of an extra create that no operator has sent.
+// SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call
+// that it needs. It does not need a notice, an obsolete step, a replay, or a step of an extra
+// create that no operator has sent.
 func (s *Saga) SkipGivesUp(t *Step) bool {
 	if !t.isRequired() || s.IsObsolete(t) || t.HasPriorSuccess() || s.isUnsentExtra(t) || s.skipDismissesRepeat(t) {
 		return false
@@ -93,7 +96,8 @@ func (s *Saga) SkipGivesUp(t *Step) bool {
 	return s.State == Running || wasUndoneForRedo || wasLost
 }
 
-// IsObsolete reports whether the order has no use for step t, because another event has taken its place.
+// IsObsolete reports whether the order has no use for step t, because another event has taken its
+// place.
 func (s *Saga) IsObsolete(t *Step) bool {
 	switch s.Kind {
 	case Create: // no later event replaces the call of a create
@@ -105,7 +109,8 @@ func (s *Saga) IsObsolete(t *Step) bool {
 	return t.Superseded && !t.Rules.ParkRejections
 }
 
-// Lacks reports whether step t was given up and is still missing. A saga that is compensated lacks no call.
+// Lacks reports whether step t was given up and is still missing. A saga that is compensated lacks
+// no call.
 func (s *Saga) Lacks(t *Step) bool { return s.isForward() && t.GivenUp }
 
 // GivenUp returns the destinations of the calls that the saga lacks.
@@ -125,8 +130,9 @@ func (s *Saga) LacksCall() bool { return slices.ContainsFunc(s.Steps, s.Lacks) }
 // LacksCall reports whether a saga of the aggregate lacks a call.
 func (a *Aggregate) LacksCall() bool { return slices.ContainsFunc(a.Sagas, (*Saga).LacksCall) }
 
-// ResolveNotNeeded records that the saga no longer needs a call that was given up, for example because a later
-// event has replaced it. The steps that depend on it run. ResolveNotNeeded may return ErrNoStep or ErrNotGivenUp.
+// ResolveNotNeeded records that the saga no longer needs a call that was given up, for example
+// because a later event has replaced it. The steps that depend on it run. ResolveNotNeeded may
+// return ErrNoStep or ErrNotGivenUp.
 func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -142,11 +148,11 @@ func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction)
 	return nil
 }
 
-// GivenUpDependency returns a given-up call that keeps do step t of s from being sent, or nil. Without this rule,
-// giving up on an authorization would ship the order for free.
+// GivenUpDependency returns a given-up call that keeps do step t of s from being sent, or nil.
+// Without this rule, giving up on an authorization would ship the order for free.
 //
-// Among earlier events, only the latest call to a destination counts. For example, a capture may run after a label
-// that was given up, once an edit has bought another one.
+// Among earlier events, only the latest call to a destination counts. For example, a capture may
+// run after a label that was given up, once an edit has bought another one.
 func (a *Aggregate) GivenUpDependency(s *Saga, t *Step) *Step {
 	if t.Dir != Do || t.Epoch > 0 || t.SentAnyway {
 		return nil
@@ -154,7 +160,8 @@ func (a *Aggregate) GivenUpDependency(s *Saga, t *Step) *Step {
 	return a.findGivenUpDependency(s, t)
 }
 
-// findGivenUpDependency is like GivenUpDependency, even for a step that an operator has sent anyway.
+// findGivenUpDependency is like GivenUpDependency, even for a step that an operator has sent
+// anyway.
 func (a *Aggregate) findGivenUpDependency(s *Saga, t *Step) *Step {
 	for _, name := range t.Rules.After {
 		dependency := s.Step(name, Do)
@@ -171,8 +178,8 @@ func (a *Aggregate) findGivenUpDependency(s *Saga, t *Step) *Step {
 	return nil
 }
 
-// latestCallBefore returns the latest call to the named destination that precedes s in its lifecycle, among those
-// that are in effect or given up. It returns nil if there is none.
+// latestCallBefore returns the latest call to the named destination that precedes s in its
+// lifecycle, among those that are in effect or given up. It returns nil if there is none.
 func (a *Aggregate) latestCallBefore(s *Saga, name string) *Step {
 	for _, e := range slices.Backward(a.lifecycleOf(s)) {
 		if !before(e, s) || !e.isForward() {
@@ -187,8 +194,9 @@ func (a *Aggregate) latestCallBefore(s *Saga, name string) *Step {
 	return nil
 }
 
-// awaitGivenUpResponse applies to a step that has parked for lack of a response. If that is the response to a given-up
-// call, the step returns to waiting for that call, so that recording the call releases it.
+// awaitGivenUpResponse applies to a step that has parked for lack of a response. If that is the
+// response to a given-up call, the step returns to waiting for that call, so that recording the
+// call releases it.
 func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
 	if t.Code != ReasonMissingResponse || t.Dir != Do {
 		return
@@ -199,8 +207,9 @@ func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
 	}
 }
 
-// handleFalseCondition skips a do step that has nothing to send. If an operator has retried it after a rejection or
-// an undone create, it parks again instead, because the retry would end a debt without anyone deciding so.
+// handleFalseCondition skips a do step that has nothing to send. If an operator has retried it
+// after a rejection or an undone create, it parks again instead, because the retry would end a debt
+// without anyone deciding so.
 func (s *Saga) handleFalseCondition(t *Step, reason string) {
 	mayBeOwed := t.Since > 0 || s.OutlivesCreate
 	if t.SentByOperator && mayBeOwed && s.State == Running && s.SkipGivesUp(t) {
@@ -210,8 +219,8 @@ func (s *Saga) handleFalseCondition(t *Step, reason string) {
 	t.finish(Skipped, "skipped: "+reason)
 }
 
-// Names under which a finished saga is reported if an operator has given up on one of its steps. The state machine
-// treats them as Completed and Compensated.
+// Names under which a finished saga is reported if an operator has given up on one of its steps.
+// The state machine treats them as Completed and Compensated.
 const (
 	PartiallyCompleted   = "PARTIALLY_COMPLETED"   // a required call is missing
 	PartiallyCompensated = "PARTIALLY_COMPENSATED" // an effect remains
@@ -244,7 +253,8 @@ func (s *Saga) RemainingEffects() []string {
 	return names
 }
 
-// clearRemainingEffect records that a skipped do step had no effect. If it was given up, it still is.
+// clearRemainingEffect records that a skipped do step had no effect. If it was given up, it still
+// is.
 func (t *Step) clearRemainingEffect() {
 	wasGivenUp := t.GivenUp
 	t.finish(Skipped, "an operator confirmed that it had no effect")

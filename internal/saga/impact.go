@@ -12,12 +12,13 @@ type Impact struct {
 	// Work lists what the aggregate will do because of the transition, with undos in the order in
 	// which they run. It includes the undos that the transition unblocks.
 	Work []Work
-	// Consequences lists what becomes of the calls that were already planned, in the order of their events. It
-	// assumes that the calls which are sent succeed.
+	// Consequences lists what becomes of the calls that were already planned, in the order of their
+	// events. It assumes that the calls which are sent succeed.
 	Consequences []Consequence
-	// Fingerprint is equal for two transitions if they add the same work, settle the same attempts, and give up
-	// or force the same calls. It is empty if there are none of those. Unblocked undos do not count, because they
-	// were already decided and depend on the progress of other steps. Neither do blockers.
+	// Fingerprint is equal for two transitions if they add the same work, settle the same attempts,
+	// and give up or force the same calls. It is empty if there are none of those. Unblocked undos
+	// do not count, because they were already decided and depend on the progress of other steps.
+	// Neither do blockers.
 	Fingerprint string
 }
 
@@ -27,15 +28,15 @@ type Work struct {
 	// Dest and Dir identify the step. They are zero for a decision about the whole saga.
 	Dest string
 	Dir  Direction
-	// InDoubt reports whether the step may already have taken effect. During compensation, such a do
-	// step is undone if it has.
+	// InDoubt reports whether the step may already have taken effect. During compensation, such a
+	// do step is undone if it has.
 	InDoubt bool
 	// Manual is the reason that an operator has to act, if any.
 	Manual string
 	// Compensating reports whether the saga is being compensated, or has been.
 	Compensating bool
-	// Blocker is the step that an undo waits for, if that step cannot make progress. A parked do step
-	// is its own blocker.
+	// Blocker is the step that an undo waits for, if that step cannot make progress. A parked do
+	// step is its own blocker.
 	Blocker Blocker
 
 	since  int64 // tells the successes of a redone step apart
@@ -86,7 +87,8 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 	}
 	settled := a.settledSince(old)
 	for _, c := range impact.Consequences {
-		// These are the operator's own decisions. The other kinds depend on the progress of other steps.
+		// These are the operator's own decisions. The other kinds depend on the progress of other
+		// steps.
 		if c.Kind == CallGivenUp || c.Kind == CallSentAnyway {
 			settled = append(settled, fmt.Sprint(c))
 		}

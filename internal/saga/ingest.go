@@ -12,8 +12,8 @@ type Event struct {
 	Version int64
 	// Lost is set if the event may have been processed in a period of which no record remains.
 	Lost LostPeriod
-	// Uncompared is the reason why the caller could not tell whether the event is a [Repeat], or "".
-	// The steps of such an event park.
+	// Uncompared is the reason why the caller could not tell whether the event is a [Repeat], or
+	// "". The steps of such an event park.
 	Uncompared string
 }
 
@@ -35,14 +35,14 @@ func (p Planned) newStep(state StepState) *Step {
 // destinations, which only Join can extend. A step requires attention if its group has not read the
 // event by expectBy. Ingest is idempotent (G11).
 //
-// A saga starts as COMPENSATED and makes no calls if a cancel covers it, or its create has been undone.
-// The exceptions are in outlive_create.go.
+// A saga starts as COMPENSATED and makes no calls if a cancel covers it, or its create has been
+// undone. The exceptions are in outlive_create.go.
 //
-// A create begins a new lifecycle, unless it becomes an [ExtraCreate]. A [Repeat] starts as COMPLETED,
-// whatever became of the original.
+// A create begins a new lifecycle, unless it becomes an [ExtraCreate]. A [Repeat] starts as
+// COMPLETED, whatever became of the original.
 //
-// The steps of an event with a lost period start in doubt (G3). If the event is already canceled, its
-// saga starts as FAILING, because it may have effects to undo.
+// The steps of an event with a lost period start in doubt (G3). If the event is already canceled,
+// its saga starts as FAILING, because it may have effects to undo.
 func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expectBy Instant) {
 	s := a.Find(ev.ID)
 	if s == nil {
@@ -54,8 +54,8 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 	a.advance(env)
 }
 
-// enqueue makes a step wait for its turn, now that its consumer has read the event. It stops the step
-// instead if events have arrived in the wrong order.
+// enqueue makes a step wait for its turn, now that its consumer has read the event. It stops the
+// step instead if events have arrived in the wrong order.
 func (a *Aggregate) enqueue(s *Saga, t *Step) {
 	t.moveTo(Waiting)
 	t.ExpectBy = 0
@@ -66,14 +66,16 @@ func (a *Aggregate) enqueue(s *Saga, t *Step) {
 		return
 	}
 
-	// A cancel that canceled no create may have been meant for this one, and written before it by mistake.
+	// A cancel that canceled no create may have been meant for this one, and written before it by
+	// mistake.
 	isCanceledCreate := func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelLimit }
 	if s.Kind == Create && a.CancelLimit != 0 && !slices.ContainsFunc(a.Sagas, isCanceledCreate) {
 		t.park(ReasonCanceledFirst, "the aggregate's cancel arrived before this create, and may have been meant for it")
 	}
 }
 
-// supersede stops a step that a later event has overtaken. A notice is dropped, because it needs no decision (T6).
+// supersede stops a step that a later event has overtaken. A notice is dropped, because it needs no
+// decision (T6).
 func (t *Step) supersede() {
 	const reason = "superseded: a later event for the aggregate was sent first"
 	if t.IsNotice() && !t.InDoubt() {
@@ -115,7 +117,8 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	case isCanceled, fate == fateParked:
 		s.parkWithoutCreate()
 	case env.Restoring && slices.ContainsFunc(a.lifecycleOf(s), func(e *Saga) bool { return e.OutlivesCreate }):
-		// An operator's action that has yet to be restored may have protected s, so advance decides afterward.
+		// An operator's action that has yet to be restored may have protected s, so advance decides
+		// afterward.
 	case fate == fateUndone:
 		s.inheritCancel(a.createOf(s))
 		a.dropOnArrival(env, s, ReasonCreateCompensated, reasonFailedWithCreate)
@@ -123,8 +126,8 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	return s
 }
 
-// dropOnArrival compensates a new saga. Unless it is from a lost period, it has nothing to undo, so its steps are
-// abandoned at once, with the given code.
+// dropOnArrival compensates a new saga. Unless it is from a lost period, it has nothing to undo, so
+// its steps are abandoned at once, with the given code.
 func (a *Aggregate) dropOnArrival(env Env, s *Saga, code ReasonCode, reason string) {
 	if s.LostUntil != 0 {
 		a.startFailing(env, s, Step{}, 0, reason)
@@ -144,8 +147,9 @@ func (a *Aggregate) isCanceledOnArrival(s *Saga) bool {
 	if !s.precedesCancel(a.CancelLimit) || s.isMeantToFollowCancelOf(a.createOf(s)) {
 		return false
 	}
-	// If the cancel had been applied, s would be the only saga left for it to cover. Otherwise a pivot has
-	// protected the lifecycle, or the create that s would duplicate, and s shares their fate.
+	// If the cancel had been applied, s would be the only saga left for it to cover. Otherwise a
+	// pivot has protected the lifecycle, or the create that s would duplicate, and s shares their
+	// fate.
 	covered := coveredBy(a.lifecycleOf(s), a.CancelLimit)
 	return len(covered) <= 1 && a.liveCreateBeside(s) == nil
 }

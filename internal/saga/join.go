@@ -9,8 +9,9 @@ import (
 var ErrAlreadyPlanned = errors.New("destination already has a step for the event")
 
 // Join adds a destination to the plan of a running or completed saga. No response from that
-// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrRepeat, ErrExtraCreate,
-// ErrAlreadyCompensated or, if the destination has already been sent a later event, ErrSuperseded.
+// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrRepeat,
+// ErrExtraCreate, ErrAlreadyCompensated or, if the destination has already been sent a later event,
+// ErrSuperseded.
 func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	s := a.Find(id)
 	switch {
@@ -35,8 +36,8 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	}
 	s.Steps = append(s.Steps, t)
 
-	// The new step may change the saga's fate. For example, a saga with only notices runs after a cancel,
-	// but one with a charge does not.
+	// The new step may change the saga's fate. For example, a saga with only notices runs after a
+	// cancel, but one with a charge does not.
 	fate := a.fateOf(s, a.createOf(s))
 	isNewSaga := len(s.Steps) == 1
 	if fate == fateUndone || fate == fateParked || isNewSaga && a.isCanceledOnArrival(s) {

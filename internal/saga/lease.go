@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Release releases the claim with the given epoch, without counting the attempt (G10). If the request
-// was sent, a shutdown has interrupted it, and the step is in doubt.
+// Release releases the claim with the given epoch, without counting the attempt (G10). If the
+// request was sent, a shutdown has interrupted it, and the step is in doubt.
 func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch int64, sent bool) error {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {

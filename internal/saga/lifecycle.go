@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// A lifecycle is an aggregate's sagas from one create up to the next. It is derived from their order, and is
-// not stored.
+// A lifecycle is an aggregate's sagas from one create up to the next. It is derived from their
+// order, and is not stored.
 
 // lifecycleOf returns the lifecycle that contains s, which must be a saga of the aggregate.
 func (a *Aggregate) lifecycleOf(s *Saga) []*Saga {
@@ -24,8 +24,8 @@ func (a *Aggregate) createOf(s *Saga) *Saga {
 	return nil
 }
 
-// splitBefore splits the aggregate's sagas before each one that begins a part. The first part begins with
-// another saga if its create is unknown.
+// splitBefore splits the aggregate's sagas before each one that begins a part. The first part
+// begins with another saga if its create is unknown.
 func (a *Aggregate) splitBefore(begins func(*Saga) bool) [][]*Saga {
 	var parts [][]*Saga
 	start := 0
@@ -56,7 +56,8 @@ func forward(sagas []*Saga) []*Saga {
 	return slices.DeleteFunc(slices.Clone(sagas), func(s *Saga) bool { return !s.isForward() || s.Kind == Repeat })
 }
 
-// forwardWithCreates is like forward, but also yields the create of each saga, or nil. sagas must be whole lifecycles.
+// forwardWithCreates is like forward, but also yields the create of each saga, or nil. sagas must
+// be whole lifecycles.
 func forwardWithCreates(sagas []*Saga) iter.Seq2[*Saga, *Saga] {
 	return func(yield func(s, create *Saga) bool) {
 		var create *Saga
@@ -88,23 +89,26 @@ func (t *Step) isNamed(name string) bool {
 	return t.Dest == name || slices.Contains(t.Rules.LaterNames, name)
 }
 
-// followsEarlierEvents reports whether t is a pivot or depends on an earlier event. It then runs only after
-// all earlier events have finished, because until then a rejection could undo what it builds on.
+// followsEarlierEvents reports whether t is a pivot or depends on an earlier event. It then runs
+// only after all earlier events have finished, because until then a rejection could undo what it
+// builds on.
 func (s *Saga) followsEarlierEvents(t *Step) bool {
 	return t.Rules.Pivot || len(s.EarlierDependencies(t)) > 0
 }
 
-// ErrUnknownCreate is returned by EarlierSuccess if the beginning of the lifecycle is missing, because
-// it predates the source or has been purged.
+// ErrUnknownCreate is returned by EarlierSuccess if the beginning of the lifecycle is missing,
+// because it predates the source or has been purged.
 var ErrUnknownCreate = errors.New("the create event is unknown")
 
-// ErrUndoUnknown is returned by EarlierSuccess if an operator has skipped an undo that may have taken
-// effect. For example, an authorization may or may not have been voided, so a capture must not name it.
+// ErrUndoUnknown is returned by EarlierSuccess if an operator has skipped an undo that may have
+// taken effect. For example, an authorization may or may not have been voided, so a capture must
+// not name it.
 var ErrUndoUnknown = errors.New("its call may have been undone, because the undo was skipped without a result")
 
-// EarlierSuccess returns the latest success at the named destination that precedes s in its lifecycle
-// and has not been undone. If there is none, it returns nil, or ErrUnknownCreate if there may be one.
-// It returns ErrUndoUnknown if nobody knows whether the latest success is still in effect.
+// EarlierSuccess returns the latest success at the named destination that precedes s in its
+// lifecycle and has not been undone. If there is none, it returns nil, or ErrUnknownCreate if there
+// may be one. It returns ErrUndoUnknown if nobody knows whether the latest success is still in
+// effect.
 func (a *Aggregate) EarlierSuccess(s *Saga, name string) (*Saga, *Step, error) {
 	lifecycle := a.lifecycleOf(s)
 	for _, e := range slices.Backward(lifecycle) {
@@ -127,8 +131,8 @@ func (a *Aggregate) EarlierSuccess(s *Saga, name string) (*Saga, *Step, error) {
 	return nil, nil, nil
 }
 
-// dependentsOf returns the other running and completed sagas that build on the given ones, directly or
-// through each other.
+// dependentsOf returns the other running and completed sagas that build on the given ones, directly
+// or through each other.
 func (a *Aggregate) dependentsOf(sagas []*Saga) []*Saga {
 	all := slices.Clone(sagas)
 	for _, s := range forward(a.Sagas) {

@@ -89,8 +89,8 @@ func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
 // consistentAt returns the time after which no attempt of the step can take effect.
 func (t *Step) consistentAt() Instant { return t.SentUntil.Add(t.Rules.ConsistencyDelayFor(t.Dir)) }
 
-// trustsRejection reports whether a rejection that a lookup, poll or callback reports is definitive,
-// because no other attempt of the step can take effect.
+// trustsRejection reports whether a rejection that a lookup, poll or callback reports is
+// definitive, because no other attempt of the step can take effect.
 func (a *Aggregate) trustsRejection(env Env, s *Saga, t *Step) bool {
 	if t.Pending() {
 		return !s.mayHaveResent(t) || t.replaysResponse()

@@ -5,23 +5,23 @@ import (
 	"time"
 )
 
-// After a loss of data, Ebb has no record of whether an open call was sent, so its step has HistoryInDoubt.
-// The saga's future undos start in doubt too. Restore first reapplies the results that Kafka still has.
-// These rules apply to the remaining calls.
+// After a loss of data, Ebb has no record of whether an open call was sent, so its step has
+// HistoryInDoubt. The saga's future undos start in doubt too. Restore first reapplies the results
+// that Kafka still has. These rules apply to the remaining calls.
 //
-// Doubt follows `after`. A ticket that runs after a charge can have been sent only if the charge succeeded.
-// The ticket therefore stays WAITING while the charge is in doubt, even during compensation. Its doubt ends
-// if the charge was rejected or never made.
+// Doubt follows `after`. A ticket that runs after a charge can have been sent only if the charge
+// succeeded. The ticket therefore stays WAITING while the charge is in doubt, even during
+// compensation. Its doubt ends if the charge was rejected or never made.
 //
-// A call is never sent only to learn its result (T4). If the order has been canceled or has failed, sending
-// the charge could be what creates it. The charge is looked up, or left to an operator.
+// A call is never sent only to learn its result (T4). If the order has been canceled or has failed,
+// sending the charge could be what creates it. The charge is looked up, or left to an operator.
 //
 // A call is not in doubt if a delay has held it back throughout the lost period.
 
 // LostPeriod is a period for which the saga store has lost data. The zero value means none.
 type LostPeriod struct {
-	// From is the start of the period. Until is the time after which no request sent in the period can
-	// take effect.
+	// From is the start of the period. Until is the time after which no request sent in the period
+	// can take effect.
 	From, Until Instant
 }
 
@@ -95,16 +95,19 @@ func (t *Step) markInDoubt(from, until Instant) {
 // reasonHistoryLost is the reason for parking a step that may have been sent in the lost period.
 const reasonHistoryLost = "in doubt after a failover or restore, and the request is not safe to resend"
 
-// reasonUnwanted is the reason for parking a call that is no longer wanted, and may have been sent in a lost period.
+// reasonUnwanted is the reason for parking a call that is no longer wanted, and may have been sent
+// in a lost period.
 const reasonUnwanted = "in doubt after a failover or restore, and not resent because it is no longer wanted"
 
 // catchUpTime is how long the relay and the consumers are given to read the events of an outage.
 const catchUpTime = 15 * time.Second
 
-// delayLostCalls keeps the saga's lost calls from being resent at once. The order may have been canceled during the
-// outage, and that cancel may be unread. The delay never outlasts the lost period.
+// delayLostCalls keeps the saga's lost calls from being resent at once. The order may have been
+// canceled during the outage, and that cancel may be unread. The delay never outlasts the lost
+// period.
 //
-// This is for the events that arrive in doubt while the consumers run. A consumer that starts waits for the cancels itself.
+// This is for the events that arrive in doubt while the consumers run. A consumer that starts waits
+// for the cancels itself.
 func (s *Saga) delayLostCalls(env Env) {
 	for _, t := range s.Steps {
 		if t.Doubt == HistoryInDoubt && t.awaitsTurn() && t.Rules.canResend(Do) {
@@ -113,11 +116,11 @@ func (s *Saga) delayLostCalls(env Env) {
 	}
 }
 
-// clearDoubtAfter ends the doubt of the calls that had to wait for step t. The caller has learned that t did not
-// succeed in the lost period, and was not skipped.
+// clearDoubtAfter ends the doubt of the calls that had to wait for step t. The caller has learned
+// that t did not succeed in the lost period, and was not skipped.
 func (a *Aggregate) clearDoubtAfter(s *Saga, t *Step) {
-	// The later calls may have run regardless if the rejection of t is ignored, if t has succeeded under
-	// an earlier request, or if an operator may have added t after they had run.
+	// The later calls may have run regardless if the rejection of t is ignored, if t has succeeded
+	// under an earlier request, or if an operator may have added t after they had run.
 	if t.Dir != Do || t.Rules.IgnoreRejections || t.Seq != 0 || t.Conflict != 0 || t.SentByOperator {
 		return
 	}
@@ -129,8 +132,8 @@ func (a *Aggregate) clearDoubtAfter(s *Saga, t *Step) {
 	a.clearDoubtAfterCreate(s)
 }
 
-// isBlockedBy reports whether do step t cannot start before another one succeeds. Unlike runsAfter, it is false if an
-// operator has skipped the step between them.
+// isBlockedBy reports whether do step t cannot start before another one succeeds. Unlike runsAfter,
+// it is false if an operator has skipped the step between them.
 func (s *Saga) isBlockedBy(t, earlier *Step) bool {
 	return slices.ContainsFunc(t.Rules.After, func(name string) bool {
 		dependency := s.Step(name, Do)
@@ -141,8 +144,8 @@ func (s *Saga) isBlockedBy(t, earlier *Step) bool {
 	})
 }
 
-// clearDoubtAfterCreate ends the doubt of the later events' calls that had to wait for s. The caller has learned that s
-// did not complete in the lost period.
+// clearDoubtAfterCreate ends the doubt of the later events' calls that had to wait for s. The
+// caller has learned that s did not complete in the lost period.
 func (a *Aggregate) clearDoubtAfterCreate(s *Saga) {
 	for _, later := range a.Sagas {
 		for _, t := range later.Steps {
@@ -153,7 +156,8 @@ func (a *Aggregate) clearDoubtAfterCreate(s *Saga) {
 	}
 }
 
-// clearDoubtAfterRejections applies clearDoubtAfter to the rejections that were recorded before the doubt began.
+// clearDoubtAfterRejections applies clearDoubtAfter to the rejections that were recorded before the
+// doubt began.
 func (a *Aggregate) clearDoubtAfterRejections() {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
@@ -164,8 +168,9 @@ func (a *Aggregate) clearDoubtAfterRejections() {
 	}
 }
 
-// clearDoubtAfterAbsence is like clearDoubtAfter, for a call of which the destination has no record. That is also true of
-// a call whose condition was false, and the steps after such a call do run.
+// clearDoubtAfterAbsence is like clearDoubtAfter, for a call of which the destination has no
+// record. That is also true of a call whose condition was false, and the steps after such a call do
+// run.
 func (a *Aggregate) clearDoubtAfterAbsence(s *Saga, t *Step) {
 	if !t.Rules.Conditional {
 		a.clearDoubtAfter(s, t)
@@ -173,8 +178,8 @@ func (a *Aggregate) clearDoubtAfterAbsence(s *Saga, t *Step) {
 	s.clearLostPeriodIfNothingSucceeded()
 }
 
-// clearLostPeriodIfNothingSucceeded keeps the saga's future undos out of doubt. An undo can have been sent only after its
-// call succeeded.
+// clearLostPeriodIfNothingSucceeded keeps the saga's future undos out of doubt. An undo can have
+// been sent only after its call succeeded.
 func (s *Saga) clearLostPeriodIfNothingSucceeded() {
 	mayHaveSucceeded := func(t *Step) bool { return t.mayTakeEffect() || t.Seq != 0 || t.EffectRemains }
 	if !slices.ContainsFunc(s.Steps, mayHaveSucceeded) {
@@ -199,10 +204,11 @@ func (s *Saga) markNeverSent(t *Step) {
 	}
 }
 
-// requiredCreate returns the create that must have completed before do step t of s was sent, or nil.
+// requiredCreate returns the create that must have completed before do step t of s was sent, or
+// nil.
 //
-// Only an aggregate's first create qualifies, because a later one may have been an ExtraCreate in the lost period. And
-// none is required by the events that can outlive their create.
+// Only an aggregate's first create qualifies, because a later one may have been an ExtraCreate in
+// the lost period. And none is required by the events that can outlive their create.
 func (a *Aggregate) requiredCreate(s *Saga, t *Step) *Saga {
 	create := a.createOf(s)
 	switch {
@@ -216,8 +222,9 @@ func (a *Aggregate) requiredCreate(s *Saga, t *Step) *Saga {
 	return create
 }
 
-// isUnwanted reports whether t is a call that may have been sent in a lost period, and must not be sent now.
-// If it never reached its destination, a resend would create an effect that the order no longer wants.
+// isUnwanted reports whether t is a call that may have been sent in a lost period, and must not be
+// sent now. If it never reached its destination, a resend would create an effect that the order no
+// longer wants.
 func (a *Aggregate) isUnwanted(s *Saga, t *Step) bool {
 	if t.Doubt != HistoryInDoubt {
 		return false
@@ -237,9 +244,10 @@ func (a *Aggregate) isUnwanted(s *Saga, t *Step) bool {
 		return false
 	}
 
-	// Sending that pivot, or a call that it runs after, could be what defeats the cancel. For example, an
-	// order was canceled before its ticket was issued, and a resend would issue the ticket. The other calls
-	// only wait, because they are wanted again if the ticket exists and the order is kept.
+	// Sending that pivot, or a call that it runs after, could be what defeats the cancel. For
+	// example, an order was canceled before its ticket was issued, and a resend would issue the
+	// ticket. The other calls only wait, because they are wanted again if the ticket exists and the
+	// order is kept.
 	for _, e := range undecided {
 		for _, pivot := range e.Steps {
 			if pivot.isLostPivot() && (pivot == t || e.runsAfter(pivot, t)) {
@@ -252,16 +260,18 @@ func (a *Aggregate) isUnwanted(s *Saga, t *Step) bool {
 
 func (t *Step) isLostPivot() bool { return t.isPivot() && t.Doubt == HistoryInDoubt }
 
-// lostPivotDelayingCancel returns a pivot with HistoryInDoubt and its saga, if the cancel of the lifecycle
-// of s waits for one. Unless that pivot was sent, the cancel should already have stopped the lifecycle, so
-// no call may start in the meantime. undecided must be the result of UndecidedSagas.
+// lostPivotDelayingCancel returns a pivot with HistoryInDoubt and its saga, if the cancel of the
+// lifecycle of s waits for one. Unless that pivot was sent, the cancel should already have stopped
+// the lifecycle, so no call may start in the meantime. undecided must be the result of
+// UndecidedSagas.
 func (a *Aggregate) lostPivotDelayingCancel(s *Saga, undecided []*Saga) (*Saga, *Step) {
 	for _, e := range undecided {
 		i := slices.IndexFunc(e.Steps, (*Step).isLostPivot)
 		if i < 0 {
 			continue
 		}
-		// The cancel waits for the pivot of a later event anyway, so the calls that lead to it are wanted.
+		// The cancel waits for the pivot of a later event anyway, so the calls that lead to it are
+		// wanted.
 		if a.hasDuePivot(undecided, e.LostUntil) {
 			return nil, nil
 		}
@@ -274,8 +284,8 @@ func (a *Aggregate) lostPivotDelayingCancel(s *Saga, undecided []*Saga) (*Saga, 
 	return nil, nil
 }
 
-// yieldLostPivot yields the result of lostPivotDelayingCancel. A call that is known to have been attempted does not wait,
-// because the pivot may depend on its result.
+// yieldLostPivot yields the result of lostPivotDelayingCancel. A call that is known to have been
+// attempted does not wait, because the pivot may depend on its result.
 func (a *Aggregate) yieldLostPivot(s *Saga, t *Step, yield func(Wait) bool) bool {
 	if t.hasAttemptInDoubt() {
 		return true
@@ -284,8 +294,8 @@ func (a *Aggregate) yieldLostPivot(s *Saga, t *Step, yield func(Wait) bool) bool
 	return pivot == nil || yield(Wait{ForStep, owner, pivot})
 }
 
-// yieldEarlierDoubts yields what the unwanted call t awaits, which is the unknown results of the calls that it runs
-// after. They may end its doubt, and its lookup may need their responses.
+// yieldEarlierDoubts yields what the unwanted call t awaits, which is the unknown results of the
+// calls that it runs after. They may end its doubt, and its lookup may need their responses.
 func (a *Aggregate) yieldEarlierDoubts(s *Saga, t *Step, yield func(Wait) bool) bool {
 	create := a.requiredCreate(s, t)
 	for _, e := range a.Sagas {
@@ -313,26 +323,27 @@ func (t *Step) lookUpOrPark(env Env) {
 	t.Due = max(t.Due, env.Now)
 }
 
-// stepsUnsentDuring returns the calls that cannot have been sent in a lost period. Its Until may lie in the future,
-// but no call has been sent whose time is still to come.
+// stepsUnsentDuring returns the calls that cannot have been sent in a lost period. Its Until may
+// lie in the future, but no call has been sent whose time is still to come.
 func (a *Aggregate) stepsUnsentDuring(env Env, lost LostPeriod) delayedSteps {
 	return a.findDelayedSteps(delayedSteps{until: min(lost.Until, env.Now)}, a.blockedDuringLoss)
 }
 
-// blockedDuringLoss reports whether step t of s waited for the delayed steps of an earlier saga throughout
-// a lost period. It is that period's blocksFunc.
+// blockedDuringLoss reports whether step t of s waited for the delayed steps of an earlier saga
+// throughout a lost period. It is that period's blocksFunc.
 //
-// That t waits for them now proves nothing. The earlier saga may have failed in the lost period, which
-// would have abandoned its sleeping step and let t run. So t is known to be unsent only if such a failure
-// was impossible, or would have stopped t too.
+// That t waits for them now proves nothing. The earlier saga may have failed in the lost period,
+// which would have abandoned its sleeping step and let t run. So t is known to be unsent only if
+// such a failure was impossible, or would have stopped t too.
 func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t *Step) bool {
 	// A step such as a capture needs its create to have completed, which the delay has prevented.
 	if a.requiredCreate(s, t) == earlier {
 		return true
 	}
 
-	// Otherwise s must be undone whenever the create of the earlier saga is. That is not so for an event of
-	// another lifecycle, a cancel, an event with only notices, or one that has outlived its create.
+	// Otherwise s must be undone whenever the create of the earlier saga is. That is not so for an
+	// event of another lifecycle, a cancel, an event with only notices, or one that has outlived
+	// its create.
 	create := a.createOf(s)
 	if create == nil || create != a.createOf(earlier) {
 		return false
@@ -341,8 +352,8 @@ func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t 
 		return false
 	}
 
-	// A sleeping step shows that the earlier event was stored before the loss. Without one, s may have
-	// arrived first and found nothing to wait for.
+	// A sleeping step shows that the earlier event was stored before the loss. Without one, s may
+	// have arrived first and found nothing to wait for.
 	if !earlier.HasSleepingStep() {
 		return false
 	}
@@ -352,8 +363,8 @@ func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t 
 		return true
 	}
 
-	// Any other event fails alone, which would have released t. So all of its unfinished calls must have
-	// been delayed: one that was free to run may have been rejected.
+	// Any other event fails alone, which would have released t. So all of its unfinished calls must
+	// have been delayed: one that was free to run may have been rejected.
 	for _, other := range earlier.Steps {
 		if !other.unblocksDependents() && !delayed.open[other] {
 			return false
@@ -362,15 +373,15 @@ func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t 
 	return true
 }
 
-// sleptThroughLoss reports whether a delay has postponed do step t until after the saga's lost period. Its undo
-// cannot have been sent in that period either.
+// sleptThroughLoss reports whether a delay has postponed do step t until after the saga's lost
+// period. Its undo cannot have been sent in that period either.
 func (s *Saga) sleptThroughLoss(t *Step) bool {
 	delaysIt := func(d *Step) bool { return d.NotBefore > s.LostUntil && (d == t || s.runsAfter(t, d)) }
 	return t.FirstSent > s.LostUntil && slices.ContainsFunc(s.Steps, delaysIt)
 }
 
-// clearDoubtBehind ends the doubt of the calls that run after t, which has just fallen asleep. Its condition is true,
-// so it was not skipped in a lost period either.
+// clearDoubtBehind ends the doubt of the calls that run after t, which has just fallen asleep. Its
+// condition is true, so it was not skipped in a lost period either.
 func (s *Saga) clearDoubtBehind(t *Step) {
 	if t.InDoubt() || t.SentByOperator {
 		return

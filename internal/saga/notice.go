@@ -2,7 +2,8 @@ package saga
 
 import "slices"
 
-// IsNotice reports whether t is a call, such as an email, whose result does not change the course of its saga.
+// IsNotice reports whether t is a call, such as an email, whose result does not change the course
+// of its saga.
 func (t *Step) IsNotice() bool {
 	return t.Dir == Do && t.Rules.UndoNone && t.Rules.IgnoreRejections && !t.Rules.Pivot
 }
@@ -13,7 +14,8 @@ func (t *Step) isRequired() bool { return t.Dir == Do && !t.IsNotice() }
 // hasRequiredCall reports whether the saga has a call other than a notice.
 func (s *Saga) hasRequiredCall() bool { return slices.ContainsFunc(s.Steps, (*Step).isRequired) }
 
-// IsUnsentNotice reports whether t is a notice that ran out of retries without taking effect. Resend sends it.
+// IsUnsentNotice reports whether t is a notice that ran out of retries without taking effect.
+// Resend sends it.
 func (t *Step) IsUnsentNotice() bool { return t.State == Rejected && t.Code == ReasonRetriesExhausted }
 
 // resendNotice restarts an unsent notice, unless it has become obsolete.

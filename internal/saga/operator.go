@@ -12,11 +12,11 @@ var (
 	// ErrUnresolved is returned by Retry if a resend could duplicate the effect, because
 	// the step may have taken effect and its destination does not guarantee idempotency.
 	ErrUnresolved = errors.New("step is in doubt, and its destination is not idempotent or its idempotency window has passed")
-	// ErrUnwanted is returned by Retry for a call that is in doubt only because of a [LostPeriod], if its saga has
-	// failed or was canceled.
+	// ErrUnwanted is returned by Retry for a call that is in doubt only because of a [LostPeriod],
+	// if its saga has failed or was canceled.
 	ErrUnwanted = errors.New("the call is no longer wanted, and may never have been sent; check its destination and record what happened")
-	// ErrBeingUndone is returned by Retry for a call that has outlived its create, until the earlier events have
-	// been undone. The call would only wait for that.
+	// ErrBeingUndone is returned by Retry for a call that has outlived its create, until the
+	// earlier events have been undone. The call would only wait for that.
 	ErrBeingUndone = errors.New("the call cannot be sent while the earlier events of its order are being undone")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
@@ -25,8 +25,8 @@ var (
 	ErrOpenConflict = errors.New("a delivered result says that the step took effect; accept or dismiss the conflict first")
 	// ErrNoUndo is returned by Retry for an undo step that has no request to send.
 	ErrNoUndo = errors.New("undo step has no request to send, and the latest destination file does not render one")
-	// ErrInProgress is returned by ResolveHappened, ResolveManually, ResolveNotHappened and Skip for
-	// a step that is terminal or needs no operator action because it is waiting for its event,
+	// ErrInProgress is returned by ResolveHappened, ResolveManually, ResolveNotHappened and Skip
+	// for a step that is terminal or needs no operator action because it is waiting for its event,
 	// other steps or an in-flight attempt.
 	ErrInProgress = errors.New("step has finished or is still in progress")
 	// ErrOutOfOrder is returned by ResolveManually if the step's dependencies, or for an undo its
@@ -35,11 +35,12 @@ var (
 	// ErrNotInDoubt is returned by ResolveNotHappened and ResolveRejected for a step that is known
 	// not to have taken effect.
 	ErrNotInDoubt = errors.New("step is not in doubt")
-	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would stand, and
-	// nothing would show that the call is missing.
+	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would
+	// stand, and nothing would show that the call is missing.
 	ErrDebt = errors.New("a call is still owed, and undoing the event would hide that; retry it, complete it manually, or skip it")
-	// ErrIrreversible is returned by Compensate for a later event that has made a call which cannot be undone. For
-	// example, an edit has voided the old payment, so undoing its new one would leave the order with neither.
+	// ErrIrreversible is returned by Compensate for a later event that has made a call which cannot
+	// be undone. For example, an edit has voided the old payment, so undoing its new one would
+	// leave the order with neither.
 	ErrIrreversible = errors.New("the event has made a call that cannot be undone, so undoing its other calls would leave the order " +
 		"incomplete; write an event that corrects it, or cancel the order")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
@@ -47,9 +48,9 @@ var (
 	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")
 )
 
-// Retry restarts a step that is parked or has stopped at an unmatched response, resetting its attempt
-// count and retry timeout. If [Step.NeedsNewKey] was true, the step is sent as a new request, which
-// the caller must store for an undo step.
+// Retry restarts a step that is parked or has stopped at an unmatched response, resetting its
+// attempt count and retry timeout. If [Step.NeedsNewKey] was true, the step is sent as a new
+// request, which the caller must store for an undo step.
 func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -129,9 +130,9 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 // Ebb. The reference identifies that work. The step must be next in order, because doing or undoing
 // it early could conflict with calls in flight.
 //
-// If the step's own request is pending, or was when it was skipped, ResolveManually opens a conflict.
-// For example, the customer may still confirm a payment that an operator has taken by phone. The operator
-// must cancel that request, and then dismiss the conflict.
+// If the step's own request is pending, or was when it was skipped, ResolveManually opens a
+// conflict. For example, the customer may still confirm a payment that an operator has taken by
+// phone. The operator must cancel that request, and then dismiss the conflict.
 func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, undoMode UndoMode, reference string) error {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
@@ -176,8 +177,8 @@ func (a *Aggregate) resolveHappened(env Env, s *Saga, t *Step, undoMode UndoMode
 // may be replayed. Such an undo stays parked until Retry or CorrectUndo supplies that request. Any
 // other request keeps its key, and a later success is recorded or undone as usual (G5).
 //
-// For a resent step, the finding is about the resend, and compensation still undoes the prior success. The exception is
-// a step that [Step.AwaitsConfirmation].
+// For a resent step, the finding is about the resend, and compensation still undoes the prior
+// success. The exception is a step that [Step.AwaitsConfirmation].
 func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
@@ -201,9 +202,10 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	t.clearDoubtByOperator()
 	a.clearDoubtAfterAbsence(s, t)
 
-	// A destination that has answered may give the same answer to the same key: for example, "pending" for a
-	// payment that will never finish. A server error counts only if the destination is known to keep keys.
-	// A resent step keeps its key regardless, because only that prevents a second effect.
+	// A destination that has answered may give the same answer to the same key: for example,
+	// "pending" for a payment that will never finish. A server error counts only if the destination
+	// is known to keep keys. A resent step keeps its key regardless, because only that prevents a
+	// second effect.
 	wasAnswered := t.Response.Kind != 0
 	mayReplayAnswer := wasAnswered && (t.Pending() || t.Unmatched() || t.Rules.canResend(dir))
 	needsNewKey := mayReplayAnswer && !t.HasPriorSuccess() && !t.isResent()
@@ -218,7 +220,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	return nil
 }
 
-// continueCallWithoutEffect restarts a do step that has turned out to have had no effect, if its call is still wanted.
+// continueCallWithoutEffect restarts a do step that has turned out to have had no effect, if its
+// call is still wanted.
 func (a *Aggregate) continueCallWithoutEffect(env Env, s *Saga, t *Step, needsNewKey bool) {
 	if needsNewKey {
 		t.retireKey()
@@ -250,8 +253,8 @@ func (a *Aggregate) continueCallWithoutEffect(env Env, s *Saga, t *Step, needsNe
 	}
 }
 
-// continueUndoWithoutEffect restarts an undo step that has turned out to have had no effect, or parks it if
-// it has no stored request to send.
+// continueUndoWithoutEffect restarts an undo step that has turned out to have had no effect, or
+// parks it if it has no stored request to send.
 func (s *Saga) continueUndoWithoutEffect(env Env, u *Step, needsNewKey bool) {
 	switch {
 	case s.Step(u.Dest, Do).UndoMode.parkReason() != "":
@@ -315,8 +318,9 @@ func (a *Aggregate) failWithDependents(env Env, s *Saga, reason string) {
 	}
 }
 
-// undoneByOperator returns the later sagas of a lifecycle that an operator decides about by compensating its create.
-// If no pivot has run yet, a pivot event is still owed, so it and what follows it need a decision of their own.
+// undoneByOperator returns the later sagas of a lifecycle that an operator decides about by
+// compensating its create. If no pivot has run yet, a pivot event is still owed, so it and what
+// follows it need a decision of their own.
 func undoneByOperator(later []*Saga) []*Saga {
 	if slices.ContainsFunc(later, (*Saga).hasRunPivot) {
 		return later
@@ -324,8 +328,8 @@ func undoneByOperator(later []*Saga) []*Saga {
 	return beforePivotEvent(later)
 }
 
-// checkUndoOfEvent returns why an operator must not compensate s. Both reasons are that the rest of the
-// order would stand, and its status would not show what is missing.
+// checkUndoOfEvent returns why an operator must not compensate s. Both reasons are that the rest of
+// the order would stand, and its status would not show what is missing.
 func (a *Aggregate) checkUndoOfEvent(s *Saga) error {
 	// In these cases the whole order is undone, or already has been.
 	if s.Kind == Create || s.OutlivesCreate || s.PendingDecision != "" {
@@ -336,7 +340,8 @@ func (a *Aggregate) checkUndoOfEvent(s *Saga) error {
 		return nil
 	}
 
-	// A call with Rules.ParkRejections is owed from its turn until it is made, even if it was given up.
+	// A call with Rules.ParkRejections is owed from its turn until it is made, even if it was given
+	// up.
 	for _, undone := range append(a.dependentsOf([]*Saga{s}), s) {
 		for _, t := range undone.Steps {
 			isUnderway := !t.awaitsTurn() && !t.State.Terminal() && undone.SkipGivesUp(t)
@@ -346,8 +351,8 @@ func (a *Aggregate) checkUndoOfEvent(s *Saga) error {
 		}
 	}
 
-	// Once such a call is made and has no undo, the event cannot be taken back. An extra create can, because
-	// the order does not need it.
+	// Once such a call is made and has no undo, the event cannot be taken back. An extra create
+	// can, because the order does not need it.
 	isIrreversible := func(t *Step) bool {
 		return t.Dir == Do && t.Rules.ParkRejections && t.Seq != 0 && t.UndoMode == UndoNone
 	}
@@ -359,9 +364,9 @@ func (a *Aggregate) checkUndoOfEvent(s *Saga) error {
 
 // ResolveRejected records that an operator has verified that the destination declined a request
 // that is pending, in doubt or answered by an unmatched response. The saga is compensated unless it
-// is completed, past its pivot or left with a debt, even during a hold. An undo step is parked for a retry.
-// A resent step stays in doubt, because a declined resend says nothing about the earlier success.
-// ResolveRejected may return ErrNoStep, ErrInProgress, ErrNotInDoubt or ErrOpenConflict.
+// is completed, past its pivot or left with a debt, even during a hold. An undo step is parked for
+// a retry. A resent step stays in doubt, because a declined resend says nothing about the earlier
+// success. ResolveRejected may return ErrNoStep, ErrInProgress, ErrNotInDoubt or ErrOpenConflict.
 func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, reason string) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {

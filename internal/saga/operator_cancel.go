@@ -9,11 +9,11 @@ import (
 // ErrNotCreate is returned by CancelByOperator for a saga that a create event did not start.
 var ErrNotCreate = errors.New("the event is not a create event")
 
-// CancelByOperator compensates the lifecycle of a create saga, together with any second attempt that
-// waits for it, or the create that it waits for. Events consumed later do not run, and a pivot event
-// among them parks, as after a rejected create. If the lifecycle already has a pivot event, or a pivot that
-// has succeeded or has an unknown result, all of this waits for an operator's decision. CancelByOperator may
-// return ErrNoStep, ErrNotCreate or ErrAlreadyCompensated.
+// CancelByOperator compensates the lifecycle of a create saga, together with any second attempt
+// that waits for it, or the create that it waits for. Events consumed later do not run, and a pivot
+// event among them parks, as after a rejected create. If the lifecycle already has a pivot event,
+// or a pivot that has succeeded or has an unknown result, all of this waits for an operator's
+// decision. CancelByOperator may return ErrNoStep, ErrNotCreate or ErrAlreadyCompensated.
 func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	create := a.Find(id)
 	switch {
@@ -47,8 +47,9 @@ func (s *Saga) hasPendingOperatorCancel() bool {
 	return s.PendingDecision != "" && s.PivotCancelByOperator
 }
 
-// withdrawOperatorCancel ends the question about an operator's cancel of s, which has become an extra create of an
-// order that was kept. Otherwise, undoing s would undo that order too. The steps of s still wait for an operator.
+// withdrawOperatorCancel ends the question about an operator's cancel of s, which has become an
+// extra create of an order that was kept. Otherwise, undoing s would undo that order too. The steps
+// of s still wait for an operator.
 func (s *Saga) withdrawOperatorCancel() {
 	if s.hasPendingOperatorCancel() {
 		s.PendingDecision = ""
@@ -56,8 +57,8 @@ func (s *Saga) withdrawOperatorCancel() {
 	}
 }
 
-// passOnOperatorCancel moves the undecided operator's cancel of s, which is about to fail, to the second attempt
-// that takes its place.
+// passOnOperatorCancel moves the undecided operator's cancel of s, which is about to fail, to the
+// second attempt that takes its place.
 func (a *Aggregate) passOnOperatorCancel(s *Saga) {
 	if !s.hasPendingOperatorCancel() {
 		return

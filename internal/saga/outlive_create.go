@@ -2,23 +2,25 @@ package saga
 
 import "slices"
 
-// Undoing a create undoes its whole lifecycle, whatever the cause and whenever its events arrive. For
-// example, an order ships while its payment is pending, and the payment then fails. Ordinarily the
-// shipment is undone too, and its unsent calls are never made. That includes a pivot, which was still
-// waiting for the payment.
+// Undoing a create undoes its whole lifecycle, whatever the cause and whenever its events arrive.
+// For example, an order ships while its payment is pending, and the payment then fails. Ordinarily
+// the shipment is undone too, and its unsent calls are never made. That includes a pivot, which was
+// still waiting for the payment.
 //
 // These events are the exceptions, and fateOf decides among them:
 //
-//   - A pivot event has happened, so money may be owed, and its unsent calls park. So do those of an event
-//     whose pivot has succeeded, or that has not started and has a call with Rules.ParkRejections. The create is undone regardless.
+//   - A pivot event has happened, so money may be owed, and its unsent calls park. So do those of
+//     an event whose pivot has succeeded, or that has not started and has a call with
+//     Rules.ParkRejections. The create is undone regardless.
 //   - An extra create that follows the cancel stays parked, because it may be a new order.
-//   - The events after a parked pivot event or extra create wait for it. They run once its calls have
-//     succeeded or been completed manually. If an operator gives it up instead, those that have not started are decided again without it.
-//   - The service's cancel runs its own steps. After it, so does an event that has only notices, such as
-//     emails; see [Step.IsNotice].
+//   - The events after a parked pivot event or extra create wait for it. They run once its calls
+//     have succeeded or been completed manually. If an operator gives it up instead, those that
+//     have not started are decided again without it.
+//   - The service's cancel runs its own steps. After it, so does an event that has only notices,
+//     such as emails; see [Step.IsNotice].
 //
-// A saga with parked calls stays RUNNING. The order needs action until an operator retries them, completes
-// them manually, gives them up or compensates their event.
+// A saga with parked calls stays RUNNING. The order needs action until an operator retries them,
+// completes them manually, gives them up or compensates their event.
 
 // A fate is what becomes of a running or completed saga because of its create.
 type fate uint8
@@ -28,11 +30,11 @@ const (
 	fateUnaffected fate = iota
 	// fateUndone means that the saga is compensated with its create.
 	fateUndone
-	// fateParked means that money may be owed, so an operator decides. Undoing a shipment that is a pivot
-	// event would leave the order unpaid without anyone being asked.
+	// fateParked means that money may be owed, so an operator decides. Undoing a shipment that is a
+	// pivot event would leave the order unpaid without anyone being asked.
 	fateParked
-	// fateProtected means that the saga goes on, because it builds on an event that has outlived the create.
-	// An example is the return of that shipment.
+	// fateProtected means that the saga goes on, because it builds on an event that has outlived
+	// the create. An example is the return of that shipment.
 	fateProtected
 )
 
@@ -65,8 +67,8 @@ func (a *Aggregate) undoLifecycles(env Env) (changed bool) {
 
 // fateOf decides the fate of a running or completed saga, whose create may be nil.
 func (a *Aggregate) fateOf(s, create *Saga) fate {
-	// An event that precedes every known create may belong to an earlier order, whose create Ebb has never
-	// seen. It goes on even if the latest order is undone.
+	// An event that precedes every known create may belong to an earlier order, whose create Ebb
+	// has never seen. It goes on even if the latest order is undone.
 	if create == nil {
 		latest := a.createOf(a.Sagas[len(a.Sagas)-1])
 		if s.Kind != Canceling && latest != nil && !latest.isForward() {
@@ -105,12 +107,14 @@ func (a *Aggregate) fateOf(s, create *Saga) fate {
 
 func (s *Saga) isUndoneCreate() bool { return s.Kind == Create && !s.isForward() }
 
-// followsCancelOf reports whether the service has canceled create, and wrote s no earlier than that cancel.
+// followsCancelOf reports whether the service has canceled create, and wrote s no earlier than that
+// cancel.
 func (s *Saga) followsCancelOf(create *Saga) bool {
 	return create.CancelLimit > 0 && !s.precedesCancel(create.CancelLimit)
 }
 
-// isMeantToFollowCancelOf reports whether s is the service's cancel of create, or only sends notices after it.
+// isMeantToFollowCancelOf reports whether s is the service's cancel of create, or only sends
+// notices after it.
 func (s *Saga) isMeantToFollowCancelOf(create *Saga) bool {
 	if create == nil || !s.followsCancelOf(create) {
 		return false
@@ -119,8 +123,8 @@ func (s *Saga) isMeantToFollowCancelOf(create *Saga) bool {
 	return isTheCancel || !s.hasRequiredCall()
 }
 
-// protectsLaterEvents reports whether s has outlived its create, and later events may build on it instead. That is
-// true of a pivot event or an extra create, until an operator gives it up.
+// protectsLaterEvents reports whether s has outlived its create, and later events may build on it
+// instead. That is true of a pivot event or an extra create, until an operator gives it up.
 func (s *Saga) protectsLaterEvents() bool {
 	switch {
 	case !s.OutlivesCreate || !s.isForward():
@@ -131,8 +135,8 @@ func (s *Saga) protectsLaterEvents() bool {
 	return s.isPivotEvent() && !slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.State == Skipped })
 }
 
-// withdrawProtection makes advance decide again about the sagas that s has protected until now. If s was only given
-// up, those that have started are left alone, because giving up undoes nothing.
+// withdrawProtection makes advance decide again about the sagas that s has protected until now. If
+// s was only given up, those that have started are left alone, because giving up undoes nothing.
 func (a *Aggregate) withdrawProtection(s *Saga) {
 	for _, later := range forward(a.lifecycleOf(s)) {
 		isLeftAlone := s.isForward() && later.hasStarted()
@@ -142,14 +146,16 @@ func (a *Aggregate) withdrawProtection(s *Saga) {
 	}
 }
 
-// joinNewLifecycles puts a saga that has outlived a create back under the ordinary rules, once a new create precedes it.
-// For example, the shipment of an order that was placed again may arrive before its create.
+// joinNewLifecycles puts a saga that has outlived a create back under the ordinary rules, once a
+// new create precedes it. For example, the shipment of an order that was placed again may arrive
+// before its create.
 func (a *Aggregate) joinNewLifecycles(env Env) (changed bool) {
 	for s, create := range forwardWithCreates(a.Sagas) {
 		if !s.OutlivesCreate || create == nil {
 			continue
 		}
-		// The new create must stand, follow every cancel, and no longer be able to become an extra one.
+		// The new create must stand, follow every cancel, and no longer be able to become an extra
+		// one.
 		if !create.isForward() || create.precedesCancel(a.CancelLimit) || a.liveCreateBeside(create) != nil {
 			continue
 		}
@@ -168,14 +174,15 @@ func (a *Aggregate) joinNewLifecycles(env Env) (changed bool) {
 	return changed
 }
 
-// UndoneWithCreate reports whether s is a change that is compensated only because a create was. That is not so if
-// the service has written a cancel after it.
+// UndoneWithCreate reports whether s is a change that is compensated only because a create was.
+// That is not so if the service has written a cancel after it.
 func (s *Saga) UndoneWithCreate() bool {
 	followsCancel := s.CancelLimit > 0 && s.CancelLimit <= s.Version
 	return s.Kind == Change && (s.FailedWithCreate || s.CanceledByOperator || followsCancel)
 }
 
-// latestUndoneCreateBefore returns the latest create before s that is being compensated or has been, or nil.
+// latestUndoneCreateBefore returns the latest create before s that is being compensated or has
+// been, or nil.
 func (a *Aggregate) latestUndoneCreateBefore(s *Saga) *Saga {
 	for _, c := range slices.Backward(a.Sagas) {
 		if c.isUndoneCreate() && before(c, s) {
@@ -206,8 +213,8 @@ func (s *Saga) inheritCancel(create *Saga) {
 	s.FailedWithCreate = !create.hasCancel()
 }
 
-// parkWithoutCreate leaves the saga's unsent required calls to an operator, along with the notices that they
-// run after. The other notices wait for them.
+// parkWithoutCreate leaves the saga's unsent required calls to an operator, along with the notices
+// that they run after. The other notices wait for them.
 func (s *Saga) parkWithoutCreate() {
 	s.OutlivesCreate = true
 	for _, t := range s.Steps {
@@ -229,22 +236,25 @@ func (t *Step) isParkedWithoutCreate() bool {
 	return t.State == Parked && t.Code == ReasonCreateCompensated
 }
 
-// ArrivedTooLate reports whether the saga's event caused no call, because its lifecycle had already been undone.
+// ArrivedTooLate reports whether the saga's event caused no call, because its lifecycle had already
+// been undone.
 func (s *Saga) ArrivedTooLate() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Abandoned && t.Code == ReasonCreateCompensated })
 }
 
-// An OwedCall is a parked call of an event that has outlived its create, whose basis has not been undone yet.
+// An OwedCall is a parked call of an event that has outlived its create, whose basis has not been
+// undone yet.
 //
-// For example, a cancel crosses the parcel, and the carrier refuses to void the label. The capture is owed,
-// and its authorization is still in effect, but only until the void is resolved. Ebb cannot send the
-// capture, so this is an operator's last chance to collect the payment.
+// For example, a cancel crosses the parcel, and the carrier refuses to void the label. The capture
+// is owed, and its authorization is still in effect, but only until the void is resolved. Ebb
+// cannot send the capture, so this is an operator's last chance to collect the payment.
 type OwedCall struct {
 	// Call is the parked step, and Basis is the success of an earlier event that it depends on.
 	Call, Basis *Step
 }
 
-// OwedCalls returns the aggregate's owed calls, in the order of their events. All sagas must be loaded.
+// OwedCalls returns the aggregate's owed calls, in the order of their events. All sagas must be
+// loaded.
 func (a *Aggregate) OwedCalls() []OwedCall {
 	var owed []OwedCall
 	for _, s := range a.Sagas {

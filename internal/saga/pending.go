@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// A step is pending if its destination has accepted the request and reports the result later, as for a
-// payment that the customer must confirm. It is RESOLVING until a poll or Deliver has that result.
+// A step is pending if its destination has accepted the request and reports the result later, as
+// for a payment that the customer must confirm. It is RESOLVING until a poll or Deliver has that
+// result.
 //
-// At its deadline, the step parks. With Rules.CompensateOnTimeout, it instead starts compensation wherever
-// a rejection would. It stays pending either way, because it may still succeed.
+// At its deadline, the step parks. With Rules.CompensateOnTimeout, it instead starts compensation
+// wherever a rejection would. It stays pending either way, because it may still succeed.
 //
-// Compensation then sends an abort before each poll, proceeds without the result, or only waits; see
-// [Abort]. A success that arrives after all is undone.
+// Compensation then sends an abort before each poll, proceeds without the result, or only waits;
+// see [Abort]. A success that arrives after all is undone.
 
 // Abort is what compensation does about a pending do step.
 type Abort uint8
@@ -42,16 +43,18 @@ func ParseAbort(s string) (Abort, error) {
 // result. A pending request is never resent, undone by key or assumed to be lost.
 func (t *Step) Pending() bool { return t.Response.Kind == Polled || t.Response.Kind == Awaited }
 
-// InProgress reports whether t is a pending do step that is not parked. Outcomes report it as PENDING.
+// InProgress reports whether t is a pending do step that is not parked. Outcomes report it as
+// PENDING.
 func (t *Step) InProgress() bool { return t.Dir == Do && t.Pending() && t.State != Parked }
 
-// NextIsAbort reports whether a claim of step t is for its abort. Only a saga that is being compensated
-// sends one, because an abort may also void a success that races it.
+// NextIsAbort reports whether a claim of step t is for its abort. Only a saga that is being
+// compensated sends one, because an abort may also void a success that races it.
 func (s *Saga) NextIsAbort(t *Step) bool {
 	return s.State.BeingCompensated() && t.Response.Kind == Polled && t.Abort == AbortDue
 }
 
-// TimeoutCompensates reports whether the deadline of pending step t may start the saga's compensation.
+// TimeoutCompensates reports whether the deadline of pending step t may start the saga's
+// compensation.
 func (s *Saga) TimeoutCompensates(t *Step) bool { return s.isForward() && t.compensatesOnTimeout() }
 
 func (t *Step) compensatesOnTimeout() bool {
@@ -87,8 +90,8 @@ func (t *Step) timeout() time.Duration {
 	return t.Rules.MaxElapsed
 }
 
-// handlePending handles a result that leaves the step pending. A timeout requires an attempt that began
-// after the deadline and still reports pending, so an outage is never a timeout (G10).
+// handlePending handles a result that leaves the step pending. A timeout requires an attempt that
+// began after the deadline and still reports pending, so an outage is never a timeout (G10).
 func (a *Aggregate) handlePending(env Env, s *Saga, t *Step, r Result) {
 	wasAborted := t.Abort == AbortSent
 	t.Abort = r.Abort
@@ -116,8 +119,8 @@ func (a *Aggregate) handleMissingCallback(env Env, s *Saga, t *Step) {
 	a.handlePending(env, s, t, Result{Outcome: OutcomePending, Reason: reason, Abort: t.Abort})
 }
 
-// timeOut compensates the saga of a step that is pending past its deadline, or parks the step wherever a
-// rejection would. The step stays pending, because it may still succeed.
+// timeOut compensates the saga of a step that is pending past its deadline, or parks the step
+// wherever a rejection would. The step stays pending, because it may still succeed.
 func (a *Aggregate) timeOut(env Env, s *Saga, t *Step, r Result) {
 	reason := stillPending(t.Rules.PendingTimeout, r.Reason)
 	unconfirmed := t.Response.Kind == Awaited // a broken webhook looks the same
@@ -154,7 +157,8 @@ func (t *Step) recordAbort(env Env, r Result) {
 	t.Due = env.Now.Add(r.RetryAfter)
 }
 
-// fencePending makes an idle pending step end as soon as it can, now that its saga is being compensated.
+// fencePending makes an idle pending step end as soon as it can, now that its saga is being
+// compensated.
 func (t *Step) fencePending(env Env) {
 	mayWait := t.compensatesOnTimeout() && !t.maxElapsedExceeded(env)
 	if t.Response.Kind == Polled || mayWait {
@@ -173,14 +177,15 @@ func (t *Step) awaitResult(env Env) {
 	}
 }
 
-// UndoesLater reports whether compensation proceeds without the result of pending step t, because its request
-// cannot be aborted. The step blocks no undo and no later event. It stays pending, and is undone if it succeeds.
+// UndoesLater reports whether compensation proceeds without the result of pending step t, because
+// its request cannot be aborted. The step blocks no undo and no later event. It stays pending, and
+// is undone if it succeeds.
 func (s *Saga) UndoesLater(t *Step) bool {
 	return t.Abort == AbortUndoLater && s.State.BeingCompensated() && t.Dir == Do && t.Pending() && !t.isResent()
 }
 
-// blocksLaterEvents reports whether the saga is being compensated, and has more left to do than to wait for
-// the steps that it undoes later.
+// blocksLaterEvents reports whether the saga is being compensated, and has more left to do than to
+// wait for the steps that it undoes later.
 func (s *Saga) blocksLaterEvents() bool {
 	if s.State != Compensating {
 		return s.State == Failing
@@ -188,7 +193,8 @@ func (s *Saga) blocksLaterEvents() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return s.delaysCompensation(t) && !s.UndoesLater(t) })
 }
 
-// emitPending publishes that step t has become pending, unless the service can no longer act on that.
+// emitPending publishes that step t has become pending, unless the service can no longer act on
+// that.
 func (a *Aggregate) emitPending(env Env, s *Saga, t *Step) {
 	if t.InProgress() && s.isForward() {
 		a.emitSaga(env, SagaPending, s)

@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// A pivot is a call after which the order only moves forward, such as the capture of a payment. With
-// Rules.PivotEvent too, its event is already the point of no return for a cancel, whatever becomes of the
-// call. For example, a parcel has left even if its capture is rejected.
+// A pivot is a call after which the order only moves forward, such as the capture of a payment.
+// With Rules.PivotEvent too, its event is already the point of no return for a cancel, whatever
+// becomes of the call. For example, a parcel has left even if its capture is rejected.
 //
-// A pivot is sent only once no earlier event can be rejected any more, because that would undo what it
-// builds on; see followsStep. Once it has succeeded, only an operator's Compensate can undo it. The
-// exception is a pending pivot that succeeds after its timeout has started compensation.
+// A pivot is sent only once no earlier event can be rejected any more, because that would undo what
+// it builds on; see followsStep. Once it has succeeded, only an operator's Compensate can undo it.
+// The exception is a pending pivot that succeeds after its timeout has started compensation.
 //
-// A cancel gets one decision for each lifecycle; see decideCancel. That decision needs the sagas of all
-// earlier events, so the caller ingests them before the cancel. The first row that matches applies:
+// A cancel gets one decision for each lifecycle; see decideCancel. That decision needs the sagas of
+// all earlier events, so the caller ingests them before the cancel. The first row that matches
+// applies:
 //
 //	The lifecycle has                                The cancel
 //	a pivot event, or a pivot that has succeeded     is ignored with Policy.KeepAfterPivot, or else asks an operator
@@ -23,35 +24,38 @@ import (
 //	between the create and the cancel
 //	no pivot, or any other unsent one                undoes the lifecycle, and the pivot is never sent
 //
-// The order's other calls continue while a cancel waits for a pivot or for an operator. The exception is a
-// pivot that lost history has put in doubt, which stops new calls.
+// The order's other calls continue while a cancel waits for a pivot or for an operator. The
+// exception is a pivot that lost history has put in doubt, which stops new calls.
 //
-// A cancel that was written in time, but is read only after a delayed pivot has been sent, always asks an
-// operator; see [Aggregate.CompareCancelTime].
+// A cancel that was written in time, but is read only after a delayed pivot has been sent, always
+// asks an operator; see [Aggregate.CompareCancelTime].
 //
-// A rejection or a timeout parks its step if compensation would undo a pivot; see reject. The saga stays
-// RUNNING until an operator retries the step, completes it manually, gives it up or compensates the saga.
+// A rejection or a timeout parks its step if compensation would undo a pivot; see reject. The saga
+// stays RUNNING until an operator retries the step, completes it manually, gives it up or
+// compensates the saga.
 
 func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }
 
-// pastPivot reports whether a pivot of the saga has succeeded. One that is being resent keeps its Seq.
+// pastPivot reports whether a pivot of the saga has succeeded. One that is being resent keeps its
+// Seq.
 func (s *Saga) pastPivot() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.Seq != 0 })
 }
 
-// isPivotEvent reports whether the saga's event is a point of no return. The state of the saga and its steps does
-// not matter: a parcel has left even if its capture was skipped or rejected.
+// isPivotEvent reports whether the saga's event is a point of no return. The state of the saga and
+// its steps does not matter: a parcel has left even if its capture was skipped or rejected.
 func (s *Saga) isPivotEvent() bool {
 	return s.Kind != Repeat && slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.Rules.PivotEvent })
 }
 
-// isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is applied late, such
-// as from a dead letter, may find one in an event that it does not cover.
+// isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is
+// applied late, such as from a dead letter, may find one in an event that it does not cover.
 func (a *Aggregate) isLifecyclePastPivot(s *Saga) bool {
 	scope := slices.Clone(a.cancelScopeOf(s))
 
-	// An extra create belongs to the create that stands, even if it sorts first. For example, version 2
-	// overtakes version 1 and runs. If an operator then sends version 1 too, its pivots count.
+	// An extra create belongs to the create that stands, even if it sorts first. For example,
+	// version 2 overtakes version 1 and runs. If an operator then sends version 1 too, its pivots
+	// count.
 	for _, extra := range a.sagasOfKind(ExtraCreate) {
 		if a.createOf(extra) == nil && !extra.OutlivesCreate {
 			scope = append(scope, extra)
@@ -66,7 +70,8 @@ func (a *Aggregate) meetsPivot(env Env, covered []*Saga) bool {
 		return false
 	}
 
-	// A pivot that precedes the cancel counts if it has succeeded, may have, or is still going to be sent.
+	// A pivot that precedes the cancel counts if it has succeeded, may have, or is still going to
+	// be sent.
 	for _, s := range covered {
 		if s.pastPivot() || s.hasPivotInDoubt() {
 			return true
@@ -76,8 +81,8 @@ func (a *Aggregate) meetsPivot(env Env, covered []*Saga) bool {
 		return true
 	}
 
-	// The pivot of an event that follows the cancel counts only if it was sent before the cancel arrived. A restore may put
-	// it in doubt without that, so it must have been claimed.
+	// The pivot of an event that follows the cancel counts only if it was sent before the cancel
+	// arrived. A restore may put it in doubt without that, so it must have been claimed.
 	wasSent := func(t *Step) bool { return t.isPivot() && t.mayTakeEffect() && t.Epoch > 0 }
 	for _, s := range forward(a.cancelScopeOf(covered[len(covered)-1])) {
 		if s.pastPivot() || slices.ContainsFunc(s.Steps, wasSent) {
@@ -87,9 +92,10 @@ func (a *Aggregate) meetsPivot(env Env, covered []*Saga) bool {
 	return false
 }
 
-// hasDuePivot reports whether one of the sagas has an unfinished pivot that a cancel does not stop. An event after the
-// create reports something that has happened, such as a shipment, so even its unsent pivot counts. Otherwise
-// the speed of a consumer would decide. A pivot does not count while a delay keeps it from being sent.
+// hasDuePivot reports whether one of the sagas has an unfinished pivot that a cancel does not stop.
+// An event after the create reports something that has happened, such as a shipment, so even its
+// unsent pivot counts. Otherwise the speed of a consumer would decide. A pivot does not count while
+// a delay keeps it from being sent.
 func (a *Aggregate) hasDuePivot(sagas []*Saga, now Instant) bool {
 	var pivots []*Step
 	for _, s := range sagas {
@@ -108,8 +114,8 @@ func (a *Aggregate) hasDuePivot(sagas []*Saga, now Instant) bool {
 	return len(pivots) > 0
 }
 
-// hasTimedOutPivot reports whether a pivot that precedes the cancel has timed out, and has yet to be
-// rejected or undone.
+// hasTimedOutPivot reports whether a pivot that precedes the cancel has timed out, and has yet to
+// be rejected or undone.
 func (a *Aggregate) hasTimedOutPivot() bool {
 	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool {
 		return s.TimedOut && s.State.BeingCompensated() && s.precedesCancel(a.CancelLimit) && (s.pastPivot() || s.hasPivotInDoubt())
@@ -126,7 +132,8 @@ func (s *Saga) hasRunPivot() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && (t.Epoch > 0 || t.State.Terminal()) })
 }
 
-// beforePivotEvent returns the sagas that precede the first pivot event, or all of them if there is none.
+// beforePivotEvent returns the sagas that precede the first pivot event, or all of them if there is
+// none.
 func beforePivotEvent(sagas []*Saga) []*Saga {
 	first := slices.IndexFunc(sagas, (*Saga).isPivotEvent)
 	if first < 0 {
@@ -141,8 +148,8 @@ func (a *Aggregate) keepOrAsk(env Env, s *Saga) {
 	// Another saga was the first one when the cancel was read, if the create has arrived since.
 	s.CanceledBeforePivotDue = slices.ContainsFunc(a.cancelScopeOf(s), func(x *Saga) bool { return x.CanceledBeforePivotDue })
 
-	// The policy is meant for cancels that are written too late. An operator is asked about a timely one, but not
-	// again if the service repeats it.
+	// The policy is meant for cancels that are written too late. An operator is asked about a
+	// timely one, but not again if the service repeats it.
 	needsOperator := s.CanceledBeforePivotDue && s.PivotCancelLimit == 0
 
 	s.PivotCancelLimit = a.CancelLimit
@@ -187,15 +194,15 @@ func (a *Aggregate) emitKept(env Env, s *Saga) {
 	}
 }
 
-// Kept reports whether a cancel of the saga's lifecycle followed a pivot and was not applied. It is true
-// only for the first saga of the lifecycle.
+// Kept reports whether a cancel of the saga's lifecycle followed a pivot and was not applied. It is
+// true only for the first saga of the lifecycle.
 func (s *Saga) Kept() bool {
 	wasCanceled := s.PivotCancelLimit != 0 || s.PivotCancelByOperator
 	return s.isForward() && wasCanceled && s.PendingDecision == ""
 }
 
-// applyPendingCancel compensates the sagas that the pending decision of s is about. The operator has decided against
-// the pivots, so that includes those which have run since the cancel.
+// applyPendingCancel compensates the sagas that the pending decision of s is about. The operator
+// has decided against the pivots, so that includes those which have run since the cancel.
 func (a *Aggregate) applyPendingCancel(env Env, s *Saga, reason string) {
 	c := cancel{limit: s.PivotCancelLimit, byOperator: s.PivotCancelByOperator, reason: reason}
 	covered := forward(a.cancelScopeOf(s))

@@ -1,25 +1,27 @@
 package saga
 
-// ReasonCode classifies a step's Reason or its Failure. Logic and headlines depend on the code, never on the
-// text, which is a detail for operators and may change.
+// ReasonCode classifies a step's Reason or its Failure. Logic and headlines depend on the code,
+// never on the text, which is a detail for operators and may change.
 //
 // The values are stored in the database and in journal checkpoints. Step events have no code field,
-// because the code of a terminal step comes with a checkpoint, or follows from the order of the events.
+// because the code of a terminal step comes with a checkpoint, or follows from the order of the
+// events.
 type ReasonCode string
 
 const (
-	// ReasonRejected marks a step that is parked with a definitive rejection. For a do step, CodeArg
-	// is the destination's reason.
+	// ReasonRejected marks a step that is parked with a definitive rejection. For a do step,
+	// CodeArg is the destination's reason.
 	ReasonRejected ReasonCode = "rejected"
-	// ReasonHeld is like ReasonRejected for a rejection or timeout that a compensation hold keeps from
-	// compensating its saga.
+	// ReasonHeld is like ReasonRejected for a rejection or timeout that a compensation hold keeps
+	// from compensating its saga.
 	ReasonHeld ReasonCode = "held"
 	// ReasonRejectedResend marks a parked step that stays in doubt despite a rejection.
 	ReasonRejectedResend ReasonCode = "rejected_resend"
-	// ReasonCanceledFirst marks a parked step of a create that arrived after a cancel which canceled no create.
+	// ReasonCanceledFirst marks a parked step of a create that arrived after a cancel which
+	// canceled no create.
 	ReasonCanceledFirst ReasonCode = "canceled_first"
-	// ReasonCreateCompensated marks a step whose create has been compensated. It is parked if its call may be
-	// owed, and abandoned if its event arrived afterward.
+	// ReasonCreateCompensated marks a step whose create has been compensated. It is parked if its
+	// call may be owed, and abandoned if its event arrived afterward.
 	ReasonCreateCompensated ReasonCode = "create_compensated"
 	// ReasonRepeated marks a skipped step of a [Repeat].
 	ReasonRepeated ReasonCode = "repeated"
@@ -27,16 +29,20 @@ const (
 	ReasonUncompared ReasonCode = "uncompared"
 	// ReasonExtraCreate marks a parked step of a saga that is or was an [ExtraCreate].
 	ReasonExtraCreate ReasonCode = "extra_create"
-	// ReasonMissingResponse marks a parked step that reads a response which never existed or is no longer stored.
+	// ReasonMissingResponse marks a parked step that reads a response which never existed or is no
+	// longer stored.
 	ReasonMissingResponse ReasonCode = "missing_response"
-	// ReasonDependencyGivenUp marks a step that is parked because it depends on a given-up call. CodeArg is the
-	// destination of that call.
+	// ReasonDependencyGivenUp marks a step that is parked because it depends on a given-up call.
+	// CodeArg is the destination of that call.
 	ReasonDependencyGivenUp ReasonCode = "dependency_given_up"
-	// ReasonConditionFalse marks a parked step that may be owed, although its retry found nothing to send.
+	// ReasonConditionFalse marks a parked step that may be owed, although its retry found nothing
+	// to send.
 	ReasonConditionFalse ReasonCode = "condition_false"
-	// ReasonUnsafeToResend marks a step that is parked in doubt because its destination is not idempotent.
+	// ReasonUnsafeToResend marks a step that is parked in doubt because its destination is not
+	// idempotent.
 	ReasonUnsafeToResend ReasonCode = "unsafe_to_resend"
-	// ReasonKeyExpired marks a step that is parked in doubt because the destination has forgotten its key.
+	// ReasonKeyExpired marks a step that is parked in doubt because the destination has forgotten
+	// its key.
 	ReasonKeyExpired ReasonCode = "key_expired"
 	// ReasonCredentialChanged marks a parked resend that the destination would not recognize.
 	ReasonCredentialChanged ReasonCode = "credential_changed"
@@ -48,7 +54,8 @@ const (
 	ReasonPendingTimeout ReasonCode = "pending_timeout"
 	// ReasonWorkerCrashed marks a step that is parked after MaxExpiredLeases.
 	ReasonWorkerCrashed ReasonCode = "worker_crashed"
-	// ReasonHistoryLost marks a parked step that may have been sent in a period which a restore has lost.
+	// ReasonHistoryLost marks a parked step that may have been sent in a period which a restore has
+	// lost.
 	ReasonHistoryLost ReasonCode = "history_lost"
 	// ReasonSuperseded marks a step that is parked because a later event was sent first.
 	ReasonSuperseded ReasonCode = "superseded"
@@ -62,19 +69,22 @@ const (
 const (
 	// ReasonUnreadableEvent means that the step's event could not be decoded.
 	ReasonUnreadableEvent ReasonCode = "unreadable_event"
-	// ReasonNoEncryptionKey means that the process lacks the key with which the step's data was stored.
+	// ReasonNoEncryptionKey means that the process lacks the key with which the step's data was
+	// stored.
 	ReasonNoEncryptionKey ReasonCode = "no_encryption_key"
 	// ReasonEventTooLarge means that the step's event exceeds a size limit, so a retry cannot help.
 	ReasonEventTooLarge ReasonCode = "event_too_large"
 	// ReasonUnauthorized means that the destination responded with status 401 or 403.
 	ReasonUnauthorized ReasonCode = "unauthorized"
-	// ReasonUnmatched means that the destination's response matched no result rule; see [Step.Unmatched].
+	// ReasonUnmatched means that the destination's response matched no result rule; see
+	// [Step.Unmatched].
 	ReasonUnmatched ReasonCode = "unmatched"
 	// ReasonHTTPStatus covers all other complete but unsuccessful HTTP responses.
 	ReasonHTTPStatus ReasonCode = "http_status"
 	// ReasonInvalidEnv means that an environment variable is unset or invalid. CodeArg is its name.
 	ReasonInvalidEnv ReasonCode = "invalid_env"
-	// ReasonMisconfigured covers the other errors in an address, a certificate or a destination file.
+	// ReasonMisconfigured covers the other errors in an address, a certificate or a destination
+	// file.
 	ReasonMisconfigured ReasonCode = "misconfigured"
 	// ReasonUnreachable means that no connection could be made.
 	ReasonUnreachable ReasonCode = "unreachable"
@@ -89,24 +99,28 @@ const (
 	// ReasonRenderFailed means that the request could not be built. CodeArg is its field, such as
 	// "body.amount", if that is known.
 	ReasonRenderFailed ReasonCode = "render_failed"
-	// ReasonInvalidDelay means that the event has no valid time where the destination's delay expects one.
+	// ReasonInvalidDelay means that the event has no valid time where the destination's delay
+	// expects one.
 	ReasonInvalidDelay ReasonCode = "invalid_delay"
 	// ReasonNoRoute means that no route of the destination file matches the event.
 	ReasonNoRoute ReasonCode = "no_route"
-	// ReasonHandlerError means that a Go handler returned an error. CodeArg is its name, if it has one.
+	// ReasonHandlerError means that a Go handler returned an error. CodeArg is its name, if it has
+	// one.
 	ReasonHandlerError ReasonCode = "handler_error"
 )
 
-// ParksWholeEvent reports whether the code stops all steps of a saga for one reason, which is that its event may
-// have to make no calls at all.
+// ParksWholeEvent reports whether the code stops all steps of a saga for one reason, which is that
+// its event may have to make no calls at all.
 func (c ReasonCode) ParksWholeEvent() bool { return c == ReasonUncompared || c == ReasonExtraCreate }
 
-// NeedsApproval reports whether the code parks a call because only an operator can know if it should be made.
+// NeedsApproval reports whether the code parks a call because only an operator can know if it
+// should be made.
 func (c ReasonCode) NeedsApproval() bool {
 	return c.ParksWholeEvent() || c == ReasonCreateCompensated || c == ReasonCanceledFirst
 }
 
-// LacksBasis reports whether the code parks a step because what it builds on was given up or undone.
+// LacksBasis reports whether the code parks a step because what it builds on was given up or
+// undone.
 func (c ReasonCode) LacksBasis() bool {
 	return c == ReasonDependencyGivenUp || c == ReasonCreateCompensated
 }
@@ -121,8 +135,8 @@ var ReasonCodes = []ReasonCode{
 	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
 }
 
-// Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what Ebb did
-// about it. No transition depends on it.
+// Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what
+// Ebb did about it. No transition depends on it.
 type Failure struct {
 	Code ReasonCode
 	// Status is the HTTP status of a complete response, or zero.

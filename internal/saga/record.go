@@ -49,14 +49,16 @@ type Result struct {
 	// Outage indicates that the destination's circuit breaker is open, so the attempt was a probe
 	// and is not counted.
 	Outage bool
-	// InDoubt indicates that a misconfigured request may still have taken effect, which is treated as
-	// an outage with an unknown outcome. For a lookup, it indicates that a "not found" or a rejection
-	// is not yet definitive.
+	// InDoubt indicates that a misconfigured request may still have taken effect, which is treated
+	// as an outage with an unknown outcome. For a lookup, it indicates that a "not found" or a
+	// rejection is not yet definitive.
 	InDoubt bool
 	// Unmatched indicates that Outcome is the default for a response that matched no rule, so that
-	// the response can be reclassified later. For a lookup, it indicates a record that matched no rule.
+	// the response can be reclassified later. For a lookup, it indicates a record that matched no
+	// rule.
 	Unmatched bool
-	// Callback indicates that the result of a pending request cannot be polled. See [Aggregate.Deliver].
+	// Callback indicates that the result of a pending request cannot be polled. See
+	// [Aggregate.Deliver].
 	Callback bool
 	// Abort is how the request can be ended if it is pending: zero, AbortDue or AbortUndoLater.
 	Abort Abort
@@ -95,7 +97,8 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 func (a *Aggregate) applyResponse(env Env, s *Saga, t *Step, epoch int64, r Result) {
 	if r.Outcome == OutcomeSucceeded {
 		if s.LostUntil != 0 && t.State == Calling && !t.InDoubt() {
-			// The call was not made in the lost period, and its condition is true, so the calls after it were still waiting.
+			// The call was not made in the lost period, and its condition is true, so the calls
+			// after it were still waiting.
 			a.clearDoubtAfter(s, t)
 		}
 		a.succeed(env, s, t, r)
@@ -151,8 +154,8 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
 	t.Failure = r.failure()
-	// An unmatched repeat is in doubt already. It does not lead to ResendInDoubt, because it may yet
-	// prove to be the rejection of a resend.
+	// An unmatched repeat is in doubt already. It does not lead to ResendInDoubt, because it may
+	// yet prove to be the rejection of a resend.
 	addsDoubt := r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && !t.InDoubt()
 	if addsDoubt {
 		t.setInDoubt()

@@ -2,18 +2,20 @@ package saga
 
 import "slices"
 
-// A rejection ordinarily compensates its saga. It parks the step instead in the cases that reject lists.
+// A rejection ordinarily compensates its saga. It parks the step instead in the cases that reject
+// lists.
 //
-// With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. Later events
-// wait for the parked step, so a refund, for example, waits for the operator too.
+// With Rules.ParkRejections, a rejection is a debt rather than an ending; see [Saga.IsDebt]. Later
+// events wait for the parked step, so a refund, for example, waits for the operator too.
 //
-// During a compensation hold, the parked step blocks the new calls of its saga and of later sagas until
-// Retry, Compensate or a cancel.
+// During a compensation hold, the parked step blocks the new calls of its saga and of later sagas
+// until Retry, Compensate or a cancel.
 //
-// A request that was answered and had no effect is replaced by one with a new key; see [Step.NeedsNewKey].
+// A request that was answered and had no effect is replaced by one with a new key; see
+// [Step.NeedsNewKey].
 
-// reject handles the definitive rejection of a step and its consequences for the saga. Ordinarily, that is
-// the last case: the step is REJECTED, and its saga is compensated.
+// reject handles the definitive rejection of a step and its consequences for the saga. Ordinarily,
+// that is the last case: the step is REJECTED, and its saga is compensated.
 func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	t.clearDoubt()
 	a.clearDoubtAfter(s, t)
@@ -31,12 +33,13 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 		a.finishRejected(s, t, c, reason)
 
 	case t.Rules.ParkRejections:
-		// The call is a debt. It is never held, because releasing the hold would undo the saga and hide it.
+		// The call is a debt. It is never held, because releasing the hold would undo the saga and
+		// hide it.
 		t.parkRejectedDo(ReasonRejected, reason, "")
 
 	case slices.ContainsFunc(a.scopeOf(s), (*Saga).pastPivot):
-		// Compensation would undo a pivot. The pivot of an earlier event is not in scope, so a rejected
-		// return still compensates its own saga after the order was captured.
+		// Compensation would undo a pivot. The pivot of an earlier event is not in scope, so a
+		// rejected return still compensates its own saga after the order was captured.
 		t.parkRejectedDo(ReasonRejected, reason, " (saga is past its pivot)")
 
 	case s.State == Running && env.isOnHold(t):
@@ -68,8 +71,8 @@ func (t *Step) parkRejected(code ReasonCode, reason string) {
 	t.Response = StoredResponse{}
 }
 
-// parkRejectedDo parks a rejected do step. It keeps the destination's reason in CodeArg, without the
-// note on why the step is parked, because that reason becomes the saga's if it is compensated.
+// parkRejectedDo parks a rejected do step. It keeps the destination's reason in CodeArg, without
+// the note on why the step is parked, because that reason becomes the saga's if it is compensated.
 func (t *Step) parkRejectedDo(code ReasonCode, reason, note string) {
 	t.parkRejected(code, "rejected: "+reason+note)
 	t.CodeArg = reason
@@ -81,8 +84,9 @@ func (t *Step) hasRejection() bool {
 	return t.State == Parked && (t.Code == ReasonRejected || t.Code == ReasonHeld)
 }
 
-// IsDebt reports whether step t of s has Rules.ParkRejections, and is parked because it was rejected. The capture of
-// an order that has shipped is an example. An operator retries it, completes it manually or gives it up.
+// IsDebt reports whether step t of s has Rules.ParkRejections, and is parked because it was
+// rejected. The capture of an order that has shipped is an example. An operator retries it,
+// completes it manually or gives it up.
 func (s *Saga) IsDebt(t *Step) bool {
 	return s.State == Running && t.Dir == Do && t.Rules.ParkRejections && t.hasRejection()
 }
@@ -112,8 +116,8 @@ func (s *Saga) hasHeldStep() bool {
 }
 
 // NeedsNewKey reports whether a retry of the step is a new request with a new key, because the
-// destination has answered the current one, which had no effect, and may replay that answer. A resent
-// success keeps its key, which is all that prevents a second effect.
+// destination has answered the current one, which had no effect, and may replay that answer. A
+// resent success keeps its key, which is all that prevents a second effect.
 func (t *Step) NeedsNewKey() bool {
 	answered := t.hasRejection() || t.State == Parked && t.Unmatched()
 	return answered && !t.InDoubt() && !t.isResent()

@@ -6,11 +6,13 @@ import (
 )
 
 // A repeat is an event that the service has written twice. The caller recognizes it by the source's
-// unique_by, and ingests the copy as a [Repeat]. Nothing can make a repeat send a call while it is one.
+// unique_by, and ingests the copy as a [Repeat]. Nothing can make a repeat send a call while it is
+// one.
 //
-// If the caller cannot tell, for example because the payload lacks the value, the event is uncompared, and
-// its steps park. An operator who skips them all makes it a repeat. One who sends any takes it for new.
-// The rule "once" can leave such a doubt too; see [Aggregate.DoubtOnce] and [Aggregate.DoubtRepeatsAfter].
+// If the caller cannot tell, for example because the payload lacks the value, the event is
+// uncompared, and its steps park. An operator who skips them all makes it a repeat. One who sends
+// any takes it for new. The rule "once" can leave such a doubt too; see [Aggregate.DoubtOnce] and
+// [Aggregate.DoubtRepeatsAfter].
 
 // ErrRepeat is returned by Join and Compensate for a [Repeat].
 var ErrRepeat = errors.New("event repeats an earlier one, and makes no calls")
@@ -23,12 +25,13 @@ var (
 		"a rule that reads an ID of the event avoids this question")
 )
 
-// DoubtOnce returns why a change may be new, although its type is declared to happen once and an earlier row has that
-// type. It returns nil if the change is a [Repeat]. The aggregate must hold all creates, and all changes of that type.
+// DoubtOnce returns why a change may be new, although its type is declared to happen once and an
+// earlier row has that type. It returns nil if the change is a [Repeat]. The aggregate must hold
+// all creates, and all changes of that type.
 //
-// For example, an order is placed, declined and confirmed, and then placed and confirmed again. The second confirmation
-// may be meant for the second attempt, which would lack its label if the row were ignored. But it may also be a late
-// copy of the first, and sending that could charge twice.
+// For example, an order is placed, declined and confirmed, and then placed and confirmed again. The
+// second confirmation may be meant for the second attempt, which would lack its label if the row
+// were ignored. But it may also be a late copy of the first, and sending that could charge twice.
 func (a *Aggregate) DoubtOnce(ev Event) error {
 	row := &Saga{ID: ev.ID, Kind: Change, Version: ev.Version}
 	attempt := a.attemptOf(row)
@@ -51,9 +54,10 @@ func (a *Aggregate) DoubtOnce(ev Event) error {
 	return nil
 }
 
-// DoubtRepeatsAfter is for a create that has just been ingested, possibly after events that follow it. One of those may
-// have been taken for the repeat of an earlier attempt's event. It then parks, as it would have if the create had arrived
-// in time. isOnce reports whether an event type is that of a change with the rule "once".
+// DoubtRepeatsAfter is for a create that has just been ingested, possibly after events that follow
+// it. One of those may have been taken for the repeat of an earlier attempt's event. It then parks,
+// as it would have if the create had arrived in time. isOnce reports whether an event type is that
+// of a change with the rule "once".
 func (a *Aggregate) DoubtRepeatsAfter(env Env, createID ID, isOnce func(eventType string) bool) {
 	create := a.Find(createID)
 	if create == nil || !create.isAttempt() || !create.isForward() {
@@ -87,12 +91,13 @@ func (a *Aggregate) attemptOf(s *Saga) *Saga {
 	return nil
 }
 
-// MarkRepeat records that an event which has just been decoded is the same as another stored one. The later of
-// the two becomes a [Repeat]. For example, the registry was down when a return was stored, and its duplicate has
-// been queued behind it since.
+// MarkRepeat records that an event which has just been decoded is the same as another stored one.
+// The later of the two becomes a [Repeat]. For example, the registry was down when a return was
+// stored, and its duplicate has been queued behind it since.
 //
-// If the later event has started in the meantime, the decoded one becomes the repeat instead, because it cannot
-// have made a call. If an operator has already completed one of its steps, the others park.
+// If the later event has started in the meantime, the decoded one becomes the repeat instead,
+// because it cannot have made a call. If an operator has already completed one of its steps, the
+// others park.
 func (a *Aggregate) MarkRepeat(env Env, decoded, same ID) {
 	repeat := a.Find(decoded)
 	if repeat == nil {
@@ -111,8 +116,8 @@ func (a *Aggregate) MarkRepeat(env Env, decoded, same ID) {
 	a.advance(env)
 }
 
-// turnIntoRepeat makes a running saga a repeat. If it was taken for a create, the events that follow it belong to
-// the previous create after all, and are compensated if that one was rejected.
+// turnIntoRepeat makes a running saga a repeat. If it was taken for a create, the events that
+// follow it belong to the previous create after all, and are compensated if that one was rejected.
 func (a *Aggregate) turnIntoRepeat(s *Saga) {
 	s.skipAsRepeat()
 	a.Sort() // it no longer precedes the events with its version
@@ -145,8 +150,8 @@ func (a *Aggregate) ParkUncompared(env Env, id ID, reason string) {
 	a.advance(env)
 }
 
-// parkUncompared leaves an event that may be a repeat to an operator. It keeps its place in the aggregate,
-// so later events wait for it and a cancel covers it.
+// parkUncompared leaves an event that may be a repeat to an operator. It keeps its place in the
+// aggregate, so later events wait for it and a cancel covers it.
 func (s *Saga) parkUncompared(reason string) {
 	for _, t := range s.Steps {
 		if !t.State.Terminal() {
@@ -156,15 +161,16 @@ func (s *Saga) parkUncompared(reason string) {
 	}
 }
 
-// skipDismissesRepeat reports whether skipping step t says that its event is a repeat. It cannot say so once an
-// operator has sent another step of the event.
+// skipDismissesRepeat reports whether skipping step t says that its event is a repeat. It cannot
+// say so once an operator has sent another step of the event.
 func (s *Saga) skipDismissesRepeat(t *Step) bool {
 	isTakenForNew := func(other *Step) bool { return other.Code != ReasonUncompared && other.Code != ReasonRepeated }
 	return t.Code == ReasonUncompared && !t.InDoubt() && !slices.ContainsFunc(s.Steps, isTakenForNew)
 }
 
-// dismissUncompared skips a step because an operator has found its event to be a repeat. Once its last step is
-// skipped, the saga becomes a [Repeat]. If it merely completed, the service would take a create for a paid order.
+// dismissUncompared skips a step because an operator has found its event to be a repeat. Once its
+// last step is skipped, the saga becomes a [Repeat]. If it merely completed, the service would take
+// a create for a paid order.
 func (a *Aggregate) dismissUncompared(s *Saga, t *Step) {
 	t.skipAsRepeated()
 	if !slices.ContainsFunc(s.Steps, func(other *Step) bool { return other.Code != ReasonRepeated }) {
@@ -172,8 +178,8 @@ func (a *Aggregate) dismissUncompared(s *Saga, t *Step) {
 	}
 }
 
-// giveUpDismissedSteps is for an event that an operator takes for new after skipping some of its steps as a repeat.
-// The event then lacks those calls.
+// giveUpDismissedSteps is for an event that an operator takes for new after skipping some of its
+// steps as a repeat. The event then lacks those calls.
 func (s *Saga) giveUpDismissedSteps() {
 	for _, t := range s.Steps {
 		if t.Code == ReasonRepeated && s.SkipGivesUp(t) {

@@ -5,35 +5,39 @@ import (
 	"slices"
 )
 
-// An operator can repeat a call that has succeeded. Resend is for a destination that may have lost the
-// effect, and uses the same key. Redo is for a call that was wrong: it undoes the call, and then makes it
-// again with a new key.
+// An operator can repeat a call that has succeeded. Resend is for a destination that may have lost
+// the effect, and uses the same key. Redo is for a call that was wrong: it undoes the call, and
+// then makes it again with a new key.
 //
-// A completed saga stays COMPLETED meanwhile, as it does for a step that Join has added. A rejection parks
-// the step. When the last such step succeeds, the saga publishes another SagaCompleted.
+// A completed saga stays COMPLETED meanwhile, as it does for a step that Join has added. A
+// rejection parks the step. When the last such step succeeds, the saga publishes another
+// SagaCompleted.
 //
-// A resent step keeps its prior success, and stays in doubt, until it succeeds again or a lookup shows that
-// the effect is gone. Whatever becomes of the resend, compensation undoes that success. See [Doubt].
+// A resent step keeps its prior success, and stays in doubt, until it succeeds again or a lookup
+// shows that the effect is gone. Whatever becomes of the resend, compensation undoes that success.
+// See [Doubt].
 
 // Errors returned by Resend and Redo.
 var (
 	// ErrNotSucceeded is returned for a step that has not succeeded or is being undone. Redo also
 	// returns it if the saga is not completed.
 	ErrNotSucceeded = errors.New("step has not succeeded or its order has not finished")
-	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on the
-	// step.
+	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on
+	// the step.
 	ErrHasDependents = errors.New("a later step or event depends on it")
-	// ErrResendInDoubt is returned by SkipStep for a resend that may have replaced a lost effect with
-	// one that Ebb could not undo.
+	// ErrResendInDoubt is returned by SkipStep for a resend that may have replaced a lost effect
+	// with one that Ebb could not undo.
 	ErrResendInDoubt = errors.New("the resend may have had an effect of its own; resolve it as happened or rejected first")
 )
 
 // Resend marks a successful step as in doubt because its destination may have lost the effect. The
-// step is then looked up, or resent with the same key. If neither is safe, it is parked; see [Step.AwaitsConfirmation].
-// It keeps its position in the completion order, and its undo request is rendered from the new response. A rejection
-// parks it, and compensation then undoes the earlier success. An undo step can be resent only after its saga is compensated.
+// step is then looked up, or resent with the same key. If neither is safe, it is parked; see
+// [Step.AwaitsConfirmation]. It keeps its position in the completion order, and its undo request is
+// rendered from the new response. A rejection parks it, and compensation then undoes the earlier
+// success. An undo step can be resent only after its saga is compensated.
 //
-// Resend also sends a notice that ran out of retries. It may then return ErrAlreadyCompensated or ErrSuperseded.
+// Resend also sends a notice that ran out of retries. It may then return ErrAlreadyCompensated or
+// ErrSuperseded.
 func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -62,14 +66,17 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	return nil
 }
 
-// UnsafeResendCodes lists the codes of a step that is parked because its destination would not recognize a resend.
+// UnsafeResendCodes lists the codes of a step that is parked because its destination would not
+// recognize a resend.
 var UnsafeResendCodes = []ReasonCode{ReasonUnsafeToResend, ReasonKeyExpired, ReasonCredentialChanged, ReasonHistoryLost}
 
-// AwaitsConfirmation reports whether Resend has put the step's success in doubt, and only an operator can tell whether
-// the destination has the effect. The answer then covers every attempt, including the one that succeeded.
+// AwaitsConfirmation reports whether Resend has put the step's success in doubt, and only an
+// operator can tell whether the destination has the effect. The answer then covers every attempt,
+// including the one that succeeded.
 //
-// For example, a voucher may have been issued by a sandbox. It is sent again only if the operator finds that the live API
-// lacks it. Its undo waits for that answer too, because the stored request may name the sandbox's voucher.
+// For example, a voucher may have been issued by a sandbox. It is sent again only if the operator
+// finds that the live API lacks it. Its undo waits for that answer too, because the stored request
+// may name the sandbox's voucher.
 func (t *Step) AwaitsConfirmation() bool {
 	return t.State == Parked && t.HasPriorSuccess() && slices.Contains(UnsafeResendCodes, t.Code)
 }

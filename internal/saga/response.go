@@ -2,8 +2,9 @@ package saga
 
 import "errors"
 
-// A step whose response matched no rule is in doubt, and never counts as rejected (G10). It is looked up if
-// possible. Without a lookup, or after "not found", it parks. Reclassify applies a newer rule to its response.
+// A step whose response matched no rule is in doubt, and never counts as rejected (G10). It is
+// looked up if possible. Without a lookup, or after "not found", it parks. Reclassify applies a
+// newer rule to its response.
 
 // StoredResponse refers to the response that an open step's next transition depends on.
 type StoredResponse struct {
@@ -17,9 +18,10 @@ type ResponseKind uint8
 
 // Response kinds. The zero value means that there is no such response.
 //
-// A response is provisional if a rule that is added later may classify it differently. That does not say whether
-// the step has stopped, which only [Step.Unmatched] does. For example, a 503 and a 422 that no rule covers are both
-// provisional, but Ebb retries after the former and stops at the latter.
+// A response is provisional if a rule that is added later may classify it differently. That does
+// not say whether the step has stopped, which only [Step.Unmatched] does. For example, a 503 and a
+// 422 that no rule covers are both provisional, but Ebb retries after the former and stops at the
+// latter.
 const (
 	Provisional       ResponseKind = iota + 1 // no other attempt is in doubt
 	ProvisionalRepeat                         // another attempt is in doubt
@@ -46,8 +48,9 @@ func (t *Step) Reclassifiable() bool {
 	return stopped && t.Response.Kind != 0 && t.Response.Kind != Polled
 }
 
-// Unmatched reports whether the step has stopped at a response that needs a rule, and no operator has retried
-// it since. Such a request is not resent automatically, because it would get the same response.
+// Unmatched reports whether the step has stopped at a response that needs a rule, and no operator
+// has retried it since. Such a request is not resent automatically, because it would get the same
+// response.
 func (t *Step) Unmatched() bool { return t.Code == ReasonUnmatched }
 
 // parkUnmatched parks an unmatched step after its lookup. The reason still describes the response,

@@ -113,15 +113,15 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	return restored
 }
 
-// restoreCancel applies a published cancel, unless a pivot may decide it. That decision waits until the
-// rejections are restored, because only they show where each lifecycle begins.
+// restoreCancel applies a published cancel, unless a pivot may decide it. That decision waits until
+// the rejections are restored, because only they show where each lifecycle begins.
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.CompareCancelTime(p.Limit, p.WrittenAt)
 	a.admitCancel(p.Limit, p.Reason)
 	covered := coveredBy(a.Sagas, p.Limit)
 
-	// A recovery reads all events before it applies any cancel. A pivot event that follows the cancel
-	// therefore counts only if a checkpoint shows that the cancel met it.
+	// A recovery reads all events before it applies any cancel. A pivot event that follows the
+	// cancel therefore counts only if a checkpoint shows that the cancel met it.
 	for _, s := range covered {
 		metPivot := s.PivotCancelLimit >= p.Limit
 		for _, e := range a.cancelScopeOf(s) {
@@ -274,8 +274,8 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 		s.CancelLimit = a.CancelLimit
 		a.abandonPivots(s)
 	}
-	// A saga that is undone with its create publishes the create's cause, or none. An operator's request has
-	// no cause either, but a checkpoint has already restored it.
+	// A saga that is undone with its create publishes the create's cause, or none. An operator's
+	// request has no cause either, but a checkpoint has already restored it.
 	create := a.createOf(s)
 	if s.Kind == Change && cause == "" { // it may have arrived before its own create
 		create = a.latestUndoneCreateBefore(s)
@@ -286,8 +286,8 @@ func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 	a.startFailing(env, s, Step{Dest: cause}, 0, reason)
 }
 
-// abandonPivots closes the open pivots of a saga that a cancel is known to have compensated. It would have
-// waited if one of them could take effect.
+// abandonPivots closes the open pivots of a saga that a cancel is known to have compensated. It
+// would have waited if one of them could take effect.
 func (a *Aggregate) abandonPivots(s *Saga) {
 	for _, t := range s.Steps {
 		if t.isPivot() && !t.State.Terminal() {

@@ -17,7 +17,8 @@ type ManualStep struct {
 }
 
 // ManualSteps returns the steps of a restored aggregate that are parked or will park, including
-// undo steps that have not been created yet. The answer for one call may end the doubt of those that run after it.
+// undo steps that have not been created yet. The answer for one call may end the doubt of those
+// that run after it.
 func (a *Aggregate) ManualSteps(env Env) []ManualStep {
 	var out []ManualStep
 	for _, s := range a.Sagas {

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// A failure that is not a rejection is retried after a backoff. An outage never starts compensation, and its
-// attempts do not count toward Rules.MaxAttempts (G10). That covers NOT_SENT, MISCONFIGURED and RETRY, and
-// an unknown outcome while the destination is down.
+// A failure that is not a rejection is retried after a backoff. An outage never starts
+// compensation, and its attempts do not count toward Rules.MaxAttempts (G10). That covers NOT_SENT,
+// MISCONFIGURED and RETRY, and an unknown outcome while the destination is down.
 
 // handleNotProcessed handles a destination that is unreachable, misconfigured or throttling (G10).
 // The attempt is neither counted nor treated as a rejection, so only Rules.MaxElapsed limits the
@@ -63,8 +63,8 @@ func (a *Aggregate) scheduleRetry(env Env, s *Saga, t *Step, wait time.Duration)
 	t.Due = t.nextAttemptAt(env, wait)
 }
 
-// endRetries parks a step that has no attempts or time left. A notice that had no effect counts as an ignored
-// rejection instead, so that no order waits for an operator because of an email (T6).
+// endRetries parks a step that has no attempts or time left. A notice that had no effect counts as
+// an ignored rejection instead, so that no order waits for an operator because of an email (T6).
 func (a *Aggregate) endRetries(s *Saga, t *Step, reason string) {
 	switch {
 	case t.InDoubt():

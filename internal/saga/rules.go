@@ -7,8 +7,8 @@ import (
 
 // Rules holds the parts of a destination spec that affect transitions.
 type Rules struct {
-	// After lists the destinations whose steps must run first. One that is not in the plan refers to
-	// earlier events; see [Aggregate.EarlierSuccess].
+	// After lists the destinations whose steps must run first. One that is not in the plan refers
+	// to earlier events; see [Aggregate.EarlierSuccess].
 	After []string
 	// Delay postpones the do steps.
 	Delay Delay `json:",omitzero"`
@@ -16,18 +16,20 @@ type Rules struct {
 	LaterNames  []string `json:"-"`
 	Idempotency Idempotency
 	// Lookup indicates that the destination can report whether a do step took effect. A "not found"
-	// result is definitive once ConsistencyDelay has elapsed since the last attempt's lease expired.
+	// result is definitive once ConsistencyDelay has elapsed since the last attempt's lease
+	// expired.
 	Lookup           bool
 	ConsistencyDelay time.Duration
-	// UndoLookup and UndoConsistencyDelay are the equivalents of Lookup and ConsistencyDelay for undo
-	// steps.
+	// UndoLookup and UndoConsistencyDelay are the equivalents of Lookup and ConsistencyDelay for
+	// undo steps.
 	UndoLookup           bool          `json:",omitempty"`
 	UndoConsistencyDelay time.Duration `json:",omitempty"`
 	// UndoByKey indicates that an in-doubt step can be undone by key: the undo request can be
 	// rendered without a response, and the destination will not apply the original request after
 	// processing the undo.
 	UndoByKey bool `json:",omitempty"`
-	// Handler indicates that Go code makes the calls, so they can change without a new version of the destination.
+	// Handler indicates that Go code makes the calls, so they can change without a new version of
+	// the destination.
 	Handler bool `json:",omitempty"`
 	// UndoNone indicates that no route of the destination has an undo.
 	UndoNone bool `json:",omitempty"`
@@ -35,8 +37,9 @@ type Rules struct {
 	UndoKeyPolicy *KeyPolicy `json:",omitempty"`
 	// Pivot indicates that the lifecycle only moves forward once this step has succeeded.
 	Pivot bool `json:",omitempty"`
-	// PivotEvent indicates that the step's event is itself the point of no return, whatever becomes of
-	// the step. A cancel that follows such an event never compensates on its own. It requires Pivot.
+	// PivotEvent indicates that the step's event is itself the point of no return, whatever becomes
+	// of the step. A cancel that follows such an event never compensates on its own. It requires
+	// Pivot.
 	PivotEvent bool `json:",omitempty"`
 	// Window is how long the destination retains a key after the first send. Zero means forever.
 	Window time.Duration
@@ -44,8 +47,8 @@ type Rules struct {
 	Conditional bool `json:",omitempty"`
 	// IgnoreRejections prevents a rejection from triggering compensation.
 	IgnoreRejections bool `json:",omitempty"`
-	// ParkRejections makes a rejection park the step, because it leaves a debt that compensation would
-	// not settle. It excludes IgnoreRejections and CompensateOnTimeout.
+	// ParkRejections makes a rejection park the step, because it leaves a debt that compensation
+	// would not settle. It excludes IgnoreRejections and CompensateOnTimeout.
 	ParkRejections bool `json:",omitempty"`
 	// MaxAttempts limits the attempts that get no definitive response while other sagas succeed. It
 	// is at least 1, and is doubled for undo steps.
@@ -61,8 +64,8 @@ type Rules struct {
 	MaxElapsed time.Duration
 	// PendingTimeout, if nonzero, replaces MaxElapsed for a pending step.
 	PendingTimeout time.Duration `json:",omitempty"`
-	// CompensateOnTimeout makes PendingTimeout start compensation instead of parking a do step, which then
-	// parks MaxElapsed later. It requires PendingTimeout and excludes IgnoreRejections.
+	// CompensateOnTimeout makes PendingTimeout start compensation instead of parking a do step,
+	// which then parks MaxElapsed later. It requires PendingTimeout and excludes IgnoreRejections.
 	CompensateOnTimeout bool `json:",omitempty"`
 }
 
@@ -137,15 +140,17 @@ func (i *Idempotency) UnmarshalText(b []byte) error {
 	return err
 }
 
-// HoldPolicy limits how many aggregates in a row a destination may fail before compensation is put on hold.
+// HoldPolicy limits how many aggregates in a row a destination may fail before compensation is put
+// on hold.
 type HoldPolicy struct {
-	// Count is the limit for a version that has succeeded before. Zero means 15. If 30 percent of all
-	// orders are declined at random, about one order in 300 million starts a longer run.
+	// Count is the limit for a version that has succeeded before. Zero means 15. If 30 percent of
+	// all orders are declined at random, about one order in 300 million starts a longer run.
 	Count int `json:",omitzero"`
 }
 
 // OrDefault returns the policy with defaults for its zero values.
 func (p HoldPolicy) OrDefault() HoldPolicy { return HoldPolicy{Count: cmp.Or(p.Count, 15)} }
 
-// UnprovenCount returns the limit for a version that has never succeeded: a third of Count, rounded up.
+// UnprovenCount returns the limit for a version that has never succeeded: a third of Count, rounded
+// up.
 func (p HoldPolicy) UnprovenCount() int { return (p.Count + 2) / 3 }

@@ -8,15 +8,16 @@ import (
 
 // At most one create of an aggregate makes calls at a time.
 //
-// A create that arrives while another one is running is a second attempt, as when the customer enters
-// another card while the first is pending. It waits, and runs if the first one is compensated. Until then,
-// a cancel gets one decision for both.
+// A create that arrives while another one is running is a second attempt, as when the customer
+// enters another card while the first is pending. It waits, and runs if the first one is
+// compensated. Until then, a cancel gets one decision for both.
 //
-// If the first one completes, the second becomes an [ExtraCreate]. Its steps park, and make no calls unless
-// an operator retries them. They block later events only if a cancel lies between the two creates, because
-// those events may then belong to a new order.
+// If the first one completes, the second becomes an [ExtraCreate]. Its steps park, and make no
+// calls unless an operator retries them. They block later events only if a cancel lies between the
+// two creates, because those events may then belong to a new order.
 //
-// An extra create that an operator has sent begins a lifecycle after all if it outlives the first one.
+// An extra create that an operator has sent begins a lifecycle after all if it outlives the first
+// one.
 
 // ErrExtraCreate is returned by Join for an [ExtraCreate].
 var ErrExtraCreate = errors.New("event creates an order that already exists")
@@ -29,8 +30,8 @@ const (
 	reasonBetweenCancels  = "creates the aggregate again, and was canceled before the previous cancel was decided"
 )
 
-// parkExtraCreates parks each create that would begin a second live lifecycle. A create that still waits for
-// the end of the previous one is left alone, because it runs if that one is compensated.
+// parkExtraCreates parks each create that would begin a second live lifecycle. A create that still
+// waits for the end of the previous one is left alone, because it runs if that one is compensated.
 func (a *Aggregate) parkExtraCreates(Env) (changed bool) {
 	for _, s := range slices.Backward(a.Sagas) { // of two creates that have not started, the first one stays
 		live := a.liveCreateBeside(s)
@@ -54,8 +55,9 @@ func (a *Aggregate) parkExtraCreates(Env) (changed bool) {
 	return changed
 }
 
-// isSecondAttempt reports whether s is a create that waits for the end of an earlier one, with no cancel
-// between them. For example, the customer has entered a second card while the first one is pending.
+// isSecondAttempt reports whether s is a create that waits for the end of an earlier one, with no
+// cancel between them. For example, the customer has entered a second card while the first one is
+// pending.
 func (a *Aggregate) isSecondAttempt(s *Saga) bool {
 	live := a.liveCreateBeside(s)
 	return live != nil && before(live, s) && !a.cancelLiesBetween(live, s)
@@ -65,8 +67,8 @@ func (a *Aggregate) cancelLiesBetween(first, second *Saga) bool {
 	return first.Version < a.CancelLimit && a.CancelLimit <= second.Version
 }
 
-// parkCreatesAwaitingCancel parks the creates that wait for the decision on the latest cancel. Call it before
-// admitting a newer cancel. Afterward, they would look like second attempts.
+// parkCreatesAwaitingCancel parks the creates that wait for the decision on the latest cancel. Call
+// it before admitting a newer cancel. Afterward, they would look like second attempts.
 func (a *Aggregate) parkCreatesAwaitingCancel() {
 	for _, s := range a.Sagas {
 		live := a.liveCreateBeside(s)
@@ -76,8 +78,8 @@ func (a *Aggregate) parkCreatesAwaitingCancel() {
 	}
 }
 
-// liveCreateBeside returns a running or completed create that takes precedence over s, because it is
-// earlier or has started. It returns nil unless s is a create that has not started.
+// liveCreateBeside returns a running or completed create that takes precedence over s, because it
+// is earlier or has started. It returns nil unless s is a create that has not started.
 func (a *Aggregate) liveCreateBeside(s *Saga) *Saga {
 	if s.Kind != Create || s.State != Running || s.hasStarted() {
 		return nil
@@ -90,8 +92,8 @@ func (a *Aggregate) liveCreateBeside(s *Saga) *Saga {
 	return nil
 }
 
-// parkAside leaves an extra create to an operator, who can skip its steps or send them as a change. They
-// block nothing in the meantime, because later events belong to the create that stands.
+// parkAside leaves an extra create to an operator, who can skip its steps or send them as a change.
+// They block nothing in the meantime, because later events belong to the create that stands.
 func (s *Saga) parkAside() {
 	s.parkAndBlock(reasonAlreadyCreated)
 	for _, t := range s.Steps {
@@ -99,8 +101,8 @@ func (s *Saga) parkAside() {
 	}
 }
 
-// parkAndBlock is like parkAside, for a create that follows a cancel. Its steps block later events, which
-// would otherwise build on the previous order's payment.
+// parkAndBlock is like parkAside, for a create that follows a cancel. Its steps block later events,
+// which would otherwise build on the previous order's payment.
 func (s *Saga) parkAndBlock(reason string) {
 	s.Kind = ExtraCreate
 	for _, t := range s.Steps {
@@ -117,8 +119,9 @@ func (t *Step) parkAsExtraCreate(reason string) {
 	t.ExpectBy = 0
 }
 
-// blockBehindOvertakingCreate makes the first create after the latest cancel block later events, if it overtook
-// the cancel and was parked aside. It cannot just run, because later events may have built on the previous create.
+// blockBehindOvertakingCreate makes the first create after the latest cancel block later events, if
+// it overtook the cancel and was parked aside. It cannot just run, because later events may have
+// built on the previous create.
 func (a *Aggregate) blockBehindOvertakingCreate() {
 	i := slices.IndexFunc(a.Sagas, func(s *Saga) bool {
 		return s.Version >= a.CancelLimit && s.isAttempt()
@@ -133,15 +136,17 @@ func (a *Aggregate) blockBehindOvertakingCreate() {
 	}
 }
 
-// promoteExtraCreate makes an extra create begin a lifecycle, if an operator has sent it and no other create stands.
-// For example, an order is canceled and placed again, and its second create overtakes the cancel.
+// promoteExtraCreate makes an extra create begin a lifecycle, if an operator has sent it and no
+// other create stands. For example, an order is canceled and placed again, and its second create
+// overtakes the cancel.
 func (a *Aggregate) promoteExtraCreate(env Env) (changed bool) {
 	for _, s := range a.Sagas {
 		// It must have outlived the previous create, and no cancel may follow it.
 		if s.Kind != ExtraCreate || !s.protectsLaterEvents() || s.precedesCancel(a.CancelLimit) {
 			continue
 		}
-		// Only an operator can tell that it is a new order, and says so by retrying or recording a step.
+		// Only an operator can tell that it is a new order, and says so by retrying or recording a
+		// step.
 		wasRetried := slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.SentByOperator })
 		if !wasRetried && !s.hasStarted() {
 			continue
@@ -175,14 +180,14 @@ func (s *Saga) isUnsentExtra(t *Step) bool {
 	return s.Kind == ExtraCreate && t.Code == ReasonExtraCreate
 }
 
-// MayBeDuplicate reports whether step t is parked because its whole event may duplicate another one. Unlike
-// [ReasonCode.ParksWholeEvent], it is false once an extra create has begun a lifecycle, because the order
-// then needs its remaining calls.
+// MayBeDuplicate reports whether step t is parked because its whole event may duplicate another
+// one. Unlike [ReasonCode.ParksWholeEvent], it is false once an extra create has begun a lifecycle,
+// because the order then needs its remaining calls.
 func (s *Saga) MayBeDuplicate(t *Step) bool { return t.Code == ReasonUncompared || s.isUnsentExtra(t) }
 
-// cancelScopes returns the groups of sagas that share the decision about a cancel. They are the lifecycles,
-// except that a second attempt stays with the create that it waits for. Until that one has ended, it is
-// unknown which of the two the following events belong to.
+// cancelScopes returns the groups of sagas that share the decision about a cancel. They are the
+// lifecycles, except that a second attempt stays with the create that it waits for. Until that one
+// has ended, it is unknown which of the two the following events belong to.
 func (a *Aggregate) cancelScopes() [][]*Saga {
 	return a.splitBefore(func(x *Saga) bool { return x.Kind == Create && !a.isSecondAttempt(x) })
 }
@@ -190,12 +195,12 @@ func (a *Aggregate) cancelScopes() [][]*Saga {
 // cancelScopeOf returns the cancel scope that contains s, which must be a saga of the aggregate.
 func (a *Aggregate) cancelScopeOf(s *Saga) []*Saga { return partOf(a.cancelScopes(), s) }
 
-// NextAttempt returns the create at which a cancel of the given attempt has to stop, or nil if the cancel covers all
-// events below its limit. Only creates of the given event types count.
+// NextAttempt returns the create at which a cancel of the given attempt has to stop, or nil if the
+// cancel covers all events below its limit. Only creates of the given event types count.
 //
-// The cancel must cover every event that builds on the attempt. It therefore passes an extra create that is followed
-// by such an event, and a create that may yet prove to be a repeat. It also passes a create with the attempt's own
-// version, because stopping there would spare the attempt too.
+// The cancel must cover every event that builds on the attempt. It therefore passes an extra create
+// that is followed by such an event, and a create that may yet prove to be a repeat. It also passes
+// a create with the attempt's own version, because stopping there would spare the attempt too.
 func (a *Aggregate) NextAttempt(attempt *Saga, limit int64, eventTypes []string) *Saga {
 	var extra *Saga
 	for _, s := range a.Sagas {

@@ -6,10 +6,11 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 )
 
-// Status returns the status of the whole order, which is the first one below that applies. All of its sagas must be
-// loaded, and there must be at least one.
+// Status returns the status of the whole order, which is the first one below that applies. All of
+// its sagas must be loaded, and there must be at least one.
 //
-// This is the definition of an order's status. Lists use a twin in SQL, which the simulation compares with it.
+// This is the definition of an order's status. Lists use a twin in SQL, which the simulation
+// compares with it.
 func (a *Aggregate) Status(env Env) wording.Status {
 	anySagaIs := func(status wording.Status) bool {
 		return slices.ContainsFunc(a.Sagas, func(s *Saga) bool { return s.Status(env) == status })
@@ -33,7 +34,8 @@ func (a *Aggregate) Status(env Env) wording.Status {
 	return wording.Completed
 }
 
-// Status returns the status of one event. It is never ChangeRejected, which depends on the other events.
+// Status returns the status of one event. It is never ChangeRejected, which depends on the other
+// events.
 func (s *Saga) Status(env Env) wording.Status {
 	switch {
 	case s.Attention != "":
@@ -52,8 +54,8 @@ func (s *Saga) Status(env Env) wording.Status {
 	return wording.Completed
 }
 
-// makesOrderWait reports whether the step is asleep, is being retried, awaits a result or is paused. It stays true during a
-// retry, so that the status does not change with each attempt.
+// makesOrderWait reports whether the step is asleep, is being retried, awaits a result or is
+// paused. It stays true during a retry, so that the status does not change with each attempt.
 func (t *Step) makesOrderWait(env Env) bool {
 	if t.State.Terminal() || t.State == Waiting || t.State == Parked {
 		return false
@@ -65,8 +67,8 @@ func (t *Step) makesOrderWait(env Env) bool {
 	return t.Asleep || t.Outage || t.State == Resolving || finishedAttempts > 0 || t.Pending() || env.paused(t.Dest)
 }
 
-// isUndone reports whether all creates of a finished aggregate are compensated. If it has none, its changes decide,
-// and otherwise its other events.
+// isUndone reports whether all creates of a finished aggregate are compensated. If it has none, its
+// changes decide, and otherwise its other events.
 func (a *Aggregate) isUndone() bool {
 	deciding := a.sagasOfKind(Create)
 	if len(deciding) == 0 {
@@ -78,8 +80,9 @@ func (a *Aggregate) isUndone() bool {
 	return !slices.ContainsFunc(deciding, (*Saga).isForward)
 }
 
-// HasEffectWithoutCreate reports whether s has completed although its create was undone, and may have an effect
-// that an undo would remove. An example is a capture that an operator has recorded after the authorization failed.
+// HasEffectWithoutCreate reports whether s has completed although its create was undone, and may
+// have an effect that an undo would remove. An example is a capture that an operator has recorded
+// after the authorization failed.
 func (s *Saga) HasEffectWithoutCreate() bool {
 	mayBeInEffect := func(t *Step) bool {
 		return t.Dir == Do && (t.State == Succeeded && t.UndoMode != UndoNone || t.EffectRemains)
@@ -87,14 +90,16 @@ func (s *Saga) HasEffectWithoutCreate() bool {
 	return s.OutlivesCreate && s.State == Completed && slices.ContainsFunc(s.Steps, mayBeInEffect)
 }
 
-// isRejectedChange reports whether s is a later event that has failed while the rest of the order stands.
+// isRejectedChange reports whether s is a later event that has failed while the rest of the order
+// stands.
 func (a *Aggregate) isRejectedChange(s *Saga) bool {
 	if s.State != Compensated || s.Kind == Create {
 		return false
 	}
 
-	// An event has failed if it was rejected or timed out. It has also failed if it was undone only because
-	// a create was, as when it overtakes its own create. One that the service's cancel covers has not.
+	// An event has failed if it was rejected or timed out. It has also failed if it was undone only
+	// because a create was, as when it overtakes its own create. One that the service's cancel
+	// covers has not.
 	wasRejected := s.Cause != "" || s.TimedOut
 	if !wasRejected && !s.UndoneWithCreate() {
 		return false
@@ -114,7 +119,8 @@ func (a *Aggregate) isRejectedChange(s *Saga) bool {
 		return slices.ContainsFunc(creates, func(c *Saga) bool { return c.isForward() && c.Version <= s.Version })
 	}
 
-	// Ebb knows no create. If the source has creates, the order is older than Ebb's records, so Ebb cannot
-	// have undone it. Otherwise the order consists of its events, and stands if one of them has completed.
+	// Ebb knows no create. If the source has creates, the order is older than Ebb's records, so Ebb
+	// cannot have undone it. Otherwise the order consists of its events, and stands if one of them
+	// has completed.
 	return wasRejected && (a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted))
 }

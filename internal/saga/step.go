@@ -2,8 +2,8 @@ package saga
 
 // Step is a saga's do or undo operation at one destination.
 //
-// An ordinary order uses only the first four groups of fields. Each other group belongs to one of the
-// special cases in the package documentation, and is zero until that case occurs.
+// An ordinary order uses only the first four groups of fields. Each other group belongs to one of
+// the special cases in the package documentation, and is zero until that case occurs.
 type Step struct {
 	Dest  string
 	Dir   Direction
@@ -15,8 +15,8 @@ type Step struct {
 	ExpectBy Instant
 	// Due is when the step may next be claimed.
 	Due Instant
-	// Superseded marks a step that has parked because a later event was sent to its destination first.
-	// It blocks no other step until it finishes.
+	// Superseded marks a step that has parked because a later event was sent to its destination
+	// first. It blocks no other step until it finishes.
 	Superseded bool
 	// SentByOperator marks a call that an operator has retried, added or replayed. A rejection then
 	// parks the step instead of compensating the saga.
@@ -37,8 +37,8 @@ type Step struct {
 	ExpiredLeases int
 	// Attempt counts attempts without a definitive response, excluding those due to an outage.
 	Attempt int
-	// FirstAttempt is the time from which Rules.MaxElapsed is counted. It is reset when the step becomes
-	// pending.
+	// FirstAttempt is the time from which Rules.MaxElapsed is counted. It is reset when the step
+	// becomes pending.
 	FirstAttempt Instant
 	// Outage indicates that the last attempt was not counted because the destination is down,
 	// misconfigured or throttling.
@@ -69,19 +69,21 @@ type Step struct {
 	Seq int64
 	// UndoMode specifies how to undo a successful do step.
 	UndoMode UndoMode
-	// CompletedManually marks a success that is an operator's work rather than that of the step's request.
+	// CompletedManually marks a success that is an operator's work rather than that of the step's
+	// request.
 	CompletedManually bool
-	// Resolution is a human-readable description of how the step finished. Reason explains why it was
-	// parked, rejected or retried.
+	// Resolution is a human-readable description of how the step finished. Reason explains why it
+	// was parked, rejected or retried.
 	Resolution string
 	Reason     string
-	// Code classifies Reason. CodeArg is the argument of a code that has one, such as ReasonRejected.
+	// Code classifies Reason. CodeArg is the argument of a code that has one, such as
+	// ReasonRejected.
 	Code    ReasonCode
 	CodeArg string
 	// Failure describes the latest attempt of an unfinished or rejected step, if it failed.
 	Failure Failure
-	// Response refers to a response that is not final, because it is pending or matches no rule. It is
-	// zero for terminal steps.
+	// Response refers to a response that is not final, because it is pending or matches no rule. It
+	// is zero for terminal steps.
 	Response StoredResponse
 
 	// Pending results.
@@ -91,15 +93,17 @@ type Step struct {
 
 	// Delays.
 
-	// NotBefore is when the delay of a do step ends. A new version of the destination does not change it.
+	// NotBefore is when the delay of a do step ends. A new version of the destination does not
+	// change it.
 	NotBefore Instant
-	// Asleep marks a READY step that waits only for NotBefore. It stays set until the step is claimed,
-	// so the time may have passed.
+	// Asleep marks a READY step that waits only for NotBefore. It stays set until the step is
+	// claimed, so the time may have passed.
 	Asleep bool
 
 	// Second creates.
 
-	// SetAside marks a parked step of an [ExtraCreate] that blocks no other step, until it is retried or finishes.
+	// SetAside marks a parked step of an [ExtraCreate] that blocks no other step, until it is
+	// retried or finishes.
 	SetAside bool
 
 	// Giving up.
@@ -121,15 +125,16 @@ type Step struct {
 
 	// Conflicts.
 
-	// Conflict is set if a delivered result has contradicted the step's final result, or may yet do so.
+	// Conflict is set if a delivered result has contradicted the step's final result, or may yet do
+	// so.
 	Conflict Conflict
-	// LeftPending marks a step that an operator has skipped or completed manually while its own request
-	// was pending. That request may still succeed.
+	// LeftPending marks a step that an operator has skipped or completed manually while its own
+	// request was pending. That request may still succeed.
 	LeftPending bool
 }
 
-// moveTo changes the step's state, and clears the fields that were true only of the previous one. For
-// example, a call that was given up is no longer given up once its late success arrives.
+// moveTo changes the step's state, and clears the fields that were true only of the previous one.
+// For example, a call that was given up is no longer given up once its late success arrives.
 func (t *Step) moveTo(state StepState) {
 	t.State = state
 	if t.Asleep {

@@ -29,8 +29,8 @@ func (id ID) String() string {
 // IsZero reports whether the ID is unset.
 func (id ID) IsZero() bool { return id == ID{} }
 
-// Time returns the timestamp of a UUIDv7 (RFC 9562), which has millisecond precision. It returns the zero
-// time for any other ID.
+// Time returns the timestamp of a UUIDv7 (RFC 9562), which has millisecond precision. It returns
+// the zero time for any other ID.
 func (id ID) Time() time.Time {
 	if id[6]>>4 != 7 {
 		return time.Time{}
@@ -147,8 +147,8 @@ func (s State) BeingCompensated() bool { return s == Failing || s == Compensatin
 //	REJECTED   rejected by the destination          terminal; late success → SUCCEEDED
 //	ABANDONED  had no effect, unless in doubt       terminal; late success → SUCCEEDED
 //
-// A saga is fenced when it begins to fail. An operator may also resolve a READY or RESOLVING step, or
-// skip an EXPECTED one.
+// A saga is fenced when it begins to fail. An operator may also resolve a READY or RESOLVING step,
+// or skip an EXPECTED one.
 type StepState uint8
 
 // Step states. The zero value is invalid.
@@ -208,11 +208,12 @@ const (
 	Create EventKind = iota + 1
 	Change
 	Canceling
-	// Repeat is an event of any kind that is the same as one that its aggregate has stored before. Its saga
-	// completes at once, makes no calls, has no outcome, and takes no part in any lifecycle.
+	// Repeat is an event of any kind that is the same as one that its aggregate has stored before.
+	// Its saga completes at once, makes no calls, has no outcome, and takes no part in any
+	// lifecycle.
 	Repeat
-	// ExtraCreate is a create that is not a repeat, but cannot run because another create stands. It belongs
-	// to that create's lifecycle, like a change. No Event has this kind.
+	// ExtraCreate is a create that is not a repeat, but cannot run because another create stands.
+	// It belongs to that create's lifecycle, like a change. No Event has this kind.
 	ExtraCreate
 )
 

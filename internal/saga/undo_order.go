@@ -2,8 +2,9 @@ package saga
 
 import "slices"
 
-// Undo steps are released in reverse order of Step.Seq (G7). A blocked undo delays only the undos of the
-// steps that its call depended on. A step that is undone later delays none; see [Saga.UndoesLater].
+// Undo steps are released in reverse order of Step.Seq (G7). A blocked undo delays only the undos
+// of the steps that its call depended on. A step that is undone later delays none; see
+// [Saga.UndoesLater].
 
 // undoUnit pairs a do step of a compensating saga with its undo step, which is nil until created.
 type undoUnit struct {
@@ -11,8 +12,8 @@ type undoUnit struct {
 	do, undo *Step
 }
 
-// undoUnits returns a unit for every do step of every saga that is being compensated, except for the
-// steps that are undone later.
+// undoUnits returns a unit for every do step of every saga that is being compensated, except for
+// the steps that are undone later.
 func (a *Aggregate) undoUnits() []undoUnit {
 	var out []undoUnit
 	for _, s := range a.Sagas {
@@ -28,9 +29,9 @@ func (a *Aggregate) undoUnits() []undoUnit {
 	return out
 }
 
-// yieldLaterUndos yields what undo step t of s awaits among all undo units (G7). No undo starts while a call is
-// in flight. Every unit that completed later must be undone first, unless it is blocked and does not depend
-// on t's unit.
+// yieldLaterUndos yields what undo step t of s awaits among all undo units (G7). No undo starts
+// while a call is in flight. Every unit that completed later must be undone first, unless it is
+// blocked and does not depend on t's unit.
 func yieldLaterUndos(all []undoUnit, s *Saga, t *Step, yield func(Wait) bool) bool {
 	i := slices.IndexFunc(all, func(p undoUnit) bool { return p.undo == t })
 	if i < 0 { // t undoes no current success
@@ -91,7 +92,8 @@ func (p undoUnit) dependsOn(q undoUnit) bool {
 	return before(q.saga, p.saga) && (p.do.Dest == q.do.Dest || p.saga.runsAfter(p.do, q.do))
 }
 
-// unblocked returns the pending units that are not stuck and do not transitively wait for a stuck unit.
+// unblocked returns the pending units that are not stuck and do not transitively wait for a stuck
+// unit.
 func unblocked(all []undoUnit) []undoUnit {
 	var free, blocked []undoUnit
 	for _, p := range all {
@@ -107,8 +109,8 @@ func unblocked(all []undoUnit) []undoUnit {
 	return free
 }
 
-// splitWaiting separates the units that transitively wait for one of the stuck units from the others.
-// It modifies units.
+// splitWaiting separates the units that transitively wait for one of the stuck units from the
+// others. It modifies units.
 func splitWaiting(units []undoUnit, stuck ...undoUnit) (waiting, free []undoUnit) {
 	free = units
 	blocked := slices.Clip(stuck)

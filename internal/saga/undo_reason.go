@@ -21,7 +21,8 @@ type UndoReason struct {
 	Message string
 }
 
-// UndoReasonFor explains a claim of step t. It returns the zero value unless t is an undo or is about to be aborted.
+// UndoReasonFor explains a claim of step t. It returns the zero value unless t is an undo or is
+// about to be aborted.
 func (s *Saga) UndoReasonFor(t *Step) UndoReason {
 	switch {
 	case t.Dir == Do && !s.NextIsAbort(t):

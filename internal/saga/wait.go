@@ -25,14 +25,15 @@ type Wait struct {
 	Step *Step
 }
 
-// Waits yields what keeps step t of s from starting. The step may start if and only if it yields nothing.
-// The same saga or step may be yielded by more than one rule.
+// Waits yields what keeps step t of s from starting. The step may start if and only if it yields
+// nothing. The same saga or step may be yielded by more than one rule.
 //
-// A do step waits for the steps that it runs after, for earlier events at its destination, and for the
-// compensation of any earlier event. A pivot, or a step that depends on an earlier event, waits until all
-// earlier events have finished. An undo step waits for the undos of later successes.
+// A do step waits for the steps that it runs after, for earlier events at its destination, and for
+// the compensation of any earlier event. A pivot, or a step that depends on an earlier event, waits
+// until all earlier events have finished. An undo step waits for the undos of later successes.
 //
-// These are all the ordering rules (G7 and G8). Whatever schedules a step or explains a delay asks Waits.
+// These are all the ordering rules (G7 and G8). Whatever schedules a step or explains a delay asks
+// Waits.
 func (a *Aggregate) Waits(s *Saga, t *Step) iter.Seq[Wait] {
 	return func(yield func(Wait) bool) { a.yieldWaits(s, t, yield) }
 }
@@ -42,7 +43,8 @@ func (a *Aggregate) mayStart(s *Saga, t *Step) bool { return a.yieldWaits(s, t, 
 
 func stopAtFirst(Wait) bool { return false }
 
-// yieldWaits implements Waits. Like the functions that it calls, it returns false as soon as yield does.
+// yieldWaits implements Waits. Like the functions that it calls, it returns false as soon as yield
+// does.
 func (a *Aggregate) yieldWaits(s *Saga, t *Step, yield func(Wait) bool) bool {
 	switch {
 	case a.isUnwanted(s, t): // it will only be looked up, so the order of calls does not apply
@@ -67,8 +69,9 @@ func (s *Saga) yieldDependencies(t *Step, yield func(Wait) bool) bool {
 	return true
 }
 
-// yieldHolds yields s and the earlier sagas if they have a held step, because they may yet be compensated.
-// A hold never blocks a step that has an attempt in doubt, or that an operator has sent.
+// yieldHolds yields s and the earlier sagas if they have a held step, because they may yet be
+// compensated. A hold never blocks a step that has an attempt in doubt, or that an operator has
+// sent.
 func (a *Aggregate) yieldHolds(s *Saga, t *Step, yield func(Wait) bool) bool {
 	if t.hasAttemptInDoubt() || t.SentByOperator {
 		return true
@@ -84,9 +87,9 @@ func (a *Aggregate) yieldHolds(s *Saga, t *Step, yield func(Wait) bool) bool {
 	return true
 }
 
-// yieldOwedCalls yields the calls that decide whether do step t may run in a lifecycle that has been undone. Any
-// step waits for the required calls of an event that protects it. A notice also waits for the parked ones of its
-// own event, unless a required call runs after it.
+// yieldOwedCalls yields the calls that decide whether do step t may run in a lifecycle that has
+// been undone. Any step waits for the required calls of an event that protects it. A notice also
+// waits for the parked ones of its own event, unless a required call runs after it.
 func (a *Aggregate) yieldOwedCalls(s *Saga, t *Step, yield func(Wait) bool) bool {
 	if !s.OutlivesCreate {
 		return true
@@ -140,19 +143,21 @@ func (s *Saga) followsStep(t, earlier *Step) bool {
 		return true
 	}
 
-	// Other destinations matter only to a pivot, or to a step that depends on an earlier event. For example,
-	// the email about a shipment does not wait for the order's label, but the capture of its payment does.
+	// Other destinations matter only to a pivot, or to a step that depends on an earlier event. For
+	// example, the email about a shipment does not wait for the order's label, but the capture of
+	// its payment does.
 	if !s.followsEarlierEvents(t) {
 		return false
 	}
 
-	// The capture waits because a rejection of the label would void the authorization that it builds on.
+	// The capture waits because a rejection of the label would void the authorization that it
+	// builds on.
 	if !earlier.Rules.IgnoreRejections {
 		return true
 	}
 
-	// The earlier step's rejection would undo nothing, but t may still need its result. That is so if t
-	// names it in `after`.
+	// The earlier step's rejection would undo nothing, but t may still need its result. That is so
+	// if t names it in `after`.
 	if slices.ContainsFunc(s.EarlierDependencies(t), earlier.isNamed) {
 		return true
 	}
@@ -162,13 +167,14 @@ func (s *Saga) followsStep(t, earlier *Step) bool {
 		return true
 	}
 
-	// The earlier event may be a repeat. If it proves to be new, its skipped steps count as given up, and t
-	// may depend on one of them.
+	// The earlier event may be a repeat. If it proves to be new, its skipped steps count as given
+	// up, and t may depend on one of them.
 	return earlier.Code == ReasonUncompared
 }
 
-// AwaitedAttention returns a saga that requires operator action and keeps s from finishing, or nil if s can
-// proceed by itself. That is s itself, or a saga that s waits for, directly or through others.
+// AwaitedAttention returns a saga that requires operator action and keeps s from finishing, or nil
+// if s can proceed by itself. That is s itself, or a saga that s waits for, directly or through
+// others.
 func (a *Aggregate) AwaitedAttention(s *Saga) *Saga {
 	awaited := []*Saga{s}
 	for i := 0; i < len(awaited); i++ {
