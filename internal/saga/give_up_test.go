@@ -20,7 +20,7 @@ func TestSkipLeavesEffect(t *testing.T) {
 		"call in doubt, undo: none": {Running, Step{Dir: Do, Doubt: AttemptInDoubt, Rules: &Rules{UndoNone: true}}, false},
 		"call with a late success":  {Running, Step{Dir: Do, Conflict: ConflictOpen, Rules: &Rules{}}, true},
 	} {
-		s := Saga{State: c.state}
+		s := Saga{State: c.state, Steps: []*Step{{Dir: Do, State: Succeeded}}}
 		if c.step.Dir == Undo {
 			s.skipUndo(&c.step, "")
 		} else {

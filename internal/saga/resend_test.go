@@ -177,3 +177,16 @@ func TestRedo_RemembersManualUndo(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, saga.DeliveryConflict, delivery)
 }
+
+// A redo passes over the calls that were made with the latest version, so an aborted one must not claim that version.
+func TestRedo_SkippedUndoRestoresTheVersion(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+	original := *s.Steps[0]
+	require.NoError(t, a.Redo(env, s.ID, saga.Planned{Dest: "A", SpecVersion: original.SpecVersion + 1, Rules: &saga.Rules{}}))
+	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeRejected)
+
+	require.NoError(t, a.SkipStep(env, s.ID, "A", saga.Undo, "the API is down"))
+	require.Equal(t, original.SpecVersion, s.Steps[0].SpecVersion)
+	require.Same(t, original.Rules, s.Steps[0].Rules)
+}
