@@ -37,7 +37,8 @@ var (
 	ErrNotInDoubt = errors.New("step is not in doubt")
 	// ErrDebt is returned by Compensate for a later event with a call that is owed. The order would
 	// stand, and nothing would show that the call is missing.
-	ErrDebt = errors.New("a call is still owed, and undoing the event would hide that; retry it, complete it manually, or skip it")
+	ErrDebt = errors.New("a call is still owed, and undoing the event would hide that; retry it, complete it manually, " +
+		"or skip it and record it as no longer needed")
 	// ErrIrreversible is returned by Compensate for a later event that has made a call which cannot
 	// be undone. For example, an edit has voided the old payment, so undoing its new one would
 	// leave the order with neither.
