@@ -26,7 +26,7 @@ var ErrNotGivenUp = errors.New("the call has not been given up")
 // Two kinds of skip only dismiss a question. A resent step returns to its prior success, and an
 // uncompared event becomes a [Repeat] with its last step.
 //
-// SkipStep may return ErrNoStep, ErrInProgress or ErrResendInDoubt.
+// SkipStep may return ErrNoStep, ErrInProgress, ErrResendInDoubt or ErrRedoInDoubt.
 func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -44,6 +44,8 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		t.dropResend()
 	case dir == Do && t.HasPriorSuccess():
 		return ErrResendInDoubt
+	case dir == Undo && s.isForward() && t.InDoubt():
+		return ErrRedoInDoubt
 	case dir == Undo:
 		s.skipUndo(t, reason)
 	default:

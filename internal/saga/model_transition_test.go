@@ -52,7 +52,7 @@ func (w *world) transition(m action, finished call) bool {
 	case actManual:
 		return w.applied(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder)
 	case actOperatorSkip:
-		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt)
+		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt, saga.ErrRedoInDoubt)
 	case actCompensate:
 		if s := a.Find(id); w.b.operatorCancels && s.Kind == saga.Create && s.PendingDecision == "" {
 			return w.applied(a.CancelByOperator(env, id, "operator request"))

@@ -190,3 +190,16 @@ func TestRedo_SkippedUndoRestoresTheVersion(t *testing.T) {
 	require.Equal(t, original.SpecVersion, s.Steps[0].SpecVersion)
 	require.Same(t, original.Rules, s.Steps[0].Rules)
 }
+
+func TestRedo_UndoInDoubtCannotBeSkipped(t *testing.T) {
+	t.Parallel()
+	for _, outcome := range []saga.Outcome{saga.OutcomeUnknown, saga.OutcomePending} {
+		a, s, env := done(t, saga.Rules{})
+		require.NoError(t, a.Redo(env, s.ID, saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}))
+		claimAndRecord(t, a, env, saga.Undo, outcome)
+		require.ErrorIs(t, a.SkipStep(env, s.ID, "A", saga.Undo, "the API is down"), saga.ErrRedoInDoubt, outcome)
+
+		require.NoError(t, a.ResolveRejected(env, s.ID, "A", saga.Undo, "declined"), outcome)
+		require.NoError(t, a.SkipStep(env, s.ID, "A", saga.Undo, "the API is down"), outcome)
+	}
+}

@@ -24,7 +24,7 @@ func IsRejected(err error) bool { return isAnyOf(err, rejections...) }
 var rejections = []error{
 	saga.ErrNotParked, saga.ErrUnresolved, saga.ErrResendInDoubt, saga.ErrSuperseded, saga.ErrNoUndo,
 	saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt, saga.ErrNoConflict, saga.ErrOpenConflict,
-	saga.ErrNotGivenUp, saga.ErrUnwanted, saga.ErrNoDelay, saga.ErrIrreversible, saga.ErrBeingUndone,
+	saga.ErrNotGivenUp, saga.ErrUnwanted, saga.ErrNoDelay, saga.ErrIrreversible, saga.ErrBeingUndone, saga.ErrRedoInDoubt,
 	saga.ErrDebt, saga.ErrOtherSuccess, saga.ErrRepeat, saga.ErrExtraCreate, sagastore.ErrStaleSelection, sagastore.ErrForeignResponse,
 	saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
 	sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
