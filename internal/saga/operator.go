@@ -43,7 +43,7 @@ var (
 	// be undone. For example, an edit has voided the old payment, so undoing its new one would
 	// leave the order with neither.
 	ErrIrreversible = errors.New("the event has made a call that cannot be undone, so undoing its other calls would leave the order " +
-		"incomplete; write an event that corrects it, or cancel the order")
+		"incomplete; write an event that corrects it, or cancel the order if it still stands")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
 	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")

@@ -267,7 +267,8 @@ func (a *Aggregate) OwedCalls() []OwedCall {
 				if basis == nil || !earlier.State.BeingCompensated() || basis.UndoMode == UndoNone {
 					continue
 				}
-				if undo := earlier.undoOf(basis); undo == nil || undo.State == Waiting {
+				undo := earlier.undoOf(basis)
+				if undo == nil || undo.State == Waiting || undo.State == Parked && !undo.InDoubt() {
 					owed = append(owed, OwedCall{Call: t, Basis: basis})
 				}
 			}

@@ -47,9 +47,9 @@ func (x *explainer) conflictAdvice(t sagastore.StepView) suggest.Fix {
 	ref := stepReference(x.saga.Aggregate, x.saga.Saga, t.Dest)
 	dismiss := suggest.Resolve(ref, t.Dest, t.Dir.String(), suggest.DismissConflict)
 	if awaitsOwnRequest(t) {
-		cancel := suggest.Answer{If: "it can, or already has", Note: "cancel or reverse it at " + t.Dest + " yourself"}
-		return x.evidence().WithChoice(suggest.Ask("Can Ebb's own request at "+t.Dest+" still succeed?",
-			cancel, dismiss.If("it cannot, and has left no effect")))
+		cancel := suggest.Answer{If: "it is", Note: "cancel or reverse it at " + t.Dest + " yourself"}
+		return x.evidence().WithChoice(suggest.Ask("Is Ebb's own request at "+t.Dest+" still open or in effect?",
+			cancel, dismiss.If("it is neither")))
 	}
 
 	accept := suggest.Answer{If: "it does", Note: "reconcile that result with " + t.Dest + " yourself, and then dismiss the conflict"}

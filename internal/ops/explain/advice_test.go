@@ -198,7 +198,7 @@ func TestAdvice_AsksToCancelThePendingRequestOfAManualCall(t *testing.T) {
 	require.Contains(t, text, "Conflicting result. Charge at pay: completed manually, but Ebb's own request is still pending")
 	advice := advised(o.aggregate)[0].Next.Fix
 	require.NoError(t, suggesttest.Check(advice))
-	require.Equal(t, "Can Ebb's own request at pay still succeed?", advice.Choice.Question)
+	require.Equal(t, "Is Ebb's own request at pay still open or in effect?", advice.Choice.Question)
 }
 
 func TestAdvice_CollectsBeforeTheAuthorizationIsReleased(t *testing.T) {
@@ -222,7 +222,7 @@ func TestAdvice_CollectsBeforeTheAuthorizationIsReleased(t *testing.T) {
 
 	require.ErrorIs(t, a.Clone().RetryAndPark(testEnv, shipped, "capture", saga.Do), saga.ErrBeingUndone)
 	text, _ := o.explain()
-	require.Contains(t, text, "Ebb undoes pay as soon as nothing blocks that. If the call to capture is owed, first make it at the provider")
+	require.Contains(t, text, "Ebb undoes pay as soon as nothing blocks that. If the call to capture is owed and has not been made")
 	for _, v := range advised(a) {
 		require.NoError(t, suggesttest.Check(v.Next.Fix))
 		require.Contains(t, v.Next.Fix.Note, "owed", v.EventType)
@@ -232,7 +232,7 @@ func TestAdvice_CollectsBeforeTheAuthorizationIsReleased(t *testing.T) {
 	// The operator collects, so the provider refuses the release.
 	require.NoError(t, a.SkipStep(testEnv, createID, "label", saga.Undo, "the parcel has left"))
 	call("pay", saga.Undo, saga.OutcomeRejected)
-	require.Empty(t, a.OwedCalls())
+	require.Len(t, a.OwedCalls(), 1, "Ebb cannot know why the release was refused")
 	require.NoError(t, a.SkipStep(testEnv, createID, "pay", saga.Undo, "captured"))
 	require.NoError(t, a.ResolveManually(testEnv, shipped, "capture", saga.Do, saga.UndoPinned, "dashboard"))
 	require.Equal(t, wording.PartlyUndone, a.Status(testEnv))

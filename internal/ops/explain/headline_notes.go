@@ -30,7 +30,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 	}
 	for _, owed := range v.Aggregate.OwedCalls() {
 		notes = append(notes, "Ebb undoes "+owed.Basis.Dest+" as soon as nothing blocks that. If the call to "+owed.Call.Dest+
-			" is owed, first make it at the provider yourself")
+			" is owed and has not been made, first make it at the provider yourself")
 	}
 	notes = append(notes, withheldUndoNote(sagas, step), deadlineNote(sagas, step))
 	for _, t := range v.Steps {
