@@ -54,3 +54,20 @@ func TestCompensate_AllowsEventWhoseIrreversibleCallWasNotMade(t *testing.T) {
 	require.NoError(t, o.Compensate(o.env, edited.ID, "the edit was a mistake"))
 	o.run(wording.Completed, "undo fee")
 }
+
+func TestCompensate_ExtraCreateBetweenCancelsSparesTheFirstOrder(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	first := o.write(Create, 1, "pay")
+	o.write(Change, 2, "capture")
+	o.run(wording.Completed, "do pay", "do capture")
+	o.write(Canceling, 3)
+	second := o.write(Create, 4, "pay")
+	o.write(Change, 5, "capture")
+	require.NoError(t, o.CancelByOperator(o.env, second.ID, "a mistake"))
+	o.write(Canceling, 6)
+	require.Equal(t, ExtraCreate, second.Kind)
+
+	require.NoError(t, o.Compensate(o.env, second.ID, "a mistake"))
+	require.Equal(t, Completed, first.State)
+}

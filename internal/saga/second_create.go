@@ -74,6 +74,7 @@ func (a *Aggregate) parkCreatesAwaitingCancel() {
 		live := a.liveCreateBeside(s)
 		if live != nil && a.cancelLiesBetween(live, s) {
 			s.parkAndBlock(reasonBetweenCancels)
+			s.withdrawOperatorCancel()
 		}
 	}
 }
