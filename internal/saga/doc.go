@@ -93,8 +93,8 @@
 //   - A cancel does not wait for an unsent pivot that has a delay. The lifecycle is undone, and the
 //     pivot is ABANDONED. With Rules.PivotEvent, the cancel is too late instead, and the call is
 //     sent at its time.
-//   - If a cancel was written in time, but is read after the delayed pivot has been sent, an
-//     operator decides whatever the policy.
+//   - If its time shows that a cancel was written in time, but it is read after the delayed pivot
+//     has been sent, an operator decides whatever the policy.
 //   - Once a pivot has succeeded, a rejection in its saga or in the create undoes nothing. The
 //     rejected step parks, and its saga stays RUNNING. A rejection in any other event still undoes
 //     only that event.

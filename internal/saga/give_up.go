@@ -66,8 +66,8 @@ func (s *Saga) skipUndo(u *Step, reason string) {
 	u.finish(Skipped, "skipped")
 	u.setReason(reason)
 	if s.isForward() {
-		// This aborts the redo. The original call stands, so its step returns to the version that made
-		// it. It can then be redone again, and a later cancel still undoes it.
+		// This aborts the redo. The original call stands, so its step returns to the version that
+		// made it. It can then be redone again, and a later cancel still undoes it.
 		u.Seq = 0
 		do := s.Step(u.Dest, Do)
 		do.SpecVersion = u.SpecVersion

@@ -47,8 +47,9 @@ func (s *Saga) hasPendingOperatorCancel() bool {
 	return s.PendingDecision != "" && s.PivotCancelByOperator
 }
 
-// withdrawOperatorCancel ends the question about an operator's cancel of s, which has become an extra create of an order that still stands. Otherwise, undoing s would undo that order too. The steps
-// of s still wait for an operator.
+// withdrawOperatorCancel ends the question about an operator's cancel of s, which has become an
+// extra create of an order that still stands. Otherwise, undoing s would undo that order too. The
+// steps of s still wait for an operator.
 func (s *Saga) withdrawOperatorCancel() {
 	if s.hasPendingOperatorCancel() {
 		s.PendingDecision = ""

@@ -27,8 +27,8 @@ import (
 // The order's other calls continue while a cancel waits for a pivot or for an operator. The
 // exception is a pivot that lost history has put in doubt, which stops new calls.
 //
-// A cancel that was written in time, but is read only after a delayed pivot has been sent, always
-// asks an operator; see [Aggregate.CompareCancelTime].
+// A cancel that was written in time, but is read only after a delayed pivot has been sent, asks an
+// operator if its time is known; see [Aggregate.CompareCancelTime].
 //
 // A rejection or a timeout parks its step if compensation would undo a pivot; see reject. The saga
 // stays RUNNING until an operator retries the step, completes it manually, gives it up or
