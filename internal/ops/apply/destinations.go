@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/store/keyring"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // applyDestinations registers the destinations whose source is not pending. A pass calls it again
@@ -184,7 +185,7 @@ func (p *pass) destinationResult(e destinations.Entry) Result {
 	switch {
 	case isMove:
 		return r.failed(e.Err, p.fix("restore the file")+"; only if no order is between these events, preview the move with "+
-			"`ebb apply --prune --dry-run`")
+			suggest.Prune().DryRun().Code())
 	case errors.Is(e.Err, destinations.ErrInactiveSource):
 		return r.failed(e.Err, p.fix("solve the source's problem"))
 	case e.Err != nil && e.File != "":
