@@ -57,6 +57,7 @@ func (w *world) observe(ctx context.Context, o *order) error {
 			w.observeEvent(e, a.Find(ids[i]))
 		}
 	}
+	w.notePublications(o)
 	if summary := summaryOf(o); summary != o.summary {
 		o.summary = summary
 		w.note(o.Number, "%s", summary)
@@ -65,6 +66,16 @@ func (w *world) observe(ctx context.Context, o *order) error {
 		w.report(o.Violation("SQL/status-differs", "lists show %s, but the status is %s", status, defined))
 	}
 	return nil
+}
+
+// notePublications notes an order's new outcomes, event by event. Ebb promises no order between those of different
+// events, or between an outcome and a call, and the one that it happens to use depends on the position of rows.
+func (w *world) notePublications(o *order) {
+	slices.SortStableFunc(o.published, func(a, b publication) int { return a.event - b.event })
+	for _, p := range o.published {
+		w.note(o.Number, "Ebb has published %s for event %d", p.eventType, p.event)
+	}
+	o.published = nil
 }
 
 func (w *world) observeEvent(e *oracle.Event, s *saga.Saga) {

@@ -175,7 +175,8 @@ func (w *world) Encode(_ context.Context, published schemas.Event) ([]byte, erro
 		e := w.touch(saga.ID(p.SagaID))
 		e.Published = oracle.Outcome{State: p.State, RequiresAction: p.Attention != "", TopicEvent: p.Type, GivenUp: p.GivenUp}
 		w.markProgress(e, e.Published)
-		w.note(w.events[saga.ID(p.SagaID)].Order, "Ebb publishes %s for event %d", p.Type, e.Number)
+		o := w.order(w.events[saga.ID(p.SagaID)].Order)
+		o.published = append(o.published, publication{event: e.Number, eventType: p.Type})
 	case schemas.CompensationRequested:
 		w.markProgress(w.touch(saga.ID(p.SagaID)), oracle.Outcome{State: saga.Failing.String()})
 	case schemas.StepEvent:

@@ -78,6 +78,14 @@ type order struct {
 	// changed is set if the order must be read again, and failed once it has broken a promise.
 	changed, failed bool
 	summary         string
+	// published holds the outcomes that have not been noted yet.
+	published []publication
+}
+
+// publication is an outcome that Ebb has published for one of an order's events.
+type publication struct {
+	event     int
+	eventType string
 }
 
 func (o *order) key() sagastore.Key {
