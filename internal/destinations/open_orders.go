@@ -24,13 +24,10 @@ type History struct {
 // CheckFile returns an error if a file cannot replace what is registered without harming open orders. A prune
 // overrides a [*MoveError], but no other error.
 func (h History) CheckFile(file *config.Spec) error {
-	if err := h.checkHandlerSwitch(file); err != nil {
-		return err
-	}
 	if move := h.findMove(file); move != nil {
 		return move
 	}
-	return nil
+	return h.checkHandlerSwitch(file)
 }
 
 // checkHandlerSwitch refuses a change between HTTP and Go under one name. Only a name's latest version makes calls,
@@ -84,11 +81,16 @@ func (m *MoveError) concerns(s *config.Spec) bool {
 }
 
 // findMove returns the move that a file makes, or nil. A destination that has never had a successful call, under any
-// of its names, makes none, so that a mistake in a new file is easy to correct.
+// of its names, makes none, so that a mistake in a new file is easy to correct. That does not hold once a call that it
+// runs after has succeeded. For example, authorized orders need their capture even if none has shipped yet.
 func (h History) findMove(file *config.Spec) *MoveError {
 	latest := sagastore.Latest(h.Versions)
 	hasSucceeded := func(name string) bool { return slices.Contains(h.Succeeded, name) }
-	if !slices.ContainsFunc(lineage(file, latest), hasSucceeded) {
+	names := lineage(file, latest)
+	for _, earlier := range file.Rules.After {
+		names = append(names, sagastore.Lineage(latest, earlier)...)
+	}
+	if !slices.ContainsFunc(names, hasSucceeded) {
 		return nil
 	}
 	for _, name := range replacedNames(file, latest) {
@@ -131,7 +133,7 @@ func (h History) versionsSinceLastAddition(name string) []*sagastore.Version {
 	return found
 }
 
-// without returns the event types that are not among the others.
-func without(eventTypes, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(eventTypes), func(eventType string) bool { return slices.Contains(others, eventType) })
+// without returns the names that are not among the others.
+func without(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }

@@ -59,6 +59,10 @@ func TestNewPlan_RefusesMoves(t *testing.T) {
 			{keep, append(pay("A, B"), on("mail", "A")), "mail added 1"},
 			{keep, append(pay("A, B"), on("mail", "C")), "mail changed 2"},
 		},
+		"without a success, after a destination that has one": {
+			{keep, append(pay("A, B"), fileOn("capture", "order", "B", "after: pay")), "capture added 1"},
+			{keep, append(pay("A, B"), fileOn("capture", "order", "A", "after: pay")), "capture refused"},
+		},
 		"to another source":    {{keep, files{fileOn("pay", "trip", "C", "")}, "pay refused"}},
 		"under another name":   {{keep, files{edited(on("charge", "C"), "/charge", "/pay")}, "charge refused"}},
 		"unrelated to missing": {{keep, files{on("mail", "C")}, "mail added 1"}},
@@ -80,6 +84,37 @@ func TestNewPlan_RefusesMoves(t *testing.T) {
 			deployInTurn(t, append([]deployment{first}, deployments...)...)
 		})
 	}
+}
+
+func TestNewPlan_RefusesADropOnlyIfADestinationWithoutFileWouldRunAlone(t *testing.T) {
+	t.Parallel()
+	const keep, prune = false, true
+	chain := func(eventTypes string) files {
+		return files{fileOn("pay", "order", eventTypes, ""), fileOn("label", "order", eventTypes, "after: pay")}
+	}
+	deployInTurn(t,
+		deployment{keep, append(chain("[A, B]"), fileOn("void", "order", "B", "after: label")), "label added 1, pay added 1, void added 1"},
+		deployment{keep, chain("A"), "label refused, pay refused"},
+		deployment{prune, chain("A"), "label changed 2, pay changed 2, void removed 2"},
+	)
+	deployInTurn(t,
+		deployment{keep, append(chain("[A, B]"), fileOn("mail", "order", "B", "")), "label added 1, mail added 1, pay added 1"},
+		deployment{keep, chain("A"), "label changed 2, pay changed 2"},
+	)
+}
+
+func TestNewPlan_ChangesNothingForASourceThatWasNotApplied(t *testing.T) {
+	t.Parallel()
+	var r registry
+	stays := fileOn("stays", "order", "OrderCreated", "")
+	r.apply(PlanConfig{Files: files{stays, fileOn("pay", "order", "A", ""), fileOn("old", "order", "B", "")}})
+	plan := r.apply(PlanConfig{
+		Files:            files{stays, fileOn("pay", "order", "[A, C]", ""), fileOn("new", "order", "D", ""), fileOn("hotel", "trip", "E", "")},
+		UnappliedSources: []string{"order"},
+		Prune:            true,
+	})
+	require.Equal(t, "hotel added 1, new refused, old refused, pay refused", changes(plan))
+	require.ErrorIs(t, refusals(plan), ErrUnappliedSource)
 }
 
 // A Go handler has no endpoint to compare, so only the lost dependency shows that both would charge.

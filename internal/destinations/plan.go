@@ -25,8 +25,9 @@ type PlanConfig struct {
 	// Sources holds the sources that are active or have a file. Unless it is empty, a destination
 	// of any other source is refused.
 	Sources sources.Set
-	// InactiveSources names the Sources that only have a file. Their destinations are refused too.
-	InactiveSources []string
+	// UnappliedSources names the Sources whose file is not in effect. Their destinations are not added,
+	// changed or removed, because such a change may be right only together with that file.
+	UnappliedSources []string
 	// SourcesIncomplete indicates that Sources lacks one whose file is invalid. A new destination must
 	// then name its aggregate.
 	SourcesIncomplete bool
@@ -63,8 +64,8 @@ type Entry struct {
 	Err error
 }
 
-// ErrInactiveSource refuses a destination of one of [PlanConfig.InactiveSources].
-var ErrInactiveSource = errors.New("its source was not applied")
+// ErrUnappliedSource refuses a change to a destination of one of [PlanConfig.UnappliedSources].
+var ErrUnappliedSource = errors.New("its source was not applied")
 
 // errInvalidFile is the reason why a destination without a file is not pruned.
 var errInvalidFile = errors.New("an invalid or refused file may be meant to replace it")
@@ -172,7 +173,6 @@ func (p *planner) orphans() []*config.Spec {
 
 // proposeChanges returns the changes that are valid on their own, and refuses the others.
 func (p *planner) proposeChanges() changeSet {
-	history := History{Versions: p.Registered, Succeeded: p.Succeeded}
 	changes := changeSet{}
 	for name, file := range p.files {
 		if p.skips(file) {
@@ -185,18 +185,10 @@ func (p *planner) proposeChanges() changeSet {
 		if p.active(name) && p.latest[name].Same(endpoint.Destination(file)) {
 			continue
 		}
-		if move := history.findMove(file); move != nil {
+		if move := p.history().findMove(file); move != nil {
 			p.moves[name] = move
-			if !p.Prune {
-				p.refused[name] = move
-				continue
-			}
 		}
-		if err := config.CheckEncrypted([]*config.Spec{file}); err != nil && !p.CanEncrypt {
-			p.refused[name] = err
-			continue
-		}
-		if err := history.checkHandlerSwitch(file); err != nil {
+		if err := p.checkChange(file); err != nil {
 			p.refused[name] = err
 			continue
 		}
@@ -209,6 +201,8 @@ func (p *planner) proposeChanges() changeSet {
 	for _, orphan := range p.orphans() {
 		switch {
 		case p.skips(orphan):
+		case slices.Contains(p.UnappliedSources, orphan.Aggregate):
+			p.refused[orphan.Name] = fmt.Errorf("%w: %s", ErrUnappliedSource, orphan.Aggregate)
 		case len(p.invalid) > 0 || p.refusesFile():
 			p.refused[orphan.Name] = errInvalidFile
 		default:
@@ -217,6 +211,25 @@ func (p *planner) proposeChanges() changeSet {
 	}
 	return changes
 }
+
+// checkChange returns why a new or changed file must not be applied, whatever becomes of the other files.
+func (p *planner) checkChange(file *config.Spec) error {
+	if move := p.moves[file.Name]; move != nil && !p.Prune {
+		return move
+	}
+	if err := p.history().checkHandlerSwitch(file); err != nil {
+		return err
+	}
+	if err := config.CheckEncrypted([]*config.Spec{file}); err != nil && !p.CanEncrypt {
+		return err
+	}
+	if slices.Contains(p.UnappliedSources, file.Aggregate) {
+		return fmt.Errorf("%w: %s", ErrUnappliedSource, file.Aggregate)
+	}
+	return nil
+}
+
+func (p *planner) history() History { return History{Versions: p.Registered, Succeeded: p.Succeeded} }
 
 // refuseFormerNamesOfMoves gives a destination that a refused move would rename its own reason for staying. If it were
 // reported as a deleted file, the advice would be a prune, which also applies the move.
@@ -243,14 +256,11 @@ func (p *planner) unappliedMoves(changes changeSet) []*MoveError {
 
 func (p *planner) hasNoSources() bool { return len(p.Sources.Active()) == 0 && !p.SourcesIncomplete }
 
-// checkSource refuses a file whose source is not active. A project may start with its destinations,
+// checkSource refuses a file whose source is unknown. A project may start with its destinations,
 // because they cannot miss a saga while there is no source at all.
 func (p *planner) checkSource(file *config.Spec) error {
 	if p.hasNoSources() {
 		return nil
-	}
-	if slices.Contains(p.InactiveSources, file.Aggregate) {
-		return fmt.Errorf("%w: %s", ErrInactiveSource, file.Aggregate)
 	}
 	return CheckSource(file, p.Sources)
 }

@@ -57,6 +57,9 @@ func duplicates(before, after, files []*config.Spec, latest map[string]*sagastor
 // running, because it has no file or its move is not applied. If a deployment swaps stripe.yaml for adyen.yaml, both would
 // charge every order. So would a new authorization on order.placed, beside a charge that has failed to move away.
 //
+// It also reports a file that would leave such a destination to run alone. If a rollback keeps only the void of an edited
+// order's old authorization, that order gets no new one.
+//
 // distinct_from does not lift this, because two providers are distinct and still must not both run.
 func unfinishedReplacements(before, after, orphans []*config.Spec, moves []*MoveError) []yamlfile.Problem {
 	ends := func(name string) bool { return specNamed(before, name) != nil && specNamed(after, name) == nil }
@@ -76,16 +79,24 @@ func unfinishedReplacements(before, after, orphans []*config.Spec, moves []*Move
 			}
 		}
 		for _, orphan := range orphans {
-			if ends(orphan.Name) || !mayTakeOver(s, previous, orphan) {
-				continue
+			switch {
+			case ends(orphan.Name):
+			case mayTakeOver(s, previous, orphan):
+				problems = append(problems, yamlfile.Problem{
+					File: s.File, Line: 1, Column: 1,
+					Message: fmt.Sprintf("%q may be meant to take over the events of %q, which is still active but has no valid file",
+						s.Name, orphan.Name),
+					Suggestion: fmt.Sprintf("restore the file of %[1]s to run both, apply with --prune to replace it, "+
+						"or add `renamed_from: %[1]s` if only the name has changed", orphan.Name),
+				})
+			case dropsEventOf(s, previous, orphan) && slices.Contains(predecessors(orphan, before), s.Name):
+				problems = append(problems, yamlfile.Problem{
+					File: s.File, Line: 1, Column: 1,
+					Message: fmt.Sprintf("%[1]q drops an event of %[2]q, which has no valid file, but is still active and would run without %[1]q",
+						s.Name, orphan.Name),
+					Suggestion: fmt.Sprintf("apply with --prune to remove %s as well, or restore its file", orphan.Name),
+				})
 			}
-			problems = append(problems, yamlfile.Problem{
-				File: s.File, Line: 1, Column: 1,
-				Message: fmt.Sprintf("%q may be meant to take over the events of %q, which is still active but has no valid file",
-					s.Name, orphan.Name),
-				Suggestion: fmt.Sprintf("restore the file of %[1]s to run both, apply with --prune to replace it, "+
-					"or add `renamed_from: %[1]s` if only the name has changed", orphan.Name),
-			})
 		}
 	}
 	return problems
@@ -103,6 +114,27 @@ func mayTakeOver(file, previous, orphan *config.Spec) bool {
 	dependsOnOrphan := func(s *config.Spec) bool { return s != nil && slices.Contains(s.Rules.After, orphan.Name) }
 	dropsDependency := dependsOnOrphan(previous) && !dependsOnOrphan(file)
 	return file.SharesEventType(orphan) || file.SharesEndpoint(orphan) || dropsDependency
+}
+
+// dropsEventOf reports whether a file drops an event type that another destination receives. previous is the version
+// that the file replaces, or nil.
+func dropsEventOf(file, previous, other *config.Spec) bool {
+	if previous == nil || previous.Aggregate != other.Aggregate {
+		return false
+	}
+	dropped := without(previous.EventTypes, file.EventTypes)
+	return slices.ContainsFunc(dropped, func(eventType string) bool { return slices.Contains(other.EventTypes, eventType) })
+}
+
+// predecessors returns the names of the destinations that s runs after, directly or through others in the set.
+func predecessors(s *config.Spec, set []*config.Spec) []string {
+	names := slices.Clone(s.Rules.After)
+	for i := 0; i < len(names); i++ {
+		if earlier := specNamed(set, names[i]); earlier != nil {
+			names = append(names, without(earlier.Rules.After, names)...)
+		}
+	}
+	return names
 }
 
 // undeclaredRenames reports the new files that resemble a destination that is being removed. A wrong

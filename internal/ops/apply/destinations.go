@@ -104,7 +104,7 @@ func (p *pass) planConfig(ctx context.Context) (destinations.PlanConfig, error) 
 		Registered:        history.Versions,
 		Succeeded:         history.Succeeded,
 		Sources:           p.expectedSources(registered),
-		InactiveSources:   p.inactiveSources(registered),
+		UnappliedSources:  p.unappliedSources(registered),
 		SourcesIncomplete: slices.ContainsFunc(p.invalid, func(f invalidFile) bool { return registeredFrom(registered, f.Path) == nil }),
 		Prune:             p.Prune,
 		CanEncrypt:        !keys.IsZero(),
@@ -143,13 +143,18 @@ func (p *pass) expectedSources(registered sources.Set) sources.Set {
 	return setOf(slices.Collect(maps.Values(byName)))
 }
 
-// inactiveSources returns the sources that have a valid file but are not active. In a dry run, it
-// omits those that the pass would have added.
-func (p *pass) inactiveSources(registered sources.Set) []string {
+// unappliedSources returns the sources whose file is invalid, or differs from what is registered. In a
+// dry run, it omits those that the pass would have applied.
+func (p *pass) unappliedSources(registered sources.Set) []string {
 	var names []string
+	for _, file := range p.invalid {
+		if v := registeredFrom(registered, file.Path); v != nil {
+			names = append(names, v.Aggregate)
+		}
+	}
 	for _, spec := range p.specs {
-		wouldAdd := p.DryRun && p.results[key{Source, spec.Aggregate, spec.File}].Action != Failed
-		if !wouldAdd && !slices.Contains(registered.Names(), spec.Aggregate) {
+		hasFailed := p.results[key{Source, spec.Aggregate, spec.File}].Action == Failed
+		if hasFailed && !registered.Unchanged(spec) {
 			names = append(names, spec.Aggregate)
 		}
 	}
@@ -186,7 +191,7 @@ func (p *pass) destinationResult(e destinations.Entry) Result {
 	case isMove:
 		return r.failed(e.Err, p.fix("restore the file")+"; only if no order is between these events, preview the move with "+
 			suggest.Prune().DryRun().Code())
-	case errors.Is(e.Err, destinations.ErrInactiveSource):
+	case errors.Is(e.Err, destinations.ErrUnappliedSource):
 		return r.failed(e.Err, p.fix("solve the source's problem"))
 	case e.Err != nil && e.File != "":
 		return r.failed(e.Err, p.fix("correct or restore the file"))

@@ -6,8 +6,8 @@
 // to the files or the registered state. The files always win, so applying old files rolls back.
 // Passes of all processes take turns.
 //
-// A file that fails does not stop the others. It is stored as a [Problem] until a later pass applies
-// it or no longer finds it. A slow source delays only its own connector and destinations.
+// A file that fails is stored as a [Problem] until a later pass applies it or no longer finds it. It
+// does not stop unrelated files. A source that fails or is slow holds back only its own destinations.
 //
 // A source file fails if it takes away a declaration that an active destination needs.
 //
@@ -26,7 +26,7 @@
 //
 // # Open orders
 //
-// Once a destination has had a successful call, two changes to its file are refused: a change between HTTP and Go
+// Once orders depend on a destination, two changes to its file are refused: a change between HTTP and Go
 // without a rename, and a move to another event. A prune applies the move. Until then, the move holds back other
 // changes for its events, as a missing file does. See [destinations.History].
 package apply

@@ -23,7 +23,7 @@ func (p *pass) checkSourcesAgainstDestinations(ctx context.Context, registered s
 	}
 	withoutFile := slices.DeleteFunc(cfg.Sources, func(v *sources.Version) bool { return p.specOf(v.Aggregate) != nil })
 	cfg.Sources = slices.Concat(withoutFile, setOf(p.specs))
-	cfg.InactiveSources = nil
+	cfg.UnappliedSources = nil
 	cfg.Skip = nil
 	active := destinations.NewPlan(cfg).Active
 	p.Subscribers = active
