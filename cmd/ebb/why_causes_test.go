@@ -333,7 +333,7 @@ func TestWhy_Causes(t *testing.T) {
 		{name: "undone", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, rejected)
 			c.sweep()
-		}, want: "Change rejected. %s returned 422 Unprocessable Entity. Only the %sed event is affected.$"},
+		}, want: "Change undone. %s returned 422 Unprocessable Entity. Only the %sed event is affected.$"},
 		{name: "early", plant: func(c *whyFixture, name string) { c.cancel(name, 2) },
 			want: "Undone. Canceled by your service.$"},
 		{name: "skip", plant: func(c *whyFixture, name string) {

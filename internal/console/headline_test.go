@@ -89,8 +89,8 @@ func TestHeadlines_RejectedChangeLeavesAggregateInEffect(t *testing.T) {
 	require.Contains(t, b.get("/api/why/"+id).text, "Only the changed event is affected")
 	require.NotContains(t, b.get("/aggregates/booking/rejected").text, "Only the")
 
-	require.Contains(t, between(t, b.get(page).text, "<h1", "</h1>"), "Change rejected")
-	require.Contains(t, b.get("/aggregates?status=change-rejected").text, `href="`+page+`"`)
+	require.Contains(t, between(t, b.get(page).text, "<h1", "</h1>"), "Change undone")
+	require.Contains(t, b.get("/aggregates?status=change-undone").text, `href="`+page+`"`)
 	require.NotContains(t, b.get("/aggregates?status=completed").text, `href="`+page+`"`)
 }
 

@@ -150,7 +150,7 @@ func (v listView) Empty() string {
 	predicates := map[wording.Status]string{
 		"": "yet", wording.NeedsAction: "need action", wording.InProgress: "are in progress", wording.Waiting: "are waiting",
 		wording.Completed: "have completed", wording.Undone: "have been undone", wording.PartlyUndone: "are partly undone",
-		wording.ChangeRejected: "have a rejected change", wording.PartlyCompleted: "are partly completed",
+		wording.ChangeUndone: "have an undone change", wording.PartlyCompleted: "are partly completed",
 	}
 	return v.None() + " " + predicates[v.Status]
 }

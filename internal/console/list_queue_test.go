@@ -79,7 +79,7 @@ func TestList_GivesEachOrderOneStatus(t *testing.T) {
 		outcomes []saga.Outcome
 	}{
 		{"booking/done", []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeSucceeded}},
-		{"booking/change-rejected", []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected}},
+		{"booking/change-undone", []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected}},
 		{"booking/change-parked", []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeParked}},
 		{"booking/parked", []saga.Outcome{saga.OutcomeParked}},
 		{"booking/rejected", []saga.Outcome{saga.OutcomeRejected}},
@@ -96,7 +96,7 @@ func TestList_GivesEachOrderOneStatus(t *testing.T) {
 
 	want := map[wording.Status]string{
 		wording.NeedsAction: "change-parked parked", wording.InProgress: "queued", wording.Waiting: "retrying",
-		wording.Completed: "done", wording.ChangeRejected: "last-rejected change-rejected", wording.Undone: "all-rejected rejected",
+		wording.Completed: "done", wording.ChangeUndone: "last-rejected change-undone", wording.Undone: "all-rejected rejected",
 	}
 	for _, status := range wording.Statuses {
 		require.Equal(t, want[status], b.ids("/aggregates?status="+string(status)), status)
@@ -117,7 +117,7 @@ func TestList_GivesEachOrderOneStatus(t *testing.T) {
 		}
 	}
 	require.Contains(t, b.get("/api/plan?action=cancel&status=completed&source=booking").text, "Cancel 1 booking")
-	require.Contains(t, b.get("/api/plan?action=cancel&status=change-rejected&source=booking").text, "Cancel 1 booking")
+	require.Contains(t, b.get("/api/plan?action=cancel&status=change-undone&source=booking").text, "Cancel 1 booking")
 	require.Equal(t, 400, b.get("/aggregates?status=parked").status)
 
 	require.Equal(t, 303, b.post("/api/destinations/to-booking/pause", url.Values{"reason": {"maintenance"}}).status)
@@ -149,7 +149,7 @@ func TestList_MarksLargeCounts(t *testing.T) {
 		record_offset) SELECT id, type, 'create', aggregate_type, aggregate_id, 1, 'COMPLETED', 1, 0, '', 0, 0 FROM added; ANALYZE`)
 	b.compensate()
 	tabs := strings.Join(linkTexts(b.tabs("/aggregates?source=booking")), ", ")
-	require.Regexp(t, `^Needs action 1, In progress 0, Waiting 1, Completed ~(3,[89]|4,[012])00, Change rejected 0, Undone 1, `+
+	require.Regexp(t, `^Needs action 1, In progress 0, Waiting 1, Completed ~(3,[89]|4,[012])00, Change undone 0, Undone 1, `+
 		`All ~[34],`, tabs)
 	require.Contains(t, linkTexts(b.tabs("/aggregates?source=visit")), "All 1", "a small source stays exact")
 }

@@ -316,7 +316,7 @@ paths:
         - name: status
           in: query
           description: The status of an aggregate
-          schema: { enum: [needs-action, waiting, in-progress, partly-undone, partly-completed, change-rejected, undone, completed] }
+          schema: { enum: [needs-action, waiting, in-progress, partly-undone, partly-completed, change-undone, undone, completed] }
         - { name: effectRemains, in: query, description: Only sagas with an effect that was not undone, schema: { type: boolean } }
         - name: since
           in: query
@@ -814,7 +814,7 @@ components:
     Bucket:
       type: object
       description: The aggregates that were last created in a period, by their current status. Latency ends when a saga first completes or is compensated after a rejection.
-      required: [since, until, completed, compensated, changeRejected, partlyCompleted, partlyUndone, open]
+      required: [since, until, completed, compensated, changeUndone, partlyCompleted, partlyUndone, open]
       properties:
         since: { type: string, format: date-time }
         until: { type: string, format: date-time }
@@ -822,7 +822,7 @@ components:
         compensated: { type: integer }
         partlyCompleted: { type: integer, description: "Finished, but an operator gave up on a required call" }
         partlyUndone: { type: integer, description: "Undone, but an effect remains" }
-        changeRejected: { type: integer, description: "Completed, but a later event of the aggregate was rejected and compensated" }
+        changeUndone: { type: integer, description: "Completed, but a later event of the aggregate was compensated" }
         open: { type: integer, description: "In progress, waiting or in need of action" }
         latency: { $ref: "#/components/schemas/Latency" }
     Call:

@@ -52,7 +52,7 @@ func TestCompensate_AllowsEventWhoseIrreversibleCallWasNotMade(t *testing.T) {
 	o.run(wording.Completed, "do pay", "do fee")
 
 	require.NoError(t, o.Compensate(o.env, edited.ID, "the edit was a mistake"))
-	o.run(wording.Completed, "undo fee")
+	o.run(wording.ChangeUndone, "undo fee")
 }
 
 func TestCompensate_ExtraCreateBetweenCancelsSparesTheFirstOrder(t *testing.T) {

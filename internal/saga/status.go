@@ -26,15 +26,15 @@ func (a *Aggregate) Status(env Env) wording.Status {
 		return wording.PartlyUndone
 	case anySagaIs(wording.PartlyCompleted):
 		return wording.PartlyCompleted
-	case slices.ContainsFunc(a.Sagas, a.isRejectedChange):
-		return wording.ChangeRejected
+	case slices.ContainsFunc(a.Sagas, a.isUndoneChange):
+		return wording.ChangeUndone
 	case a.isUndone():
 		return wording.Undone
 	}
 	return wording.Completed
 }
 
-// Status returns the status of one event. It is never ChangeRejected, which depends on the other
+// Status returns the status of one event. It is never ChangeUndone, which depends on the other
 // events.
 func (s *Saga) Status(env Env) wording.Status {
 	switch {
@@ -90,27 +90,28 @@ func (s *Saga) HasEffectWithoutCreate() bool {
 	return s.OutlivesCreate && s.State == Completed && slices.ContainsFunc(s.Steps, mayBeInEffect)
 }
 
-// isRejectedChange reports whether s is a later event that has failed while the rest of the order
-// stands.
-func (a *Aggregate) isRejectedChange(s *Saga) bool {
+// isUndoneChange reports whether s is a later event that has been undone while the rest of the
+// order stands.
+func (a *Aggregate) isUndoneChange(s *Saga) bool {
 	if s.State != Compensated || s.Kind == Create {
 		return false
 	}
 
-	// An event has failed if it was rejected or timed out. It has also failed if it was undone only
-	// because a create was, as when it overtakes its own create. One that the service's cancel
-	// covers has not.
+	// A change also counts if nobody rejected it. An operator may have undone it, or it may have
+	// been undone with a create, as when it overtakes its own create. It does not count if the
+	// service's cancel covers it.
 	wasRejected := s.Cause != "" || s.TimedOut
-	if !wasRejected && !s.UndoneWithCreate() {
+	if !wasRejected && (s.Kind != Change || s.Version < s.CancelLimit) {
 		return false
 	}
+	wasUndoneByOperator := !wasRejected && !s.UndoneWithCreate()
 
-	// A later event of the same type makes up for it, as when next month's charge succeeds.
+	// A later event of the same type makes up for it, as when next month's charge succeeds. Ebb
+	// cannot assume that after an operator's undo: a second parcel does not pay for the first.
 	isCompleted := func(e *Saga) bool { return e.State == Completed && e.Kind != Repeat }
-	for _, later := range a.Sagas {
-		if before(s, later) && later.EventType == s.EventType && isCompleted(later) {
-			return false
-		}
+	isReplacement := func(e *Saga) bool { return before(s, e) && e.EventType == s.EventType && isCompleted(e) }
+	if !wasUndoneByOperator && slices.ContainsFunc(a.Sagas, isReplacement) {
+		return false
 	}
 
 	// The order stands if a create that the event may belong to has not been undone.
@@ -119,8 +120,9 @@ func (a *Aggregate) isRejectedChange(s *Saga) bool {
 		return slices.ContainsFunc(creates, func(c *Saga) bool { return c.isForward() && c.Version <= s.Version })
 	}
 
-	// Ebb knows no create. If the source has creates, the order is older than Ebb's records, so Ebb
-	// cannot have undone it. Otherwise the order consists of its events, and stands if one of them
-	// has completed.
-	return wasRejected && (a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted))
+	// Ebb knows no create. If the source has creates, the order is older than Ebb's records, so only
+	// a cancel can have undone it. Otherwise the order consists of its events, and stands if one of
+	// them has completed.
+	wasUndoneAlone := wasRejected || wasUndoneByOperator
+	return wasUndoneAlone && (a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted))
 }

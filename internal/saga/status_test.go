@@ -195,7 +195,7 @@ func TestStatus_DebtOfDependentEventPreventsUndo(t *testing.T) {
 	require.NoError(t, o.RetryAndPark(o.env, returned.ID, "refund", Do))
 	o.run(wording.Completed, "do refund")
 	require.NoError(t, o.Compensate(o.env, edited.ID, "wrong fee"))
-	o.run(wording.Completed, "undo refund", "undo fee")
+	o.run(wording.ChangeUndone, "undo refund", "undo fee")
 }
 
 // An order has shipped, was canceled, and was placed and shipped again. An operator cancels both attempts, and then
@@ -271,13 +271,13 @@ func TestStatus_RestoredActionProtectsLaterEvent(t *testing.T) {
 	o.run(wording.PartlyUndone, "do fee")
 }
 
-func TestStatus_ChangeRejectedEnds(t *testing.T) {
+func TestStatus_ChangeUndoneEnds(t *testing.T) {
 	t.Parallel()
 	o := newShopOrder(t)
 	o.write(Create, 1, "fee")
 	o.answer(o.write(Change, 2, "pay"), "pay", Do, OutcomeRejected)
 	o.write(Repeat, 3, "pay").EventType = Change.String()
-	o.run(wording.ChangeRejected, "do fee")
+	o.run(wording.ChangeUndone, "do fee")
 	o.write(Change, 4, "pay")
 	o.run(wording.Completed, "do pay")
 }
@@ -327,7 +327,7 @@ func TestStatus_EventsOvertakeTheirCreate(t *testing.T) {
 	o.write(Change, 5, "label")
 	o.run(wording.NeedsAction)
 	o.write(Create, 3, "pay")
-	o.run(wording.ChangeRejected, "do pay", "do label")
+	o.run(wording.ChangeUndone, "do pay", "do label")
 	o.write(Change, 6, "fee").EventType = "accepted"
 	o.run(wording.Completed, "do fee")
 }
@@ -390,5 +390,5 @@ func TestStatus_RestoresEventThatOvertookItsCreate(t *testing.T) {
 		Sagas:   []PublishedSaga{{ID: edit.ID, Kind: SagaCompensated}},
 		Steps:   []PublishedStep{{Saga: second.ID, Dest: "pay", Kind: StepSucceeded}},
 	})
-	o.run(wording.ChangeRejected, "undo pay")
+	o.run(wording.ChangeUndone, "undo pay")
 }

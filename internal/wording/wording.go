@@ -17,13 +17,13 @@ const (
 	InProgress      Status = "in-progress"      // calling or undoing
 	PartlyUndone    Status = "partly-undone"    // finished, but an effect remains
 	PartlyCompleted Status = "partly-completed" // finished, but an operator gave up on a required call
-	ChangeRejected  Status = "change-rejected"  // the create is in effect, but a later event was rejected and undone
+	ChangeUndone    Status = "change-undone"    // the create is in effect, but a later event was undone
 	Undone          Status = "undone"           // nothing remains in effect
 	Completed       Status = "completed"        // every required step is done
 )
 
 // Statuses lists the statuses, those of unfinished orders first.
-var Statuses = []Status{NeedsAction, InProgress, Waiting, Completed, PartlyCompleted, ChangeRejected, Undone, PartlyUndone}
+var Statuses = []Status{NeedsAction, InProgress, Waiting, Completed, PartlyCompleted, ChangeUndone, Undone, PartlyUndone}
 
 // Title returns the status as a label, such as "Needs action".
 func (s Status) Title() string { return Capitalize(strings.ReplaceAll(string(s), "-", " ")) }

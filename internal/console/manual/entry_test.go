@@ -76,7 +76,7 @@ var statusTitles = map[string]string{
 	"wording.Undone.Title()":          wording.Undone.Title(),
 	"wording.PartlyUndone.Title()":    wording.PartlyUndone.Title(),
 	"wording.PartlyCompleted.Title()": wording.PartlyCompleted.Title(),
-	"wording.ChangeRejected.Title()":  wording.ChangeRejected.Title(),
+	"wording.ChangeUndone.Title()":    wording.ChangeUndone.Title(),
 }
 
 // titleScanner finds the expressions that become titles. They are the Title of a Headline literal, an assignment to

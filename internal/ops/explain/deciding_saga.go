@@ -36,7 +36,7 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 		found = firstSaga(sagas, hasStatus)
 	case wording.PartlyUndone:
 		found = cmp.Or(firstSaga(sagas, hasStatus), firstSaga(sagas, sagastore.SagaView.HasEffectWithoutCreate))
-	case wording.ChangeRejected:
+	case wording.ChangeUndone:
 		found = lastSaga(sagas, hasStatus)
 	case wording.Undone:
 		found = cmp.Or(CreateOf(sagas[len(sagas)-1], sagas), lastSaga(sagas, hasStatus))

@@ -43,7 +43,7 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 		aggregate *saga.Aggregate
 	}{
 		{"Completed. 1 step succeeded for shipped.", aggregateOf(placed, shipped)},
-		{"Change rejected. capture rejected the request. Only the shipped event is affected.", aggregateOf(
+		{"Change undone. capture rejected the request. Only the shipped event is affected.", aggregateOf(
 			placed,
 			&saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Cause: "capture", Steps: steps{capture(saga.Rejected)}},
 			&saga.Saga{Kind: saga.Change, EventType: "noted", State: saga.Completed},

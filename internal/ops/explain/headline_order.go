@@ -30,9 +30,9 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 		h.Effect = cmp.Or(h.Effect, hiddenEnding(sagas))
 	case v.Waits == "" && (hasRemainingEffect(*v) || v.LacksCall()):
 		return h
-	case v.RejectedChange, IsUndoing(*v) && orderStands:
-		if v.Waits == "" && !v.RejectedChange {
-			h.Title = "Change undone"
+	case v.UndoneChange, IsUndoing(*v) && orderStands:
+		if v.Waits == "" {
+			h.Title = wording.ChangeUndone.Title()
 		}
 		h.Effect = cmp.Or(h.Effect, "Only the "+v.EventType+" event is affected")
 	case v.Waits == "" && kept >= 0 && !IsUndoing(*v):
@@ -47,7 +47,7 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 // hiddenEnding returns a sentence about the event that has ended worst, or else about an undo or a cancel. It may return "".
 // The status Waiting would otherwise hide these for the length of a delay.
 func hiddenEnding(sagas []sagastore.SagaView) string {
-	for _, status := range []wording.Status{wording.PartlyUndone, wording.PartlyCompleted, wording.ChangeRejected} {
+	for _, status := range []wording.Status{wording.PartlyUndone, wording.PartlyCompleted, wording.ChangeUndone} {
 		v := lastSaga(sagas, func(v sagastore.SagaView) bool { return StatusOf(v) == status })
 		if v != nil {
 			return fmt.Sprintf("The %s event ended as %q", v.EventType, status.Title())
@@ -229,12 +229,12 @@ func (f sagaFacts) finished() wording.Headline {
 		return f.partlyUndone()
 	case f.Kind == saga.Repeat:
 		return RepeatHeadline(f.EventType)
-	case f.RejectedChange && f.UndoneWithCreate():
+	case f.UndoneChange && f.UndoneWithCreate():
 		return wording.Headline{
-			Title: wording.ChangeRejected.Title(), Detail: "The event arrived before its own create, and was undone with the previous one",
+			Title: wording.ChangeUndone.Title(), Detail: "The event arrived before its own create, and was undone with the previous one",
 		}
-	case f.RejectedChange:
-		return undoTrigger(wording.ChangeRejected.Title(), f.SagaView)
+	case f.UndoneChange:
+		return undoTrigger(wording.ChangeUndone.Title(), f.SagaView)
 	case IsUndoing(f.SagaView):
 		return undoTrigger(wording.Undone.Title(), f.SagaView)
 	case f.Kept():

@@ -154,7 +154,7 @@ func TestOrderHeadline(t *testing.T) {
 		{"Undone. Canceled by your service.", nil, sagas{{State: saga.Compensated, CancelLimit: 2}}},
 		{"Undone. Canceled by an operator.", nil, sagas{{State: saga.Compensated, CanceledByOperator: true}}},
 		{"Undone. A result did not arrive in time.", nil, sagas{{State: saga.Compensated, TimedOut: true}}},
-		{"Change rejected. pay returned 402 card_declined. Only the changed event is affected.", nil, sagas{
+		{"Change undone. pay returned 402 card_declined. Only the changed event is affected.", nil, sagas{
 			createSaga(saga.Completed, charged),
 			{Kind: saga.Change, EventType: "changed", State: saga.Compensated, Cause: "pay", Steps: steps{declined}},
 		}},
@@ -172,7 +172,7 @@ func TestOrderHeadline(t *testing.T) {
 			{Kind: saga.Create, State: saga.Completed, PivotCancelLimit: 3, CanceledBeforePivotDue: true},
 		}},
 		{scheduled, nil, sagas{createSaga(saga.Running, reminder)}},
-		{scheduled + ` The changed event ended as "Change rejected".`, nil, sagas{
+		{scheduled + ` The changed event ended as "Change undone".`, nil, sagas{
 			createSaga(saga.Running, charged, reminder),
 			{Kind: saga.Change, EventType: "changed", State: saga.Compensated, Cause: "pay", Steps: steps{declined}},
 		}},

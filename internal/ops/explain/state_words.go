@@ -6,11 +6,11 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 )
 
-// StatusOf returns the status of one saga. Unlike [saga.Saga.Status], it can be ChangeRejected.
+// StatusOf returns the status of one saga. Unlike [saga.Saga.Status], it can be ChangeUndone.
 func StatusOf(v sagastore.SagaView) wording.Status {
 	status := v.Status(v.Env)
-	if status == wording.Undone && v.RejectedChange {
-		return wording.ChangeRejected
+	if status == wording.Undone && v.UndoneChange {
+		return wording.ChangeUndone
 	}
 	return status
 }

@@ -44,7 +44,7 @@ func aggregateOf(sagas ...*saga.Saga) *saga.Aggregate {
 func viewsWithAmounts(labels map[string]wording.Labels, a *saga.Aggregate) []sagastore.SagaView {
 	views := sagastore.ViewsOf(a, testEnv)
 	for i, v := range views {
-		views[i].RejectedChange = v.Kind == saga.Change && v.State == saga.Compensated && v.Cause != ""
+		views[i].UndoneChange = v.Kind == saga.Change && v.State == saga.Compensated && v.Cause != ""
 		for j, t := range v.Steps {
 			if labels[t.Dest].Effect != "" && IsInEffect(t, v) {
 				v.Steps[j].Amount = "5.00 EUR"

@@ -65,7 +65,7 @@ type Bucket struct {
 	Completed       int64     `json:"completed"`
 	Compensated     int64     `json:"compensated"`
 	Open            int64     `json:"open"`
-	ChangeRejected  int64     `json:"changeRejected"`
+	ChangeUndone    int64     `json:"changeUndone"`
 	PartlyCompleted int64     `json:"partlyCompleted"`
 	PartlyUndone    int64     `json:"partlyUndone"`
 	// Latency is the time from an event until its saga first completed or was compensated after a
@@ -77,7 +77,7 @@ type Bucket struct {
 
 // Finished returns the number of aggregates that are not open.
 func (b Bucket) Finished() int64 {
-	return b.Completed + b.PartlyCompleted + b.ChangeRejected + b.Compensated + b.PartlyUndone
+	return b.Completed + b.PartlyCompleted + b.ChangeUndone + b.Compensated + b.PartlyUndone
 }
 
 func (b *Bucket) add(status wording.Status, n int64) {
@@ -86,8 +86,8 @@ func (b *Bucket) add(status wording.Status, n int64) {
 		b.Completed += n
 	case wording.PartlyCompleted:
 		b.PartlyCompleted += n
-	case wording.ChangeRejected:
-		b.ChangeRejected += n
+	case wording.ChangeUndone:
+		b.ChangeUndone += n
 	case wording.Undone:
 		b.Compensated += n
 	case wording.PartlyUndone:

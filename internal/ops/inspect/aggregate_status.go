@@ -26,7 +26,7 @@ func statusSQL(alias string) string {
 	WHEN unfinished` + then(wording.InProgress) + `
 	WHEN partly_undone OR undone AND effect_without_create` + then(wording.PartlyUndone) + `
 	WHEN lacks_call` + then(wording.PartlyCompleted) + `
-	WHEN failed_change AND ` + hasRejectedChangeSQL("facts") + then(wording.ChangeRejected) + `
+	WHEN failed_change AND ` + hasUndoneChangeSQL("facts") + then(wording.ChangeUndone) + `
 	WHEN undone` + then(wording.Undone) + `
 	WHEN NOT undone` + then(wording.Completed) + ` END
 FROM (
@@ -68,11 +68,11 @@ const statusFactsSQL = `bool_or(attention <> '') AS needs_action,
 // sagas_partial.
 const outlivingSaga = "outlives_create AND state = 'COMPLETED'"
 
-// hasRejectedChangeSQL returns the condition that the aggregate of the saga with the given alias, which must not be s,
-// has a rejected change.
-func hasRejectedChangeSQL(alias string) string {
+// hasUndoneChangeSQL returns the condition that the aggregate of the saga with the given alias, which must not be s,
+// has an undone change.
+func hasUndoneChangeSQL(alias string) string {
 	return "EXISTS (SELECT FROM ebb.sagas s WHERE s.aggregate_type = " + alias + ".aggregate_type AND s.aggregate_id = " + alias +
-		".aggregate_id AND " + sagastore.RejectedChangeSQL + " OFFSET 0)"
+		".aggregate_id AND " + sagastore.UndoneChangeSQL + " OFFSET 0)"
 }
 
 // A sagaSet is a set of sagas that indexes can find. Every aggregate with one of the set's statuses has a
@@ -90,7 +90,7 @@ var (
 	allSagas          = &sagaSet{parts: []string{"true"}, large: true}
 	completedSagas    = &sagaSet{parts: []string{"state = 'COMPLETED' AND NOT reopened"}, large: true}
 	undoneSagas       = &sagaSet{parts: []string{"state = 'COMPENSATED'"}, large: true}
-	rejectedSagas     = &sagaSet{parts: []string{sagastore.FailedChangeSQL}, large: true}
+	undoneChanges     = &sagaSet{parts: []string{sagastore.FailedChangeSQL}, large: true}
 	remainingSagas    = &sagaSet{parts: []string{"id = ANY (ARRAY(SELECT t.saga_id FROM " + remainingSteps + "))"}}
 	partlyUndoneSagas = &sagaSet{parts: []string{"state = 'COMPENSATED' AND " + remainingSagas.parts[0], outlivingSaga}}
 	lackingSagas      = &sagaSet{parts: []string{"lacks_call"}}
@@ -139,8 +139,8 @@ func setOf(status wording.Status) *sagaSet {
 		return lackingSagas
 	case wording.Undone:
 		return undoneSagas
-	case wording.ChangeRejected:
-		return rejectedSagas
+	case wording.ChangeUndone:
+		return undoneChanges
 	}
 	return allSagas
 }
@@ -153,7 +153,7 @@ func (p Predicate) candidates() *sagaSet {
 		return byStatus
 	case byStatus == openSagas:
 		return p.openCandidates()
-	case !byStatus.large || byStatus == rejectedSagas:
+	case !byStatus.large || byStatus == undoneChanges:
 		return byStatus
 	case p.Step == StepParked || p.Step == StepHeld:
 		return stoppedSagas

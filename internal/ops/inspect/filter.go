@@ -33,7 +33,7 @@ type Filter struct {
 
 	Customer string `json:"customer,omitempty" help:"Select the aggregates of this customer." placeholder:"ID" nonempty:""`
 
-	Status wording.Status `json:"status,omitempty" help:"Select the aggregates with this status, as lists and the console show it: needs-action, waiting, in-progress, partly-undone, partly-completed, change-rejected, undone or completed." placeholder:"STATUS" nonempty:""`
+	Status wording.Status `json:"status,omitempty" help:"Select the aggregates with this status, as lists and the console show it: needs-action, waiting, in-progress, partly-undone, partly-completed, change-undone, undone or completed." placeholder:"STATUS" nonempty:""`
 
 	State string `json:"state,omitempty" help:"Select sagas by their state in JSON: ${states}. For Needs action or Waiting, use --status." placeholder:"STATE" nonempty:""`
 

@@ -26,9 +26,9 @@ type SagaView struct {
 	// CancelWaits reports that a cancel of the saga waits for the result of a pivot.
 	CancelWaits bool
 
-	// The store sets these fields. RejectedChange is the value of RejectedChangeSQL.
+	// The store sets these fields. UndoneChange is the value of UndoneChangeSQL.
 	CreatedAt, UpdatedAt time.Time
-	RejectedChange       bool
+	UndoneChange         bool
 
 	// inspect.Explain sets these fields. Headline says what happened to the saga. Waits is its text if the saga is
 	// unfinished, and Next suggests a command.

@@ -23,7 +23,7 @@ type SagaJSON struct {
 	RemainingEffects []string       `json:"remainingEffects,omitempty"`
 	GivenUp          []string       `json:"givenUp,omitempty"`
 	Repeat           bool           `json:"repeat,omitempty"`
-	RejectedChange   bool           `json:"rejectedChange,omitempty"`
+	UndoneChange     bool           `json:"undoneChange,omitempty"`
 	CancelWaits      bool           `json:"cancelWaits,omitempty"`
 	Kept             bool           `json:"kept,omitempty"`
 	Waits            string         `json:"waits,omitempty"`
@@ -74,7 +74,7 @@ func (v SagaView) JSON() SagaJSON {
 	return SagaJSON{
 		ID: v.ID.String(), EventType: v.EventType, Source: v.Aggregate.Type, AggregateID: v.Aggregate.Key, Version: v.Version,
 		State: v.ReportedState(), Attention: v.Attention, Reason: v.Reason, Cause: v.RejectedBy(), TimedOut: v.TimedOut,
-		RemainingEffects: v.RemainingEffects(), GivenUp: v.GivenUp(), Repeat: v.Kind == saga.Repeat, RejectedChange: v.RejectedChange,
+		RemainingEffects: v.RemainingEffects(), GivenUp: v.GivenUp(), Repeat: v.Kind == saga.Repeat, UndoneChange: v.UndoneChange,
 		CancelWaits: v.CancelWaits, Kept: v.Kept(), Waits: v.Waits, Next: v.Next,
 		CreatedAt: v.CreatedAt, UpdatedAt: v.UpdatedAt, Steps: steps,
 	}

@@ -10,21 +10,34 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// FailedChangeSQL is the condition that a row of ebb.sagas is a later event which has been compensated because of a
-// rejection, a timeout or the undo of a create. It matches the indexes on such sagas.
-const FailedChangeSQL = `state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
-	OR kind = 'change' AND (failed_with_create OR canceled_by_operator OR cancel_limit <> 0 AND cancel_limit <= aggregate_version))`
+// FailedChangeSQL is the condition that a row of ebb.sagas is a later event which has been compensated, and not only
+// because the service's cancel covers it. It matches the indexes on such sagas.
+const FailedChangeSQL = `state = 'COMPENSATED' AND kind <> 'create'
+	AND (cause <> '' OR timed_out OR kind = 'change' AND cancel_limit <= aggregate_version)`
 
-// RejectedChangeSQL is the condition that the saga s gives its aggregate the status "Change rejected", as
-// [saga.Aggregate.Status] defines it. The query must select from s alone.
-const RejectedChangeSQL = `(` + FailedChangeSQL + ` AND NOT EXISTS (SELECT FROM ebb.sagas c
+// Conditions on a saga s that meets FailedChangeSQL.
+const (
+	wasRejectedSQL         = `(s.cause <> '' OR s.timed_out)`
+	wasUndoneByOperatorSQL = `NOT (` + wasRejectedSQL + ` OR s.failed_with_create OR s.canceled_by_operator OR s.cancel_limit <> 0)`
+
+	hasReplacementSQL = `EXISTS (SELECT FROM ebb.sagas c
 	WHERE (c.aggregate_type, c.aggregate_id, c.event_type, c.state) = (s.aggregate_type, s.aggregate_id, s.event_type, 'COMPLETED')
-		AND c.kind <> 'repeat' AND (c.aggregate_version, c.id) > (s.aggregate_version, s.id) OFFSET 0) AND coalesce(
-	(SELECT bool_or(c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version <= s.aggregate_version) FROM ebb.sagas c
-		WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create')),
-	(s.cause <> '' OR s.timed_out) AND
+		AND c.kind <> 'repeat' AND (c.aggregate_version, c.id) > (s.aggregate_version, s.id) OFFSET 0)`
+
+	// createStandsSQL is null if the aggregate has no create.
+	createStandsSQL = `(SELECT bool_or(c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version <= s.aggregate_version) FROM ebb.sagas c
+	WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create'))`
+
+	standsWithoutCreateSQL = `(` + wasRejectedSQL + ` OR ` + wasUndoneByOperatorSQL + `) AND
 	(EXISTS (SELECT FROM ebb.sources WHERE aggregate = s.aggregate_type AND creates OFFSET 0) OR EXISTS (SELECT FROM ebb.sagas c
-		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0))))`
+		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0))`
+)
+
+// UndoneChangeSQL is the condition that the saga s gives its aggregate the status "Change undone", as
+// [saga.Aggregate.Status] defines it. The query must select from s alone.
+const UndoneChangeSQL = `(` + FailedChangeSQL + `
+	AND (` + wasUndoneByOperatorSQL + ` OR NOT ` + hasReplacementSQL + `)
+	AND coalesce(` + createStandsSQL + `, ` + standsWithoutCreateSQL + `))`
 
 // SagaOrderSQL sorts the rows of ebb.sagas that belong to one aggregate like saga.Aggregate.Sagas.
 const SagaOrderSQL = "aggregate_version, kind NOT IN ('create', 'extra_create'), kind = 'cancel', id"
@@ -149,14 +162,14 @@ const storedFactsSQL = `SELECT s.*, t.destination, t.direction, t.updated_at AS 
 		WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction) AS requests,
 	CASE t.conflict WHEN 'open' THEN ` + reportedSQL + ` ELSE '' END AS reported
 FROM (
-	SELECT id AS saga_id, created_at, updated_at, ` + RejectedChangeSQL + ` AS rejected_change FROM ebb.sagas s WHERE id = ANY ($1::uuid[])
+	SELECT id AS saga_id, created_at, updated_at, ` + UndoneChangeSQL + ` AS undone_change FROM ebb.sagas s WHERE id = ANY ($1::uuid[])
 ) AS s JOIN ebb.steps t USING (saga_id)`
 
 // storedFacts is what the store knows about a step and its saga, and the state machine does not.
 type storedFacts struct {
 	SagaID                 [16]byte
 	CreatedAt, UpdatedAt   time.Time
-	RejectedChange         bool
+	UndoneChange           bool
 	Destination, Direction string
 	StepUpdatedAt          time.Time
 	Requests               int
@@ -170,7 +183,7 @@ func (f storedFacts) addTo(v *SagaView, secret saga.KeySecret) error {
 	}
 	v.CreatedAt = f.CreatedAt
 	v.UpdatedAt = f.UpdatedAt
-	v.RejectedChange = f.RejectedChange
+	v.UndoneChange = f.UndoneChange
 	t := v.FindStep(f.Destination, dir)
 	t.Key = secret.Key(v.ID, t.Dest, dir, f.Requests)
 	t.UpdatedAt = f.StepUpdatedAt

@@ -25,7 +25,7 @@ var looks = map[any]struct{ tone, symbol string }{
 	wording.PartlyUndone:    {"part", "partly"},
 	wording.PartlyCompleted: {"part", "partly-done"},
 	wording.Undone:          {"idle", "undo"},
-	wording.ChangeRejected:  {"part", "cross"},
+	wording.ChangeUndone:    {"part", "cross"},
 	wording.Completed:       {"good", "done"},
 
 	wording.Up:     {"good", "done"},

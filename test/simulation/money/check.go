@@ -146,7 +146,7 @@ func (o *Order) admitted(status string) []Fault {
 	for _, destination := range o.notNeeded {
 		faults = append(faults, withoutCall[destination]...)
 	}
-	if status != "partly-undone" && status != "partly-completed" && status != "change-rejected" {
+	if status != "partly-undone" && status != "partly-completed" && status != "change-undone" {
 		return faults
 	}
 	if status == "partly-undone" {
@@ -156,7 +156,7 @@ func (o *Order) admitted(status string) []Fault {
 		if e.outcome.isUndone() {
 			faults = append(faults, withoutEvent[e.Type]...)
 		}
-		if status == "change-rejected" {
+		if status == "change-undone" {
 			continue
 		}
 		for _, destination := range e.outcome.GivenUp {

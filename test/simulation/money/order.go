@@ -112,9 +112,14 @@ func (o *Order) currentEvents(eventType string) []*Event {
 }
 
 // placement returns the order.placed of the current attempt. That is the latest one, unless its outcome says that it did
-// not run. The order must have been placed.
+// not run, or an earlier one was kept. The order must have been placed.
 func (o *Order) placement() *Event {
 	attempts := o.events(placed)
+	for _, e := range attempts {
+		if e.outcome.Kept && !e.outcome.isUndoing() {
+			return e
+		}
+	}
 	for _, e := range slices.Backward(attempts) {
 		if e.outcome.EventKind != "extra_create" {
 			return e

@@ -20,8 +20,8 @@ func (o *Order) checkStatus() *Violation {
 		return o.checkUndoneOrder()
 	case "completed":
 		return cmp.Or(o.checkNothingGivenUp(), o.checkCompletedOrder(), first(o.Events, o.checkIgnoredRow))
-	case "change-rejected":
-		return cmp.Or(o.checkNothingGivenUp(), o.checkChangeRejected())
+	case "change-undone":
+		return cmp.Or(o.checkNothingGivenUp(), o.checkChangeUndone())
 	case "partly-completed":
 		if !o.tookAny("skip") {
 			return o.Violation("T2/partly-completed-without-skip", "nobody has given up on a call")
@@ -68,11 +68,16 @@ func (o *Order) checkNothingGivenUp() *Violation {
 }
 
 func (o *Order) checkCompletedOrder() *Violation {
-	for _, e := range o.rejectedChanges() {
+	for _, e := range o.undoneChanges() {
 		create := o.createOf(e)
 		isCurrent := create != nil && create.Undoing == 0 && e.Shown.Kind == "change"
-		mayBeIntended := e.Shown.RejectedBy == "" && !e.Shown.TimedOut && (o.mayBeCanceled(e) || o.mayBeUndoneByOperator(e))
-		if isCurrent && !mayBeIntended && !o.hasCompletedFrom(e.Type, e.Version) {
+		if !isCurrent || !wasRejected(e) && o.mayBeCanceled(e) {
+			continue
+		}
+		if !wasRejected(e) && o.wasCompensatedByOperator(e) {
+			return o.Violation("T2/status-hides-undone-change", "the order is completed, but an operator has undone event %d", e.Number)
+		}
+		if !o.hasCompletedFrom(e.Type, e.Version) {
 			return o.Violation("T2/status-hides-rejected-change", "the order is completed, but event %d was rejected", e.Number)
 		}
 	}
@@ -101,31 +106,36 @@ func (o *Order) checkIgnoredRow(e *Event) *Violation {
 	return nil
 }
 
-func (o *Order) checkChangeRejected() *Violation {
-	rejected := o.rejectedChanges()
-	current := filter(rejected, func(e *Event) bool { return !o.hasCompletedFrom(e.Type, e.Version+1) })
+func (o *Order) checkChangeUndone() *Violation {
+	undone := o.undoneChanges()
+	current := filter(undone, func(e *Event) bool {
+		return !wasRejected(e) && o.mayBeUndoneByOperator(e) || !o.hasCompletedFrom(e.Type, e.Version+1)
+	})
 	switch {
-	case len(rejected) == 0:
-		return o.Violation("T2/change-rejected-without-rejection", "no change was rejected")
+	case len(undone) == 0:
+		return o.Violation("T2/change-undone-without-cause", "no change was rejected, or undone by an operator")
 	case len(current) == 0:
-		return o.Violation("T2/change-rejected-never-ends", "a later event has made up for event %d", rejected[0].Number)
+		return o.Violation("T2/change-undone-never-ends", "a later event has made up for event %d", undone[0].Number)
 	}
 	for _, e := range current {
 		if o.wasOrphaned(e) && o.firstSent(o.call(e, e.Shown.RejectedBy)) == 0 { // the rejection was its create's
 			continue
 		}
 		if d := o.Project.Destination(e.Shown.RejectedBy); d != nil && d.OnRejected == "park" && e.Shown.Kind != "extra_create" {
-			return o.Violation("T2/write-off-reads-change-rejected", "the debt of event %d was written off", e.Number)
+			return o.Violation("T2/write-off-reads-change-undone", "the debt of event %d was written off", e.Number)
 		}
 	}
 	return nil
 }
 
-func (o *Order) rejectedChanges() []*Event {
+func (o *Order) undoneChanges() []*Event {
 	return filter(o.Events, func(e *Event) bool {
-		return e.Shown.IsUndone() && e.Shown.Kind != "create" && (e.Shown.RejectedBy != "" || e.Shown.TimedOut || o.wasOrphaned(e))
+		mayBeWithdrawn := e.Shown.Kind == "change" && o.mayBeUndoneByOperator(e)
+		return e.Shown.IsUndone() && e.Shown.Kind != "create" && (wasRejected(e) || mayBeWithdrawn || o.wasOrphaned(e))
 	})
 }
+
+func wasRejected(e *Event) bool { return e.Shown.RejectedBy != "" || e.Shown.TimedOut }
 
 // wasOrphaned reports whether a change was undone although its create stands, and another create may have been the cause.
 func (o *Order) wasOrphaned(e *Event) bool {

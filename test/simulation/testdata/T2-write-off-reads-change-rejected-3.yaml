@@ -9,5 +9,5 @@ moves:
       # order 28: call of event 3 at beta, request: rejected
       # order 28: needs-action; 3 change RUNNING (beta parked: rejected)
   - {move: act, what: compensate, order: 28, event: 3}
-      # order 28: change-rejected; 3 change COMPENSATED
-      # order 28: BROKEN T2/write-off-reads-change-rejected: the debt of event 3 was written off
+      # order 28: change-undone; 3 change COMPENSATED
+      # order 28: BROKEN T2/write-off-reads-change-undone: the debt of event 3 was written off

@@ -90,13 +90,11 @@ CREATE INDEX sagas_asleep ON ebb.sagas (created_at, id) WHERE asleep;
 CREATE INDEX sagas_asleep_source ON ebb.sagas (aggregate_type, created_at, id) WHERE asleep;
 CREATE INDEX sagas_woken ON ebb.sagas (state, woke_at) WHERE woke_at IS NOT NULL AND NOT asleep;
 CREATE INDEX sagas_reopened ON ebb.sagas (created_at, id) WHERE reopened AND NOT asleep;
-CREATE INDEX sagas_rejected ON ebb.sagas (created_at, id)
-	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
-		OR kind = 'change' AND (failed_with_create OR canceled_by_operator OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
--- Finds an aggregate's rejected changes without reading its history.
-CREATE INDEX sagas_rejected_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version)
-	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out
-		OR kind = 'change' AND (failed_with_create OR canceled_by_operator OR cancel_limit <> 0 AND cancel_limit <= aggregate_version));
+CREATE INDEX sagas_undone_change ON ebb.sagas (created_at, id)
+	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out OR kind = 'change' AND cancel_limit <= aggregate_version);
+-- Finds an aggregate's undone changes without reading its history.
+CREATE INDEX sagas_undone_change_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version)
+	WHERE state = 'COMPENSATED' AND kind <> 'create' AND (cause <> '' OR timed_out OR kind = 'change' AND cancel_limit <= aggregate_version);
 -- Rare sagas that affect the status of their aggregate and its later events, even once they have finished.
 CREATE INDEX sagas_partial ON ebb.sagas (aggregate_type, aggregate_id) WHERE lacks_call OR outlives_create;
 -- Counts failures per destination for compensation holds.

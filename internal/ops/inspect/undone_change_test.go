@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 )
 
-func TestStatus_ChangeRejected(t *testing.T) {
+func TestStatus_ChangeUndone(t *testing.T) {
 	t.Parallel()
 	in := newIncident(t)
 	in.Apply(destinationFile("pay", "compensation_hold: { count: 100 }, pending_timeout: 1m, on_timeout: compensate"))
@@ -27,11 +27,11 @@ func TestStatus_ChangeRejected(t *testing.T) {
 		want  wording.Status
 	}{
 		"plain":           {[]string{placed, changed}, wording.Completed},
-		"rejected":        {[]string{placed, rejected}, wording.ChangeRejected},
-		"timed out":       {[]string{placed, pending, "{ wait: 2m }", declinedLate}, wording.ChangeRejected},
+		"rejected":        {[]string{placed, rejected}, wording.ChangeUndone},
+		"timed out":       {[]string{placed, pending, "{ wait: 2m }", declinedLate}, wording.ChangeUndone},
 		"then changed":    {[]string{placed, rejected, changed}, wording.Completed},
-		"rejected twice":  {[]string{placed, rejected, rejected}, wording.ChangeRejected},
-		"from before Ebb": {[]string{rejected}, wording.ChangeRejected},
+		"rejected twice":  {[]string{placed, rejected, rejected}, wording.ChangeUndone},
+		"from before Ebb": {[]string{rejected}, wording.ChangeUndone},
 		"then canceled":   {[]string{placed, rejected, canceled}, wording.Undone},
 		"create rejected": {[]string{event("placed", call("pay", "request", 402, "")), event("changed")}, wording.Undone},
 		"created again":   {[]string{placed, rejected, canceled, placed}, wording.Completed},
@@ -41,8 +41,9 @@ func TestStatus_ChangeRejected(t *testing.T) {
 	}
 	in.Play("change withdrawn", wording.Completed, placed, changed)
 	require.NoError(t, in.Store.Operator.CompensateSaga(t.Context(), in.sagas("change withdrawn")[1].ID, by))
-	in.Play("change withdrawn", wording.Completed, "{ wait: 1s, calls: ["+refund+"] }")
-	want[wording.Completed] = append(want[wording.Completed], "change withdrawn")
+	in.Play("change withdrawn", wording.ChangeUndone, "{ wait: 1s, calls: ["+refund+"] }")
+	in.Play("change withdrawn", wording.ChangeUndone, changed) // which need not replace the first
+	want[wording.ChangeUndone] = append(want[wording.ChangeUndone], "change withdrawn")
 
 	counts, err := inspect.CountByStatus(t.Context(), in.StatusConfig, inspect.Filter{})
 	require.NoError(t, err)
@@ -50,7 +51,7 @@ func TestStatus_ChangeRejected(t *testing.T) {
 		var listed []string
 		for _, s := range in.list(inspect.Filter{Status: status}) {
 			listed = append(listed, s.ID)
-			require.Equal(t, status == wording.ChangeRejected, s.Headline.Title == "Change rejected", "%s: %s", s.ID, s.Headline)
+			require.Equal(t, status == wording.ChangeUndone, s.Headline.Title == "Change undone", "%s: %s", s.ID, s.Headline)
 		}
 		require.ElementsMatch(t, ids, listed, status)
 		require.EqualValues(t, len(ids), counts[status].Number, status)
@@ -59,7 +60,7 @@ func TestStatus_ChangeRejected(t *testing.T) {
 	activity, err := inspect.ReadActivity(t.Context(), in.StatusConfig, inspect.Ranges[1])
 	require.NoError(t, err)
 	require.EqualValues(t, len(want[wording.Completed]), activity.Total.Completed)
-	require.EqualValues(t, len(want[wording.ChangeRejected]), activity.Total.ChangeRejected)
+	require.EqualValues(t, len(want[wording.ChangeUndone]), activity.Total.ChangeUndone)
 
 	in.exec("UPDATE ebb.sources SET creates = false")
 	require.Equal(t, wording.Undone, in.list(inspect.Filter{ID: "from before Ebb"})[0].Status, "without create events, that was all")
