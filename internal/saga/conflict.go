@@ -198,8 +198,12 @@ func DescribeConflict(state StepState, manual bool, reported Outcome, success st
 	return "recorded as failed, now reported as " + success
 }
 
-// ReasonLeftPending describes the conflict of a step with Step.LeftPending, until a result is
-// delivered.
+// CompletedWhilePending reports whether an operator has completed the step manually while its own
+// request was pending, and has yet to dismiss the resulting conflict.
+func (t *Step) CompletedWhilePending() bool { return t.CompletedManually && t.LeftPending }
+
+// ReasonLeftPending describes the conflict of a step with [Step.CompletedWhilePending], until a
+// result is delivered.
 const ReasonLeftPending = "completed manually, but Ebb's own request is still pending and may also succeed"
 
 // describeConflict returns the part of the Attention of s that describes the open conflict of step
@@ -215,7 +219,7 @@ func (s *Saga) describeConflict(env Env, t *Step) string {
 	switch {
 	case direction != "":
 		return text + " (" + direction + ")"
-	case t.LeftPending && t.CompletedManually:
+	case t.CompletedWhilePending():
 		return name + ": " + ReasonLeftPending
 	}
 	return text

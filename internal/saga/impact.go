@@ -120,7 +120,7 @@ func (a *Aggregate) outlook(env Env) (work []Work, blockers map[Work]Blocker) {
 			if t.EffectRemains {
 				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, Compensating: !s.isForward()})
 			}
-			if t.LeftPending && t.CompletedManually {
+			if t.CompletedWhilePending() {
 				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: cancelOwnRequest, Compensating: !s.isForward()})
 			}
 			if t.State.Terminal() || t.State == Parked && t.Dir == Do && s.isForward() {

@@ -80,7 +80,7 @@ func (f stepFacts) describeConflict() string {
 
 // awaitsOwnRequest reports whether a step's conflict is only that its pending request may still succeed.
 func awaitsOwnRequest(t sagastore.StepView) bool {
-	return t.CompletedManually && t.LeftPending && t.Reported == 0
+	return t.CompletedWhilePending() && t.Reported == 0
 }
 
 func (f stepFacts) finished() (wording.Status, wording.Headline) {
