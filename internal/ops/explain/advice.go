@@ -66,7 +66,7 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	if x.saga.MayBeDuplicate(t.Step) && x.allows(t, Retry) {
 		return x.wholeEventAdvice(t)
 	}
-	if slices.ContainsFunc(x.saga.Aggregate.OwedCalls(), func(owed saga.OwedCall) bool { return owed.Call == t.Step }) {
+	if slices.ContainsFunc(x.owedCalls, func(owed saga.OwedCall) bool { return owed.Call == t.Step }) {
 		return x.evidence().WithNote("if the " + x.callNoun(t) + " is owed, first make it at the provider yourself; " +
 			"then resolve the steps that block it, and record it as manual")
 	}
@@ -93,7 +93,7 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 
 // protectsOwedCall reports whether only the saga's blocked compensation keeps the basis of a [saga.OwedCall] in effect.
 func (x *explainer) protectsOwedCall() bool {
-	return x.saga.State.BeingCompensated() && len(x.saga.Aggregate.OwedCalls()) > 0
+	return x.saga.State.BeingCompensated() && len(x.owedCalls) > 0
 }
 
 // givenUpAdvice returns the advice for a call that its saga lacks.

@@ -36,6 +36,7 @@ func (around Surroundings) Annotate(sagas []sagastore.SagaView) {
 		x := explainer{Surroundings: around, saga: v}
 		if NeedsAttention(v) || v.LacksCall() {
 			x.actions = AllowedActions(v, around.Words.Labels, around.StoredActions[v.ID])
+			x.owedCalls = v.Aggregate.OwedCalls()
 		}
 		for j := range v.Steps {
 			x.annotateStep(&v.Steps[j])
@@ -47,8 +48,11 @@ func (around Surroundings) Annotate(sagas []sagastore.SagaView) {
 // explainer gathers the facts about a saga and its steps, and suggests commands for them.
 type explainer struct {
 	Surroundings
-	saga    sagastore.SagaView
-	actions []AvailableAction // set only if the saga requires operator action or lacks a call
+	saga sagastore.SagaView
+
+	// These are set only if an operator has something to decide or record.
+	actions   []AvailableAction
+	owedCalls []saga.OwedCall
 }
 
 // annotateSaga sets the headline and the suggested command of a saga whose steps are annotated.
