@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/wording"
@@ -89,4 +90,22 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 	} {
 		assert.Equal(t, tt.want, headlineWithNotes(headlines(labels, tt.aggregate)))
 	}
+}
+
+func TestExplain_SaysThatACancelAfterThePivotWasAnOperators(t *testing.T) {
+	t.Parallel()
+	o := newOrder(t, saga.Rules{Pivot: true})
+	o.charge()
+	require.NoError(t, o.aggregate.CancelByOperator(testEnv, createID, "fraud"))
+	o.requireExplanation(`^Decision needed\. An operator's cancel came after the pivot\.`, Keep, Compensate)
+
+	require.NoError(t, o.aggregate.Keep(testEnv, createID))
+	o.requireExplanation(`^Kept despite a cancel\. An operator's cancel came after the pivot\.`)
+
+	o.aggregate.Cancel(testEnv, saga.CancelLimit(2), "canceled")
+	o.requireExplanation(`^Decision needed\. The cancel reached Ebb after the pivot\.`, Keep, Compensate)
+
+	o.aggregate.Find(createID).CanceledBeforePivotDue = true
+	require.NoError(t, o.aggregate.CancelByOperator(testEnv, createID, "fraud"))
+	o.requireExplanation(`^Decision needed\. An operator's cancel .*, but your service's was written before`, Keep, Compensate)
 }

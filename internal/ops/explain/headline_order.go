@@ -188,10 +188,15 @@ func (f sagaFacts) describe() wording.Headline {
 // AfterPivotHeadline describes a cancel that awaits a decision.
 var AfterPivotHeadline = wording.Headline{Title: "Decision needed", Detail: "The cancel reached Ebb after the pivot"}
 
-// cancelTiming says how a cancel has missed the pivot. Ebb does not always know when the cancel was written, so the
-// usual words speak only of its arrival.
+// cancelTiming says whose cancel has missed the pivot, and how. Ebb does not always know when the
+// service's cancel was written, so the usual words speak only of its arrival.
 func (f sagaFacts) cancelTiming() string {
-	if f.CanceledBeforePivotDue {
+	switch {
+	case f.PivotCancelByOperator && f.CanceledBeforePivotDue:
+		return "An operator's cancel came after the pivot, but your service's was written before the pivot was due"
+	case f.PivotCancelByOperator:
+		return "An operator's cancel came after the pivot"
+	case f.CanceledBeforePivotDue:
 		return "The cancel was written before the pivot was due, but reached Ebb too late"
 	}
 	return AfterPivotHeadline.Detail
