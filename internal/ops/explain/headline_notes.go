@@ -91,7 +91,23 @@ func TooLateNote(v sagastore.SagaView) string {
 	if !v.ArrivedTooLate() {
 		return ""
 	}
-	return "The " + v.EventType + " event caused no call, because the " + Noun([]string{v.Aggregate.Type}) + " had already been undone"
+	event := "The " + v.EventType + " event"
+	noun := Noun([]string{v.Aggregate.Type})
+
+	// If the order has been created again, it may stand, and have sent another event of this type.
+	var latestCreate *saga.Saga
+	for _, s := range v.Aggregate.Sagas {
+		if s.Kind == saga.Create {
+			latestCreate = s
+		}
+	}
+	switch {
+	case latestCreate != nil && latestCreate.Version > v.Version:
+		return event + " of an earlier " + noun + " with this ID caused no call, because that " + noun + " had already been undone"
+	case latestCreate != nil && (latestCreate.State == saga.Running || latestCreate.State == saga.Completed):
+		return event + " that arrived before its own create caused no call"
+	}
+	return event + " caused no call, because the " + noun + " had already been undone"
 }
 
 // withheldUndoNote says why a cancel, or the failure of the deciding step, has undone nothing. It may return "".

@@ -109,3 +109,21 @@ func TestExplain_SaysThatACancelAfterThePivotWasAnOperators(t *testing.T) {
 	require.NoError(t, o.aggregate.CancelByOperator(testEnv, createID, "fraud"))
 	o.requireExplanation(`^Decision needed\. An operator's cancel .*, but your service's was written before`, Keep, Compensate)
 }
+
+func TestNotes_SayWhichEventCausedNoCallIfTheOrderStandsAgain(t *testing.T) {
+	t.Parallel()
+	tooLate := with(doStep("label", saga.Abandoned), func(t *saga.Step) { t.Code = saga.ReasonCreateCompensated })
+	unsent := &saga.Saga{Kind: saga.Change, EventType: "confirmed", State: saga.Compensated, Steps: []*saga.Step{tooLate}}
+	sent := &saga.Saga{Kind: saga.Change, EventType: "confirmed", State: saga.Completed, Steps: []*saga.Step{doStep("label", saga.Succeeded)}}
+	declined := createSaga(saga.Compensated)
+	paid := createSaga(saga.Completed)
+
+	for want, aggregate := range map[string]*saga.Aggregate{
+		"The confirmed event of an earlier order with this ID caused no call, because that order had already been undone": aggregateOf(
+			declined, unsent, paid, sent),
+		"The confirmed event that arrived before its own create caused no call":         aggregateOf(declined, paid, unsent, sent),
+		"The confirmed event caused no call, because the order had already been undone": aggregateOf(declined, declined, unsent),
+	} {
+		assert.Equal(t, []string{want}, Notes(headlines(nil, aggregate)...))
+	}
+}
