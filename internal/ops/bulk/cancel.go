@@ -179,13 +179,16 @@ func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Ta
 func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
 	var sagas []saga.ID
 	for _, t := range steps {
-		source := p.sources.Get(p.aggregates[t.Saga].Type)
-		if reason := sagastore.CancelRejection(source); reason != "" {
-			p.addStep(p.aggregates[t.Saga], PlannedStep{Saga: t.Saga, Effect: Skip, Reason: reason})
-			p.skipped[t] = true
+		key := p.aggregates[t.Saga]
+		reason := sagastore.CancelRejection(p.sources.Get(key.Type))
+		if reason == "" {
+			sagas = append(sagas, t.Saga)
 			continue
 		}
-		sagas = append(sagas, t.Saga)
+		p.skipped[t] = true
+		if _, isListed := p.included[key]; !isListed { // it may have a second create
+			p.addStep(key, PlannedStep{Saga: t.Saga, Effect: Skip, Reason: reason})
+		}
 	}
 	impacts, err := p.cfg.Store.Operator.PreviewCancel(ctx, sagas)
 	if err != nil {

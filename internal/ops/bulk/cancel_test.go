@@ -92,6 +92,40 @@ func TestCancel_ReportsTheRestIfOperatorStopsIt(t *testing.T) {
 	require.Empty(t, b.problems(inspect.CancelSkipped))
 }
 
+func TestCancel_CountsAnOrderOnceWhileItsSecondCreateWaits(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	for i, body := range []string{`{"cents":5000}`, `{"cents":7000}`} {
+		event := &sagastore.Event{
+			ID: eventID(101 + i), Type: "placed", Aggregate: sagastore.Key{Type: "booking", ID: "7"}, Version: int64(i + 1), Body: []byte(body),
+		}
+		_, err := b.store.Inbox.Ingest(t.Context(), sagastore.Poll{
+			Reader:  sagastore.Reader{Name: "ebb.shipping", Destination: "shipping"},
+			Records: []sagastore.Record{{Position: sagastore.Position{Topic: "bookings", Offset: int64(i)}, Event: event}},
+		})
+		require.NoError(t, err)
+	}
+	require.Equal(t, []string{"RUNNING", "RUNNING"}, b.states("7"))
+
+	all := Selection{Action: Cancel, Filter: inspect.Filter{Source: "booking"}}
+	plan := b.preview(all)
+	require.Equal(t, "Cancel 1 booking", plan.Summary)
+	require.Equal(t, []Total{{Aggregates: 1, Currency: "EUR", Amount: "50.00"}}, plan.Totals)
+	require.Equal(t, []saga.ID{eventID(101)}, plan.Aggregates[0].Sagas)
+
+	id, err := Start(t.Context(), b.pool, plan.ID, by)
+	require.NoError(t, err)
+	require.NoError(t, Stop(t.Context(), b.pool, id, by))
+	reported := b.problems(inspect.CancelSkipped)[0]
+	require.Equal(t, "operation 1 has stopped, and has not canceled 1 booking", reported.Message)
+	require.Equal(t, map[string]string{"EUR": "50.00"}, reported.Impact.Amounts)
+
+	b.addSource(bookings + ", operators_cancel: false}")
+	refused := b.plan(Selection{Action: Cancel})
+	require.Len(t, refused.Aggregates[0].Steps, 1)
+}
+
 // undosOf returns a plan's undo requests by aggregate.
 func undosOf(plan Plan) map[string][]string {
 	undos := map[string][]string{}

@@ -249,7 +249,12 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 			p.plan.items[i].Version = v.Version
 		}
 		aggregate := p.include(key)
-		aggregate.Sagas = append(aggregate.Sagas, t.Saga)
+		// A cancel also has an item for a second create that waits, in case that one has started by
+		// then. It has made no call, so it adds nothing to the aggregate's amount.
+		isWaitingCreate := p.action == Cancel && aggregates[key]
+		if !isWaitingCreate {
+			aggregate.Sagas = append(aggregate.Sagas, t.Saga)
+		}
 		aggregates[key] = true
 		types = append(types, key.Type)
 	}
@@ -275,7 +280,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if p.repeatedCreates > 0 {
 		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", p.repeatedCreates)
 	}
-	err = p.setTotals(ctx, steps)
+	err = p.setTotals(ctx)
 	if err != nil {
 		return err
 	}
@@ -283,18 +288,17 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	return err
 }
 
-func (p *planner) setTotals(ctx context.Context, steps []sagastore.SelectedStep) error {
+func (p *planner) setTotals(ctx context.Context) error {
 	set, err := p.cfg.Store.Registry.Sources(ctx)
 	if err != nil {
 		return err
 	}
 	var sagas []saga.ID
 	types := map[string]bool{}
-	for _, t := range steps {
-		source := p.aggregates[t.Saga].Type
-		if inspect.HasTotal(set, source) {
-			sagas = append(sagas, t.Saga)
-			types[source] = true
+	for _, a := range p.plan.Aggregates {
+		if len(a.Sagas) > 0 && inspect.HasTotal(set, a.Aggregate) {
+			sagas = append(sagas, a.Sagas...)
+			types[a.Aggregate] = true
 		}
 	}
 	p.plan.TotalSources = slices.Sorted(maps.Keys(types))

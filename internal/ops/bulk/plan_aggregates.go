@@ -45,7 +45,8 @@ type PlannedAggregate struct {
 	AggregateID string `json:"aggregateId"` // ID
 	// Steps has the undos in execution order.
 	Steps []PlannedStep `json:"steps,omitempty"`
-	// Sagas are those of the plan's items. There are none if the aggregate is skipped.
+	// Sagas are those of the plan's items, except for a second create that waits. There are none if
+	// the aggregate is skipped.
 	Sagas []saga.ID `json:"-"`
 }
 

@@ -43,9 +43,15 @@ func scanSkippedCancels(row pgx.CollectableRow) (Finding, error) {
 	if err := row.Scan(&operation, &c.Since, &ended, &onlyChanged, &types, &ids, &sagas); err != nil {
 		return Finding{}, err
 	}
-	members := make([]member, len(ids))
+	var members []member
+	listed := map[sagastore.Key]bool{}
 	for i, id := range ids {
-		members[i] = member{key: sagastore.Key{Type: types[i], ID: id}, sagas: sagas[i : i+1]}
+		key := sagastore.Key{Type: types[i], ID: id}
+		if listed[key] { // a second create that waits has an item of its own
+			continue
+		}
+		listed[key] = true
+		members = append(members, member{key: key, sagas: sagas[i : i+1]})
 	}
 	c.Impact.setMembers(members)
 	c.Since = c.Since.UTC()
