@@ -78,6 +78,7 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	for i, option := range options {
 		answers[i] = option.Command.If(x.condition(t, option.Action))
 	}
+	answers = append(answers, x.pendingDependencyAnswers(t)...)
 	choice := suggest.Ask(x.question(t), answers[0], answers[1], answers[2:]...)
 	if x.protectsOwedCall() {
 		return x.evidence().WithChoice(choice).AddNote("first collect what is owed, because any answer lets Ebb undo the rest")
@@ -102,8 +103,13 @@ func (x *explainer) givenUpAdvice(t sagastore.StepView) suggest.Fix {
 	if x.allows(t, Happened) {
 		others = append(others, x.command(t, Happened).If(t.Dest+" processed it after all"))
 	}
-	return x.evidence().WithChoice(suggest.Ask("Has the "+x.callNoun(t)+" been settled since?",
+	return x.evidence().WithChoice(suggest.Ask(x.settledQuestion(t),
 		x.command(t, Manual).If(x.condition(t, Manual)), x.command(t, NotNeeded).If(x.condition(t, NotNeeded)), others...))
+}
+
+// settledQuestion returns the question about a skipped step.
+func (x *explainer) settledQuestion(t sagastore.StepView) string {
+	return "Has the " + x.callNoun(t) + " been settled since?"
 }
 
 // isBeforeItsTurn reports whether a step has to be made manually, but must wait for other steps. An example is the

@@ -34,7 +34,7 @@ type Surroundings struct {
 func (around Surroundings) Annotate(sagas []sagastore.SagaView) {
 	for i, v := range sagas {
 		x := explainer{Surroundings: around, saga: v}
-		if NeedsAttention(v) || v.LacksCall() {
+		if NeedsAttention(v) || v.LacksCall() || slices.ContainsFunc(v.Steps, hasResultToRecord) {
 			x.actions = AllowedActions(v, around.Words.Labels, around.StoredActions[v.ID])
 			x.owedCalls = v.Aggregate.OwedCalls()
 		}
@@ -61,6 +61,8 @@ func (x *explainer) annotateSaga(v *sagastore.SagaView) {
 	if !v.Unfinished() {
 		if givenUp := DecidingStep(*v); givenUp != nil {
 			v.Next = givenUp.Next
+		} else if i := slices.IndexFunc(v.Steps, hasResultToRecord); i >= 0 {
+			v.Next = v.Steps[i].Next
 		}
 		return
 	}
@@ -84,7 +86,10 @@ func (x *explainer) annotateStep(t *sagastore.StepView) {
 	t.Status, t.Headline = f.describe()
 	t.Headline.Effect = effectOf(*t, x.saga, f.labels)
 	if t.State.Terminal() && !t.HasConflict() {
-		if t.Lacking {
+		switch {
+		case hasResultToRecord(*t):
+			t.Next.Fix = x.leftPendingAdvice(*t)
+		case t.Lacking:
 			t.Next.Fix = x.givenUpAdvice(*t)
 		}
 		return

@@ -183,6 +183,8 @@ func (w stepWords) afterRejected() string {
 
 func (w stepWords) afterSkip() string {
 	switch t := w.step; {
+	case t.Pending():
+		return "Ebb stops waiting for the result, but the request may still succeed at " + t.Dest + "."
 	case t.Dir == saga.Undo && w.labels.Effect != "":
 		return "Ebb continues without it. What " + t.Dest + " " + w.labels.Effect + " stays " + w.labels.Effect + "."
 	case t.Dir == saga.Undo:

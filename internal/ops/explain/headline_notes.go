@@ -43,6 +43,7 @@ func Notes(sagas ...sagastore.SagaView) []string {
 		}
 	}
 	notes = append(notes, scheduledCallNote(sagas, step))
+	notes = append(notes, leftPendingNotes(sagas)...)
 	notes = append(notes, missingCallNotes(sagas, v)...)
 	notes = append(notes, repeatsNote(sagas, v))
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })

@@ -17,8 +17,8 @@ type Views struct{ *core }
 // view are never stored.
 type SagaView struct {
 	*saga.Saga
-	// Aggregate contains the saga. It has all of its sagas if this one is unfinished or lacks a call. Env is as of the
-	// same moment, so transitions can be tried on a clone.
+	// Aggregate contains the saga. It has all of its sagas if this one is unfinished, lacks a call or has left an
+	// effect. Env is as of the same moment, so transitions can be tried on a clone.
 	Aggregate *saga.Aggregate
 	Env       saga.Env
 	// Steps holds the steps of Saga in display order.

@@ -68,10 +68,14 @@ func (vs *Views) SagasByID(ctx context.Context, ids []saga.ID) ([]SagaView, erro
 	return vs.views(ctx, "JOIN unnest($1::uuid[]) WITH ORDINALITY AS page (id, n) USING (id) ORDER BY n", uuidsOf(ids))
 }
 
+// viewScopesSQL selects the columns of scanViewScope.
+const viewScopesSQL = `SELECT id, aggregate_type, aggregate_id, ` + UnfinishedSQL + ` OR lacks_call
+	OR EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = sagas.id AND t.effect_remains OFFSET 0)
+FROM ebb.sagas `
+
 // views returns the sagas that a clause selects from ebb.sagas, in its order.
 func (vs *Views) views(ctx context.Context, clause string, args ...any) ([]SagaView, error) {
-	// CollectRows returns the error
-	rows, _ := vs.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id, "+UnfinishedSQL+" OR lacks_call FROM ebb.sagas "+clause, args...)
+	rows, _ := vs.pool.Query(ctx, viewScopesSQL+clause, args...) // CollectRows returns the error
 	scopes, err := pgx.CollectRows(rows, scanViewScope)
 	if err != nil {
 		return nil, fmt.Errorf("select sagas: %w", err)
@@ -90,8 +94,8 @@ func (vs *Views) views(ctx context.Context, clause string, args ...any) ([]SagaV
 	return views, nil
 }
 
-// scanViewScope returns what the view of a saga requires. Only one that is unfinished or lacks a call requires its whole
-// history, because operator actions are tried on it.
+// scanViewScope returns what the view of a saga requires. Only one that is unfinished, lacks a call or has left an
+// effect requires its whole history, because operator actions are tried on it.
 func scanViewScope(row pgx.CollectableRow) (loadScope, error) {
 	scope := loadScope{from: noHistory}
 	var hasActions bool
