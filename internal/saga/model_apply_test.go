@@ -112,8 +112,12 @@ func (w *world) resend(m action) {
 	e := int(m.e)
 	d := int(m.d)
 	dir := int(m.dir)
+	wasManual := w.step(e, d, dir).CompletedManually
 	if !w.applyTransition(m, callNone) {
 		return
+	}
+	if wasManual {
+		w.violate("T3: %s is resent, although no key covers its manual success", undoUnit{e, d})
 	}
 	w.dropWorkers(e, d, dir)
 	switch {

@@ -32,10 +32,10 @@ func (w *world) transition(m action, finished call) bool {
 		return w.applied(w.retryStep(m), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrUnwanted, saga.ErrOpenConflict,
 			saga.ErrBeingUndone)
 	case actResend:
-		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded)
+		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded, saga.ErrCompletedManually)
 	case actRedo:
 		p := saga.Planned{Dest: dest, SpecVersion: 1, Rules: &w.rules[m.d]}
-		return w.applied(a.Redo(env, id, p), saga.ErrNotSucceeded, saga.ErrNoUndo, saga.ErrHasDependents)
+		return w.applied(a.Redo(env, id, p), saga.ErrNotSucceeded, saga.ErrCompletedManually, saga.ErrNoUndo, saga.ErrHasDependents)
 	case actReclassify, actReclassifyAsRetry:
 		epoch := w.step(int(m.e), int(m.d), int(m.dir)).Response.Epoch
 		return w.applied(a.Reclassify(env, id, dest, dir, epoch, w.result(m, finished)), saga.ErrSuperseded, saga.ErrOpenConflict)

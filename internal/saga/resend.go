@@ -22,6 +22,9 @@ var (
 	// ErrNotSucceeded is returned for a step that has not succeeded or is being undone. Redo also
 	// returns it if the saga is not completed.
 	ErrNotSucceeded = errors.New("step has not succeeded or its order has not finished")
+	// ErrCompletedManually is returned for a step whose success is an operator's work. The destination
+	// does not know that work by the step's key, so Ebb's request would have a second effect.
+	ErrCompletedManually = errors.New("an operator completed the step manually, so Ebb cannot repeat it; check it at the destination")
 	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on
 	// the step.
 	ErrHasDependents = errors.New("a later step or event depends on it")
@@ -51,6 +54,8 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	case t.State != Succeeded, dir == Do && (!s.isForward() || s.undoOf(t) != nil),
 		dir == Undo && (s.State != Compensated || s.undoOf(s.Step(dest, Do)) != t):
 		return ErrNotSucceeded
+	case t.CompletedManually:
+		return ErrCompletedManually
 	}
 	t.reopen(env)
 	t.Doubt = SuccessInDoubt
@@ -103,6 +108,8 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 		return ErrNoStep
 	case s.State != Completed || t.State != Succeeded || s.undoOf(t) != nil:
 		return ErrNotSucceeded
+	case t.CompletedManually:
+		return ErrCompletedManually
 	case t.UndoMode.parkReason() != "":
 		return ErrNoUndo
 	case a.hasDependents(undoUnit{saga: s, do: t}):

@@ -43,6 +43,24 @@ func TestResend_IgnoresEarlierResponses(t *testing.T) {
 	require.Equal(t, seq, s.Steps[0].Seq, "undo order is unchanged")
 }
 
+func TestResend_RefusesAManualSuccess(t *testing.T) {
+	t.Parallel()
+	rules := &saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 3}
+	a := &saga.Aggregate{}
+	env := saga.Env{Now: early}
+	id := eventID(0)
+	a.Ingest(env, saga.Event{ID: id, Kind: saga.Create, Version: 10}, []saga.Planned{{Dest: "A", SpecVersion: 1, Rules: rules}}, "A", deadline)
+
+	require.NoError(t, a.ResolveManually(env, id, "A", saga.Do, saga.UndoPinned, "paid by phone"))
+	require.ErrorIs(t, a.Resend(env, id, "A", saga.Do), saga.ErrCompletedManually)
+	require.ErrorIs(t, a.Redo(env, id, saga.Planned{Dest: "A", SpecVersion: 2, Rules: rules}), saga.ErrCompletedManually)
+
+	require.NoError(t, a.Compensate(env, id, "not wanted"))
+	a.StartCompensation(env, id)
+	require.NoError(t, a.ResolveManually(env, id, "A", saga.Undo, saga.UndoPinned, "refunded by bank transfer"))
+	require.ErrorIs(t, a.Resend(env, id, "A", saga.Undo), saga.ErrCompletedManually)
+}
+
 func TestResend_AsksBeforeUnsafeResend(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]saga.Rules{

@@ -26,7 +26,7 @@ var rejections = []error{
 	saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt, saga.ErrNoConflict, saga.ErrOpenConflict,
 	saga.ErrNotGivenUp, saga.ErrUnwanted, saga.ErrNoDelay, saga.ErrIrreversible, saga.ErrBeingUndone, saga.ErrRedoInDoubt,
 	saga.ErrDebt, saga.ErrOtherSuccess, saga.ErrRepeat, saga.ErrExtraCreate, sagastore.ErrStaleSelection, sagastore.ErrForeignResponse,
-	saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
+	saga.ErrAlreadyCompensated, saga.ErrCompletedManually, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
 	sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 

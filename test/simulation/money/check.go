@@ -165,6 +165,9 @@ func (o *Order) admitted(status string) []Fault {
 		if slices.Contains(e.outcome.RemainingEffects, "capture") {
 			faults = append(faults, Overcharged) // if another attempt has been charged too
 		}
+		if slices.Contains(e.outcome.RemainingEffects, "authorize") {
+			faults = append(faults, HoldLeft) // if it was skipped while it awaited the customer
+		}
 		if e.Type == edited && e.outcome.isPartlyCompleted() && !e.outcome.appliesEdit() {
 			faults = append(faults, HoldLeft, NotAuthorized, LabelMissing, LabelLeft) // the recipe says to have someone review it
 		}

@@ -1,0 +1,9 @@
+# A resend repeats a payment that an operator has made by hand. The provider has never accepted
+# Ebb's key, so it authorizes the total a second time.
+seed: 1
+recipe: checkout
+moves:
+  - {move: answer, what: unreachable, order: 1, event: 1, at: authorize}
+  - {move: place, order: 1, event: 1}
+  - {move: act, what: manual, order: 1, event: 1, at: authorize}
+  - {move: replay, what: resend, order: 1, at: authorize}

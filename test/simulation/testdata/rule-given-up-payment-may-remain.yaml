@@ -1,0 +1,9 @@
+# An operator gives up on a payment that awaits the customer. The outcome must say that its effect
+# may remain.
+seed: 200060
+recipe: checkout
+moves:
+  - {move: place, what: 3ds, order: 12, event: 3}
+  - {move: place, what: 3ds, order: 12, event: 4}
+  - {move: act, what: skip, order: 12, event: 5, at: authorize}
+  - {move: act, what: retry, order: 12, event: 5, at: label}
