@@ -58,15 +58,16 @@ func (applyCmd) Help() string {
 destinations. Running services pick up the changes without a restart. The files always win, so applying old files rolls
 back. Events written before a source or destination was added are not delivered to it.
 
-A file that fails does not stop the others. The command then exits nonzero, and "ebb status" reports the file until
-the next apply.
+If a file fails, the command exits nonzero, and "ebb status" reports the file until the next apply. Unrelated files are
+still applied. A source file that fails holds back the changes to its destinations.
 
 A source or destination whose file is missing keeps running. With --watch, "ebb status" reports it. Only --prune removes
 it, and not while its directory has an invalid file. The exception is a rename: a destination file with renamed_from
 removes the former name without --prune, also with --watch.
 
-Once a destination has had a successful call, a file that both drops and adds an event type is refused without --prune.
-Open orders could get its call twice, or not at all. See docs/recipes/move-a-call.md for a safe way to move a call.
+A file that both drops and adds an event type is refused without --prune, once its destination or one that it runs after
+has had a successful call. Open orders could get its call twice, or not at all. See docs/recipes/move-a-call.md for a
+safe way to move a call.
 
 A dry run also fails if a source's mapping matches none of its recent rows. Without --dry-run, that is only a warning.
 

@@ -80,29 +80,31 @@ func (m *MoveError) concerns(s *config.Spec) bool {
 	return receivesAny(m.from.Aggregate, m.from.EventTypes) || receivesAny(m.to.Aggregate, m.to.EventTypes)
 }
 
-// findMove returns the move that a file makes, or nil. A destination that has never had a successful call, under any
-// of its names, makes none, so that a mistake in a new file is easy to correct. That does not hold once a call that it
-// runs after has succeeded. For example, authorized orders need their capture even if none has shipped yet.
+// findMove returns the move that a file makes, or nil.
 func (h History) findMove(file *config.Spec) *MoveError {
 	latest := sagastore.Latest(h.Versions)
-	hasSucceeded := func(name string) bool { return slices.Contains(h.Succeeded, name) }
-	names := lineage(file, latest)
-	for _, earlier := range file.Rules.After {
-		names = append(names, sagastore.Lineage(latest, earlier)...)
-	}
-	if !slices.ContainsFunc(names, hasSucceeded) {
-		return nil
-	}
 	for _, name := range replacedNames(file, latest) {
 		for _, v := range h.versionsSinceLastAddition(name) {
 			drops := len(without(v.EventTypes, file.EventTypes)) > 0
 			adds := len(without(file.EventTypes, v.EventTypes)) > 0
-			if drops && adds {
+			if drops && adds && h.isNeededByOrders(file, v) {
 				return &MoveError{from: v, to: file}
 			}
 		}
 	}
 	return nil
+}
+
+// isNeededByOrders reports whether open orders may count on the call of a version that a file replaces. They do not if it
+// has never succeeded under any of its names, so a mistake in a new file is easy to correct. But a success of a call that
+// it runs after counts too. For example, authorized orders need their capture even if none has shipped yet.
+func (h History) isNeededByOrders(file *config.Spec, replaced *sagastore.Version) bool {
+	latest := sagastore.Latest(h.Versions)
+	names := lineage(file, latest)
+	for _, earlier := range slices.Concat(file.Rules.After, replaced.Rules.After) {
+		names = append(names, sagastore.Lineage(latest, earlier)...)
+	}
+	return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(h.Succeeded, name) })
 }
 
 // replacedNames returns the names whose place a file takes: the active ones among its own name and its renamed_from.

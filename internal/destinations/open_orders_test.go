@@ -62,6 +62,7 @@ func TestNewPlan_RefusesMoves(t *testing.T) {
 		"without a success, after a destination that has one": {
 			{keep, append(pay("A, B"), fileOn("capture", "order", "B", "after: pay")), "capture added 1"},
 			{keep, append(pay("A, B"), fileOn("capture", "order", "A", "after: pay")), "capture refused"},
+			{keep, append(pay("A, B"), on("capture", "A")), "capture refused"},
 		},
 		"to another source":    {{keep, files{fileOn("pay", "trip", "C", "")}, "pay refused"}},
 		"under another name":   {{keep, files{edited(on("charge", "C"), "/charge", "/pay")}, "charge refused"}},
@@ -115,6 +116,14 @@ func TestNewPlan_ChangesNothingForASourceThatWasNotApplied(t *testing.T) {
 	})
 	require.Equal(t, "hotel added 1, new refused, old refused, pay refused", changes(plan))
 	require.ErrorIs(t, refusals(plan), ErrUnappliedSource)
+
+	edit := fileOn("pay", "order", "[A, C]", "")
+	plan = r.apply(PlanConfig{Files: files{stays, edit, fileOn("old", "order", "B", "")}, UnappliedSources: []string{"order"}, Prune: true})
+	require.Equal(t, "hotel removed 2, pay refused", changes(plan), "another source's prune goes ahead")
+
+	typo := fileOn("pay", "order", "A", "after: nobody")
+	plan = r.apply(PlanConfig{Files: files{stays, typo, fileOn("old", "order", "B", "")}, UnappliedSources: []string{"order"}})
+	require.ErrorContains(t, refusals(plan), "nobody", "a file's own problem is not hidden")
 }
 
 // A Go handler has no endpoint to compare, so only the lost dependency shows that both would charge.

@@ -84,6 +84,7 @@ func NewPlan(cfg PlanConfig) Plan {
 	}
 	p.parseFiles()
 	changes := p.withoutConflicts(p.proposeChanges())
+	changes = p.withoutConflicts(p.withoutUnappliedSources(changes))
 	next := p.versions(changes)
 	return Plan{Next: next, Entries: p.entries(next), Active: p.after(changes)}
 }
@@ -201,8 +202,6 @@ func (p *planner) proposeChanges() changeSet {
 	for _, orphan := range p.orphans() {
 		switch {
 		case p.skips(orphan):
-		case slices.Contains(p.UnappliedSources, orphan.Aggregate):
-			p.refused[orphan.Name] = fmt.Errorf("%w: %s", ErrUnappliedSource, orphan.Aggregate)
 		case len(p.invalid) > 0 || p.refusesFile():
 			p.refused[orphan.Name] = errInvalidFile
 		default:
@@ -222,9 +221,6 @@ func (p *planner) checkChange(file *config.Spec) error {
 	}
 	if err := config.CheckEncrypted([]*config.Spec{file}); err != nil && !p.CanEncrypt {
 		return err
-	}
-	if slices.Contains(p.UnappliedSources, file.Aggregate) {
-		return fmt.Errorf("%w: %s", ErrUnappliedSource, file.Aggregate)
 	}
 	return nil
 }
@@ -295,6 +291,29 @@ func (p *planner) withoutConflicts(changes changeSet) changeSet {
 				p.refused[name] = errInvalidFile
 				delete(changes, name)
 			}
+		}
+	}
+	return changes
+}
+
+// withoutUnappliedSources refuses the changes that must wait for their source's file. It runs after the other checks,
+// because a destination's own problem may be why that file has failed.
+func (p *planner) withoutUnappliedSources(changes changeSet) changeSet {
+	refusesNewFile := false
+	for name, file := range changes {
+		spec := cmp.Or(file, specNamed(p.before, name))
+		if slices.Contains(p.UnappliedSources, spec.Aggregate) {
+			p.refused[name] = fmt.Errorf("%w: %s", ErrUnappliedSource, spec.Aggregate)
+			delete(changes, name)
+			refusesNewFile = refusesNewFile || !p.active(name)
+		}
+	}
+
+	// A new file may be meant to replace a destination of another source.
+	for name, file := range changes {
+		if file == nil && refusesNewFile {
+			p.refused[name] = errInvalidFile
+			delete(changes, name)
 		}
 	}
 	return changes

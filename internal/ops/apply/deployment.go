@@ -77,8 +77,8 @@ func (d Deployment) checkSource(spec *sources.Spec) error {
 	return err
 }
 
-// CheckDestinations is like [Deployment.CheckSources], for destinations. It also returns an error for each file that a
-// pass would refuse because of open orders.
+// CheckDestinations is like [Deployment.CheckSources], for destinations. It also returns an error for each file that
+// fails [destinations.History.CheckFile].
 func (d Deployment) CheckDestinations(ctx context.Context, files []*config.Spec) error {
 	history, err := readHistory(ctx, d.Store)
 	if err != nil {
