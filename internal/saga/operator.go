@@ -186,10 +186,16 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		return ErrNoStep
 	}
 
-	// A call that was skipped in doubt stays skipped. The finding only corrects the saga's outcome.
+	// A step that was skipped in doubt stays skipped. The finding only corrects the saga's outcome,
+	// or says that its pending request can no longer succeed.
 	if dir == Do && t.EffectRemains {
 		t.clearRemainingEffect()
+		t.LeftPending = false
 		a.republish(env, s)
+		return nil
+	}
+	if t.State == Skipped && t.LeftPending && t.Conflict != ConflictOpen {
+		t.LeftPending = false
 		return nil
 	}
 	if !t.isIdle() {

@@ -64,3 +64,14 @@ func TestSkip_StopsWarningOnceThePendingRequestHasEnded(t *testing.T) {
 	require.NoError(t, o.aggregate.ResolveNotHappened(testEnv, createID, "pay", saga.Do))
 	o.requireExplanation(`^Partly completed\. An operator gave up on the charge\.$`, Manual, NotNeeded)
 }
+
+func TestSkip_StopsWarningOfAFailedRequestThatHasNoUndo(t *testing.T) {
+	t.Parallel()
+	o := newOrder(t, owed)
+	o.call(saga.Do, saga.Result{Outcome: saga.OutcomePending})
+	o.giveUp(createID, "pay")
+
+	require.NoError(t, o.aggregate.ResolveNotHappened(testEnv, createID, "pay", saga.Do))
+	text, _ := o.explain()
+	require.NotContains(t, text, "may still succeed")
+}
