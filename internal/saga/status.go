@@ -120,9 +120,12 @@ func (a *Aggregate) isUndoneChange(s *Saga) bool {
 		return slices.ContainsFunc(creates, func(c *Saga) bool { return c.isForward() && c.Version <= s.Version })
 	}
 
-	// Ebb knows no create. If the source has creates, the order is older than Ebb's records, so only
-	// a cancel can have undone it. Otherwise the order consists of its events, and stands if one of
-	// them has completed.
-	wasUndoneAlone := wasRejected || wasUndoneByOperator
-	return wasUndoneAlone && (a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted))
+	// Ebb knows no create. After an operator's undo, the order stands if another change does.
+	if wasUndoneByOperator {
+		return !a.isUndone()
+	}
+
+	// If the source has creates, the order is older than Ebb's records, so the rejection cannot have
+	// undone it. Otherwise the order consists of its events, and stands if one of them has completed.
+	return wasRejected && (a.Policy.HasCreates || slices.ContainsFunc(a.Sagas, isCompleted))
 }

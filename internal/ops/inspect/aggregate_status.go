@@ -26,7 +26,7 @@ func statusSQL(alias string) string {
 	WHEN unfinished` + then(wording.InProgress) + `
 	WHEN partly_undone OR undone AND effect_without_create` + then(wording.PartlyUndone) + `
 	WHEN lacks_call` + then(wording.PartlyCompleted) + `
-	WHEN failed_change AND ` + hasUndoneChangeSQL("facts") + then(wording.ChangeUndone) + `
+	WHEN compensated_change AND ` + hasUndoneChangeSQL("facts") + then(wording.ChangeUndone) + `
 	WHEN undone` + then(wording.Undone) + `
 	WHEN NOT undone` + then(wording.Completed) + ` END
 FROM (
@@ -57,7 +57,7 @@ const statusFactsSQL = `bool_or(attention <> '') AS needs_action,
 	bool_or(state = 'COMPENSATED' AND ` + sagaWithRemainingEffect + `) AS partly_undone,
 	bool_or(` + sagaWithEffectWithoutCreate + `) AS effect_without_create,
 	bool_or(lacks_call) AS lacks_call,
-	bool_or(` + sagastore.FailedChangeSQL + `) AS failed_change,
+	bool_or(` + sagastore.CompensatedChangeSQL + `) AS compensated_change,
 	coalesce(
 		bool_and(state = 'COMPENSATED') FILTER (WHERE kind = 'create'),
 		bool_and(state = 'COMPENSATED') FILTER (WHERE kind = 'change'),
@@ -87,15 +87,15 @@ type sagaSet struct {
 }
 
 var (
-	allSagas          = &sagaSet{parts: []string{"true"}, large: true}
-	completedSagas    = &sagaSet{parts: []string{"state = 'COMPLETED' AND NOT reopened"}, large: true}
-	undoneSagas       = &sagaSet{parts: []string{"state = 'COMPENSATED'"}, large: true}
-	undoneChanges     = &sagaSet{parts: []string{sagastore.FailedChangeSQL}, large: true}
-	remainingSagas    = &sagaSet{parts: []string{"id = ANY (ARRAY(SELECT t.saga_id FROM " + remainingSteps + "))"}}
-	partlyUndoneSagas = &sagaSet{parts: []string{"state = 'COMPENSATED' AND " + remainingSagas.parts[0], outlivingSaga}}
-	lackingSagas      = &sagaSet{parts: []string{"lacks_call"}}
-	stoppedSagas      = &sagaSet{parts: []string{"attention <> ''"}, unfinished: true}
-	awakeSagas        = &sagaSet{
+	allSagas           = &sagaSet{parts: []string{"true"}, large: true}
+	completedSagas     = &sagaSet{parts: []string{"state = 'COMPLETED' AND NOT reopened"}, large: true}
+	undoneSagas        = &sagaSet{parts: []string{"state = 'COMPENSATED'"}, large: true}
+	compensatedChanges = &sagaSet{parts: []string{sagastore.CompensatedChangeSQL}, large: true}
+	remainingSagas     = &sagaSet{parts: []string{"id = ANY (ARRAY(SELECT t.saga_id FROM " + remainingSteps + "))"}}
+	partlyUndoneSagas  = &sagaSet{parts: []string{"state = 'COMPENSATED' AND " + remainingSagas.parts[0], outlivingSaga}}
+	lackingSagas       = &sagaSet{parts: []string{"lacks_call"}}
+	stoppedSagas       = &sagaSet{parts: []string{"attention <> ''"}, unfinished: true}
+	awakeSagas         = &sagaSet{
 		parts: []string{
 			"state = 'RUNNING' AND " + sagastore.AwakeSQL,
 			"state = 'FAILING'", "state = 'COMPENSATING'", "state = 'COMPLETED' AND reopened AND NOT asleep",
@@ -140,7 +140,7 @@ func setOf(status wording.Status) *sagaSet {
 	case wording.Undone:
 		return undoneSagas
 	case wording.ChangeUndone:
-		return undoneChanges
+		return compensatedChanges
 	}
 	return allSagas
 }
@@ -153,7 +153,7 @@ func (p Predicate) candidates() *sagaSet {
 		return byStatus
 	case byStatus == openSagas:
 		return p.openCandidates()
-	case !byStatus.large || byStatus == undoneChanges:
+	case !byStatus.large || byStatus == compensatedChanges:
 		return byStatus
 	case p.Step == StepParked || p.Step == StepHeld:
 		return stoppedSagas

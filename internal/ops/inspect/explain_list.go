@@ -18,7 +18,7 @@ const headlineSagasSQL = `SELECT id FROM unnest($1::text[], $2::text[]) AS s (ag
 	SELECT id, aggregate_version, kind, lag(id) OVER class IS NULL OR lead(id) OVER class IS NULL AS is_first_or_last
 	FROM ebb.sagas u WHERE u.aggregate_type = s.aggregate_type AND u.aggregate_id = s.aggregate_id
 	WINDOW class AS (
-		PARTITION BY kind, event_type, state, attention <> '', reopened, lacks_call, ` + sagastore.FailedChangeSQL + `,
+		PARTITION BY kind, event_type, state, attention <> '', reopened, lacks_call, ` + sagastore.CompensatedChangeSQL + `,
 			` + waitingSaga + `, ` + sagaWithRemainingEffect + `, ` + sagaWithEffectWithoutCreate + `
 		ORDER BY ` + sagastore.SagaOrderSQL + `)
 ) AS o WHERE is_first_or_last ORDER BY ` + sagastore.SagaOrderSQL

@@ -45,6 +45,11 @@ func TestStatus_ChangeUndone(t *testing.T) {
 	in.Play("change withdrawn", wording.ChangeUndone, changed) // which need not replace the first
 	want[wording.ChangeUndone] = append(want[wording.ChangeUndone], "change withdrawn")
 
+	in.Play("only change withdrawn", wording.Completed, changed)
+	require.NoError(t, in.Store.Operator.CompensateSaga(t.Context(), in.sagas("only change withdrawn")[0].ID, by))
+	in.Play("only change withdrawn", wording.Undone, "{ wait: 1s, calls: ["+refund+"] }")
+	want[wording.Undone] = append(want[wording.Undone], "only change withdrawn")
+
 	counts, err := inspect.CountByStatus(t.Context(), in.StatusConfig, inspect.Filter{})
 	require.NoError(t, err)
 	for status, ids := range want {

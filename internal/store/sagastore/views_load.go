@@ -10,12 +10,12 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// FailedChangeSQL is the condition that a row of ebb.sagas is a later event which has been compensated, and not only
-// because the service's cancel covers it. It matches the indexes on such sagas.
-const FailedChangeSQL = `state = 'COMPENSATED' AND kind <> 'create'
+// CompensatedChangeSQL is the condition that a row of ebb.sagas is a later event which has been compensated, and not
+// only because the service's cancel covers it. It matches the indexes on such sagas.
+const CompensatedChangeSQL = `state = 'COMPENSATED' AND kind <> 'create'
 	AND (cause <> '' OR timed_out OR kind = 'change' AND cancel_limit <= aggregate_version)`
 
-// Conditions on a saga s that meets FailedChangeSQL.
+// Conditions on a saga s that meets CompensatedChangeSQL.
 const (
 	wasRejectedSQL         = `(s.cause <> '' OR s.timed_out)`
 	wasUndoneByOperatorSQL = `NOT (` + wasRejectedSQL + ` OR s.failed_with_create OR s.canceled_by_operator OR s.cancel_limit <> 0)`
@@ -28,14 +28,19 @@ const (
 	createStandsSQL = `(SELECT bool_or(c.state IN ('RUNNING', 'COMPLETED') AND c.aggregate_version <= s.aggregate_version) FROM ebb.sagas c
 	WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'create'))`
 
-	standsWithoutCreateSQL = `(` + wasRejectedSQL + ` OR ` + wasUndoneByOperatorSQL + `) AND
-	(EXISTS (SELECT FROM ebb.sources WHERE aggregate = s.aggregate_type AND creates OFFSET 0) OR EXISTS (SELECT FROM ebb.sagas c
-		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0))`
+	standsWithoutCreateSQL = `CASE WHEN ` + wasUndoneByOperatorSQL + ` THEN EXISTS (SELECT FROM ebb.sagas c
+		WHERE (c.aggregate_type, c.aggregate_id, c.kind) = (s.aggregate_type, s.aggregate_id, 'change')
+			AND c.state IN ('RUNNING', 'COMPLETED') OFFSET 0)
+	ELSE ` + wasRejectedSQL + ` AND (` + hasCreatesSQL + ` OR EXISTS (SELECT FROM ebb.sagas c
+		WHERE (c.aggregate_type, c.aggregate_id, c.state) = (s.aggregate_type, s.aggregate_id, 'COMPLETED') AND c.kind <> 'repeat' OFFSET 0))
+	END`
+
+	hasCreatesSQL = `(SELECT creates FROM ebb.sources WHERE aggregate = s.aggregate_type ORDER BY version DESC LIMIT 1) IS TRUE`
 )
 
 // UndoneChangeSQL is the condition that the saga s gives its aggregate the status "Change undone", as
 // [saga.Aggregate.Status] defines it. The query must select from s alone.
-const UndoneChangeSQL = `(` + FailedChangeSQL + `
+const UndoneChangeSQL = `(` + CompensatedChangeSQL + `
 	AND (` + wasUndoneByOperatorSQL + ` OR NOT ` + hasReplacementSQL + `)
 	AND coalesce(` + createStandsSQL + `, ` + standsWithoutCreateSQL + `))`
 
