@@ -96,6 +96,7 @@ func TestNewPlan_RefusesADropOnlyIfADestinationWithoutFileWouldRunAlone(t *testi
 	deployInTurn(t,
 		deployment{keep, append(chain("[A, B]"), fileOn("void", "order", "B", "after: label")), "label added 1, pay added 1, void added 1"},
 		deployment{keep, chain("A"), "label refused, pay refused"},
+		deployment{prune, append(chain("A"), fileOn("void", "order", "[", "")), "label refused, pay refused, void refused"},
 		deployment{prune, chain("A"), "label changed 2, pay changed 2, void removed 2"},
 	)
 	deployInTurn(t,
@@ -140,7 +141,9 @@ func TestNewPlan_KeepsAGuardWhileItsDestinationHasNoFile(t *testing.T) {
 	require.NoError(t, refusals(first))
 	cfg.Registered = first.Next
 	cfg.Files = files{{Path: "postpay.yaml", Data: []byte(postpay)}}
-	require.ErrorContains(t, refusals(NewPlan(cfg)), `"postpay" may be meant to take over`)
+	require.ErrorContains(t, refusals(NewPlan(cfg)), `"postpay" no longer depends on "prepay"`)
+	cfg.Files = append(cfg.Files, yamlfile.File{Path: "prepay.yaml", Data: []byte("destination: prepay\non: [")})
+	require.ErrorContains(t, refusals(NewPlan(cfg)), `"postpay" no longer depends on "prepay"`)
 }
 
 func TestNewPlan_ExplainsAMove(t *testing.T) {

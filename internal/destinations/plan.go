@@ -172,6 +172,11 @@ func (p *planner) orphans() []*config.Spec {
 	})
 }
 
+// withoutValidFile returns the active destinations whose file is missing or invalid.
+func (p *planner) withoutValidFile() []*config.Spec {
+	return slices.DeleteFunc(slices.Clone(p.before), func(s *config.Spec) bool { return p.files[s.Name] != nil })
+}
+
 // proposeChanges returns the changes that are valid on their own, and refuses the others.
 func (p *planner) proposeChanges() changeSet {
 	changes := changeSet{}
@@ -360,6 +365,7 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 func (p *planner) problems(changes changeSet) []yamlfile.Problem {
 	after := p.after(changes)
 	problems := unfinishedReplacements(p.before, after, p.orphans(), p.unappliedMoves(changes))
+	problems = append(problems, brokenDependencies(p.before, after, p.withoutValidFile())...)
 	if len(problems) == 0 { // the advice about a duplicate would not help while the other file is missing
 		problems = duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.latest)
 	}

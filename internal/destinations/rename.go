@@ -57,9 +57,6 @@ func duplicates(before, after, files []*config.Spec, latest map[string]*sagastor
 // running, because it has no file or its move is not applied. If a deployment swaps stripe.yaml for adyen.yaml, both would
 // charge every order. So would a new authorization on order.placed, beside a charge that has failed to move away.
 //
-// It also reports a file that would leave such a destination to run alone. If a rollback keeps only the void of an edited
-// order's old authorization, that order gets no new one.
-//
 // distinct_from does not lift this, because two providers are distinct and still must not both run.
 func unfinishedReplacements(before, after, orphans []*config.Spec, moves []*MoveError) []yamlfile.Problem {
 	ends := func(name string) bool { return specNamed(before, name) != nil && specNamed(after, name) == nil }
@@ -79,51 +76,61 @@ func unfinishedReplacements(before, after, orphans []*config.Spec, moves []*Move
 			}
 		}
 		for _, orphan := range orphans {
-			switch {
-			case ends(orphan.Name):
-			case mayTakeOver(s, previous, orphan):
-				problems = append(problems, yamlfile.Problem{
-					File: s.File, Line: 1, Column: 1,
-					Message: fmt.Sprintf("%q may be meant to take over the events of %q, which is still active but has no valid file",
-						s.Name, orphan.Name),
-					Suggestion: fmt.Sprintf("restore the file of %[1]s to run both, apply with --prune to replace it, "+
-						"or add `renamed_from: %[1]s` if only the name has changed", orphan.Name),
-				})
-			case dropsEventOf(s, previous, orphan) && slices.Contains(predecessors(orphan, before), s.Name):
-				problems = append(problems, yamlfile.Problem{
-					File: s.File, Line: 1, Column: 1,
-					Message: fmt.Sprintf("%[1]q drops an event of %[2]q, which has no valid file, but is still active and would run without %[1]q",
-						s.Name, orphan.Name),
-					Suggestion: fmt.Sprintf("apply with --prune to remove %s as well, or restore its file", orphan.Name),
-				})
+			if ends(orphan.Name) || !mayTakeOver(s, orphan) {
+				continue
 			}
+			problems = append(problems, yamlfile.Problem{
+				File: s.File, Line: 1, Column: 1,
+				Message: fmt.Sprintf("%q may be meant to take over the events of %q, which is still active but has no valid file",
+					s.Name, orphan.Name),
+				Suggestion: fmt.Sprintf("restore the file of %[1]s to run both, apply with --prune to replace it, "+
+					"or add `renamed_from: %[1]s` if only the name has changed", orphan.Name),
+			})
 		}
 	}
 	return problems
 }
 
 // mayTakeOver reports whether a new or changed file may be meant to do the work of a destination that has no file.
-// previous is the version that the file replaces, or nil.
 //
 // Any edit counts, because removing a condition is enough to take over. The two need not share an event: a charge on
-// order.shipped repeats one on order.placed if it calls the same endpoint, or if it loses the guard !has(from.prepay).
-func mayTakeOver(file, previous, orphan *config.Spec) bool {
-	if file.Aggregate != orphan.Aggregate {
-		return false
-	}
-	dependsOnOrphan := func(s *config.Spec) bool { return s != nil && slices.Contains(s.Rules.After, orphan.Name) }
-	dropsDependency := dependsOnOrphan(previous) && !dependsOnOrphan(file)
-	return file.SharesEventType(orphan) || file.SharesEndpoint(orphan) || dropsDependency
+// order.shipped repeats one on order.placed if it calls the same endpoint.
+func mayTakeOver(file, orphan *config.Spec) bool {
+	return file.Aggregate == orphan.Aggregate && (file.SharesEventType(orphan) || file.SharesEndpoint(orphan))
 }
 
-// dropsEventOf reports whether a file drops an event type that another destination receives. previous is the version
-// that the file replaces, or nil.
-func dropsEventOf(file, previous, other *config.Spec) bool {
-	if previous == nil || previous.Aggregate != other.Aggregate {
-		return false
+// brokenDependencies reports the changed files that end a dependency on or of a stale destination, which keeps running
+// although its file is missing or invalid. Such a change is right only if the stale one changes too:
+//
+//   - A charge on order.shipped loses its guard !has(from.prepay), while prepay still charges.
+//   - An authorization drops order.edited, while the void that runs after it still releases the old one.
+func brokenDependencies(before, after, stale []*config.Spec) []yamlfile.Problem {
+	var problems []yamlfile.Problem
+	for _, s := range after {
+		previous := specNamed(before, s.Name)
+		for _, other := range stale {
+			if previous == nil || previous.Aggregate != other.Aggregate || specNamed(after, other.Name) == nil {
+				continue
+			}
+			dropped := without(previous.EventTypes, s.EventTypes)
+			dropsItsEvent := slices.ContainsFunc(dropped, func(t string) bool { return slices.Contains(other.EventTypes, t) })
+			var change string
+			switch {
+			case slices.Contains(without(previous.Rules.After, s.Rules.After), other.Name):
+				change = "no longer depends on"
+			case dropsItsEvent && slices.Contains(predecessors(other, before), s.Name):
+				change = "drops an event for which it must run before"
+			default:
+				continue
+			}
+			problems = append(problems, yamlfile.Problem{
+				File: s.File, Line: 1, Column: 1,
+				Message:    fmt.Sprintf("%q %s %q, which is still active but has no valid file", s.Name, change, other.Name),
+				Suggestion: fmt.Sprintf("correct or restore the file of %s, or remove that destination with --prune", other.Name),
+			})
+		}
 	}
-	dropped := without(previous.EventTypes, file.EventTypes)
-	return slices.ContainsFunc(dropped, func(eventType string) bool { return slices.Contains(other.EventTypes, eventType) })
+	return problems
 }
 
 // predecessors returns the names of the destinations that s runs after, directly or through others in the set.

@@ -21,7 +21,7 @@
 // A Watcher never prunes, because it cannot tell a deleted file from an incomplete deployment.
 // The registered version keeps running, and a [Problem] says that its file is missing. Until that is
 // resolved, a new or changed destination for the same events is refused, because it may be the replacement.
-// Nor can a destination drop an event for which the missing one runs after it.
+// While a file is missing or invalid, no other file can end a dependency on that destination, or of it.
 //
 // A file that declares renamed_from removes the former name in any pass, also in a Watcher's.
 //
