@@ -74,5 +74,5 @@ func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
 	b.answerDue(reject(0))
 
 	problem := b.problems(inspect.SagaParked)[0]
-	require.Regexp(t, "the result from before the resend should stand, run `ebb saga resolve \\S+ billing --skip", problem.Fix.String())
+	require.Regexp(t, "billing still has the result from before the resend, run `ebb saga resolve \\S+ billing --skip", problem.Fix.String())
 }

@@ -130,7 +130,8 @@ func (x *explainer) options(t sagastore.StepView) []AvailableAction {
 	options := slices.DeleteFunc(slices.Clone(x.actions), func(m AvailableAction) bool { return !m.AppliesTo(x.saga, t) })
 	if x.allows(t, Happened) { // what became of the call comes first, and a skip would leave that open
 		return slices.DeleteFunc(options, func(m AvailableAction) bool {
-			return m.Action == Manual || m.Action == Skip && !t.HasPriorSuccess()
+			// After a rejected resend, only an operator can replace an effect that the destination has lost.
+			return m.Action == Manual && !t.HasRejectedResend() || m.Action == Skip && !t.HasPriorSuccess()
 		})
 	}
 	retry := x.action(t, Retry)
@@ -223,7 +224,7 @@ func (x *explainer) retryCondition(t sagastore.StepView) string {
 func (x *explainer) skipCondition(t sagastore.StepView) string {
 	switch {
 	case t.HasPriorSuccess():
-		return "the result from before the resend should stand"
+		return t.Dest + " still has the result from before the resend"
 	case t.Dir == saga.Undo:
 		return "you give up on it, and " + t.Dest + " may stay in effect"
 	case x.saga.SkipGivesUp(t.Step):

@@ -52,6 +52,11 @@ func TestNotes_CompleteCheckoutHeadlines(t *testing.T) {
 		{"Change undone. An operator requested the undo. Only the shipped event is affected.", aggregateOf(
 			placed, &saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Steps: steps{authorized}},
 		)},
+		{"Change undone. An operator requested the undo. Only 2 events are affected: shipped and returned.", aggregateOf(
+			placed,
+			&saga.Saga{Kind: saga.Change, EventType: "shipped", State: saga.Compensated, Steps: steps{authorized}},
+			&saga.Saga{Kind: saga.Change, EventType: "returned", State: saga.Compensated},
+		)},
 		{"Kept despite a cancel. The cancel reached Ebb after the pivot. capture is still in effect." + pivot, aggregateOf(
 			&saga.Saga{Kind: saga.Create, State: saga.Completed, PivotCancelLimit: 3}, shipped,
 		)},

@@ -34,7 +34,7 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 		if v.Waits == "" {
 			h.Title = wording.ChangeUndone.Title()
 		}
-		h.Effect = cmp.Or(h.Effect, "Only the "+v.EventType+" event is affected")
+		h.Effect = cmp.Or(h.Effect, affectedEvents(*v, sagas))
 	case v.Waits == "" && kept >= 0 && !IsUndoing(*v):
 		h = sagas[kept].Headline
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
@@ -42,6 +42,25 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
 	}
 	return h
+}
+
+// affectedEvents says which events are undone in an order that stands. v is one of them.
+func affectedEvents(v sagastore.SagaView, sagas []sagastore.SagaView) string {
+	var eventTypes []string
+	count := 0
+	for _, s := range sagas {
+		if s.ID != v.ID && !s.UndoneChange {
+			continue
+		}
+		count++
+		if !slices.Contains(eventTypes, s.EventType) {
+			eventTypes = append(eventTypes, s.EventType)
+		}
+	}
+	if count == 1 {
+		return "Only the " + v.EventType + " event is affected"
+	}
+	return fmt.Sprintf("Only %d events are affected: %s", count, wording.List(eventTypes))
 }
 
 // hiddenEnding returns a sentence about the event that has ended worst, or else about an undo or a cancel. It may return "".

@@ -44,7 +44,8 @@ func aggregateOf(sagas ...*saga.Saga) *saga.Aggregate {
 func viewsWithAmounts(labels map[string]wording.Labels, a *saga.Aggregate) []sagastore.SagaView {
 	views := sagastore.ViewsOf(a, testEnv)
 	for i, v := range views {
-		views[i].UndoneChange = v.Kind == saga.Change && v.State == saga.Compensated && v.Cause != ""
+		isUndoneAlone := v.CancelLimit == 0 && !v.UndoneWithCreate()
+		views[i].UndoneChange = v.Kind == saga.Change && v.State == saga.Compensated && (v.Cause != "" || isUndoneAlone)
 		for j, t := range v.Steps {
 			if labels[t.Dest].Effect != "" && IsInEffect(t, v) {
 				v.Steps[j].Amount = "5.00 EUR"
