@@ -92,15 +92,13 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 }
 
 // SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call
-// that it needs. It does not need a notice, an obsolete step, a replay, or a step of an extra
-// create that no operator has sent.
+// that it needs. It does not need a notice, an obsolete step, or a step of an extra create that no
+// operator has sent.
 func (s *Saga) SkipGivesUp(t *Step) bool {
 	if !t.isRequired() || s.IsObsolete(t) || t.HasPriorSuccess() || s.isUnsentExtra(t) || s.skipDismissesRepeat(t) {
 		return false
 	}
-	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
-	wasLost := s.State == Completed && t.isResent()
-	return s.State == Running || wasUndoneForRedo || wasLost
+	return s.isForward()
 }
 
 // IsObsolete reports whether the order has no use for step t, because another event has taken its
@@ -214,12 +212,15 @@ func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
 	}
 }
 
-// handleFalseCondition skips a do step that has nothing to send. If an operator has retried it
-// after a rejection or an undone create, it parks again instead, because the retry would end a debt
-// without anyone deciding so.
+// handleFalseCondition skips a do step that has nothing to send. In two cases it parks the step
+// instead, because the order would lose a call without anyone deciding so:
+//
+//   - An operator has retried it after a rejection or an undone create, so it may be a debt.
+//   - A redo has undone it. For example, a charge is refunded after its file was switched off.
 func (s *Saga) handleFalseCondition(t *Step, reason string) {
-	mayBeOwed := t.Since > 0 || s.OutlivesCreate
-	if t.SentByOperator && mayBeOwed && s.State == Running && s.SkipGivesUp(t) {
+	mayBeDebt := t.SentByOperator && s.State == Running && (t.Since > 0 || s.OutlivesCreate)
+	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil && !t.Rules.UndoNone
+	if (mayBeDebt || wasUndoneForRedo) && s.SkipGivesUp(t) {
 		t.park(ReasonConditionFalse, "the call may still be owed, but was not sent: "+reason)
 		return
 	}

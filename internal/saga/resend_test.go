@@ -61,6 +61,20 @@ func TestResend_RefusesAManualSuccess(t *testing.T) {
 	require.ErrorIs(t, a.Resend(env, id, "A", saga.Undo), saga.ErrCompletedManually)
 }
 
+func TestRedo_ParksIfItsNewCallHasNothingToSend(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{})
+	require.NoError(t, a.Redo(env, s.ID, saga.Planned{Dest: "A", SpecVersion: 2, Rules: &saga.Rules{MaxAttempts: 3}}))
+	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSkipped)
+
+	require.Equal(t, saga.ReasonConditionFalse, s.Step("A", saga.Do).Code)
+	require.NotEmpty(t, s.Attention)
+
+	require.NoError(t, a.SkipStep(env, s.ID, "A", saga.Do, "the order is free"))
+	require.Equal(t, saga.PartiallyCompleted, s.ReportedState())
+}
+
 func TestResend_AsksBeforeUnsafeResend(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]saga.Rules{
