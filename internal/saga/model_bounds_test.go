@@ -66,6 +66,11 @@ func idempotency(i saga.Idempotency) func(*bounds) {
 	return func(b *bounds) { b.each(func(r *saga.Rules) { r.Idempotency = i }) }
 }
 
+// undoIs gives every destination's undo its own idempotency.
+func undoIs(i saga.Idempotency) func(*bounds) {
+	return func(b *bounds) { b.each(func(r *saga.Rules) { r.UndoKeyPolicy = &saga.KeyPolicy{Idempotency: i} }) }
+}
+
 func ignoreRejections(dest int) func(*bounds) {
 	return func(b *bounds) { b.rules[dest].IgnoreRejections = true }
 }

@@ -178,7 +178,14 @@ func TestG09_OperatorResolvesStuckSteps(t *testing.T) {
 // At a non-idempotent destination, an in-doubt step parks, so no effect is duplicated.
 func TestG03_NoDuplicatesWithoutIdempotency(t *testing.T) {
 	t.Parallel()
-	check(t, orders(faults(2), parks(1), retries(2), idempotency(saga.NotIdempotent)))
+	once := undoIs(saga.NotIdempotent)
+	checkAll(t, map[string]bounds{
+		"neither is idempotent":             orders(faults(2), parks(1), retries(2), idempotency(saga.NotIdempotent)),
+		"only the call is idempotent":       orders(single, faults(2), retries(1), resolutions(1), once),
+		"only the call, which has a lookup": orders(single, faults(2), retries(1), lookup, once),
+		"only the call, data loss":          orders(single, loss, retries(1), once),
+		"only the call, resent and redone":  orders(single, resends(1), redos(1), faults(1), once),
+	})
 }
 
 // An in-doubt step also parks once its idempotency key has expired.
@@ -257,9 +264,6 @@ func TestG09_UnneededResults(t *testing.T) {
 // A request that the API may not recognize is looked up before it is resent.
 func TestG03_LookupPrecedesUnsafeResend(t *testing.T) {
 	t.Parallel()
-	undoIs := func(i saga.Idempotency) func(*bounds) {
-		return func(b *bounds) { b.each(func(r *saga.Rules) { r.UndoKeyPolicy = &saga.KeyPolicy{Idempotency: i} }) }
-	}
 	checkAll(t, map[string]bounds{
 		"credential changes":          orders(single, faults(3), retries(1), lookup, undoLookup, func(b *bounds) { b.rotates = true }),
 		"keys expire":                 orders(single, faults(3), retries(1), lookup, undoLookup, func(b *bounds) { b.keysExpire = true }),

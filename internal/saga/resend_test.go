@@ -235,3 +235,47 @@ func TestRedo_UndoInDoubtCannotBeSkipped(t *testing.T) {
 		require.NoError(t, a.SkipStep(env, s.ID, "A", saga.Undo, "the API is down"), outcome)
 	}
 }
+
+// lostHour is a period that a restore loses, and afterLoss is a time after the recovery.
+var (
+	lostHour  = saga.LostPeriod{From: early, Until: early.Add(time.Hour)}
+	afterLoss = saga.Env{Now: early.Add(2 * time.Hour)}
+)
+
+// The backup has a redo whose refund is still open. Both the refund and the new charge may have been
+// made in the lost period, so learning of the former must not send the latter as a first attempt.
+func TestRedo_NewCallIsInDoubtAfterLoss(t *testing.T) {
+	t.Parallel()
+	id := eventID(0)
+	for how, finishUndo := range map[string]func(*testing.T, *saga.Aggregate){
+		"undo is resent": func(t *testing.T, a *saga.Aggregate) {
+			claimAndRecord(t, a, afterLoss, saga.Undo, saga.OutcomeSucceeded)
+		},
+		"undo is confirmed by an operator": func(t *testing.T, a *saga.Aggregate) {
+			require.NoError(t, a.ResolveHappened(afterLoss, id, "A", saga.Undo, 0))
+		},
+	} {
+		for name, c := range map[string]struct {
+			rules saga.Rules
+			want  saga.StepState
+		}{
+			"not idempotent": {saga.Rules{}, saga.Parked},
+			"lookup":         {saga.Rules{Lookup: true}, saga.Resolving},
+			"idempotent":     {saga.Rules{Idempotency: saga.Idempotent}, saga.Ready},
+		} {
+			t.Run(how+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				c.rules.UndoKeyPolicy = &saga.KeyPolicy{Idempotency: saga.Idempotent}
+				a, s, env := done(t, c.rules)
+				call := s.Step("A", saga.Do)
+				require.NoError(t, a.Redo(env, id, saga.Planned{Dest: "A", SpecVersion: 2, Rules: call.Rules}))
+				a.Restore(afterLoss, saga.PublishedHistory{Lost: lostHour})
+
+				finishUndo(t, a)
+
+				require.True(t, call.InDoubt())
+				require.Equal(t, c.want, call.State)
+			})
+		}
+	}
+}

@@ -177,6 +177,27 @@ func TestTransitions(t *testing.T) {
 	}
 }
 
+// The golden tables give a call and its undo the same rules, but only those of the undo matter.
+func TestTransitions_UndoIgnoresTheRulesOfItsCall(t *testing.T) {
+	t.Parallel()
+	levels := []saga.Idempotency{saga.NotIdempotent, saga.Idempotent, saga.SameResponse}
+	for _, own := range levels {
+		for _, hasLookup := range []bool{false, true} {
+			alike := saga.Rules{Idempotency: own, Lookup: hasLookup, UndoLookup: hasLookup}
+			for _, call := range levels {
+				mixed := saga.Rules{Idempotency: call, Lookup: !hasLookup, UndoLookup: hasLookup, UndoKeyPolicy: &saga.KeyPolicy{Idempotency: own}}
+				for _, end := range attemptResults {
+					for _, inDoubt := range []bool{false, true} {
+						want := finishAttempt(t, saga.Compensating, saga.Undo, alike, inDoubt, end)
+						got := finishAttempt(t, saga.Compensating, saga.Undo, mixed, inDoubt, end)
+						require.Equal(t, want, got, "%s: undo %s, call %s, undo lookup %t, in doubt %t", end.name, own, call, hasLookup, inDoubt)
+					}
+				}
+			}
+		}
+	}
+}
+
 func trimRight(s string) string {
 	lines := strings.Split(s, "\n")
 	for i := range lines {
