@@ -2,6 +2,8 @@ package endpoint_test
 
 import (
 	"context"
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -49,4 +51,107 @@ undo: { method: POST, url: "/refunds/{{ response.id }}/{{ key }}", result: [ { s
 			require.Contains(t, string(got.Content), c.want)
 		})
 	}
+}
+
+// twoFiles is a store in which text is version 1 of the destination vault, and latest is version 2.
+type twoFiles struct{ versions }
+
+func (f twoFiles) Versions(ctx context.Context) ([]*sagastore.Version, error) {
+	v, err := versions{text: f.latest}.VersionOf(ctx, "vault", 2)
+	return []*sagastore.Version{v}, err
+}
+
+// transferResponse is the response to the call of succeededTransfer.
+var transferResponse = sagastore.Exchange{Status: http.StatusOK, Body: []byte(`{"id":"t1"}`)}
+
+// succeededTransfer returns a call that took the second route of a file like routedVault.
+func (b *fixture) succeededTransfer(file string) sagastore.OpenStep {
+	b.t.Helper()
+	do := sagastore.OpenStep{Claimed: attempt(saga.Do, nil), Sent: true}
+	do.EventBody = []byte(`{"method":"transfer","amount":120.50}`)
+	do.UndoKey = "old-key"
+	prepared := b.endpoint(versions{text: file, latest: file}).Prepare(b.t.Context(), do.Claimed, nil)
+	require.Equal(b.t, 1, prepared.Route, prepared.Reason)
+	do.Content = prepared.Content
+	do.Route = prepared.Route
+	return do
+}
+
+// undoOf returns the undo step of do as the store loads it. Without a request, it has no route.
+func (b *fixture) undoOf(do sagastore.OpenStep, file string) sagastore.OpenStep {
+	b.t.Helper()
+	mode, content, err := endpoint.NewReviser(twoFiles{versions{text: file, latest: file}}).RenderUndo(b.t.Context(), do, transferResponse)
+	require.NoError(b.t, err)
+	undo := sagastore.OpenStep{Claimed: attempt(saga.Undo, content), Sent: mode == saga.UndoPinned}
+	undo.Key = do.UndoKey
+	undo.UndoKey = "new-key"
+	if undo.Sent {
+		undo.Route = do.Route
+	}
+	return undo
+}
+
+// sendUndo sends a revised undo, whose version has the given file.
+func (b *fixture) sendUndo(revised *sagastore.CorrectedUndo, file string) {
+	b.t.Helper()
+	b.respondWith(http.StatusOK, "{}")
+	undo := attempt(saga.Undo, revised.Content)
+	undo.Route = revised.Route
+	end := b.endpoint(versions{text: file, latest: file}).Attempt(b.t.Context(), undo)
+	require.Equal(b.t, saga.OutcomeSucceeded, end.Result.Outcome, end.Result.Reason)
+}
+
+// The undo of the first route would also render, and would refund a card that was never charged.
+func TestCorrectUndo_KeepsTheRouteOfItsCall(t *testing.T) {
+	t.Parallel()
+	unrenderable := strings.Replace(routedVault, "/transfers/{{ response.id }}", "/transfers/{{ response.ref }}", 1)
+	misspelled := strings.Replace(routedVault, "/reverse", "/revers", 1)
+	withNewRoute := strings.Replace(routedVault, "routes:\n", `routes:
+  - when: event.method == "wallet"
+    url: /wallets
+    result: [ { succeeded: status == 200 } ]
+    undo: { method: POST, url: "/wallets/{{ response.id }}/refund", result: [ { succeeded: status == 200 } ] }
+`, 1)
+	for name, c := range map[string]struct {
+		old, corrected string
+		hasRequest     bool
+		wantRoute      int
+	}{
+		"no request":                 {unrenderable, routedVault, false, 1},
+		"no request, route moved":    {unrenderable, withNewRoute, false, 2},
+		"wrong request":              {misspelled, routedVault, true, 1},
+		"wrong request, route moved": {misspelled, withNewRoute, true, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			do := b.succeededTransfer(c.old)
+			undo := b.undoOf(do, c.old)
+			require.Equal(t, c.hasRequest, undo.Sent)
+			reviser := endpoint.NewReviser(twoFiles{versions{text: c.old, latest: c.corrected}})
+
+			got, err := reviser.CorrectUndo(t.Context(), undo, do, transferResponse)
+
+			require.NoError(t, err)
+			require.NotNil(t, got)
+			b.sendUndo(got, c.corrected)
+			require.Equal(t, []string{`POST /transfers/t1/reverse  {"amount":120.50}`}, b.seen)
+			require.Equal(t, c.wantRoute, got.Route)
+		})
+	}
+}
+
+func TestRenewUndo_KeepsTheRouteOfItsCall(t *testing.T) {
+	t.Parallel()
+	file := strings.Replace(routedVault, "/reverse", "/reverse/{{ key }}", 1)
+	b := setup(t)
+	do := b.succeededTransfer(file)
+	reviser := endpoint.NewReviser(twoFiles{versions{text: file, latest: file}})
+
+	got, err := reviser.RenewUndo(t.Context(), b.undoOf(do, file), do, transferResponse)
+
+	require.NoError(t, err)
+	b.sendUndo(got, file)
+	require.Equal(t, []string{`POST /transfers/t1/reverse/new-key  {"amount":120.50}`}, b.seen)
+	require.Equal(t, 1, got.Route)
 }
