@@ -120,9 +120,7 @@ func (a *Aggregate) createUndos(s *Saga) (changed bool) {
 			continue
 		}
 		u := s.createUndo(t)
-		if s.LostUntil != 0 && !s.sleptThroughLoss(t) {
-			u.markInDoubt(s.LostFrom, s.LostUntil)
-		}
+		s.markNewUndoInDoubt(u, t)
 		switch t.UndoMode {
 		case UndoNone:
 			u.finish(Skipped, "undo: none")

@@ -92,6 +92,14 @@ func (t *Step) markInDoubt(from, until Instant) {
 	}
 }
 
+// markNewUndoInDoubt marks u, a new undo of do step t, if it may have been sent in the saga's lost
+// period, by a compensation or a redo of which no record remains.
+func (s *Saga) markNewUndoInDoubt(u, t *Step) {
+	if s.LostUntil != 0 && !s.sleptThroughLoss(t) {
+		u.markInDoubt(s.LostFrom, s.LostUntil)
+	}
+}
+
 // reasonHistoryLost is the reason for parking a step that may have been sent in the lost period.
 const reasonHistoryLost = "in doubt after a failover or restore, and the request is not safe to resend"
 

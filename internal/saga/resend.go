@@ -100,7 +100,7 @@ func (t *Step) clearDoubtByOperator() {
 
 // Redo undoes a step of a completed saga and, once the undo is confirmed, reruns the step with a
 // new key and the destination version given by p. A rejection parks the step. No dependent step may
-// have taken effect.
+// have taken effect. If the saga has a lost period, the undo and the new call start in doubt.
 func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	s, t := a.findStep(id, p.Dest, Do)
 	switch {
@@ -119,7 +119,9 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	if !a.Adopt(env, id, p.Dest, p.SpecVersion, p.Rules) {
 		return ErrHasDependents
 	}
-	if u := s.createUndo(&done); t.UndoMode == UndoNone {
+	u := s.createUndo(&done)
+	s.markNewUndoInDoubt(u, t)
+	if t.UndoMode == UndoNone {
 		u.finish(Succeeded, "undo: none")
 	}
 	a.advance(env)

@@ -279,3 +279,32 @@ func TestRedo_NewCallIsInDoubtAfterLoss(t *testing.T) {
 		}
 	}
 }
+
+// The operator does not know that the first redo has already refunded the charge.
+func TestRedo_UndoIsInDoubtAfterLoss(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		rules saga.Rules
+		want  saga.StepState
+	}{
+		"not idempotent": {saga.Rules{}, saga.Parked},
+		"lookup":         {saga.Rules{UndoLookup: true}, saga.Resolving},
+		"idempotent":     {saga.Rules{Idempotency: saga.Idempotent}, saga.Ready},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, s, _ := done(t, c.rules)
+			a.Restore(afterLoss, saga.PublishedHistory{Lost: lostHour})
+
+			require.NoError(t, a.Redo(afterLoss, s.ID, saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}))
+
+			undo := s.Step("A", saga.Undo)
+			require.Equal(t, c.want, undo.State)
+			require.True(t, undo.InDoubt())
+
+			require.NoError(t, a.ResolveNotHappened(afterLoss, s.ID, "A", saga.Undo))
+			claimAndRecord(t, a, afterLoss, saga.Undo, saga.OutcomeSucceeded)
+			require.True(t, undo.UndoneByRedo)
+		})
+	}
+}

@@ -69,8 +69,6 @@ func (s *Saga) undoWillPark(env Env, t *Step) string {
 		return t.UndoMode.parkReason()
 	}
 	undo := Step{Dir: Undo, Rules: t.Rules}
-	if s.LostUntil != 0 && !s.sleptThroughLoss(t) {
-		undo.markInDoubt(s.LostFrom, s.LostUntil)
-	}
+	s.markNewUndoInDoubt(&undo, t)
 	return undo.willPark(env)
 }
