@@ -2,6 +2,7 @@ package sagastore
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const uniqueByRef = "unique_by: { OrderCreated: $.ref, OrderCanceled: $.ref, OrderNoted: $.ref, OrderShipped: once }\n"
@@ -195,6 +197,44 @@ func TestIngest_CancelWithoutValue(t *testing.T) {
 	require.Equal(t, "COMPLETED", b.saga(3).State)
 	require.NoError(t, b.redriveOldest(second))
 	require.Equal(t, "FAILING", b.saga(3).State)
+}
+
+// An order is canceled and placed again, and the service then writes another cancel.
+func TestIngest_AppliesSecondCancelOnlyIfItIsNoRepeat(t *testing.T) {
+	t.Parallel()
+	const canceled = "OrderCanceled"
+	for name, tc := range map[string]struct {
+		first, second *Event
+		wantLetters   int
+		wantState     string // of the second order
+	}{
+		"same value":             {row(2, canceled, "a"), row(4, canceled, "a"), 0, "COMPLETED"},
+		"another value":          {row(2, canceled, "a"), row(4, canceled, "b"), 0, "FAILING"},
+		"first lacks the value":  {row(2, canceled, ""), row(4, canceled, "a"), 1, "COMPLETED"},
+		"first is undecoded":     {undecodedRow(2, canceled), row(4, canceled, "a"), 1, "COMPLETED"},
+		"second lacks the value": {row(2, canceled, "a"), row(4, canceled, ""), 1, "COMPLETED"},
+		"second is undecoded":    {row(2, canceled, "a"), undecodedRow(4, canceled), 1, "COMPLETED"},
+		"first has another type": {row(2, "OrderExpired", ""), row(4, canceled, ""), 0, "FAILING"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, dest("a"))
+			file := strings.Replace(testkit.OrderSourceFile, canceled, "[OrderCanceled, OrderExpired]", 1)
+			b.registerSource(file + "unique_by: { OrderCanceled: $.ref, OrderExpired: $.ref }\n")
+			require.Zero(t, b.offer(row(1, "OrderCreated", ""), tc.first))
+			b.compensate()
+			b.offer(row(3, "OrderCreated", ""))
+			require.Equal(t, eventID(3), b.do("a", succeeded).Saga)
+
+			letters := b.offer(tc.second)
+			require.Equal(t, tc.wantState, b.saga(3).State)
+			require.Equal(t, tc.wantLetters, letters)
+			if letters > 0 {
+				require.NoError(t, b.redriveOldest(tc.second))
+				require.Equal(t, "FAILING", b.saga(3).State, "an operator has decided that it is no repeat")
+			}
+		})
+	}
 }
 
 func TestIngest_RowWithoutValueParks(t *testing.T) {

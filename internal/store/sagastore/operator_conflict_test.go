@@ -110,6 +110,18 @@ func (b *testBundle) reportFailure(c Callback, payload string) saga.Delivery {
 	return got.Effect
 }
 
+// reportSuccess delivers a success with the given payload, which has the vendor ID unless that is "".
+func (b *testBundle) reportSuccess(c Callback, vendorID, payload string) saga.Delivery {
+	b.t.Helper()
+	got, err := b.Steps.Deliver(b.t.Context(), c, func(context.Context, OpenStep) (*AttemptResult, error) {
+		return &AttemptResult{
+			Result: succeeded, Undo: []byte("refund"), VendorID: vendorID, Exchange: Exchange{Status: 200, Body: []byte(payload)},
+		}, nil
+	})
+	require.NoError(b.t, err)
+	return got.Effect
+}
+
 // paidOrder starts saga 1, whose payment psp-1 succeeds without a callback.
 func (b *testBundle) paidOrder() Claimed {
 	b.t.Helper()
@@ -143,6 +155,66 @@ func TestDeliver_SuccessAfterAcceptedFailureIsConflict(t *testing.T) {
 			b.requireDelivery(first, saga.OutcomeSucceeded, saga.DeliveryConflict)
 			require.Contains(t, b.saga(1).Attention, "contradicts")
 			require.ErrorIs(t, b.acceptConflict(saga.Do), saga.ErrOtherSuccess)
+		})
+	}
+}
+
+// The vendor reports a payment as paid, as failed, and as paid after all. By then, the customer has
+// paid again.
+func TestDeliver_SecondSuccessAfterAcceptedFailureIsConflict(t *testing.T) {
+	t.Parallel()
+	byFirstID := func(Claimed) Callback { return byID("psp-1") }
+	for name, tc := range map[string]struct {
+		vendorID      string
+		earlier, last func(Claimed) Callback
+	}{
+		"by key, without an ID": {"", byKey, byKey},
+		"by ID":                 {"psp-1", byFirstID, byFirstID},
+		"by ID and then by key": {"psp-1", byFirstID, byKey},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, pay())
+			first := b.pendingOrder(1, tc.vendorID)
+			require.Equal(t, saga.DeliveryApplied, b.reportSuccess(tc.earlier(first), tc.vendorID, "paid"))
+			require.Equal(t, saga.DeliveryConflict, b.reportFailure(tc.earlier(first), "failed"))
+			require.NoError(t, b.acceptConflict(saga.Do))
+			require.NoError(t, b.Retry(t.Context(), eventID(1), "pay", saga.Do, operatorKim))
+			b.accept("psp-2")
+			b.requireDelivery(byID("psp-2"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+
+			require.Equal(t, saga.DeliveryConflict, b.reportSuccess(tc.last(first), tc.vendorID, "paid after all"))
+			require.Contains(t, b.saga(1).Attention, "contradicts")
+		})
+	}
+}
+
+// Only a failure that is the latest accepted result of a request takes back its success. Here, the
+// success stood until a redo refunded it, so another report of it is no news.
+func TestDeliver_SuccessAfterOverruledFailureIsDuplicate(t *testing.T) {
+	t.Parallel()
+	for name, overrule := range map[string]func(b *testBundle){
+		"the failure is dismissed": func(b *testBundle) {
+			require.NoError(b.t, b.Operator.DismissConflict(b.t.Context(), eventID(1), "pay", saga.Do, operatorKim))
+		},
+		"a later success is accepted": func(b *testBundle) {
+			require.NoError(b.t, b.acceptConflict(saga.Do))
+			require.Equal(b.t, saga.DeliveryConflict, b.reportSuccess(byID("psp-1"), "psp-1", "paid after all"))
+			require.NoError(b.t, b.acceptConflict(saga.Do))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, pay())
+			b.paidOrder()
+			require.Equal(t, saga.DeliveryConflict, b.reportFailure(byID("psp-1"), "failed"))
+			overrule(b)
+			b.redo(1, "pay", pay())
+			b.accept("psp-2")
+			b.requireDelivery(byID("psp-2"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+
+			require.Equal(t, saga.DeliveryDuplicate, b.reportSuccess(byID("psp-1"), "psp-1", "settled"))
+			require.Empty(t, b.saga(1).Attention)
 		})
 	}
 }

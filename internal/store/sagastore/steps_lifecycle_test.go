@@ -43,7 +43,13 @@ func orderEvent(n int, eventType string) *Event { return event(n, eventType, "o-
 // addToSource appends keys to the source file.
 func (b *testBundle) addToSource(keys string) {
 	b.t.Helper()
-	spec, err := sources.Parse("order.yaml", []byte(testkit.OrderSourceFile+keys))
+	b.registerSource(testkit.OrderSourceFile + keys)
+}
+
+// registerSource replaces the source file.
+func (b *testBundle) registerSource(file string) {
+	b.t.Helper()
+	spec, err := sources.Parse("order.yaml", []byte(file))
 	require.NoError(b.t, err)
 	_, err = b.Registry.RegisterSource(b.t.Context(), spec)
 	require.NoError(b.t, err)
@@ -98,6 +104,73 @@ func TestClaim_ReadsLatestEarlierSuccess(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, forLookup)
 	})
+}
+
+// redo has an operator redo the call of event n under a new version of its destination, and confirms
+// the undo. The new call is then due.
+func (b *testBundle) redo(n int, dest string, versions ...Destination) {
+	b.t.Helper()
+	b.applyVersions(versions...)
+	selected := SelectedStep{Saga: eventID(n), Dest: dest, Dir: saga.Do, Epoch: b.view(n).Step(dest, saga.Do).Epoch}
+	err := b.Operator.RedoAll(b.t.Context(), []SelectedStep{selected}, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error {
+		return results[0].Err
+	})
+	require.NoError(b.t, err)
+	require.Equal(b.t, saga.Undo, b.do(dest, succeeded).Dir)
+}
+
+// In each case, the order has been created and edited, and is then shipped with version 9. A partial
+// load must find the same authorization as a full one.
+func TestClaim_ReadsTheAuthorizationThatIsInEffect(t *testing.T) {
+	t.Parallel()
+	declined := saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"}
+	for name, tc := range map[string]struct {
+		then func(b *testBundle)
+		want string
+	}{
+		"the edit is redone": {want: "redone", then: func(b *testBundle) {
+			b.redo(2, "authorize", checkout()...)
+			b.authorize(orderEvent(2, "OrderChanged"), "redone")
+		}},
+		"a later edit is rejected": {want: "edited", then: func(b *testBundle) {
+			b.read("authorize", orderEvent(3, "OrderChanged"))
+			b.do("authorize", declined)
+			b.compensate()
+		}},
+		"the undo of a later edit is skipped": {want: "not voided", then: func(b *testBundle) {
+			b.authorize(orderEvent(3, "OrderChanged"), "not voided")
+			require.NoError(b.t, b.Operator.CompensateSaga(b.t.Context(), eventID(3), by))
+			b.compensate()
+			b.do("authorize", declined)
+			require.NoError(b.t, b.Operator.Skip(b.t.Context(), eventID(3), "authorize", saga.Undo, by))
+		}},
+		"a later event calls another destination": {want: "edited", then: func(b *testBundle) {
+			b.read("notify", orderEvent(3, "OrderNoted"))
+			b.do("notify", succeeded)
+		}},
+		"another order is edited": {want: "edited", then: func(b *testBundle) {
+			b.authorize(event(3, "OrderChanged", "o-2", 3), "another order")
+		}},
+		"later edits share a version": {want: "last", then: func(b *testBundle) {
+			b.authorize(event(3, "OrderChanged", "o-1", 3), "first")
+			b.authorize(event(4, "OrderChanged", "o-1", 3), "last")
+		}},
+		"a later edit shares the shipment's version": {want: "same version", then: func(b *testBundle) {
+			b.authorize(event(3, "OrderChanged", "o-1", 9), "same version")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			eachLoad(t, func(t *testing.T, b *testBundle) {
+				b.authorize(orderEvent(1, "OrderCreated"), "created")
+				b.authorize(orderEvent(2, "OrderChanged"), "edited")
+				tc.then(b)
+				b.read("capture", orderEvent(9, "OrderShipped"))
+				_, read := b.claimCapture()
+				require.Equal(t, tc.want, string(read["authorize"].Body))
+			})
+		})
+	}
 }
 
 func TestRecordAndClaimNext_LeavesEarlierResponsesToClaim(t *testing.T) {
