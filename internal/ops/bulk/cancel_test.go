@@ -113,6 +113,8 @@ func TestCancel_CountsAnOrderOnceWhileItsSecondCreateWaits(t *testing.T) {
 	require.Equal(t, "Cancel 1 booking", plan.Summary)
 	require.Equal(t, []Total{{Aggregates: 1, Currency: "EUR", Amount: "50.00"}}, plan.Totals)
 	require.Equal(t, []saga.ID{eventID(101)}, plan.Aggregates[0].Sagas)
+	second := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: eventID(102).String()}})
+	require.Equal(t, []saga.ID{eventID(102)}, second.Aggregates[0].Sagas, "a later create does not select the first")
 
 	id, err := Start(t.Context(), b.pool, plan.ID, by)
 	require.NoError(t, err)
@@ -124,6 +126,71 @@ func TestCancel_CountsAnOrderOnceWhileItsSecondCreateWaits(t *testing.T) {
 	b.addSource(bookings + ", operators_cancel: false}")
 	refused := b.plan(Selection{Action: Cancel})
 	require.Len(t, refused.Aggregates[0].Steps, 1)
+}
+
+// selectedForCancel returns the IDs of the aggregates that a cancel with the filter would undo.
+func (b *bundle) selectedForCancel(f inspect.Filter) []string {
+	b.Helper()
+	var ids []string
+	for _, aggregate := range b.preview(Selection{Action: Cancel, Filter: f}).Aggregates {
+		ids = append(ids, aggregate.Key().ID)
+	}
+	return ids
+}
+
+func TestCancel_MatchesOnlyTheCurrentLifecycle(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	b.respond(func(c sagastore.Claimed) (saga.Result, []byte) {
+		if c.Saga == eventID(102) || c.Saga == eventID(105) {
+			return reject(0), nil
+		}
+		return succeed(0), refund("TXN-1")
+	})
+	b.book(101, "placed", "rebooked", `{"guest":"ada"}`)
+	b.book(102, "moved", "rebooked", `{"guest":"ada"}`)
+	b.drive(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/rebooked"}}, Config{Store: b.store})
+	b.book(103, "placed", "rebooked", `{"guest":"bob"}`)
+	b.book(104, "placed", "stuck", `{"guest":"eve"}`)
+	b.book(105, "moved", "stuck", `{"guest":"eve"}`)
+
+	rejected := inspect.Filter{Destination: "shipping", Step: inspect.StepRejected}
+	require.Equal(t, []string{"stuck"}, b.selectedForCancel(rejected), "the other move was rejected before the booking was placed again")
+	require.Empty(t, b.selectedForCancel(inspect.Filter{Customer: "ada"}), "the booking now belongs to another guest")
+	require.Equal(t, []string{"rebooked"}, b.selectedForCancel(inspect.Filter{Customer: "bob"}))
+}
+
+func TestCancel_LaterEventDoesNotOverrideFilterOfCreate(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	b.serve(succeed)
+	b.book(101, "placed", "old", `{}`)
+	b.book(102, "moved", "old", `{}`)
+	b.book(103, "placed", "new", `{}`)
+	b.book(104, "moved", "new", `{}`)
+	// The old booking was placed two days ago. The move of the new one has a wrong time.
+	b.exec("UPDATE ebb.events SET created_at = created_at - interval '2 days' WHERE aggregate_version IN (101, 104)")
+
+	yesterday := time.Now().Add(-24 * time.Hour)
+	require.Equal(t, []string{"new"}, b.selectedForCancel(inspect.Filter{Since: yesterday}))
+	require.Equal(t, []string{"old"}, b.selectedForCancel(inspect.Filter{Until: yesterday}))
+	exceptNew := inspect.Filter{Source: "booking", ExceptIDs: inspect.ParseIDList(eventID(103).String())}
+	require.Equal(t, []string{"old"}, b.selectedForCancel(exceptNew))
+}
+
+// A repeat is finished at once, although the booking is not.
+func TestCancel_IgnoresStateOfRepeat(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	b.addSource(bookings + ", unique_by: {placed: $.ref}}")
+	b.readBooking(101, "placed", "7", `{"ref":"a"}`)
+	b.readBooking(102, "placed", "7", `{"ref":"a"}`)
+
+	require.Equal(t, []string{"7"}, b.selectedForCancel(inspect.Filter{State: "RUNNING"}))
+	require.Empty(t, b.selectedForCancel(inspect.Filter{State: "FINISHED"}))
 }
 
 // undosOf returns a plan's undo requests by aggregate.

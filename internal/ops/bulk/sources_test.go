@@ -41,8 +41,8 @@ func (b *bundle) addBookings() {
 	require.NoError(b, err)
 }
 
-// book ingests event n, which must be above 100, and waits for its saga to finish.
-func (b *bundle) book(n int, eventType, id, body string) {
+// readBooking ingests event n, which must be above 100.
+func (b *bundle) readBooking(n int, eventType, id, body string) {
 	b.Helper()
 	_, err := b.store.Inbox.Ingest(b.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb.shipping", Destination: "shipping"},
@@ -51,6 +51,12 @@ func (b *bundle) book(n int, eventType, id, body string) {
 		}}},
 	})
 	require.NoError(b, err)
+}
+
+// book is like readBooking, but waits for the event's saga to finish.
+func (b *bundle) book(n int, eventType, id, body string) {
+	b.Helper()
+	b.readBooking(n, eventType, id, body)
 	testkit.Eventually(b, func() (bool, string) {
 		return b.count("SELECT count(*) FROM ebb.sagas WHERE state = 'RUNNING'") == 0, "a saga is running"
 	})
