@@ -14,8 +14,14 @@ import (
 //
 // A notice that runs out of retries needs no operator; see [Step.IsNotice].
 
-// ErrNotGivenUp is returned by ResolveNotNeeded for a step that no operator has given up on.
-var ErrNotGivenUp = errors.New("the call has not been given up")
+// Errors returned by ResolveNotNeeded.
+var (
+	// ErrNotGivenUp is returned for a step that no operator has given up on.
+	ErrNotGivenUp = errors.New("the call has not been given up")
+	// ErrEffectUnknown is returned for a call that was skipped while it was in doubt or pending. The
+	// order would read Completed, although it may have a payment that it does not need.
+	ErrEffectUnknown = errors.New("the call may have taken effect, or still may; resolve it as happened or not happened first")
+)
 
 // SkipStep ends a do or undo step without a call. It undoes nothing, and lets later events run.
 //
@@ -137,7 +143,7 @@ func (a *Aggregate) LacksCall() bool { return slices.ContainsFunc(a.Sagas, (*Sag
 
 // ResolveNotNeeded records that the saga no longer needs a call that was given up, for example
 // because a later event has replaced it. The steps that depend on it run. ResolveNotNeeded may
-// return ErrNoStep or ErrNotGivenUp.
+// return ErrNoStep, ErrNotGivenUp or ErrEffectUnknown.
 func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -145,6 +151,8 @@ func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction)
 		return ErrNoStep
 	case !s.Lacks(t):
 		return ErrNotGivenUp
+	case t.EffectRemains || t.LeftPending:
+		return ErrEffectUnknown
 	}
 	t.Resolution = "an operator confirmed that it is no longer needed"
 	t.GivenUp = false

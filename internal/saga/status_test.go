@@ -392,3 +392,20 @@ func TestStatus_RestoresEventThatOvertookItsCreate(t *testing.T) {
 	})
 	o.run(wording.ChangeUndone, "undo pay")
 }
+
+func TestStatus_CallThatMayBeInEffectIsStillMissing(t *testing.T) {
+	t.Parallel()
+	for _, outcome := range []Outcome{OutcomeUnknown, OutcomePending} {
+		o := newShopOrder(t)
+		placed := o.write(Create, 1, "pay")
+		o.answer(placed, "pay", Do, outcome)
+		require.NoError(t, o.SkipStep(o.env, placed.ID, "pay", Do, "no answer"))
+
+		require.ErrorIs(t, o.ResolveNotNeeded(o.env, placed.ID, "pay", Do), ErrEffectUnknown)
+		o.run(wording.PartlyCompleted)
+
+		require.NoError(t, o.ResolveNotHappened(o.env, placed.ID, "pay", Do))
+		require.NoError(t, o.ResolveNotNeeded(o.env, placed.ID, "pay", Do))
+		o.run(wording.Completed)
+	}
+}

@@ -28,7 +28,7 @@ var rejections = []error{
 	saga.ErrDebt, saga.ErrOtherSuccess, saga.ErrRepeat, saga.ErrExtraCreate, sagastore.ErrStaleSelection, sagastore.ErrForeignResponse,
 	saga.ErrAlreadyCompensated, saga.ErrCompletedManually, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
 	sagastore.ErrReplayOutOfOrder, sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable,
-	ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
+	saga.ErrEffectUnknown, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 
 func isAnyOf(err error, targets ...error) bool {

@@ -99,12 +99,14 @@ func (x *explainer) protectsOwedCall() bool {
 
 // givenUpAdvice returns the advice for a call that its saga lacks.
 func (x *explainer) givenUpAdvice(t sagastore.StepView) suggest.Fix {
-	var others []suggest.Answer
-	if x.allows(t, Happened) {
-		others = append(others, x.command(t, Happened).If(t.Dest+" processed it after all"))
+	manual := x.command(t, Manual).If(x.condition(t, Manual))
+	if !t.EffectRemains {
+		notNeeded := x.command(t, NotNeeded).If(x.condition(t, NotNeeded))
+		return x.evidence().WithChoice(suggest.Ask(x.settledQuestion(t), manual, notNeeded))
 	}
-	return x.evidence().WithChoice(suggest.Ask(x.settledQuestion(t),
-		x.command(t, Manual).If(x.condition(t, Manual)), x.command(t, NotNeeded).If(x.condition(t, NotNeeded)), others...))
+	happened := x.command(t, Happened).If(t.Dest + " processed it after all")
+	notHappened := x.command(t, NotHappened).If(t.Dest + " did not process it, and no longer can")
+	return x.evidence().WithChoice(suggest.Ask(x.settledQuestion(t), manual, happened, notHappened))
 }
 
 // settledQuestion returns the question about a skipped step.

@@ -53,9 +53,6 @@ func (x *explainer) leftPendingAdvice(t sagastore.StepView) suggest.Fix {
 	if (t.Lacking || isUndo(t)) && x.allows(t, Manual) {
 		others = append(others, x.command(t, Manual).If(x.condition(t, Manual)))
 	}
-	if t.Lacking {
-		others = append(others, x.command(t, NotNeeded).If("the "+x.noun()+" no longer needs the "+x.callNoun(t)))
-	}
 	return x.evidence().WithChoice(suggest.Ask(x.settledQuestion(t), succeeded, open, others...))
 }
 
