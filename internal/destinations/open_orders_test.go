@@ -144,6 +144,8 @@ func TestNewPlan_KeepsAGuardWhileItsDestinationHasNoFile(t *testing.T) {
 	require.ErrorContains(t, refusals(NewPlan(cfg)), `"postpay" no longer depends on "prepay"`)
 	cfg.Files = append(cfg.Files, yamlfile.File{Path: "prepay.yaml", Data: []byte("destination: prepay\non: [")})
 	require.ErrorContains(t, refusals(NewPlan(cfg)), `"postpay" no longer depends on "prepay"`)
+	cfg.Files[0].Data = []byte(postpay + "after: prepay")
+	require.ErrorContains(t, refusals(NewPlan(cfg)), `its condition may be a guard for "prepay"`)
 }
 
 func TestNewPlan_ExplainsAMove(t *testing.T) {

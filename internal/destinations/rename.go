@@ -108,8 +108,11 @@ func brokenDependencies(before, after, stale []*config.Spec) []yamlfile.Problem 
 	var problems []yamlfile.Problem
 	for _, s := range after {
 		previous := specNamed(before, s.Name)
+		if previous == nil || previous.Hash == s.Hash {
+			continue
+		}
 		for _, other := range stale {
-			if previous == nil || previous.Aggregate != other.Aggregate || specNamed(after, other.Name) == nil {
+			if previous.Aggregate != other.Aggregate || specNamed(after, other.Name) == nil {
 				continue
 			}
 			dropped := without(previous.EventTypes, s.EventTypes)
@@ -118,6 +121,8 @@ func brokenDependencies(before, after, stale []*config.Spec) []yamlfile.Problem 
 			switch {
 			case slices.Contains(without(previous.Rules.After, s.Rules.After), other.Name):
 				change = "no longer depends on"
+			case previous.Rules.Conditional && slices.Contains(previous.Rules.After, other.Name):
+				change = "has changed, and its condition may be a guard for"
 			case dropsItsEvent && slices.Contains(predecessors(other, before), s.Name):
 				change = "drops an event for which it must run before"
 			default:
