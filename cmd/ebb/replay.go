@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 type replayCmd struct {
@@ -81,7 +82,7 @@ type missedEvents struct {
 }
 
 func (m missedEvents) print(w io.Writer) {
-	fmt.Fprintf(w, "%s missed %d events", m.Destination, m.Events)
+	fmt.Fprintf(w, "%s missed %s", m.Destination, wording.Quantity(m.Events, "event"))
 	if m.Events > 0 {
 		fmt.Fprintf(w, ", including those of %s", escape(strings.Join(m.Examples, ", ")))
 	}

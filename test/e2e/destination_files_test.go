@@ -93,7 +93,7 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	require.Empty(t, s.states(third)["crm do"])
 
 	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
-	report := s.awaitStatus(harness.ExitFailed, "crm missed 1 events .* including those of "+third)
+	report := s.awaitStatus(harness.ExitFailed, "crm missed 1 event .* including those of "+third)
 	replay := regexp.MustCompile(`ebb (replay crm .*) --dry-run`).FindStringSubmatch(report)
 	require.NotNil(t, replay)
 	s.exits(0, append(strings.Fields(replay[1]), "--reason", "the file was missing", "--yes", "--wait")...)
@@ -111,7 +111,7 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
 	s.awaitStatus(harness.ExitFailed, "ebb replay crm --accept-loss")
 	s.exits(harness.ExitUsage, "replay", "crm", "--accept-loss", "--since", "1h", "--reason", "not needed", "--yes")
-	require.Contains(t, s.exits(0, "replay", "crm", "--accept-loss", "--reason", "not needed", "--yes"), "missed 1 events")
+	require.Contains(t, s.exits(0, "replay", "crm", "--accept-loss", "--reason", "not needed", "--yes"), "missed 1 event")
 	s.awaitStatus(0, "No problems found")
 	require.Empty(t, s.states(fourth)["crm do"])
 }

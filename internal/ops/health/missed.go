@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
@@ -39,8 +40,8 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 		return other.Destination == m.Destination && other.Replayable != m.Replayable
 	})
 	f := inspect.Finding{Code: EventsMissed, Subject: "destination " + m.Destination, Since: m.First}
-	f.Message = fmt.Sprintf("destination %s missed %d events while it was removed or did not subscribe to them, including those of %s",
-		m.Destination, m.Events, strings.Join(m.Aggregates, ", "))
+	f.Message = fmt.Sprintf("destination %s missed %s while it was removed or did not subscribe to them, including those of %s",
+		m.Destination, wording.Quantity(m.Events, "event"), strings.Join(m.Aggregates, ", "))
 	// The period may include other events that the destination has never received.
 	replay := suggest.Replay(m.Destination, m.First, m.Last.Add(time.Second))
 	accept := suggest.AcceptMissedEvents(m.Destination)
