@@ -227,7 +227,7 @@ func (a *Aggregate) awaitGivenUpResponse(s *Saga, t *Step) {
 //   - A redo has undone it. For example, a charge is refunded after its file was switched off.
 func (s *Saga) handleFalseCondition(t *Step, reason string) {
 	mayBeDebt := t.SentByOperator && s.State == Running && (t.Since > 0 || s.OutlivesCreate)
-	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil && !t.Rules.UndoNone
+	wasUndoneForRedo := s.State == Completed && s.Step(t.Dest, Undo) != nil
 	if (mayBeDebt || wasUndoneForRedo) && s.SkipGivesUp(t) {
 		t.park(ReasonConditionFalse, "the call may still be owed, but was not sent: "+reason)
 		return

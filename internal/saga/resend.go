@@ -128,11 +128,17 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	return nil
 }
 
-// hasDependents reports whether a successful or unfinished step depends on q.
+// hasDependents reports whether a step relies on the call q. That is a successful or unfinished step
+// that depends on q, or one that may have been skipped because of q. For example, a charge at
+// shipment is skipped if the order has been charged before.
 func (a *Aggregate) hasDependents(q undoUnit) bool {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			if t.Dir == Do && t != q.do && (t.State == Succeeded || !t.State.Terminal()) && (undoUnit{saga: s, do: t}).dependsOn(q) {
+			if t.Dir != Do || t == q.do || !(undoUnit{saga: s, do: t}).dependsOn(q) {
+				continue
+			}
+			mayBeGuarded := t.State == Skipped && t.Rules.Conditional && s.Kind != Repeat && s.isForward() && s.runsAfter(t, q.do)
+			if t.State == Succeeded || !t.State.Terminal() || mayBeGuarded {
 				return true
 			}
 		}

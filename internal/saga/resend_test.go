@@ -61,6 +61,20 @@ func TestResend_RefusesAManualSuccess(t *testing.T) {
 	require.ErrorIs(t, a.Resend(env, id, "A", saga.Undo), saga.ErrCompletedManually)
 }
 
+func TestRedo_RefusesACallThatAGuardReliesOn(t *testing.T) {
+	t.Parallel()
+	a, prepaid, env := done(t, saga.Rules{})
+	guarded := &saga.Rules{After: []string{"A"}, Conditional: true, MaxAttempts: 3}
+	shipped := saga.Event{ID: eventID(1), Kind: saga.Change, Version: 20}
+	a.Ingest(env, shipped, []saga.Planned{{Dest: "B", SpecVersion: 1, Rules: guarded}}, "B", deadline)
+	epoch, err := a.Claim(env, shipped.ID, "B", saga.Do, "w", env.Now)
+	require.NoError(t, err)
+	require.NoError(t, a.Record(env, shipped.ID, "B", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeSkipped}))
+
+	next := saga.Planned{Dest: "A", SpecVersion: 2, Rules: &saga.Rules{MaxAttempts: 3}}
+	require.ErrorIs(t, a.Redo(env, prepaid.ID, next), saga.ErrHasDependents)
+}
+
 func TestRedo_ParksIfItsNewCallHasNothingToSend(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{})

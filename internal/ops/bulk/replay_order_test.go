@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,40 +14,105 @@ import (
 	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
+// replayer replays the events that destinations have missed.
+type replayer struct {
+	*flowtest.Engine
+	t      *testing.T
+	runner *Runner
+}
+
+func newReplayer(t *testing.T, files flowtest.Files) replayer {
+	e := flowtest.Start(t, files)
+	return replayer{Engine: e, t: t, runner: New(Config{Env: e.Env, Store: e.Store})}
+}
+
+func (r replayer) preview(destination string) Plan {
+	r.t.Helper()
+	filter := inspect.Filter{Destination: destination, Since: dryrun.StartTime}
+	plan, err := Preview(r.t.Context(), r.StatusConfig, Selection{Action: Replay, Filter: filter}, 0, noBackfill)
+	require.NoError(r.t, err)
+	return plan
+}
+
+func (r replayer) replay(destination string) {
+	r.t.Helper()
+	_, err := Start(r.t.Context(), r.Pool, r.preview(destination).ID, by)
+	require.NoError(r.t, err)
+	runUntilIdle(r.t, r.runner)
+}
+
+func (r replayer) requireRefusal(destination, reason string) {
+	r.t.Helper()
+	want := PlannedSteps{Destination: destination, Effect: Skip, Reason: sagastore.ErrReplayOutOfOrder.Error() + ": " + reason, Steps: 1}
+	require.Equal(r.t, []PlannedSteps{want}, r.preview(destination).Steps)
+}
+
+// skip gives up on a call of the first event of order 1.
+func (r replayer) skip(destination string) {
+	r.t.Helper()
+	sagas, err := r.Store.Views.SagasOf(r.t.Context(), sagastore.Key{Type: "order", ID: "1"})
+	require.NoError(r.t, err)
+	require.NoError(r.t, r.Store.Operator.Skip(r.t.Context(), sagas[0].ID, destination, saga.Do, by))
+}
+
+const (
+	cardFile     = "{ destination: card, on: placed, handler: go }"
+	cardDeclined = "{ wait: 1s, calls: [{ destination: card, result: rejected }] }"
+	noCalls      = "{ wait: 1s, calls: [] }"
+)
+
 // The void of an old payment must not run unless its replacement exists.
 func TestReplay_WaitsForTheCallsThatItRunsAfter(t *testing.T) {
 	t.Parallel()
-	e := flowtest.Start(t, mailProject)
-	e.Play("1", wording.Completed, "{ event: placed, "+mailSent+" }")
-	e.Play("1", wording.Completed, "{ wait: 1h }")
-	e.Apply(flowtest.Files{
-		"consumers/card.yaml": "{ destination: card, on: placed, handler: go }",
+	r := newReplayer(t, mailProject)
+	r.Play("1", wording.Completed, "{ event: placed, "+mailSent+" }", "{ wait: 1h }")
+	r.Apply(flowtest.Files{
+		"consumers/card.yaml": cardFile,
 		"consumers/void.yaml": "{ destination: void, on: placed, after: card, handler: go, undo: none, on_rejected: park }",
 	})
-	preview := func(destination string) Plan {
-		filter := inspect.Filter{Destination: destination, Since: dryrun.StartTime}
-		plan, err := Preview(t.Context(), e.StatusConfig, Selection{Action: Replay, Filter: filter}, 0, noBackfill)
-		require.NoError(t, err)
-		return plan
-	}
-	runner := New(Config{Env: e.Env, Store: e.Store})
-	replay := func(destination string) {
-		_, err := Start(t.Context(), e.Pool, preview(destination).ID, by)
-		require.NoError(t, err)
-		runUntilIdle(t, runner)
-	}
+	r.requireRefusal("void", "first replay the event to card")
 
-	reason := sagastore.ErrReplayOutOfOrder.Error() + "; first replay it to card"
-	require.Equal(t, []PlannedSteps{{Destination: "void", Effect: Skip, Reason: reason, Steps: 1}}, preview("void").Steps)
+	r.replay("card")
+	r.Play("1", wording.NeedsAction, cardDeclined)
+	r.replay("void")
+	r.skip("card")
+	r.Play("1", wording.NeedsAction, noCalls)
 
-	replay("card")
-	e.Play("1", wording.NeedsAction, "{ wait: 1s, calls: [{ destination: card, result: rejected }] }")
-	replay("void")
-	sagas, err := e.Store.Views.SagasOf(t.Context(), sagastore.Key{Type: "order", ID: "1"})
-	require.NoError(t, err)
-	require.NoError(t, e.Store.Operator.Skip(t.Context(), sagas[0].ID, "card", saga.Do, by))
-	e.Play("1", wording.NeedsAction, "{ wait: 1s, calls: [] }")
+	r.skip("void")
+	r.Play("1", wording.PartlyCompleted, noCalls)
+}
 
-	require.NoError(t, e.Store.Operator.Skip(t.Context(), sagas[0].ID, "void", saga.Do, by))
-	e.Play("1", wording.PartlyCompleted, "{ wait: 1s, calls: [] }")
+func TestReplay_LooksBehindACallThatHasFinished(t *testing.T) {
+	t.Parallel()
+	r := newReplayer(t, mailProject)
+	r.Apply(flowtest.Files{"consumers/label.yaml": "{ destination: label, on: placed, handler: go }"})
+	r.Play("1", wording.Completed, "{ event: placed, "+strings.Replace(mailSent, "[", "[label, ", 1)+" }", "{ wait: 1h }")
+	r.Apply(flowtest.Files{
+		"consumers/card.yaml":  cardFile,
+		"consumers/label.yaml": "{ destination: label, on: placed, after: card, handler: go }",
+		"consumers/void.yaml":  "{ destination: void, on: placed, after: label, handler: go, undo: none, on_rejected: park }",
+	})
+	r.requireRefusal("void", "first replay the event to card")
+
+	r.replay("card")
+	r.Play("1", wording.NeedsAction, cardDeclined)
+	r.requireRefusal("void", "first complete the call to card")
+
+	r.skip("card")
+	r.requireRefusal("void", "first complete the call to card")
+}
+
+func TestReplay_DoesNotChargeAnOrderThatALaterEventHasCharged(t *testing.T) {
+	t.Parallel()
+	r := newReplayer(t, flowtest.Files{
+		"sources/order.yaml":     "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once, shipped: once } }",
+		"consumers/stock.yaml":   "{ destination: stock, on: placed, handler: go }",
+		"consumers/postpay.yaml": "{ destination: postpay, on: shipped, handler: go, on_rejected: park }",
+	})
+	r.Play("1", wording.Completed, "{ event: placed, calls: [stock] }", "{ event: shipped, calls: [postpay] }", "{ wait: 1h }")
+	r.Apply(flowtest.Files{
+		"consumers/card.yaml":    cardFile,
+		"consumers/postpay.yaml": `{ destination: postpay, on: shipped, when: "!has(from.card)", handler: go, on_rejected: park }`,
+	})
+	r.requireRefusal("card", "postpay runs after it, and has been sent for a later event")
 }

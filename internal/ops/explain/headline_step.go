@@ -193,7 +193,7 @@ func (f stepFacts) obstacle(code saga.ReasonCode) wording.Headline {
 	case saga.ReasonDependencyGivenUp:
 		return say(f.title("depends on a given-up call"), name+" runs after "+f.CodeArg+", which an operator gave up on")
 	case saga.ReasonConditionFalse:
-		return say(f.title("may still be owed"), "The retry sent nothing to "+name+", because its condition is false")
+		return say(f.title("may still be owed"), "Ebb sent nothing to "+name+", because its condition is false")
 	case saga.ReasonMissingResponse:
 		return say(title, name+" needs an earlier response that Ebb does not have")
 	case saga.ReasonNoRequest:

@@ -66,11 +66,11 @@ func (o *Operator) JoinAll(ctx context.Context, steps []SelectedStep, limit int,
 		if v == nil {
 			return fmt.Errorf("%w: %s does not subscribe to %s", ErrUnknownVersion, p.Dest, ev.Type)
 		}
-		if err := u.checkReplayOrder(v, ev.Type, found); err != nil {
-			return err
-		}
 		joined := saga.Planned{Dest: p.Dest, SpecVersion: v.Version, Rules: &v.Rules}
 		if found == nil {
+			if err := u.store.catalog.checkReplayOrder(a, &saga.Saga{EventType: ev.Type, Version: ev.Version}, v); err != nil {
+				return err
+			}
 			return a.JoinNew(u.env, ev, joined)
 		}
 		if slices.ContainsFunc(v.FormerNames, func(name string) bool { return found.Step(name, saga.Do) != nil }) {
@@ -79,31 +79,11 @@ func (o *Operator) JoinAll(ctx context.Context, steps []SelectedStep, limit int,
 		if t := found.Step(p.Dest, saga.Do); t != nil && t.IsUnsentNotice() {
 			return a.Resend(u.env, p.Saga, p.Dest, saga.Do)
 		}
+		if err := u.store.catalog.checkReplayOrder(a, found, v); err != nil {
+			return err
+		}
 		return a.Join(u.env, p.Saga, joined)
 	})
-}
-
-// ErrReplayOutOfOrder is JoinAll's result for an event that a destination in the file's after has missed too. The step
-// would not wait for that call. For example, it would void an old payment before the new one exists.
-var ErrReplayOutOfOrder = errors.New("a destination that it runs after has missed the event too")
-
-// checkReplayOrder returns ErrReplayOutOfOrder if an event must first be replayed to another destination. s is the
-// event's saga, or nil if it has none.
-func (u *unitOfWork) checkReplayOrder(v *Version, eventType string, s *saga.Saga) error {
-	hasStep := func(v *Version) bool {
-		names := append([]string{v.Name}, v.FormerNames...)
-		return s != nil && slices.ContainsFunc(names, func(name string) bool { return s.Step(name, saga.Do) != nil })
-	}
-	if hasStep(v) {
-		return nil
-	}
-	for _, name := range v.Rules.After {
-		earlier := u.store.catalog.latest(name, eventType)
-		if earlier != nil && !hasStep(earlier) {
-			return fmt.Errorf("%w; first replay it to %s", ErrReplayOutOfOrder, name)
-		}
-	}
-	return nil
 }
 
 // ErrVersionUnchanged is RedoAll's result for a step whose destination has no newer version that
