@@ -185,7 +185,9 @@ func (o *Order) checkParent(r *Record) *Violation {
 		return nil
 	}
 	for _, undo := range o.Ledger {
-		if slices.Contains(undo.Undoes, parent) && undo.State != Declined && undo.Began < r.Began {
+		// Ebb cannot keep an operator from undoing a record that a request in doubt already names (G4).
+		isOvertaken := o.took(undo.Call, "manual") && o.firstSent(r.Call).Before(undo.Began)
+		if slices.Contains(undo.Undoes, parent) && undo.State != Declined && undo.Began < r.Began && !isOvertaken {
 			return o.Violation("T4/names-undone-record", "the %s names the %s, which was undone", r.Call, parent.Call)
 		}
 	}
