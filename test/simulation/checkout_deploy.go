@@ -200,7 +200,7 @@ func (c *checkout) deploy(ctx context.Context, recipe string) error {
 
 // edit adds a comment to a destination's file. A redo skips the calls that were made with the latest version.
 func (c *checkout) edit(ctx context.Context, destination string) error {
-	latest, err := c.Store.Inbox.Latest(ctx, destination)
+	versions, err := c.Store.Registry.Versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -212,9 +212,18 @@ func (c *checkout) edit(ctx context.Context, destination string) error {
 	if err := os.MkdirAll(files, 0o700); err != nil {
 		return err
 	}
-	text := string(latest.Source) + "# Edited.\n"
-	if err := os.WriteFile(filepath.Join(files, destination+".yaml"), []byte(text), 0o600); err != nil {
-		return err
+	// The other files are deployed too, because a missing one would hold back the edit.
+	for name, latest := range sagastore.Latest(versions) {
+		if latest.Removed {
+			continue
+		}
+		text := string(latest.Source)
+		if name == destination {
+			text += "# Edited.\n"
+		}
+		if err := os.WriteFile(filepath.Join(files, name+".yaml"), []byte(text), 0o600); err != nil {
+			return err
+		}
 	}
 	_, err = c.applyDir(ctx, dir)
 	return err
