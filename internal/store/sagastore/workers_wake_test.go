@@ -31,6 +31,7 @@ func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 		}},
 		"not needed": {lost, "z", func(b *testBundle) error {
 			require.NoError(b.t, b.Operator.Skip(b.t.Context(), eventID(1), "a", saga.Do, by))
+			require.NoError(b.t, b.Operator.ResolveNotHappened(b.t.Context(), eventID(1), "a", saga.Do, by))
 			return b.Operator.ResolveNotNeeded(b.t.Context(), eventID(1), "a", saga.Do, by)
 		}},
 		"resume": {paused, "z", func(b *testBundle) error { return b.Operator.Resume(b.t.Context(), "z", by) }},
