@@ -95,7 +95,7 @@ func adaptPollUndo[In, Out any](h UndoPoller[In, Out]) gocall.Func {
 		if err != nil {
 			return nil, err
 		}
-		pending, err := decodePending[gocall.PendingUndo](c.Pending)
+		pending, err := decodePending[gocall.PendingUndo](c)
 		if err != nil {
 			return nil, err
 		}

@@ -67,7 +67,7 @@ func decodePendingCall[In, Out any](c gocall.Call) (call Call[In], pending Out, 
 	if err != nil {
 		return call, pending, err
 	}
-	pending, err = decodePending[Out](c.Pending)
+	pending, err = decodePending[Out](c)
 	if err != nil {
 		return call, pending, err
 	}
@@ -77,12 +77,12 @@ func decodePendingCall[In, Out any](c gocall.Call) (call Call[In], pending Out, 
 	return call, pending, nil
 }
 
-func decodePending[Out any](stored []byte) (pending Out, err error) {
-	data, err := gocall.WithoutMasked(stored, reflect.TypeFor[Out]())
+func decodePending[Out any](c gocall.Call) (pending Out, err error) {
+	data, err := gocall.WithoutMasked(c.Pending, reflect.TypeFor[Out]())
 	if err != nil {
 		return pending, err
 	}
-	return decodeOutput[Out](data)
+	return decodeOutput[Out](data, c.OutputMayBePayload)
 }
 
 // decodeUndoCall decodes the arguments of Undo. The output of an undo by key is zero.
@@ -100,14 +100,18 @@ func decodeUndoCall[In, Out any](c gocall.Call) (call Call[In], output Out, err 
 			return call, output, err
 		}
 	}
-	output, err = decodeOutput[Out](c.Output)
+	output, err = decodeOutput[Out](c.Output, c.OutputMayBePayload)
 	return call, output, err
 }
 
 // decodeOutput decodes an output that another release of the handler, or an operator, may have stored. A renamed
 // field or a typo must not reach Undo as a zero value.
-func decodeOutput[Out any](data []byte) (output Out, err error) {
-	err = gocall.RejectRenamedOutput(data, reflect.TypeFor[Out]())
+func decodeOutput[Out any](data []byte, mayBePayload bool) (output Out, err error) {
+	check := gocall.RejectRenamedOutput
+	if mayBePayload {
+		check = gocall.RejectForeignOutput
+	}
+	err = check(data, reflect.TypeFor[Out]())
 	if err != nil {
 		return output, err
 	}

@@ -230,17 +230,27 @@ func TestDecodeOutput_AcceptsAddedFieldsButNotRenamedOnes(t *testing.T) {
 		Note  *string `json:"note"`
 	}
 	for stored, accepted := range map[string]bool{
-		`{"id":"ch_1","fee":30}`:                         true,
+		`{"id":"ch_1","lines":[],"note":null,"fee":30}`:  true,
+		`{"id":"ch_1","fee":null}`:                       true,
 		`{"id":"ch_1","lines":[{"sku":"a","tax":1}]}`:    true,
 		`{"lines":[{"sku":"a"}]}`:                        true,
 		`{"charge":"ch_1"}`:                              false,
 		`{"id":"ch_1","lines":[{"article":"a"}]}`:        false,
 		`{"charge":{"id":"ch_1"},"lines":[{"sku":"a"}]}`: false,
 	} {
-		_, err := decodeOutput[charge]([]byte(stored))
+		_, err := decodeOutput[charge]([]byte(stored), false)
 		require.Equal(t, accepted, err == nil, "%s: %v", stored, err)
 	}
-	_, err := decodeOutput[struct{}]([]byte(`{"id":"ch_1"}`))
+	_, err := decodeOutput[struct{}]([]byte(`{"id":"ch_1"}`), false)
+	require.NoError(t, err)
+
+	// An optional field may have been renamed too, unless the output is a callback's payload.
+	renamed := []byte(`{"id":"ch_1","items":[{"sku":"a"}],"note":null}`)
+	_, err = decodeOutput[charge](renamed, false)
+	require.Equal(t, saga.OutcomeParked, gocall.OutcomeOf(err))
+	require.ErrorContains(t, err, `has the key "items", which no field reads, and lacks "lines"`)
+	require.NotContains(t, err.Error(), "omitempty")
+	_, err = decodeOutput[charge](renamed, true)
 	require.NoError(t, err)
 }
 

@@ -1,6 +1,7 @@
 package gocall
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -27,9 +28,20 @@ func RejectRenamedFields(name string, data []byte, t reflect.Type) error {
 	return c.err()
 }
 
-// RejectRenamedOutput is like RejectRenamedFields, but also rejects an object that has only unknown keys, even if
-// all of its fields are optional. That would be too strict for an input, which may be a whole event.
+// RejectRenamedOutput returns an error that parks the step if a field of t may have had another name when output was stored.
+// That is so if an object has a value that no field reads, and also lacks a field. The field may be optional, because an
+// undo without the ID of its charge could report a success. That would be too strict for an input, which may be a whole event.
 func RejectRenamedOutput(output []byte, t reflect.Type) error {
+	c := compareFields("output", output, t)
+	if c.rename == "" {
+		return RejectForeignOutput(output, t)
+	}
+	return &Error{Outcome: saga.OutcomeParked, Summary: c.rename + "; if the field was renamed or removed, add one for the stored key"}
+}
+
+// RejectForeignOutput is like RejectRenamedFields, but also rejects an object that has only unknown keys, even if all of its
+// fields are optional. It is for an output that may be the payload of a callback, in which unknown keys are normal.
+func RejectForeignOutput(output []byte, t reflect.Type) error {
 	c := compareFields("output", output, t)
 	switch {
 	case !c.hasUnknown:
@@ -58,6 +70,7 @@ type comparison struct {
 	missing      []string // paths of required fields, without the keys of maps, which may be sensitive
 	hasUnknown   bool
 	unrecognized string // the path of an object that has only unknown keys
+	rename       string // describes an object that has an unknown key and lacks a field
 }
 
 func compareFields(name string, data []byte, t reflect.Type) *comparison {
@@ -100,7 +113,8 @@ func (c *comparison) visit(path string, n *jsondoc.Node, t reflect.Type) {
 }
 
 func (c *comparison) visitStruct(path string, n *jsondoc.Node, declared fields) {
-	var supplied []string
+	var present, supplied []string
+	var unread string // a key whose value no field receives
 	unknown := 0
 	for _, member := range n.Members {
 		f := declared.match(string(member.Name))
@@ -108,8 +122,13 @@ func (c *comparison) visitStruct(path string, n *jsondoc.Node, declared fields) 
 		case f == nil:
 			c.hasUnknown = true
 			unknown++
+			if member.Value.Kind != jsondoc.Null {
+				unread = cmp.Or(unread, string(member.Name))
+			}
 		case f.optional && member.Value.Kind == jsondoc.Null:
+			present = append(present, f.name)
 		default:
+			present = append(present, f.name)
 			supplied = append(supplied, f.name)
 			c.visit(path+"."+f.name, &member.Value, f.typ)
 		}
@@ -120,6 +139,9 @@ func (c *comparison) visitStruct(path string, n *jsondoc.Node, declared fields) 
 	for _, f := range declared {
 		if !f.optional && !slices.Contains(supplied, f.name) {
 			c.missing = append(c.missing, path+"."+f.name)
+		}
+		if unread != "" && !slices.Contains(present, f.name) && c.rename == "" {
+			c.rename = fmt.Sprintf("the stored %s has the key %q, which no field reads, and lacks %q", path, unread, f.name)
 		}
 	}
 }
