@@ -62,6 +62,7 @@ func TestDelay_OutlastsLostPeriod(t *testing.T) {
 		"later event":       orders(plans(ab, []int{0, 1}, []int{1}), delayed(0), loss, once),
 		"change may fail": orders(plans([]saga.Rules{after(), after("A"), after()}, []int{2}, []int{0, 2}, []int{1}),
 			delayed(0), loss, once, cancelAt(0), readsEveryEvent),
-		"lost topics": orders(chain, delayed(0), lossOfTopics, once),
+		"unsafe undos": orders(chain, delayed(1), loss, undoIs(saga.NotIdempotent)),
+		"lost topics":  orders(chain, delayed(0), lossOfTopics, once),
 	})
 }

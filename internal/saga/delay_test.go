@@ -39,6 +39,32 @@ func TestDelay_RestoreAsksAboutNeitherCallsNorUndos(t *testing.T) {
 	o.run(wording.Undone, "undo export", "undo customs")
 }
 
+func TestDelay_RestoreLeavesIdleOrderAlone(t *testing.T) {
+	t.Parallel()
+	lost := LostPeriod{From: 1, Until: 1}
+	for name, test := range map[string]struct {
+		history     PublishedHistory
+		otherCall   bool
+		undoInDoubt bool
+	}{
+		"idle":                  {history: PublishedHistory{Lost: lost}},
+		"another call was open": {history: PublishedHistory{Lost: lost}, otherCall: true, undoInDoubt: true},
+		"Kafka shows a change":  {history: PublishedHistory{Lost: lost, Sagas: []PublishedSaga{{Kind: SagaResumed}}}, undoInDoubt: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o, s := sleepingOrder(t, "customs", "export", "card", "points")
+			o.answer(s, "card", Do, OutcomeSucceeded)
+			if !test.otherCall {
+				o.answer(s, "points", Do, OutcomeSucceeded)
+			}
+			o.Restore(o.env, test.history)
+			o.Cancel(o.env, CancelLimit(2), "canceled")
+			o.StartCompensation(o.env, s.ID)
+			require.Equal(t, test.undoInDoubt, s.Step("card", Undo).InDoubt())
+		})
+	}
+}
+
 func TestDelay_RestoreDoubtsOnlyLaterEventsThatDidNotWait(t *testing.T) {
 	t.Parallel()
 	o, _ := sleepingOrder(t, "voucher")

@@ -79,6 +79,7 @@
 //
 //	Lost history     A failover or a restore has lost      Saga.LostFrom, LostUntil     lost_history.go
 //	                 the record of a period.               Step.Doubt HistoryInDoubt    restore.go
+//	                                                       Step.SentAfterLoss
 //
 // # Which case wins
 //

@@ -6,8 +6,8 @@ import (
 )
 
 // After a loss of data, Ebb has no record of whether an open call was sent, so its step has
-// HistoryInDoubt. The saga's future undos start in doubt too. Restore first reapplies the results
-// that Kafka still has. These rules apply to the remaining calls.
+// HistoryInDoubt. Restore first reapplies the results that Kafka still has. These rules apply to
+// the remaining calls.
 //
 // Doubt follows `after`. A ticket that runs after a charge can have been sent only if the charge
 // succeeded. The ticket therefore stays WAITING while the charge is in doubt, even during
@@ -17,6 +17,10 @@ import (
 // sending the charge could be what creates it. The charge is looked up, or left to an operator.
 //
 // A call is not in doubt if a delay has held it back throughout the lost period.
+//
+// The saga's future undos start in doubt too, because a rejection and its undos may have been lost
+// together. The exception is the undo of a call that was sent after the loss while not in doubt. A
+// resend in doubt does not qualify: it may return a charge that has already been refunded.
 
 // LostPeriod is a period for which the saga store has lost data. The zero value means none.
 type LostPeriod struct {
@@ -46,6 +50,7 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod, delayed delayedSteps) {
 	s.LostFrom = lost.From
 	s.LostUntil = max(s.LostUntil, lost.Until)
 	for _, t := range s.Steps {
+		t.SentAfterLoss = false
 		if t.State.Terminal() || delayed.contains(t) {
 			continue
 		}
@@ -95,10 +100,12 @@ func (t *Step) markInDoubt(from, until Instant) {
 // markNewUndoInDoubt marks u, a new undo of do step t, if it may have been sent in the saga's lost
 // period, by a compensation or a redo of which no record remains.
 func (s *Saga) markNewUndoInDoubt(u, t *Step) {
-	if s.LostUntil != 0 && !s.sleptThroughLoss(t) {
+	if s.mayHaveUndoneInLoss(t) {
 		u.markInDoubt(s.LostFrom, s.LostUntil)
 	}
 }
+
+func (s *Saga) mayHaveUndoneInLoss(t *Step) bool { return s.LostUntil != 0 && !t.SentAfterLoss }
 
 // reasonHistoryLost is the reason for parking a step that may have been sent in the lost period.
 const reasonHistoryLost = "in doubt after a failover or restore, and the request is not safe to resend"
@@ -381,11 +388,28 @@ func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t 
 	return true
 }
 
-// sleptThroughLoss reports whether a delay has postponed do step t until after the saga's lost
-// period. Its undo cannot have been sent in that period either.
-func (s *Saga) sleptThroughLoss(t *Step) bool {
-	delaysIt := func(d *Step) bool { return d.NotBefore > s.LostUntil && (d == t || s.runsAfter(t, d)) }
-	return t.FirstSent > s.LostUntil && slices.ContainsFunc(s.Steps, delaysIt)
+// wasIdleDuringLoss reports whether nothing can have happened to the aggregate in the lost period.
+// delayed must be the result of stepsUnsentDuring.
+//
+// For example, an order has been charged, and only its reminder is open, asleep until next week.
+// It made no call, so it cannot have been rejected. Any other cause of an undo is recorded in
+// Kafka first, just as for a completed order.
+func (a *Aggregate) wasIdleDuringLoss(history PublishedHistory, delayed delayedSteps) bool {
+	if len(history.Steps)+len(history.Sagas)+len(history.Cancels) > 0 {
+		return false
+	}
+	for _, s := range a.Sagas {
+		if s.State == Failing || s.State == Compensating || s.Attention != "" {
+			return false
+		}
+		for _, t := range s.Steps {
+			wasHeldBack := delayed.open[t] && (t.Asleep || t.State == Waiting)
+			if !t.State.Terminal() && !wasHeldBack {
+				return false
+			}
+		}
+	}
+	return slices.ContainsFunc(a.Sagas, (*Saga).HasSleepingStep)
 }
 
 // clearDoubtBehind ends the doubt of the calls that run after t, which has just fallen asleep. Its

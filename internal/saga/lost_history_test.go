@@ -99,3 +99,49 @@ func TestLostCalls_LetCancelsOfTheOutageArrive(t *testing.T) {
 	o.env.Now = o.env.Now.Add(catchUpTime)
 	o.run(wording.Completed, "do charge")
 }
+
+// In the lost period, the charge succeeded, a later call was rejected, and the charge was refunded.
+// Nothing tells that history from one in which the charge was never sent.
+func TestLostUndos_ResentCallMayHaveBeenUndone(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*shopOrder, *Saga){
+		"the rejection repeats": func(o *shopOrder, s *Saga) { o.answer(s, "seat", Do, OutcomeRejected) },
+		"a cancel follows a week later": func(o *shopOrder, s *Saga) {
+			o.run(wording.Completed, "do seat")
+			o.env.Now = o.env.Now.Add(7 * 24 * time.Hour)
+			o.Cancel(o.env, CancelLimit(2), "canceled")
+			o.StartCompensation(o.env, s.ID)
+			o.answer(s, "seat", Undo, OutcomeSucceeded)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o, s := restoredOrder(t, "card", "seat")
+			o.answer(s, "card", Do, OutcomeSucceeded)
+			end(o, s)
+			o.run(wording.NeedsAction)
+			require.Equal(t, ReasonHistoryLost, s.Step("card", Undo).Code)
+		})
+	}
+}
+
+func TestLostUndos_CallThatWasFoundAbsentIsUndoneUnasked(t *testing.T) {
+	t.Parallel()
+	// The voucher exists, so the saga keeps its lost period. Only the charge is known to be new.
+	restored := func() (*shopOrder, *Saga) {
+		o, s := restoredOrder(t, "voucher", "card")
+		require.NoError(t, o.ResolveHappened(o.env, s.ID, "voucher", Do, UndoNone))
+		require.NoError(t, o.ResolveNotHappened(o.env, s.ID, "card", Do))
+		o.run(wording.Completed, "do card")
+		return o, s
+	}
+	o, _ := restored()
+	o.Cancel(o.env, CancelLimit(2), "canceled")
+	o.run(wording.Undone, "undo card")
+
+	// The second loss counts although it ends no later than the first.
+	o, s := restored()
+	o.Restore(o.env, PublishedHistory{Lost: LostPeriod{From: 1, Until: 1}})
+	o.Cancel(o.env, CancelLimit(2), "canceled")
+	o.run(wording.NeedsAction)
+	require.Equal(t, ReasonHistoryLost, s.Step("card", Undo).Code)
+}

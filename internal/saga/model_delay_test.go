@@ -91,14 +91,11 @@ func (w *world) hasAwakeStep() bool {
 const (
 	flagDelayed = 1 << iota
 	flagAsleep
-	flagSentAfterDeadline
+	flagSentAfterLoss
 )
 
 func (w *world) encodeTimes(t *saga.Step) byte {
-	if !w.b.hasDelay() {
-		return 0
-	}
-	return bit(t.NotBefore == deadline, 0) | bit(t.Asleep, 1) | bit(w.b.losses > 0 && t.FirstSent == overdue, 2)
+	return bit(t.NotBefore == deadline, 0) | bit(t.Asleep, 1) | bit(t.SentAfterLoss, 2)
 }
 
 func decodeTimes(in byte, t *saga.Step) {
@@ -109,7 +106,5 @@ func decodeTimes(in byte, t *saga.Step) {
 		t.Asleep = true
 		t.Due = deadline
 	}
-	if in&flagSentAfterDeadline != 0 {
-		t.FirstSent = overdue
-	}
+	t.SentAfterLoss = in&flagSentAfterLoss != 0
 }

@@ -239,6 +239,11 @@ func mutations() []mutation {
 		{"a cancel from a lost period is treated as new", orders(lossOfTopics, oneStep, idempotency(saga.NotIdempotent)), []edit{
 			{"lost_history.go", "s.markInDoubt(env, lost, delayed)", "if !MUTATED { $0 }"},
 		}},
+		{
+			"a resend in doubt ends the doubt of its undo",
+			orders(loss, oneStep, idempotency(saga.SameResponse), undoIs(saga.NotIdempotent)),
+			[]edit{{"claim.go", "s.LostUntil != 0 && !t.InDoubt()", "s.LostUntil != 0 && (MUTATED || !t.InDoubt())"}},
+		},
 		{"a lost call is sent to learn its result", orders(loss, oneStep), []edit{
 			{"lost_history.go", "\tif t.Doubt != HistoryInDoubt", "$0 || MUTATED"},
 		}},

@@ -92,8 +92,10 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	}
 	// Mark in-doubt steps first, because fencing the compensated sagas below depends on it.
 	delayed := a.stepsUnsentDuring(env, history.Lost)
-	for _, s := range a.Sagas {
-		s.markInDoubt(env, history.Lost, delayed)
+	if !a.wasIdleDuringLoss(history, delayed) {
+		for _, s := range a.Sagas {
+			s.markInDoubt(env, history.Lost, delayed)
+		}
 	}
 	a.clearDoubtAfterRejections()
 	a.restoreTimeouts(env, history.Sagas)

@@ -21,6 +21,8 @@ var shopRules = map[string]*Rules{
 	"void":    {ParkRejections: true, UndoNone: true},
 	"charge":  {After: []string{"voucher"}, Idempotency: Idempotent},
 	"ticket":  {After: []string{"charge"}, Idempotency: Idempotent, Pivot: true},
+	"card":    {Idempotency: SameResponse, UndoKeyPolicy: &KeyPolicy{}},
+	"seat":    {After: []string{"card"}, Idempotency: SameResponse},
 	"points":  {Idempotency: Idempotent},
 	"customs": {Conditional: true, Lookup: true},
 	"export":  {After: []string{"customs"}},

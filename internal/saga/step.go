@@ -131,6 +131,12 @@ type Step struct {
 	// LeftPending marks a step that an operator has skipped or completed manually while its own
 	// request was pending. That request may still succeed.
 	LeftPending bool
+
+	// Lost history.
+
+	// SentAfterLoss marks a call that is known to have had no effect in its saga's lost period, and
+	// was sent afterward. Its undo is not in doubt. Another loss clears it.
+	SentAfterLoss bool
 }
 
 // moveTo changes the step's state, and clears the fields that were true only of the previous one.

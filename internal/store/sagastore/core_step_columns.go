@@ -54,6 +54,7 @@ var stepColumns = columnList[saga.Step]{
 	column("sent_anyway", asBool, func(t *saga.Step) *bool { return &t.SentAnyway }),
 	column("undone_by_redo", asBool, func(t *saga.Step) *bool { return &t.UndoneByRedo }),
 	column("left_pending", asBool, func(t *saga.Step) *bool { return &t.LeftPending }),
+	column("sent_after_loss", asBool, func(t *saga.Step) *bool { return &t.SentAfterLoss }),
 }
 
 // mutableStepColumns omits the destination and direction, which are part of the primary key.

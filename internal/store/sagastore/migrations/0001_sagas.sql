@@ -137,6 +137,7 @@ CREATE TABLE ebb.steps (
 	sent_anyway      boolean     NOT NULL DEFAULT false, -- retried by an operator, although it runs after a given-up call
 	undone_by_redo   boolean     NOT NULL DEFAULT false, -- a successful undo that a redo requested
 	left_pending     boolean     NOT NULL DEFAULT false, -- ended by an operator while its own request was pending
+	sent_after_loss  boolean     NOT NULL DEFAULT false, -- had no effect in the saga's lost period, so its undo is not in doubt
 	completed_manually boolean   NOT NULL DEFAULT false, -- its success is an operator's work
 	credential_changed boolean   NOT NULL DEFAULT false, -- claimed with another credential while in doubt
 	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
@@ -656,7 +657,7 @@ CREATE TABLE ebb.operation_items (
 	aggregate_type text NOT NULL DEFAULT '', -- known even after the saga has been deleted
 	aggregate_id   text NOT NULL DEFAULT '',
 	fingerprint    text NOT NULL DEFAULT '', -- of the previewed impact; the item is skipped if it differs
-	answer         bytea, -- its own resolution from an export, encrypted like a response; cleared once it is applied
+	answer         bytea, -- its own resolution from an answer sheet, encrypted like a response; cleared once it is applied
 	PRIMARY KEY (operation, number)
 );
 CREATE INDEX operation_items_state ON ebb.operation_items (operation, state, number);
@@ -833,7 +834,8 @@ CREATE TYPE ebb.step_row AS (
 	sent_by_operator boolean, response_kind text, response_epoch int, abort text, conflict text, outage boolean, undo_by_key boolean,
 	undo_mode text, resolution text, reason text, reason_code text, reason_arg text, failure_code text, failure_status int,
 	failure_name text, not_before timestamptz, asleep boolean, credential_changed boolean, completed_manually boolean, set_aside boolean,
-	given_up boolean, effect_remains boolean, effect_certain boolean, sent_anyway boolean, undone_by_redo boolean, left_pending boolean
+	given_up boolean, effect_remains boolean, effect_certain boolean, sent_anyway boolean, undone_by_redo boolean, left_pending boolean,
+	sent_after_loss boolean
 );
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],
