@@ -77,6 +77,11 @@ func instanceFinding(in heartbeat.Instance) (f inspect.Finding, unhealthy bool) 
 		f.Fix = suggest.Fix{Note: "fix the error in its log; if there is none, it is frozen, so restart it"}
 	case in.Silent:
 		f.Message = name + " has died or cannot reach the database: no heartbeat since " + formatTime(in.SeenAt)
+	case in.FailsWithSQLState(insufficientPrivilege):
+		cause := serverCauses[insufficientPrivilege]
+		f = inspect.Finding{Code: ServiceUnready, Subject: f.Subject, Headline: cause.headline, Fix: cause.fix}
+		f.Headline.Detail = "The role " + in.Role + " lacks access to Ebb's database"
+		f.Message = name + " lacks a permission as role " + in.Role + ": " + strings.Join(in.Failures, "; ")
 	case len(in.Failures) > 0:
 		f = inspect.Finding{Code: ServiceUnready, Subject: f.Subject, Fix: suggest.Fix{Note: "check its log and fix the error"}}
 		f.Message = name + " is not ready: " + strings.Join(in.Failures, "; ")

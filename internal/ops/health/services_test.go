@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -97,6 +98,19 @@ func (f *healthFixture) pretendRunning(services ...string) {
 		instances, err := heartbeat.Instances(f.Context(), f.Pool)
 		return len(instances) >= len(services), fmt.Sprint(instances, err)
 	})
+}
+
+func TestServices_RevokedGrantNamesRoleAndRemedy(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	denied := &pgconn.PgError{Severity: "ERROR", Code: "42501", Message: "permission denied for table steps"}
+	f.startAndAwait(heartbeat.Compensator, "loops: "+fmt.Errorf("claim steps: %w", denied).Error())
+	var role string
+	require.NoError(t, f.Pool.QueryRow(t.Context(), "SELECT session_user").Scan(&role))
+
+	finding := f.requireFinding(health.ServiceUnready)
+	require.Equal(t, "Permission missing. The role "+role+" lacks access to Ebb's database.", finding.Headline.String())
+	require.Equal(t, "ebb admin migrate", finding.Fix.Command())
 }
 
 func (f *healthFixture) sampleLag() {

@@ -33,6 +33,7 @@ const (
 	// process loses that session, and a frozen one keeps it.
 	appPrefix    = "ebb-health "
 	connectedSQL = `EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND application_name = '` + appPrefix + `' || id)`
+	roleSQL      = `coalesce((SELECT usename::text FROM pg_stat_activity WHERE application_name = '` + appPrefix + `' || id LIMIT 1), '')`
 	// silentSQL uses the absolute age, so that a clock that was set back does not hide a dead
 	// process.
 	silentSQL = `abs(extract(epoch FROM clock_timestamp() - seen_at)) > CASE WHEN ` + connectedSQL + ` THEN 15 ELSE 5 END`
@@ -249,6 +250,8 @@ type Instance struct {
 	Silent, Connected bool
 	// Report is the JSON document of the last heartbeat, or nil.
 	Report []byte
+	// Role is the database role of a connected process.
+	Role string
 }
 
 // Alive reports whether the process is running.
@@ -282,6 +285,12 @@ func (in Instance) FailsWith(check string, code FailureCode) bool {
 	return slices.Contains(in.Failures, check+": "+string(code))
 }
 
+// FailsWithSQLState reports whether a check fails with a PostgreSQL error of the given code, which pgx appends to its message.
+func (in Instance) FailsWithSQLState(code string) bool {
+	suffix := "(SQLSTATE " + code + ")"
+	return slices.ContainsFunc(in.Failures, func(failure string) bool { return strings.Contains(failure, suffix) })
+}
+
 // Starting reports whether some checks have returned [ErrStarting], which they may wrap, and all others pass.
 func (in Instance) Starting() bool {
 	hasFailed := func(failure string) bool { return !strings.HasSuffix(failure, ": "+string(ErrStarting)) }
@@ -309,7 +318,7 @@ func CheckRecords(destination string) string { return "records for " + destinati
 // because their rows came from a backup.
 func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {
 	rows, _ := pool.Query(ctx, `SELECT DISTINCT service, host, pid, started_at, seen_at, failures, exit_error,
-			`+silentSQL+`, `+connectedSQL+`, report
+			`+silentSQL+`, `+connectedSQL+`, report, `+roleSQL+`
 		FROM ebb.services WHERE `+connectedSQL+`
 			OR NOT EXISTS (SELECT FROM ebb.database_identities WHERE number > 1 AND finished_at BETWEEN seen_at AND clock_timestamp())
 		ORDER BY service, host, pid`) // CollectRows returns the error
