@@ -24,7 +24,7 @@
 //
 // internal/store/sagastore/compensations_hold.go detects when one destination fails too many sagas
 // in a row. Its further rejections then park until an operator retries them or runs
-// `ebb saga resolve --compensate --destination NAME --step HELD`.
+// `ebb saga undo-held --destination NAME`.
 //
 // Package consumers/worker makes undo calls the same way as forward calls, with leases, retries,
 // lookups, a circuit breaker and the destination's limits. The compensator serves every registered

@@ -106,7 +106,7 @@
 // With "idempotent: true", Ebb retries an in-doubt call with the same key. This is safe only if the
 // external system receives the key and deduplicates by it. With a [Finder], Ebb calls Find and,
 // unless the handler is idempotent, retries Do only after [ErrNotFound]. With neither, the step
-// parks until an operator runs `ebb saga resolve`. A call during which the process dies five times
+// parks until an operator runs `ebb saga record`. A call during which the process dies five times
 // in a row parks too.
 //
 // The same holds for an in-doubt Undo, with [UndoFinder] in place of Finder. Set
@@ -189,8 +189,9 @@
 // Undo receives the input that Do received.
 //
 // Undo may thus receive values that an earlier release stored, or a later one after a rollback. Do not
-// rename fields: a stored value that has an unknown key and also lacks a required field parks the
-// Undo. Ebb may miss the renaming of an optional field.
+// rename fields. An output that has a key which no field reads, and also lacks a field, parks the
+// Undo until you add a field for that key. In an input, or an output that a callback can supply, Ebb
+// notices only the renaming of a required field.
 //
 // Add a field as an optional one, because older steps lack it. Deploy the code before the file that
 // supplies the field. In the other order, steps wait until the code has arrived.

@@ -103,12 +103,27 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 			fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(strings.Join(undos, ", ")))
 		}
 	}
+	printResolvedCalls(w, plan)
 	printResolutionExamples(w, plan)
 	for _, x := range plan.Totals {
 		fmt.Fprintf(w, "%s: %d  %s\n", explain.Nouns(plan.TotalSources), x.Aggregates, describeTotal(plan.TotalSources, x.Amount, x.Currency))
 	}
 	if plan.Seconds > 0 {
 		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
+	}
+}
+
+// printResolvedCalls lists every call that the resolutions of an operation let Ebb send.
+func printResolvedCalls(w io.Writer, plan bulk.Plan) {
+	if plan.Action != bulk.Resolve {
+		return
+	}
+	for _, o := range plan.Aggregates {
+		for _, step := range o.Steps {
+			if step.Effect == bulk.Call {
+				fmt.Fprintf(w, "%s %s: call %s\n", o.Aggregate, escape(o.AggregateID), step.Destination)
+			}
+		}
 	}
 }
 

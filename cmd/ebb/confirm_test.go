@@ -38,7 +38,7 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 0, 'no id', '[]')")
 	exits := func(want int, args ...string) string {
 		t.Helper()
-		if args[0] == "dlq" || args[1] == "resolve" {
+		if args[0] == "dlq" || args[1] == "undo-held" {
 			args = append(args, "--registry", c.kafka.Registry())
 		}
 		status, stdout, stderr := ebb(t, append(args, "--dsn", c.dsn)...)
@@ -48,7 +48,7 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 	for range 2 { // the second pass verifies that the first changed nothing
 		for _, args := range [][]string{
 			{"saga", "retry", "1"}, {"dlq", "dismiss"},
-			{"saga", "resolve", "--destination", "crm", "--step", "HELD", "--compensate"},
+			{"saga", "undo-held", "--destination", "crm"},
 		} {
 			require.Regexp(t, "nothing was changed.*--yes", exits(exitUsage, append(args, "--reason", "test")...))
 		}

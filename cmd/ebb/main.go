@@ -49,7 +49,7 @@ type cli struct {
 	Replay  replayCmd  `cmd:"" group:"Diagnosis and repair" help:"Send a destination the events that it missed, lost or received incorrectly."`
 	Recover recoverCmd `cmd:"" group:"Diagnosis and repair" help:"Recover after a database restore or failover, or the loss of a slot or topic."`
 
-	Saga        sagaCmd        `cmd:"" group:"Resources" help:"List, show, retry, cancel and resolve sagas."`
+	Saga        sagaCmd        `cmd:"" group:"Resources" help:"List and show sagas, and act on those that need it."`
 	Destination destinationCmd `cmd:"" group:"Resources" help:"List, show, add, pause and resume destinations."`
 	Source      sourceCmd      `cmd:"" group:"Resources" help:"List, show, add and remove the services whose events Ebb delivers."`
 	Dlq         dlqCmd         `cmd:"" group:"Resources" help:"Resolve unreadable, unknown and held events, and undelivered outcomes."`
@@ -213,10 +213,10 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int), extra ..
 
 // flagGroups lists the groups of flags in the order in which help shows them, after the command's
 // own flags.
-var flagGroups = []string{"Filters", "Connection", "Global"}
+var flagGroups = []string{"Filters", "Connection"}
 
 // printHelp prints kong's help with the flags in the order of flagGroups. Kong shows groups as they
-// first appear, starting at the root, so the flags are rearranged while it prints.
+// first appear, so the flags are rearranged while it prints. Only the root describes the global flags.
 func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	command := ctx.Selected()
 	if command == nil {
@@ -229,9 +229,12 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 		command.Flags = own
 	}()
 	ctx.Model.Flags = nil
-	command.Flags = slices.Concat(own, global)
-	slices.SortStableFunc(command.Flags, func(a, b *kong.Flag) int { return groupRank(a) - groupRank(b) })
-	return kong.DefaultHelpPrinter(options, ctx)
+	command.Flags = slices.SortedStableFunc(slices.Values(own), func(a, b *kong.Flag) int { return groupRank(a) - groupRank(b) })
+	if err := kong.DefaultHelpPrinter(options, ctx); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(ctx.Stdout, "\nGlobal flags: --json, --by and others; see \"ebb --help\".")
+	return err
 }
 
 func groupRank(f *kong.Flag) int {

@@ -39,7 +39,7 @@ func TestWait_ExitCodeReportsFailedItems(t *testing.T) {
 	c.call("crm", saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken}) // its undo will park
 	c.runOperations()
 
-	status, stdout, stderr := ebb(t, "saga", "resolve", "1", "--skip", "--yes", "--wait", "--json", "--reason", "test",
+	status, stdout, stderr := ebb(t, "saga", "skip", "1", "--yes", "--wait", "--json", "--reason", "test",
 		"--dsn", c.dsn, "--registry", c.kafka.Registry())
 	require.Equal(t, exitOK, status, stderr)
 	var skipped bulk.Progress

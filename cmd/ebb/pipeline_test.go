@@ -292,7 +292,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 	t.Run("operator guides", func(t *testing.T) { p.testOperatorGuides(t) })
 	t.Run("nothing to do", func(*testing.T) {
 		p.mustRun("admin", "erase", "--customer", "nobody", "--reason", "x")
-		p.mustRun("saga", "resolve", "--destination", "billing", "--step", "HELD", "--compensate", "--reason", "x")
+		p.mustRun("saga", "undo-held", "--destination", "billing", "--reason", "x")
 		for _, action := range []string{"pause", "pause", "resume", "resume"} {
 			p.mustRun("destination", action, "billing", "--reason", "ticket of customer-77")
 		}

@@ -33,7 +33,7 @@ Use --mode resend after a destination loses data. Here --since and --until are t
 succeeded in it are sent with their original idempotency keys, whenever their events occurred. The destination returns
 its original response if it still has a record of the call, and executes the call otherwise. Later events of the same
 aggregates are also resent. If a resend could take effect twice, the call needs action instead, until you answer with
-"ebb saga resolve" whether the destination has it. This mode also repairs calls that went to a wrong address, such as a sandbox.
+"ebb saga record" whether the destination has it. This mode also repairs calls that went to a wrong address, such as a sandbox.
 
 Use --mode redo to correct a faulty request. Each call is undone, then repeated with the latest destination file and a
 new idempotency key. Calls that other calls depend on are skipped.

@@ -17,12 +17,24 @@ import (
 )
 
 type sagaCmd struct {
-	List sagaListCmd `cmd:"" help:"List sagas and what they are waiting for, most recent first."`
-	Show sagaShowCmd `cmd:"" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`
+	List sagaListCmd `cmd:"" group:"Look" help:"List sagas and what they are waiting for, most recent first."`
+	Show sagaShowCmd `cmd:"" group:"Look" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`
 
-	Retry   sagaRetryCmd   `cmd:"" help:"Retry the steps that need action in the selected sagas."`
-	Cancel  sagaCancelCmd  `cmd:"" help:"Cancel aggregates and undo their completed steps."`
-	Resolve sagaResolveCmd `cmd:"" help:"Record the outcome of blocked steps, or decide whether to keep or undo sagas."`
+	Retry   sagaRetryCmd   `cmd:"" group:"Act on steps" help:"Retry the steps that need action in the selected sagas."`
+	Record  sagaRecordCmd  `cmd:"" group:"Act on steps" help:"Record what became of a call."`
+	Skip    sagaSkipCmd    `cmd:"" group:"Act on steps" help:"End a step without sending it."`
+	SendNow sagaSendNowCmd `cmd:"" group:"Act on steps" help:"Send a call without waiting for its delay."`
+
+	AcceptConflict  sagaAcceptConflictCmd  `cmd:"" group:"Act on steps" help:"Replace a recorded result with the delivered one that contradicts it."`
+	DismissConflict sagaDismissConflictCmd `cmd:"" group:"Act on steps" help:"Keep a recorded result, and stop reporting its conflict."`
+
+	Sheet  sagaSheetCmd  `cmd:"" group:"Answer for many calls in doubt" help:"Print an answer sheet, with one row for each call in doubt at a destination."`
+	Answer sagaAnswerCmd `cmd:"" group:"Answer for many calls in doubt" help:"Record the answers of a sheet that you have filled in."`
+
+	Cancel   sagaCancelCmd   `cmd:"" group:"Act on whole sagas" help:"Cancel aggregates and undo their completed steps."`
+	Undo     sagaUndoCmd     `cmd:"" group:"Act on whole sagas" help:"Undo the completed steps of one saga, even past its pivot."`
+	Keep     sagaKeepCmd     `cmd:"" group:"Act on whole sagas" help:"Keep the completed steps of a saga that was canceled after its pivot."`
+	UndoHeld sagaUndoHeldCmd `cmd:"" group:"Act on whole sagas" help:"Release a destination's compensation hold, and undo the sagas in it."`
 }
 
 type sagaListCmd struct {
@@ -33,8 +45,8 @@ type sagaListCmd struct {
 }
 
 func (sagaListCmd) Help() string {
-	return `The filters mean the same for "ebb saga retry", "cancel" and "resolve", and for "ebb replay". Each of those acts on the
-listed sagas whose state allows it. --destination, --direction, --step, --code and --error must match the same step. The
+	return `The filters mean the same for the other commands of "ebb saga", and for "ebb replay". Each of those acts on the listed
+sagas whose state allows it. --destination, --direction, --step, --code and --error must match the same step. The
 exception is "ebb replay --mode resend", whose time range selects calls instead of events.
 
 --status and --customer select whole aggregates, so the list includes their finished sagas. To list only the sagas with a
@@ -186,7 +198,7 @@ it, and any that a stopped operation never reached, until you cancel it again or
 
 The compensator undoes the create event's saga and the later ones. Ebb does not change the service's tables, so the
 service learns of the cancel from the outcome. If a pivot has succeeded or has an unknown result, the cancel waits for
-"ebb saga resolve" with --keep or --compensate.
+"ebb saga keep" or "ebb saga undo".
 
 Examples:
 

@@ -2,11 +2,9 @@ package main
 
 import (
 	"encoding/binary"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -68,7 +66,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 
 	skip := func(args ...string) (int, string) {
 		status, stdout, stderr := ebb(t,
-			append([]string{"saga", "resolve", "--skip", "-y", "--reason", "not needed", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
+			append([]string{"saga", "skip", "-y", "--reason", "not needed", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
 		return status, stdout + stderr
 	}
 	status, out := skip("42", "mail")
@@ -88,31 +86,31 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 
 	connect := []string{"--dsn", dsn, "--registry", kafka.Registry()}
 	for command, want := range map[string]string{
-		"saga resolve 43 --compensate --reason fraud":                   "requires confirmation",
-		"saga resolve 43 mail --manual WHERE --reason phoned --yes":     "--manual is still the placeholder WHERE",
-		"saga resolve 43 mail --manual ticket-7 --reason TEXT --yes":    "--reason is still the placeholder TEXT",
-		"saga resolve 43 mail --skip --error timeout --reason obsolete": "filters and --rate cannot be combined",
-		"saga resolve --skip --reason obsolete --yes":                   "matches everything",
+		"saga undo 43 --reason fraud":                                         "requires confirmation",
+		"saga record manual 43 mail --reference WHERE --reason phoned --yes":  "--reference is still the placeholder WHERE",
+		"saga record manual 43 mail --reference ticket-7 --reason TEXT --yes": "--reason is still the placeholder TEXT",
+		"saga skip 43 mail --error timeout --reason obsolete":                 "filters and --rate cannot be combined",
+		"saga skip --reason obsolete --yes":                                   "matches everything",
 	} {
 		status, _, stderr := ebb(t, append(strings.Fields(command), connect...)...)
 		require.Equal(t, exitUsage, status, stderr)
 		require.Contains(t, stderr, want)
 	}
-	status, stdout, stderr := ebb(t, append(strings.Fields("saga resolve --destination mail --skip --dry-run"), connect...)...)
+	status, stdout, stderr := ebb(t, append(strings.Fields("saga skip --destination mail --dry-run"), connect...)...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "Nothing to do")
-	status, stdout, stderr = ebb(t, append(strings.Fields("saga resolve 43 --compensate --dry-run"), connect...)...)
+	status, stdout, stderr = ebb(t, append(strings.Fields("saga undo 43 --dry-run"), connect...)...)
 	require.Equal(t, exitOK, status, stderr)
 	plan := regexp.MustCompile(`Plan: Undo the OrderCreated saga of order 43\..* --plan (\S+)`).FindStringSubmatch(stdout)
 	require.NotNil(t, plan, stdout)
-	status, stdout, stderr = ebb(t, append(strings.Fields("saga resolve 43 --compensate --yes --reason fraud --plan "+plan[1]), connect...)...)
+	status, stdout, stderr = ebb(t, append(strings.Fields("saga undo 43 --yes --reason fraud --plan "+plan[1]), connect...)...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "order 43: OrderCreated is being undone")
-	status, _, stderr = ebb(t, "saga", "resolve", "--compensate", "42", "--reason", "customer request",
+	status, _, stderr = ebb(t, "saga", "undo", "42", "--reason", "customer request",
 		"--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "has 2 sagas")
-	status, stdout, stderr = ebb(t, "saga", "resolve", "--compensate", uuidOrder, "--yes", "--reason",
+	status, stdout, stderr = ebb(t, "saga", "undo", uuidOrder, "--yes", "--reason",
 		"an order's id may be a UUID", "--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "order "+uuidOrder+": OrderCreated is being undone")
@@ -154,32 +152,41 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 	require.NotContains(t, stdout, "total unknown", "the source has no amount")
 }
 
-func TestSagaResolve_FollowsExportAsInGuide(t *testing.T) {
+func TestSagaAnswer_RecordsReturnedSheet(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
-	for _, order := range []string{"1041", "1042", "1043"} {
+	for _, order := range []string{"1041", "1042", "1043", "1044"} {
 		c.ingest("crm", schemas.EventOrderCreated, order, 1)
 		c.call("crm", saga.Do, saga.Result{Outcome: saga.OutcomeUnknown})
 	}
+	c.exec("UPDATE ebb.steps SET sent_until = first_sent_at")
 	c.runOperations()
-	file := writeTemp(t, "Charge ID,Order,Status\nch_81,1041,paid\nch_82,1042,declined\nch_83,977,paid\n")
-	resolve := func(exit int, flags ...string) {
-		requireExit(t, exit, append([]string{"saga", "resolve", "--destination", "crm", "--export", file, "--match", "Order",
-			"--yes", "--reason", "see the export", "--dsn", c.dsn, "--registry", c.kafka.Registry()}, flags...)...)
+	run := func(exit int, args ...string) string {
+		stdout, stderr := requireExit(t, exit, append(args, "--dsn", c.dsn)...)
+		return stdout + stderr
 	}
-	exportedAt := time.Now().Add(time.Minute).Truncate(time.Second) // a file's clock may lag behind the database's
-	require.NoError(t, os.Chtimes(file, exportedAt, exportedAt))
-	require.True(t, exportedAt.Equal(modificationTime(file)))
-	resolve(exitUsage, "--not-happened", "--where", "Status=paid")
-	resolve(exitUsage, "--happened")
-	resolve(exitOK, "--happened", "--where", "Status=paid", "--field", "id=Charge ID", "--complete", "3")
-	resolve(exitOK, "--rejected", "--where", "Status=declined")
+	run(exitUsage, "saga", "sheet")
+	run(exitNotFound, "saga", "sheet", "--destination", "cmr")
+	require.Len(t, parseJSONLines(t, run(exitOK, "saga", "sheet", "--destination", "crm", "--json")), 4)
+	lines := strings.Split(run(exitOK, "saga", "sheet", "--destination", "crm"), "\n")
+	for i, answer := range []string{`happened,"{""id"":""ch_81""}"`, "rejected,", "not-happened,"} {
+		lines[i+1] = strings.TrimSuffix(lines[i+1], ",") + answer
+	}
+	file := writeTemp(t, strings.Join(lines, "\n"))
+
+	preview := run(exitOK, "saga", "answer", file, "--dry-run")
+	require.Contains(t, preview, "order 1043: call crm\n")
+	require.Contains(t, preview, "order 1044: not resolved: its answer is blank\n")
+	plan := regexp.MustCompile(`--plan (\S+)`).FindStringSubmatch(preview)[1]
+	run(exitUsage, "saga", "answer", file, "--plan", plan, "--yes", "--reason", "see the report")
+	run(exitUsage, "saga", "record", "not-happened", "--plan", plan, "--yes", "--reason", "see the report")
+	run(exitOK, "saga", "answer", "--plan", plan, "--yes", "--reason", "see the report")
 	testkit.Eventually(t, func() (bool, string) {
 		var steps string
 		require.NoError(t, c.pool.QueryRow(t.Context(), `SELECT string_agg(s.aggregate_id || ' ' || t.state, ', ' ORDER BY s.aggregate_id)
 			FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id`).Scan(&steps))
-		return steps == "1041 SUCCEEDED, 1042 REJECTED, 1043 READY", steps
+		return steps == "1041 SUCCEEDED, 1042 REJECTED, 1043 READY, 1044 PARKED", steps
 	})
 }
 

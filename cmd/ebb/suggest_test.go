@@ -40,7 +40,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"ListSagasNeedingAttention": {suggest.ListSagasNeedingAttention()},
 		"Cancel":                    {suggest.Cancel(text)},
 		"AcceptSkippedCancels":      {suggest.AcceptSkippedCancels(7)},
-		"ResolveFromExport":         {suggest.ResolveFromExport("billing", "do")},
+		"WriteSheet":                {suggest.WriteSheet("billing", "do")},
+		"SendScheduled":             {suggest.SendScheduled("billing", time.Unix(60, 0))},
 		"Keep":                      {suggest.Keep(sagaID)},
 		"Compensate":                {suggest.Compensate(sagaID)},
 		"Retry":                     {suggest.Retry(sagaID, "billing", "rejected")},
@@ -112,7 +113,7 @@ func testParser(t *testing.T) *kong.Kong {
 // parseArgs parses and validates a command line as ebb does, after filling in its placeholders.
 func parseArgs(p *kong.Kong, args []string) (*kong.Context, error) {
 	values := map[string]string{
-		"TEXT": "a reason", "WHERE": "ticket 7", "TIME": "2h", "FILE": "main.go", "URL": "http://connect:8083", "COLUMN": "id", "ROWS": "7",
+		"TEXT": "a reason", "WHERE": "ticket 7", "TIME": "2h", "FILE": "main.go", "URL": "http://connect:8083",
 	}
 	args = slices.Clone(args)
 	for i, arg := range args {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestCommandTree(t *testing.T) {
 	want := map[string]string{
 		"init": "", "up": "", "check": "", "test": "", "apply": "", "completion": "",
 		"status": "", "why": "", "replay": "", "recover": "",
-		"saga":        "list show retry cancel resolve",
+		"saga":        "list show retry record skip send-now accept-conflict dismiss-conflict sheet answer cancel undo keep undo-held",
 		"destination": "list show add pause resume",
 		"source":      "list show add remove",
 		"dlq":         "list show retry dismiss",
@@ -63,7 +64,7 @@ func flagsOf(t *testing.T, path, group string) map[string]string {
 func TestActions_HaveWaitAndFiltersOfTheirList(t *testing.T) {
 	t.Parallel()
 	for list, actions := range map[string][]string{
-		"saga list": {"saga retry", "saga cancel", "saga resolve", "replay"},
+		"saga list": {"saga retry", "saga cancel", "saga skip", "saga record rejected", "saga undo-held", "replay"},
 		"dlq list":  {"dlq retry", "dlq dismiss"},
 	} {
 		for _, action := range actions {
@@ -83,21 +84,40 @@ func TestHelp_ShowsConnectionAndGlobalFlagsLast(t *testing.T) {
 	require.NotContains(t, stdout, "--registry")
 }
 
+func TestHelp_OfEachActionFitsOnOneScreen(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	const screen = 50 // lines of 80 columns
+	filters := regexp.MustCompile(`(?s)\nFilters:.*?\n\n`)
+	for _, n := range model(t).Leaves(false) {
+		if !strings.HasPrefix(n.Path(), "saga ") || n.Name == "cancel" { // cancel also explains which aggregates it selects
+			continue
+		}
+		status, stdout, stderr := ebb(t, append(strings.Fields(n.Path()), "--help")...)
+		require.Equal(t, exitOK, status, stderr)
+		require.LessOrEqual(t, strings.Count(filters.ReplaceAllString(stdout, "\n"), "\n"), screen, n.Path())
+	}
+}
+
 func TestCommands_RejectOptionsThatDoNotApply(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	for command, want := range map[string]string{
-		"saga retry 1 --dry-run --wait":                             "can't be used together",
-		"saga retry --step rejected --dry-run":                      "does not apply to steps that are rejected",
-		"saga cancel --destination crm --dry-run":                   "add a step filter",
-		"saga resolve --keep --status needs-action --dry-run":       "--keep requires an ID",
-		"saga resolve --compensate --status needs-action --dry-run": "--destination NAME --step HELD",
-		"saga resolve --compensate --step held --dry-run":           "requires a destination",
-		"saga resolve 1 crm --compensate --dry-run":                 "applies to the whole saga",
-		"replay crm --error timeout --dry-run":                      "does not support",
-		"replay crm --destination mail --since 1h --dry-run":        "first argument",
-		"dlq list --groups --after 7":                               "can't be used together",
-		"operation list --limit 0":                                  "between 1 and 1000",
+		"saga retry 1 --dry-run --wait":                            "can't be used together",
+		"saga retry --step rejected --dry-run":                     "does not apply to steps that are rejected",
+		"saga cancel --destination crm --dry-run":                  "add a step filter",
+		"saga keep 1 --status needs-action --dry-run":              "unknown flag --status",
+		"saga undo 1 crm --dry-run":                                "unexpected argument crm",
+		"saga undo-held --dry-run":                                 "requires a destination",
+		"saga undo-held --destination crm --step parked --dry-run": "only to steps that are on hold",
+		"saga skip 1 crm --without-response --dry-run":             "unknown flag --without-response",
+		"saga record manual 1 crm --dry-run":                       "--reference",
+		"saga send-now 1 crm undo --dry-run":                       "an undo has no delay",
+		"saga answer --dry-run":                                    "name the sheet",
+		"replay crm --error timeout --dry-run":                     "does not support",
+		"replay crm --destination mail --since 1h --dry-run":       "first argument",
+		"dlq list --groups --after 7":                              "can't be used together",
+		"operation list --limit 0":                                 "between 1 and 1000",
 	} {
 		status, _, stderr := ebb(t, append(strings.Fields(command), "--dsn", "postgres://"+unreachableAddr)...)
 		require.Equal(t, exitUsage, status, "%s: %s", command, stderr)

@@ -176,10 +176,10 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 			strings.NewReplacer("TEXT", "a test", "WHERE", "ticket 7", "FILE", filepath.Join(c.dir, "response.json")).Replace(word))
 	}
 	args = append(args, "--dsn", c.dsn)
-	if strings.HasPrefix(found, "ebb saga resolve") {
+	if regexp.MustCompile(`^ebb saga (record|skip|keep|undo)`).MatchString(found) {
 		args = append(args, "--registry", c.kafka.Registry())
 	}
-	if regexp.MustCompile(`^ebb saga (retry|resolve)`).MatchString(found) {
+	if regexp.MustCompile(`^ebb saga (retry|record|skip|keep|undo)`).MatchString(found) {
 		args = append(args, "--yes")
 	}
 	status, out, stderr = ebb(c.T, args...)
@@ -284,7 +284,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomePending, Callback: true, InDoubt: true, Status: 202})
 		}, want: "Waiting for a callback. %s has 23 h left. If no result arrives in time, Ebb asks an operator.$"},
 		{name: "doubt", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
-			want: "Outcome unknown. %s did not answer in time.$", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
+			want: "Outcome unknown. %s did not answer in time.$", next: "ebb saga record happened %s doubt --response FILE --reason TEXT"},
 		{name: "render", plant: func(c *whyFixture, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonRenderFailed, CodeArg: "body.address"})
 		}, want: "Call blocked. Ebb could not build body.address for %s.$",
@@ -300,7 +300,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason_code = 'superseded' WHERE saga_id = $1",
 				[16]byte(c.id(name)))
 			c.exec("UPDATE ebb.sagas SET attention = 'x' WHERE id = $1", [16]byte(c.id(name)))
-		}, want: "Event out of order", next: "ebb saga resolve %s late --skip --reason TEXT"},
+		}, want: "Event out of order", next: "ebb saga skip %s late --reason TEXT"},
 		{name: "hold", plant: func(c *whyFixture, name string) {
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
 			c.call(name, saga.Do, rejected)
@@ -311,14 +311,14 @@ func TestWhy_Causes(t *testing.T) {
 			c.cancel(name, 2)
 		},
 			want: "Decision needed. The cancel reached Ebb after the pivot. %s is still in effect. pivot is a pivot, ",
-			next: "ebb saga resolve %s --keep --reason TEXT"},
+			next: "ebb saga keep %s --reason TEXT"},
 		{name: "undo", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
 			want: "Queued. %s is next. %s is still in effect. Canceled by your service.$"},
 		{name: "noundo", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
 			c.cancel(name, 2)
 		}, want: "Undo blocked. Ebb has no request to send to %s. %s is still in effect",
-			next: "ebb saga resolve %s noundo undo --manual WHERE --without-response --reason TEXT"},
+			next: "ebb saga record manual %s noundo undo --reference WHERE --without-response --reason TEXT"},
 		{name: "unpaid", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)

@@ -37,8 +37,8 @@ func TestSendNow_EndsADelay(t *testing.T) {
 	require.Contains(t, shown, "calls are scheduled until 2070-01-01")
 
 	for order, name := range map[string]string{"order/1": "remind", "order/2": "cook"} {
-		require.Regexp(t, name+` +call +1`, run("saga", "resolve", "--destination", name, "--send-now", "--dry-run"))
-		run("saga", "resolve", order, name, "--send-now", "--reason", "the guest is early", "--yes")
+		require.Regexp(t, name+` +call +1`, run("saga", "send-now", "--destination", name, "--dry-run"))
+		run("saga", "send-now", order, name, "--reason", "the guest is early", "--yes")
 		require.Len(t, c.claim(name, saga.Do, request), 1)
 	}
 }

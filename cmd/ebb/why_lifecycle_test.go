@@ -34,13 +34,13 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 	c.requireWhy("order/1", "Cancel waiting for capture. capture is next. capture is a pivot, ", "")
 
 	c.claim("capture", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "erased", Code: saga.ReasonMissingResponse})
-	c.requireWhy("order/1", "Call blocked. capture needs an earlier response", "ebb saga resolve order/1 capture --manual")
-	for _, verdict := range []string{"--keep", "--compensate"} {
-		status, stdout, stderr := ebb(t, "saga", "resolve", "order/1", verdict, "--dry-run", "--dsn", c.dsn, "--registry", c.kafka.Registry())
+	c.requireWhy("order/1", "Call blocked. capture needs an earlier response", "ebb saga record manual order/1 capture")
+	for _, verdict := range []string{"keep", "undo"} {
+		status, stdout, stderr := ebb(t, "saga", verdict, "order/1", "--dry-run", "--dsn", c.dsn, "--registry", c.kafka.Registry())
 		require.Equal(t, exitOK, status, stderr)
 		require.Contains(t, stdout, "the OrderCreated saga of order 1")
 	}
-	c.requireWhy("order/1", "Decision needed. The cancel reached Ebb after the pivot.", "ebb saga resolve order/1 --keep")
+	c.requireWhy("order/1", "Decision needed. The cancel reached Ebb after the pivot.", "ebb saga keep order/1")
 	c.requireWhy("order/1", "^order 1: Kept despite a cancel", "")
 }
 
@@ -56,7 +56,7 @@ func TestWhy_NamesEventThatParkedStepBlocks(t *testing.T) {
 	c.ingest("capture", "OrderShipped", "1", 3)
 
 	c.requireWhy("order/1", "The later OrderShipped event is blocked behind refund. no capture$",
-		"ebb saga resolve order/1 refund --manual")
+		"ebb saga record manual order/1 refund")
 	c.requireWhy("order/1", "Queued. capture is next.$", "")
 }
 
@@ -70,7 +70,7 @@ func TestWhy_ShipmentOfFailedCreate(t *testing.T) {
 	const blocked = "Call may still be owed. The event that capture builds on was undone"
 	c.requireWhy("order/1", blocked, "ebb saga show order/1")
 	c.sweep()
-	c.requireWhy("order/1", blocked, "ebb saga resolve order/1 capture --manual")
+	c.requireWhy("order/1", blocked, "ebb saga record manual order/1 capture")
 	require.Empty(t, c.claim("capture", saga.Do, sagastore.Prepared{}))
 }
 
@@ -126,7 +126,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	require.Len(t, causes, 1, "an extra create is one problem, however many destinations it has")
 	require.Equal(t, "Created twice", causes[0].Headline.Title)
 
-	c.requireWhy("order/1", "^order 1: Created twice", "ebb saga resolve "+parked.String()+" --skip")
+	c.requireWhy("order/1", "^order 1: Created twice", "ebb saga skip "+parked.String()+"")
 	ctx, stop := context.WithCancel(t.Context())
 	var runner sync.WaitGroup
 	defer runner.Wait()
@@ -164,7 +164,7 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 	why, err := inspect.Why(t.Context(), cfg, "order/1")
 	require.NoError(t, err)
 	require.Regexp(t, `^order 1: Capture rejected and still open\. capture returned 422.* ItemReturned event is blocked`, why.Why)
-	require.Regexp(t, `^ebb saga retry .* --manual .* --skip `, why.Next.String())
+	require.Regexp(t, `^ebb saga retry .* record manual .* saga skip `, why.Next.String())
 	actions, err := inspect.AvailableActions(t.Context(), cfg, shipped)
 	require.NoError(t, err)
 	var titles []string
@@ -173,7 +173,7 @@ func TestWhy_RejectedCaptureStaysOpen(t *testing.T) {
 	}
 	require.Equal(t, []string{"Retry capture", "Record a manual capture", "Give up on the capture"}, titles)
 
-	status, _, stderr := ebb(t, "saga", "resolve", shipped.String(), "--compensate", "--dry-run",
+	status, _, stderr := ebb(t, "saga", "undo", shipped.String(), "--dry-run",
 		"--dsn", c.dsn, "--registry", c.kafka.Registry())
 	require.Equal(t, exitRejected, status, stderr)
 	skipAll := bulk.Selection{Action: bulk.Resolve, Filter: inspect.Filter{Destination: "capture"}}
@@ -194,7 +194,7 @@ func TestResolve_GivesUpRejectedCapture(t *testing.T) {
 	c.exec("UPDATE ebb.sources SET spec = $1", spec.Text)
 	c.ingest("refund", "ItemReturned", "1", 3)
 
-	giveUp := []string{"saga", "resolve", shipped.String(), "capture", "--skip", "--dsn", c.dsn, "--registry", c.kafka.Registry()}
+	giveUp := []string{"saga", "skip", shipped.String(), "capture", "--dsn", c.dsn, "--registry", c.kafka.Registry()}
 	status, stdout, stderr := ebb(t, append(giveUp, "--dry-run")...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Regexp(t, `capture +record +1 +the call is given up`, stdout)
@@ -221,15 +221,15 @@ func TestResolve_GivesUpRejectedCapture(t *testing.T) {
 		require.Equal(t, exitOK, status, stderr)
 		return stdout
 	}
-	require.Regexp(t, `(?s)no longer needed.*refund +call`, run("saga", "resolve", "--destination", "capture", "--not-needed", "--dry-run"))
-	run("saga", "resolve", "order/1", "refund", "--skip", "--reason", "nothing was paid", "--yes")
+	require.Regexp(t, `(?s)no longer needed.*refund +call`, run("saga", "record", "not-needed", "--destination", "capture", "--dry-run"))
+	run("saga", "skip", "order/1", "refund", "--reason", "nothing was paid", "--yes")
 	c.requireWhy("order/1", "^order 1: Partly completed. An operator gave up on the capture", "ebb saga show order/1")
 	_, stdout, _ = ebb(t, "saga", "list", "--status", "completed", "--dsn", c.dsn)
 	require.NotContains(t, stdout, "order/1")
 	_, stdout, _ = ebb(t, "saga", "list", "--status", "partly-completed", "--dsn", c.dsn, "--json")
 	require.Regexp(t, `"givenUp":\s*\[\s*"capture"`, stdout)
 
-	run("saga", "resolve", "order/1", "capture", "--manual", "invoice 7", "--without-response", "--reason", "paid", "--yes")
-	run("saga", "resolve", "order/1", "refund", "--not-needed", "--reason", "deducted from the invoice", "--yes")
+	run("saga", "record", "manual", "order/1", "capture", "--reference", "invoice 7", "--without-response", "--reason", "paid", "--yes")
+	run("saga", "record", "not-needed", "order/1", "refund", "--reason", "deducted from the invoice", "--yes")
 	c.requireWhy("order/1", "^order 1: Completed", "")
 }

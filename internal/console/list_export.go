@@ -5,7 +5,6 @@ import (
 	"encoding/csv"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/ebbline/ebb/internal/ops/inspect"
@@ -49,8 +48,9 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 	}
 	for _, s := range list {
 		rows = append(rows, []string{
-			csvText(s.Aggregate), csvText(s.ID), s.Status.Title(), csvText(s.Customer), s.Amount, csvText(s.Currency),
-			wording.ISO(s.CreatedAt), wording.ISO(s.UpdatedAt), csvText(s.Headline.String()), csvText(strings.Join(s.RemainingEffects, " ")),
+			wording.CSVText(s.Aggregate), wording.CSVText(s.ID), s.Status.Title(), wording.CSVText(s.Customer),
+			s.Amount, wording.CSVText(s.Currency), wording.ISO(s.CreatedAt), wording.ISO(s.UpdatedAt),
+			wording.CSVText(s.Headline.String()), wording.CSVText(strings.Join(s.RemainingEffects, " ")),
 		})
 	}
 	var b bytes.Buffer
@@ -62,11 +62,3 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 	write(w, http.StatusOK, "text/csv; charset=utf-8", b.Bytes())
 	return nil
 }
-
-// formulaStart matches the start of a cell that a spreadsheet would evaluate. In many locales, a
-// semicolon or tab also starts a cell.
-var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([ \f"]*[=+\-@])`)
-
-// csvText prefixes formulas with an apostrophe; see
-// https://owasp.org/www-community/attacks/CSV_Injection.
-func csvText(text string) string { return formulaStart.ReplaceAllString(text, "$1'$2") }

@@ -335,11 +335,27 @@ paths:
           description: The plan
           content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } }
         default: { $ref: "#/components/responses/Problem" }
-  /api/plan/export:
+  /api/sheet:
+    get:
+      tags: [operations]
+      summary: Download the answer sheet for a destination's calls in doubt
+      description: Like `ebb saga sheet`.
+      x-role: operator
+      parameters:
+        - { name: destination, in: query, required: true, schema: { type: string } }
+        - { name: direction, in: query, schema: { enum: [do, undo], default: do } }
+        - { name: since, in: query, description: Selects the events at or after this time, schema: { type: string, format: date-time } }
+        - { name: until, in: query, description: Selects the events before this time, schema: { type: string, format: date-time } }
+      responses:
+        "200":
+          description: One row for each call, with a blank answer
+          content: { text/csv: { schema: { type: string } } }
+        default: { $ref: "#/components/responses/Problem" }
+  /api/plan/sheet:
     post:
       tags: [operations]
-      summary: Preview the resolution of calls in doubt from a destination's export
-      description: Like `ebb saga resolve --export`. Start the plan as any other operation. The body may have up to 10 MiB.
+      summary: Preview the answers of a sheet
+      description: Like `ebb saga answer`. Start the plan as any other operation. The body may have up to 10 MiB.
       x-role: operator
       requestBody:
         required: true
@@ -347,20 +363,12 @@ paths:
           application/json:
             schema:
               type: object
-              required: [destination, direction, resolution, export, match]
+              required: [sheet]
               additionalProperties: false
               properties:
-                destination: { type: string }
-                direction: { enum: [do, undo] }
-                resolution: { enum: [happened, rejected], description: What to record for the calls that have a row }
-                export: { type: string, description: "CSV with a header, a JSON array or JSON lines" }
-                match: { type: string, description: The column that has each call's idempotency key or aggregate ID }
-                where: { type: array, items: { type: string }, description: "The rows that the resolution is for, each as COLUMN=VALUE" }
-                field: { type: array, items: { type: string }, description: "The fields of the response, each as NAME=COLUMN. Defaults to the whole row." }
-                complete: { type: integer, minimum: 1, description: The number of rows that the destination reports. Confirms that calls without a row did not happen. }
-                exportedAt: { type: string, format: date-time, description: When the export was taken. Required with `complete`. Later calls stay in doubt. }
+                sheet: { type: string, description: "The CSV file, with its answers" }
                 responseStatus: { type: integer, description: The HTTP status of the responses. Defaults to 200. }
-                withoutResponse: { type: boolean, description: Accepts rows that lack what the undo or a later step reads }
+                withoutResponse: { type: boolean, description: Accepts responses that lack what the undo or a later step reads }
       responses:
         "200":
           description: The plan
@@ -783,7 +791,7 @@ components:
                     undo: { type: string, description: The undo request that is sent }
                     storedUndo: { type: string, description: "The undo request that a resolution stores, which is sent if the saga is compensated later" }
         totals: { type: array, items: { type: object, required: [aggregates], properties: { aggregates: { type: integer }, currency: { type: string }, amount: { type: string } } } }
-        notes: { type: array, items: { type: string }, description: Sentences about the export }
+        notes: { type: array, items: { type: string }, description: Sentences about an answer sheet }
         seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:
       type: object

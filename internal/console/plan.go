@@ -97,7 +97,8 @@ func (selectionForm) Resolutions() []resolve.Request { return resolve.Resolution
 
 // planView is a plan with its filters and the form that confirms it.
 type planView struct {
-	Form        *selectionForm // nil for a hold or an export, which have no filters to choose
+	Form        *selectionForm // nil for a hold or an answer sheet, which have no filters to choose
+	IsSheet     bool
 	Chips       []chip
 	Problem     string
 	Table       *planTable // nil until there is a valid selection

@@ -129,9 +129,9 @@ func remediesOf(f inspect.Finding, operator bool) []remedy {
 		return []remedy{retry, {"Undo " + wording.Number(f.Impact.Aggregates) + "…", destination + "/compensate"}}
 	case operator && f.Impact.BulkRetry:
 		return []remedy{retry}
-	case operator && f.Impact.SuitsExport():
+	case operator && f.Impact.SuitsSheet():
 		query := url.Values{"destination": {f.Impact.Destination}, "direction": {f.Impact.Filter.Direction}}
-		return []remedy{{"Answer " + wording.Number(f.Impact.Aggregates) + "…", withQuery("/operations/export", query)}}
+		return []remedy{{"Answer " + wording.Number(f.Impact.Aggregates) + "…", withQuery("/operations/sheet", query)}}
 	}
 	switch f.Code {
 	case inspect.DeadLettersOpen, inspect.CancelUnmatched:

@@ -16,9 +16,9 @@ import (
 
 	"github.com/ebbline/ebb/internal/console/signin"
 	"github.com/ebbline/ebb/internal/ops/bulk"
-	"github.com/ebbline/ebb/internal/ops/export"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/resolve"
+	"github.com/ebbline/ebb/internal/ops/sheet"
 	"github.com/ebbline/ebb/internal/outcomes"
 	"github.com/ebbline/ebb/internal/parse/jsondoc"
 	"github.com/ebbline/ebb/internal/store/keyring"
@@ -113,8 +113,8 @@ func hasRole(r *http.Request, role signin.Role) bool { return signin.UserOf(r.Co
 // maxInput is the maximum request body size in bytes.
 const maxInput = 64 << 10
 
-// maxExportInput replaces maxInput for an export. It is the most that http.Request.ParseForm reads.
-const maxExportInput = 10 << 20
+// maxSheetInput replaces maxInput for an answer sheet. It is the most that http.Request.ParseForm reads.
+const maxSheetInput = 10 << 20
 
 func isJSON(r *http.Request) bool {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
@@ -263,7 +263,7 @@ func statusOf(err error) int {
 	case errors.As(err, new(*http.MaxBytesError)):
 		return http.StatusRequestEntityTooLarge
 	case errors.As(err, new(*inputError)), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid),
-		errors.Is(err, export.ErrInvalid),
+		errors.Is(err, sheet.ErrInvalid),
 		errors.Is(err, inspect.ErrInvalidFilter), errors.As(err, new(*inspect.AmbiguousError)):
 		return http.StatusBadRequest
 	case errors.As(err, new(*signin.ForbiddenError)), errors.Is(err, errCrossOrigin), errors.Is(err, inspect.ErrConfidential):

@@ -147,10 +147,10 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"applied"`)
 	b.deliver(payment+`{"id":"psp-1","event":"failed","reason":"account closed"}`, 200, `"conflict"`)
 
-	accept := "ebb saga resolve booking/1 pay --accept-conflict"
+	accept := "ebb saga accept-conflict booking/1 pay"
 	require.Contains(t, b.get("/api/why/1").text, "booking 1: Conflicting result.")
 	require.Contains(t, b.get("/api/why/1").text, accept)
-	require.Contains(t, b.get("/api/status").text, `"args":["saga","resolve","booking/1","pay","--accept-conflict"`)
+	require.Contains(t, b.get("/api/status").text, `"args":["saga","accept-conflict","booking/1","pay"`)
 	require.Contains(t, b.get("/aggregates?status=needs-action").text, "/aggregates/booking/1")
 	outcome := b.get("/api/aggregates/booking/1").text
 	require.Regexp(t, `"state":"COMPLETED".*"requiresAction":true.*"response":{"id":"psp-1","event":"paid"}`, outcome)

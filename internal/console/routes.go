@@ -46,8 +46,9 @@ var routeTable = []route{
 	{"GET", "/api/operations/{id}", signin.Viewer, query((*Console).operation)},
 	{"POST", "/api/operations/{id}/{action}", signin.Admin, actionHandler((*Console).changeOperation)},
 	{"GET", "/api/plan", signin.Operator, query((*Console).plan)},
-	{"GET", "/operations/export", signin.Operator, staticPage("export", (*Console).exportPage)},
-	{"POST", exportPlanPath, signin.Operator, (*Console).previewExport},
+	{"GET", "/operations/sheet", signin.Operator, staticPage("sheet", (*Console).sheetPage)},
+	{"GET", "/api/sheet", signin.Operator, (*Console).downloadSheet},
+	{"POST", sheetPlanPath, signin.Operator, (*Console).previewSheet},
 
 	{"GET", "/deadletters", signin.Viewer, livePage("deadletters", (*Console).deadLettersPage)},
 	{"GET", "/deadletters/retry", signin.Operator, staticPage("redrive", (*Console).planRedrive)},

@@ -37,7 +37,6 @@ func TestPages_FitASourceThatIsNotAShop(t *testing.T) {
 		"/operations":                   "many employees",
 		"/operations/new":               "Employee ID",
 		"/operations/new?action=retry&step=PARKED": "Back Retry 1 employee",
-		"/operations/export":                       "employee ID",
 	} {
 		text := textOf(b.get(path).text)
 		assert.Contains(t, text, want, path)

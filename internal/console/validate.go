@@ -24,8 +24,8 @@ func validate(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	limit := int64(maxInput)
-	if r.URL.Path == exportPlanPath {
-		limit = maxExportInput
+	if r.URL.Path == sheetPlanPath {
+		limit = maxSheetInput
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	if err != nil {

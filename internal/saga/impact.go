@@ -226,8 +226,8 @@ func (a *Aggregate) settledSince(old *Aggregate) []string {
 			}
 			attempt := "none"
 			switch {
-			case was.State == Parked:
-				attempt = fmt.Sprint("epoch ", was.Epoch)
+			case was.State == Parked: // an attempt that a failover has lost changes only SentUntil
+				attempt = fmt.Sprint("epoch ", was.Epoch, ", sent until ", was.SentUntil)
 			case was.InDoubt(): // polls and lookups change the epoch
 				attempt = fmt.Sprint("sent until ", was.SentUntil)
 			}

@@ -177,8 +177,7 @@ func (p pipeline) addRequests(paths object, sagas []any) {
 	body("/api/results", "post")["example"] = object{
 		"destination": "wallet", "direction": "do", "id": "pay-1", "payload": object{"id": "pay-1", "event": "processing"},
 	}
-	body("/api/plan/export", "post")["example"] = object{
-		"destination": "shipping", "direction": "do", "resolution": "rejected", "export": "order\n10\n", "match": "order",
-	}
+	at(paths, "/api/sheet", "get")["parameters"].([]any)[0].(object)["example"] = "shipping"
+	body("/api/plan/sheet", "post")["example"] = object{"sheet": "question,answer\nq1,rejected\n"}
 	at(paths, "/api/plan", "get")["parameters"].([]any)[0].(object)["example"] = "retry"
 }

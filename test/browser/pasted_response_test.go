@@ -54,28 +54,29 @@ func TestConsole_ChecksPastedResponse(t *testing.T) {
 	require.Len(t, s.sim.Effects(simulator.Filter{Aggregate: lost}), 1)
 }
 
-func TestConsole_AnswersFromExport(t *testing.T) {
+func TestConsole_AnswersWithSheet(t *testing.T) {
 	t.Parallel()
 	s, _, lost := loseSecondResponse(t)
 	charge := s.sim.Effects(simulator.Filter{Aggregate: lost})[0].Resource
 
 	b := openTab(t, s.API())
-	b.open("/operations/export")
+	b.open("/operations/sheet?destination=billing")
+	answer := fmt.Sprintf(`,happened,"{""transaction"":{""id"":""%s""}}"`, charge)
 	b.until(fmt.Sprintf(`(() => {
-		const chosen = new DataTransfer(), input = document.getElementById("export-file");
-		chosen.items.add(new File([%q], "charges.csv"));
+		const form = document.querySelector("[aria-label=Download]"), request = new XMLHttpRequest();
+		request.open("GET", form.action + "?" + new URLSearchParams(new FormData(form)), false);
+		request.send();
+		const chosen = new DataTransfer(), input = document.getElementById("sheet-file");
+		chosen.items.add(new File([request.responseText.replace(/,,\n$/, %q)], "sheet.csv"));
 		input.files = chosen.files;
 		return input.dispatchEvent(new Event("change"));
-	})()`, "Order,Charge\n"+lost+","+charge+"\n"), "the file is chosen")
-	b.until("document.querySelector('[name=export]').value !== ''", "the file is read")
-	b.fill("[name=match]", "Order")
-	b.fill("[name=field]", "transaction.id=Charge")
-	b.fill("[name=complete]", "1")
-	b.checkPage("export")
+	})()`, answer), "the file is chosen")
+	b.until("document.querySelector('[name=sheet]').value !== ''", "the file is read")
+	b.checkPage("sheet")
 	b.click("main .button.primary")
-	b.waitText("main", "1 answered by a row")
-	b.checkPage("export-preview")
-	b.fill("#confirm [name=reason]", "the provider's export")
+	b.waitText("main", "1 happened")
+	b.checkPage("sheet-preview")
+	b.fill("#confirm [name=reason]", "the provider's report")
 	b.click("#start")
 
 	s.Orders().Await(lost, "confirmed", func(v harness.OrderView) bool { return v.Status == "CONFIRMED" })

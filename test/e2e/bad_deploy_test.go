@@ -59,7 +59,7 @@ func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	status, _ := s.run("status")
 	require.Regexp(t, `^115 orders need action`, status)
 	require.Contains(t, status, "Version 2 of charge failed 6 times in a row, before any success.")
-	require.Regexp(t, `next: ebb saga retry --destination charge --step HELD .*\n +note: .*\n +ask: .*\n.*\n.*: ebb saga resolve --compensate `, status)
+	require.Regexp(t, `next: ebb saga retry --destination charge --step HELD .*\n +note: .*\n +ask: .*\n.*\n.*: ebb saga undo-held `, status)
 	list := regexp.MustCompile(`5 orders were already undone: ebb (.*)`).FindStringSubmatch(status)
 	require.NotNil(t, list, status)
 	undone := regexp.MustCompile(`late-\d+`).FindAllString(s.exits(0, strings.Fields(list[1])...), -1)
@@ -71,7 +71,7 @@ func TestBadDeploy_UndoesOnlyAFewOrders(t *testing.T) {
 	i := slices.IndexFunc(parsed.Findings, func(f inspect.Finding) bool { return f.Code == inspect.DestinationHeld })
 	require.Equal(t, 2, parsed.Findings[i].Impact.Hold.Version)
 	require.Equal(t, strings.Fields(list[1]), parsed.Findings[i].Impact.Hold.ListRejected)
-	require.Contains(t, parsed.Findings[i].Fix.Choice.Answers[1].Args, "--compensate")
+	require.Contains(t, parsed.Findings[i].Fix.Choice.Answers[1].Args, "undo-held")
 
 	deploy("EUR", "3")
 	s.confirm("saga", "retry", "--destination", "charge", "--step", "HELD")

@@ -132,7 +132,7 @@ func TestStripeAuthorize_TellsItsOwnCancelFromAFailure(t *testing.T) {
 	p.on("a", "POST /v1/payment_intents/pi_1/cancel", respondWith(200, `{"id":"pi_1","status":"canceled"}`))
 	id := p.event("a", "Placed", cardOrder)
 	p.awaitSagaState(id, "COMPLETED")
-	p.confirm("saga", "resolve", "--compensate", id)
+	p.confirm("saga", "undo", id)
 	p.awaitSagaState(id, "COMPENSATED")
 	canceled := func(reason string) string {
 		return `{"destination":"stripe-authorize","direction":"do","id":"pi_1",

@@ -173,7 +173,7 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 	require.Contains(t, v.metrics(), `ebb_sagas{state="attention"} 1`)
 	for _, command := range [][]string{{"status"}, {"why", paid}} {
 		out, _ := v.run(command...)
-		require.Contains(t, out, "payments --accept-conflict")
+		require.Regexp(t, `ebb saga accept-conflict \S+ payments`, out)
 	}
 	v.requireLedger(paid, "CONFIRMED", vendorTotals{balance: 1, requests: 1})
 	require.Regexp(t, `not applied \(conflict\)\s+response: .*"success": ?false`, v.shell(scripts[2]))

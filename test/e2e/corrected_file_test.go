@@ -52,7 +52,7 @@ func (s *stack) correct(file string, ids ...string) {
 	s.t.Helper()
 	s.deploy("charge", file)
 	for _, id := range ids {
-		s.exits(0, "saga", "resolve", id, "charge", "--not-happened", "--yes", "--reason", "corrected the file")
+		s.exits(0, "saga", "record", "not-happened", id, "charge", "--yes", "--reason", "corrected the file")
 	}
 }
 

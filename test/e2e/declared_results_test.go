@@ -54,7 +54,7 @@ func (b *bookingAPI) isBooked(id string) bool {
 // undoAnotherOrder shows Ebb that undos work, so that it parks one which keeps failing.
 func (b *bookingAPI) undoAnotherOrder() {
 	id := b.completeOrder("healthy")
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.awaitSagaState(id, "COMPENSATED")
 }
 
@@ -70,8 +70,8 @@ func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
 	unrouted := b.completeOrder("unrouted")
 	expired := b.completeOrder("expired")
 	b.bookings.Delete("expired")
-	b.confirm("saga", "resolve", "--compensate", unrouted)
-	b.confirm("saga", "resolve", "--compensate", expired)
+	b.confirm("saga", "undo", unrouted)
+	b.confirm("saga", "undo", expired)
 	b.awaitFirstRequest("unrouted", "DELETE /bookings/unrouted")
 	b.awaitFirstRequest("expired", "DELETE /bookings/expired")
 	b.undoAnotherOrder()
@@ -90,7 +90,7 @@ func TestUndoDelete_RuleDoesNotApplyToReplacedRequest(t *testing.T) {
 	t.Parallel()
 	b := startBookingAPI(t, deleteAt("bokings", "status == 200"))
 	id := b.completeOrder("a")
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.awaitFirstRequest("a", "DELETE /bokings/a")
 	b.on("healthy", "DELETE /bokings/*", respondWith(200, `{}`))
 	b.undoAnotherOrder()
@@ -113,7 +113,7 @@ func TestUndoDelete_LostResponseIsLookedUp(t *testing.T) {
 	b.Inject("", "DELETE /bookings/*", fakeapi.LoseResponse)
 	for _, aggregate := range []string{"first", "second"} { // the second is verified against the first
 		id := b.completeOrder(aggregate)
-		b.confirm("saga", "resolve", "--compensate", id)
+		b.confirm("saga", "undo", id)
 		b.awaitSagaState(id, "COMPENSATED")
 		require.False(t, b.isBooked(aggregate))
 		require.Equal(t, 1, strings.Count(strings.Join(b.targets(aggregate, "pay"), " "), "DELETE"))
@@ -129,12 +129,12 @@ func TestUndo_CorrectedRulesApplyToEarlierSagas(t *testing.T) {
 	corrected := paidRule + deleteAt("bookings", `response.state == "done"`) + "    - rejected: response.state == \"failed\"\n"
 
 	b.update(corrected)
-	b.confirm("saga", "resolve", "--compensate", sameRequest)
+	b.confirm("saga", "undo", sameRequest)
 	b.awaitSagaState(sameRequest, "COMPENSATING", "undo rejected")
 	require.True(t, b.isBooked("same"))
 
 	b.update(corrected + "  query: { notify: true }\n")
-	b.confirm("saga", "resolve", "--compensate", otherRequest)
+	b.confirm("saga", "undo", otherRequest)
 	b.awaitSagaState(otherRequest, "COMPENSATING", "pay undo needs action", "which says succeeded", "the latest version says rejected")
 	require.True(t, b.isBooked("other"))
 }
@@ -156,8 +156,8 @@ func TestUndo_CorrectedRulesFollowRename(t *testing.T) {
 	}
 
 	rename(`response.state == "done"`)
-	b.confirm("saga", "resolve", "--compensate", failed)
-	b.confirm("saga", "resolve", "--compensate", gone)
+	b.confirm("saga", "undo", failed)
+	b.confirm("saga", "undo", gone)
 	b.awaitSagaState(failed, "COMPENSATING", "pay undo needs action", "undo rejected")
 	b.awaitSagaState(gone, "COMPENSATING", "pay undo needs action", "no result rule matches")
 	require.True(t, b.isBooked("failed"))

@@ -30,12 +30,12 @@ func TestCancel_AfterPivot(t *testing.T) {
 		s.awaitAttention(id, "after the pivot")
 		require.Equal(t, "CANCELING", s.order(id).Status)
 	}
-	s.exits(0, "saga", "resolve", "--keep", "-y", s.sagaID(kept), "--reason", "already shipped")
+	s.exits(0, "saga", "keep", "-y", s.sagaID(kept), "--reason", "already shipped")
 	s.await(kept, "CONFIRMED")
 	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention was not cleared" })
-	out := s.exits(harness.ExitRejected, "saga", "resolve", "--keep", "-y", s.sagaID(kept), "--reason", "again")
+	out := s.exits(harness.ExitRejected, "saga", "keep", "-y", s.sagaID(kept), "--reason", "again")
 	require.Contains(t, out, "no cancel is waiting for a decision")
-	s.exits(0, "saga", "resolve", "--compensate", "-y", s.sagaID(undone), "--reason", "parcel returned")
+	s.exits(0, "saga", "undo", "-y", s.sagaID(undone), "--reason", "parcel returned")
 	s.await(undone, "CANCELED")
 	require.Equal(t, []string{"POST /parcels"}, w.targets(kept, "parcel"))
 	require.Equal(t, []string{"POST /parcels", "POST /parcels/back"}, w.targets(undone, "parcel"))
@@ -98,7 +98,7 @@ undo: { method: DELETE, url: "/charges/{{ meta.eventId }}", by_key: true, result
 	})
 	id := s.event("a", "Charged", `{}`)
 	s.awaitSagaState(id, "RUNNING", "in doubt")
-	s.exits(0, "saga", "resolve", "--compensate", "-y", id, "--reason", "confirmed removed")
+	s.exits(0, "saga", "undo", "-y", id, "--reason", "confirmed removed")
 	s.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, []string{"POST /charges", "DELETE /charges/" + id}, w.targets("a", "charge"))
 }
@@ -124,11 +124,11 @@ func TestCompensationHold(t *testing.T) {
 	s.ebb.AwaitCLI(func(out string, _ int) bool { return strings.Contains(out, "--destination charge --step HELD") }, "status")
 	first := s.text(`SELECT min(saga_id::text) FROM ebb.steps WHERE reason_code = 'held'`)
 	s.awaitSagaState(first, "RUNNING", "held by compensation_hold")
-	out := s.exits(0, "saga", "resolve", "--destination", "stock", "--step", "HELD", "--compensate", "--yes", "--reason", "wrong name")
+	out := s.exits(0, "saga", "undo-held", "--destination", "stock", "--yes", "--reason", "wrong name")
 	require.Contains(t, out, "Nothing to do")
 	// A saga that fails after the preview would stay on hold.
 	s.awaitRows(6, "ebb.steps WHERE destination = 'charge' AND state IN ('REJECTED', 'PARKED')")
-	s.exits(0, "saga", "resolve", "--destination", "charge", "--step", "HELD", "--compensate",
+	s.exits(0, "saga", "undo-held", "--destination", "charge",
 		"--yes", "--reason", "the rejections are valid")
 	for _, id := range ids {
 		s.awaitSagaState(id, "COMPENSATED")

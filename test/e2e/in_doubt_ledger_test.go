@@ -149,21 +149,21 @@ func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 	invalid := b.order("invalid", invalidRequest)
 	for _, id := range []string{canceled, retried, invalid} {
 		b.awaitSagaState(id, "RUNNING", "no result rule matches")
-		b.requireSuggestion(id, "--not-happened")
+		b.requireSuggestion(id, "record not-happened")
 	}
 	b.fail("canceled", "refund", invalidRequest)
-	b.confirm("saga", "resolve", "--compensate", canceled)
+	b.confirm("saga", "undo", canceled)
 	b.awaitSagaState(canceled, "COMPENSATING", "no result rule matches")
-	b.confirm("saga", "resolve", canceled, "bank", "--happened")
+	b.confirm("saga", "record", "happened", canceled, "bank")
 	b.awaitSagaState(canceled, "COMPENSATING", "bank undo needs action")
-	b.requireSuggestion(canceled, "--not-happened")
+	b.requireSuggestion(canceled, "record not-happened")
 
 	// The corrected requests have new keys.
 	b.update(strings.NewReplacer("/charge", `"/charge?v=2"`, "/refund", `"/refund?v=2"`).Replace(ledgerFile(ledgerUndo)))
 	out, code := b.run("saga", "retry", retried, "--yes", "--reason", "test")
 	require.NotZero(t, code, out)
-	b.confirm("saga", "resolve", invalid, "bank", "--not-happened")
-	b.confirm("saga", "resolve", canceled, "bank", "undo", "--not-happened")
+	b.confirm("saga", "record", "not-happened", invalid, "bank")
+	b.confirm("saga", "record", "not-happened", canceled, "bank", "undo")
 	b.confirm("saga", "retry", canceled)
 	b.awaitSagaState(invalid, "COMPLETED")
 	b.awaitSagaState(canceled, "COMPENSATED")
@@ -185,7 +185,7 @@ func TestUnmatched_ClientErrorIsLookedUp(t *testing.T) {
 
 	b.Heal("")
 	b.confirm("saga", "retry", invalid)
-	b.confirm("saga", "resolve", "--compensate", canceled)
+	b.confirm("saga", "undo", canceled)
 	b.awaitSagaState(invalid, "COMPLETED")
 	b.awaitSagaState(canceled, "COMPENSATED")
 	require.Equal(t, "charge", b.ledger("charged"))
@@ -215,7 +215,7 @@ func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
 	b := startLedger(t, "idempotent: true\n"+ledgerLookup+undo)
 	refunded := b.completeOrder("refunded")
 	b.fail("refunded", "refund", lostResponse)
-	b.confirm("saga", "resolve", "--compensate", refunded)
+	b.confirm("saga", "undo", refunded)
 	charged := b.order("charged", lostResponse)
 	b.until(func() (bool, string) {
 		return b.posts("charged") > 0 && b.posts("refunded") > 1, "the calls were not sent"
@@ -237,9 +237,9 @@ func TestInDoubt_OnlyUndoIsIdempotent(t *testing.T) {
 	b := startLedger(t, "undo: { method: POST, url: /refund, idempotent: true, "+okResult+" }\n")
 	id := b.order("a", lostResponse)
 	b.awaitSagaState(id, "RUNNING", "not safe to resend")
-	b.confirm("saga", "resolve", id, "bank", "--happened")
+	b.confirm("saga", "record", "happened", id, "bank")
 	b.fail("a", "refund", lostResponse)
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.until(func() (bool, string) { return b.posts("a") > 2, "the refund was not resent" })
 	b.Heal("")
 	b.awaitSagaState(id, "COMPENSATED")
@@ -251,7 +251,7 @@ func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 	b := startLedger(t, "undo: none\n")
 	canceled := b.order("canceled", gatewayTimeout)
 	b.awaitSagaState(canceled, "RUNNING", "no result rule matches")
-	b.confirm("saga", "resolve", "--compensate", canceled)
+	b.confirm("saga", "undo", canceled)
 	b.awaitSagaState(canceled, "COMPENSATED")
 
 	b.update(ledgerFile("undo: none\non_rejected: ignore\n"))

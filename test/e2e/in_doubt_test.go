@@ -110,8 +110,8 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			require.Contains(t, out, "not idempotent")
 			out = s.exits(harness.ExitRejected, "saga", "retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
 			require.Contains(t, out, "not idempotent")
-			s.exits(harness.ExitRejected, "saga", "resolve", "-y", s.sagaID(id), "inventory", "do", "--without-response",
-				"--manual", "none", "--reason", "already done")
+			s.exits(harness.ExitRejected, "saga", "record", "manual", "-y", s.sagaID(id), "inventory", "do", "--without-response",
+				"--reference", "none", "--reason", "already done")
 			s.cancel(id) // a canceled saga must not reach COMPENSATED either
 		}
 		for _, id := range ids {
@@ -134,9 +134,9 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			response := filepath.Join(t.TempDir(), "charge.json")
 			require.NoError(t, os.WriteFile(response, fmt.Appendf(nil, `{"processingId":%[1]q,"transaction":{"id":%[1]q}}`,
 				s.effects(id, simulator.Billing, simulator.Do)[0].Resource), 0o600))
-			out := s.exits(harness.ExitUsage, "saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--reason", "seen at the gateway")
+			out := s.exits(harness.ExitUsage, "saga", "record", "happened", "-y", s.sagaID(id), "billing", "--reason", "seen at the gateway")
 			require.Regexp(t, "nothing was changed.*--response FILE.*--without-response", out)
-			s.exits(0, "saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--response", response,
+			s.exits(0, "saga", "record", "happened", "-y", s.sagaID(id), "billing", "--response", response,
 				"--reason", "seen at the gateway")
 			s.await(id, "CANCELED")
 			s.until(func() (bool, string) { return s.order(id).Attention == nil, "the order still needs attention" })
@@ -156,13 +156,13 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		id := s.create()
 		s.awaitParked(id, simulator.Billing, "do", saga.ReasonUnsafeToResend)
 		s.clearFaults()
-		s.exits(0, "saga", "resolve", "-y", s.sagaID(id), "billing", "--not-happened", "--reason", "not in the gateway's list")
+		s.exits(0, "saga", "record", "not-happened", "-y", s.sagaID(id), "billing", "--reason", "not in the gateway's list")
 		s.await(id, "CONFIRMED")
 		s.requireSameCalls(id, simulator.Billing, simulator.Do, 2)
 		require.Len(t, s.effects(id, simulator.Billing, ""), 1)
-		s.exits(0, "saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "the customer is on a list")
+		s.exits(0, "saga", "undo", "-y", s.sagaID(id), "--reason", "the customer is on a list")
 		s.await(id, "CANCELED")
-		s.exits(harness.ExitRejected, "saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "again")
+		s.exits(harness.ExitRejected, "saga", "undo", "-y", s.sagaID(id), "--reason", "again")
 		s.oracle()
 	})
 

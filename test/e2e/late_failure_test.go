@@ -46,7 +46,7 @@ func TestStripe_WatchesRefunds(t *testing.T) {
 		p.on(order, "POST /v1/refunds", response)
 		id := p.event(order, "Placed", cardOrder)
 		p.awaitSagaState(id, "COMPLETED")
-		p.confirm("saga", "resolve", "--compensate", id)
+		p.confirm("saga", "undo", id)
 		return id
 	}
 	alreadyRefunded := respondWith(400, `{"error":{"type":"invalid_request_error","code":"charge_already_refunded"}}`)
@@ -89,14 +89,14 @@ func TestAdyen_WatchesCapture(t *testing.T) {
 	require.Equal(t, "/payments", p.changes("a"))
 
 	// Adyen's own retry succeeds after the order was given up, so the payment is reversed.
-	p.confirm("saga", "resolve", id, "adyen", "--accept-conflict")
-	p.confirm("saga", "resolve", "--compensate", id)
+	p.confirm("saga", "accept-conflict", id, "adyen")
+	p.confirm("saga", "undo", id)
 	p.awaitSagaState(id, "COMPENSATED")
 	key := p.fakeAPI.Calls("a", "")[0].Key
 	webhooks.deliver(`{"destination":"adyen","direction":"do","key":"`+key+`","payload":
 		{"eventCode":"CAPTURE","success":"true","pspReference":"C1","originalReference":"P1","merchantReference":"`+key+`"}}`, "conflict")
 	p.on("a", "POST /payments/P1/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
-	p.confirm("saga", "resolve", id, "adyen", "--accept-conflict")
+	p.confirm("saga", "accept-conflict", id, "adyen")
 	p.awaitFirstRequest("a", "POST /payments/P1/reversals")
 	webhooks.deliver(`{"destination":"adyen","direction":"undo","id":"R1",
 		"payload":{"eventCode":"CANCEL_OR_REFUND","success":"true","pspReference":"R1"}}`, "applied")
@@ -124,7 +124,7 @@ func TestAdyen_ChecksPayloadOfPaymentWithoutID(t *testing.T) {
 	})
 	webhooks.deliver(paymentOf("a"), "applied")
 	p.on("a", "POST /payments/Pa/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
-	p.confirm("saga", "resolve", "--compensate", ids["a"])
+	p.confirm("saga", "undo", ids["a"])
 	p.awaitFirstRequest("a", "POST /payments/Pa/reversals")
 	key := p.fakeAPI.Calls("a", "")[1].Key
 	webhooks.deliver(`{"destination":"adyen","direction":"undo","key":"`+key+`",

@@ -100,18 +100,18 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 		switch kind, _, _ := strings.Cut(order, "-"); kind {
 		case "blind":
 			s.awaitSagaState(id, "RUNNING", "blind do needs action: rejected, but an earlier attempt is in doubt: status")
-			s.requireSuggestion(id, "ebb saga resolve "+id+" blind")
+			s.requireSuggestion(id, "ebb saga record happened "+id+" blind")
 			require.Equal(t, []string{"POST /stock"}, w.targets(order, "stock"), "%s: a paid order must keep its stock", order)
 		case "asked", "undeclared":
 			s.awaitSagaState(id, "COMPLETED")
 		case "refund":
 			s.awaitSagaState(id, "COMPENSATING", "paid undo needs action: ", "in doubt")
-			s.requireSuggestion(id, "ebb saga resolve "+id+" paid undo")
+			s.requireSuggestion(id, "ebb saga record happened "+id+" paid undo")
 			require.Equal(t, 1, ledger.Count(order, "refund"), order)
 		}
 		require.Equal(t, 1, ledger.Count(order, "charge"), order)
 	}
-	s.exits(0, "saga", "resolve", "-y", ids["refund-422"], "paid", "undo", "--happened", "--reason", "seen in the list")
+	s.exits(0, "saga", "record", "happened", "-y", ids["refund-422"], "paid", "undo", "--reason", "seen in the list")
 	s.awaitSagaState(ids["refund-422"], "COMPENSATED")
 }
 
@@ -159,7 +159,7 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 		s.event("later-"+name, name, `{"amount":99.90}`)
 		s.awaitSagaState(ids[name], "RUNNING", strings.ToLower(name)+" do needs action: in doubt, and the lookup is inconclusive",
 			"status 404")
-		s.requireSuggestion(ids[name], "ebb saga resolve")
+		s.requireSuggestion(ids[name], "ebb saga record happened")
 	}
 	// By now the fourth order has been looked up many times. Its index catches up only after a
 	// later charge.
@@ -232,13 +232,13 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	for order, id := range ids {
 		destination, _, _ := strings.Cut(order, "-")
 		s.awaitSagaState(id, "RUNNING", destination+" do needs action: ")
-		s.requireSuggestion(id, "ebb saga resolve "+id+" "+destination)
+		s.requireSuggestion(id, "ebb saga record happened "+id+" "+destination)
 		require.Zero(t, ledger.Count(order, "charge"), order)
 	}
 	for _, name := range []string{"page", "accepted"} {
 		id := s.event("refund-"+name, "Refunded", `{"amount":1}`)
 		s.awaitSagaState(id, "COMPENSATING", "pay undo needs action: ")
-		s.requireSuggestion(id, "ebb saga resolve "+id+" pay undo")
+		s.requireSuggestion(id, "ebb saga record happened "+id+" pay undo")
 	}
 }
 
@@ -280,7 +280,7 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 			reason = "returned the wrong record for a known call"
 		}
 		s.awaitSagaState(id, "RUNNING", reason)
-		s.requireSuggestion(id, "ebb saga resolve")
+		s.requireSuggestion(id, "ebb saga record happened")
 	}
 }
 

@@ -39,44 +39,44 @@ func TestResend_RemembersFirstCharge(t *testing.T) {
 
 	id := chargeAndResend("unavailable", ledgerFault{refuses: true, response: respondWith(503, `{}`), next: &declinedCard})
 	b.awaitSagaState(id, "COMPLETED", "rejected")
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.requireRefunded("unavailable", id)
 
 	id = chargeAndResend("unmatched", invalidRequest)
 	b.awaitSagaState(id, "COMPLETED", "no result rule matches")
-	out, code := b.run("saga", "resolve", id, "bank", "--skip", "--yes", "--reason", "test")
+	out, code := b.run("saga", "skip", id, "bank", "--yes", "--reason", "test")
 	require.NotZero(t, code)
 	require.Contains(t, out, "effect of its own")
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.awaitSagaState(id, "COMPENSATING", "no result rule matches")
-	b.confirm("saga", "resolve", id, "bank", "--not-happened")
+	b.confirm("saga", "record", "not-happened", id, "bank")
 	b.requireRefunded("unmatched", id)
 
 	id = chargeAndResend("declined-twice", declinedCard)
 	b.awaitSagaState(id, "COMPLETED", "rejected")
-	b.confirm("saga", "resolve", id, "bank", "--not-happened")
+	b.confirm("saga", "record", "not-happened", id, "bank")
 	b.awaitSagaState(id, "COMPLETED", "rejected")
 	require.Equal(t, 3, b.posts("declined-twice"))
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.requireRefunded("declined-twice", id)
 
 	id = chargeAndResend("skipped", declinedCard)
 	b.awaitSagaState(id, "COMPLETED", "rejected")
-	b.requireSuggestion(id, "--skip")
-	b.confirm("saga", "resolve", id, "bank", "--skip")
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.requireSuggestion(id, "saga skip")
+	b.confirm("saga", "skip", id, "bank")
+	b.confirm("saga", "undo", id)
 	b.requireRefunded("skipped", id)
 
 	// An operator, or a new rule, declares an unmatched response to be a rejection.
 	cancelAfterResend := func(aggregate string) string {
 		id := chargeAndResend(aggregate, invalidRequest)
 		b.awaitSagaState(id, "COMPLETED", "no result rule matches")
-		b.confirm("saga", "resolve", "--compensate", id)
+		b.confirm("saga", "undo", id)
 		b.awaitSagaState(id, "COMPENSATING", "succeeded before it was resent")
 		return id
 	}
 	id = cancelAfterResend("operator")
-	b.confirm("saga", "resolve", id, "bank", "--rejected")
+	b.confirm("saga", "record", "rejected", id, "bank")
 	b.requireRefunded("operator", id)
 
 	id = cancelAfterResend("rule")
@@ -92,9 +92,9 @@ func TestResend_NotSentWithAnotherCredential(t *testing.T) {
 	b.setToken("second-token")
 	b.resend(id)
 	b.awaitSagaState(id, "COMPLETED", "the credential has changed")
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.awaitSagaState(id, "COMPENSATING", "the credential has changed")
-	b.confirm("saga", "resolve", id, "bank", "--skip") // the first charge stands
+	b.confirm("saga", "skip", id, "bank") // the first charge stands
 	b.requireRefunded("a", id)
 }
 
@@ -111,7 +111,7 @@ func TestNotHappened_AnsweredRequestGetsNewKey(t *testing.T) {
 	id := b.order("charge", replayedFail)
 	b.awaitSagaState(id, "RUNNING", "no result rule matches")
 	b.Heal("")
-	b.confirm("saga", "resolve", id, "bank", "--not-happened")
+	b.confirm("saga", "record", "not-happened", id, "bank")
 	b.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, "charge", b.ledger("charge"))
 
@@ -119,10 +119,10 @@ func TestNotHappened_AnsweredRequestGetsNewKey(t *testing.T) {
 	for aggregate, fault := range map[string]ledgerFault{"unmatched": replayedFail, "pending": received} {
 		id := b.completeOrder(aggregate)
 		b.fail(aggregate, "refund", fault)
-		b.confirm("saga", "resolve", "--compensate", id)
+		b.confirm("saga", "undo", id)
 		b.awaitRows(1, "ebb.steps WHERE saga_id = $1 AND response_kind <> ''", id)
 		b.Heal("")
-		b.confirm("saga", "resolve", id, "bank", "undo", "--not-happened")
+		b.confirm("saga", "record", "not-happened", id, "bank", "undo")
 		b.awaitSagaState(id, "COMPENSATING", "had no effect")
 		b.confirm("saga", "retry", id)
 		b.requireRefunded(aggregate, id)
@@ -148,10 +148,10 @@ func TestMisconfigured_CorrectedURLIsUsed(t *testing.T) {
 	after := b.completeOrder("after")
 	b.fail("before", "refnud", noSuchRoute)
 	b.fail("after", "refnud", noSuchRoute)
-	b.confirm("saga", "resolve", "--compensate", before)
+	b.confirm("saga", "undo", before)
 	b.until(func() (bool, string) { return b.posts("before") > 1, "the undo was not sent" })
 	b.update(ledgerFile(ledgerUndo))
-	b.confirm("saga", "resolve", "--compensate", after)
+	b.confirm("saga", "undo", after)
 	b.awaitSagaState(before, "COMPENSATING", "a retry sends the corrected one")
 	b.awaitSagaState(after, "COMPENSATING", "a retry sends the corrected one")
 	b.confirm("saga", "retry", "--destination", "bank")

@@ -100,7 +100,7 @@ func TestRelay_OversizedRowDelaysOnlyItsAggregate(t *testing.T) {
 
 	out := s.exits(harness.ExitFailed, "status")
 	require.Contains(t, out, `outbox row "1" of "public.outbox"`)
-	command := regexp.MustCompile(`ebb (saga resolve \S+ psp --skip --reason) TEXT`).FindStringSubmatch(out)
+	command := regexp.MustCompile(`ebb (saga skip \S+ psp --reason) TEXT`).FindStringSubmatch(out)
 	require.NotNil(t, command, out)
 	s.exits(0, append(strings.Fields(command[1]), "obsolete", "--yes")...)
 	s.awaitLedger("other", "next")

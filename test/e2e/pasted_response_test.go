@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,7 +67,7 @@ func (l labelAPI) paste(id, destination, response string, verdict ...string) []s
 	l.t.Helper()
 	file := filepath.Join(l.t.TempDir(), "response.json")
 	require.NoError(l.t, os.WriteFile(file, []byte(response), 0o600))
-	return append([]string{"saga", "resolve", id, destination, "--response", file, "--yes", "--reason", "found it"}, verdict...)
+	return slices.Concat([]string{"saga", "record"}, verdict, []string{id, destination, "--response", file, "--yes", "--reason", "found it"})
 }
 
 func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
@@ -76,7 +77,7 @@ func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 	first := l.lose("lost-1")
 	second := l.lose("lost-2")
 
-	preview := l.exits(0, l.paste(first, "labels", labelOf("lost-1"), "--happened")...)
+	preview := l.exits(0, l.paste(first, "labels", labelOf("lost-1"), "happened")...)
 	require.Regexp(t, `undo at labels, sent only if needed later: POST /voids .*"fee": ?4.90`, preview)
 	require.NotContains(t, preview, "LABEL-lost-1", "the label is redacted")
 
@@ -86,12 +87,12 @@ func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 		"{\n  \"fee\": 4.9,\n  \"label\": \"\\u004cABEL-lost-1\"\n}": "order/lost-1",
 		`{"label":"LABEL-normal","fee":12,"printed":true}`:           "order/normal",
 	} {
-		for _, verdict := range [][]string{{"--happened"}, {"--manual", "ticket 7"}} {
+		for _, verdict := range [][]string{{"happened"}, {"manual", "--reference", "ticket 7"}} {
 			require.Contains(t, l.exits(harness.ExitRejected, l.paste(second, "labels", response, verdict...)...), owner)
 		}
 	}
-	l.exits(0, l.paste(second, "labels", labelOf("lost-2"), "--happened")...)
-	l.confirm("saga", "resolve", "--compensate", second)
+	l.exits(0, l.paste(second, "labels", labelOf("lost-2"), "happened")...)
+	l.confirm("saga", "undo", second)
 	l.awaitSagaState(second, "COMPENSATED")
 	calls := l.fakeAPI.Calls("lost-2", "labels")
 	require.Len(t, calls, 2)
@@ -101,7 +102,7 @@ func TestPastedResponse_CannotUndoAnotherOrder(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(l.dir, "labels.yaml"), filepath.Join(l.dir, "carrier.yaml")))
 	l.deploy("carrier", strings.Replace(labelsFile, "destination: labels", "destination: carrier\nrenamed_from: labels", 1))
 	third := l.lose("lost-3")
-	require.Contains(t, l.exits(harness.ExitRejected, l.paste(third, "carrier", labelOf("normal"), "--happened")...), "order/normal")
+	require.Contains(t, l.exits(harness.ExitRejected, l.paste(third, "carrier", labelOf("normal"), "happened")...), "order/normal")
 }
 
 func TestPastedResponse_CannotFeedALaterStepOfAnotherOrder(t *testing.T) {
@@ -114,9 +115,9 @@ func TestPastedResponse_CannotFeedALaterStepOfAnotherOrder(t *testing.T) {
 	})
 	l.completeOrder("normal")
 	id := l.lose("lost-1")
-	require.Contains(t, l.exits(harness.ExitRejected, l.paste(id, "labels", labelOf("normal"), "--happened")...), "order/normal")
+	require.Contains(t, l.exits(harness.ExitRejected, l.paste(id, "labels", labelOf("normal"), "happened")...), "order/normal")
 
-	l.exits(0, l.paste(id, "labels", labelOf("lost-1"), "--happened")...) // the same depot is no reason to refuse it
+	l.exits(0, l.paste(id, "labels", labelOf("lost-1"), "happened")...) // the same depot is no reason to refuse it
 	l.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, []string{"POST /prints/LABEL-lost-1"}, l.targets("lost-1", "print"))
 }
@@ -127,7 +128,7 @@ func TestPastedResponse_MayRepeatIfNothingReadsIt(t *testing.T) {
 	l := startLabelAPI(t, map[string]string{"labels": file})
 	for n := range 2 {
 		id := l.lose(fmt.Sprint("lost-", n))
-		l.exits(0, l.paste(id, "labels", `{"ok":true,"id":"accepted"}`, "--happened")...)
+		l.exits(0, l.paste(id, "labels", `{"ok":true,"id":"accepted"}`, "happened")...)
 		l.awaitSagaState(id, "COMPLETED")
 	}
 }

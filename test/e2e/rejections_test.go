@@ -84,9 +84,9 @@ func TestCompensationHold_SavesValidOrders(t *testing.T) {
 	}
 	status, _ := b.run("status")
 	require.Contains(t, status, "ebb saga retry --destination pay --step HELD")
-	require.Contains(t, status, "ebb saga resolve --compensate --destination pay --step HELD")
+	require.Contains(t, status, "ebb saga undo-held --destination pay")
 
-	b.confirm("saga", "resolve", "--compensate", invalid)
+	b.confirm("saga", "undo", invalid)
 	b.awaitSagaState(invalid, "COMPENSATED")
 	b.requireHolds("invalid", 0)
 	require.Equal(t, "pay", b.text("SELECT cause FROM ebb.sagas WHERE id = $1::uuid", invalid), "the saga reports the rejection")
@@ -107,7 +107,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	// The refund is declined twice. Each retry needs a new key, which is also part of the body.
 	id := b.completeOrder("refund")
 	b.declines.Store(true)
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
 	b.run("saga", "retry", id, "--yes", "--reason", "too early")
 	b.until(func() (bool, string) { return len(b.api.Calls("refund", "pay")) == 3, "the refund was not retried" })
@@ -122,7 +122,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	b.rejectsDuplicates.Store(true)
 	b.run("replay", "pay", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
 	b.awaitSagaState(id, "COMPLETED", "pay do needs action: rejected")
-	b.confirm("saga", "resolve", "--compensate", id)
+	b.confirm("saga", "undo", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	b.requireHolds("resend", 0)
 }
@@ -132,14 +132,14 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	v := startWebhookVendor(t, "24h", "")
 	close(v.respond)
 	accept := func(order, direction string) string {
-		return v.confirm("saga", "resolve", v.sagaID(order), "payments", direction, "--accept-conflict")
+		return v.confirm("saga", "accept-conflict", v.sagaID(order), "payments", direction)
 	}
 
 	// An operator rejects a pending payment, which then succeeds after all and is refunded.
 	order := v.create()
 	payment := v.request(order, 0)
 	v.awaitStep(order, "payments do", "RESOLVING")
-	v.confirm("saga", "resolve", v.sagaID(order), "payments", "--rejected")
+	v.confirm("saga", "record", "rejected", v.sagaID(order), "payments")
 	v.requireLedger(order, "REJECTED", vendorTotals{balance: 0, requests: 1})
 	v.deliver(v.approve(payment), "conflict")
 	require.Contains(t, accept(order, "do"), "refunds "+v.idOf(payment), "the preview shows the refund")
@@ -187,7 +187,7 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	v.ledger[order]--
 	v.deliver(v.decline(v.request(order, 1)), "conflict")
 	accept(order, "do")
-	v.confirm("saga", "resolve", "--compensate", v.sagaID(order))
+	v.confirm("saga", "undo", v.sagaID(order))
 	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
 	v.requireLedger(order, "REJECTED", vendorTotals{balance: 0, requests: 2})
 
@@ -198,7 +198,7 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	refund = v.request(order, 1)
 	v.deliver(v.decline(refund), "applied")
 	v.ledger[order]--
-	v.confirm("saga", "resolve", v.sagaID(order), "payments", "undo", "--manual", "bank transfer 1")
+	v.confirm("saga", "record", "manual", v.sagaID(order), "payments", "undo", "--reference", "bank transfer 1")
 	v.deliver(v.approve(refund), "conflict")
 	v.awaitSagaState(v.sagaID(order), "COMPENSATED", contradiction)
 	v.requireLedger(order, "CANCELED", vendorTotals{balance: -1, requests: 2})

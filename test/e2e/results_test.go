@@ -125,7 +125,7 @@ poll: { url: "/payments/{{ response.id }}", result: [ { succeeded: response.stat
 	for id, state := range map[string]string{settled: "COMPLETED", open: "COMPLETED", declined: "COMPENSATED", unfunded: "COMPENSATED"} {
 		p.awaitSagaState(id, state)
 	}
-	p.confirm("saga", "resolve", "--compensate", settled)
+	p.confirm("saga", "undo", settled)
 	p.awaitSagaState(settled, "COMPENSATED")
 	require.Equal(t, "/holds /payments /payments/p1/refunds /releases", p.changes("settled"))
 	require.Equal(t, "/holds /payments /releases", p.changes("declined"))
@@ -163,10 +163,10 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 		p.run("saga", "retry", id, "--yes", "--reason", "test")
 		if lookup == "" {
 			p.awaitSagaState(id, "RUNNING", "masked or truncated")
-			p.requireSuggestion(id, "--happened")
+			p.requireSuggestion(id, "record happened")
 		} else {
 			p.awaitSagaState(id, "COMPLETED")
-			p.confirm("saga", "resolve", "--compensate", id)
+			p.confirm("saga", "undo", id)
 			p.awaitSagaState(id, "COMPENSATED")
 		}
 		require.Equal(t, want, p.changes("a"))
@@ -197,7 +197,7 @@ func TestPending_CancelWaitsForPaymentAndRefund(t *testing.T) {
 	p.on("a", "POST /payments/p1/refunds", fakeapi.Response{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	id := p.place("a", 200, `{"id":"p1","state":"open"}`)
 	p.awaitRequests("a", "GET /payments/p1", 1)
-	p.confirm("saga", "resolve", "--compensate", id)
+	p.confirm("saga", "undo", id)
 	for _, status := range []int{402, 404} {
 		p.on("a", "GET /payments/p1", respondWith(status, `{"state":"failed"}`))
 		p.awaitRequests("a", "GET /payments/p1", 3)
@@ -236,7 +236,7 @@ func TestPending_FailsOrTimesOut(t *testing.T) {
 
 	p.on("slow", "POST /payments/p1/refunds", fakeapi.Response{Status: 202, Header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	p.on("slow", "GET /refunds/r1", respondWith(200, `{"state":"failed"}`))
-	p.confirm("saga", "resolve", "--compensate", slow)
+	p.confirm("saga", "undo", slow)
 	await(slow, "", "undo rejected")
 	require.Equal(t, "/holds /payments /payments/p1/refunds", p.changes("slow"))
 
@@ -270,7 +270,7 @@ func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 	p := startScriptedAPI(t, paidRule+strings.Replace(refundAll, "response.id", "response.idd", 1))
 	id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
 	p.awaitSagaState(id, "COMPLETED")
-	p.confirm("saga", "resolve", "--compensate", id)
+	p.confirm("saga", "undo", id)
 	p.awaitSagaState(id, "COMPENSATING", "pay undo needs action")
 	p.update(paidRule + refundAll)
 	p.confirm("saga", "retry", id)
@@ -314,9 +314,9 @@ undo:
 	p.awaitSagaState(open, "RUNNING", "the API responded to the request with a 2xx")
 	require.Equal(t, "/holds /payments", p.changes("open"))
 
-	p.confirm("saga", "resolve", "--compensate", ids[1])
+	p.confirm("saga", "undo", ids[1])
 	p.awaitSagaState(ids[1], "COMPENSATED")
-	p.confirm("saga", "resolve", "--compensate", ids[2])
+	p.confirm("saga", "undo", ids[2])
 	p.awaitRequests("lost", "GET /refunds", 3)
 	require.Equal(t, "COMPENSATING", p.sagaState(ids[2]))
 }

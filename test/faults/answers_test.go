@@ -1,17 +1,21 @@
 package faults
 
 import (
-	"fmt"
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/ops/sheet"
+	"github.com/ebbline/ebb/internal/recovery"
 	"github.com/ebbline/ebb/test/fakeapi"
 )
 
@@ -23,7 +27,7 @@ func forbidResends(in *installation) {
 }
 
 // failZone loses the consumer along with the primary, so every booking since the standby's last commit is in doubt.
-// Five were charged, and the others never sent. One command for each destination must answer for all.
+// Five were charged, and the others never sent. One sheet for each destination must answer for all.
 func failZone(in *installation) func() {
 	o := &outage{installation: in}
 	o.awaitPublishedResults()
@@ -41,38 +45,48 @@ func failZone(in *installation) func() {
 		standby.Promote()
 		o.awaitFinding("failover.unreviewed", "")
 		o.awaitParkedCalls()
-		in.answerFromExport("payment", func(a account) int { return a.charges })
-
-		// No voucher in doubt was issued, so an export has nothing to confirm.
-		in.runAndRecord("saga", "resolve", "--destination", "voucher", "--not-happened", "--yes", "--wait", "--reason", "none was issued")
+		in.answerWithSheet("payment", func(a account) int { return a.charges })
+		o.awaitParkedCalls()
+		in.answerWithSheet("voucher", func(a account) int { return a.vouchers })
 		for _, parked := range o.awaitParkedCalls() {
 			require.Equal(in.t, refundStep, parked.step, "a call is still in doubt: %v", parked)
 		}
 	}
 }
 
-// answerFromExport runs the first command with an export that status suggests, which must be for the given destination.
-func (in *installation) answerFromExport(destination string, effects func(account) int) {
+// answerWithSheet fills in the first answer sheet that status suggests, which must be for the given destination.
+func (in *installation) answerWithSheet(destination string, effects func(account) int) {
 	in.t.Helper()
 	findings := in.readStatus().Findings
-	first := slices.IndexFunc(findings, func(f finding) bool { return f.answerWith("--export") != nil })
-	require.GreaterOrEqual(in.t, first, 0, "status does not suggest an export")
-	args := findings[first].answerWith("--export")
+	first := slices.IndexFunc(findings, func(f finding) bool { return f.answerWith("sheet") != nil })
+	require.GreaterOrEqual(in.t, first, 0, "status does not suggest an answer sheet")
+	args := findings[first].answerWith("sheet")
 	require.Contains(in.t, args, destination)
 
-	var rows []string
-	for reference, got := range in.api.ledger() {
-		for range effects(got) {
-			rows = append(rows, fmt.Sprintf("%s,%[1]s,120.50\n", reference))
+	var questions []sheet.Question
+	for line := range strings.Lines(in.run(append(args, "--json")...).Stdout) {
+		var q sheet.Question
+		require.NoError(in.t, json.Unmarshal([]byte(line), &q))
+		questions = append(questions, q)
+	}
+	mayBeInFlight := func(q sheet.Question) bool { return time.Now().Before(q.SentUntil) }
+	settled := in.waitAtMost(recovery.DefaultInFlight+*patience, func() bool { return !slices.ContainsFunc(questions, mayBeInFlight) })
+	require.True(in.t, settled, "a call may still be in flight")
+
+	rows := [][]string{{"question", "answer", "response"}}
+	ledger := in.api.ledger()
+	for _, q := range questions {
+		row := []string{q.ID, "not-happened", ""}
+		if effects(ledger[q.AggregateID]) > 0 {
+			row = []string{q.ID, "happened", string(successBody(q.AggregateID))}
 		}
+		rows = append(rows, row)
 	}
-	path := filepath.Join(in.dir, "export.csv")
-	require.NoError(in.t, os.WriteFile(path, []byte("id,Your Reference,Amount\n"+strings.Join(rows, "")), 0o600))
-	values := strings.NewReplacer("FILE", path, "COLUMN", "Your Reference", "ROWS", strconv.Itoa(len(rows)), "TEXT", "see the export")
-	for i, arg := range args {
-		args[i] = values.Replace(arg)
-	}
-	in.runBesideFaults(append(args, "--yes", "--wait")...)
+	var text bytes.Buffer
+	require.NoError(in.t, csv.NewWriter(&text).WriteAll(rows))
+	path := filepath.Join(in.dir, "sheet.csv")
+	require.NoError(in.t, os.WriteFile(path, text.Bytes(), 0o600))
+	in.runBesideFaults("saga", "answer", path, "--yes", "--wait", "--reason", "see the ledger")
 }
 
 // makeVoucherVoidable gives the voucher an address that can change, and an undo that needs the live API's response.
@@ -102,7 +116,7 @@ func callSandbox(in *installation) func() {
 	return func() {
 		in.awaitOutcomes()
 		in.runBesideFaults("replay", "voucher", "--mode", "resend", "--since", "1h", "--wait", "--yes", "--reason", "the calls went to a sandbox")
-		in.answerFromExport("voucher", func(a account) int { return a.vouchers })
+		in.answerWithSheet("voucher", func(a account) int { return a.vouchers })
 		in.hotel.commit(func(tx pgx.Tx) { in.hotel.cancel(tx, misdirected[0]) })
 		in.waitFor("the vouchers were not repaired", in.wrongAccounts)
 		require.Equal(in.t, 1, in.api.entries.Count(misdirected[0].reference, "void"))

@@ -52,8 +52,8 @@ func promoteMidVoucher(in *installation) func() {
 
 	return func() {
 		in.awaitCancel(canceled)
-		in.resolveWhenParked(declined, "voucher", "--happened", "--response", in.writeResponse(declined.reference))
-		in.resolveWhenParked(declined, "payment", "--rejected")
+		in.resolveWhenParked(declined, "voucher", "happened", "--response", in.writeResponse(declined.reference))
+		in.resolveWhenParked(declined, "payment", "rejected")
 		in.waitFor("the operator could not end the bookings", (&operator{installation: in}).work)
 		in.requireNoChargeOrEmail(declined)
 		in.requireNoChargeOrEmail(canceled)
@@ -108,7 +108,7 @@ func (in *installation) resolveWhenParked(b *booking, destination string, verdic
 	in.waitFor("the call did not park", func() string {
 		for _, v := range in.parkedSagas() {
 			if slices.Contains(v.parkedCalls(), call{destination + " do", b.reference}) {
-				in.ebb.Run(0, slices.Concat([]string{"saga", "resolve", v.ID, destination, "do", "--yes", "--reason", "see the ledger"}, verdict)...)
+				in.ebb.Run(0, slices.Concat([]string{"saga", "record"}, verdict, []string{v.ID, destination, "--yes", "--reason", "see the ledger"})...)
 				return ""
 			}
 		}

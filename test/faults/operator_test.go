@@ -383,27 +383,27 @@ func (o *operator) answer(v sagaView, step stepView) []string {
 		args = answers[0]
 	}
 	require.NotEmpty(o.t, args, "Ebb suggests nothing for the parked step")
-	resolve := []string{"saga", "resolve", v.ID, step.Destination, step.Direction, "--reason", "see the ledger"}
+	record := func(verdict string) []string {
+		require.Contains(o.t, step.Next, "record "+verdict)
+		return []string{"saga", "record", verdict, v.ID, step.Destination, step.Direction, "--reason", "see the ledger"}
+	}
 	switch {
 	case got.cardDeclined:
-		giveUp := slices.IndexFunc(commandsIn(comment), func(args []string) bool { return slices.Contains(args, "--compensate") })
+		giveUp := slices.IndexFunc(commandsIn(comment), func(args []string) bool { return args[1] == "undo" })
 		require.GreaterOrEqual(o.t, giveUp, 0, "Ebb does not offer to give up on a declined charge: %s", step.Next)
 		return commandsIn(comment)[giveUp]
-	case slices.Contains(args, "--manual") && step.Direction == "undo" && !happened:
+	case slices.Contains(args, "manual") && step.Direction == "undo" && !happened:
 		o.record("the operator refunds %s manually", v.Reference)
 		o.api.entries.Add(v.Reference, "refund")
 		return args
 	case !step.InDoubt:
 		return args
 	case !happened:
-		require.Contains(o.t, step.Next, "--not-happened")
-		return append(resolve, "--not-happened")
+		return record("not-happened")
+	case step.Direction == "undo":
+		return record("happened")
 	}
-	require.Contains(o.t, step.Next, "--happened")
-	if step.Direction == "undo" {
-		return append(resolve, "--happened")
-	}
-	return append(resolve, "--happened", "--response", o.writeResponse(v.Reference))
+	return append(record("happened"), "--response", o.writeResponse(v.Reference))
 }
 
 // writeResponse returns the path of a file with the API's response for a booking.

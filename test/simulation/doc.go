@@ -19,7 +19,7 @@
 // That search does not cover yet:
 //
 //   - The recipes that are not in story.Recipes, free orders, and stock that sells out.
-//   - Commands that select several orders, exports, --prune, and callbacks that contradict a result.
+//   - Commands that select several orders, answer sheets, --prune, and callbacks that contradict a result.
 //   - A provider that loses data or forgets a key, so a resend never takes effect.
 //   - Late or lost outcomes. The shop reads them after each move, and only a parcel can leave too late.
 //

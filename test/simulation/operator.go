@@ -94,7 +94,7 @@ func (w *world) examine(ctx context.Context, c story.Call, page *oracle.Page) er
 		return err
 	}
 	for _, answer := range views[0].FindStep(c.At, directionOf(c)).Next.Choice.Answers {
-		if slices.Contains(strings.Fields(answer.Command()), "--compensate") {
+		if strings.HasPrefix(answer.Command(), "ebb saga undo") {
 			page.UndoAdvised = append(page.UndoAdvised, c)
 		}
 	}

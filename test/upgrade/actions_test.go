@@ -44,14 +44,15 @@ func cancelIn(state string) func(*installation, *order) {
 
 func retry(in *installation, o *order) { in.operate("saga", "retry", o.id) }
 
-func resolve(args ...string) func(*installation, *order) {
+// resolve runs a subcommand of `ebb saga` on the order.
+func resolve(command string, args ...string) func(*installation, *order) {
 	return func(in *installation, o *order) {
-		in.operate(slices.Concat([]string{"saga", "resolve", o.id}, args)...)
+		in.operate(slices.Concat([]string{"saga"}, strings.Fields(command), []string{o.id}, args)...)
 	}
 }
 
 func releaseHold(in *installation, _ *order) {
-	in.operate("saga", "resolve", "--compensate", "--destination", "review", "--step", "HELD")
+	in.operate("saga", "undo-held", "--destination", "review")
 }
 
 // confirm has the operator report that a call in doubt has taken effect, once its step has parked.
@@ -60,7 +61,7 @@ func confirm(destination string) func(*installation, *order) {
 		in.awaitStates(o, "do PARKED")
 		response := filepath.Join(in.t.TempDir(), "response.json")
 		require.NoError(in.t, os.WriteFile(response, []byte(responseBody(o.id, "done")), 0o600))
-		in.operate("saga", "resolve", o.id, destination, "--happened", "--response", response)
+		in.operate("saga", "record", "happened", o.id, destination, "--response", response)
 	}
 }
 
@@ -76,7 +77,7 @@ func doubtPayment(in *installation, o *order) {
 // denyPayment has the operator report that a payment in doubt was never made, once its step has parked.
 func denyPayment(in *installation, o *order) {
 	in.awaitStates(o, "do PARKED")
-	in.operate("saga", "resolve", o.id, "payment", "--not-happened")
+	in.operate("saga", "record", "not-happened", o.id, "payment")
 }
 
 // deliverReview forwards a webhook of the review API to the console.

@@ -54,7 +54,7 @@ var scenarios = []scenario{
 	{
 		name: "parked-unmatched", answers: answers{"payment": garbled}, events: []string{placed},
 		states:  []string{"do PARKED", "response provisional"},
-		finish:  resolve("payment", "--not-happened"),
+		finish:  resolve("record not-happened", "payment"),
 		effects: "stock payment", outcomes: "COMPLETED",
 	},
 	{
@@ -77,7 +77,7 @@ var scenarios = []scenario{
 		name: "conflict", answers: answers{"review": pending}, events: []string{flagged},
 		open:    deliverContradictoryResults,
 		states:  []string{"conflict open"},
-		finish:  resolve("review", "--dismiss-conflict"),
+		finish:  resolve("dismiss-conflict", "review"),
 		effects: "stock review", outcomes: "COMPLETED",
 	},
 	{
@@ -133,7 +133,7 @@ var scenarios = []scenario{
 		name: "canceled-after-pivot", events: []string{placed, shipped, canceled},
 		open:    awaitCapture,
 		states:  []string{"cancel undecided"},
-		finish:  resolve("--compensate"),
+		finish:  resolve("undo"),
 		effects: "stock payment capture reversal refund release", outcomes: "COMPENSATED COMPENSATED",
 	},
 	{

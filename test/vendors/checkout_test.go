@@ -54,7 +54,7 @@ func TestLocalstripe_Checkout(t *testing.T) {
 		c.awaitSaga(t, c.placed, "COMPLETED, needs attention")
 		c.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 1990})
 
-		out, code := s.ebb.CLI("saga", "resolve", c.placed, "--compensate", "--reason", "the parcel came back", "--yes")
+		out, code := s.ebb.CLI("saga", "undo", c.placed, "--reason", "the parcel came back", "--yes")
 		require.Zero(t, code, out)
 		c.awaitSaga(t, c.placed, "COMPENSATED")
 		c.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 9990})

@@ -122,7 +122,7 @@ func (d debt) testRetry(t *testing.T, in *installation, orderID string) {
 
 func (d debt) testSettlement(t *testing.T, in *installation, orderID string) {
 	d.incur(t, in, orderID)
-	settle := resolve(orderID, d.destination, "--manual", "bank transfer 4711", "--without-response")
+	settle := resolve("record", "manual", orderID, d.destination, "--reference", "bank transfer 4711", "--without-response")
 	in.playSteps(t, orderID, step{"settle", settle, d.settled})
 	require.Equal(t, d.ledger, in.ledger(orderID))
 }
@@ -131,8 +131,8 @@ func (d debt) testGivingUp(t *testing.T, in *installation, orderID string) {
 	d.incur(t, in, orderID)
 	parked := in.sagas(t, orderID, "--step", "PARKED")
 	require.Len(t, parked, 1)
-	require.ErrorContains(t, resolve(parked[0].ID, "--compensate")(t.Context(), in.stack, orderID), "still owed")
-	in.playSteps(t, orderID, step{"give up", resolve(orderID, d.destination, "--skip"), d.givenUp})
+	require.ErrorContains(t, resolve("undo", parked[0].ID)(t.Context(), in.stack, orderID), "still owed")
+	in.playSteps(t, orderID, step{"give up", resolve("skip", orderID, d.destination), d.givenUp})
 	require.Contains(t, orderIDs(in.sagas(t, "--status", "partly-completed")), orderID)
 
 	// The parcel has left, so neither giving up nor a later cancel undoes the order.
@@ -148,10 +148,10 @@ func (d debt) testGivingUp(t *testing.T, in *installation, orderID string) {
 	require.Equal(t, d.ledger, in.ledger(orderID))
 }
 
-// resolve returns an action that runs `ebb saga resolve`.
+// resolve returns an action that runs a subcommand of `ebb saga`.
 func resolve(args ...string) action {
 	return func(ctx context.Context, s *stack, _ string) error {
-		_, err := s.ebb.run(ctx, slices.Concat([]string{"saga", "resolve"}, args, []string{"--reason", "agreed by phone", "--yes"})...)
+		_, err := s.ebb.run(ctx, slices.Concat([]string{"saga"}, args, []string{"--reason", "agreed by phone", "--yes"})...)
 		return err
 	}
 }
@@ -263,7 +263,7 @@ func testShippedBeforePaymentFails(t *testing.T, in *installation, orderID strin
 	in.awaitStatus(t, "saga.parked")
 	require.Equal(t, []string{orderID}, orderIDs(in.sagas(t, "--status", "needs-action")))
 
-	require.NoError(t, resolve(orderID, "capture", "--skip")(t.Context(), in.stack, orderID))
+	require.NoError(t, resolve("skip", orderID, "capture")(t.Context(), in.stack, orderID))
 	require.Empty(t, in.awaitIdle(t))
 	require.Contains(t, orderIDs(in.sagas(t, "--status", "partly-completed")), orderID)
 }
@@ -276,21 +276,21 @@ func testShippedAfterCancel(t *testing.T, in *installation, orderID string) {
 	in.writeEvent(t, orderID, "order.shipped", fmt.Sprintf(`{"orderId": %q, "attemptId": "%[1]s/1", "total": 5450}`, orderID))
 	require.Contains(t, in.awaitIdle(t), orderID)
 
-	require.NoError(t, resolve(orderID, "capture", "--skip")(t.Context(), in.stack, orderID))
+	require.NoError(t, resolve("skip", orderID, "capture")(t.Context(), in.stack, orderID))
 	require.Empty(t, in.awaitIdle(t))
 	require.Equal(t, undone, in.ledger(orderID))
 }
 
 func testReturnAfterWriteOff(t *testing.T, in *installation, orderID string) {
 	expiredAuthorization.incur(t, in, orderID)
-	in.playSteps(t, orderID, step{"give up", resolve(orderID, "capture", "--skip"), "written_off"})
+	in.playSteps(t, orderID, step{"give up", resolve("skip", orderID, "capture"), "written_off"})
 
 	// Unlike the shop, this service accepts a return for an unpaid order.
 	in.writeEvent(t, orderID, "item.returned", fmt.Sprintf(`{"orderId": %q, "returnId": "r-1", "amount": 1250}`, orderID))
 	require.Contains(t, in.awaitIdle(t), orderID)
-	require.NoError(t, resolve(orderID, "refund", "--skip")(t.Context(), in.stack, orderID))
+	require.NoError(t, resolve("skip", orderID, "refund")(t.Context(), in.stack, orderID))
 
-	settle := resolve(orderID, "capture", "--manual", "bank transfer 4711", "--without-response")
+	settle := resolve("record", "manual", orderID, "capture", "--reference", "bank transfer 4711", "--without-response")
 	in.playSteps(t, orderID, step{"pay after all", settle, "paid"})
 	require.Equal(t, expiredAuthorization.ledger, in.ledger(orderID))
 }

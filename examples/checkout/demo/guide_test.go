@@ -184,7 +184,7 @@ func testEditAfterCancel(t *testing.T, in *installation, orderID string) {
 
 	parked := in.sagas(t, orderID, "--step", "PARKED")
 	require.Len(t, parked, 1)
-	require.NoError(t, resolve(parked[0].ID, "--compensate")(t.Context(), in.stack, orderID))
+	require.NoError(t, resolve("undo", parked[0].ID)(t.Context(), in.stack, orderID))
 	require.Empty(t, in.awaitIdle(t))
 	require.Equal(t, undone, in.ledger(orderID))
 	require.Contains(t, orderIDs(in.sagas(t, "--status", "undone")), orderID)
@@ -196,7 +196,7 @@ func testOldLabelGivenUp(t *testing.T, in *installation, orderID string) {
 	in.editAddressAndTotal(t, orderID)
 	require.Contains(t, in.awaitIdle(t), orderID)
 
-	require.NoError(t, resolve(orderID, "void-label", "--skip")(t.Context(), in.stack, orderID))
+	require.NoError(t, resolve("skip", orderID, "void-label")(t.Context(), in.stack, orderID))
 	in.playSteps(t, orderID, step{"ship", ship, "paid"})
 	require.Contains(t, orderIDs(in.sagas(t, "--status", "partly-completed")), orderID)
 

@@ -63,7 +63,7 @@ func compensate(ctx context.Context, s *stack, orderID string) error {
 	if !strings.Contains(err.Error(), "1 left to you") {
 		return err
 	}
-	_, err = s.ebb.run(ctx, "saga", "resolve", orderID, "--compensate", "--reason", "the parcel was lost", "--yes")
+	_, err = s.ebb.run(ctx, "saga", "undo", orderID, "--reason", "the parcel was lost", "--yes")
 	return err
 }
 

@@ -103,11 +103,10 @@
   if (action) showApplicableFields();
   action?.addEventListener("change", showApplicableFields);
 
-  // Puts the chosen export into its form, because the console accepts no multipart uploads.
-  document.getElementById("export-file")?.addEventListener("change", async ({ target }) => {
+  // Puts the chosen answer sheet into its form, because the console accepts no multipart uploads.
+  document.getElementById("sheet-file")?.addEventListener("change", async ({ target }) => {
     const [file] = target.files;
-    target.form.elements.exportedAt.value = file ? new Date(file.lastModified).toISOString() : "";
-    target.form.elements.export.value = (await file?.text()) ?? "";
+    target.form.elements.sheet.value = (await file?.text()) ?? "";
   });
 
   // The button executes the previewed plan, so it must not appear to apply edited filters.

@@ -30,6 +30,11 @@ func simplePath(text string, steps []Step) Path { return Path{text: text, steps:
 // String returns the path as it is written in the file.
 func (p Path) String() string { return p.text }
 
+// Fields returns a simple path without the variable that it starts from, such as "items[0].id".
+func (p Path) Fields() string {
+	return strings.TrimPrefix(expr.Read{Steps: p.steps}.String(), ".")
+}
+
 // IsZero reports whether the path is unset.
 func (p Path) IsZero() bool { return p.text == "" }
 

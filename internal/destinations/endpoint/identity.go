@@ -143,14 +143,7 @@ type Review struct {
 
 // ReviewResponse examines an unmasked response that an operator has supplied for a step.
 func (r *Reviser) ReviewResponse(ctx context.Context, step sagastore.OpenStep, response sagastore.Response) (Review, error) {
-	h, err := r.endpoint(ctx, step.Dest)
-	if err != nil {
-		return Review{}, err
-	}
-	if _, err := h.decodeRequest(step.Claimed); err != nil {
-		step.Sent = false // an unreadable request must not keep an operator from resolving its step
-	}
-	t, err := h.openTarget(ctx, step)
+	h, t, err := r.openResolved(ctx, step)
 	if err != nil {
 		return Review{}, err
 	}
@@ -165,15 +158,57 @@ func (r *Reviser) ReviewResponse(ctx context.Context, step sagastore.OpenStep, r
 		verdict := t.classify(x.Response, false)
 		review.Contradicts = verdict.Rule != nil && verdict.Outcome != saga.OutcomeSucceeded
 	}
+	review.Missing = x.Response.Missing(t.responseReads(downstream))
+	return review, nil
+}
+
+// NeededFields returns the paths of the fields that the step's undo or a later step reads from its response, such as
+// "transaction.id". No file names the fields that a Go handler reads, so they are described in words.
+func (r *Reviser) NeededFields(ctx context.Context, step sagastore.OpenStep) ([]string, error) {
+	h, t, err := r.openResolved(ctx, step)
+	if err != nil {
+		return nil, err
+	}
+	downstream, err := h.readDownstream(ctx)
+	if err != nil {
+		return nil, err
+	}
+	fields := []string{}
+	if undo := t.spec.Undo(t.Route); t.Dir == saga.Do && t.spec.Handler && undo != nil && !undo.ByKey {
+		fields = append(fields, "the output of the handler's Do")
+	}
+	for _, ref := range t.responseReads(downstream) {
+		if ref.Path.Fields() != "" {
+			fields = append(fields, ref.Path.Fields())
+		}
+	}
+	slices.Sort(fields)
+	return slices.Compact(fields), nil
+}
+
+// openResolved returns the endpoint and the target of a step that an operator resolves.
+func (r *Reviser) openResolved(ctx context.Context, step sagastore.OpenStep) (*HTTP, target, error) {
+	h, err := r.endpoint(ctx, step.Dest)
+	if err != nil {
+		return nil, target{}, err
+	}
+	if _, err := h.decodeRequest(step.Claimed); err != nil {
+		step.Sent = false // an unreadable request must not keep an operator from resolving its step
+	}
+	t, err := h.openTarget(ctx, step)
+	return h, t, err
+}
+
+// responseReads returns what the step's undo and the later steps read from its response.
+func (t target) responseReads(downstream downstreamReads) []*config.Ref {
 	if t.Dir == saga.Undo {
-		return review, nil
+		return nil
 	}
 	reads := slices.Concat(downstream...)
 	if undo := t.spec.Undo(t.Route); undo != nil {
 		reads = slices.Concat(undo.ReadsResponse, reads)
 	}
-	review.Missing = x.Response.Missing(reads)
-	return review, nil
+	return reads
 }
 
 // IdentifyRestored returns the identity of the masked response to a do step that a recovery has found

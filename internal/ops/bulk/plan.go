@@ -15,7 +15,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/ops/explain"
-	"github.com/ebbline/ebb/internal/ops/export"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/resolve"
 	"github.com/ebbline/ebb/internal/saga"
@@ -67,7 +66,7 @@ type Plan struct {
 	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
 	// if there are no limits.
 	Seconds int64 `json:"seconds,omitempty"`
-	// Notes are sentences about the selection's export.
+	// Notes are sentences about the selection's answer sheet.
 	Notes []string `json:"notes,omitempty"`
 	// AsksForDecision reports that a cancel meets a pivot, so that an operator must then keep or undo the completed steps.
 	AsksForDecision bool `json:"-"`
@@ -157,8 +156,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 		return err
 	}
 	p.latest = sagastore.Latest(versions)
-	rows, _ := p.cfg.Pool.Query(ctx, p.query()+" ORDER BY number", args) // collectSteps returns the error
-	steps, _, err := collectSteps(rows)
+	steps, err := p.selectSteps(ctx, args)
 	if err != nil {
 		return err
 	}
@@ -169,9 +167,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err != nil {
 		return err
 	}
-	if err := p.setAnswers(ctx, steps); err != nil {
-		return err
-	}
+	p.refuseSharedObjects()
 	for _, chunk := range p.chunks(steps) {
 		results, err := p.simulate(ctx, chunk)
 		if err != nil {
@@ -183,6 +179,16 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	}
 	// A step shown as skipped must not run, even if it becomes possible later.
 	return p.setItems(ctx, slices.DeleteFunc(steps, func(t sagastore.SelectedStep) bool { return p.skipped[t] }))
+}
+
+// selectSteps returns the steps that the plan considers, in the order in which it would release them.
+func (p *planner) selectSteps(ctx context.Context, args pgx.NamedArgs) ([]sagastore.SelectedStep, error) {
+	if p.sheet != nil {
+		return p.selectFromSheet(ctx)
+	}
+	rows, _ := p.cfg.Pool.Query(ctx, p.query()+" ORDER BY number", args) // collectSteps returns the error
+	steps, _, err := collectSteps(rows)
+	return steps, err
 }
 
 // countExcluded reports what matches the filters but is not selected by the action's query.
@@ -276,7 +282,9 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Manual, Reason: reasonUnsafeResend}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d will wait for your answer, as the status then shows)", p.plan.Steps[at].Steps)
 	}
-	p.plan.Summary += p.summarizeAnswers(steps)
+	if p.sheet != nil {
+		p.plan.Summary = p.summarizeAnswers(steps)
+	}
 	if p.repeatedCreates > 0 {
 		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", p.repeatedCreates)
 	}
@@ -329,8 +337,8 @@ type planner struct {
 
 	predicate    inspect.Predicate
 	resolution   resolve.Request
-	export       *export.File
-	answers      map[sagastore.SelectedStep]answer // from export
+	sheet        *Sheet
+	answers      map[sagastore.SelectedStep]answer // from sheet
 	fingerprints map[sagastore.SelectedStep]string
 	// repeatedCreates counts the planned calls whose event is an extra create.
 	repeatedCreates int
@@ -340,7 +348,7 @@ func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 	return &planner{
 		cfg: cfg, action: s.Action,
 		counts: map[PlannedSteps]int{}, included: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
-		resolution: s.Resolution, export: s.Export, fingerprints: map[sagastore.SelectedStep]string{},
+		resolution: s.Resolution, sheet: s.Sheet, fingerprints: map[sagastore.SelectedStep]string{},
 		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}},
 	}
 }

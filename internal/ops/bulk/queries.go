@@ -30,9 +30,6 @@ func (p *planner) query() string {
 		const canSendNow = "(t.asleep OR t.state = 'PARKED' AND t.reason_code = 'invalid_delay')"
 		return stepsQuery(canSendNow + p.predicate.Steps())
 	}
-	if p.export != nil {
-		return stepsQuery("t.state = 'PARKED' AND t.doubt <> '' AND t.conflict <> 'open'" + p.predicate.Steps())
-	}
 	return selections[p.action](p.predicate)
 }
 

@@ -46,7 +46,7 @@ type planItem struct {
 	Epoch       int64     `json:"epoch"`
 	// Fingerprint is that of the item's previewed saga.Impact.
 	Fingerprint string `json:"fingerprint"`
-	// Answer is the stored form of the item's own resolve.Request, if the plan has an export.
+	// Answer is the stored form of the item's own resolve.Request, if the plan is for an answer sheet.
 	Answer []byte `json:"answer,omitempty"`
 	// Version is the destination's latest version at preview time. It is stored only in the plan.
 	Version int `json:"version,omitempty"`

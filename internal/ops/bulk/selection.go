@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/ops/explain"
-	"github.com/ebbline/ebb/internal/ops/export"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/resolve"
 	"github.com/ebbline/ebb/internal/saga"
@@ -55,9 +54,8 @@ type Selection struct {
 	inspect.Filter
 	// Resolution is what Resolve records. It names no step and has no response.
 	Resolution resolve.Request
-	// Export, if set, limits Resolution to the calls in doubt that it lists, and supplies their responses. If it is
-	// complete, the other calls in doubt did not happen.
-	Export *export.File
+	// Sheet, if set, takes the place of Resolution and of all filters. It gives each call in doubt an answer of its own.
+	Sheet *Sheet
 }
 
 // checkFilters returns ErrInvalid unless the action can apply every filter that is set.
@@ -67,7 +65,7 @@ func (s Selection) checkFilters() error {
 	switch {
 	case selections[s.Action] == nil:
 		problem = fmt.Sprintf("unknown action %q", s.Action)
-	case s.Action != Resolve && (s.Resolution != resolve.Request{} || s.Export != nil):
+	case s.Action != Resolve && (s.Resolution != resolve.Request{} || s.Sheet != nil):
 		problem = string(s.Action) + " takes no resolution"
 	case s.Action.replays() && s.Direction+s.Step+string(s.Code)+s.Error != "":
 		problem = string(s.Action) + " does not support the direction, step, code and error filters"
@@ -104,7 +102,6 @@ func (s Selection) Target() string {
 	case s.Action.needsDestination():
 		return s.Destination
 	case s.Action == Resolve:
-		s.Resolution.Status = 0                  // it belongs to the responses of an export, which the items have
 		encoded, _ := json.Marshal(s.Resolution) // strings, numbers and booleans always encode
 		return string(encoded)
 	}
@@ -139,8 +136,8 @@ func (s Selection) Validate() error {
 		return fmt.Errorf("%w: %s requires a destination", ErrInvalid, s.Action)
 	case !bounds.HasFilters() && s.Action != Compensate:
 		return fmt.Errorf("%w: the selection matches everything; specify an ID or a filter, such as a customer or time range", ErrInvalid)
-	case s.Export != nil:
-		return s.validateExport()
+	case s.Sheet != nil:
+		return s.Sheet.validate()
 	case s.Action == Resolve:
 		return validateResolution(s.Resolution)
 	}
@@ -150,7 +147,7 @@ func (s Selection) Validate() error {
 func validateResolution(r resolve.Request) error {
 	switch {
 	case r.Response != "":
-		return fmt.Errorf("%w: a response belongs to one step, so use an export to supply one for each", ErrInvalid)
+		return fmt.Errorf("%w: a response belongs to one step, so use an answer sheet to supply one for each", ErrInvalid)
 	case r.Action == "":
 		return fmt.Errorf("%w: choose a resolution to record for each step", ErrInvalid)
 	case r.Verdict() == "":
@@ -215,6 +212,9 @@ func resolveCancelable(ctx context.Context, cfg inspect.StatusConfig, ref string
 
 // describe describes the selection, given the plural noun for its aggregates.
 func (s Selection) describe(aggregates string) string {
+	if s.Sheet != nil {
+		return "calls in doubt from an answer sheet"
+	}
 	desc := map[Action]string{
 		Retry: "blocked steps", Replay: "events missed by " + s.Destination, Resend: "successful calls", Redo: "completed " + aggregates,
 		Cancel: aggregates, Compensate: aggregates + " on hold", Resolve: "blocked steps",
@@ -235,8 +235,5 @@ func (s Selection) describe(aggregates string) string {
 	// The customer must stay last, because inspect.MaskSelection drops what follows it.
 	customer := inspect.Filter{Customer: f.Customer}
 	f.Customer = ""
-	if s.Export != nil {
-		return "calls in doubt" + f.Describe() + " from an export" + customer.Describe()
-	}
 	return desc + f.Describe() + " as " + string(s.Resolution.Action) + customer.Describe()
 }

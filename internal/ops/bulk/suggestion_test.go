@@ -35,8 +35,8 @@ func TestStatus_SuggestsResolvingAllStepsInDoubt(t *testing.T) {
 			b.answerDue(saga.Result{Outcome: outcome, Code: saga.ReasonCode(cause)})
 			problem := b.problems(inspect.SagaParked)[0]
 			require.Contains(t, problem.Fix.String(),
-				"ebb saga resolve --destination billing --direction do --step PARKED --code "+string(problem.Impact.Filter.Code)+
-					" --error "+cause+" --not-happened --reason TEXT")
+				"ebb saga record not-happened --destination billing --direction do --step PARKED --code "+string(problem.Impact.Filter.Code)+
+					" --error "+cause+" --reason TEXT")
 
 			charges := b.keepLedger()
 			b.finish(b.preview(Selection{
@@ -58,7 +58,7 @@ func TestStatus_SuggestsResolvingRejectedResend(t *testing.T) {
 
 	problem := b.problems(inspect.SagaParked)[0]
 	require.Contains(t, problem.Impact.Reason, "an earlier attempt is in doubt")
-	require.Regexp(t, `^ebb saga show \S+ # Did billing process .* --happened .* --not-happened .* --rejected `, problem.Fix.String())
+	require.Regexp(t, `^ebb saga show \S+ # Did billing process .* record happened .* record not-happened .* record rejected `, problem.Fix.String())
 }
 
 func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
@@ -74,5 +74,5 @@ func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
 	b.answerDue(reject(0))
 
 	problem := b.problems(inspect.SagaParked)[0]
-	require.Regexp(t, "billing still has the result from before the resend, run `ebb saga resolve \\S+ billing --skip", problem.Fix.String())
+	require.Regexp(t, "billing still has the result from before the resend, run `ebb saga skip \\S+ billing", problem.Fix.String())
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
-// Action is the kind of an AvailableAction. It is spelled like the command or flag that performs it.
+// Action is the kind of an AvailableAction.
 type Action string
 
 // Action values. Those before Keep apply to a step, and the rest to a saga. Retry and Skip also apply to the

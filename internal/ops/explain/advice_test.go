@@ -137,7 +137,7 @@ func TestAdvice_DoesNotSkipAnErasedRefundThatWaitsForAnotherUndo(t *testing.T) {
 
 	v := advised(a)[0]
 	refund := v.FindStep("pay", saga.Undo)
-	require.NotContains(t, refund.Next.String(), "--skip")
+	require.NotContains(t, refund.Next.String(), "saga skip")
 	require.Contains(t, refund.Next.Note, "make the refund yourself")
 	require.Equal(t, "ship", DecidingStep(v).Dest)
 
@@ -156,7 +156,7 @@ func TestAdvice_OffersCompensationForADeclinedReplay(t *testing.T) {
 	v := advised(o.aggregate)[0]
 	require.Equal(t, "Can the charge still succeed?", v.Next.Choice.Question)
 	require.Equal(t, []Action{Retry, Compensate, Manual, Skip}, answersOf(v))
-	require.Contains(t, v.Steps[0].NextForAll.String(), "--compensate")
+	require.Contains(t, v.Steps[0].NextForAll.String(), "saga undo")
 }
 
 // A renamed create is retried from its dead letter after a change of its order has been sent.

@@ -45,7 +45,7 @@ func TestSkip_OffersToRecordThePendingRequest(t *testing.T) {
 			require.Contains(t, text, warning)
 			advice := DecidingSaga(advised(o.aggregate)).Next.Fix
 			require.NoError(t, suggesttest.Check(advice))
-			require.Regexp(t, `ebb saga resolve order/1 pay (undo )?--happened`, advice.String())
+			require.Regexp(t, `ebb saga record happened order/1 pay`, advice.String())
 
 			require.NoError(t, o.aggregate.ResolveHappened(testEnv, createID, "pay", tt.dir, saga.UndoPinned))
 			text, _ = o.explain()
@@ -59,7 +59,7 @@ func TestSkip_StopsWarningOnceThePendingRequestHasEnded(t *testing.T) {
 	o := newOrder(t, saga.Rules{})
 	o.call(saga.Do, saga.Result{Outcome: saga.OutcomePending})
 	o.giveUp(createID, "pay")
-	require.Contains(t, advised(o.aggregate)[0].Next.String(), "ebb saga resolve order/1 pay --not-happened")
+	require.Contains(t, advised(o.aggregate)[0].Next.String(), "ebb saga record not-happened order/1 pay")
 
 	require.NoError(t, o.aggregate.ResolveNotHappened(testEnv, createID, "pay", saga.Do))
 	o.requireExplanation(`^Partly completed\. An operator gave up on the charge\.$`, Manual, NotNeeded)

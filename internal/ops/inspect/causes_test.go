@@ -139,7 +139,7 @@ func TestCauses(t *testing.T) {
 
 		"a hold outlasts its orders": {func(in incident) {
 			in.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('pay', true, 'too many')")
-		}, inspect.DestinationHeld, `^Undo on hold. pay has failed too many requests. No orders affected`, "--step HELD"},
+		}, inspect.DestinationHeld, `^Undo on hold. pay has failed too many requests. No orders affected`, "ebb saga undo-held"},
 
 		"the destination has moved to another source": {func(in incident) {
 			in.throttle(4)
@@ -152,7 +152,7 @@ func TestCauses(t *testing.T) {
 			in.Play("a", wording.Undone, event("placed", call("pay", "request", 422, "")))
 			in.Play("b", wording.NeedsAction, event("placed", call("pay", "request", 422, "")))
 		}, inspect.DestinationHeld, `^Undo on hold. pay returned 422 Unprocessable Entity. 1 order affected`,
-			"ebb saga resolve --compensate --destination pay --step HELD --reason TEXT"},
+			"ebb saga undo-held --destination pay --reason TEXT"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -14,19 +14,19 @@ import (
 // fewCalls is the most calls in doubt that an operator would rather look up one by one.
 const fewCalls = 3
 
-// offerExport makes the destination's export the first answer for a large group of calls in doubt.
-func (f *Finding) offerExport() {
-	if !f.Impact.SuitsExport() || f.Fix.Choice.IsZero() {
+// offerSheet makes an answer sheet the first answer for a large group of calls in doubt.
+func (f *Finding) offerSheet() {
+	if !f.Impact.SuitsSheet() || f.Fix.Choice.IsZero() {
 		return
 	}
 	name := f.Impact.Destination
-	answer := suggest.ResolveFromExport(name, f.Impact.Filter.Direction).If("you can export from " + name + " what it has processed")
-	answer = answer.WithNote("answers for all, after a preview")
+	answer := suggest.WriteSheet(name, f.Impact.Filter.Direction).If("you can look them all up at " + name)
+	answer = answer.WithNote("prints an answer sheet; fill it in, and pass it to `ebb saga answer`")
 	f.Fix.Choice.Answers = append([]suggest.Answer{answer}, f.Fix.Choice.Answers...)
 }
 
-// SuitsExport reports whether so many calls are parked in doubt that an operator should answer from the destination's export.
-func (im *Impact) SuitsExport() bool {
+// SuitsSheet reports whether so many calls are parked in doubt that an operator should use an answer sheet.
+func (im *Impact) SuitsSheet() bool {
 	return im.inDoubt && im.Destination != "" && im.Aggregates > fewCalls
 }
 

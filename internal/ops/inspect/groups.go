@@ -195,7 +195,7 @@ func (f *Finding) describeLike(v sagastore.SagaView) {
 		f.Fix = t.Next.Fix
 	}
 	f.Impact.inDoubt = explain.HasUnknownOutcome(*t)
-	f.offerExport()
+	f.offerSheet()
 	f.describe()
 }
 

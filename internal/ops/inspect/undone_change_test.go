@@ -85,7 +85,7 @@ func TestStatus_PartlyCompletedWithLongHistory(t *testing.T) {
 	require.Equal(t, "Partly completed. An operator gave up on the charge.", listed[0].Headline.String())
 	why, err := inspect.Why(t.Context(), in.StatusConfig, givenUp.String())
 	require.NoError(t, err)
-	require.Contains(t, why.Next.String(), givenUp.String()+" pay --not-needed", "the order's ID would be ambiguous")
+	require.Contains(t, why.Next.String(), "record not-needed "+givenUp.String()+" pay", "the order's ID would be ambiguous")
 	activity, err := inspect.ReadActivity(t.Context(), in.StatusConfig, inspect.Ranges[1])
 	require.NoError(t, err)
 	require.EqualValues(t, 1, activity.Total.PartlyCompleted)

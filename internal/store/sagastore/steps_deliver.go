@@ -24,7 +24,7 @@ var (
 	ErrUnmatchedPayload = errors.New("the payload matches no rule in callback.result; add a rule and deliver it again")
 	// ErrUnverifiable is returned for the rejection of a request that was pending during a restore.
 	ErrUnverifiable = errors.New("the request may have been resent before the database was restored, so its rejection is not conclusive; " +
-		"check the destination and run `ebb saga resolve`")
+		"check the destination and run `ebb saga record`")
 )
 
 var errUnknownVendorID = fmt.Errorf("no response has this ID: %w", saga.ErrTooEarly)

@@ -40,12 +40,12 @@ func Cancel(aggregate string) Command {
 
 // Keep dismisses the cancellation or rejection of a saga that is past its pivot.
 func Keep(sagaID string) Command {
-	return command("saga resolve", sagaID).with("--keep").withReason().withStake(final)
+	return command("saga keep", sagaID).withReason().withStake(final)
 }
 
 // Compensate undoes a saga's completed steps.
 func Compensate(sagaID string) Command {
-	return command("saga resolve", sagaID).with("--compensate").withReason().withStake(final)
+	return command("saga undo", sagaID).withReason().withStake(final)
 }
 
 // Retry retries the parked step of a saga or an aggregate at a destination. If code is not empty, the step must have it.
@@ -60,7 +60,7 @@ func RetrySaga(sagaID string) Command {
 
 // SkipSaga skips all parked steps of a saga.
 func SkipSaga(sagaID string) Command {
-	return command("saga resolve", sagaID).withVerdict(Skip).withReason().withStake(final)
+	return verdictCommand(Skip, sagaID).withReason().withStake(final)
 }
 
 // Steps selects the parked steps that have the same problem.
@@ -77,29 +77,28 @@ func RetryAll(s Steps) Command {
 	return command("saga retry").withSteps(s).withReason().withStake(continuing)
 }
 
-// Verdict is an operator's finding about a step. Its value is the flag that records it.
+// Verdict is an operator's finding about a step. Its value is the subcommand of `ebb saga` that records it.
 type Verdict string
 
 // Verdicts.
 const (
-	Happened        Verdict = "--happened"
-	NotHappened     Verdict = "--not-happened"
-	Rejected        Verdict = "--rejected"
-	Manual          Verdict = "--manual"
-	Skip            Verdict = "--skip"
-	NotNeeded       Verdict = "--not-needed"
-	SendNow         Verdict = "--send-now"
-	AcceptConflict  Verdict = "--accept-conflict"
-	DismissConflict Verdict = "--dismiss-conflict"
+	Happened        Verdict = "record happened"
+	NotHappened     Verdict = "record not-happened"
+	Rejected        Verdict = "record rejected"
+	Manual          Verdict = "record manual"
+	NotNeeded       Verdict = "record not-needed"
+	Skip            Verdict = "skip"
+	SendNow         Verdict = "send-now"
+	AcceptConflict  Verdict = "accept-conflict"
+	DismissConflict Verdict = "dismiss-conflict"
 )
 
 // Resolve records a verdict on one step. The direction is do or undo.
 func Resolve(sagaID, destination, direction string, v Verdict) Command {
-	c := command("saga resolve", sagaID, destination)
+	c := verdictCommand(v, sagaID, destination)
 	if direction == "undo" {
 		c.operands = append(c.operands, direction)
 	}
-	c = c.withVerdict(v)
 	if v == Happened && direction == "do" { // the undo request is built from the response
 		c = c.withValue("--response", filePlaceholder)
 	}
@@ -108,21 +107,26 @@ func Resolve(sagaID, destination, direction string, v Verdict) Command {
 
 // ResolveAll records a verdict on parked steps.
 func ResolveAll(s Steps, v Verdict) Command {
-	return command("saga resolve").withSteps(s).withVerdict(v).withReason().withStake(final)
+	return verdictCommand(v).withSteps(s).withReason().withStake(final)
 }
 
-// ResolveFromExport answers for a destination's calls in doubt from its own list of them. The direction is do or undo.
-func ResolveFromExport(destination, direction string) Command {
-	c := command("saga resolve").withValue("--destination", destination).withValue("--direction", direction).withVerdict(Happened)
-	c = c.withValue("--export", filePlaceholder).withValue("--match", "COLUMN").withValue("--complete", "ROWS")
-	return c.withReason().withStake(final)
+// SendScheduled ends the delay of a destination's calls, for the events before a time.
+func SendScheduled(destination string, until time.Time) Command {
+	c := verdictCommand(SendNow).withValue("--destination", destination)
+	return c.withValue("--until", until.UTC().Format(time.RFC3339)).withReason().withStake(final)
 }
 
-func (c Command) withVerdict(v Verdict) Command {
+func verdictCommand(v Verdict, operands ...string) Command {
+	c := command("saga "+string(v), operands...)
 	if v == Manual {
-		return c.withValue(string(v), referencePlaceholder).with("--without-response")
+		return c.withValue("--reference", referencePlaceholder).with("--without-response")
 	}
-	return c.with(string(v))
+	return c
+}
+
+// WriteSheet prints the answer sheet for a destination's calls in doubt. The direction is do or undo.
+func WriteSheet(destination, direction string) Command {
+	return command("saga sheet").withValue("--destination", destination).withValue("--direction", direction)
 }
 
 // PauseDestination stops the calls to a destination.
@@ -135,8 +139,7 @@ func ResumeDestination(name string) Command {
 
 // CompensateHeld compensates the sagas that a destination's compensation hold has parked.
 func CompensateHeld(destination string) Command {
-	c := command("saga resolve").with("--compensate").withValue("--destination", destination).withValue("--step", "HELD")
-	return c.withReason().withStake(final)
+	return command("saga undo-held").withValue("--destination", destination).withReason().withStake(final)
 }
 
 // RetryHeld retries the steps that a destination's compensation hold has parked.

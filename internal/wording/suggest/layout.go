@@ -21,7 +21,7 @@ const (
 //	note: after fixing the cause
 //	ask:  Can the charge still succeed?
 //	      if it can: run the command above
-//	      if you give up on it: ebb saga resolve order/7 --compensate --reason TEXT
+//	      if you give up on it: ebb saga undo order/7 --reason TEXT
 //
 // If there are several things to run, the later ones are labeled "then:". If there is nothing to run,
 // the note is labeled "next:".

@@ -4,7 +4,7 @@
 // of cmd/ebb run every constructor's result through the parser. Uppercase words are placeholders
 // for values that only the operator knows: TEXT is a reason, FILE holds a destination's response,
 // WHERE refers to the record of manual work, TIME is the start of a period, and URL is that of Kafka
-// Connect. With --export, FILE is a destination's export, COLUMN names its calls, and ROWS is its length.
+// Connect.
 //
 // # Safe advice
 //

@@ -14,13 +14,13 @@ import (
 func TestCommand_String(t *testing.T) {
 	t.Parallel()
 	for want, c := range map[string]suggest.Command{
-		"ebb why booking/77":                                   suggest.Why("booking/77"),
-		`ebb why 'booking/it'\''s 77'`:                         suggest.Why("booking/it's 77"),
-		`ebb why $'booking/a\012b'`:                            suggest.Why("booking/a\nb"),
-		"ebb saga cancel --reason TEXT -- -77":                 suggest.Cancel("-77"),
-		"ebb recover":                                          suggest.Recover(""),
-		"ebb dlq retry --topic=-a --reason TEXT":               suggest.RetryDeadLetters("-a"),
-		"ebb saga resolve 1 billing undo --skip --reason TEXT": suggest.Resolve("1", "billing", "undo", suggest.Skip),
+		"ebb why booking/77":                         suggest.Why("booking/77"),
+		`ebb why 'booking/it'\''s 77'`:               suggest.Why("booking/it's 77"),
+		`ebb why $'booking/a\012b'`:                  suggest.Why("booking/a\nb"),
+		"ebb saga cancel --reason TEXT -- -77":       suggest.Cancel("-77"),
+		"ebb recover":                                suggest.Recover(""),
+		"ebb dlq retry --topic=-a --reason TEXT":     suggest.RetryDeadLetters("-a"),
+		"ebb saga skip 1 billing undo --reason TEXT": suggest.Resolve("1", "billing", "undo", suggest.Skip),
 	} {
 		require.Equal(t, want, c.String())
 	}
@@ -75,8 +75,8 @@ func TestFix_KeepsAnswersOffTheFirstLine(t *testing.T) {
 		"next: ebb saga retry 7 --destination pay --reason TEXT",
 		"ask:  Can it succeed?",
 		"      if it can: run the command above",
-		"      if it cannot: ebb saga resolve 7 --compensate --reason TEXT",
+		"      if it cannot: ebb saga undo 7 --reason TEXT",
 	}, retry.WithChoice(choice).Lines())
-	require.Equal(t, "ebb saga resolve 7 --compensate --dry-run", suggest.Compensate("7").WithChoice(choice).Command())
+	require.Equal(t, "ebb saga undo 7 --dry-run", suggest.Compensate("7").WithChoice(choice).Command())
 	require.Equal(t, "ebb saga retry 7 --destination pay --dry-run", suggest.Run(retry).Command(), "it has no alternative")
 }

@@ -1,0 +1,92 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/internal/ops/bulk"
+	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/sheet"
+)
+
+// sheetPlanPath is the only route whose body may exceed maxInput.
+const sheetPlanPath = "/api/plan/sheet"
+
+// sheetView is the page that downloads an answer sheet, and uploads it again.
+type sheetView struct {
+	Destination  string   `json:"destination"`
+	Direction    string   `json:"direction"`
+	Destinations []string `json:"-"`
+}
+
+func (c *Console) sheetPage(r *http.Request) (v sheetView, err error) {
+	if err := readQuery(r, &v); err != nil {
+		return v, err
+	}
+	_, v.Destinations, err = c.filterChoices(r)
+	return v, err
+}
+
+// downloadSheet responds with the answer sheet for a destination's calls in doubt.
+func (c *Console) downloadSheet(w http.ResponseWriter, r *http.Request) error {
+	var in struct {
+		Destination string    `json:"destination"`
+		Direction   string    `json:"direction"`
+		Since       time.Time `json:"since"`
+		Until       time.Time `json:"until"`
+	}
+	if err := readQuery(r, &in); err != nil {
+		return err
+	}
+	filter := inspect.Filter{Destination: in.Destination, Direction: in.Direction, Since: in.Since, Until: in.Until}
+	questions, err := bulk.Questions(r.Context(), c.configFor(r), filter)
+	if err != nil {
+		return err
+	}
+	var b bytes.Buffer
+	if err := sheet.Write(&b, questions); err != nil {
+		return err
+	}
+	name := filter.Destination + "-" + cmp.Or(filter.Direction, "do") + ".csv"
+	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", name))
+	write(w, http.StatusOK, "text/csv; charset=utf-8", b.Bytes())
+	return nil
+}
+
+// sheetInput is an answer sheet that an operator has filled in. The names of its options match the CLI flags.
+type sheetInput struct {
+	Sheet           string `json:"sheet"`
+	ResponseStatus  int    `json:"responseStatus"`
+	WithoutResponse bool   `json:"withoutResponse"`
+}
+
+// previewSheet previews the answers of a sheet.
+func (c *Console) previewSheet(w http.ResponseWriter, r *http.Request) error {
+	var in sheetInput
+	isForm, err := readInput(r, &in)
+	if err != nil {
+		return &inputError{err}
+	}
+	answers, err := sheet.Read(strings.NewReader(in.Sheet))
+	if err != nil {
+		return err
+	}
+	filled := &bulk.Sheet{Answers: answers, Status: in.ResponseStatus, WithoutResponse: in.WithoutResponse}
+	plan, err := bulk.Preview(r.Context(), c.configFor(r), bulk.Selection{Action: bulk.Resolve, Sheet: filled}, 0, nil)
+	if err != nil {
+		return err
+	}
+	if !isForm {
+		return writeJSON(w, http.StatusOK, "application/json", plan)
+	}
+	table, err := c.newPlanTable(r.Context(), plan)
+	if err != nil {
+		return err
+	}
+	v := planView{Table: &table, IsSheet: true, Submit: "/api/operations", Back: "/operations/sheet"}
+	return c.render(w, r, http.StatusOK, "plan", layoutData{View: v})
+}

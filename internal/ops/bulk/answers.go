@@ -1,0 +1,226 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/ops/explain"
+	"github.com/ebbline/ebb/internal/ops/resolve"
+	"github.com/ebbline/ebb/internal/ops/sheet"
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// Sheet is an answer sheet that an operator has returned, with the options that apply to all its rows.
+type Sheet struct {
+	Answers []sheet.Answer
+	// Status is the HTTP status of the responses, or 0 for 200.
+	Status int
+	// WithoutResponse accepts a call that happened although its row lacks what the undo or a later step reads.
+	WithoutResponse bool
+}
+
+func (s *Sheet) validate() error {
+	return resolve.Request{Action: explain.Happened, Response: "{}", Status: s.Status}.Validate()
+}
+
+// answer is what a plan records for one step.
+type answer struct {
+	resolve.Request
+	// refusal is why the step stays in doubt instead.
+	refusal error
+	// object identifies what the response is about. It is empty if nothing reads the response.
+	object string
+}
+
+// Reasons why a step stays in doubt.
+var (
+	errNoRow        = errors.New("the sheet has no row for it, or only one from before its latest attempt or a recovery")
+	errBlank        = errors.New("its answer is blank")
+	errRepeated     = errors.New("its question is in several rows")
+	errOtherID      = errors.New("its row has another aggregate_id than Ebb wrote, so the answer may be about another call")
+	errStillPending = errors.New("the destination has accepted it, and may still process it")
+	errInFlight     = errors.New("it may still reach the destination; check again after the time in sent_until")
+	errSharedObject = errors.New("its response names the same object as that of another call")
+)
+
+// answerFor returns what the plan records for a step.
+func (p *planner) answerFor(step sagastore.SelectedStep) answer {
+	if p.sheet == nil {
+		return answer{Request: p.resolution}
+	}
+	return p.answers[step]
+}
+
+// selectFromSheet returns all calls in doubt at the destinations and in the directions that the sheet asks about, and
+// sets the answer for each.
+func (p *planner) selectFromSheet(ctx context.Context) ([]sagastore.SelectedStep, error) {
+	calls, err := findDoubtfulCalls(ctx, p.cfg.Pool, p.predicate)
+	if err != nil {
+		return nil, err
+	}
+	rows := map[string][]sheet.Answer{}
+	for _, row := range p.sheet.Answers {
+		rows[row.Question] = append(rows[row.Question], row)
+	}
+
+	type subject struct {
+		dest string
+		dir  saga.Direction
+	}
+	subjects := map[subject]bool{}
+	stale := len(p.sheet.Answers)
+	for _, call := range calls {
+		if matching := rows[call.question()]; len(matching) > 0 {
+			subjects[subject{call.Dest, call.Dir}] = true
+			stale -= len(matching)
+		}
+	}
+	if len(subjects) == 0 {
+		return nil, fmt.Errorf("%w: none of its questions is open; they have been answered, or their calls may have been sent since, "+
+			"so start again with a new sheet", sheet.ErrInvalid)
+	}
+	if stale > 0 {
+		p.plan.Notes = []string{"Rows that are ignored, because their questions are no longer open: " + wording.Number(stale) + "."}
+	}
+
+	calls = slices.DeleteFunc(calls, func(call doubtfulCall) bool { return !subjects[subject{call.Dest, call.Dir}] })
+	reviser := endpoint.NewReviser(endpoint.StoreOf(p.cfg.Store))
+	steps := make([]sagastore.SelectedStep, len(calls))
+	p.answers = map[sagastore.SelectedStep]answer{}
+	for i, call := range calls {
+		steps[i] = call.SelectedStep
+		p.answers[call.SelectedStep], err = p.judgeRows(ctx, reviser, call, rows[call.question()])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return steps, nil
+}
+
+// judgeRows returns the answer that a call's rows give, or the reason why it stays in doubt.
+func (p *planner) judgeRows(ctx context.Context, reviser *endpoint.Reviser, call doubtfulCall, rows []sheet.Answer) (answer, error) {
+	switch {
+	case len(rows) == 0:
+		return answer{refusal: errNoRow}, nil
+	case len(rows) > 1:
+		return answer{refusal: errRepeated}, nil
+	case rows[0].Action == "":
+		return answer{refusal: errBlank}, nil
+	}
+	row := rows[0]
+	step, err := p.cfg.Store.Steps.OpenStep(ctx, call.Saga, call.Dest, call.Dir)
+	if err != nil {
+		return answer{}, err
+	}
+
+	// A pending request has reached its destination, so a rejection is final. Any other may be followed by an attempt
+	// that is still on its way.
+	isPending := step.Stored.Kind == saga.Polled || step.Stored.Kind == saga.Awaited
+	switch {
+	case !row.Names(step.Aggregate.ID):
+		return answer{refusal: errOtherID}, nil
+	case row.Action == explain.Happened:
+		return p.sheet.judgeResponse(ctx, reviser, step, row.Response)
+	case isPending && row.Action == explain.NotHappened:
+		return answer{refusal: errStillPending}, nil
+	case !isPending && call.mayBeInFlight:
+		return answer{refusal: errInFlight}, nil
+	}
+	return answer{Request: resolve.Request{Action: row.Action}}, nil
+}
+
+// judgeResponse returns the answer that a step has happened, or a refusal if body cannot stand in for its response.
+func (s *Sheet) judgeResponse(ctx context.Context, reviser *endpoint.Reviser, step sagastore.OpenStep, body string) (answer, error) {
+	response := sagastore.Response{Status: cmp.Or(s.Status, http.StatusOK), Body: []byte(body)}
+	review, err := reviser.ReviewResponse(ctx, step, response)
+	if err != nil {
+		return answer{}, err
+	}
+	if body != "" && review.Contradicts {
+		return answer{refusal: fmt.Errorf("by the result rules, its response is not a success with status %d", response.Status)}, nil
+	}
+	if review.Missing != "" && !s.WithoutResponse {
+		return answer{refusal: fmt.Errorf("its response lacks %s", review.Missing)}, nil
+	}
+
+	happened := answer{Request: resolve.Request{Action: explain.Happened, WithoutResponse: s.WithoutResponse}}
+	if body != "" {
+		happened.Response = body
+		happened.Status = s.Status
+		happened.object = strings.Join(review.Identity.Values(), "\n")
+	}
+	return happened, nil
+}
+
+// refuseSharedObjects keeps two orders from getting the same response, with which one could undo the other's call.
+// The store would only refuse whichever comes second.
+func (p *planner) refuseSharedObjects() {
+	owners := map[string]sagastore.Key{}
+	shared := map[string]bool{}
+	for step, a := range p.answers {
+		owner, seen := owners[a.object]
+		if seen && a.object != "" && owner != p.aggregates[step.Saga] {
+			shared[a.object] = true
+		}
+		owners[a.object] = p.aggregates[step.Saga]
+	}
+	for step, a := range p.answers {
+		if shared[a.object] {
+			p.answers[step] = answer{refusal: errSharedObject}
+		}
+	}
+}
+
+// summarizeAnswers returns the summary of a plan that executes a sheet's answers for the given steps.
+func (p *planner) summarizeAnswers(steps []sagastore.SelectedStep) string {
+	counts := map[explain.Action]int{}
+	for _, step := range steps {
+		counts[p.answers[step].Action]++
+	}
+	return fmt.Sprintf("Record %s (%d happened, %d rejected, %d to send if still needed), and leave %d in doubt",
+		wording.Quantity(len(steps), "answer"), counts[explain.Happened], counts[explain.Rejected], counts[explain.NotHappened],
+		len(p.answers)-len(steps))
+}
+
+// encryptAnswer returns the stored form of a step's own answer, or nil if the plan has one for all steps.
+func (p *planner) encryptAnswer(step sagastore.SelectedStep) []byte {
+	if p.sheet == nil {
+		return nil
+	}
+	encoded, _ := json.Marshal(p.answers[step].Request) // strings, numbers and booleans always encode
+	return p.cfg.Store.Keys.EncryptBody(encoded, step.Saga)
+}
+
+// loadAnswer returns what an operation records for a pending item: the item's own answer, or else the operation's.
+func (r *Runner) loadAnswer(ctx context.Context, o operation, step sagastore.SelectedStep) (resolve.Request, error) {
+	var request resolve.Request
+	var stored []byte
+	err := r.cfg.Pool.QueryRow(ctx, `SELECT coalesce(answer, $5) FROM ebb.operation_items
+WHERE operation = $1 AND state = 'PENDING' AND saga_id = $2 AND destination = $3 AND direction = $4 ORDER BY number LIMIT 1`,
+		o.id, [16]byte(step.Saga), step.Dest, step.Dir.String(), []byte(o.target)).Scan(&stored)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return request, errConflict
+	}
+	if err != nil {
+		return request, fmt.Errorf("read resolution: %w", err)
+	}
+	encoded, err := r.cfg.Store.Keys.DecryptBody(stored, step.Saga)
+	if err != nil {
+		return request, err
+	}
+	if err := json.Unmarshal(encoded, &request); err != nil {
+		return request, fmt.Errorf("decode resolution: %w", err)
+	}
+	return request, nil
+}
