@@ -109,7 +109,7 @@ func TestRun_WarnsOfRecentEventsWithoutATime(t *testing.T) {
 	require.Regexp(t, `1 of 2 recent events .* has no time zone`, results[1].Warnings)
 }
 
-func TestRun_WarnsThatRemovedDestinationHasScheduledCalls(t *testing.T) {
+func TestRun_WarnsThatScheduledCallsKeepTheirTime(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	p.saveSource("booking", tableSource("booking"))
@@ -126,6 +126,16 @@ func TestRun_WarnsThatRemovedDestinationHasScheduledCalls(t *testing.T) {
 		Claim:   sagastore.ClaimRequest{Destination: "survey", Worker: "w", Limit: 1, Lease: time.Minute, Prepare: prepare},
 	})
 	require.NoError(t, err)
+
+	warningsAfter := func(path, delay string) string {
+		save(t, p.cfg.Destinations, "survey", destination("survey", "booking", path)+"\ndelay: "+delay+"\n")
+		results, err := apply.Run(t.Context(), p.cfg)
+		require.NoError(t, err)
+		changed := slices.IndexFunc(results, func(r apply.Result) bool { return r.Action == apply.Changed })
+		return strings.Join(results[changed].Warnings, "\n")
+	}
+	require.NotContains(t, warningsAfter("/polls", "7d"), "old time")
+	require.Regexp(t, "keep their old time, the last one at .* UTC.*ebb saga send-now --destination survey --until", warningsAfter("/polls", "7s"))
 
 	p.delete(p.cfg.Destinations, "survey")
 	p.cfg.Prune = true

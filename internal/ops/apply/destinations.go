@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/destinations/config"
@@ -53,6 +54,9 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 		if r.Action == Added || r.Action == Changed {
 			r.Warnings = append(r.Warnings, p.delayWarnings(ctx, r.Name, plan.Active, cfg.Sources)...)
 		}
+		if r.Action == Changed && changesDelay(r.Name, cfg.Registered, plan.Active) {
+			r.Warnings = append(r.Warnings, p.oldDelayWarnings(ctx, r.Name)...)
+		}
 		if r.Action == Removed {
 			r.Warnings = append(r.Warnings, p.scheduledCallWarnings(ctx, r.Name)...)
 		}
@@ -71,6 +75,26 @@ func (p *pass) scheduledCallWarnings(ctx context.Context, name string) []string 
 		return nil
 	}
 	return []string{"Ebb still makes its scheduled calls, the last one at " + wording.UTC(*last) + " UTC"}
+}
+
+// changesDelay reports whether the file of a registered destination has another delay than its latest version.
+func changesDelay(name string, registered []*sagastore.Version, files []*config.Spec) bool {
+	latest := sagastore.Latest(registered)[name]
+	return slices.ContainsFunc(files, func(s *config.Spec) bool { return s.Name == name && s.Rules.Delay != latest.Rules.Delay })
+}
+
+// oldDelayWarnings says for how long the calls of a destination keep the time that its former delay gave them.
+func (p *pass) oldDelayWarnings(ctx context.Context, name string) []string {
+	last, err := p.Store.Views.ScheduledUntil(ctx, name)
+	if err != nil {
+		return []string{"it may have calls that keep their old time: " + err.Error()}
+	}
+	if last == nil {
+		return nil
+	}
+	preview := suggest.SendScheduled(name, time.Now()).DryRun().Code()
+	return []string{"calls that are already scheduled keep their old time, the last one at " + wording.UTC(*last) + " UTC; " +
+		"to send them now, start with " + preview}
 }
 
 // delayWarnings checks the delay of the named destination against the recent rows of its source.
