@@ -26,7 +26,9 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	if !t.Unmatched() || r.Outcome == OutcomePending {
 		t.setReasonFrom(r)
 	}
-	if t.Pending() || r.Outcome == OutcomePending || r.Outcome == OutcomeRejected { // other lookups leave the cause of the doubt
+	switch {
+	case r.Outcome == OutcomePending && t.Failure.Code == ReasonAbortFailed: // see recordAbort
+	case t.Pending(), r.Outcome == OutcomePending, r.Outcome == OutcomeRejected: // other lookups leave the cause of the doubt
 		t.Failure = r.failure()
 	}
 	consistent := env.Now >= t.consistentAt()

@@ -152,6 +152,15 @@ func stillPending(after time.Duration, reason string) string {
 func (t *Step) recordAbort(env Env, r Result) {
 	t.release()
 	t.setReasonFrom(r)
+
+	// Aborts and polls alternate. The success of one must not hide the failure of the other.
+	pollIsFailing := t.Failure != Failure{} && t.Failure.Code != ReasonAbortFailed
+	if !pollIsFailing {
+		t.Failure = Failure{}
+		if r.Code == ReasonAbortFailed {
+			t.Failure = r.failure()
+		}
+	}
 	t.Abort = AbortSent
 	t.moveTo(Resolving)
 	t.Due = env.Now.Add(r.RetryAfter)

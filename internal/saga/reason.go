@@ -107,6 +107,11 @@ const (
 	// ReasonHandlerError means that a Go handler returned an error. CodeArg is its name, if it has
 	// one.
 	ReasonHandlerError ReasonCode = "handler_error"
+	// ReasonHandlerPanicked means that a Go handler panicked, or ended its goroutine.
+	ReasonHandlerPanicked ReasonCode = "handler_panicked"
+	// ReasonAbortFailed means that the destination did not accept an abort. Without a response,
+	// CodeArg is the code of that failure, such as "timeout".
+	ReasonAbortFailed ReasonCode = "abort_failed"
 )
 
 // ParksWholeEvent reports whether the code stops all steps of a saga for one reason, which is that
@@ -133,6 +138,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
 	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
+	ReasonHandlerPanicked, ReasonAbortFailed,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what

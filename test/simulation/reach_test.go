@@ -21,6 +21,7 @@ var unreached = map[string]string{
 	"code unreadable_event":   "events are not decoded",
 	"code no_encryption_key":  "the keys never change",
 	"code event_too_large":    "events are not decoded",
+	"code handler_panicked":   "the step then goes on as after handler_error",
 	"code invalid_env":        "no address or credential is resolved",
 	"code bad_response":       "needs a real connection; the step then goes on as after connection_closed",
 }

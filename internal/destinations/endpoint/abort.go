@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -42,11 +43,21 @@ func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult 
 		return sagastore.AttemptResult{Released: true}
 	}
 	unrendered := a.Outcome == saga.OutcomeParked
-	a.Outcome = saga.OutcomeAbort
+	a.Result = abortResult(a.Result, a.Err == nil && a.Status/100 == 2)
 	out := h.queryResult(ctx, t, a)
 	out.VendorID = ""
 	if unrendered {
 		out.Exchange.Err = a.Reason
 	}
 	return out
+}
+
+// abortResult returns the result of an abort, given that of its request.
+func abortResult(r saga.Result, accepted bool) saga.Result {
+	if !accepted {
+		r.CodeArg = string(cmp.Or(r.Code, saga.ReasonRenderFailed)) // the store replaces it if there is a response
+		r.Code = saga.ReasonAbortFailed
+	}
+	r.Outcome = saga.OutcomeAbort
+	return r
 }

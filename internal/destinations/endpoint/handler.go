@@ -70,6 +70,7 @@ func (h *HTTP) handlerCall(t target) (gocall.Call, error) {
 		InDoubt:     t.InDoubt,
 		Sensitive:   !t.spec.Redact.IsZero() || !h.cfg.Live.Redact.IsZero(),
 	}
+	call.OutputMayBePayload = takesPayloads(t.spec) || takesPayloads(h.cfg.Live)
 	if t.Dir == saga.Do {
 		return call, nil
 	}
@@ -79,7 +80,6 @@ func (h *HTTP) handlerCall(t target) (gocall.Call, error) {
 		return call, errors.New("the output of Do is unknown")
 	}
 	call.ByKey = t.spec.Rules.UndoByKey
-	call.OutputMayBePayload = takesPayloads(t.spec) || takesPayloads(h.cfg.Live)
 	return call, nil
 }
 
@@ -137,7 +137,7 @@ func (h *HTTP) abortHandler(ctx context.Context, t target, call gocall.Call) goc
 	if err := failpoint.HitIn("endpoint.after-abort", t.Dest); err != nil {
 		return gocall.Result{Skipped: true}
 	}
-	r.Outcome = saga.OutcomeAbort
+	r.Result = abortResult(r.Result, r.Outcome == saga.OutcomeSucceeded)
 	return r
 }
 

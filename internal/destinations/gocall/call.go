@@ -58,7 +58,7 @@ type Call struct {
 	Pending []byte
 	// ByKey is true for an undo that must do without Output.
 	ByKey bool
-	// OutputMayBePayload is true if a callback, and not the handler, may have supplied Output.
+	// OutputMayBePayload is true if a callback, and not the handler, may have supplied Output or Pending.
 	OutputMayBePayload bool
 
 	Timeout time.Duration
@@ -262,7 +262,7 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 	go func() {
 		defer c.Hung.watch(call.Timeout)()
 		ctx, cancel := context.WithTimeout(ctx, call.Timeout)
-		r := failure(saga.OutcomeUnknown, saga.ReasonHandlerError, "handler called runtime.Goexit")
+		r := failure(saga.OutcomeUnknown, saga.ReasonHandlerPanicked, "handler called runtime.Goexit")
 		defer func() {
 			if p := recover(); p != nil {
 				r.Reason = "panic: " + call.describe(p)

@@ -7,6 +7,7 @@ import (
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
@@ -36,6 +37,8 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 		return suggest.Fix{}
 	case f.stall != nil && f.stall.Kind != Behind:
 		return f.stall.Fix
+	case IsUndoNotFound(f.Step):
+		return undoNotFoundAdvice(x.saga, f.StepView, f.labels)
 	case f.overdue:
 		return StartHint(heartbeat.Consumer(""))
 	}
@@ -133,7 +136,7 @@ func (x *explainer) options(t sagastore.StepView) []AvailableAction {
 	if x.allows(t, Happened) { // what became of the call comes first, and a skip would leave that open
 		return slices.DeleteFunc(options, func(m AvailableAction) bool {
 			// After a rejected resend, only an operator can replace an effect that the destination has lost.
-			return m.Action == Manual && !t.HasRejectedResend() || m.Action == Skip && !t.HasPriorSuccess()
+			return m.Action == Manual && !t.HasRejectedResend() || m.Action == Skip && !t.HasPriorSuccess() && !x.mayNeverSucceed(t)
 		})
 	}
 	retry := x.action(t, Retry)
@@ -148,6 +151,13 @@ func (x *explainer) options(t sagastore.StepView) []AvailableAction {
 		return append(options, compensate)
 	}
 	return slices.Insert(options, min(1, len(options)), compensate)
+}
+
+// mayNeverSucceed reports whether t is a call of a standing saga, and has a response that no rule explains. An example is a label
+// for a bad address. A resend would get the same response, and a rejection would undo the order, so only giving up lets a
+// later event correct it.
+func (x *explainer) mayNeverSucceed(t sagastore.StepView) bool {
+	return t.Unmatched() && x.saga.SkipGivesUp(t.Step)
 }
 
 // compensation returns the action that undoes the saga, or the zero AvailableAction if operators may not do that.
@@ -229,6 +239,8 @@ func (x *explainer) skipCondition(t sagastore.StepView) string {
 		return t.Dest + " still has the result from before the resend"
 	case t.Dir == saga.Undo:
 		return "you give up on it, and " + t.Dest + " may stay in effect"
+	case t.InDoubt() && x.mayNeverSucceed(t):
+		return "it did not, and you give up on it but keep the " + x.noun()
 	case x.saga.SkipGivesUp(t.Step):
 		return "you give up on it, and the " + x.noun() + " may stay partly completed"
 	}
@@ -334,12 +346,30 @@ func (x *explainer) firstAction(match func(AvailableAction) bool) AvailableActio
 const keepsTrying = "Ebb keeps trying, and asks for a decision if that does not help"
 
 // RetryingAdvice returns the advice for a step t of v that keeps failing, or stays in doubt.
-func RetryingAdvice(v sagastore.SagaView, t sagastore.StepView) suggest.Fix {
-	if t.Code != saga.ReasonUnmatched {
-		return suggest.Why(sagaReference(v.Aggregate, v.Saga)).WithNote(keepsTrying)
+func RetryingAdvice(v sagastore.SagaView, t sagastore.StepView, labels wording.Labels) suggest.Fix {
+	why := suggest.Why(sagaReference(v.Aggregate, v.Saga))
+	switch {
+	case IsUndoNotFound(t.Step):
+		return undoNotFoundAdvice(v, t, labels)
+	case t.Failure.Code == saga.ReasonHandlerPanicked:
+		return why.WithNote(fixPanic)
+	case t.Failure.Code == saga.ReasonAbortFailed:
+		return why.WithNote("correct the abort or its credential, or cancel the request at " + t.Dest + " yourself; Ebb keeps trying")
+	case t.Code != saga.ReasonUnmatched:
+		return why.WithNote(keepsTrying)
 	}
 	retry := retryCommand(v.Aggregate, v.Saga, t.Step)
 	wait := suggest.Answer{If: "it does not", Note: "wait; " + keepsTrying}
 	choice := suggest.Ask("Does the response tell what became of the call?", retry.If("it does"), wait)
 	return retry.WithChoice(choice).AddNote(afterRuleHint)
+}
+
+// undoNotFoundAdvice returns the advice for a step t of v for which [IsUndoNotFound] is true.
+func undoNotFoundAdvice(v sagastore.SagaView, t sagastore.StepView, labels wording.Labels) suggest.Fix {
+	undo := callNoun(labels, saga.Undo)
+	manual := suggest.Resolve(stepReference(v.Aggregate, v.Saga, t.Dest), t.Dest, t.Dir.String(), suggest.Manual)
+	wrongRequest := suggest.Answer{If: "the request is wrong", Note: "correct the undo in the destination file, and then retry it"}
+	choice := suggest.Ask("Why does "+t.Dest+" not find the "+callNoun(labels, saga.Do)+"?",
+		manual.If("you have made the "+undo+" yourself, or none is needed"), wrongRequest)
+	return suggest.ShowSaga(v.Key().String()).WithChoice(choice)
 }

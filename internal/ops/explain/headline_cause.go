@@ -25,6 +25,8 @@ func (q *Queue) headline(kind StallKind) wording.Headline {
 		return failure("Credentials rejected")
 	case kind == Misconfigured && q.Outage.Failure.Code == saga.ReasonNoEncryptionKey:
 		return failure("Encryption key missing")
+	case kind == Misconfigured && q.Outage.Failure.Code == saga.ReasonHandlerPanicked:
+		return failure(titlePanicked)
 	case kind == Misconfigured:
 		return failure("Misconfigured")
 	case kind == Blocked:

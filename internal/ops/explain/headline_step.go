@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"net/http"
 	"strconv"
 	"time"
 
@@ -119,6 +120,7 @@ const (
 	titleUnknown       = "Outcome unknown"
 	titleChecking      = "Checking the outcome"
 	titleRetrying      = "Retrying"
+	titlePanicked      = "Handler panicked"
 	titleHeld          = "Undo on hold"
 	titleRepeatIgnored = "Repeat ignored"
 )
@@ -258,6 +260,11 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 		h.Detail = "Ebb was interrupted while calling " + name
 	case saga.ReasonHandlerError:
 		h.Detail = name + " returned an error"
+	case saga.ReasonHandlerPanicked:
+		h.Detail = "The Go handler " + name + " has a bug"
+	case saga.ReasonAbortFailed:
+		h.Detail = "The request to " + name + " ended with"
+		h.Error = f.Name
 	case saga.ReasonUnauthorized:
 		h.Detail = name + " rejected Ebb's credentials"
 	case saga.ReasonInvalidEnv:
@@ -284,7 +291,7 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 func Diagnosis(f saga.Failure, reason string) string {
 	switch f.Code {
 	case saga.ReasonUnreachable, saga.ReasonMisconfigured, saga.ReasonInvalidEnv, saga.ReasonUnreadableEvent, saga.ReasonEventTooLarge,
-		saga.ReasonHandlerError, saga.ReasonMissingResponse, saga.ReasonNoEncryptionKey, saga.ReasonInvalidDelay:
+		saga.ReasonHandlerError, saga.ReasonHandlerPanicked, saga.ReasonMissingResponse, saga.ReasonNoEncryptionKey, saga.ReasonInvalidDelay:
 		return reason
 	}
 	return ""
@@ -333,10 +340,25 @@ func (f stepFacts) active() (wording.Status, wording.Headline) {
 	return wording.InProgress, wording.Headline{Title: "Queued", Detail: f.Dest + " is next"}
 }
 
+// retrying describes the step's failure. It uses the given title unless the failure has one of its own.
 func (f stepFacts) retrying(title string) wording.Headline {
+	switch {
+	case f.Failure.Code == saga.ReasonAbortFailed:
+		title = "Abort failing"
+	case f.Failure.Code == saga.ReasonHandlerPanicked:
+		title = titlePanicked
+	case IsUndoNotFound(f.Step):
+		title = f.title("finds nothing to undo")
+	}
 	h := describeFailure(title, f.Dest, f.Failure)
 	h.Detail = cmp.Or(h.Detail, f.Dest+" has not confirmed the request")
 	return h
+}
+
+// IsUndoNotFound reports whether t is an undo that its destination answers with 404 or 410, which no rule explains. That may be
+// about this one order, whose charge the destination no longer has.
+func IsUndoNotFound(t *saga.Step) bool {
+	return t.Dir == saga.Undo && !t.InDoubt() && (t.Failure.Status == http.StatusNotFound || t.Failure.Status == http.StatusGone)
 }
 
 // pending describes a request that the destination has accepted.
@@ -346,7 +368,7 @@ func (f stepFacts) pending() wording.Headline {
 		h.Title = "Waiting for a callback"
 	}
 	switch {
-	case f.nextIsAbort:
+	case f.nextIsAbort && f.Failure.Code != saga.ReasonAbortFailed:
 		return wording.Headline{Title: "Stopping the " + f.noun(), Detail: f.Dest + " has not finished it"}
 	case f.Response.Kind == saga.Polled && f.Failure != saga.Failure{}:
 		return f.retrying(titleChecking)
@@ -389,8 +411,8 @@ func (b blocker) describe(name string) string {
 }
 
 // RetryingHeadline names the error of an explained step, whose own headline may be about its whole destination.
-func RetryingHeadline(t sagastore.StepView) wording.Headline {
-	f := stepFacts{StepView: t}
+func RetryingHeadline(t sagastore.StepView, labels wording.Labels) wording.Headline {
+	f := stepFacts{StepView: t, labels: labels}
 	if t.Pending() || t.LookingUp || t.State == saga.Resolving && t.Rules.HasLookup(t.Dir) {
 		return f.retrying(titleChecking)
 	}

@@ -65,7 +65,9 @@ type Outage struct {
 }
 
 // NeedsOperator reports whether waiting for the API cannot end the outage.
-func (o *Outage) NeedsOperator() bool { return o.Misconfigured || IsInternal(o.Failure) }
+func (o *Outage) NeedsOperator() bool {
+	return o.Misconfigured || IsInternal(o.Failure) || o.Failure.Code == saga.ReasonHandlerPanicked
+}
 
 // IsInternal reports whether Ebb could not even make the attempt. Such a failure says nothing about the API.
 func IsInternal(f saga.Failure) bool {

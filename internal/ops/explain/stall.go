@@ -19,7 +19,7 @@ type StallKind int
 const (
 	Behind        StallKind = iota // calls are queued behind others
 	Paused                         // an operator has paused the destination
-	Misconfigured                  // calls fail because of a bad file, variable, credential or key
+	Misconfigured                  // calls fail because of a bad file, variable, credential, key or handler
 	Failing                        // the API fails
 	Blocked                        // events cannot be decoded without the schema registry
 	Unattended                     // no process serves the destination
@@ -96,11 +96,16 @@ func (q *Queue) suggestedFix() string {
 	case saga.ReasonInvalidEnv:
 		return suggest.SetVariable(q.Outage.Failure.Name, "destinations.env")
 	}
+	if q.Outage.Failure.Code == saga.ReasonHandlerPanicked {
+		return fixPanic
+	}
 	if q.isHandler() {
 		return "fix the handler's credentials or settings; calls resume automatically"
 	}
 	return "fix the destination file or the value it references; calls resume automatically, but a changed undo waits for `ebb saga retry`"
 }
+
+const fixPanic = "fix the bug, whose stack trace is in the log of the handler's program, and deploy it; calls resume automatically"
 
 const startHandler = "start the program that registers the handler with `consumers.Add`; " +
 	"if it is running, correct the error that `ebb status` shows"

@@ -30,7 +30,7 @@ const awaitsEbb = "(response_kind NOT IN ('polled', 'awaited') OR next_attempt_a
 const callsOfStep = "ebb.calls c WHERE c.saga_id = t.saga_id AND c.destination = t.destination AND c.direction = t.direction"
 
 const (
-	// systemicThreshold is the number of consecutive sagas that must be rate limited
+	// systemicThreshold is the number of consecutive sagas that must be rate limited, or not be found by their undos,
 	// before the destination is a more likely cause than the individual aggregates.
 	systemicThreshold = 5
 	// maxMeasured is the number of steps that may wait for a destination before their aggregates are no longer

@@ -61,7 +61,7 @@ func stepGroups(ctx context.Context, cfg StatusConfig, causes []Finding) ([]Find
 			return nil, err
 		}
 	}
-	if err := describeGroups(ctx, cfg, causes, groups); err != nil {
+	if err := describeGroups(ctx, cfg, words, causes, groups); err != nil {
 		return nil, err
 	}
 	// The others were resolved concurrently.
@@ -137,7 +137,7 @@ func (f Finding) covers(group Finding) bool {
 }
 
 // describeGroups gives each group the headline and the advice of its example.
-func describeGroups(ctx context.Context, cfg StatusConfig, causes, groups []Finding) error {
+func describeGroups(ctx context.Context, cfg StatusConfig, words explain.Vocabulary, causes, groups []Finding) error {
 	if len(groups) == 0 {
 		return nil
 	}
@@ -155,7 +155,7 @@ func describeGroups(ctx context.Context, cfg StatusConfig, causes, groups []Find
 	for i := range groups {
 		c := &groups[i]
 		if j := slices.IndexFunc(examples, func(v sagastore.SagaView) bool { return v.ID == c.Impact.example }); j >= 0 {
-			c.describeLike(examples[j])
+			c.describeLike(examples[j], words.Labels[c.Impact.Destination])
 		}
 	}
 	return nil
@@ -166,7 +166,7 @@ func distinct(ids []saga.ID) []saga.ID {
 	return slices.Compact(ids)
 }
 
-func (f *Finding) describeLike(v sagastore.SagaView) {
+func (f *Finding) describeLike(v sagastore.SagaView, labels wording.Labels) {
 	dir, _ := saga.ParseDirection(f.Impact.Filter.Direction)
 	t := v.FindStep(f.Impact.Destination, dir)
 	if f.Impact.Filter.Code.ParksWholeEvent() {
@@ -180,14 +180,14 @@ func (f *Finding) describeLike(v sagastore.SagaView) {
 	}
 	f.Headline = t.Headline
 	if f.Code == SagaRetrying {
-		f.Headline = explain.RetryingHeadline(*t)
+		f.Headline = explain.RetryingHeadline(*t, labels)
 	}
 	f.Headline.Effect = "" // it differs between aggregates
 	f.Impact.Reason = t.Reason
 	f.Impact.Diagnosis = cmp.Or(f.Impact.Diagnosis, explain.Diagnosis(t.Failure, t.Reason))
 	switch {
 	case f.Code == SagaRetrying:
-		f.Fix = explain.RetryingAdvice(v, *t)
+		f.Fix = explain.RetryingAdvice(v, *t, labels)
 	case f.Impact.Filter.Step == StepParked && f.Impact.Aggregates > 1:
 		f.Fix = t.NextForAll
 		f.Impact.BulkRetry = t.NextIsRetry

@@ -56,7 +56,8 @@ func event(eventType string, calls ...string) string {
 // call returns a call whose response has a status and an error code, which may be empty.
 func call(destination, kind string, status int, code string) string {
 	result, ok := map[int]string{
-		200: "succeeded", 202: "pending", 401: "misconfigured", 403: "misconfigured", 418: "parked", 429: "retry", 503: "unknown",
+		200: "succeeded", 202: "pending", 401: "misconfigured", 403: "misconfigured", 404: "misconfigured",
+		418: "parked", 429: "retry", 503: "unknown",
 	}[status]
 	if !ok {
 		result = "rejected"

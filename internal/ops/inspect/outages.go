@@ -104,11 +104,22 @@ func (l lane) readOutage(ctx context.Context, db Database, words explain.Vocabul
 	for _, c := range counts {
 		o.Steps += c.Steps
 	}
-	if slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && !c.Limited }) {
+
+	// These two errors may be about single orders. Only their number tells.
+	allLimited := !slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && !c.Limited })
+	allNotFound := !slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && !c.NotFound })
+	if !allLimited && !allNotFound {
 		return o, nil
 	}
-	o.Throttled, err = l.hasFewFailures(ctx, db)
-	return o, err
+	areFew, err := l.hasFewFailures(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+	if areFew && allNotFound { // stepGroups reports each with its order
+		return nil, nil
+	}
+	o.Throttled = areFew
+	return o, nil
 }
 
 // failingSteps is the table and the condition for the steps t that an outage delays, at destination $1 in direction $2.

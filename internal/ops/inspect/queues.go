@@ -75,12 +75,12 @@ const stepCountsSQL = `SELECT counts.*, EXISTS (SELECT FROM ebb.workers
 	WHERE worker_group = counts.direction || ' ' || counts.destination AND seen_at > statement_timestamp() - $1::interval) AS attended
 FROM (
 	SELECT destination, direction, state, ` + inOutage + ` AS outage, ` + isUnreadable + ` AS unreadable,
-		failure_status = 429 AS limited, ` + hasFailed + ` AS failed,
+		failure_status = 429 AS limited, ` + undoNotFoundSQL + ` AS notfound, ` + hasFailed + ` AS failed,
 		count(*) AS steps, min(` + sagastore.QueuedAtSQL + `) AS queued, min(due) AS due,
 		min(coalesce(first_attempt_at, created_at)) AS began, max(updated_at) AS updated
-	FROM ` + waitingSteps + ` GROUP BY 1, 2, 3, 4, 5, 6, 7
+	FROM ` + waitingSteps + ` GROUP BY 1, 2, 3, 4, 5, 6, 7, 8
 	UNION ALL
-	SELECT destination, 'do', 'READY', false AS outage, false AS unreadable, false AS limited, false AS failed,
+	SELECT destination, 'do', 'READY', false AS outage, false AS unreadable, false AS limited, false AS notfound, false AS failed,
 		steps, due AS queued, due, due AS began, due AS updated
 	FROM (
 		SELECT destination, count(*) AS steps, min(next_attempt_at) AS due FROM ebb.steps
@@ -90,8 +90,8 @@ FROM (
 
 // stepCount is a row of stepCountsSQL. It sums up the steps that agree in the fields before Steps.
 type stepCount struct {
-	Destination, Direction, State       string
-	Outage, Unreadable, Limited, Failed bool
+	Destination, Direction, State                 string
+	Outage, Unreadable, Limited, NotFound, Failed bool
 
 	Steps         int64
 	Queued, Began time.Time  // the earliest

@@ -21,18 +21,28 @@ const attemptedSteps = `(
 	SELECT * FROM ebb.steps WHERE ` + sagastore.RegularQueueSQL + ` UNION ALL SELECT * FROM ebb.steps WHERE state = 'CALLING'
 ) t`
 
-// retryingStepsSQL selects the steps that have been failing for the interval @late, or in doubt for doubtThreshold. The first
-// column is when that began. Each step is judged by its own attempts, so that no other call can hide it.
+// retryingStepsSQL selects the steps that have been failing for the interval @late, or in doubt for doubtThreshold, and
+// the undos that find nothing to undo. The first column is when that began.
+// Each step is judged by its own attempts, so that no other call can hide it.
 //
-// A request may be pending for days, so a failing poll counts from the latest answer that said so.
+// A request may be pending for days, so a failing poll counts from the latest answer that said so. A failing abort counts from
+// the latest one that was accepted, or else from the start of the compensation.
 const retryingStepsSQL = `SELECT * FROM (
-	SELECT greatest(coalesce(first_attempt_at, created_at), (
+	SELECT greatest(coalesce(first_attempt_at, created_at), CASE WHEN failure_code = '` + string(saga.ReasonAbortFailed) + `' THEN greatest(
+		(SELECT failing_since FROM ebb.sagas WHERE id = t.saga_id),
+		(SELECT max(recorded_at) FROM ` + callsOfStep + ` AND c.outcome = 'ABORT' AND c.status / 100 = 2)
+	) ELSE (
 		SELECT recorded_at FROM ` + callsOfStep + ` AND t.response_kind = 'polled' AND c.outcome = 'PENDING' ORDER BY epoch DESC LIMIT 1
-	)) AS since, t.*
+	) END) AS since, t.*
 	FROM ` + attemptedSteps + `
 	WHERE response_kind <> 'awaited' AND (` + hasFailed + ` OR doubt <> '' AND response_kind <> 'polled' AND first_attempt_at IS NOT NULL)
-) t WHERE since <= statement_timestamp() -
-	CASE WHEN doubt <> '' AND response_kind <> 'polled' THEN interval '` + doubtThreshold + `' ELSE @late::interval END`
+) t WHERE since <= statement_timestamp() - CASE
+	WHEN ` + undoNotFoundSQL + ` THEN interval '0'
+	WHEN doubt <> '' AND response_kind <> 'polled' THEN interval '` + doubtThreshold + `'
+	ELSE @late::interval END`
+
+// undoNotFoundSQL is explain.IsUndoNotFound for the step t.
+const undoNotFoundSQL = "direction = 'undo' AND doubt = '' AND failure_status IN (404, 410)"
 
 // lookupErrorSQL is the HTTP status, handler's error or reason code with which the latest lookup of a step t has failed, or null.
 // The step's own failure is that of the request which left it in doubt. An unmatched step also keeps its reason code.

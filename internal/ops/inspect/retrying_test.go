@@ -1,6 +1,7 @@
 package inspect_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -110,6 +111,12 @@ func TestStatus_NamesEveryErrorThatLastsFiveMinutes(t *testing.T) {
 			in.failQuery(500)
 		}, []string{"Checking the outcome. pay returned 500"}},
 
+		"a handler panics": {func(in incident) {
+			in.write("a", "placed")
+			in.finishCall(saga.Result{Outcome: saga.OutcomeUnknown, Outage: true, Code: saga.ReasonHandlerPanicked, Reason: "panic: nil map"})
+			require.Contains(in, in.report(), "(panic: nil map) fix the bug")
+		}, []string{"Handler panicked. The Go handler pay has a bug"}},
+
 		"a lookup fails": {func(in incident) {
 			in.Apply(destinationFile("pay", "lookup: { url: '/calls/{{ key }}', result: [succeeded: response.ok, not_found: status == 404] }"))
 			in.Play("a", wording.Waiting, event("placed", call("pay", "request", 418, "")))
@@ -134,4 +141,51 @@ func TestStatus_NamesEveryErrorThatLastsFiveMinutes(t *testing.T) {
 			require.Contains(t, in.report(), tt.want[0], "no service is running")
 		})
 	}
+}
+
+func TestStatus_NamesFailingAbortWhilePollsWork(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	in.Apply(destinationFile("pay", `abort: { method: POST, url: "/calls/{{ response.id }}/cancel" },
+		poll: { url: "/calls/{{ response.id }}", result: [succeeded: has(response.paid), pending: has(response.id)] }`))
+	exchange := func(kind string, status int) string {
+		return fmt.Sprintf("{ destination: pay, call: %s, response: { status: %d, body: { id: p1 } } }", kind, status)
+	}
+	in.Play("a", wording.Waiting, event("placed", call("pay", "request", 202, "")),
+		event("canceled", exchange("abort", 403), exchange("poll", 200)))
+	require.Empty(t, in.findings(), "a brief failure is no problem")
+
+	in.Wait(5 * time.Minute)
+	require.Equal(t, []string{"1 Abort failing. pay returned 403 Forbidden."}, in.problems())
+	require.Equal(t, "Abort failing", in.sagas("a")[0].FindStep("pay", saga.Do).Headline.Title)
+
+	in.Wait(time.Hour)
+	in.finishCall(saga.Result{Outcome: saga.OutcomeAbort})
+	require.Empty(t, in.findings())
+}
+
+func TestStatus_NamesRefundThatFindsNothing(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	loseCharge := func(order string) {
+		in.Play(order, wording.Waiting, event("placed", charge), event("canceled", call("pay", "undo", 404, "")))
+	}
+	loseCharge("a")
+	in.complete("paid")
+	require.Equal(t, []string{"1 Refund finds nothing to undo. pay returned 404 Not Found."}, in.problems())
+	const manual = "ebb saga record manual order/a pay undo"
+	require.Contains(t, in.report(), manual)
+	require.Contains(t, in.sagas("a")[0].Next.String(), manual)
+
+	for _, order := range []string{"b", "c", "d", "e"} {
+		loseCharge(order)
+	}
+	require.Equal(t, []string{"5 Misconfigured. pay returned 404 Not Found."}, in.problems())
+}
+
+func TestStatus_OffersToGiveUpOnUnexplainedResponse(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	in.Play("a", wording.NeedsAction, event("placed", call("pay", "request", 418, "")))
+	require.Contains(t, in.report(), "you give up on it but keep the order, run `ebb saga skip order/a pay")
 }
