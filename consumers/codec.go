@@ -94,13 +94,13 @@ func decodeUndoCall[In, Out any](c gocall.Call) (call Call[In], output Out, err 
 	if c.ByKey {
 		return call, output, nil
 	}
+	output, err = decodeOutput[Out](c.Output, c.OutputMayBePayload)
+	if err != nil {
+		return call, output, err
+	}
 	if c.OutputMayBePayload {
 		err = gocall.RequireFields("output", c.Output, reflect.TypeFor[Out]())
-		if err != nil {
-			return call, output, err
-		}
 	}
-	output, err = decodeOutput[Out](c.Output, c.OutputMayBePayload)
 	return call, output, err
 }
 

@@ -119,6 +119,7 @@ func TestAbort_NeverEndsTheStep(t *testing.T) {
 		aborted := f.Attempt(t.Context(), f.step)
 		require.Equal(t, saga.OutcomeAbort, aborted.Result.Outcome)
 		require.Equal(t, h.result == nil, aborted.Exchange.Status == 200, "only an accepted abort shows that the destination is healthy")
+		require.Equal(t, h.result != nil, aborted.Result.Code == saga.ReasonAbortFailed)
 	}
 	require.Equal(t, "Abort 7, timed_out", h.log[0])
 }

@@ -120,8 +120,12 @@ func printResolvedCalls(w io.Writer, plan bulk.Plan) {
 	}
 	for _, o := range plan.Aggregates {
 		for _, step := range o.Steps {
-			if step.Effect == bulk.Call {
+			switch step.Effect {
+			case bulk.Call:
 				fmt.Fprintf(w, "%s %s: call %s\n", o.Aggregate, escape(o.AggregateID), step.Destination)
+			case bulk.InDoubt:
+				fmt.Fprintf(w, "%s %s: look up or resend %s\n", o.Aggregate, escape(o.AggregateID), step.Destination)
+			default:
 			}
 		}
 	}

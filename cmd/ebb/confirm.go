@@ -100,7 +100,11 @@ func (p preview) show(e *env) error {
 			fmt.Fprintln(w, "Nothing to do.")
 			return
 		}
-		fmt.Fprintf(w, "Plan: %s. To execute exactly this plan, use --plan %s instead of the filters and --dry-run.\n", escape(p.Summary), p.ID)
+		replaced := "the filters and --dry-run"
+		if p.Action == bulk.Decide { // its arguments and options must be repeated
+			replaced = "--dry-run"
+		}
+		fmt.Fprintf(w, "Plan: %s. To execute exactly this plan, use --plan %s instead of %s.\n", escape(p.Summary), p.ID, replaced)
 	})
 }
 

@@ -26,6 +26,7 @@ func (r *Recovery) addLostUndos(ctx context.Context, out *Report, known map[saga
 		}
 		lost := known[u.Aggregate]
 		if u.Redo != "" {
+			lost.HasLostRedo = true
 			out.addLoss(fmt.Sprintf("the redo of %s in saga %s of %s %s is lost: its undo and its new call may have been sent",
 				u.Redo, u.Saga, u.Aggregate.Type, u.Aggregate.ID))
 			continue

@@ -54,9 +54,7 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 		if t.FirstSent == 0 {
 			t.FirstSent = env.Now
 		}
-		if dir == Do && s.LostUntil != 0 && !t.InDoubt() && t.Seq == 0 {
-			t.SentAfterLoss = true
-		}
+		s.markSentAfterLoss(t)
 	}
 	a.advance(env)
 	return t.Epoch, nil

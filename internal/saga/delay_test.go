@@ -49,6 +49,7 @@ func TestDelay_RestoreLeavesIdleOrderAlone(t *testing.T) {
 	}{
 		"idle":                  {history: PublishedHistory{Lost: lost}},
 		"another call was open": {history: PublishedHistory{Lost: lost}, otherCall: true, undoInDoubt: true},
+		"a redo is lost":        {history: PublishedHistory{Lost: lost, HasLostRedo: true}, undoInDoubt: true},
 		"Kafka shows a change":  {history: PublishedHistory{Lost: lost, Sagas: []PublishedSaga{{Kind: SagaResumed}}}, undoInDoubt: true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -27,7 +27,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		t.setReasonFrom(r)
 	}
 	switch {
-	case r.Outcome == OutcomePending && t.Failure.Code == ReasonAbortFailed: // see recordAbort
+	case r.Outcome == OutcomePending && r.Abort == AbortDue && t.Failure.Code == ReasonAbortFailed: // see recordAbort
 	case t.Pending(), r.Outcome == OutcomePending, r.Outcome == OutcomeRejected: // other lookups leave the cause of the doubt
 		t.Failure = r.failure()
 	}

@@ -40,6 +40,7 @@ func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost Lost
 		if s.LostUntil < lost.Until {
 			s.markInDoubt(env, lost, delayed)
 		}
+		s.clearSentAfterLoss() // the period may be a new one, although it ends no later
 	}
 	a.admitCancel(limit, reason)
 	a.advance(env)
@@ -47,10 +48,12 @@ func (a *Aggregate) CancelInDoubt(env Env, limit int64, reason string, lost Lost
 
 // markInDoubt marks the steps that may have been sent in the lost period.
 func (s *Saga) markInDoubt(env Env, lost LostPeriod, delayed delayedSteps) {
-	s.LostFrom = lost.From
+	if s.LostUntil == 0 || lost.From < s.LostFrom { // an undo may still date from an earlier loss
+		s.LostFrom = lost.From
+	}
 	s.LostUntil = max(s.LostUntil, lost.Until)
+	s.clearSentAfterLoss()
 	for _, t := range s.Steps {
-		t.SentAfterLoss = false
 		if t.State.Terminal() || delayed.contains(t) {
 			continue
 		}
@@ -102,6 +105,22 @@ func (t *Step) markInDoubt(from, until Instant) {
 func (s *Saga) markNewUndoInDoubt(u, t *Step) {
 	if s.mayHaveUndoneInLoss(t) {
 		u.markInDoubt(s.LostFrom, s.LostUntil)
+	}
+}
+
+// markSentAfterLoss sets SentAfterLoss for a step whose request is being claimed, if the call is
+// known to have had no effect in the lost period. That is not known of a step which an operator has
+// added, because the operator may have added it in that period too.
+func (s *Saga) markSentAfterLoss(t *Step) {
+	hadNoEffect := !t.InDoubt() && t.Seq == 0 && !t.SentByOperator
+	if t.Dir == Do && s.LostUntil != 0 && hadNoEffect {
+		t.SentAfterLoss = true
+	}
+}
+
+func (s *Saga) clearSentAfterLoss() {
+	for _, t := range s.Steps {
+		t.SentAfterLoss = false
 	}
 }
 
@@ -395,7 +414,7 @@ func (a *Aggregate) blockedDuringLoss(delayed delayedSteps, earlier, s *Saga, t 
 // It made no call, so it cannot have been rejected. Any other cause of an undo is recorded in
 // Kafka first, just as for a completed order.
 func (a *Aggregate) wasIdleDuringLoss(history PublishedHistory, delayed delayedSteps) bool {
-	if len(history.Steps)+len(history.Sagas)+len(history.Cancels) > 0 {
+	if len(history.Steps)+len(history.Sagas)+len(history.Cancels) > 0 || history.HasLostRedo {
 		return false
 	}
 	for _, s := range a.Sagas {

@@ -138,10 +138,39 @@ func TestLostUndos_CallThatWasFoundAbsentIsUndoneUnasked(t *testing.T) {
 	o.Cancel(o.env, CancelLimit(2), "canceled")
 	o.run(wording.Undone, "undo card")
 
-	// The second loss counts although it ends no later than the first.
-	o, s := restored()
-	o.Restore(o.env, PublishedHistory{Lost: LostPeriod{From: 1, Until: 1}})
+	// A second loss counts although it ends no later than the first.
+	for _, lose := range []func(*shopOrder){
+		func(o *shopOrder) {
+			o.Restore(o.env, PublishedHistory{Lost: LostPeriod{From: 1, Until: 1}})
+			o.Cancel(o.env, CancelLimit(2), "canceled")
+		},
+		func(o *shopOrder) { o.CancelInDoubt(o.env, CancelLimit(2), "canceled", LostPeriod{From: 1, Until: 1}) },
+	} {
+		o, s := restored()
+		lose(o)
+		o.run(wording.NeedsAction)
+		require.Equal(t, ReasonHistoryLost, s.Step("card", Undo).Code)
+	}
+}
+
+func TestLostUndos_ReplayedCallMayHaveBeenUndone(t *testing.T) {
+	t.Parallel()
+	o, s := restoredOrder(t, "voucher")
+	require.NoError(t, o.ResolveHappened(o.env, s.ID, "voucher", Do, UndoNone))
+	require.NoError(t, o.Join(o.env, s.ID, Planned{Dest: "card", Rules: shopRules["card"]}))
+	o.run(wording.Completed, "do card")
 	o.Cancel(o.env, CancelLimit(2), "canceled")
 	o.run(wording.NeedsAction)
-	require.Equal(t, ReasonHistoryLost, s.Step("card", Undo).Code)
+}
+
+func TestLostUndos_MayDateFromTheFirstOfTwoLosses(t *testing.T) {
+	t.Parallel()
+	o, s := restoredOrder(t, "card")
+	o.answer(s, "card", Do, OutcomeSucceeded)
+	o.env.Now = 100
+	o.Restore(o.env, PublishedHistory{Lost: LostPeriod{From: 90, Until: 100}})
+	o.Cancel(o.env, CancelLimit(2), "canceled")
+	o.run(wording.NeedsAction)
+	require.EqualValues(t, 1, s.Step("card", Undo).FirstSent)
+	require.EqualValues(t, 100, s.Step("card", Undo).SentUntil)
 }

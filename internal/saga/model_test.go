@@ -413,6 +413,7 @@ func TestG12_LostHistory(t *testing.T) {
 		"lookups, two events": orders(loss, plans([]saga.Rules{after()}, []int{0}, []int{0}),
 			idempotency(saga.NotIdempotent), lookup, undoLookup),
 		"undone by key, not idempotent": orders(loss, ab, idempotency(saga.NotIdempotent), undoByKey),
+		"unsafe undos":                  orders(loss, ab, idempotency(saga.SameResponse), undoIs(saga.NotIdempotent)),
 		"rejects resends":               orders(loss, ab, idempotency(saga.Idempotent)),
 		"in parallel, A is the pivot":   orders(loss, independent, pivot(0)),
 		"rejections are ignored":        orders(loss, ab, ignoreRejections(0)),

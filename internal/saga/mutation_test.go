@@ -241,8 +241,8 @@ func mutations() []mutation {
 		}},
 		{
 			"a resend in doubt ends the doubt of its undo",
-			orders(loss, oneStep, idempotency(saga.SameResponse), undoIs(saga.NotIdempotent)),
-			[]edit{{"claim.go", "s.LostUntil != 0 && !t.InDoubt()", "s.LostUntil != 0 && (MUTATED || !t.InDoubt())"}},
+			orders(loss, chain, idempotency(saga.SameResponse), undoIs(saga.NotIdempotent)),
+			[]edit{{"lost_history.go", "hadNoEffect := !t.InDoubt()", "hadNoEffect := (MUTATED || !t.InDoubt())"}},
 		},
 		{"a lost call is sent to learn its result", orders(loss, oneStep), []edit{
 			{"lost_history.go", "\tif t.Doubt != HistoryInDoubt", "$0 || MUTATED"},

@@ -110,7 +110,7 @@ const (
 	// ReasonHandlerPanicked means that a Go handler panicked, or ended its goroutine.
 	ReasonHandlerPanicked ReasonCode = "handler_panicked"
 	// ReasonAbortFailed means that the destination did not accept an abort. Without a response,
-	// CodeArg is the code of that failure, such as "timeout".
+	// CodeArg is a handler's error, or else a code such as "timeout".
 	ReasonAbortFailed ReasonCode = "abort_failed"
 )
 

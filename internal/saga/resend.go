@@ -100,8 +100,8 @@ func (t *Step) clearDoubtByOperator() {
 
 // Redo undoes a step of a completed saga and, once the undo is confirmed, reruns the step with a
 // new key and the destination version given by p. A rejection parks the step. No dependent step may
-// have taken effect. If a lost period may have had the same redo, the undo and the new call start
-// in doubt.
+// have taken effect. If the call may have been redone in a lost period, the undo and the new call
+// start in doubt.
 func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	s, t := a.findStep(id, p.Dest, Do)
 	switch {

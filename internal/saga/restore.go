@@ -8,6 +8,8 @@ type PublishedHistory struct {
 	Steps   []PublishedStep
 	Sagas   []PublishedSaga
 	Cancels []PublishedCancel
+	// HasLostRedo is set if the undo of a redo was announced, and the store lacks that redo.
+	HasLostRedo bool
 }
 
 // PublishedStep is a published step result: StepSucceeded, StepFailed or StepUndone.

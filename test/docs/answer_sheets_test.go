@@ -42,19 +42,22 @@ func TestAnswerSheetGuide_AnswersOnlyWhatTheReportShows(t *testing.T) {
 	)
 	for name, report := range map[string]awkwardReport{
 		"clean":              {rows: paid + "ch_9,977,2026-01-05 08:30Z,9.00,eur,paid,\n", edits: sole, want: confirmed + " not-happened"},
-		"pages that overlap": {rows: paid + paid, edits: sole, want: confirmed + " not-happened"},
+		"pages that overlap": {rows: paid + paid, edits: with("912 AS", "1 AS"), want: confirmed + " not-happened"},
 		"declined":           {rows: paid + "ch_2,1042,2026-01-05 09:00Z,50.00,eur,failed,\n", edits: sole, want: confirmed + " rejected"},
 		"keys":               {rows: "ch_1,key-1041,2026-01-05 09:00Z,50,EUR,paid,\n", otherCalls: 1, want: confirmed + " not-happened"},
 
-		"ends early":  {rows: paid, edits: with("11:00+00", "09:00:30+00"), want: confirmed + " -"},
-		"starts late": {rows: paid, edits: with("08:00+00", "09:00:30+00"), want: confirmed + " -"},
-		"cut off":     {rows: paid, edits: with("912 AS", "2 AS"), want: confirmed + " -"},
+		"ends early":                         {rows: paid, edits: with("11:00+00", "09:00:30+00"), want: confirmed + " -"},
+		"starts late":                        {rows: paid, edits: with("08:00+00", "09:00:30+00"), want: confirmed + " -"},
+		"repeats one row, and drops another": {rows: paid + paid, edits: sole, want: confirmed + " -"},
+		"cut off":                            {rows: paid, edits: with("912 AS", "2 AS"), want: confirmed + " -"},
 		"declined, and ends early": {
 			rows: "ch_1,1041,2026-01-05 09:00Z,50.00,eur,failed,\n", edits: with("11:00+00", "09:00:30+00"), want: "- -",
 		},
 
-		"truncated reference": {rows: paid + "ch_2,104,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
-		"missing reference":   {rows: paid + "ch_2,,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
+		"reformatted reference":      {rows: paid + "ch_2,#1042,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
+		"truncated to another order": {rows: paid + "ch_2,104,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
+		"all references truncated":   {rows: "ch_1,104,2026-01-05 08:00Z,50.00,eur,paid,\n", edits: sole, want: "- -"},
+		"missing reference":          {rows: paid + "ch_2,,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
 		"fee that is accounted for": {
 			rows: paid + "fee_1,,2026-01-05 09:00Z,1.00,eur,paid,\n", edits: with("0 AS unmatched", "1 AS unmatched"),
 			want: confirmed + " not-happened",
@@ -121,7 +124,7 @@ func (r awkwardReport) followGuide(t *testing.T) *bytes.Buffer {
 	conn, err := pgconn.Connect(t.Context(), testkit.DB(t))
 	require.NoError(t, err)
 	defer conn.Close(t.Context())
-	script = "CREATE TEMP TABLE orders AS SELECT unnest('{977,1041,1042}'::bigint[]) AS id;\n" + script
+	script = "CREATE TABLE orders AS SELECT unnest('{104,977,1041,1042}'::bigint[]) AS id;\n" + script
 	for _, step := range psqlStep.FindAllStringSubmatch(script, -1) {
 		require.NoError(t, conn.Exec(t.Context(), step[1]).Close())
 		if step[3] == "FROM" {

@@ -55,7 +55,7 @@ func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult 
 // abortResult returns the result of an abort, given that of its request.
 func abortResult(r saga.Result, accepted bool) saga.Result {
 	if !accepted {
-		r.CodeArg = string(cmp.Or(r.Code, saga.ReasonRenderFailed)) // the store replaces it if there is a response
+		r.CodeArg = cmp.Or(r.CodeArg, string(r.Code), string(saga.ReasonRenderFailed)) // the store replaces it if there is a response
 		r.Code = saga.ReasonAbortFailed
 	}
 	r.Outcome = saga.OutcomeAbort

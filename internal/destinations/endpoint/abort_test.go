@@ -46,3 +46,22 @@ poll: { url: "/cards/{{ response.ref }}", result: *states }
 		require.Equal(t, []string{c.sent}, b.seen)
 	}
 }
+
+func TestAbort_FailsUnlessItIsAccepted(t *testing.T) {
+	t.Parallel()
+	const file = vault + `poll: { url: "/cards/{{ response.ref }}", result: [ { succeeded: response.ok }, { pending: response.open } ] }
+lookup: { url: /find, result: [ { succeeded: response.ok }, { pending: response.open } ] }
+abort: { method: POST, url: /stop }`
+	for status, fails := range map[int]bool{http.StatusOK: false, http.StatusForbidden: true} {
+		b := setup(t)
+		b.respondWith(status, "{}")
+		h := b.endpoint(versions{text: file, latest: file})
+		claim := attempt(saga.Do, b.prepare(h))
+		claim.LookingUp = true
+		claim.Aborting = true
+		claim.Stored.Kind = saga.Polled
+		got := h.Attempt(t.Context(), claim)
+		require.Equal(t, saga.OutcomeAbort, got.Result.Outcome)
+		require.Equal(t, fails, got.Result.Code == saga.ReasonAbortFailed, status)
+	}
+}

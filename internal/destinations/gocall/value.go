@@ -36,7 +36,7 @@ func RejectRenamedOutput(output []byte, t reflect.Type) error {
 	if c.rename == "" {
 		return RejectForeignOutput(output, t)
 	}
-	return &Error{Outcome: saga.OutcomeParked, Summary: c.rename + "; if the field was renamed or removed, add one for the stored key"}
+	return c.renameErr()
 }
 
 // RejectForeignOutput is like RejectRenamedFields, but also rejects an object that has only unknown keys, even if all of its
@@ -48,6 +48,8 @@ func RejectForeignOutput(output []byte, t reflect.Type) error {
 		return nil
 	case len(c.missing) == 0 && c.unrecognized != "":
 		return &Error{Outcome: saga.OutcomeParked, Summary: c.unrecognized + " has none of the fields of its Go type"}
+	case len(c.missing) > 0 && c.rename != "":
+		return c.renameErr()
 	}
 	return c.err()
 }
@@ -87,6 +89,10 @@ func (c *comparison) err() error {
 	}
 	const advice = "correct its name or, if the handler can do without it, " + makeOptional
 	return &Error{Outcome: saga.OutcomeParked, Summary: fmt.Sprintf("%s is missing or null; %s", c.missing[0], advice)}
+}
+
+func (c *comparison) renameErr() error {
+	return &Error{Outcome: saga.OutcomeParked, Summary: c.rename + "; a field may have been renamed, so add one for that key"}
 }
 
 func (c *comparison) visit(path string, n *jsondoc.Node, t reflect.Type) {

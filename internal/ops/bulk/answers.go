@@ -30,8 +30,16 @@ type Sheet struct {
 	WithoutResponse bool
 }
 
-func (s *Sheet) validate() error {
-	return resolve.Request{Action: explain.Happened, Response: "{}", Status: s.Status}.Validate()
+// validateSheet returns ErrInvalid or resolve.ErrInvalid if the selection has an option that its sheet cannot apply.
+func (s Selection) validateSheet() error {
+	if s != (Selection{Action: Resolve, Sheet: s.Sheet}) {
+		return fmt.Errorf("%w: an answer sheet takes no filters and no resolution", ErrInvalid)
+	}
+	r := resolve.Request{Action: explain.Happened, Status: s.Sheet.Status}
+	for _, row := range s.Sheet.Answers {
+		r.Response = cmp.Or(r.Response, row.Response)
+	}
+	return r.Validate()
 }
 
 // answer is what a plan records for one step.
@@ -65,7 +73,7 @@ func (p *planner) answerFor(step sagastore.SelectedStep) answer {
 // selectFromSheet returns all calls in doubt at the destinations and in the directions that the sheet asks about, and
 // sets the answer for each.
 func (p *planner) selectFromSheet(ctx context.Context) ([]sagastore.SelectedStep, error) {
-	calls, err := findDoubtfulCalls(ctx, p.cfg.Pool, p.predicate)
+	calls, err := findDoubtfulCalls(ctx, p.cfg, p.predicate)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -19,8 +20,9 @@ import (
 // doubtfulCall is a step that an answer sheet asks about.
 type doubtfulCall struct {
 	sagastore.SelectedStep
-	sentUntil time.Time
-	// mayBeInFlight reports whether sentUntil is still to come.
+	// sentUntil is saga.Step.SentUntil. visibleAt adds how long the destination may take to show a call.
+	sentUntil, visibleAt time.Time
+	// mayBeInFlight reports whether visibleAt is still to come.
 	mayBeInFlight bool
 }
 
@@ -34,21 +36,35 @@ func (c doubtfulCall) question() string {
 
 // findDoubtfulCalls returns the parked steps in doubt that match a predicate, with each aggregate's earlier events first.
 // A step with an open conflict is left out, because its destination has already given an answer.
-func findDoubtfulCalls(ctx context.Context, db inspect.Database, p inspect.Predicate) ([]doubtfulCall, error) {
+func findDoubtfulCalls(ctx context.Context, cfg inspect.StatusConfig, p inspect.Predicate) ([]doubtfulCall, error) {
+	versions, err := cfg.Store.Registry.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
 	query := `SELECT t.saga_id, t.destination, t.direction, t.epoch, coalesce(t.sent_until, t.updated_at),
-	coalesce(t.sent_until > statement_timestamp(), false)
+	t.spec_version, statement_timestamp()
 FROM ` + sagaSteps + ` WHERE t.state = 'PARKED' AND t.doubt <> '' AND t.conflict <> 'open'` + p.Steps() + `
 ORDER BY o.aggregate_version, e.created_at, e.id`
-	rows, _ := db.Query(ctx, query, p.Args()) // CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, query, p.Args()) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (doubtfulCall, error) {
 		var c doubtfulCall
 		var direction string
-		err := row.Scan((*[16]byte)(&c.Saga), &c.Dest, &direction, &c.Epoch, &c.sentUntil, &c.mayBeInFlight)
+		var version int
+		var now time.Time
+		err := row.Scan((*[16]byte)(&c.Saga), &c.Dest, &direction, &c.Epoch, &c.sentUntil, &version, &now)
 		if err != nil {
 			return c, err
 		}
 		c.Dir, err = saga.ParseDirection(direction)
-		return c, err
+		if err != nil {
+			return c, err
+		}
+		c.visibleAt = c.sentUntil
+		if i := slices.IndexFunc(versions, func(v *sagastore.Version) bool { return v.Name == c.Dest && v.Version == version }); i >= 0 {
+			c.visibleAt = c.sentUntil.Add(versions[i].Rules.ConsistencyDelayFor(c.Dir))
+		}
+		c.mayBeInFlight = c.visibleAt.After(now)
+		return c, nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find the calls in doubt: %w", err)
@@ -76,7 +92,7 @@ func Questions(ctx context.Context, cfg inspect.StatusConfig, f inspect.Filter) 
 	if err != nil {
 		return nil, err
 	}
-	calls, err := findDoubtfulCalls(ctx, cfg.Pool, predicate)
+	calls, err := findDoubtfulCalls(ctx, cfg, predicate)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +150,7 @@ func describeCall(
 
 	// A sheet shows whole seconds, which must not make the period shorter.
 	q.SentFrom = q.SentFrom.Truncate(time.Second).UTC()
-	q.SentUntil = call.sentUntil.Truncate(time.Second).Add(time.Second).UTC()
+	q.SentUntil = call.visibleAt.Truncate(time.Second).Add(time.Second).UTC()
 
 	secret, err := cfg.Store.Keys.KeySecret(ctx)
 	if err != nil {

@@ -137,7 +137,7 @@ func (s Selection) Validate() error {
 	case !bounds.HasFilters() && s.Action != Compensate:
 		return fmt.Errorf("%w: the selection matches everything; specify an ID or a filter, such as a customer or time range", ErrInvalid)
 	case s.Sheet != nil:
-		return s.Sheet.validate()
+		return s.validateSheet()
 	case s.Action == Resolve:
 		return validateResolution(s.Resolution)
 	}

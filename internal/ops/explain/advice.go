@@ -39,6 +39,10 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 		return f.stall.Fix
 	case IsUndoNotFound(f.Step):
 		return undoNotFoundAdvice(x.saga, f.StepView, f.labels)
+	case f.Failure.Code == saga.ReasonAbortFailed:
+		return suggest.Fix{Note: fixAbort}
+	case f.Failure.Code == saga.ReasonHandlerPanicked:
+		return suggest.Fix{Note: fixPanic}
 	case f.overdue:
 		return StartHint(heartbeat.Consumer(""))
 	}
@@ -343,6 +347,8 @@ func (x *explainer) firstAction(match func(AvailableAction) bool) AvailableActio
 	return AvailableAction{}
 }
 
+const fixAbort = "correct the abort or its credential, or cancel the request at the destination yourself; Ebb keeps trying"
+
 const keepsTrying = "Ebb keeps trying, and asks for a decision if that does not help"
 
 // RetryingAdvice returns the advice for a step t of v that keeps failing, or stays in doubt.
@@ -354,7 +360,7 @@ func RetryingAdvice(v sagastore.SagaView, t sagastore.StepView, labels wording.L
 	case t.Failure.Code == saga.ReasonHandlerPanicked:
 		return why.WithNote(fixPanic)
 	case t.Failure.Code == saga.ReasonAbortFailed:
-		return why.WithNote("correct the abort or its credential, or cancel the request at " + t.Dest + " yourself; Ebb keeps trying")
+		return why.WithNote(fixAbort)
 	case t.Code != saga.ReasonUnmatched:
 		return why.WithNote(keepsTrying)
 	}
@@ -369,7 +375,8 @@ func undoNotFoundAdvice(v sagastore.SagaView, t sagastore.StepView, labels wordi
 	undo := callNoun(labels, saga.Undo)
 	manual := suggest.Resolve(stepReference(v.Aggregate, v.Saga, t.Dest), t.Dest, t.Dir.String(), suggest.Manual)
 	wrongRequest := suggest.Answer{If: "the request is wrong", Note: "correct the undo in the destination file, and then retry it"}
-	choice := suggest.Ask("Why does "+t.Dest+" not find the "+callNoun(labels, saga.Do)+"?",
-		manual.If("you have made the "+undo+" yourself, or none is needed"), wrongRequest)
+	settled := manual.If("it is gone, and you have made the " + undo + " yourself or need none")
+	settled = settled.WithNote("Ebb keeps retrying until you record that")
+	choice := suggest.Ask("Why does "+t.Dest+" not find the "+callNoun(labels, saga.Do)+"?", settled, wrongRequest)
 	return suggest.ShowSaga(v.Key().String()).WithChoice(choice)
 }

@@ -355,7 +355,7 @@ func (f stepFacts) retrying(title string) wording.Headline {
 	return h
 }
 
-// IsUndoNotFound reports whether t is an undo that its destination answers with 404 or 410, which no rule explains. That may be
+// IsUndoNotFound reports whether t is an undo that its destination answers with 404 or 410. That may be
 // about this one order, whose charge the destination no longer has.
 func IsUndoNotFound(t *saga.Step) bool {
 	return t.Dir == saga.Undo && !t.InDoubt() && (t.Failure.Status == http.StatusNotFound || t.Failure.Status == http.StatusGone)

@@ -20,7 +20,7 @@ type Vocabulary struct {
 // Mask returns the failure of a step with the given destination version as users may see it. It is the
 // counterpart of failureNameSQL in package inspect.
 func (v Vocabulary) Mask(f saga.Failure, destination string, version int) saga.Failure {
-	fromAPI := f.Status != 0 || f.Code == saga.ReasonHandlerError
+	fromAPI := f.Status != 0 || f.Code == saga.ReasonHandlerError || f.Code == saga.ReasonAbortFailed
 	if fromAPI && version < v.RedactsSince[destination] {
 		f.Name = render.Mask
 	}

@@ -33,7 +33,7 @@ func checkFailovers(ctx context.Context, p *probe) error {
 		if f.AllInDoubt != "" {
 			message += "; all events of that period started in doubt, because " + f.AllInDoubt
 		}
-		message += "; if an order that was open then is undone later, the undos of the calls that it may have made by then are in doubt"
+		message += "; orders that were open then may already have been refunded, so their later undos are in doubt"
 		note := "clears this warning; first check that the operator actions of that period are in effect; " +
 			"to spare yourself the questions about undos, give each undo that is not idempotent a `lookup`"
 		p.report(inspect.Finding{

@@ -105,7 +105,7 @@ func (l lane) readOutage(ctx context.Context, db Database, words explain.Vocabul
 		o.Steps += c.Steps
 	}
 
-	// These two errors may be about single orders. Only their number tells.
+	// A 429, or a 404 for an undo, may be about a single order. Only the number of failing steps tells.
 	allLimited := !slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && !c.Limited })
 	allNotFound := !slices.ContainsFunc(counts, func(c stepCount) bool { return c.Outage && !c.NotFound })
 	if !allLimited && !allNotFound {

@@ -21,9 +21,9 @@ const attemptedSteps = `(
 	SELECT * FROM ebb.steps WHERE ` + sagastore.RegularQueueSQL + ` UNION ALL SELECT * FROM ebb.steps WHERE state = 'CALLING'
 ) t`
 
-// retryingStepsSQL selects the steps that have been failing for the interval @late, or in doubt for doubtThreshold, and
-// the undos that find nothing to undo. The first column is when that began.
-// Each step is judged by its own attempts, so that no other call can hide it.
+// retryingStepsSQL selects the steps that have been failing for the interval @late. For a step in doubt, or an undo that finds
+// nothing to undo, doubtThreshold is enough. The first column is when that began. Each step is judged by its own attempts, so
+// that no other call can hide it.
 //
 // A request may be pending for days, so a failing poll counts from the latest answer that said so. A failing abort counts from
 // the latest one that was accepted, or else from the start of the compensation.
@@ -37,8 +37,7 @@ const retryingStepsSQL = `SELECT * FROM (
 	FROM ` + attemptedSteps + `
 	WHERE response_kind <> 'awaited' AND (` + hasFailed + ` OR doubt <> '' AND response_kind <> 'polled' AND first_attempt_at IS NOT NULL)
 ) t WHERE since <= statement_timestamp() - CASE
-	WHEN ` + undoNotFoundSQL + ` THEN interval '0'
-	WHEN doubt <> '' AND response_kind <> 'polled' THEN interval '` + doubtThreshold + `'
+	WHEN doubt <> '' AND response_kind <> 'polled' OR ` + undoNotFoundSQL + ` THEN interval '` + doubtThreshold + `'
 	ELSE @late::interval END`
 
 // undoNotFoundSQL is explain.IsUndoNotFound for the step t.

@@ -1,7 +1,6 @@
 package inspect_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -148,11 +147,11 @@ func TestStatus_NamesFailingAbortWhilePollsWork(t *testing.T) {
 	in := newIncident(t)
 	in.Apply(destinationFile("pay", `abort: { method: POST, url: "/calls/{{ response.id }}/cancel" },
 		poll: { url: "/calls/{{ response.id }}", result: [succeeded: has(response.paid), pending: has(response.id)] }`))
-	exchange := func(kind string, status int) string {
-		return fmt.Sprintf("{ destination: pay, call: %s, response: { status: %d, body: { id: p1 } } }", kind, status)
-	}
-	in.Play("a", wording.Waiting, event("placed", call("pay", "request", 202, "")),
-		event("canceled", exchange("abort", 403), exchange("poll", 200)))
+	in.write("a", "placed")
+	in.finishCall(saga.Result{Outcome: saga.OutcomePending, Abort: saga.AbortDue})
+	in.write("a", "canceled")
+	in.finishCall(saga.Result{Outcome: saga.OutcomeAbort, Code: saga.ReasonAbortFailed, Status: 403, CodeArg: "Forbidden"})
+	in.finishCall(saga.Result{Outcome: saga.OutcomePending, Abort: saga.AbortDue})
 	require.Empty(t, in.findings(), "a brief failure is no problem")
 
 	in.Wait(5 * time.Minute)
@@ -172,6 +171,7 @@ func TestStatus_NamesRefundThatFindsNothing(t *testing.T) {
 	}
 	loseCharge("a")
 	in.complete("paid")
+	in.Wait(time.Minute)
 	require.Equal(t, []string{"1 Refund finds nothing to undo. pay returned 404 Not Found."}, in.problems())
 	const manual = "ebb saga record manual order/a pay undo"
 	require.Contains(t, in.report(), manual)

@@ -65,7 +65,8 @@ const predatesRedactionSQL = "t.spec_version < ((SELECT @redacts_since::text::js
 
 // The values by which a step t is grouped and filtered.
 const (
-	failureNameSQL = `CASE WHEN (t.failure_status <> 0 OR t.failure_code = '` + string(saga.ReasonHandlerError) + `')
+	failureNameSQL = `CASE WHEN (t.failure_status <> 0 OR t.failure_code IN
+		('` + string(saga.ReasonHandlerError) + `', '` + string(saga.ReasonAbortFailed) + `'))
 	AND ` + predatesRedactionSQL + ` THEN '` + render.Mask + `' ELSE t.failure_name END`
 	errorSQL = `CASE WHEN t.failure_status <> 0 THEN rtrim(t.failure_status::text || ' ' || ` + failureNameSQL + `)
 	ELSE coalesce(nullif(` + failureNameSQL + `, ''), nullif(t.failure_code, ''), '` + explain.NoError + `') END`

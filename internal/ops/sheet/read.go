@@ -66,6 +66,9 @@ func readAnswers(rows *rowReader) ([]Answer, error) {
 	var answers []Answer
 	for {
 		cells, err := rows.next()
+		if errors.Is(err, io.EOF) && len(answers) == 0 {
+			return nil, errors.New("it has no rows")
+		}
 		if errors.Is(err, io.EOF) {
 			return answers, nil
 		}
@@ -128,6 +131,8 @@ func parseRow(header, cells []string) (Answer, error) {
 		Response:    row[responseColumn],
 	}
 	switch {
+	case answer.Action != "" && answer.AggregateID == "" && slices.Contains(header, aggregateIDColumn):
+		return Answer{}, errors.New("the aggregate_id is missing")
 	case answer.Question == "":
 		return Answer{}, errors.New("the question is missing")
 	case !slices.Contains([]explain.Action{"", explain.Happened, explain.NotHappened, explain.Rejected}, answer.Action):

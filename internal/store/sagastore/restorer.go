@@ -21,6 +21,8 @@ type Lost struct {
 	Aggregate Key
 	Steps     []LostStep
 	Sagas     []LostSaga
+	// HasLostRedo is set if Kafka has the notice of a redo that the database lacks.
+	HasLostRedo bool
 }
 
 // LostSaga is a saga event or a compensation request.
@@ -91,7 +93,7 @@ func (rs *Restorer) Restore(ctx context.Context, loss Loss, lost []*Lost) (Resto
 			if err != nil {
 				return err
 			}
-			u.restore(saga.PublishedHistory{Lost: loss.period()}, l, cancels, at.agg)
+			u.restore(saga.PublishedHistory{Lost: loss.period(), HasLostRedo: l.HasLostRedo}, l, cancels, at.agg)
 			out.countInDoubt(at.agg)
 			out.verify(l, at.agg, versions)
 			out.Manual[l.Aggregate] = at.agg.ManualSteps(u.env)
