@@ -118,7 +118,7 @@ func (o *Order) checkChangeUndone() *Violation {
 		return o.Violation("T2/change-undone-never-ends", "a later event has made up for event %d", undone[0].Number)
 	}
 	for _, e := range current {
-		if o.wasOrphaned(e) && o.firstSent(o.call(e, e.Shown.RejectedBy)) == 0 { // the rejection was its create's
+		if o.followsUndoneCreate(e) && o.firstSent(o.call(e, e.Shown.RejectedBy)) == 0 { // the rejection was its create's
 			continue
 		}
 		if d := o.Project.Destination(e.Shown.RejectedBy); d != nil && d.OnRejected == "park" && e.Shown.Kind != "extra_create" {
@@ -140,8 +140,13 @@ func wasRejected(e *Event) bool { return e.Shown.RejectedBy != "" || e.Shown.Tim
 // wasOrphaned reports whether a change was undone although its create stands, and another create may have been the cause.
 func (o *Order) wasOrphaned(e *Event) bool {
 	stands := func(c *Event) bool { return c.Shown.Kind == "create" && c.Undoing == 0 && c.Version <= e.Version }
+	return o.followsUndoneCreate(e) && slices.ContainsFunc(o.Events, stands)
+}
+
+// followsUndoneCreate reports whether e is a change that may have been undone with a create.
+func (o *Order) followsUndoneCreate(e *Event) bool {
 	mayBeCause := func(c *Event) bool { return c.Shown.Kind == "create" && c.Undoing != 0 && c.Version <= e.Version }
-	return e.Shown.Kind == "change" && slices.ContainsFunc(o.Events, stands) && slices.ContainsFunc(o.Events, mayBeCause)
+	return e.Shown.Kind == "change" && slices.ContainsFunc(o.Events, mayBeCause)
 }
 
 // checkPartlyUndone checks that something remains, and that it is not simply the order's latest attempt.
