@@ -203,6 +203,11 @@ func (o *Order) checkParent(r *Record) *Violation {
 	return nil
 }
 
+// mayPassUndo reports whether a create need not wait for the undos of another, because its version is not greater.
+func mayPassUndo(create, undone *Event) bool {
+	return undone.Undoing != 0 && create.Undoing == 0 && create.Version <= undone.Version
+}
+
 // checkOneCreate checks that at most one create is in effect, unless the operator has brought that about.
 func (o *Order) checkOneCreate() *Violation {
 	if o.Project.Source.NoLifecycle {
@@ -214,7 +219,9 @@ func (o *Order) checkOneCreate() *Violation {
 		return e.Type == story.Placed && !isSecond && !o.wasReversed(r.Call) && o.awaitedUndo(r, r.Ended+1)
 	})
 	for _, r := range effects {
-		if r.Event != effects[0].Event {
+		first := o.Event(effects[0].Event)
+		other := o.Event(r.Event)
+		if other != first && !mayPassUndo(first, other) && !mayPassUndo(other, first) {
 			return o.Violation("L/two-creates-in-effect", "the %s and the %s are both in effect", effects[0].Call, r.Call)
 		}
 	}
