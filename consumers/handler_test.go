@@ -214,6 +214,7 @@ func TestDo_WithholdsPanicOnlyIfSensitive(t *testing.T) {
 	require.Equal(t, "panic: pin 4711", caller.Do(t.Context(), call).Reason)
 	call.Sensitive = true
 	got := caller.Do(t.Context(), call)
+	require.Equal(t, saga.ReasonHandlerPanicked, got.Code)
 	require.NotContains(t, got.Reason, "4711")
 	require.Contains(t, string(got.Stack), "handler_test.go")
 	require.NotRegexp(t, `[({]0x`, string(got.Stack))

@@ -55,9 +55,14 @@ func TestAnswerSheetGuide_AnswersOnlyWhatTheReportShows(t *testing.T) {
 		},
 
 		"reformatted reference":      {rows: paid + "ch_2,#1042,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
-		"truncated to another order": {rows: paid + "ch_2,104,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
-		"all references truncated":   {rows: "ch_1,104,2026-01-05 08:00Z,50.00,eur,paid,\n", edits: sole, want: "- -"},
-		"missing reference":          {rows: paid + "ch_2,,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
+		"truncated to another order": {rows: paid + "ch_2,104,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: "- -"},
+		"all references truncated":   {rows: "ch_1,104,2026-01-05 04:00Z,50.00,eur,paid,\n", edits: sole, want: "- -"},
+		"no row matches":             {rows: "ch_9,977,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: "- -"},
+		"references are known to be whole": {
+			rows: paid + "ch_2,104,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: with("false AS whole", "true AS whole"),
+			want: confirmed + " not-happened",
+		},
+		"missing reference": {rows: paid + "ch_2,,2026-01-05 09:00Z,50.00,eur,paid,\n", edits: sole, want: confirmed + " -"},
 		"fee that is accounted for": {
 			rows: paid + "fee_1,,2026-01-05 09:00Z,1.00,eur,paid,\n", edits: with("0 AS unmatched", "1 AS unmatched"),
 			want: confirmed + " not-happened",

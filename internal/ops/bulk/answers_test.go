@@ -158,6 +158,21 @@ func TestSheet_DescribesEachCall(t *testing.T) {
 	}, q)
 }
 
+func TestSheet_CountsOtherCallsOfTheOrder(t *testing.T) {
+	t.Parallel()
+	b := setupCharges(t, 3)
+	for _, statement := range []string{
+		"UPDATE ebb.events SET aggregate_id = '1', aggregate_version = 2 WHERE aggregate_id = '2'",
+		"UPDATE ebb.sagas SET aggregate_id = '1', aggregate_version = 2 WHERE aggregate_id = '2'",
+	} {
+		_, err := b.pool.Exec(t.Context(), statement)
+		require.NoError(t, err)
+	}
+	questions := b.questions()
+	require.Equal(t, 1, questions["1"].OtherCalls)
+	require.Zero(t, questions["3"].OtherCalls)
+}
+
 func TestSheet_LeavesUnusableRowsInDoubt(t *testing.T) {
 	t.Parallel()
 	b := setupCharges(t, 17)
