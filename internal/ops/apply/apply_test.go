@@ -135,7 +135,8 @@ func TestRun_WarnsThatScheduledCallsKeepTheirTime(t *testing.T) {
 		return strings.Join(results[changed].Warnings, "\n")
 	}
 	require.NotContains(t, warningsAfter("/polls", "7d"), "old time")
-	require.Regexp(t, "keep their old time, the last one at .* UTC.*ebb saga send-now --destination survey --until", warningsAfter("/polls", "7s"))
+	const want = "keep their old time, the last one at .* UTC.*ebb saga send-now --destination survey --until"
+	require.Regexp(t, want, warningsAfter("/polls", "7s"))
 
 	p.delete(p.cfg.Destinations, "survey")
 	p.cfg.Prune = true
