@@ -58,7 +58,8 @@ func TestStatus_SuggestsResolvingRejectedResend(t *testing.T) {
 
 	problem := b.problems(inspect.SagaParked)[0]
 	require.Contains(t, problem.Impact.Reason, "an earlier attempt is in doubt")
-	require.Regexp(t, `^ebb saga show \S+ # Did billing process .* record happened .* record not-happened .* record rejected `, problem.Fix.String())
+	require.Regexp(t, `^ebb saga show \S+ # Did billing process .* record happened .* record not-happened .* record rejected `,
+		problem.Fix.String())
 }
 
 func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
