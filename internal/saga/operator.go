@@ -141,7 +141,9 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	}
 
 	// A call that has parked after an attempt has had its turn. The others may still have to wait.
-	parkedBeforeItsTurn := s.Kind == ExtraCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis()
+	// So does a second attempt, whose other calls would otherwise start beside the first.
+	isSecondCreate := s.Kind == ExtraCreate || a.liveCreateBeside(s) != nil
+	parkedBeforeItsTurn := isSecondCreate || t.Code.ParksWholeEvent() || t.Code.LacksBasis()
 	isOpenUndo := dir == Undo && !t.EffectRemains
 	if (t.State == Ready || parkedBeforeItsTurn || isOpenUndo) && !a.mayStart(s, t) {
 		return ErrOutOfOrder
