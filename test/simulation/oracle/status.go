@@ -140,13 +140,13 @@ func wasRejected(e *Event) bool { return e.Shown.RejectedBy != "" || e.Shown.Tim
 // wasOrphaned reports whether a change was undone although its create stands, and another create may have been the cause.
 func (o *Order) wasOrphaned(e *Event) bool {
 	stands := func(c *Event) bool { return c.Shown.Kind == "create" && c.Undoing == 0 && c.Version <= e.Version }
-	return o.followsUndoneCreate(e) && slices.ContainsFunc(o.Events, stands)
+	return e.Shown.Kind == "change" && o.followsUndoneCreate(e) && slices.ContainsFunc(o.Events, stands)
 }
 
-// followsUndoneCreate reports whether e is a change that may have been undone with a create.
+// followsUndoneCreate reports whether e is a later event that may have been undone with a create.
 func (o *Order) followsUndoneCreate(e *Event) bool {
 	mayBeCause := func(c *Event) bool { return c.Shown.Kind == "create" && c.Undoing != 0 && c.Version <= e.Version }
-	return e.Shown.Kind == "change" && slices.ContainsFunc(o.Events, mayBeCause)
+	return e.Shown.Kind != "create" && slices.ContainsFunc(o.Events, mayBeCause)
 }
 
 // checkPartlyUndone checks that something remains, and that it is not simply the order's latest attempt.
