@@ -20,7 +20,7 @@ func (w *world) before() {
 		was.held = false
 		was.rejected = false
 		was.kept = false
-		was.lacksCall = false
+		was.givenUp = 0
 		was.extra = false
 		was.timedOut = false
 		was.pending = 0
@@ -35,7 +35,7 @@ func (w *world) before() {
 		was.protected = w.hasPivotEvent(e, math.MaxInt64)
 		was.held = s.PendingDecision != ""
 		was.kept = s.Kept()
-		was.lacksCall = s.LacksCall()
+		was.givenUp = len(s.GivenUp())
 		was.timedOut = s.TimedOut
 		was.extra = s.Kind == saga.ExtraCreate
 		for _, t := range s.Steps {
@@ -157,7 +157,7 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 		return 0
 	}
 	completed := turned(saga.Completed)
-	hasNewResult := !s.Reopened() && sent[saga.StepSucceeded] > 0 || s.LacksCall() != was.lacksCall
+	hasNewResult := !s.Reopened() && sent[saga.StepSucceeded] > 0 || len(s.GivenUp()) != was.givenUp
 	becameCreate := was.extra && s.Kind == saga.Create
 	if was.state == saga.Completed && s.State == saga.Completed && (hasNewResult || becameCreate) {
 		completed++ // republished

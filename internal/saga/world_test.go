@@ -275,7 +275,7 @@ type world struct {
 		held      bool
 		rejected  bool
 		kept      bool
-		lacksCall bool
+		givenUp   int
 		extra     bool
 		timedOut  bool
 		pending   uint8
