@@ -76,6 +76,9 @@ func (w *world) whyUntimely(e, d, dir int) string {
 	if create == nil || create.Kind != saga.Create || isForward(create) || w.isMeantForCanceledOrder(s) {
 		return ""
 	}
+	if isNotice(t) && w.past(s) {
+		return "" // such as the receipt for a payment that was captured before the create arrived
+	}
 	for x := first + 1; x <= e; x++ {
 		if w.isApproved(x) || x == e && isNotice(t) && w.resolutions > 0 {
 			return ""
