@@ -108,11 +108,15 @@ func (c *caller) unreserve(by claimSource, n int) {
 	c.inFlight.add(by, -n)
 }
 
+// busyRetryDelay is the delay before claiming again if a due step was skipped, usually because its
+// aggregate was locked. After a shorter delay, a claim often finds the same lock.
+const busyRetryDelay = 6 * time.Millisecond
+
 // untilDue returns how long to wait before the next claim, based on the last batch.
 func (c *caller) untilDue(b sagastore.ClaimBatch) time.Duration {
 	switch {
 	case b.Busy > 0:
-		return 2 * time.Millisecond
+		return busyRetryDelay
 	case b.Next >= 0:
 		return b.Next + time.Millisecond
 	default:

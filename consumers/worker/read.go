@@ -82,7 +82,11 @@ func (c *Consumer) ready(ctx context.Context, caughtUp bool) error {
 // awaitCapacity blocks while the destination is overloaded, so that lag stays visible in Kafka. It checks
 // the backlog at first and after significant intake, occasionally after less, and not after none.
 func (c *Consumer) awaitCapacity(ctx context.Context) error {
-	const retryInterval, checkInterval, reportInterval = 50 * time.Millisecond, 250 * time.Millisecond, 5 * time.Second
+	const (
+		retryInterval  = 50 * time.Millisecond
+		checkInterval  = time.Second
+		reportInterval = 5 * time.Second
+	)
 	if c.since.events == 0 && !c.since.checkedAt.IsZero() {
 		return ctx.Err()
 	}
