@@ -86,6 +86,11 @@ func (pl planner) variations() []plan {
 			plans = append(plans, pl.varyWait(i)...)
 		}
 	}
+	// A flow can end with a webhook or a timeout, and its finished order can be canceled too.
+	cancelsAtEnd := func(v plan) bool { return v.addsCancel && len(v.changes) == 0 && len(v.steps) == len(pl.steps) }
+	if !slices.ContainsFunc(plans, cancelsAtEnd) {
+		plans = append(plans, pl.cancelAfter(len(pl.steps)-1, "the last step")...)
+	}
 	return slices.Concat(plans, repeats, pl.withoutCreate())
 }
 

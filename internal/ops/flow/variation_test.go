@@ -129,3 +129,16 @@ func TestPlay_FailsAWaitBeyondRetention(t *testing.T) {
 		})
 	}
 }
+
+func TestRun_CancelsTheFinishedOrder(t *testing.T) {
+	t.Parallel()
+	endings := whatIf(t, renewals, flowtest.Files{
+		"sources/order.yaml":  orderSource,
+		"consumers/open.yaml": "{ destination: open, on: placed, handler: go, idempotent: true, poll: true, callback: { id: response.id } }",
+		"flows/a.yaml": `steps:
+  - { event: placed, calls: [{ destination: open, result: pending }] }
+  - { callback: open, calls: [{ destination: open, call: poll }] }
+status: Completed`,
+	})
+	require.Equal(t, "Undone, undo open succeeded", endings["canceled follows the last step"])
+}
