@@ -80,6 +80,17 @@ func TestRunFlows_ComparesWithTheRealHandler(t *testing.T) {
 	require.Equal(t, 6*500, bank.balance, "each flow has its own keys")
 }
 
+func TestRunFlows_ReplacesAPlaceholderInALaterEvent(t *testing.T) {
+	dir := shop(t, "", flowtest.Files{
+		"consumers/receipt.yaml": `{ destination: receipt, on: noted, base_url: "https://mail.example", idempotent: true, undo: none,
+  result: [succeeded: status == 200], request: { url: "/receipts/{{ event.charge }}" } }`,
+		"flows/a.yaml": placed("visa", charged("any-charge")) + `- event: noted
+  payload: { charge: any-charge }
+  calls: [{ destination: receipt, request: { url: /receipts/ch_1 }, response: { status: 200 } }]`,
+	})
+	require.NoError(t, consumertest.RunFlows(t.Context(), flowsOf(t, dir, Payments{NewBank()})))
+}
+
 func TestRunFlows_FindsALostResponse(t *testing.T) {
 	h := altered{Payments: Payments{NewBank()}, do: func(ctx context.Context, p Payments, c call) (Charge, error) {
 		_, _ = p.Do(ctx, c)

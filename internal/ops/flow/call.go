@@ -174,7 +174,7 @@ func (p *player) acceptResult(a *attempt, got dryrun.Call) error {
 		return p.script.compare(a.want, got)
 	case p.script.improvising:
 		p.script.followHandler(p.question(a.kind), a.want, got)
-		return nil
+		return p.script.bindOutput(a.want, a.returned.output)
 	}
 	if err := p.script.compare(a.want, got); err != nil {
 		return err

@@ -184,7 +184,8 @@ func (p *player) playStep(ctx context.Context, step config.FlowStep) error {
 }
 
 func (p *player) writeEvent(ctx context.Context, step config.FlowStep) error {
-	if err := p.Ingest(ctx, p.key, step.Event, step.Payload); err != nil {
+	payload := p.script.aliases.expand(string(step.Payload))
+	if err := p.Ingest(ctx, p.key, step.Event, []byte(payload)); err != nil {
 		return err
 	}
 	id, err := saga.ParseID(dryrun.EventID(p.events)) // a saga has the ID of its event

@@ -257,7 +257,8 @@ func (s *script) compare(want config.FlowCall, got dryrun.Call) error {
 	return failure
 }
 
-// bindOutput gives the placeholders in an expected output their values. It returns a failure if the real output differs.
+// bindOutput gives the placeholders in an expected output their values. It returns a failure if the real output differs,
+// except in a variation.
 func (s *script) bindOutput(want config.FlowCall, output []byte) error {
 	if want.Response == nil {
 		return nil
@@ -268,7 +269,7 @@ func (s *script) bindOutput(want config.FlowCall, output []byte) error {
 	}
 	failure := callFailure(want.Pos, want.Destination, want.Kind, "")
 	failure.Changes = slices.DeleteFunc(changes, s.aliases.explains)
-	if len(failure.Changes) == 0 {
+	if len(failure.Changes) == 0 || s.improvising {
 		return nil
 	}
 	return failure
