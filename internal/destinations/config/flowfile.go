@@ -48,6 +48,8 @@ type FlowStep struct {
 // FlowCall is a call to a destination. Its Result is empty only for an abort.
 type FlowCall struct {
 	Destination string
+	// After names the destinations that the call must wait for. Only a request has any.
+	After []string
 	TestCall
 }
 
@@ -84,7 +86,7 @@ func (r testReader) flowFile(data []byte) *Flow {
 	f.Aggregate, _ = r.Text(root.Get("aggregate"), "aggregate")
 	meta := r.Fields(root.Get("meta"), "meta", "aggregateId")
 	f.AggregateID, _ = r.Text(meta.Get("aggregateId"), "meta.aggregateId")
-	f.Only = r.flowOnly(root.Get("only"))
+	f.Only = r.flowNames(root.Get("only"), "only", "remove it to include all destinations")
 	f.OnlyPos = yamlfile.KeyPos(root, "only")
 	for i, n := range r.requiredList(root, "steps") {
 		f.Steps = append(f.Steps, r.flowStep(n, fmt.Sprintf("steps[%d]", i)))
@@ -93,16 +95,17 @@ func (r testReader) flowFile(data []byte) *Flow {
 	return f
 }
 
-func (r testReader) flowOnly(n *yamlfile.Node) (names []string) {
+// flowNames parses a destination's name, or a list of them. ifEmpty is the suggestion for an empty list.
+func (r testReader) flowNames(n *yamlfile.Node, keyPath, ifEmpty string) (names []string) {
 	if n == nil {
 		return nil
 	}
 	for _, item := range n.AsList() {
-		name, _ := r.Text(item, "only")
+		name, _ := r.Text(item, keyPath)
 		names = append(names, name)
 	}
 	if len(names) == 0 {
-		r.Add(n.Pos, "only must name a destination", "remove it to include all destinations")
+		r.Add(n.Pos, keyPath+" must name a destination", ifEmpty)
 	}
 	return names
 }
@@ -163,12 +166,16 @@ func (r testReader) flowCall(n *yamlfile.Node, keyPath string, kinds []string) F
 	if n.Kind == yamlfile.String {
 		return FlowCall{Destination: n.Text, TestCall: TestCall{Pos: n.Pos, Kind: kinds[0], Result: "succeeded"}}
 	}
-	m := r.Fields(n, keyPath, append([]string{"destination"}, testCallKeys...)...)
+	m := r.Fields(n, keyPath, append([]string{"destination", "after"}, testCallKeys...)...)
 	if m.Get("destination") == nil && n.Kind == yamlfile.Map {
 		r.Add(n.Pos, keyPath+".destination is required", "add the destination's name")
 	}
 	c := FlowCall{TestCall: r.call(m, keyPath, kinds)}
 	c.Destination, _ = r.Text(m.Get("destination"), keyPath+".destination")
+	c.After = r.flowNames(m.Get("after"), keyPath+".after", "remove it if the call waits for none")
+	if len(c.After) > 0 && c.Kind != "request" {
+		r.Add(yamlfile.KeyPos(m, "after"), keyPath+".after applies only to a request", "move it to the destination's request")
+	}
 	if c.Kind != "abort" {
 		c.Result = cmp.Or(c.Result, "succeeded")
 	} else if c.Result != "" {

@@ -312,6 +312,7 @@ func flowSchema(t *testing.T) schema {
 	}
 	g.types["payload"] = typed("object")
 	g.types["only"] = anyOf(typed("string"), schema{"type": "array", "items": typed("string")})
+	g.types["after"] = g.types["only"]
 	for _, key := range testCallKeys {
 		g.meanings["callback."+key] = g.meanings["calls[]."+key]
 	}

@@ -118,6 +118,7 @@ func (v *validator) checkCall(call config.FlowCall) {
 		return
 	}
 	d := v.project.destination(call.Destination)
+	v.checkAfter(d, call)
 	mayBeUnsent := call.Kind == "request" && slices.Contains(unsentResults, call.Result)
 	switch {
 	case !v.flow.Includes(d.Name):
@@ -134,6 +135,36 @@ func (v *validator) checkCall(call config.FlowCall) {
 	case call.Response == nil && !mayBeUnsent && d.needsResponse(call.Kind, anyRoute) && !d.hasSample(call.Kind, call.Result, anyRoute):
 		v.Add(call.Pos, "the call has no response", "add one here, or "+d.missingSample(call.Kind, call.Result))
 	}
+}
+
+// checkAfter reports the destinations that a call must wait for, but does not. It reads the files instead of watching a
+// run, because a call can follow another by chance.
+func (v *validator) checkAfter(d *Destination, call config.FlowCall) {
+	for _, name := range call.After {
+		exists := v.requireDestination(call.Pos, name)
+		if exists && !slices.Contains(v.project.upstreamOf(d), name) {
+			v.Add(call.Pos, fmt.Sprintf("%s does not run after %s", d.Name, name), fmt.Sprintf("add %s under after in %s", name, d.File))
+		}
+	}
+}
+
+// upstreamOf returns the destinations that d runs after, directly or through others. Such a chain holds only if the
+// destinations in its middle receive every event that d does.
+func (p Project) upstreamOf(d *Destination) []string {
+	upstream := slices.Clone(d.Rules.After)
+	for i := 0; i < len(upstream); i++ {
+		middle := p.destination(upstream[i])
+		isMissed := func(eventType string) bool { return !slices.Contains(middle.EventTypes, eventType) }
+		if middle == nil || slices.ContainsFunc(d.EventTypes, isMissed) {
+			continue
+		}
+		for _, name := range middle.Rules.After {
+			if !slices.Contains(upstream, name) {
+				upstream = append(upstream, name)
+			}
+		}
+	}
+	return upstream
 }
 
 // checkHandlerCall reports what the call of a Go handler cannot have.

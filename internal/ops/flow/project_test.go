@@ -63,3 +63,34 @@ func TestValidate_RejectsWhatWouldBeIgnored(t *testing.T) {
 	})
 	require.ErrorContains(t, err, "the response of a Go handler is the output of a success")
 }
+
+func TestValidate_ChecksWhatACallWaitsFor(t *testing.T) {
+	t.Parallel()
+	trip := flowtest.Files{
+		"sources/order.yaml":     "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once, flown: once } }",
+		"consumers/seat.yaml":    "{ destination: seat, on: placed, handler: go }",
+		"consumers/hotel.yaml":   "{ destination: hotel, on: placed, handler: go }",
+		"consumers/ticket.yaml":  `{ destination: ticket, on: placed, handler: go, input: { seat: "{{ from.seat.id }}" } }`,
+		"consumers/capture.yaml": "{ destination: capture, on: placed, handler: go, after: ticket }",
+		"consumers/miles.yaml":   "{ destination: miles, on: flown, handler: go, after: ticket, on_rejected: park }",
+	}
+	for call, want := range map[string]string{
+		"destination: capture, after: ticket":             "",
+		"destination: ticket, after: seat":                "",
+		"destination: capture, after: [ticket, seat]":     "",
+		"destination: miles, after: ticket":               "",
+		"destination: capture, after: hotel":              "capture does not run after hotel",
+		"destination: seat, after: ticket":                "seat does not run after ticket",
+		"destination: capture, after: tickt":              `did you mean "ticket"?`,
+		"destination: capture, after: []":                 "must name a destination",
+		"destination: capture, call: undo, after: ticket": "applies only to a request",
+	} {
+		story := "{ steps: [{ event: placed, calls: [{ " + call + " }] }], status: Completed }"
+		_, err := check(t, trip, flowtest.Files{"flows/a.yaml": story})
+		if want == "" {
+			require.NoError(t, err, call)
+			continue
+		}
+		require.ErrorContains(t, err, want, call)
+	}
+}
