@@ -12,7 +12,10 @@ import (
 
 // adapt converts a typed handler to one that takes and returns JSON.
 func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
-	adapted := gocall.Handler{In: reflect.TypeFor[In](), Out: reflect.TypeFor[Out](), Do: adaptDo(h), Undo: adaptUndo(h.Undo)}
+	adapted := gocall.Handler{In: reflect.TypeFor[In](), Out: reflect.TypeFor[Out](), Do: adaptDo(h)}
+	if undoer, ok := h.(Undoer[In, Out]); ok {
+		adapted.Undo = adaptUndo(undoer.Undo)
+	}
 	if finder, ok := h.(Finder[In, Out]); ok {
 		adapted.Find = adaptFind(finder)
 	}
@@ -108,6 +111,7 @@ func checkHandler[In, Out any](h Handler[In, Out]) error {
 	return errors.Join(
 		checkFields[In](),
 		checkFields[Out](),
+		checkMethod[Undoer[In, Out]](h),
 		checkMethod[Finder[In, Out]](h),
 		checkMethod[Poller[In, Out]](h),
 		checkMethod[Aborter[In, Out]](h),

@@ -11,7 +11,7 @@
 //
 // # Getting started
 //
-// Implement [Handler]:
+// Implement [Handler] and [Undoer]:
 //
 //	type Order struct {
 //		OrderID     int64       `json:"orderId"`
@@ -41,7 +41,7 @@
 //	}
 //
 // Wrap only a final refusal in [Reject]. Both methods return any other error as it is, which tells
-// Ebb that the call may have taken effect.
+// Ebb that the call may have taken effect. A handler whose file has "undo: none" needs no Undo.
 //
 // Declare the destination next to the other destination files, in consumers/payments.yaml.
 // `ebb up` or `ebb apply` registers the file, and new events then wait for the handler.
@@ -136,8 +136,9 @@
 //     shows every effect within find.consistency_delay: Ebb does not detect a lagging replica or
 //     search index. A wrong ErrNotFound duplicates the effect, or leaves it in place when the saga
 //     is compensated.
-//   - Search by the idempotency key if you can, and accept any key. Ebb trusts a record once Find
-//     has also returned ErrNotFound for a key that was never used.
+//   - Search by the idempotency key if you can, and accept any key. When Find returns a record, Ebb
+//     calls it again with a key that was never used, and expects ErrNotFound. That exposes a Find
+//     which ignores the key and returns some other order's record.
 //   - If you search by something else, such as an order number, ignore records that were undone, and
 //     put the record's ID in the output. Ebb trusts a record once Find has also returned the right ID
 //     for another order. The step therefore waits until some other call has succeeded.
@@ -172,6 +173,7 @@
 //
 //   - Every key of "input" is a field of the input type, and every required field has a key.
 //   - Each value whose type is known without an event fits its field.
+//   - The handler has an Undo, unless the file says that it needs none.
 //   - The file declares each optional method that the handler has, and no other.
 //   - Each path under redact.body can select a value of the input or output.
 //   - The output type has the fields that callback.id reads.
@@ -198,6 +200,7 @@
 //
 // Older steps keep using the optional methods of their version of the file. To retire one, set its key
 // to false, as in "poll: false". Remove the method once no such step can be pending or be undone.
+// The same holds for Undo, after a change to "undo: none".
 //
 // To rename a destination, set renamed_from in its file. A handler under either name serves both. A
 // file that merges several destinations needs a handler under the new name.

@@ -2,13 +2,18 @@ package consumers
 
 import "context"
 
-// Handler performs and undoes one step of a saga. Its methods, including the optional ones, must be safe for
-// concurrent use, and must not leave work running after they return.
+// Handler performs one step of a saga. Most handlers also implement [Undoer]. All methods, including the
+// optional ones, must be safe for concurrent use, and must not leave work running after they return.
 type Handler[In, Out any] interface {
 	// Do performs the step. Ebb stores the output for Undo and for later steps. If the result will be known
 	// only later, Do returns an output that identifies the work, together with [ErrPending]. An error that
 	// wraps none of this package's errors leaves the step in doubt.
 	Do(ctx context.Context, call Call[In]) (Out, error)
+}
+
+// Undoer is the interface of a [Handler] whose step can be undone. It is required unless the destination file
+// has "undo: none" or "undo: {by_key: true}".
+type Undoer[In, Out any] interface {
 	// Undo reverses a successful Do. It receives the original input and the unmasked output, and is
 	// never called if the output is unknown or a nil pointer. If the result will be known only later, it
 	// returns [PendingUndo].

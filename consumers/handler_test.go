@@ -201,7 +201,6 @@ type findFunc[Out any] func(key string) (Out, error)
 
 func (findFunc[Out]) Do(context.Context, Call[record]) (Out, error) { panic("pin 4711") }
 
-func (findFunc[Out]) Undo(context.Context, Call[record], Out) error { return nil }
 
 func (f findFunc[Out]) Find(_ context.Context, call Call[record]) (Out, error) {
 	return f(call.IdempotencyKey)
@@ -357,6 +356,20 @@ func TestRun_RejectsInvalidRegistrations(t *testing.T) {
 	for _, want := range []string{"already registered", "Poll has a pointer receiver", "method Find must be", "no exported fields"} {
 		require.ErrorContains(t, c.Run(t.Context()), want)
 	}
+}
+
+type wrongUndoer struct{ findFunc[record] }
+
+func (wrongUndoer) Undo(context.Context, Call[record]) error { return nil }
+
+func TestUndo_IsOptional(t *testing.T) {
+	t.Parallel()
+	require.NoError(t, checkHandler(findFunc[record](nil)))
+	require.ErrorContains(t, checkHandler(wrongUndoer{}), "method Undo must be")
+
+	caller := gocall.Caller{Handler: adapt(findFunc[record](nil)), Locks: &fixture{}}
+	got := caller.Undo(t.Context(), gocall.Call{Input: []byte(`{"id":1}`), Output: []byte(`{"id":1}`), Timeout: time.Hour})
+	require.Equal(t, saga.OutcomeParked, got.Outcome, "an older step may expect an undo")
 }
 
 func TestUndo_None(t *testing.T) {

@@ -21,10 +21,10 @@ const MaxValue = 64 << 10
 
 // Handler is a handler whose input and output are JSON.
 type Handler struct {
-	Do, Undo Func
-	// The optional methods are nil if the handler does not implement them.
-	Find, Poll, Abort             Func
-	FindUndo, PollUndo, UndoByKey Func
+	Do Func
+	// The other methods are nil if the handler does not implement them.
+	Find, Poll, Abort                   Func
+	Undo, FindUndo, PollUndo, UndoByKey Func
 	// In and Out are the Go types of the input and output. A nil type is not checked against the file.
 	In, Out reflect.Type
 }
@@ -176,6 +176,8 @@ func (c *Caller) Do(ctx context.Context, call Call) Result {
 // Undo invokes the handler's Undo or UndoByKey.
 func (c *Caller) Undo(ctx context.Context, call Call) Result {
 	switch {
+	case !call.ByKey && c.Handler.Undo == nil: // the step predates "undo: none"
+		return Park("the handler does not implement Undo")
 	case !call.ByKey:
 		return c.exclusive(ctx, c.Handler.Undo, call)
 	case c.Handler.UndoByKey == nil:

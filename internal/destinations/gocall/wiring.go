@@ -81,6 +81,9 @@ func (w *wiring) checkMethods() {
 	if undo == nil {
 		return
 	}
+	if w.handler.Undo == nil && !undo.ByKey {
+		w.add(w.keyPos("undo"), "the file expects an undo, but the handler does not implement Undo", "add that method, or set undo to none")
+	}
 	w.checkMethod("FindUndo", w.handler.FindUndo, "undo.find", undo.Lookup != nil)
 	w.checkMethod("PollUndo", w.handler.PollUndo, "undo.poll", undo.Poll != nil)
 	w.checkMethod("UndoByKey", w.handler.UndoByKey, "undo.by_key", undo.ByKey)

@@ -34,7 +34,9 @@ type account struct {
 	Cache   string          `json:"-"`
 }
 
-var accounts = Handler{In: reflect.TypeFor[account](), Out: reflect.TypeFor[account]()}
+var accounts = Handler{In: reflect.TypeFor[account](), Out: reflect.TypeFor[account](), Undo: doNothing}
+
+func doNothing(context.Context, Call) ([]byte, error) { return nil, nil }
 
 func parseFile(t *testing.T, name, settings string) *config.Spec {
 	file, err := config.Parse("a.yaml", []byte("destination: "+name+"\non: E\nhandler: go\n"+settings))
@@ -88,7 +90,7 @@ func TestCheckFile_Input(t *testing.T) {
 func TestCheckFile_MethodsAndOutput(t *testing.T) {
 	t.Parallel()
 	poller := accounts
-	poller.Poll = func(context.Context, Call) ([]byte, error) { return nil, nil }
+	poller.Poll = doNothing
 	require.ErrorContains(t, poller.CheckFile(parseFile(t, "a", "")), "implements Poll, but the file does not declare it")
 	require.NoError(t, poller.CheckFile(parseFile(t, "a", "poll: false")), "older steps may still need the method")
 	for settings, want := range map[string]string{
@@ -108,6 +110,14 @@ func TestCheckFile_MethodsAndOutput(t *testing.T) {
 	} {
 		assertProblem(t, want, poller.CheckFile(parseFile(t, "a", "poll: true\n"+settings)), settings)
 	}
+}
+
+func TestCheckFile_RequiresUndoOnlyIfItIsCalled(t *testing.T) {
+	t.Parallel()
+	require.NoError(t, accounts.CheckFile(parseFile(t, "a", "undo: none")), "older steps may still need the method")
+	require.NoError(t, Handler{}.CheckFile(parseFile(t, "a", "undo: none")))
+	require.NoError(t, Handler{UndoByKey: doNothing}.CheckFile(parseFile(t, "a", "undo: { by_key: true }")))
+	require.ErrorContains(t, Handler{}.CheckFile(parseFile(t, "a", "")), "does not implement Undo")
 }
 
 func TestCheckReaders(t *testing.T) {
