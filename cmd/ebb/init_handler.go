@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/project"
@@ -46,7 +47,20 @@ func (f *handlerFlags) handlerFiles(dir string, withExample bool) ([]project.Fil
 	}
 	handler := project.Handler{Name: f.Handler, Aggregate: aggregate, EventTypes: eventTypes, Clone: clone, Version: release, Image: image()}
 	handler.Source = known[aggregate]
+	handler.OtherHandlers = f.otherHandlers(dir)
 	return handler.Files(dir)
+}
+
+// otherHandlers returns the Go destinations of the project in dir, except the requested one.
+func (f *handlerFlags) otherHandlers(dir string) []string {
+	checked, _ := apply.Check(apply.CheckConfig{Paths: []string{dir}}) // it lists the valid files in any case
+	var names []string
+	for _, file := range checked.Files {
+		if file.Handler && file.Destination != f.Handler {
+			names = append(names, file.Destination)
+		}
+	}
+	return names
 }
 
 // subscription returns the handler's aggregate and event types. They default to the project's only
@@ -121,6 +135,9 @@ func (f *handlerFlags) printHandlerSteps(w io.Writer, dir string) {
 	module := project.Handler{Name: f.Handler}.Dir()
 	printNext(w, "", "run `go mod tidy` in "+filepath.Join(dir, module)+", and implement Do and Undo in handler.go")
 	printNext(w, "", "run `go test` there; if you have written flows of your own, add the calls of "+f.Handler+" to them")
+	if others := f.otherHandlers(dir); len(others) > 0 {
+		printNext(w, "", "add "+f.Handler+" to Stubbed in the tests of "+strings.Join(others, ", "))
+	}
 	printNext(w, "", "run `go run .` there while Ebb is running; "+
 		"with Docker Compose, add "+path.Join(module, "compose.yml")+" under `include` in docker-compose.yml instead")
 	if _, err := os.Stat(filepath.Join(dir, project.Handler{Name: f.Handler}.FlowPath())); err != nil {

@@ -28,6 +28,9 @@ type Flows struct {
 	// It is called once to check the wiring, and again before each flow and each variation. Those run one at a
 	// time. They have new idempotency keys but the same order, so create a new fake here, or empty the test server.
 	Setup func(*consumers.Client)
+	// Stubbed names the project's Go destinations that Setup does not register, such as those of another
+	// program. Their calls have the results that the flows state.
+	Stubbed []string
 	// BeforeCall, if not nil, is called before each call of a handler, and before a webhook that carries a result.
 	// Use it for what happens outside Ebb, such as a customer who approves a payment before the poll that finds
 	// it approved. It may run on another goroutine, but never concurrently with a handler.
@@ -47,7 +50,8 @@ type ExpectedCall struct {
 }
 
 // RunFlows checks the project's files and their wiring to the handlers. It then plays each flow that lists a call of
-// one of those handlers. All other destinations are answered as in `ebb test`.
+// one of those handlers. All other destinations are answered as in `ebb test`. Each Go destination must be either
+// registered or listed in [Flows.Stubbed], so that a forgotten [consumers.Add] fails the test.
 //
 // A handler must return the result that the flow states, and an output with every value in the call's response.body.
 // There, a string that starts with "any-", such as any-payment, stands for a generated ID.
@@ -96,6 +100,9 @@ func (f Flows) load() (flow.Config, error) {
 		return flow.Config{}, err
 	}
 	if err := checkWiring(checked.Project, handlers); err != nil {
+		return flow.Config{}, err
+	}
+	if err := checkStubbed(checked.Project, handlers, f.Stubbed); err != nil {
 		return flow.Config{}, err
 	}
 	flows := slices.DeleteFunc(checked.Flows, func(file *config.Flow) bool { return !callsAny(file, namesOf(handlers)...) })

@@ -147,6 +147,23 @@ func TestRunFlows_ChecksWiringFirst(t *testing.T) {
 	}
 }
 
+func TestRunFlows_RequiresEachHandlerToBeRegisteredOrStubbed(t *testing.T) {
+	dir := shop(t, "", flowtest.Files{
+		"consumers/book.yaml": "{ destination: book, on: placed, handler: go }",
+		"flows/a.yaml":        placed("visa", "payments, book"),
+	})
+	flows := flowsOf(t, dir, Payments{NewBank()})
+	require.ErrorContains(t, consumertest.RunFlows(t.Context(), flows), "book has no handler")
+
+	flows.Stubbed = []string{"book", "payments", "bok"}
+	err := consumertest.RunFlows(t.Context(), flows)
+	require.ErrorContains(t, err, "remove payments from Stubbed")
+	require.ErrorContains(t, err, "remove bok from Stubbed")
+
+	flows.Stubbed = []string{"book"}
+	require.NoError(t, consumertest.RunFlows(t.Context(), flows))
+}
+
 func TestWhatIf_AbortsAndUndoesThroughTheRealHandler(t *testing.T) {
 	dir := shop(t, "undo: { poll: true }", flowtest.Files{
 		"flows/a.yaml": placed("needs-approval", "{ destination: payments, result: pending }, { destination: payments, call: poll }"),

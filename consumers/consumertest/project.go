@@ -89,3 +89,25 @@ func checkWiring(project flow.Project, handlers map[string]gocall.Handler) error
 	}
 	return errors.Join(errs...)
 }
+
+// checkStubbed requires each Go destination to be either registered or stubbed.
+func checkStubbed(project flow.Project, handlers map[string]gocall.Handler, stubbed []string) error {
+	var errs []error
+	var unregistered []string
+	for _, d := range project.Destinations {
+		_, isRegistered := handlers[d.Name]
+		if !d.Handler || isRegistered {
+			continue
+		}
+		unregistered = append(unregistered, d.Name)
+		if !slices.Contains(stubbed, d.Name) {
+			errs = append(errs, fmt.Errorf("consumertest: %s has no handler; call consumers.Add in Setup, or list it in Stubbed", d.Name))
+		}
+	}
+	for _, name := range stubbed {
+		if !slices.Contains(unregistered, name) {
+			errs = append(errs, fmt.Errorf("consumertest: remove %s from Stubbed; it is registered, or is not a Go destination", name))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -36,6 +36,8 @@ type Handler struct {
 	EventTypes []string
 	// Source is the source of that aggregate. If it is nil, the handler gets no flow.
 	Source *sources.Spec
+	// OtherHandlers names the Go destinations that the project already has.
+	OtherHandlers []string
 	// Clone is the path of a clone of Ebb to build against. If it is empty, the module requires Version.
 	Clone string
 	// Version is a published version of Ebb's module, such as v0.3.0.
