@@ -131,6 +131,9 @@ func printCheckedFiles(w io.Writer, files []apply.CheckedFile) {
 		default:
 			fmt.Fprintf(w, "%s: ok, on %v, after %v\n", f.File, f.On, f.After)
 		}
+		if f.Unversioned {
+			fmt.Fprintf(w, "note: %s has no fields.version, which cannot be added once Ebb has stored an event\n", f.File)
+		}
 		for _, p := range f.Warnings {
 			fmt.Fprintf(w, "warning: %s\n", p)
 		}

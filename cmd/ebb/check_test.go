@@ -151,3 +151,14 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	require.NoError(t, os.WriteFile("sources/booking.yaml", []byte("aggregate: booking\ntopic: bookings"), 0o600))
 	requireExit(t, exitOK, "check", "drafts/sms.yaml")
 }
+
+func TestCheck_SaysThatAVersionCannotBeAddedLater(t *testing.T) {
+	t.Chdir(t.TempDir())
+	flowtest.Files{
+		"sources/order.yaml": "{ aggregate: order, outbox: { table: public.orders } }",
+		"sources/trip.yaml":  "{ aggregate: trip, outbox: { table: public.trips }, fields: { version: version } }",
+	}.Write(t, ".")
+	_, stdout, stderr := ebb(t, "check")
+	require.Contains(t, stdout, "order.yaml has no fields.version, which cannot be added", stderr)
+	require.NotContains(t, stdout, "trip.yaml has no fields.version")
+}

@@ -49,6 +49,8 @@ type CheckedFile struct {
 	On          []string           `json:"on,omitempty"`
 	After       []string           `json:"after,omitempty"`
 	Warnings    []yamlfile.Problem `json:"warnings,omitempty"`
+	// Unversioned is true for a source file without fields.version.
+	Unversioned bool `json:"unversioned,omitempty"`
 	// Handler is true for the file of a Go handler, which needs no test cases.
 	Handler bool `json:"handler,omitempty"`
 	// Cases holds the results of a destination's test cases.
@@ -114,7 +116,8 @@ func (c *checker) checkSources() {
 	c.known = setOf(specs)
 	for _, spec := range specs {
 		if c.selected[spec.File] {
-			c.valid = append(c.valid, CheckedFile{File: spec.File, Source: spec.Aggregate, Origin: spec.Origin()})
+			file := CheckedFile{File: spec.File, Source: spec.Aggregate, Origin: spec.Origin(), Unversioned: spec.Fields.Version.IsZero()}
+			c.valid = append(c.valid, file)
 		}
 	}
 }
