@@ -201,6 +201,7 @@ type findFunc[Out any] func(key string) (Out, error)
 
 func (findFunc[Out]) Do(context.Context, Call[record]) (Out, error) { panic("pin 4711") }
 
+func (findFunc[Out]) Undo(context.Context, Call[record], Out) error { return nil }
 
 func (f findFunc[Out]) Find(_ context.Context, call Call[record]) (Out, error) {
 	return f(call.IdempotencyKey)
@@ -358,16 +359,20 @@ func TestRun_RejectsInvalidRegistrations(t *testing.T) {
 	}
 }
 
-type wrongUndoer struct{ findFunc[record] }
+type withoutUndo struct{}
+
+func (withoutUndo) Do(context.Context, Call[record]) (record, error) { return record{ID: 1}, nil }
+
+type wrongUndoer struct{ withoutUndo }
 
 func (wrongUndoer) Undo(context.Context, Call[record]) error { return nil }
 
 func TestUndo_IsOptional(t *testing.T) {
 	t.Parallel()
-	require.NoError(t, checkHandler(findFunc[record](nil)))
+	require.NoError(t, checkHandler(withoutUndo{}))
 	require.ErrorContains(t, checkHandler(wrongUndoer{}), "method Undo must be")
 
-	caller := gocall.Caller{Handler: adapt(findFunc[record](nil)), Locks: &fixture{}}
+	caller := gocall.Caller{Handler: adapt(withoutUndo{}), Locks: &fixture{}}
 	got := caller.Undo(t.Context(), gocall.Call{Input: []byte(`{"id":1}`), Output: []byte(`{"id":1}`), Timeout: time.Hour})
 	require.Equal(t, saga.OutcomeParked, got.Outcome, "an older step may expect an undo")
 }

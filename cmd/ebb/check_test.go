@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/producer/sample/project"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
 func requireExit(t *testing.T, want int, args ...string) (stdout, stderr string) {

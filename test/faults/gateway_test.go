@@ -122,3 +122,4 @@ func (h emailHandler) Do(ctx context.Context, c consumers.Call[apiRequest]) (ema
 }
 
 // Undo does nothing, because an email cannot be taken back.
+func (emailHandler) Undo(context.Context, consumers.Call[apiRequest], email) error { return nil }
