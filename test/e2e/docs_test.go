@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -80,6 +81,27 @@ func TestDocs_GoConsumer(t *testing.T) {
 	sh.Run("cd handlers/invoices")
 	sh.Run("go mod tidy -diff")
 	sh.Run("go vet .")
+}
+
+func TestDocs_WholeOrder(t *testing.T) {
+	t.Parallel()
+	requirePrograms(t, "curl")
+	clone, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	sh := newReader(t)
+
+	// The example's files have the same ports as the page.
+	example := filepath.Join(sh.Dir, "ebb", "examples", "travel")
+	require.NoError(t, os.CopyFS(example, os.DirFS("../../examples/travel")))
+	for _, name := range []string{"main.go", "sources/trip.yaml"} {
+		path := filepath.Join(example, name)
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, []byte(strings.NewReplacer(sh.Replace...).Replace(string(text))), 0o600))
+	}
+
+	sh.Replace = append(sh.Replace, "=../ebb", "='"+clone+"'")
+	sh.Follow("../../docs/guides/whole-order.md")
 }
 
 func TestDocs_TestGoConsumer(t *testing.T) {

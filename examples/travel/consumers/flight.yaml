@@ -1,0 +1,5 @@
+destination: flight
+on: trip.requested
+handler: go
+input: { number: "{{ event.flight }}" }
+idempotent: true

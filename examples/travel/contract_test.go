@@ -1,0 +1,50 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/consumers/consumertest"
+)
+
+func TestContracts(t *testing.T) {
+	api := &sandbox{}
+	contracts := []consumertest.Contract{
+		{
+			File:     "consumers/flight.yaml",
+			Register: func(client *consumers.Client) { consumers.Add(client, "flight", flightHandler{api}) },
+			Input:    flight{Number: "LH400"},
+		},
+		{
+			File:     "consumers/hotel.yaml",
+			Register: func(client *consumers.Client) { consumers.Add(client, "hotel", hotelHandler{api}) },
+			Input:    hotel{Name: "Plaza"},
+		},
+		{
+			File:     "consumers/payment.yaml",
+			Register: func(client *consumers.Client) { consumers.Add(client, "payment", paymentHandler{api}) },
+			Input:    charge{Card: "visa", Cents: 89900},
+		},
+		{
+			File:     "consumers/email.yaml",
+			Register: func(client *consumers.Client) { consumers.Add(client, "email", emailHandler{api}) },
+			Input:    confirmation{To: "ada@example.com", Seat: "seat-1"},
+		},
+	}
+	for _, contract := range contracts {
+		contract.Effects = func() (int, error) { return countConfirmed(api), nil }
+		if err := consumertest.CheckContract(t.Context(), contract); err != nil {
+			t.Errorf("%s: %v", contract.File, err)
+		}
+	}
+}
+
+func countConfirmed(api *sandbox) int {
+	count := 0
+	for _, r := range api.Records() {
+		if r.Status == confirmed {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ebbline/ebb/consumers"
+)
+
+type flight struct {
+	Number string `json:"number"`
+}
+
+type seat struct {
+	ID string `json:"id"`
+}
+
+type flightHandler struct{ api *sandbox }
+
+func (h flightHandler) Do(ctx context.Context, call consumers.Call[flight]) (seat, error) {
+	id, err := h.api.BookSeat(ctx, call.IdempotencyKey, call.Input.Number)
+	if errors.Is(err, errSoldOut) {
+		return seat{}, consumers.Reject(err)
+	}
+	return seat{ID: id}, err
+}
+
+func (h flightHandler) Undo(ctx context.Context, _ consumers.Call[flight], booked seat) error {
+	return h.api.Cancel(ctx, booked.ID)
+}

@@ -1,0 +1,73 @@
+// Command travel is a travel agency. It serves its own HTTP API, and the four Go handlers that book
+// a trip. docs/guides/whole-order.md explains it.
+//
+// It reads the connection string of the agency's database from DATABASE_URL.
+package main
+
+import (
+	"context"
+	"errors"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/consumers"
+)
+
+const (
+	// address is also in sources/trip.yaml, so that Ebb can post outcomes to it.
+	address    = "127.0.0.1:9000"
+	consoleURL = "http://127.0.0.1:8080"
+)
+
+func main() {
+	if err := run(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func addHandlers(client *consumers.Client, api *sandbox) {
+	consumers.Add(client, "flight", flightHandler{api})
+	consumers.Add(client, "hotel", hotelHandler{api})
+	consumers.Add(client, "payment", paymentHandler{api})
+	consumers.Add(client, "email", emailHandler{api})
+}
+
+func run() error {
+	dsn := os.Getenv("DATABASE_URL")
+	if dsn == "" {
+		return errors.New("DATABASE_URL is not set")
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	db, err := pgxpool.New(ctx, dsn)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+
+	api := &sandbox{}
+	mux := http.NewServeMux()
+	service{db: db, console: consoleURL}.addRoutes(mux)
+	api.addRoutes(mux, "http://"+address+"/webhooks/bank")
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	defer server.Close()
+	go func() {
+		log.Print(server.Serve(listener))
+		stop()
+	}()
+
+	client := consumers.NewClient(consumers.Config{})
+	addHandlers(client, api)
+	return client.Run(ctx)
+}

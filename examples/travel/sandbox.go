@@ -1,0 +1,159 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+)
+
+// A sandbox stands in for the SDKs of an airline, a hotel chain, a bank and a mail service. It keeps
+// their records in memory. The zero value is ready to use, and is safe for concurrent use.
+//
+// The flight or hotel "sold-out" cannot be booked. The card "no-funds" is declined, and a payment
+// with the card "needs-approval" waits for Approve.
+type sandbox struct {
+	mu      sync.Mutex
+	records []record
+}
+
+// A record is a seat, a room, a payment or an email.
+type record struct {
+	ID     string
+	Status status
+	// Key is the idempotency key or reference that the request had.
+	Key    string
+	Detail string
+}
+
+type status string
+
+const (
+	confirmed status = "confirmed"
+	waiting   status = "waiting"
+	declined  status = "declined"
+	expired   status = "expired"
+	canceled  status = "canceled"
+)
+
+var (
+	errSoldOut  = errors.New("sold out")
+	errNoRecord = errors.New("no such record")
+)
+
+// BookSeat books a seat and returns its ID. It books only one for each key.
+func (s *sandbox) BookSeat(_ context.Context, key, flight string) (string, error) {
+	if flight == "sold-out" {
+		return "", errSoldOut
+	}
+	return s.addOnce("seat", record{Status: confirmed, Key: key, Detail: flight}).ID, nil
+}
+
+// BookRoom books a room and returns its ID. It stores the reference, but books another room if a
+// request is repeated.
+func (s *sandbox) BookRoom(_ context.Context, reference, hotel string) (string, error) {
+	if hotel == "sold-out" {
+		return "", errSoldOut
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.add("room", record{Status: confirmed, Key: reference, Detail: hotel}).ID, nil
+}
+
+// FindRoom returns the ID of the room with a reference, or errNoRecord.
+func (s *sandbox) FindRoom(_ context.Context, reference string) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := s.indexOfKey(reference)
+	if i < 0 {
+		return "", errNoRecord
+	}
+	return s.records[i].ID, nil
+}
+
+// Charge starts a payment. It starts only one for each key.
+func (s *sandbox) Charge(_ context.Context, key, card string, cents int64) (record, error) {
+	r := record{Status: confirmed, Key: key, Detail: fmt.Sprintf("%d cents", cents)}
+	switch card {
+	case "no-funds":
+		r.Status = declined
+	case "needs-approval":
+		r.Status = waiting
+	}
+	return s.addOnce("payment", r), nil
+}
+
+// SendEmail sends the confirmation of a seat. It sends only one for each key.
+func (s *sandbox) SendEmail(_ context.Context, key, to, seat string) error {
+	s.addOnce("email", record{Status: confirmed, Key: key, Detail: seat + " to " + to})
+	return nil
+}
+
+// Get returns a record, or errNoRecord.
+func (s *sandbox) Get(_ context.Context, id string) (record, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := s.indexOfID(id)
+	if i < 0 {
+		return record{}, errNoRecord
+	}
+	return s.records[i], nil
+}
+
+// Approve completes a waiting payment, as its customer would.
+func (s *sandbox) Approve(id string) error { return s.change(id, waiting, confirmed) }
+
+// Expire stops a payment if it is still waiting.
+func (s *sandbox) Expire(_ context.Context, id string) error { return s.change(id, waiting, expired) }
+
+// Cancel releases a seat or a room, or refunds a payment. Repeating it has no effect.
+func (s *sandbox) Cancel(_ context.Context, id string) error {
+	return s.change(id, confirmed, canceled)
+}
+
+// Records returns all records, oldest first.
+func (s *sandbox) Records() []record {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.records)
+}
+
+// change gives a record the status to, if it has the status from.
+func (s *sandbox) change(id string, from, to status) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := s.indexOfID(id)
+	if i < 0 {
+		return errNoRecord
+	}
+	if s.records[i].Status == from {
+		s.records[i].Status = to
+	}
+	return nil
+}
+
+// addOnce adds a record, or returns the one that already has its key.
+func (s *sandbox) addOnce(kind string, r record) record {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := s.indexOfKey(r.Key); i >= 0 {
+		return s.records[i]
+	}
+	return s.add(kind, r)
+}
+
+// add adds a record under a new ID. s.mu must be held.
+func (s *sandbox) add(kind string, r record) record {
+	r.ID = fmt.Sprintf("%s-%d", kind, len(s.records)+1)
+	s.records = append(s.records, r)
+	return r
+}
+
+func (s *sandbox) indexOfID(id string) int {
+	return slices.IndexFunc(s.records, func(r record) bool { return r.ID == id })
+}
+
+func (s *sandbox) indexOfKey(key string) int {
+	return slices.IndexFunc(s.records, func(r record) bool { return r.Key == key })
+}
