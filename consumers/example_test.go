@@ -72,7 +72,7 @@ func Example() {
 
 // A handler is an ordinary value, so a test can call it without a pipeline.
 func ExampleHandler() {
-	var handler consumers.Handler[Order, Charge] = &Payments{}
+	handler := &Payments{}
 	ctx := context.Background()
 	call := consumers.Call[Order]{IdempotencyKey: "do-7", Input: Order{OrderID: 7, TotalAmount: "99.90", Currency: "USD"}}
 
