@@ -166,7 +166,10 @@ status: Completed`,
 		"placed is written again":               "Completed",
 		"canceled arrives for an unknown order": "Needs action",
 
-		"book is rejected, and the undo of pay is rejected": "Needs action",
+		"canceled follows the last step": "Undone, undo book succeeded, undo pay pending, undo.callback pay succeeded",
+
+		"canceled follows the last step, and the undo of book is rejected": "Needs action",
+		"canceled follows the last step, and the undo of pay is rejected":  "Needs action",
 	}, endings)
 }
 
