@@ -6,3 +6,4 @@ input: { to: "{{ event.email }}", seat: "{{ from.flight.id }}" }
 idempotent: true
 on_rejected: ignore
 undo: none
+retry: { max_elapsed: 1m }
