@@ -142,9 +142,14 @@ func (v *validator) checkCall(call config.FlowCall) {
 func (v *validator) checkAfter(d *Destination, call config.FlowCall) {
 	for _, name := range call.After {
 		exists := v.requireDestination(call.Pos, name)
-		if exists && !slices.Contains(v.project.upstreamOf(d), name) {
-			v.Add(call.Pos, fmt.Sprintf("%s does not run after %s", d.Name, name), fmt.Sprintf("add %s under after in %s", name, d.File))
+		if !exists || slices.Contains(v.project.upstreamOf(d), name) {
+			continue
 		}
+		suggestion := fmt.Sprintf("add %s under after in %s", name, d.File)
+		if slices.Contains(v.project.upstreamOf(v.project.destination(name)), d.Name) {
+			suggestion = "the files have them the other way around"
+		}
+		v.Add(call.Pos, fmt.Sprintf("%s does not run after %s", d.Name, name), suggestion)
 	}
 }
 
@@ -154,8 +159,11 @@ func (p Project) upstreamOf(d *Destination) []string {
 	upstream := slices.Clone(d.Rules.After)
 	for i := 0; i < len(upstream); i++ {
 		middle := p.destination(upstream[i])
+		if middle == nil {
+			continue
+		}
 		isMissed := func(eventType string) bool { return !slices.Contains(middle.EventTypes, eventType) }
-		if middle == nil || slices.ContainsFunc(d.EventTypes, isMissed) {
+		if slices.ContainsFunc(d.EventTypes, isMissed) {
 			continue
 		}
 		for _, name := range middle.Rules.After {

@@ -80,7 +80,7 @@ func TestValidate_ChecksWhatACallWaitsFor(t *testing.T) {
 		"destination: capture, after: [ticket, seat]":     "",
 		"destination: miles, after: ticket":               "",
 		"destination: capture, after: hotel":              "capture does not run after hotel",
-		"destination: seat, after: ticket":                "seat does not run after ticket",
+		"destination: seat, after: ticket":                "seat does not run after ticket (the files have them the other way around)",
 		"destination: capture, after: tickt":              `did you mean "ticket"?`,
 		"destination: capture, after: []":                 "must name a destination",
 		"destination: capture, call: undo, after: ticket": "applies only to a request",
