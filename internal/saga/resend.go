@@ -27,8 +27,7 @@ var (
 	ErrCompletedManually = errors.New("an operator completed the step manually, so Ebb cannot repeat it; check it at the destination")
 	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on
 	// the step.
-	ErrHasDependents = errors.New("a later step or event depends on it; correct the call at the destination, " +
-		"or cancel the order and have your service place it again")
+	ErrHasDependents = errors.New("a later step or event depends on it; correct the call at the destination, and keep its ID")
 	// ErrResendInDoubt is returned by SkipStep for a resend that may have replaced a lost effect
 	// with one that Ebb could not undo.
 	ErrResendInDoubt = errors.New("the resend may have had an effect of its own; resolve it as happened or rejected first")
