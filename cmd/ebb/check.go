@@ -132,7 +132,7 @@ func printCheckedFiles(w io.Writer, files []apply.CheckedFile) {
 			fmt.Fprintf(w, "%s: ok, on %v, after %v\n", f.File, f.On, f.After)
 		}
 		if f.Unversioned {
-			fmt.Fprintf(w, "note: %s has no fields.version, which cannot be added once Ebb has stored an event\n", f.File)
+			fmt.Fprintln(w, "  Without fields.version, a late event can need an operator. You can add it only before the first event.")
 		}
 		for _, p := range f.Warnings {
 			fmt.Fprintf(w, "warning: %s\n", p)

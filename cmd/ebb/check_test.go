@@ -160,6 +160,6 @@ func TestCheck_SaysThatAVersionCannotBeAddedLater(t *testing.T) {
 		"sources/trip.yaml":  "{ aggregate: trip, outbox: { table: public.trips }, fields: { version: version } }",
 	}.Write(t, ".")
 	_, stdout, stderr := ebb(t, "check")
-	require.Contains(t, stdout, "order.yaml has no fields.version, which cannot be added", stderr)
-	require.NotContains(t, stdout, "trip.yaml has no fields.version")
+	require.Contains(t, stdout, "public.orders\n  Without fields.version", stderr)
+	require.NotContains(t, stdout, "public.trips\n  Without fields.version")
 }

@@ -82,7 +82,8 @@ func (w *wiring) checkMethods() {
 		return
 	}
 	if w.handler.Undo == nil && !undo.ByKey {
-		w.add(w.keyPos("undo"), "the file expects an undo, but the handler does not implement Undo", "add that method, or set undo to none")
+		w.add(w.keyPos("undo"), "the file expects an undo, but the handler does not implement Undo",
+			"add that method; set undo to none only if the call's effect may remain after a cancel")
 	}
 	w.checkMethod("FindUndo", w.handler.FindUndo, "undo.find", undo.Lookup != nil)
 	w.checkMethod("PollUndo", w.handler.PollUndo, "undo.poll", undo.Poll != nil)
