@@ -32,19 +32,10 @@ func TestContracts(t *testing.T) {
 		},
 	}
 	for _, contract := range contracts {
-		contract.Effects = func() (int, error) { return countConfirmed(api), nil }
+		// Every refund must change this number. A count of paid orders would not show a second refund.
+		contract.Effects = func() (int, error) { return api.Effects(), nil }
 		if err := consumertest.CheckContract(t.Context(), contract); err != nil {
 			t.Errorf("%s: %v", contract.File, err)
 		}
 	}
-}
-
-func countConfirmed(api *sandbox) int {
-	count := 0
-	for _, r := range api.Records() {
-		if r.Status == confirmed {
-			count++
-		}
-	}
-	return count
 }

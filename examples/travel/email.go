@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ebbline/ebb/consumers"
 )
@@ -14,5 +15,9 @@ type confirmation struct {
 type emailHandler struct{ api *sandbox }
 
 func (h emailHandler) Do(ctx context.Context, call consumers.Call[confirmation]) (struct{}, error) {
-	return struct{}{}, h.api.SendEmail(ctx, call.IdempotencyKey, call.Input.To, call.Input.Seat)
+	err := h.api.SendEmail(ctx, call.IdempotencyKey, call.Input.To, call.Input.Seat)
+	if errors.Is(err, errBadAddress) {
+		return struct{}{}, consumers.Reject(err)
+	}
+	return struct{}{}, err
 }

@@ -25,6 +25,6 @@ func (h flightHandler) Do(ctx context.Context, call consumers.Call[flight]) (sea
 	return seat{ID: id}, err
 }
 
-func (h flightHandler) Undo(ctx context.Context, _ consumers.Call[flight], booked seat) error {
-	return h.api.Cancel(ctx, booked.ID)
+func (h flightHandler) Undo(ctx context.Context, call consumers.Call[flight], booked seat) error {
+	return h.api.CancelSeat(ctx, call.IdempotencyKey, booked.ID)
 }

@@ -34,5 +34,5 @@ func (h hotelHandler) Find(ctx context.Context, call consumers.Call[hotel]) (roo
 }
 
 func (h hotelHandler) Undo(ctx context.Context, _ consumers.Call[hotel], booked room) error {
-	return h.api.Cancel(ctx, booked.ID)
+	return h.api.CancelRoom(ctx, booked.ID)
 }

@@ -38,8 +38,8 @@ func (h paymentHandler) Abort(ctx context.Context, _ consumers.Call[charge], pen
 	return h.api.Expire(ctx, pending.ID)
 }
 
-func (h paymentHandler) Undo(ctx context.Context, _ consumers.Call[charge], paid payment) error {
-	return h.api.Cancel(ctx, paid.ID)
+func (h paymentHandler) Undo(ctx context.Context, call consumers.Call[charge], paid payment) error {
+	return h.api.Refund(ctx, call.IdempotencyKey, paid.ID)
 }
 
 func resultOf(got record) (payment, error) {

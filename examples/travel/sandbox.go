@@ -5,26 +5,30 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 )
 
 // A sandbox stands in for the SDKs of an airline, a hotel chain, a bank and a mail service. It keeps
 // their records in memory. The zero value is ready to use, and is safe for concurrent use.
 //
-// The flight or hotel "sold-out" cannot be booked. The card "no-funds" is declined, and a payment
-// with the card "needs-approval" waits for Approve.
+// The flight or hotel "sold-out" cannot be booked. The hotel "no-response" is booked, but its
+// response is lost. The card "no-funds" is declined, and a payment with the card "needs-approval"
+// waits for Approve.
 type sandbox struct {
 	mu      sync.Mutex
 	records []record
+	// effects counts the requests that have added or changed a record.
+	effects int
 }
 
 // A record is a seat, a room, a payment or an email.
 type record struct {
 	ID     string
 	Status status
-	// Key is the idempotency key or reference that the request had.
-	Key    string
 	Detail string
+	// Key is the idempotency key or reference of the request, and CancelKey that of its cancellation.
+	Key, CancelKey string
 }
 
 type status string
@@ -38,8 +42,9 @@ const (
 )
 
 var (
-	errSoldOut  = errors.New("sold out")
-	errNoRecord = errors.New("no such record")
+	errSoldOut    = errors.New("sold out")
+	errBadAddress = errors.New("bad address")
+	errNoRecord   = errors.New("no such record")
 )
 
 // BookSeat books a seat and returns its ID. It books only one for each key.
@@ -58,7 +63,11 @@ func (s *sandbox) BookRoom(_ context.Context, reference, hotel string) (string, 
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.add("room", record{Status: confirmed, Key: reference, Detail: hotel}).ID, nil
+	booked := s.add("room", record{Status: confirmed, Key: reference, Detail: hotel})
+	if hotel == "no-response" {
+		return "", errors.New("connection reset")
+	}
+	return booked.ID, nil
 }
 
 // FindRoom returns the ID of the room with a reference, or errNoRecord.
@@ -86,6 +95,9 @@ func (s *sandbox) Charge(_ context.Context, key, card string, cents int64) (reco
 
 // SendEmail sends the confirmation of a seat. It sends only one for each key.
 func (s *sandbox) SendEmail(_ context.Context, key, to, seat string) error {
+	if !strings.Contains(to, "@") {
+		return errBadAddress
+	}
 	s.addOnce("email", record{Status: confirmed, Key: key, Detail: seat + " to " + to})
 	return nil
 }
@@ -107,8 +119,14 @@ func (s *sandbox) Approve(id string) error { return s.change(id, waiting, confir
 // Expire stops a payment if it is still waiting.
 func (s *sandbox) Expire(_ context.Context, id string) error { return s.change(id, waiting, expired) }
 
-// Cancel releases a seat or a room, or refunds a payment. Repeating it has no effect.
-func (s *sandbox) Cancel(_ context.Context, id string) error {
+// CancelSeat releases a seat. It acts only once for each key.
+func (s *sandbox) CancelSeat(_ context.Context, key, id string) error { return s.cancelOnce(key, id) }
+
+// Refund refunds a payment. It acts only once for each key.
+func (s *sandbox) Refund(_ context.Context, key, id string) error { return s.cancelOnce(key, id) }
+
+// CancelRoom releases a room. Repeating it has no effect.
+func (s *sandbox) CancelRoom(_ context.Context, id string) error {
 	return s.change(id, confirmed, canceled)
 }
 
@@ -117,6 +135,13 @@ func (s *sandbox) Records() []record {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.records)
+}
+
+// Effects returns the number of requests that have had an effect.
+func (s *sandbox) Effects() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.effects
 }
 
 // change gives a record the status to, if it has the status from.
@@ -129,7 +154,29 @@ func (s *sandbox) change(id string, from, to status) error {
 	}
 	if s.records[i].Status == from {
 		s.records[i].Status = to
+		s.effects++
 	}
+	return nil
+}
+
+// cancelOnce cancels a confirmed record. It accepts a repeated request only if that has the same key.
+func (s *sandbox) cancelOnce(key, id string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := s.indexOfID(id)
+	if i < 0 {
+		return errNoRecord
+	}
+	r := &s.records[i]
+	if r.Status == canceled && r.CancelKey == key {
+		return nil
+	}
+	if r.Status != confirmed {
+		return fmt.Errorf("%s is %s", id, r.Status)
+	}
+	r.Status = canceled
+	r.CancelKey = key
+	s.effects++
 	return nil
 }
 
@@ -147,6 +194,7 @@ func (s *sandbox) addOnce(kind string, r record) record {
 func (s *sandbox) add(kind string, r record) record {
 	r.ID = fmt.Sprintf("%s-%d", kind, len(s.records)+1)
 	s.records = append(s.records, r)
+	s.effects++
 	return r
 }
 

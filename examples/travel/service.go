@@ -48,29 +48,51 @@ func (s service) requestTrip(_ http.ResponseWriter, r *http.Request) error {
 	if err := decode(r, &requested); err != nil {
 		return err
 	}
+	// A real service takes the price from its own catalog, and never from the customer's request.
+	if requested.Cents <= 0 {
+		return fmt.Errorf("%w: cents must be positive", errInvalid)
+	}
 	return pgx.BeginFunc(ctx, s.db, func(tx pgx.Tx) error {
-		inserted, err := tx.Exec(ctx, "INSERT INTO trips (id) VALUES ($1) ON CONFLICT DO NOTHING", id)
+		inserted, err := tx.Exec(ctx, "INSERT INTO trips (id, request) VALUES ($1, $2) ON CONFLICT DO NOTHING", id, requested)
 		if err != nil {
 			return err
 		}
 		if inserted.RowsAffected() == 0 {
-			return nil // the request is a retry
+			return checkRetry(ctx, tx, id, requested)
 		}
 		_, err = tx.Exec(ctx, insertEvent, id, "trip.requested", 1, requested)
 		return err
 	})
 }
 
+// checkRetry returns an error unless a request is the same as the one that created a trip.
+func checkRetry(ctx context.Context, tx pgx.Tx, id string, requested trip) error {
+	var stored trip
+	err := tx.QueryRow(ctx, "SELECT request FROM trips WHERE id = $1", id).Scan(&stored)
+	if err != nil {
+		return err
+	}
+	if stored != requested {
+		return fmt.Errorf("%w: trip %s exists with other details", errInvalid, id)
+	}
+	return nil
+}
+
 func (s service) cancelTrip(_ http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	id := r.PathValue("id")
 	return pgx.BeginFunc(ctx, s.db, func(tx pgx.Tx) error {
-		updated, err := tx.Exec(ctx, "UPDATE trips SET canceled = true WHERE id = $1 AND NOT canceled", id)
+		var isCanceled bool
+		err := tx.QueryRow(ctx, "SELECT canceled FROM trips WHERE id = $1 FOR UPDATE", id).Scan(&isCanceled)
 		if err != nil {
 			return err
 		}
-		if updated.RowsAffected() == 0 {
-			return nil // there is nothing to cancel
+		if isCanceled {
+			return nil // the request is a retry
+		}
+		_, err = tx.Exec(ctx, "UPDATE trips SET canceled = true WHERE id = $1", id)
+		if err != nil {
+			return err
 		}
 		_, err = tx.Exec(ctx, insertEvent, id, "trip.canceled", 2, "{}")
 		return err

@@ -102,6 +102,7 @@ func TestDocs_WholeOrder(t *testing.T) {
 
 	sh.Replace = append(sh.Replace, "=../ebb", "='"+clone+"'")
 	sh.Follow("../../docs/guides/whole-order.md")
+	sh.Run("ebb test") // the page runs only one flow without its handlers
 }
 
 func TestDocs_TestGoConsumer(t *testing.T) {

@@ -4,7 +4,10 @@ steps:
     calls:
       - { destination: flight, response: { status: 200, body: { id: any-seat } } }
       - hotel
-      - { destination: payment, after: [flight, hotel], result: pending }
+      - destination: payment
+        after: [flight, hotel]
+        request: { body: { card: needs-approval, cents: 89900 } }
+        result: pending
   - callback: payment
     calls:
       - { destination: payment, call: poll }

@@ -1,5 +1,6 @@
 CREATE TABLE IF NOT EXISTS public.trips (
     id       text    PRIMARY KEY,
+    request  jsonb   NOT NULL,
     status   text    NOT NULL DEFAULT 'booking',
     revision bigint  NOT NULL DEFAULT 0, -- of the latest outcome
     canceled boolean NOT NULL DEFAULT false
