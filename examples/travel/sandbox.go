@@ -83,6 +83,9 @@ func (s *sandbox) FindRoom(_ context.Context, reference string) (string, error) 
 
 // Charge starts a payment. It starts only one for each key.
 func (s *sandbox) Charge(_ context.Context, key, card string, cents int64) (record, error) {
+	if cents <= 0 {
+		return record{}, errors.New("the amount must be positive")
+	}
 	r := record{Status: confirmed, Key: key, Detail: fmt.Sprintf("%d cents", cents)}
 	switch card {
 	case "no-funds":
