@@ -84,7 +84,8 @@ func resolveQuery(p inspect.Predicate) string {
 // first, so that steps that stop one operation do not stop the next. Versions are compared only
 // within an aggregate, because a source may number all its events.
 func stepsQuery(condition string) string {
-	return `SELECT row_number() OVER (ORDER BY event_rank, updated_at, saga_id) AS number, saga_id, destination, direction, epoch
+	return `SELECT row_number() OVER (ORDER BY event_rank, updated_at, saga_id, destination, direction) AS number,
+	saga_id, destination, direction, epoch
 FROM (
 	SELECT dense_rank() OVER (PARTITION BY o.aggregate_type, o.aggregate_id ORDER BY o.aggregate_version) AS event_rank,
 		t.updated_at, t.saga_id, t.destination, t.direction, t.epoch
@@ -156,13 +157,13 @@ func resendQuery(p inspect.Predicate) string {
 	WHERE done.direction = 'undo' AND s.state = 'COMPENSATED'
 		AND NOT EXISTS (SELECT FROM done d WHERE d.saga_id = s.id AND d.direction = 'do')
 )
-SELECT row_number() OVER (ORDER BY l.aggregate_version, l.id) AS number, t.saga_id, t.destination, t.direction, t.epoch
+SELECT row_number() OVER (ORDER BY l.aggregate_version, l.id, l.direction) AS number, t.saga_id, t.destination, t.direction, t.epoch
 FROM lost l JOIN ebb.steps t ON t.saga_id = l.id AND t.destination = @destination
 	AND t.direction = l.direction WHERE t.state = 'SUCCEEDED'`
 }
 
 // redoQuery includes the unfinished sagas, so that the plan lists their calls as skipped. A delay can keep a saga open for weeks.
 func redoQuery(p inspect.Predicate) string {
-	return `SELECT row_number() OVER (ORDER BY e.created_at, o.id) AS number, t.saga_id, t.destination, t.direction, t.epoch
+	return `SELECT row_number() OVER (ORDER BY e.created_at, o.id, t.destination) AS number, t.saga_id, t.destination, t.direction, t.epoch
 FROM ` + sagaSteps + ` WHERE t.direction = 'do' AND t.state = 'SUCCEEDED' AND o.state IN ('RUNNING', 'COMPLETED')` + p.Steps()
 }
