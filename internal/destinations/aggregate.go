@@ -72,17 +72,21 @@ func Warnings(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.
 	source := known.Get(s.Aggregate)
 	warnings = append(warnings, delayWarnings(s, set, source.Spec)...)
 	warnings = append(warnings, cancelTimeWarnings(s, set, source.Spec)...)
+	return append(warnings, misspelledEventTypes(s, source.Spec)...)
+}
+
+// misspelledEventTypes returns a problem for each event type of s that is almost a create or cancel event of its source.
+func misspelledEventTypes(s *config.Spec, source *sources.Spec) []yamlfile.Problem {
 	declared := slices.Concat(source.CreatedBy, source.CanceledBy)
+	var problems []yamlfile.Problem
 	for _, eventType := range s.EventTypes {
 		i := slices.IndexFunc(declared, func(name string) bool { return differsByOneByte(name, eventType) })
 		if i >= 0 && !slices.Contains(declared, eventType) {
-			warnings = append(warnings, yamlfile.Problem{
-				File: s.File, Line: 1, Column: 1,
-				Message: fmt.Sprintf("unknown event type %q", eventType), Suggestion: fmt.Sprintf("did you mean %q?", declared[i]),
-			})
+			message := fmt.Sprintf("unknown event type %q", eventType)
+			problems = append(problems, yamlfile.ProblemAt(s.File, s.KeyPos("on"), message, fmt.Sprintf("did you mean %q?", declared[i])))
 		}
 	}
-	return warnings
+	return problems
 }
 
 // differsByOneByte reports whether adding, removing or replacing at most one byte turns a into b,

@@ -87,3 +87,24 @@ func TestWarnings_MisspelledEventType(t *testing.T) {
 	require.Len(t, warnings, 1, "a source does not list its change events")
 	require.Equal(t, `billing.yaml:1:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`, warnings[0].String())
 }
+
+func TestCheckRelations_NamesMisspelledCreate(t *testing.T) {
+	t.Parallel()
+	known := activeSources("order")
+	known[0].CreatedBy = []string{"Placed"}
+	parse := func(name, keys string) *config.Spec {
+		s, err := config.Parse(name+".yaml", []byte("destination: "+name+"\naggregate: order\nhandler: go\n"+keys))
+		require.NoError(t, err)
+		return s
+	}
+
+	set := []*config.Spec{parse("stock", "on: Placed"), parse("billing", "on: Placd\nafter: stock")}
+	problems := CheckRelations(set[1], set, known)
+	require.NotEmpty(t, problems)
+	require.Equal(t, `billing.yaml:4:1: unknown event type "Placd" (did you mean "Placed"?)`, problems[0].String())
+
+	set = []*config.Spec{parse("stock", "on: Placd"), parse("billing", "on: Placed\nafter: stock")}
+	problems = CheckRelations(set[1], set, known)
+	require.Len(t, problems, 1)
+	require.Equal(t, `stock.yaml has the unknown event type "Placd"; did you mean "Placed"?`, problems[0].Suggestion)
+}

@@ -18,7 +18,13 @@ func CheckRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yam
 	if !slices.Contains(known.Names(), s.Aggregate) {
 		return nil
 	}
-	return checkLifecycle(s, set, known.Get(s.Aggregate).Spec)
+	source := known.Get(s.Aggregate).Spec
+	problems := checkLifecycle(s, set, source)
+	if len(problems) == 0 {
+		return nil
+	}
+	// A misspelled create looks like a later event, and may be the cause of the other problems.
+	return append(misspelledEventTypes(s, source), problems...)
 }
 
 // CheckLifecycle reports what a source and its destinations in set must declare so that an event after the
