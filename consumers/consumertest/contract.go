@@ -64,6 +64,9 @@ func CheckContract(ctx context.Context, c Contract) error {
 	if err != nil {
 		return err
 	}
+	if !file.Handler {
+		return fmt.Errorf("consumertest: %s must have `handler: go`", c.File)
+	}
 	err = resolveAggregate(file)
 	if err != nil {
 		return err

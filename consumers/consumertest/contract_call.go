@@ -145,8 +145,9 @@ func (k checker) newHandler() (gocall.Handler, error) {
 		return gocall.Handler{}, err
 	}
 	handler, ok := handlers[k.file.Name]
-	if !ok || !k.file.Handler {
-		return gocall.Handler{}, fmt.Errorf("consumertest: %s must have `handler: go` and `destination: %s`", k.File, namesOf(handlers)[0])
+	if !ok {
+		return gocall.Handler{}, fmt.Errorf("consumertest: %s has the destination %s, but Register adds only %s",
+			k.File, k.file.Name, strings.Join(namesOf(handlers), ", "))
 	}
 	return handler, nil
 }

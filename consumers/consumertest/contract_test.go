@@ -109,6 +109,14 @@ func TestCheckContract_CatchesKeysThatARestartLoses(t *testing.T) {
 	require.ErrorContains(t, consumertest.CheckContract(t.Context(), contract), "Undo is not idempotent")
 }
 
+func TestCheckContract_NamesTheMissingHandler(t *testing.T) {
+	t.Parallel()
+	bank := NewBank()
+	contract := contractOf(t, bank, nil, "")
+	contract.Register = func(client *consumers.Client) { consumers.Add(client, "payouts", Payments{bank}) }
+	require.ErrorContains(t, consumertest.CheckContract(t.Context(), contract), "has the destination payments, but Register adds only payouts")
+}
+
 func TestCheckContract_ChecksOnlyWhatTheFileClaims(t *testing.T) {
 	t.Parallel()
 	for _, keys := range []string{"undo: { idempotent: false }", "undo: none"} {
