@@ -175,15 +175,16 @@ func (c *Caller) Do(ctx context.Context, call Call) Result {
 
 // Undo invokes the handler's Undo or UndoByKey.
 func (c *Caller) Undo(ctx context.Context, call Call) Result {
-	switch {
-	case !call.ByKey && c.Handler.Undo == nil: // the step predates "undo: none"
-		return Park("the handler does not implement Undo")
-	case !call.ByKey:
-		return c.exclusive(ctx, c.Handler.Undo, call)
-	case c.Handler.UndoByKey == nil:
-		return Park("the handler does not implement UndoByKey")
+	name := "Undo"
+	method := c.Handler.Undo
+	if call.ByKey {
+		name = "UndoByKey"
+		method = c.Handler.UndoByKey
 	}
-	return c.exclusive(ctx, c.Handler.UndoByKey, call)
+	if method == nil { // the step is from an earlier version of the file
+		return Park("the handler does not implement " + name)
+	}
+	return c.exclusive(ctx, method, call)
 }
 
 // exclusive invokes f while holding the key's lock. It keeps waiting after the timeout, so that an
