@@ -174,12 +174,19 @@ func (p *player) acceptResult(a *attempt, got dryrun.Call) error {
 		return p.script.compare(a.want, got)
 	case p.script.improvising:
 		p.script.followHandler(p.question(a.kind), a.want, got)
-		return p.script.bindOutput(a.want, a.returned.output)
+		p.script.bindOutput(a.want, a.returned.output)
+		return nil
 	}
 	if err := p.script.compare(a.want, got); err != nil {
 		return err
 	}
-	return p.script.bindOutput(a.want, a.returned.output)
+	changes := p.script.bindOutput(a.want, a.returned.output)
+	if len(changes) == 0 {
+		return nil
+	}
+	failure := callFailure(a.want.Pos, a.want.Destination, a.want.Kind, "")
+	failure.Changes = changes
+	return failure
 }
 
 // resultName names an outcome as a flow does. A flow does not say whether a call that is retried was sent.

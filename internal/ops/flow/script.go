@@ -257,9 +257,8 @@ func (s *script) compare(want config.FlowCall, got dryrun.Call) error {
 	return failure
 }
 
-// bindOutput gives the placeholders in an expected output their values. It returns a failure if the real output differs,
-// except in a variation.
-func (s *script) bindOutput(want config.FlowCall, output []byte) error {
+// bindOutput gives the placeholders in an expected output their values. It returns the differences that remain.
+func (s *script) bindOutput(want config.FlowCall, output []byte) []dryrun.Change {
 	if want.Response == nil {
 		return nil
 	}
@@ -267,12 +266,7 @@ func (s *script) bindOutput(want config.FlowCall, output []byte) error {
 	for _, change := range changes {
 		s.aliases.bind(change)
 	}
-	failure := callFailure(want.Pos, want.Destination, want.Kind, "")
-	failure.Changes = slices.DeleteFunc(changes, s.aliases.explains)
-	if len(failure.Changes) == 0 || s.improvising {
-		return nil
-	}
-	return failure
+	return slices.DeleteFunc(changes, s.aliases.explains)
 }
 
 // checkUndo returns a failure if a call has succeeded, but cannot be undone because its undo fails to render. Nothing
