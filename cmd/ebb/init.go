@@ -31,9 +31,16 @@ Examples:
 }
 
 func (c *initCmd) Run(e *env) error {
-	handlerFiles, err := c.handlerFiles(c.Dir, c.Example)
+	handler, err := c.describeHandler(c.Dir, c.Example)
 	if err != nil {
 		return err
+	}
+	var handlerFiles []project.File
+	if handler != nil {
+		handlerFiles, err = handler.Files(c.Dir)
+		if err != nil {
+			return err
+		}
 	}
 	result, err := project.Init(c.Dir, project.InitOptions{Image: image(), Example: c.Example, Handler: c.Handler})
 	if err != nil {
@@ -45,10 +52,10 @@ func (c *initCmd) Run(e *env) error {
 	for _, f := range handlerFiles {
 		result.Written = append(result.Written, f.Path)
 	}
-	return printOne(e, result, c.print)
+	return printOne(e, result, func(w io.Writer, result project.Initialized) { c.print(w, result, handler) })
 }
 
-func (c *initCmd) print(w io.Writer, result project.Initialized) {
+func (c *initCmd) print(w io.Writer, result project.Initialized, handler *project.Handler) {
 	for _, path := range c.summarize(result.Written) {
 		fmt.Fprintf(w, "wrote %s\n", path)
 	}
@@ -60,8 +67,8 @@ func (c *initCmd) print(w io.Writer, result project.Initialized) {
 	}
 	printWarnings(w, result.Warnings)
 	switch {
-	case c.Handler != "":
-		c.printHandlerSteps(w, c.Dir)
+	case handler != nil:
+		printHandlerSteps(w, handler, c.Dir)
 	case c.Example:
 		printNext(w, "", "follow "+filepath.Join(c.Dir, "EXAMPLE.md"))
 	case image() == project.LocalImage:

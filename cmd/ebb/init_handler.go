@@ -23,9 +23,9 @@ type handlerFlags struct {
 	Clone     string   `help:"Clone of Ebb for the handler. Not needed with a release, or a binary from make build." placeholder:"DIR" nonempty:""`
 }
 
-// handlerFiles returns the files of the requested handler, if any, for the project in dir. withExample
+// describeHandler returns the requested handler for the project in dir, or nil if there is none. withExample
 // reports whether the project is about to receive the example source.
-func (f *handlerFlags) handlerFiles(dir string, withExample bool) ([]project.File, error) {
+func (f *handlerFlags) describeHandler(dir string, withExample bool) (*project.Handler, error) {
 	if f.Handler == "" {
 		if f.Aggregate != "" || len(f.On) > 0 || f.Clone != "" {
 			return nil, cmderr.Usage(errors.New("--aggregate, --on and --clone require --handler"))
@@ -45,10 +45,10 @@ func (f *handlerFlags) handlerFiles(dir string, withExample bool) ([]project.Fil
 	if err != nil {
 		return nil, cmderr.Usage(err)
 	}
-	handler := project.Handler{Name: f.Handler, Aggregate: aggregate, EventTypes: eventTypes, Clone: clone, Version: release, Image: image()}
-	handler.Source = known[aggregate]
-	handler.OtherHandlers = f.otherHandlers(dir)
-	return handler.Files(dir)
+	return &project.Handler{
+		Name: f.Handler, Aggregate: aggregate, EventTypes: eventTypes, Source: known[aggregate], OtherHandlers: f.otherHandlers(dir),
+		Clone: clone, Version: release, Image: image(),
+	}, nil
 }
 
 // otherHandlers returns the Go destinations of the project in dir, except the requested one.
@@ -131,17 +131,17 @@ func (f *handlerFlags) findClone() (string, error) {
 }
 
 // printHandlerSteps prints what is left to do before the handler can run.
-func (f *handlerFlags) printHandlerSteps(w io.Writer, dir string) {
-	module := project.Handler{Name: f.Handler}.Dir()
+func printHandlerSteps(w io.Writer, handler *project.Handler, dir string) {
+	module := handler.Dir()
 	printNext(w, "", "run `go mod tidy` in "+filepath.Join(dir, module)+", and implement Do and Undo in handler.go")
-	printNext(w, "", "run `go test` there; if you have written flows of your own, add the calls of "+f.Handler+" to them")
-	if others := f.otherHandlers(dir); len(others) > 0 {
-		printNext(w, "", "add "+f.Handler+" to Stubbed in the tests of "+strings.Join(others, ", "))
+	printNext(w, "", "run `go test` there; if you have written flows of your own, add the calls of "+handler.Name+" to them")
+	if len(handler.OtherHandlers) > 0 {
+		printNext(w, "", "add "+handler.Name+" to Stubbed in the tests of "+strings.Join(handler.OtherHandlers, ", "))
 	}
 	printNext(w, "", "run `go run .` there while Ebb is running; "+
 		"with Docker Compose, add "+path.Join(module, "compose.yml")+" under `include` in docker-compose.yml instead")
-	if _, err := os.Stat(filepath.Join(dir, project.Handler{Name: f.Handler}.FlowPath())); err != nil {
-		fmt.Fprintf(w, "warning: `go test` runs no flow yet, because %s has no valid source file; see `ebb check`\n", f.Aggregate)
+	if handler.Source == nil {
+		fmt.Fprintf(w, "warning: `go test` runs no flow yet, because %s has no valid source file; see `ebb check`\n", handler.Aggregate)
 	}
-	fmt.Fprintf(w, "warning: events wait for %s until its handler is implemented and running\n", f.Handler)
+	fmt.Fprintf(w, "warning: events wait for %s until its handler is implemented and running\n", handler.Name)
 }
