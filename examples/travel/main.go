@@ -1,10 +1,17 @@
 // Command travel is a travel agency. It serves its own HTTP API, and the four Go handlers that book
 // a trip. docs/guides/whole-order.md explains it.
 //
-// It reads the connection string of the agency's database from DATABASE_URL.
+// It reads these environment variables:
+//
+//   - DATABASE_URL is the connection string of the agency's database.
+//   - ADDRESS is the host and port to listen on. sources/trip.yaml must lead Ebb's outcomes there.
+//   - CONSOLE_URL is the address of Ebb's console, which receives the bank's webhooks.
+//
+// The defaults of the last two suit `ebb up`.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log"
@@ -18,12 +25,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/consumers"
-)
-
-const (
-	// address is also in sources/trip.yaml, so that Ebb can post outcomes to it.
-	address    = "127.0.0.1:9000"
-	consoleURL = "http://127.0.0.1:8080"
 )
 
 func main() {
@@ -44,6 +45,9 @@ func run() error {
 	if dsn == "" {
 		return errors.New("DATABASE_URL is not set")
 	}
+	address := cmp.Or(os.Getenv("ADDRESS"), "127.0.0.1:9000")
+	consoleURL := cmp.Or(os.Getenv("CONSOLE_URL"), "http://127.0.0.1:8080")
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	db, err := pgxpool.New(ctx, dsn)

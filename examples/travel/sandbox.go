@@ -117,10 +117,12 @@ func (s *sandbox) Get(_ context.Context, id string) (record, error) {
 }
 
 // Approve completes a waiting payment, as its customer would.
-func (s *sandbox) Approve(id string) error { return s.change(id, waiting, confirmed) }
+func (s *sandbox) Approve(id string) error { return s.changeStatus(id, waiting, confirmed) }
 
 // Expire stops a payment if it is still waiting.
-func (s *sandbox) Expire(_ context.Context, id string) error { return s.change(id, waiting, expired) }
+func (s *sandbox) Expire(_ context.Context, id string) error {
+	return s.changeStatus(id, waiting, expired)
+}
 
 // CancelSeat releases a seat. It acts only once for each key.
 func (s *sandbox) CancelSeat(_ context.Context, key, id string) error { return s.cancelOnce(key, id) }
@@ -130,7 +132,7 @@ func (s *sandbox) Refund(_ context.Context, key, id string) error { return s.can
 
 // CancelRoom releases a room. Repeating it has no effect.
 func (s *sandbox) CancelRoom(_ context.Context, id string) error {
-	return s.change(id, confirmed, canceled)
+	return s.changeStatus(id, confirmed, canceled)
 }
 
 // Records returns all records, oldest first.
@@ -147,16 +149,16 @@ func (s *sandbox) Effects() int {
 	return s.effects
 }
 
-// change gives a record the status to, if it has the status from.
-func (s *sandbox) change(id string, from, to status) error {
+// changeStatus changes the status of a record. It leaves the record alone unless it has the old status.
+func (s *sandbox) changeStatus(id string, oldStatus, newStatus status) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := s.indexOfID(id)
 	if i < 0 {
 		return errNoRecord
 	}
-	if s.records[i].Status == from {
-		s.records[i].Status = to
+	if s.records[i].Status == oldStatus {
+		s.records[i].Status = newStatus
 		s.effects++
 	}
 	return nil
