@@ -80,5 +80,5 @@ func TestCheck_WarnsOnUnknownEventType(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "y.yaml"), []byte(text), 0o600))
 	status, stdout, _ := ebb(t, "check", dir)
 	require.Equal(t, exitOK, status)
-	require.Contains(t, stdout, `x.yaml:1:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`)
+	require.Contains(t, stdout, `x.yaml:2:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`)
 }
