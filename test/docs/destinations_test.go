@@ -57,11 +57,11 @@ func TestPages_DestinationFilesHaveNoWarnings(t *testing.T) {
 	require.NotZero(t, checked)
 }
 
-// An end-to-end test compiles and runs the guide's code.
-func TestReadme_GoHandlerIsThatOfTheGuide(t *testing.T) {
+// TestStack in test/contract/compose runs the example with the README's commands.
+func TestReadme_GoHandlerIsTheExample(t *testing.T) {
 	t.Parallel()
 	_, code, found := strings.Cut(read(t, "README.md"), "```go\n")
 	require.True(t, found)
 	code, _, _ = strings.Cut(code, "```")
-	require.Contains(t, read(t, "docs/guides/go-consumer.md"), code)
+	require.Contains(t, read(t, "examples/ledger/handler.go"), code)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/embedded/simulator"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -214,25 +215,35 @@ func (s *stack) testObservability(t *testing.T) {
 	s.up(t, "--scale consumers=1")
 }
 
-// testGoHandler serves examples/ledger with examples/compose.yml.
+// testGoHandler follows the README's commands for examples/ledger.
 func (s *stack) testGoHandler(t *testing.T) {
-	s.addFiles(t, "examples/compose.yml")
-	s.run(t, "docker compose build ledger") // before the next line invalidates the build cache
-	s.writeFile(t, "consumers/ledger.yaml", readFile(t, "examples/ledger/ledger.yaml"))
-	s.awaitActive(t, "ledger")
-	s.up(t, "ledger")
+	blocks := documentedBlocks(t, "README.md", "Add a consumer")
+	export, start, _ := strings.Cut(blocks[len(blocks)-2], "\n")
+	createOrder, showOrder, found := strings.Cut(blocks[len(blocks)-1], "./bin/")
+	require.True(t, found)
 
-	id := s.createOrder(t)
+	// addFiles sets the variable instead, because it also adds a file with the reaper's labels.
+	require.Equal(t, "export COMPOSE_FILE=docker-compose.yml:examples/compose.yml", export)
+	s.addFiles(t, "examples/compose.yml")
+	s.run(t, start)
+
+	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
+	require.NoError(t, err)
+	s.awaitActive(t, "ledger")
+	var created struct{ ID json.Number }
+	s.decode(t, strings.Replace(createOrder, "localhost:8080", s.url(t, "producer", "8080/tcp"), 1), &created)
+	id := created.ID.String()
 	entries := func() string {
 		return s.exec(t, "ledger-db", "psql", "-X", "-U", "postgres", "-tAc",
 			"SELECT amount, currency, canceled_at IS NOT NULL FROM accounting.entries WHERE document = 'order-"+id+"'")
 	}
 	s.awaitOrder(t, id, confirmed, "COMPLETED")
-	require.Equal(t, amount+"|USD|f", entries())
+	require.Equal(t, "12.50|USD|f", entries())
+	require.Regexp(t, `ledger +do +Done`, s.run(t, showOrder))
 
 	s.cancelOrder(t, id)
 	s.awaitOrder(t, id, canceled, "COMPENSATED")
-	require.Equal(t, amount+"|USD|t", entries())
+	require.Equal(t, "12.50|USD|t", entries())
 }
 
 func (s *stack) testDown(t *testing.T) {

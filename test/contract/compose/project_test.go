@@ -63,6 +63,38 @@ func TestProject(t *testing.T) {
 	require.NotRegexp(t, "producer|simulator|demo", h.run(t, "docker compose --profile '*' config"))
 }
 
+// TestProject_GoProgram deploys examples/travel by the deployment guide. A trip must pass through its
+// handlers, its forwarded webhook and its outcome.
+func TestProject_GoProgram(t *testing.T) {
+	steps := documentedBlocks(t, deployPage, "Deploy a project")
+	h := &hotel{stack: newShell(t)}
+	h.buildImage(t)
+	databasePort := h.startDatabase(t)
+	h.execSQL(t, readFile(t, "examples/travel/sources/dev.sql"))
+	clone, err := filepath.Abs(root)
+	require.NoError(t, err)
+
+	h.dir = t.TempDir()
+	require.NoError(t, os.CopyFS(h.dir, os.DirFS(filepath.Join(clone, "examples/travel"))))
+	h.run(t, `go mod init travel
+		go mod edit -require github.com/ebbline/ebb@v0.0.0 -replace github.com/ebbline/ebb=`+strconv.Quote(clone)+`
+		go mod tidy`)
+	h.run(t, steps[0])
+	adapt := strings.NewReplacer("5432/bookings", databasePort+"/bookings", "5432/trips", databasePort+"/bookings",
+		"BOOKINGS_DSN", "TRIPS_DSN", "PASSWORD_BOOKING", "PASSWORD_TRIP", "127.0.0.1:9000:", "127.0.0.1:0:")
+	for _, name := range []string{"sources/trip.yaml", "secrets/sources.env", "secrets/handlers/agency.env", "docker-compose.override.yml"} {
+		h.writeFile(t, name, adapt.Replace(documentedFile(t, deployPage, name)))
+	}
+	h.useFiles(t, "docker-compose.yml", "docker-compose.override.yml")
+	h.run(t, documented(t, deployPage, "Add your Go program"))
+
+	curl := "curl -fsS " + h.url(t, "agency", "9000/tcp")
+	h.run(t, curl+`/trips/t-1 -X PUT -d '{"flight": "LH400", "hotel": "Plaza", "card": "needs-approval", "cents": 100, "email": "a@example.com"}'`)
+	h.awaitSuccess(t, curl+"/sandbox/approve/payment-3 -X POST")
+	h.awaitSuccess(t, curl+"/trips/t-1 | grep booked")
+	h.awaitOutput(t, curl+"/sandbox/records", "payment-3", "confirmed")
+}
+
 // TestRecover_Project restores a project's databases by the backup guide. Both readers and a Go handler
 // must continue without repeating a call.
 func TestRecover_Project(t *testing.T) {
