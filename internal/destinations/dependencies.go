@@ -35,18 +35,19 @@ func whyUnreachable(s, other *config.Spec, known sources.Set) (reason, suggestio
 	if s.SharesEventType(other) || !slices.Contains(known.Names(), s.Aggregate) {
 		return "", ""
 	}
+	const subscribe = "subscribe both to the same event type, or remove the reference"
 	source := known.Get(s.Aggregate)
-	remedy := "subscribe both to the same event type, or remove the reference"
-	if misspelled := misspelledEventTypes(other, source.Spec); len(misspelled) > 0 {
-		remedy = fmt.Sprintf("%s has the %s; %s", other.File, misspelled[0].Message, misspelled[0].Suggestion)
-	}
 	switch {
 	case len(source.CreatedBy) == 0:
 		return "runs on other events, in a source without created_by", "add created_by to the source file to reach earlier events"
 	case runsOnlyOn(s, source.CreatedBy):
-		return "does not run on the create event, and no event precedes that", remedy
+		const reason = "does not run on the create event, and no event precedes that"
+		if misspelled := misspelledEventTypes(other, source.Spec); len(misspelled) > 0 {
+			return reason, fmt.Sprintf("%s has the %s; %s", other.File, misspelled[0].Message, misspelled[0].Suggestion)
+		}
+		return reason, subscribe
 	case runsOnlyOn(other, source.CanceledBy):
-		return "runs only on cancel events", remedy
+		return "runs only on cancel events", subscribe
 	}
 	return "", ""
 }

@@ -481,7 +481,8 @@ func (p *planner) entries(next []*sagastore.Version) []Entry {
 		default:
 			e.Err = p.refused[s.Name]
 			if e.Err == nil && p.files[s.Name] != nil {
-				e.Warnings = append(e.Warnings, CheckRelations(s, files, p.Sources)...)
+				isListed := func(problem yamlfile.Problem) bool { return slices.Contains(e.Warnings, problem) }
+				e.Warnings = append(e.Warnings, slices.DeleteFunc(CheckRelations(s, files, p.Sources), isListed)...)
 			}
 		}
 		entries = append(entries, e)
