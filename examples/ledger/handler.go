@@ -31,7 +31,10 @@ func (l ledger) Do(ctx context.Context, call consumers.Call[entry]) (receipt, er
 	if isCheckViolation(err) {
 		return receipt{}, consumers.Reject(err)
 	}
-	return receipt{Reference: call.IdempotencyKey}, err
+	if err != nil {
+		return receipt{}, err
+	}
+	return receipt{Reference: call.IdempotencyKey}, nil
 }
 
 // Undo cancels the entry.

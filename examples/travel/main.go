@@ -4,7 +4,7 @@
 // It reads these environment variables:
 //
 //   - DATABASE_URL is the connection string of the agency's database.
-//   - ADDRESS is the host and port to listen on. sources/trip.yaml must lead Ebb's outcomes there.
+//   - ADDRESS is the host and port to listen on. The outcomes URL in sources/trip.yaml must reach it.
 //   - CONSOLE_URL is the address of Ebb's console, which receives the bank's webhooks.
 //
 // The defaults of the last two suit `ebb up`.
