@@ -3,11 +3,15 @@
 package apifuzz
 
 import (
+	"bytes"
+	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -178,6 +182,19 @@ func (p pipeline) addRequests(paths object, sagas []any) {
 		"destination": "wallet", "direction": "do", "id": "pay-1", "payload": object{"id": "pay-1", "event": "processing"},
 	}
 	at(paths, "/api/sheet", "get")["parameters"].([]any)[0].(object)["example"] = "shipping"
-	body("/api/plan/sheet", "post")["example"] = object{"sheet": "question,answer\nq1,rejected\n"}
+	body("/api/plan/sheet", "post")["example"] = object{"sheet": p.answeredSheet()}
 	at(paths, "/api/plan", "get")["parameters"].([]any)[0].(object)["example"] = "retry"
+}
+
+// answeredSheet returns the answer sheet of the parked shipments, which says that all were rejected.
+func (p pipeline) answeredSheet() string {
+	rows, err := csv.NewReader(bytes.NewReader(p.call("GET", "/api/sheet?destination=shipping", ""))).ReadAll()
+	require.NoError(p.t, err)
+	answer := slices.Index(rows[0], "answer")
+	for _, row := range rows[1:] {
+		row[answer] = "rejected"
+	}
+	var sheet strings.Builder
+	require.NoError(p.t, csv.NewWriter(&sheet).WriteAll(rows))
+	return sheet.String()
 }
