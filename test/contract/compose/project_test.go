@@ -86,7 +86,9 @@ func TestProject_GoProgram(t *testing.T) {
 		h.writeFile(t, name, adapt.Replace(documentedFile(t, deployPage, name)))
 	}
 	h.useFiles(t, "docker-compose.yml", "docker-compose.override.yml")
-	h.run(t, documented(t, deployPage, "Add your Go program"))
+	for _, block := range documentedBlocks(t, deployPage, "Add your Go program") {
+		h.run(t, block)
+	}
 
 	curl := "curl -fsS " + h.url(t, "agency", "9000/tcp")
 	h.run(t, curl+`/trips/t-1 -X PUT -d '{"flight": "LH400", "hotel": "Plaza", "card": "needs-approval", "cents": 100, "email": "a@example.com"}'`)
