@@ -3,7 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,7 +73,8 @@ func TestCommands_HaveHelp(t *testing.T) {
 func commandsText(app *kong.Application) string {
 	var b strings.Builder
 	b.WriteString("\nEvery command accepts these flags:\n\n")
-	writeFlags(&b, app.Flags)
+	writeFlags(&b, app.Flags, nil)
+	shared := sharedFlags(app)
 	for _, n := range app.Leaves(true) {
 		fmt.Fprintf(&b, "### `%s`\n\n%s\n\n", n.FullPath(), n.Help)
 		if len(n.Positional) > 0 {
@@ -81,7 +84,7 @@ func commandsText(app *kong.Application) string {
 			}
 			b.WriteString("\n")
 		}
-		writeFlags(&b, n.Flags)
+		writeFlags(&b, n.Flags, shared)
 		if n.Detail != "" {
 			detail, examples, _ := strings.Cut(n.Detail, "Example")
 			detail = strings.TrimSpace(detail)
@@ -100,41 +103,75 @@ func commandsText(app *kong.Application) string {
 			b.WriteString("```\n\n")
 		}
 	}
-	return b.String()
+	b.WriteString("### Shared flags\n\nThese flags mean the same in every command that lists them as shared.\n\n" + flagsHeader)
+	for _, name := range slices.Sorted(maps.Keys(shared)) {
+		b.WriteString(shared[name])
+	}
+	return b.String() + "\n"
 }
 
-func writeFlags(b *strings.Builder, list []*kong.Flag) {
-	rows := 0
-	for _, f := range list {
-		if f.Hidden {
-			continue
+const flagsHeader = "| flag | default | environment | meaning |\n|---|---|---|---|\n"
+
+// sharedFlags returns the rows that many commands would repeat, by the name of their flag. If a name has
+// several meanings, only its most common one is shared.
+func sharedFlags(app *kong.Application) map[string]string {
+	const minCommands = 6
+	uses := map[string]int{}
+	shared := map[string]string{}
+	for _, n := range app.Leaves(true) {
+		for _, f := range n.Flags {
+			if f.Hidden || f.Required {
+				continue // a command's own table must show what it requires
+			}
+			row := flagRow(f)
+			uses[row]++
+			if uses[row] >= minCommands && uses[row] > uses[shared[f.Name]] {
+				shared[f.Name] = row
+			}
 		}
-		rows++
-		if rows == 1 {
-			b.WriteString("| flag | default | environment | meaning |\n|---|---|---|---|\n")
-		}
-		given := ""
+	}
+	return shared
+}
+
+// writeFlags writes a table of flags. It only names those whose rows are in shared.
+func writeFlags(b *strings.Builder, flags []*kong.Flag, shared map[string]string) {
+	var rows, sharedNames []string
+	for _, f := range flags {
 		switch {
-		case f.Required && len(f.Xor) > 0:
-			given = "one of these"
-		case f.Required:
-			given = "required"
-		case f.Default != "":
-			given = "`" + f.Default + "`"
+		case f.Hidden:
+		case shared[f.Name] == flagRow(f):
+			sharedNames = append(sharedNames, "`--"+f.Name+"`")
+		default:
+			rows = append(rows, flagRow(f))
 		}
-		variable := ""
-		if len(f.Envs) > 0 {
-			variable = "`" + strings.Join(f.Envs, "`, `") + "`"
-		}
-		name := "--" + f.Name
-		if !f.IsBool() {
-			name += "=" + placeholder(f)
-		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", name, given, variable, escapeCell(f.Help))
 	}
-	if rows > 0 {
-		b.WriteString("\n")
+	if len(rows) > 0 {
+		b.WriteString(flagsHeader + strings.Join(rows, "") + "\n")
 	}
+	if len(sharedNames) > 0 {
+		fmt.Fprintf(b, "[Shared flags](#shared-flags): %s.\n\n", strings.Join(sharedNames, ", "))
+	}
+}
+
+func flagRow(f *kong.Flag) string {
+	given := ""
+	switch {
+	case f.Required && len(f.Xor) > 0:
+		given = "one of these"
+	case f.Required:
+		given = "required"
+	case f.Default != "":
+		given = "`" + f.Default + "`"
+	}
+	variable := ""
+	if len(f.Envs) > 0 {
+		variable = "`" + strings.Join(f.Envs, "`, `") + "`"
+	}
+	name := "--" + f.Name
+	if !f.IsBool() {
+		name += "=" + placeholder(f)
+	}
+	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", name, given, variable, escapeCell(f.Help))
 }
 
 func placeholder(f *kong.Flag) string {
