@@ -219,8 +219,8 @@ func (s *stack) testObservability(t *testing.T) {
 func (s *stack) testGoHandler(t *testing.T) {
 	blocks := documentedBlocks(t, "README.md", "Add a consumer")
 	export, start, _ := strings.Cut(blocks[len(blocks)-2], "\n")
-	createOrder, showOrder, found := strings.Cut(blocks[len(blocks)-1], "./bin/")
-	require.True(t, found)
+	oneCommandPerLine := strings.ReplaceAll(blocks[len(blocks)-1], "\\\n", "")
+	createOrder, showEntries, _ := strings.Cut(oneCommandPerLine, "\n")
 
 	// addFiles sets the variable instead, because it also adds a file with the reaper's labels.
 	require.Equal(t, "export COMPOSE_FILE=docker-compose.yml:examples/compose.yml", export)
@@ -239,7 +239,7 @@ func (s *stack) testGoHandler(t *testing.T) {
 	}
 	s.awaitOrder(t, id, confirmed, "COMPLETED")
 	require.Equal(t, "12.50|USD|f", entries())
-	require.Regexp(t, `ledger +do +Done`, s.run(t, showOrder))
+	require.Contains(t, s.run(t, showEntries), "order-"+id+" ")
 
 	s.cancelOrder(t, id)
 	s.awaitOrder(t, id, canceled, "COMPENSATED")
