@@ -66,7 +66,7 @@ func TestProject(t *testing.T) {
 // TestProject_GoProgram deploys examples/travel by the deployment guide. A trip must pass through its
 // handlers, its forwarded webhook and its outcome.
 func TestProject_GoProgram(t *testing.T) {
-	steps := documentedBlocks(t, deployPage, "Deploy a project")
+	steps := documentedBlocks(t, deployPage, "Add your Go program")
 	h := &hotel{stack: newShell(t)}
 	h.buildImage(t)
 	databasePort := h.startDatabase(t)
@@ -86,8 +86,8 @@ func TestProject_GoProgram(t *testing.T) {
 		h.writeFile(t, name, adapt.Replace(documentedFile(t, deployPage, name)))
 	}
 	h.useFiles(t, "docker-compose.yml", "docker-compose.override.yml")
-	for _, block := range documentedBlocks(t, deployPage, "Add your Go program") {
-		h.run(t, block)
+	for _, step := range steps[1:] {
+		h.run(t, step)
 	}
 
 	curl := "curl -fsS " + h.url(t, "agency", "9000/tcp")
