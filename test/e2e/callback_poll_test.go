@@ -26,7 +26,7 @@ func startPolledVendor(t *testing.T, pendingTimeout string) *polledVendor {
 	t.Helper()
 	v := &polledVendor{webhookVendor: &webhookVendor{}}
 	v.api = startFakeAPI(t, v.respondTo)
-	file := strings.Replace(callbackDocs(t, "yaml")[1], "24h", pendingTimeout, 1) + "timeout: 60s\n"
+	file := strings.Replace(callbackDocs(t, pollingSection, "yaml"), "24h", pendingTimeout, 1) + "timeout: 60s\n"
 	dir := harness.WriteDestinations(t, map[string]string{"payments": file})
 	v.stack = startStack(t, harness.Options{Destinations: dir, Env: []string{"PAYMENTS_URL=" + v.api.url}})
 	return v
@@ -76,7 +76,7 @@ func TestCallback_IDTriggersPoll(t *testing.T) {
 	v.awaitStep("1", "payments do", "RESOLVING")
 
 	// The payment succeeds after a poll has read its status.
-	poll := func() { require.Contains(t, v.shell(callbackDocs(t, "sh")[1]), `"polling"`) }
+	poll := func() { require.Contains(t, v.shell(callbackDocs(t, pollingSection, "sh")), `"polling"`) }
 	v.during("GET /payments/pay-1", poll, func() {
 		v.set("pay-1", "paid")
 		v.requireTooEarly(webhook)

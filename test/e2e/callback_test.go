@@ -33,15 +33,23 @@ type webhookVendor struct {
 	ledger map[string]int    // charges minus refunds, by order
 }
 
-// callbackDocs returns the code blocks of a language in the reference.
-func callbackDocs(t *testing.T, language string) (blocks []string) {
+// The sections of docs/reference/callbacks.md.
+const (
+	pollingSection   = "Polling when a webhook arrives"
+	payloadSection   = "Reading the result from the payload"
+	conflictsSection = "Conflicts"
+)
+
+// callbackDocs returns the first code block of a language in a section of the reference.
+func callbackDocs(t *testing.T, section, language string) string {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/reference/callbacks.md")
 	require.NoError(t, err)
-	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		blocks = append(blocks, m[1])
-	}
-	return blocks
+	_, text, found := strings.Cut(string(page), "\n## "+section+"\n")
+	require.True(t, found, section)
+	block := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(text)
+	require.NotNil(t, block, section)
+	return block[1]
 }
 
 func startWebhookVendor(t *testing.T, pendingTimeout, firstRun string) *webhookVendor {
@@ -51,7 +59,7 @@ func startWebhookVendor(t *testing.T, pendingTimeout, firstRun string) *webhookV
 		body := fmt.Sprintf(`{"status":"received","pspReference":%q}`, v.idOf(r))
 		return fakeapi.Response{Status: http.StatusCreated, Body: body, Hold: v.respond}
 	})
-	file := strings.Replace(callbackDocs(t, "yaml")[0], "24h", pendingTimeout, 1) + "timeout: 20s\n"
+	file := strings.Replace(callbackDocs(t, payloadSection, "yaml"), "24h", pendingTimeout, 1) + "timeout: 20s\n"
 	dir := harness.WriteDestinations(t, map[string]string{"payments": file})
 	v.stack = startStack(t, harness.Options{Destinations: dir, Env: []string{"PAYMENTS_URL=" + v.api.url}, Failpoints: firstRun})
 	return v
@@ -154,7 +162,6 @@ func (v *webhookVendor) shell(script string) string {
 func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 	t.Parallel()
 	v := startWebhookVendor(t, "24h", "")
-	scripts := callbackDocs(t, "sh")
 
 	// The webhook overtakes the response, and is then delivered twice.
 	paid := v.create()
@@ -163,7 +170,7 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, status, detail)
 	close(v.respond)
 	v.awaitStep(paid, "payments do", "RESOLVING")
-	require.Contains(t, v.shell(scripts[0]), `"applied"`)
+	require.Contains(t, v.shell(callbackDocs(t, payloadSection, "sh")), `"applied"`)
 	v.deliver(webhook, "duplicate")
 	v.requireLedger(paid, "CONFIRMED", vendorTotals{balance: 1, requests: 1})
 
@@ -176,7 +183,7 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 		require.Regexp(t, `ebb saga accept-conflict \S+ payments`, out)
 	}
 	v.requireLedger(paid, "CONFIRMED", vendorTotals{balance: 1, requests: 1})
-	require.Regexp(t, `not applied \(conflict\)\s+response: .*"success": ?false`, v.shell(scripts[2]))
+	require.Regexp(t, `not applied \(conflict\)\s+response: .*"success": ?false`, v.shell(callbackDocs(t, conflictsSection, "sh")))
 	v.until(func() (bool, string) { return v.order(paid).Attention == nil, "the order still requires attention" })
 
 	declined := v.create()
