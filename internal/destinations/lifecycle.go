@@ -12,19 +12,23 @@ import (
 // CheckRelations reports the problems of s that involve its source or the other destinations in set: the
 // dependencies that can never refer to a step, or else those of [CheckLifecycle].
 func CheckRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
+	problems := brokenRelations(s, set, known)
+	if len(problems) == 0 {
+		return nil
+	}
+	// A misspelled create looks like a later event, and may be the cause of the other problems.
+	return append(misspelledEventTypes(s, known.Get(s.Aggregate).Spec), problems...)
+}
+
+// brokenRelations is [CheckRelations] without the misspelled event types, which [Warnings] also lists.
+func brokenRelations(s *config.Spec, set []*config.Spec, known sources.Set) []yamlfile.Problem {
 	if problems := checkDependencies(s, set, known); len(problems) > 0 {
 		return problems // they may be the only reason why s looks like a follow-up
 	}
 	if !slices.Contains(known.Names(), s.Aggregate) {
 		return nil
 	}
-	source := known.Get(s.Aggregate).Spec
-	problems := checkLifecycle(s, set, source)
-	if len(problems) == 0 {
-		return nil
-	}
-	// A misspelled create looks like a later event, and may be the cause of the other problems.
-	return append(misspelledEventTypes(s, source), problems...)
+	return checkLifecycle(s, set, known.Get(s.Aggregate).Spec)
 }
 
 // CheckLifecycle reports what a source and its destinations in set must declare so that an event after the

@@ -481,8 +481,7 @@ func (p *planner) entries(next []*sagastore.Version) []Entry {
 		default:
 			e.Err = p.refused[s.Name]
 			if e.Err == nil && p.files[s.Name] != nil {
-				isListed := func(problem yamlfile.Problem) bool { return slices.Contains(e.Warnings, problem) }
-				e.Warnings = append(e.Warnings, slices.DeleteFunc(CheckRelations(s, files, p.Sources), isListed)...)
+				e.Warnings = append(e.Warnings, brokenRelations(s, files, p.Sources)...)
 			}
 		}
 		entries = append(entries, e)
