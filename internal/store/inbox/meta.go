@@ -168,7 +168,7 @@ func (p *parser) predatesAggregateColumn() bool {
 func (p *parser) required(ctx context.Context, f sources.Field, what string) (string, error) {
 	v, err := p.text(ctx, f)
 	if err == nil && v == "" {
-		err = missingError{invalidf("%s is missing; it must contain the %s", p.describe(f), what)}
+		err = missingError{invalidf("%s is missing or null; it must contain the %s", p.describe(f), what)}
 	}
 	return v, err
 }

@@ -169,6 +169,7 @@ func TestMapping_RejectsInvalidRecords(t *testing.T) {
 			"header eventType is 1025 bytes long",
 		},
 		{"no key", contract, key(withHeaders("id="+eventID, "eventType=T"), nil), "record key is missing"},
+		{"null key of a JSON converter", contract, key(withHeaders("id="+eventID, "eventType=T"), []byte("null")), "key is missing or null"},
 		{"empty key", contract, key(withHeaders("id="+eventID, "eventType=T"), []byte{}), "record key is missing"},
 		{"invalid UTF-8 key", contract, key(withHeaders("id="+eventID, "eventType=T"), []byte{0xff}), "key is not valid UTF-8"},
 		{
