@@ -35,8 +35,7 @@ func (s *stack) testBookings(t *testing.T) {
 	s.up(t)
 	s.awaitActive(t, "room")
 	s.awaitActive(t, "payment")
-	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
-	require.NoError(t, err)
+	s.quietSimulator(t)
 
 	var placed []string
 	for command := range strings.Lines(documented(t, "examples/bookings/README.md", "Make two bookings")) {

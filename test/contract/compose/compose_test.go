@@ -15,7 +15,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/embedded/simulator"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -227,8 +226,7 @@ func (s *stack) testGoHandler(t *testing.T) {
 	s.addFiles(t, "examples/compose.yml")
 	s.run(t, start)
 
-	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
-	require.NoError(t, err)
+	s.quietSimulator(t)
 	s.awaitActive(t, "ledger")
 	var created struct{ ID json.Number }
 	s.decode(t, strings.Replace(createOrder, "localhost:8080", s.url(t, "producer", "8080/tcp"), 1), &created)

@@ -39,12 +39,17 @@ func (s *stack) simulator(t *testing.T) *simulator.Client {
 	return simulator.NewClient(s.url(t, "simulator", "8090/tcp"), http.DefaultClient)
 }
 
+// quietSimulator turns off the simulator's random failures, which return whenever it restarts.
+func (s *stack) quietSimulator(t *testing.T) {
+	t.Helper()
+	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
+	require.NoError(t, err)
+}
+
 // post sends one request to the order API and returns the response body.
 func (s *stack) post(t *testing.T, path, body string) []byte {
 	t.Helper()
-	// The simulator returns to random failures whenever it restarts.
-	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
-	require.NoError(t, err)
+	s.quietSimulator(t)
 
 	url := s.url(t, "producer", "8080/tcp") + path
 	req, err := http.NewRequestWithContext(testkit.Context(t), http.MethodPost, url, strings.NewReader(body))
