@@ -18,7 +18,7 @@ import (
 type replayCmd struct {
 	Receiver   string `arg:"" name:"destination" help:"Destination to send to."`
 	Mode       string `help:"What to send: missed events, the same calls again (resend), or an undo and a corrected call (redo). With resend, --since and --until apply to the calls instead of their events." enum:"missed,resend,redo" default:"missed" placeholder:"MODE"`
-	AcceptLoss bool   `help:"Send nothing, and stop reporting the events that the destination missed while it was removed or did not subscribe to them."`
+	AcceptLoss bool   `help:"Send nothing, and stop reporting the events that the destination missed while it was inactive or did not subscribe to them."`
 	sagaFilter
 	bulkFlags
 	connFlags

@@ -91,6 +91,21 @@ func unfinishedReplacements(before, after, orphans []*config.Spec, moves []*Move
 	return problems
 }
 
+// MayReplace reports whether the named destination, which must be in p.Active, may take over the work of one that the plan
+// removes. A destination that is only renamed still does its own work. registered holds the versions from before the plan.
+func (p Plan) MayReplace(name string, registered []*sagastore.Version) bool {
+	successor := specNamed(p.Active, name)
+	for _, old := range ActiveSpecs(registered) {
+		continues := slices.ContainsFunc(p.Active, func(s *config.Spec) bool {
+			return s.Name == old.Name || slices.Contains(s.RenamedFrom, old.Name)
+		})
+		if !continues && mayTakeOver(successor, old) {
+			return true
+		}
+	}
+	return false
+}
+
 // mayTakeOver reports whether a new or changed file may be meant to do the work of a destination that has no file.
 //
 // Any edit counts, because removing a condition is enough to take over. The two need not share an event: a charge on

@@ -34,6 +34,7 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 	plan := destinations.NewPlan(cfg)
 	var registerErr error
 	if len(plan.Next) > 0 && !p.DryRun {
+		p.setRefusedSince(plan, cfg.Registered)
 		_, registerErr = p.Store.Registry.Register(ctx, plan.Next)
 	}
 	if err := ctx.Err(); err != nil {
@@ -63,6 +64,22 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 		p.add(r)
 	}
 	return nil
+}
+
+// setRefusedSince records when each new destination's file was first refused, so that `ebb status`
+// reports the orders that ran without it.
+//
+// It leaves out a destination that replaces another. For example, adyen.yaml is refused until a prune
+// removes stripe. Stripe has charged the orders in between, and a replay to Adyen would charge them again.
+func (p *pass) setRefusedSince(plan destinations.Plan, registered []*sagastore.Version) {
+	next := sagastore.Latest(plan.Next)
+	for _, entry := range plan.Entries {
+		isNew := entry.Action == sagastore.Added && entry.Version == 1
+		since, failedBefore := p.start.failingSince(key{Destination, entry.Name, entry.File})
+		if isNew && failedBefore && !plan.MayReplace(entry.Name, registered) {
+			next[entry.Name].RefusedSince = &since
+		}
+	}
 }
 
 // scheduledCallWarnings says for how long a removed destination is still called, so that nobody retires its API before then.

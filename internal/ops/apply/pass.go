@@ -32,6 +32,8 @@ type pass struct {
 	// onSlow, if set, is called for each result that is still pending after slowAfter.
 	onSlow func(key)
 
+	// start is zero in a dry run.
+	start   passStart
 	specs   []*sources.Spec // the valid source files
 	invalid []invalidFile
 	// sourceWarnings holds the warnings of the valid source files, by aggregate.
@@ -60,6 +62,12 @@ func (p *pass) applyAll(ctx context.Context) error {
 	registered, err := p.registeredSources(ctx)
 	if err != nil {
 		return err
+	}
+	if !p.DryRun {
+		p.start, err = readPassStart(ctx, p.Pool)
+		if err != nil {
+			return err
+		}
 	}
 	p.specs, p.invalid = parseSources(p.files.sources.files)
 	if err := p.checkSourcesAgainstDestinations(ctx, registered); err != nil {

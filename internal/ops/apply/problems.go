@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -21,7 +22,7 @@ type Problem struct {
 	Fix     string
 	// Missing is set if the only problem is that an active source or destination has no file.
 	Missing bool
-	// Since is the time of the first of the consecutive failures.
+	// Since is when the failures began.
 	Since time.Time
 }
 
@@ -51,6 +52,45 @@ func Problems(ctx context.Context, pool *pgxpool.Pool) ([]Problem, error) {
 		return nil, fmt.Errorf("read the problems of files: %w", err)
 	}
 	return problems, nil
+}
+
+// passStart holds the database's time and its stored problems at the start of a pass.
+type passStart struct {
+	at       time.Time
+	problems []Problem
+}
+
+func readPassStart(ctx context.Context, pool *pgxpool.Pool) (passStart, error) {
+	var at time.Time
+	if err := pool.QueryRow(ctx, "SELECT clock_timestamp()").Scan(&at); err != nil {
+		return passStart{}, fmt.Errorf("read the database's time: %w", err)
+	}
+	problems, err := Problems(ctx, pool)
+	if err != nil {
+		return passStart{}, err
+	}
+	return passStart{at: at, problems: problems}, nil
+}
+
+// failingSince returns when a subject began to fail, and whether that was before this pass. If it was
+// not, the time is the start of this pass.
+//
+// Either the name or the file identifies the subject, because the name in an invalid file is a guess.
+// The file's directory does not count, because each deployment may have its own.
+func (s passStart) failingSince(k key) (since time.Time, failedBefore bool) {
+	since = s.at
+	for _, problem := range s.problems {
+		isSameFile := k.file != "" && filepath.Base(problem.File) == filepath.Base(k.file)
+		isSameSubject := problem.Kind == k.kind && (problem.Name == k.name || isSameFile)
+		if !isSameSubject {
+			continue
+		}
+		failedBefore = true
+		if problem.Since.Before(since) {
+			since = problem.Since
+		}
+	}
+	return since, failedBefore
 }
 
 // storeProblems replaces the stored problems of the kinds that the pass covers. Those of pending
@@ -84,9 +124,11 @@ func (p *pass) storeProblems(ctx context.Context) error {
 		}
 	}
 	for k, r := range failures {
-		batch.Queue(`INSERT INTO ebb.apply_problems (kind, name, file, version, reason, fix, missing) VALUES ($1, $2, $3, $4, $5, $6, $7)
+		since, _ := p.start.failingSince(k)
+		batch.Queue(`INSERT INTO ebb.apply_problems (kind, name, file, version, reason, fix, missing, since)
+			VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
 			ON CONFLICT (kind, name, file) DO UPDATE SET version = $4, reason = $5, fix = $6, missing = $7`,
-			k.kind, k.name, k.file, r.Version, validText(r.Reason), r.Fix, r.fileMissing())
+			k.kind, k.name, k.file, r.Version, validText(r.Reason), r.Fix, r.fileMissing(), since)
 	}
 	if err := p.Pool.SendBatch(ctx, &batch).Close(); err != nil {
 		return fmt.Errorf("store the problems of files: %w", err)

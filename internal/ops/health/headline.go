@@ -59,7 +59,7 @@ var headlines = map[inspect.Code]wording.Headline{
 	SourceUnused:      {Title: "No destination", Detail: "some events of {} go nowhere"},
 	RolePrivileges:    {Title: "Permission missing", Detail: "Ebb's database role lacks access to {}"},
 	WebhookMissing:    {Title: "Webhook missing", Detail: "{} no longer says where to post outcomes"},
-	EventsMissed:      {Title: "Events missed", Detail: "{} was out of use for a while"},
+	EventsMissed:      {Title: "Events missed", Detail: "{} did not receive some events"},
 	EventsHeld:        {Title: "Events on hold", Detail: "recovered events of {} need a decision"},
 
 	SlotInactive:       {Title: captureStopped, Detail: "nothing is reading {}"},

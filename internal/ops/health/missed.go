@@ -17,14 +17,14 @@ import (
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
-// EventsMissed is the code of the events that skipped a destination while it was removed or did not list
+// EventsMissed is the code of the events that skipped a destination while it was inactive or did not list
 // their type, and of the rows that were written while their source was removed.
 const EventsMissed inspect.Code = "events.missed"
 
 // maxMissedExamples is the number of aggregates that a finding about missed events names.
 const maxMissedExamples = 5
 
-// checkMissed reports the sagas that ran without a destination because its subscription was interrupted.
+// checkMissed reports the sagas that ran without a destination that they were meant to have.
 func checkMissed(ctx context.Context, p *probe) error {
 	missed, err := p.Store.Inbox.MissedEvents(ctx, maxMissedExamples)
 	for _, m := range missed {
@@ -40,7 +40,7 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 		return other.Destination == m.Destination && other.Replayable != m.Replayable
 	})
 	f := inspect.Finding{Code: EventsMissed, Subject: "destination " + m.Destination, Since: m.First}
-	f.Message = fmt.Sprintf("destination %s missed %s while it was removed or did not subscribe to them, including those of %s",
+	f.Message = fmt.Sprintf("destination %s missed %s while it was inactive or did not subscribe to them, including those of %s",
 		m.Destination, wording.Quantity(m.Events, "event"), strings.Join(m.Aggregates, ", "))
 	// The period may include other events that the destination has never received.
 	replay := suggest.Replay(m.Destination, m.First, m.Last.Add(time.Second))
@@ -56,11 +56,12 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 		f.Fix = accept.WithChoice(suggest.Ask(question, manual, accept.If("it does not, or has them now")))
 		return f
 	}
-	giveUp := accept.If("it does not")
+	send := replay.If("it does, and nothing else has done its work")
+	giveUp := accept.If("it does not, or another destination or your own code has done its work")
 	if hasBoth {
 		giveUp = giveUp.WithNote("this also gives up on its events that cannot be replayed")
 	}
-	f.Fix = replay.WithChoice(suggest.Ask(question, replay.If("it does"), giveUp))
+	f.Fix = replay.WithChoice(suggest.Ask(question, send, giveUp))
 	return f
 }
 

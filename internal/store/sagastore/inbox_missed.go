@@ -12,8 +12,9 @@ import (
 	"github.com/ebbline/ebb/internal/process/pgsession"
 )
 
-// Missed describes sagas that ran without a destination, because it was removed for a while or did not
-// subscribe to their events. An event that had no destination at all has no saga, and is a dead letter instead.
+// Missed describes sagas that ran without a destination, because its first file was refused, it was
+// removed for a while, or it did not subscribe to their events. An event that had no destination at
+// all has no saga, and is a dead letter instead.
 type Missed struct {
 	Destination string `db:"-"`
 	Source      string `db:"-"`
@@ -59,7 +60,8 @@ func findMissed(ctx context.Context, db pgsession.Database, versions []*Version,
 // event may have been written some time before it reached that.
 const boundaryMargin = 5 * time.Minute
 
-// interruption is a period in which a destination did not subscribe to an event type that it had before and after.
+// interruption is a period in which a destination did not subscribe to an event type that it had before and after,
+// or in which its first file was refused.
 type interruption struct {
 	eventType string
 	from, to  time.Time
@@ -91,6 +93,10 @@ func interruptions(latest *Version, versions []*Version, after time.Time) (found
 				stoppedAt = v.AppliedAt
 			case startedAt.IsZero():
 				startedAt = v.AppliedAt
+				if v.RefusedSince != nil && v.AppliedAt.After(after) {
+					// The start has no margin, because earlier events were never meant for the destination.
+					found = append(found, interruption{eventType: eventType, from: *v.RefusedSince, to: v.AppliedAt.Add(boundaryMargin)})
+				}
 			case v.AppliedAt.After(after):
 				from := slices.MaxFunc([]time.Time{startedAt, stoppedAt.Add(-boundaryMargin)}, time.Time.Compare)
 				found = append(found, interruption{eventType: eventType, from: from, to: v.AppliedAt.Add(boundaryMargin)})

@@ -96,10 +96,10 @@ func (r *Registry) Register(ctx context.Context, next []*Version) ([]Change, err
 				return fmt.Errorf("%s: aggregate is required", v.Name)
 			}
 			_, err := tx.Exec(ctx, `INSERT INTO ebb.destinations
-	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark)
-VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
+	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark, refused_since)
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
 				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, v.Rules, v.Removed,
-				at, allFormerNames(v, latest), watermarks[v.Aggregate])
+				at, allFormerNames(v, latest), watermarks[v.Aggregate], v.RefusedSince)
 			if err == nil {
 				err = inherit(ctx, tx, v, latest[v.Name])
 			}

@@ -48,6 +48,9 @@ type Version struct {
 	AppliedAt time.Time
 	// Watermark holds the end offsets of the destination's topic at AppliedAt, or nil if unknown.
 	Watermark *Watermark
+	// RefusedSince is when the file of a new destination was first refused, or nil. The events from then
+	// until AppliedAt count as [Missed].
+	RefusedSince *time.Time
 }
 
 // catalog caches the registered versions, which are immutable. The revision changes whenever a
@@ -195,7 +198,8 @@ func (r *Registry) DestinationCount() int {
 
 func readVersions(ctx context.Context, from pgsession.Database) ([]*Version, error) {
 	// CollectRows returns the error
-	rows, _ := from.Query(ctx, `SELECT name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark
+	rows, _ := from.Query(ctx, `SELECT name, version, hash, spec, aggregate, event_types, rules, removed, applied_at,
+	former_names, watermark, refused_since
 FROM ebb.destinations ORDER BY name, version`)
 	versions, err := pgx.CollectRows(rows, scanVersion)
 	if err != nil {
@@ -209,7 +213,7 @@ func scanVersion(row pgx.CollectableRow) (*Version, error) {
 	v := &Version{}
 	var rules []byte
 	err := row.Scan(&v.Name, &v.Version, &v.Hash, &v.Source, &v.Aggregate, &v.EventTypes, &rules, &v.Removed,
-		&v.AppliedAt, &v.FormerNames, &v.Watermark)
+		&v.AppliedAt, &v.FormerNames, &v.Watermark, &v.RefusedSince)
 	if err != nil {
 		return nil, err
 	}

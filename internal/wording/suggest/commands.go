@@ -238,7 +238,7 @@ func Replay(destination string, since, until time.Time) Command {
 	return c.withValue("--until", until.UTC().Format(time.RFC3339)).withReason().withStake(final)
 }
 
-// AcceptMissedEvents gives up on the events that a destination missed while it was removed or unsubscribed.
+// AcceptMissedEvents gives up on the events that a destination missed while it was inactive or unsubscribed.
 func AcceptMissedEvents(destination string) Command {
 	return command("replay", destination).with("--accept-loss").withReason().withStake(final)
 }

@@ -1,0 +1,95 @@
+package apply_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit/flowtest"
+)
+
+// missedOrders returns the orders that each destination has missed.
+func (s *shop) missedOrders() map[string][]string {
+	s.t.Helper()
+	all, err := s.Store.Inbox.MissedEvents(s.t.Context(), 10)
+	require.NoError(s.t, err)
+	orders := map[string][]string{}
+	for _, missed := range all {
+		orders[missed.Destination] = append(orders[missed.Destination], missed.Aggregates...)
+	}
+	return orders
+}
+
+// newShopWithoutCharge returns a shop whose orders cause no call, and a valid file for the destination charge.
+func newShopWithoutCharge(t *testing.T) (s *shop, charge string) {
+	t.Helper()
+	files := chargeOn(t, "order.placed")
+	charge = files[chargePath]
+	delete(files, chargePath)
+	return newShop(t, files), charge
+}
+
+func TestRefusedDestination_ReportsTheOrdersThatRanWithoutIt(t *testing.T) {
+	t.Parallel()
+	s, charge := newShopWithoutCharge(t)
+	s.place("earlier", "")
+	require.Error(t, s.deploy(flowtest.Files{chargePath: "destination: ["}))
+	s.place("first", "")
+	require.Error(t, s.deploy(flowtest.Files{chargePath: charge + "after: nobody\n"}))
+	s.place("second", "")
+	require.NoError(t, s.deploy(flowtest.Files{chargePath: charge}))
+	s.place("later", "charge")
+	require.Equal(t, map[string][]string{"charge": {"first", "second"}}, s.missedOrders())
+
+	by := sagastore.Action{Who: "operator", Reason: "charged manually"}
+	require.NoError(t, sagastore.AcceptLoss(t.Context(), s.cfg.Pool, "destination", "charge", by))
+	require.Empty(t, s.missedOrders())
+}
+
+func TestRefusedDestination_IsRecognizedByItsFile(t *testing.T) {
+	t.Parallel()
+	s, charge := newShopWithoutCharge(t)
+	const path = "consumers/payments.yaml"
+	require.ErrorContains(t, s.deploy(flowtest.Files{path: "destination: ["}), "destination payments")
+	s.place("unpaid", "")
+	require.ErrorContains(t, s.deploy(flowtest.Files{path: charge + "after: nobody\n"}), "destination charge")
+	require.NoError(t, s.deploy(flowtest.Files{path: charge}))
+	require.Equal(t, map[string][]string{"charge": {"unpaid"}}, s.missedOrders())
+}
+
+func TestRefusedDestination_MissesNothingOnceItsFileIsWithdrawn(t *testing.T) {
+	t.Parallel()
+	s, charge := newShopWithoutCharge(t)
+	require.Error(t, s.deploy(flowtest.Files{chargePath: "destination: ["}))
+	require.NoError(t, s.register(s.files))
+	s.place("free", "")
+	require.NoError(t, s.deploy(flowtest.Files{chargePath: charge}))
+	require.Empty(t, s.missedOrders())
+}
+
+func TestRefusedDestination_DoesNotMissWhatItsPredecessorCharged(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, chargeOn(t, "order.placed"))
+	swapped := chargeOn(t, "order.placed")
+	delete(swapped, chargePath)
+	swapped[prepayPath] = recipeFile(t, prepayPath) + "distinct_from: charge\n"
+	require.Error(t, s.register(swapped))
+	s.place("paid", "charge")
+	s.cfg.Prune = true
+	require.NoError(t, s.register(swapped))
+	require.Empty(t, s.missedOrders())
+}
+
+func TestRefusedDestination_IsReportedDespiteUnrelatedRemovals(t *testing.T) {
+	t.Parallel()
+	s, charge := newShopWithoutCharge(t)
+	require.NoError(t, s.deploy(flowtest.Files{"consumers/survey.yaml": "{ destination: survey, on: order.shipped, handler: go }"}))
+	require.Error(t, s.deploy(flowtest.Files{chargePath: "destination: ["}))
+	s.place("unpaid", "")
+
+	const renamed = "{ destination: log, renamed_from: audit, on: [order.placed, order.shipped], when: false, handler: go }"
+	s.cfg.Prune = true
+	require.NoError(t, s.register(flowtest.Files{chargePath: charge, "consumers/log.yaml": renamed}))
+	require.Equal(t, map[string][]string{"charge": {"unpaid"}}, s.missedOrders())
+}
