@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +25,17 @@ func Parse(name string, data []byte) (*Spec, error) {
 // NameIn returns the destination that a file names, even if the rest of it is invalid, or "".
 func NameIn(data []byte) string {
 	s, _ := parse("", data)
-	return s.Name
+	if s.Name != "" {
+		return s.Name
+	}
+	// A syntax error hides the whole document, but the line with the name may be valid on its own.
+	for line := range bytes.Lines(data) {
+		if bytes.HasPrefix(line, []byte("destination:")) {
+			s, _ = parse("", line)
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // parse returns a possibly incomplete Spec along with its problems, so that a whole directory can

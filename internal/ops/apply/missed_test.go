@@ -58,6 +58,15 @@ func TestRefusedDestination_IsRecognizedByItsFile(t *testing.T) {
 	require.Equal(t, map[string][]string{"charge": {"unpaid"}}, s.missedOrders())
 }
 
+func TestRefusedDestination_IsRecognizedByItsNameDespiteASyntaxError(t *testing.T) {
+	t.Parallel()
+	s, charge := newShopWithoutCharge(t)
+	require.Error(t, s.deploy(flowtest.Files{"consumers/draft.yaml": charge + "after: [audit\n"}))
+	s.place("unpaid", "")
+	require.NoError(t, s.deploy(flowtest.Files{chargePath: charge}))
+	require.Equal(t, map[string][]string{"charge": {"unpaid"}}, s.missedOrders())
+}
+
 func TestRefusedDestination_MissesNothingOnceItsFileIsWithdrawn(t *testing.T) {
 	t.Parallel()
 	s, charge := newShopWithoutCharge(t)
