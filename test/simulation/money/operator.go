@@ -87,4 +87,9 @@ func (o *Order) RecordAction(action, destination string) {
 	if o.shipped() > 0 && slices.Contains([]string{"cancel", "compensate", "skip"}, action) {
 		o.writtenOff = true
 	}
+	// The customer has paid after all. See "Handle the outcomes" in docs/guides/checkout.md.
+	h := o.Account.holdings()
+	if action == "manual" && destination == "capture" && h.captured-h.refunded >= o.shipped() {
+		o.writtenOff = false
+	}
 }

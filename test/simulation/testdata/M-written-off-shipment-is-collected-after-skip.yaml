@@ -1,5 +1,5 @@
 # The operator has given up on a parcel's capture, and then collected the money under a second row for the same parcel.
-# The oracle still counts the parcel as written off, and so does the order's status.
+# The customer has paid once for goods that have left. The order still reads Partly completed, because the first row is given up.
 seed: 800912
 recipe: checkout
 moves:
@@ -38,4 +38,3 @@ moves:
       # order 6: Ebb has published SagaResumed for event 5
       # order 6: partly-completed; 2 create COMPENSATED; 4 change PARTIALLY_COMPLETED; 5 change COMPLETED
       # order 6: held 0, captured 5450, refunded 0, labels [], reservations 0
-      # order 6: BROKEN M/unrefunded: the order reads partly-completed, owes 0 and is worth 0, but the providers have held 0, captured 5450, refunded 0, labels [], reservations 0
