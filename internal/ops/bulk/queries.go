@@ -127,7 +127,7 @@ func subscribedEvents(p inspect.Predicate) string {
 	return `FROM ebb.events e LEFT JOIN ebb.sagas o ON o.id = e.id
 JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate
 	AND e.type = ANY (d.event_types)
-WHERE coalesce(o.state, 'RUNNING') IN ('RUNNING', 'COMPLETED') AND coalesce(o.kind, '') NOT IN ('repeat', 'extra_create')` + p.Events()
+WHERE coalesce(o.state, 'RUNNING') IN ('RUNNING', 'COMPLETED') AND (o.id IS NULL OR ` + sagastore.ReplayableKindSQL + `)` + p.Events()
 }
 
 // hasReceived is the condition that the destination has a step for one of subscribedEvents, other than an unsent notice.

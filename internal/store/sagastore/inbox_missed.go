@@ -119,6 +119,7 @@ const missedSQL = `WITH missed AS (
 		) AS replayable
 		FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
 		WHERE e.aggregate_type = @source AND e.type = i.type AND e.created_at BETWEEN from_at AND to_at AND s.state IN ('RUNNING', 'COMPLETED')
+			AND ` + ReplayableKindSQL + `
 			AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))
 		OFFSET 0
 	) m

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/testkit"
@@ -45,10 +46,10 @@ func TestInterruptions(t *testing.T) {
 	}
 }
 
-func TestReadMissed_CountsEachEventOfThePeriodsOnce(t *testing.T) {
-	t.Parallel()
+// placeNineBookings returns a database in which booking n was placed at second n, and no saga has a step.
+func placeNineBookings(t *testing.T) *pgxpool.Pool {
+	t.Helper()
 	pool := testkit.Pool(t, testkit.DB(t, Migrate))
-	// Booking n was placed at second n, and no saga has a step.
 	_, err := pool.Exec(t.Context(), `
 		INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, encrypted, created_at)
 		SELECT gen_random_uuid(), 'placed', 'booking', n, 1, 0, '{}', false, to_timestamp(n) FROM generate_series(1, 9) n;
@@ -56,6 +57,12 @@ func TestReadMissed_CountsEachEventOfThePeriodsOnce(t *testing.T) {
 			topic, partition, record_offset)
 		SELECT id, type, 'create', aggregate_type, aggregate_id, 1, 'COMPLETED', 1, 0, '', 0, 0 FROM ebb.events`)
 	require.NoError(t, err)
+	return pool
+}
+
+func TestReadMissed_CountsEachEventOfThePeriodsOnce(t *testing.T) {
+	t.Parallel()
+	pool := placeNineBookings(t)
 	period := func(eventType string, from, to int64) interruption {
 		return interruption{eventType: eventType, from: time.Unix(from, 0), to: time.Unix(to, 0)}
 	}
@@ -66,4 +73,20 @@ func TestReadMissed_CountsEachEventOfThePeriodsOnce(t *testing.T) {
 	require.Len(t, missed, 1)
 	require.True(t, missed[0].Replayable)
 	require.Equal(t, []string{"2", "3", "4", "8"}, missed[0].Aggregates)
+}
+
+// No replay would send a repeat or an extra create, so none could end a finding about them.
+func TestReadMissed_OmitsRepeatsAndExtraCreates(t *testing.T) {
+	t.Parallel()
+	pool := placeNineBookings(t)
+	_, err := pool.Exec(t.Context(), `
+		UPDATE ebb.sagas SET kind = 'repeat' WHERE aggregate_id = '2';
+		UPDATE ebb.sagas SET kind = 'extra_create' WHERE aggregate_id = '3'`)
+	require.NoError(t, err)
+	periods := []interruption{{eventType: "placed", from: time.Unix(1, 0), to: time.Unix(4, 0)}}
+
+	missed, err := readMissed(t.Context(), pool, &Version{Destination: Destination{Name: "crm", Aggregate: "booking"}}, periods, 10)
+	require.NoError(t, err)
+	require.Len(t, missed, 1)
+	require.Equal(t, []string{"1", "4"}, missed[0].Aggregates)
 }
