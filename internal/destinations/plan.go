@@ -48,6 +48,8 @@ type Plan struct {
 	Entries []Entry
 	// Active holds the destinations that are active once the plan is registered, sorted by name.
 	Active []*config.Spec
+	// Replacements names the destinations in Next that may take over the work of one that the plan removes or moves.
+	Replacements []string
 }
 
 // Entry is the part of a plan that concerns one destination.
@@ -86,7 +88,7 @@ func NewPlan(cfg PlanConfig) Plan {
 	changes := p.withoutConflicts(p.proposeChanges())
 	changes = p.withoutConflicts(p.withoutUnappliedSources(changes))
 	next := p.versions(changes)
-	return Plan{Next: next, Entries: p.entries(next), Active: p.after(changes)}
+	return Plan{Next: next, Entries: p.entries(next), Active: p.after(changes), Replacements: p.replacements(changes)}
 }
 
 type planner struct {

@@ -91,15 +91,32 @@ func unfinishedReplacements(before, after, orphans []*config.Spec, moves []*Move
 	return problems
 }
 
-// MayReplace reports whether the named destination, which must be in p.Active, may take over the work of one that the plan
-// removes. A destination that is only renamed still does its own work. registered holds the versions from before the plan.
-func (p Plan) MayReplace(name string, registered []*sagastore.Version) bool {
-	successor := specNamed(p.Active, name)
-	for _, old := range ActiveSpecs(registered) {
-		continues := slices.ContainsFunc(p.Active, func(s *config.Spec) bool {
-			return s.Name == old.Name || slices.Contains(s.RenamedFrom, old.Name)
-		})
-		if !continues && mayTakeOver(successor, old) {
+// replacements returns the names of the new and changed files that may take over from a destination that the changes
+// remove or move. Until such a removal or move is applied, unfinishedReplacements refuses these files.
+func (p *planner) replacements(changes changeSet) []string {
+	var names []string
+	for name, file := range changes {
+		if file == nil {
+			continue
+		}
+		for otherName, other := range changes {
+			move := p.moves[otherName]
+			followsMove := move != nil && move.concerns(file)
+			followsRemoval := other == nil && !isRenamed(otherName, changes) && mayTakeOver(file, specNamed(p.before, otherName))
+			if followsMove || followsRemoval {
+				names = append(names, name)
+				break
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// isRenamed reports whether one of the changes continues a destination under another name.
+func isRenamed(name string, changes changeSet) bool {
+	for _, file := range changes {
+		if file != nil && slices.Contains(file.RenamedFrom, name) {
 			return true
 		}
 	}

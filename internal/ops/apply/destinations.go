@@ -34,7 +34,7 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 	plan := destinations.NewPlan(cfg)
 	var registerErr error
 	if len(plan.Next) > 0 && !p.DryRun {
-		p.setRefusedSince(plan, cfg.Registered)
+		p.setRefusedSince(plan)
 		_, registerErr = p.Store.Registry.Register(ctx, plan.Next)
 	}
 	if err := ctx.Err(); err != nil {
@@ -71,12 +71,15 @@ func (p *pass) applyDestinations(ctx context.Context) error {
 //
 // It leaves out a destination that replaces another. For example, adyen.yaml is refused until a prune
 // removes stripe. Stripe has charged the orders in between, and a replay to Adyen would charge them again.
-func (p *pass) setRefusedSince(plan destinations.Plan, registered []*sagastore.Version) {
+func (p *pass) setRefusedSince(plan destinations.Plan) {
 	next := sagastore.Latest(plan.Next)
 	for _, entry := range plan.Entries {
 		isNew := entry.Action == sagastore.Added && entry.Version == 1
+		if !isNew || slices.Contains(plan.Replacements, entry.Name) {
+			continue
+		}
 		since, failedBefore := p.start.failingSince(key{Destination, entry.Name, entry.File})
-		if isNew && failedBefore && !plan.MayReplace(entry.Name, registered) {
+		if failedBefore {
 			next[entry.Name].RefusedSince = &since
 		}
 	}

@@ -90,6 +90,34 @@ func TestRefusedDestination_DoesNotMissWhatItsPredecessorCharged(t *testing.T) {
 	require.Empty(t, s.missedOrders())
 }
 
+func TestRefusedDestination_DoesNotMissWhatItChargedBeforeItsMove(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, chargeOn(t, "order.placed"))
+	s.place("earlier", "charge")
+	moved := chargeOn(t, "order.placed")
+	delete(moved, chargePath)
+	moved[prepayPath] = recipeFile(t, prepayPath, "order.placed", "order.shipped") + "renamed_from: charge\n"
+	require.ErrorContains(t, s.register(moved), "from order.placed to order.shipped")
+	s.place("paid", "charge")
+	s.ship("paid", "")
+	s.cfg.Prune = true
+	require.NoError(t, s.register(moved))
+	require.Empty(t, s.missedOrders())
+}
+
+func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAnotherMoved(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, chargeOn(t, "order.placed"))
+	s.place("earlier", "charge")
+	moved := chargeOn(t, "order.shipped")
+	moved["consumers/authorize.yaml"] = "{ destination: authorize, on: order.placed, handler: go }"
+	require.ErrorContains(t, s.register(moved), "whose move to another event was not applied")
+	s.place("paid", "charge")
+	s.cfg.Prune = true
+	require.NoError(t, s.register(moved))
+	require.Empty(t, s.missedOrders())
+}
+
 func TestRefusedDestination_IsReportedDespiteUnrelatedRemovals(t *testing.T) {
 	t.Parallel()
 	s, charge := newShopWithoutCharge(t)

@@ -1,2 +1,2 @@
--- Set on a new destination whose file was refused at first. It has missed the events from then until applied_at.
+-- When the file of a new destination was first refused. The destination has missed the events from then until applied_at.
 ALTER TABLE ebb.destinations ADD COLUMN refused_since timestamptz;
