@@ -109,7 +109,7 @@ func (c *replayCmd) acceptLoss(e *env, s bulk.Selection) error {
 	if c.DryRun || missed.Events == 0 {
 		return printOne(e, missed, func(w io.Writer, m missedEvents) { m.print(w) })
 	}
-	summary := fmt.Sprintf("Accept that %s never receives %d events", missed.Destination, missed.Events)
+	summary := fmt.Sprintf("Accept that %s never receives %s", missed.Destination, wording.Quantity(missed.Events, "event"))
 	if err := c.requireConfirmation(e, preview{bulk.Header{Summary: summary}, missed, missed.print}); err != nil {
 		return err
 	}

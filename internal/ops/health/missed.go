@@ -43,7 +43,7 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	f.Message = fmt.Sprintf("destination %s missed %s while it was inactive or did not subscribe to them, including those of %s",
 		m.Destination, wording.Quantity(m.Events, "event"), strings.Join(m.Aggregates, ", "))
 	// The period may include other events that the destination has never received.
-	replay := suggest.Replay(m.Destination, m.First, m.Last.Add(time.Second))
+	replay := suggest.Replay(m.Destination, m.First, m.Last)
 	accept := suggest.AcceptMissedEvents(m.Destination)
 	question := "Does " + m.Destination + " need these events?"
 	if !m.Replayable {

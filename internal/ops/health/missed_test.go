@@ -20,6 +20,14 @@ func TestMissedFinding_DoesNotGiveUpOnReplayableEvents(t *testing.T) {
 	require.Contains(t, fixBeside("mail"), "ebb replay crm --accept-loss")
 }
 
+func TestMissedFinding_ReplaysNoEventBeforeTheFirstOrAfterTheLast(t *testing.T) {
+	t.Parallel()
+	first := time.Date(2026, 1, 1, 9, 0, 0, 638_001_000, time.UTC)
+	missed := sagastore.Missed{Destination: "crm", Replayable: true, First: first, Last: first.Add(time.Second)}
+	fix := missedFinding(missed, []sagastore.Missed{missed}).Fix.String()
+	require.Contains(t, fix, "ebb replay crm --since 2026-01-01T09:00:00.638001Z --until 2026-01-01T09:00:01.638002Z")
+}
+
 func TestSourceInterruptions(t *testing.T) {
 	t.Parallel()
 	day := func(n int) time.Time { return time.Date(2026, 1, 1+n, 0, 0, 0, 0, time.UTC) }

@@ -106,7 +106,7 @@ func scanUnsentNotices(row pgx.CollectableRow) (Note, error) {
 		n.Message += " " + wording.Number(obsolete) + wording.Agree(obsolete, " is", " are") + " now obsolete."
 	}
 	if sendable > 0 {
-		replay := suggest.Replay(n.Destination, *first, last.Add(time.Second)) // the end is exclusive, and truncated
+		replay := suggest.Replay(n.Destination, *first, *last)
 		leave := suggest.Answer{If: "it should not", Note: "do nothing"}
 		n.Fix = replay.WithChoice(suggest.Ask("Should "+n.Destination+" still be notified?", replay.If("it should"), leave))
 	}

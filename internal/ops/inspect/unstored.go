@@ -203,7 +203,7 @@ func (s *originSearch) fateOf(seen sighting, t trace, known cdc.Gaps) fate {
 	f := fate{why: "was written before its source, or a file that handles its type, was added", expected: true}
 	if subscribers, _ := s.Store.Registry.Subscribers(source, name.Type); len(subscribers) > 0 {
 		at := seen.label.CreatedAt
-		f.next = suggest.Run(suggest.Replay(subscribers[0], at, at.Add(time.Second)).DryRun())
+		f.next = suggest.Run(suggest.Replay(subscribers[0], at, at).DryRun())
 	}
 	return f
 }

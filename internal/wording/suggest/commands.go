@@ -232,10 +232,15 @@ func ImportForeignResults() Command {
 	return Recover("").withValue("--foreign-results", "import").withStake(final)
 }
 
-// Replay sends a destination the events of a period that it has missed. It truncates the times to seconds.
-func Replay(destination string, since, until time.Time) Command {
-	c := command("replay", destination).withValue("--since", since.UTC().Format(time.RFC3339))
-	return c.withValue("--until", until.UTC().Format(time.RFC3339)).withReason().withStake(final)
+// Replay sends a destination the events that it has missed, from the time first up to and including the time last.
+//
+// The period is exact to the microsecond, as PostgreSQL stores times. A whole second could include an order that another
+// provider charged just before the period began.
+func Replay(destination string, first, last time.Time) Command {
+	since := first.UTC().Truncate(time.Microsecond)
+	until := last.UTC().Truncate(time.Microsecond).Add(time.Microsecond) // --until is exclusive
+	c := command("replay", destination).withValue("--since", since.Format(time.RFC3339Nano))
+	return c.withValue("--until", until.Format(time.RFC3339Nano)).withReason().withStake(final)
 }
 
 // AcceptMissedEvents gives up on the events that a destination missed while it was inactive or unsubscribed.
