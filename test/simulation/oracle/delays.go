@@ -131,14 +131,16 @@ func (o *Order) isDelayedPivot(pivot story.Call, now time.Time, sleepers []story
 }
 
 // beatsEveryPivot reports whether the service wrote a cancel at a time when, by the files, no pivot of the order could
-// have been sent yet.
+// have been sent yet, and no operator had recorded one.
 func (o *Order) beatsEveryPivot(cancel *Event) bool {
 	for _, e := range o.Events {
 		for _, d := range o.Project.Receivers(e.Type) {
 			c := o.call(e, d.Name)
 			at, _ := o.timeOf(c)
 			wasMade := o.firstSent(c) != 0 || o.took(c, "manual", "happened")
-			if d.Pivot == "event" || d.Pivot != "" && wasMade && !at.After(cancel.Time) {
+			wasDue := wasMade && !at.After(cancel.Time)
+			wasRecorded := o.lastAction(c, "manual").Taken.Before(cancel.Written)
+			if d.Pivot == "event" || d.Pivot != "" && (wasDue || wasRecorded) {
 				return false
 			}
 		}

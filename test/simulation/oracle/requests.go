@@ -31,7 +31,10 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 		return o.Violation("T4/call-of-undone-event", "the %s was sent after its event was undone", r.Call)
 	}
 	create := o.createOf(e)
-	if create == nil || !create.Undoing.Before(r.Sent) || o.isCancel(e) || o.actedOn(e) || o.followsRevivedEvent(e) {
+	if create == nil || !create.Undoing.Before(r.Sent) || o.isCancel(e) || o.actedOn(e) {
+		return nil
+	}
+	if o.followsRevivedEvent(e) || o.followsPivotEventInEffect(e, r.Sent) {
 		return nil
 	}
 	if len(o.cancels()) == 0 {
@@ -50,6 +53,15 @@ func (o *Order) followsRevivedEvent(e *Event) bool {
 		canBeBuiltOn := o.Project.IsPivotEvent(x.Type) || x.Shown.Kind == "extra_create"
 		precedes := x.Version <= e.Version && o.createOf(x) == o.createOf(e)
 		return canBeBuiltOn && precedes && (a.Action == "retry" || a.Action == "manual")
+	})
+}
+
+// followsPivotEventInEffect reports whether e follows a pivot event of its lifecycle whose pivot was in effect at a moment.
+func (o *Order) followsPivotEventInEffect(e *Event, m Moment) bool {
+	return slices.ContainsFunc(o.Events, func(x *Event) bool {
+		precedes := x != e && x.Version <= e.Version && o.createOf(x) == o.createOf(e)
+		_, isInEffect := o.pivotInEffectAt(x, m)
+		return precedes && o.Project.IsPivotEvent(x.Type) && isInEffect
 	})
 }
 

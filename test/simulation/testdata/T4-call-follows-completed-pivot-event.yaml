@@ -1,0 +1,12 @@
+# A pivot event completes before its canceled create arrives. The event after it builds on it, and runs.
+seed: 24990769
+source: {versioned: true}
+destinations:
+  - {name: alpha, events: [placed]}
+  - {name: gamma, events: [shipped, edited]}
+  - {name: delta, events: [shipped], pivot: event}
+moves:
+  - {move: write, what: shipped, order: 16, event: 1}
+  - {move: write, what: canceled, order: 16, event: 2, version: lower}
+  - {move: write, what: placed, order: 16, event: 3, version: lower}
+  - {move: write, what: edited, order: 16, event: 4}
