@@ -45,8 +45,9 @@ const undoNotFoundSQL = "direction = 'undo' AND doubt = '' AND failure_status IN
 
 // lookupErrorSQL is the HTTP status, handler's error or reason code with which the latest lookup of a step t has failed, or null.
 // The step's own failure is that of the request which left it in doubt. An unmatched step also keeps its reason code.
+// A failed HTTP lookup is always UNKNOWN. The other outcomes come from a Find that classifies its error, as with consumers.Unavailable.
 const lookupErrorSQL = `CASE WHEN (t.state = 'RESOLVING' OR t.looking_up) AND t.response_kind <> 'polled' THEN (
-	SELECT CASE WHEN NOT c.queried OR c.outcome <> 'UNKNOWN' THEN NULL
+	SELECT CASE WHEN NOT c.queried OR c.outcome NOT IN ('UNKNOWN', 'NOT_SENT', 'RETRY', 'MISCONFIGURED') THEN NULL
 		WHEN c.status >= 300 THEN c.status::text
 		WHEN c.status = 0 AND t.reason_code = '` + string(saga.ReasonUnmatched) + `' THEN 'a connection error or a timeout'
 		WHEN t.reason_code = '` + string(saga.ReasonHandlerError) + `' THEN
