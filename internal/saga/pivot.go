@@ -164,6 +164,14 @@ func (a *Aggregate) keepOrAsk(env Env, s *Saga) {
 // holdsDecision reports whether the latest cancel was kept, or left to an operator, at saga s.
 func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PivotCancelLimit >= a.CancelLimit }
 
+// isKeptDespiteCancel reports whether the latest cancel has been decided for the lifecycle of a
+// create, and undoes nothing. A later event holds that decision if it has overtaken the create.
+func (a *Aggregate) isKeptDespiteCancel(create *Saga) bool {
+	sagas := forward(a.cancelScopeOf(create))
+	awaitsOperator := func(s *Saga) bool { return s.PendingDecision != "" }
+	return slices.ContainsFunc(sagas, a.holdsDecision) && !slices.ContainsFunc(sagas, awaitsOperator)
+}
+
 // ErrNoPendingDecision is returned by Keep for a saga without a pending decision.
 var ErrNoPendingDecision = errors.New("no cancel is waiting for a decision")
 

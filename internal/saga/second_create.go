@@ -40,7 +40,7 @@ func (a *Aggregate) parkExtraCreates(Env) (changed bool) {
 		}
 		followsCancel := a.cancelLiesBetween(live, s)
 		switch {
-		case followsCancel && (!a.holdsDecision(live) || live.PendingDecision != ""):
+		case followsCancel && !a.isKeptDespiteCancel(live):
 			continue // the cancel may yet compensate the live create
 		case followsCancel:
 			s.parkAndBlock(reasonAfterKeptCancel)

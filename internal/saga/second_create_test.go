@@ -27,6 +27,23 @@ func TestCancelByOperator_OutlivesFirstAttempt(t *testing.T) {
 	require.Equal(t, "fraud", a.Find(eventID(1)).PendingDecision)
 }
 
+// The model cannot reach this history, because it ingests all earlier events before a cancel.
+func TestCreate_ParksAfterCancelThatWasKeptBeforeTheFirstCreateArrived(t *testing.T) {
+	t.Parallel()
+	a := &saga.Aggregate{}
+	env := saga.Env{Now: early}
+	ingestAt(a, saga.Event{ID: eventID(1), Kind: saga.Change, Version: 2}, "C", saga.Rules{Pivot: true, PivotEvent: true})
+	a.Cancel(env, saga.CancelLimit(3), "canceled")
+	ingestAt(a, saga.Event{ID: eventID(0), Kind: saga.Create, Version: 1}, "A", after())
+	ingestAt(a, saga.Event{ID: eventID(2), Kind: saga.Create, Version: 4}, "A", after())
+	second := a.Find(eventID(2))
+	require.Equal(t, saga.Create, second.Kind, "it runs if the operator applies the cancel")
+
+	require.NoError(t, a.Keep(env, eventID(1)))
+	require.Equal(t, saga.ExtraCreate, second.Kind)
+	require.Equal(t, saga.Parked, second.Step("A", saga.Do).State)
+}
+
 func TestJoin_ParksUncomparedEvent(t *testing.T) {
 	t.Parallel()
 	a := &saga.Aggregate{}

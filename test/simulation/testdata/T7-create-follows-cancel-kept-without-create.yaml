@@ -1,0 +1,12 @@
+# A pivot overtakes its create, and holds the decision to keep the order. The create after the cancel parks, instead of waiting forever.
+seed: 1978562360
+source: {versioned: true, keep_after_pivot: true}
+destinations:
+  - {name: alpha, events: [placed]}
+  - {name: gamma, events: [edited], pivot: "true"}
+moves:
+  - {move: write, what: edited, order: 12, event: 1}
+  - {move: write, what: canceled, order: 12, event: 2, version: same}
+  - {move: write, what: placed, order: 12, event: 3, version: same}
+  - {move: write, what: placed, order: 12, event: 4}
+  - {move: calm}
