@@ -15,7 +15,7 @@ import "slices"
 //   - An extra create that follows the cancel stays parked, because it may be a new order.
 //   - The events after a parked pivot event or extra create wait for it. They run once its calls
 //     have succeeded or been completed manually. If an operator gives it up instead, those that
-//     have not started are decided again without it.
+//     have not started are decided again without it, and the unsent calls of the others park.
 //   - The service's cancel runs its own steps. After it, so does an event that has only notices,
 //     such as emails; see [Step.IsNotice].
 //
@@ -135,13 +135,23 @@ func (s *Saga) protectsLaterEvents() bool {
 	return s.isPivotEvent() && !slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.State == Skipped })
 }
 
-// withdrawProtection makes advance decide again about the sagas that s has protected until now. If
-// s was only given up, those that have started are left alone, because giving up undoes nothing.
+// withdrawProtection makes advance decide again about the sagas that s has protected until now.
+//
+// If s was only given up, those that have started are not undone, because giving up undoes nothing.
+// Their unsent calls park instead. For example, a return has restocked its goods, and its refund
+// must not be sent unasked once the capture has been given up.
 func (a *Aggregate) withdrawProtection(s *Saga) {
 	for _, later := range forward(a.lifecycleOf(s)) {
-		isLeftAlone := s.isForward() && later.hasStarted()
-		if before(s, later) && !later.isPivotEvent() && !isLeftAlone {
+		if !before(s, later) || later.isPivotEvent() {
+			continue
+		}
+		if !s.isForward() || !later.hasStarted() {
 			later.OutlivesCreate = false
+			continue
+		}
+		fate := a.fateOf(later, a.createOf(later))
+		if fate == fateUndone || fate == fateParked {
+			later.parkWithoutCreate()
 		}
 	}
 }
