@@ -51,18 +51,21 @@ func (o *Order) followsRevivedEvent(e *Event) bool {
 	return slices.ContainsFunc(o.Actions, func(a Action) bool {
 		x := o.Event(a.Event)
 		canBeBuiltOn := o.Project.IsPivotEvent(x.Type) || x.Shown.Kind == "extra_create"
-		precedes := x.Version <= e.Version && o.createOf(x) == o.createOf(e)
-		return canBeBuiltOn && precedes && (a.Action == "retry" || a.Action == "manual")
+		return canBeBuiltOn && o.mayPrecede(x, e) && (a.Action == "retry" || a.Action == "manual")
 	})
 }
 
 // followsPivotEventInEffect reports whether e follows a pivot event of its lifecycle whose pivot was in effect at a moment.
 func (o *Order) followsPivotEventInEffect(e *Event, m Moment) bool {
 	return slices.ContainsFunc(o.Events, func(x *Event) bool {
-		precedes := x != e && x.Version <= e.Version && o.createOf(x) == o.createOf(e)
 		_, isInEffect := o.pivotInEffectAt(x, m)
-		return precedes && o.Project.IsPivotEvent(x.Type) && isInEffect
+		return x != e && o.mayPrecede(x, e) && o.Project.IsPivotEvent(x.Type) && isInEffect
 	})
+}
+
+// mayPrecede reports whether x belongs to the lifecycle of e, and has no higher version.
+func (o *Order) mayPrecede(x, e *Event) bool {
+	return x.Version <= e.Version && o.createOf(x) == o.createOf(e)
 }
 
 func (o *Order) hasOnlyNotices(e *Event) bool {
