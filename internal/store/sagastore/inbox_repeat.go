@@ -26,7 +26,8 @@ import (
 // RepeatSQL is the condition that a row of ebb.sagas is a saga.Repeat.
 const RepeatSQL = "(kind = 'repeat')"
 
-// ReplayableKindSQL is the condition that a replay may add a step to a row of ebb.sagas, as far as its kind decides that.
+// ReplayableKindSQL is the condition that a row of ebb.sagas is neither a repeat nor an extra create.
+// A replay never adds a step to one of those, so no destination can have missed it.
 const ReplayableKindSQL = "(kind NOT IN ('repeat', 'extra_create'))"
 
 // unknownValue is hashed in place of a value that could not be read. No rule yields this text.
