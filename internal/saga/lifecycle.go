@@ -136,25 +136,25 @@ func (a *Aggregate) EarlierSuccess(s *Saga, name string) (*Saga, *Step, error) {
 func (a *Aggregate) dependentsOf(sagas []*Saga) []*Saga {
 	all := slices.Clone(sagas)
 	for _, s := range forward(a.Sagas) {
-		if !slices.Contains(all, s) && a.buildsOn(s, all) {
+		isDependent := func(t *Step) bool { return a.buildsOn(s, t, all) }
+		if !slices.Contains(all, s) && slices.ContainsFunc(s.Steps, isDependent) {
 			all = append(all, s)
 		}
 	}
 	return all[len(sagas):]
 }
 
-// buildsOn reports whether s has a request that depends on a success of one of the earlier sagas.
-func (a *Aggregate) buildsOn(s *Saga, earlier []*Saga) bool {
-	for _, t := range s.Steps {
-		hasRequest := t.State == Succeeded || t.FirstSent != 0 && !t.State.Terminal()
-		if t.Dir != Do || !hasRequest {
-			continue
-		}
-		for _, name := range s.EarlierDependencies(t) {
-			from, _, _ := a.EarlierSuccess(s, name) // nil after an error
-			if slices.Contains(earlier, from) {
-				return true
-			}
+// buildsOn reports whether step t of s has a request that depends on a success of one of the
+// earlier sagas.
+func (a *Aggregate) buildsOn(s *Saga, t *Step, earlier []*Saga) bool {
+	hasRequest := t.State == Succeeded || t.FirstSent != 0 && !t.State.Terminal()
+	if t.Dir != Do || !hasRequest {
+		return false
+	}
+	for _, name := range s.EarlierDependencies(t) {
+		from, _, _ := a.EarlierSuccess(s, name) // nil after an error
+		if slices.Contains(earlier, from) {
+			return true
 		}
 	}
 	return false

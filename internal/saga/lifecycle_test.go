@@ -41,6 +41,12 @@ func authorizedTwice(changes ...func(*bounds)) bounds {
 	return lifecycle([][]int{{authorize}, {authorize, label}, {capture}}, nil, changes)
 }
 
+// labeledOnShipment is placed and then shipped. The label names the authorization, and the capture waits for the label.
+func labeledOnShipment(changes ...func(*bounds)) bounds {
+	afterLabel := func(b *bounds) { b.rules[capture].After = []string{"A", "B"} }
+	return lifecycle([][]int{{authorize}, {label, capture}}, nil, append(changes, afterLabel, cancelAt(0)))
+}
+
 // createdTwice is placed twice, shipped and then canceled.
 func createdTwice(changes ...func(*bounds)) bounds {
 	return lifecycle([][]int{{authorize}, {authorize}, {capture}}, []int{1}, changes)
@@ -130,6 +136,7 @@ func TestLifecycle_StepsDependOnEarlierEvents(t *testing.T) {
 		"no pivot, canceled":         authorizedTwice(faults(1), parks(1), notPivot),
 		"label is optional":          authorizedTwice(cancelAt(0), ignoreRejections(label)),
 		"an operator compensates":    authorizedTwice(cancelAt(0), compensations(2)),
+		"an owed capture follows it": labeledOnShipment(faults(1), pivotEvent, compensations(1)),
 		"an operator redoes":         checkout(cancelAt(0), notPivot, redos(1)),
 		"refund after a kept cancel": returnedAfterCancel(faults(1), keepAfterPivot),
 		"refund before the decision": returnedAfterCancel(faults(1), resolutions(1), compensations(1)),

@@ -187,7 +187,7 @@ func mutations() []mutation {
 			{"pivot.go", "s.pastPivot() || slices.ContainsFunc(s.Steps, wasSent)", "($0) && !MUTATED"},
 		}},
 		{"an earlier event is compensated alone", authorizedTwice(cancelAt(0), compensations(1)), []edit{
-			{"lifecycle.go", "a.buildsOn(s, all)", "$0 && !MUTATED"},
+			{"lifecycle.go", "a.buildsOn(s, t, all)", "$0 && !MUTATED"},
 		}},
 		{"a create runs after a cancel of no create", orders(strayCancel), []edit{
 			{"ingest.go", "if s.Kind == Create && a.CancelLimit != 0", "$0 && !MUTATED"},

@@ -310,6 +310,7 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 func (a *Aggregate) failWithDependents(env Env, s *Saga, reason string) {
 	scope := a.scopeOf(s)
 	dependents := a.dependentsOf(scope)
+	undoneWithCreate := a.undoneByOperator(scope)
 	if rejected := s.rejectedStep(); rejected != nil {
 		outcome := OutcomeRejected
 		if rejected.Pending() { // a compensation hold has parked its timeout
@@ -319,7 +320,7 @@ func (a *Aggregate) failWithDependents(env Env, s *Saga, reason string) {
 	} else {
 		a.failFrom(env, s, &Step{}, 0, reason)
 	}
-	for _, x := range undoneByOperator(scope[1:]) {
+	for _, x := range undoneWithCreate {
 		a.failWithCreate(env, x)
 	}
 	for _, x := range dependents {
@@ -327,14 +328,28 @@ func (a *Aggregate) failWithDependents(env Env, s *Saga, reason string) {
 	}
 }
 
-// undoneByOperator returns the later sagas of a lifecycle that an operator decides about by
-// compensating its create. If no pivot has run yet, a pivot event is still owed, so it and what
-// follows it need a decision of their own.
-func undoneByOperator(later []*Saga) []*Saga {
+// undoneByOperator returns the later sagas of scope that an operator decides about by compensating
+// its first saga, a create.
+//
+// If no pivot has run yet, a pivot event is still owed, so it and what follows it need a decision
+// of their own. That is impossible once one of their calls has to be undone first. For example, a
+// shipment's invoice names the authorization, and cannot stand while that is voided.
+func (a *Aggregate) undoneByOperator(scope []*Saga) []*Saga {
+	later := scope[1:]
 	if slices.ContainsFunc(later, (*Saga).hasRunPivot) {
 		return later
 	}
-	return beforePivotEvent(later)
+	undone := beforePivotEvent(later)
+	basis := slices.Concat(scope[:1], undone)
+	for _, owed := range later[len(undone):] {
+		for _, t := range owed.Steps {
+			staysAnyway := t.State == Succeeded && t.UndoMode == UndoNone
+			if !staysAnyway && a.buildsOn(owed, t, basis) {
+				return later
+			}
+		}
+	}
+	return undone
 }
 
 // checkUndoOfEvent returns why an operator must not compensate s. Both reasons are that the rest of
