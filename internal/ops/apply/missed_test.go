@@ -130,3 +130,45 @@ func TestRefusedDestination_IsReportedDespiteUnrelatedRemovals(t *testing.T) {
 	require.NoError(t, s.register(flowtest.Files{chargePath: charge, "consumers/log.yaml": renamed}))
 	require.Equal(t, map[string][]string{"charge": {"unpaid"}}, s.missedOrders())
 }
+
+// missedEvents returns the only group of missed events.
+func (s *shop) missedEvents() sagastore.Missed {
+	s.t.Helper()
+	all, err := s.Store.Inbox.MissedEvents(s.t.Context(), 10)
+	require.NoError(s.t, err)
+	require.Len(s.t, all, 1)
+	return all[0]
+}
+
+func TestMissedEvents_NameTheProviderThatChargedSomeOfThem(t *testing.T) {
+	t.Parallel()
+	const oldPath = "consumers/old.yaml"
+	const newPath = "consumers/new.yaml"
+	s := newShop(t, flowtest.Files{oldPath: provider(t, "old", "true")})
+	require.Error(t, s.deploy(flowtest.Files{newPath: "destination: ["}))
+	s.place("paid", "old")
+	switchedOff := flowtest.Files{oldPath: provider(t, "old", "false")}
+	require.Error(t, s.register(flowtest.Files{oldPath: switchedOff[oldPath], newPath: "destination: ["}))
+	s.files = switchedOff
+	s.Apply(switchedOff)
+	s.place("unpaid", "")
+	require.NoError(t, s.deploy(flowtest.Files{newPath: provider(t, "new", "true")}))
+
+	missed := s.missedEvents()
+	require.Equal(t, []string{"paid", "unpaid"}, missed.Aggregates)
+	require.Equal(t, []string{"old"}, missed.Substitutes)
+	require.Equal(t, 1, missed.Substituted)
+
+	// With the guard, a replay skips the order that is paid.
+	require.NoError(t, s.deploy(flowtest.Files{newPath: provider(t, "new", `"!has(from.old)"`)}))
+	require.Empty(t, s.missedEvents().Substitutes)
+}
+
+func TestMissedEvents_NameNoDestinationThatIsUnchanged(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, flowtest.Files{"consumers/deposit.yaml": provider(t, "deposit", "true")})
+	require.Error(t, s.deploy(flowtest.Files{chargePath: "destination: ["}))
+	s.place("unpaid", "deposit")
+	require.NoError(t, s.deploy(flowtest.Files{chargePath: provider(t, "charge", "true")}))
+	require.Empty(t, s.missedEvents().Substitutes)
+}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -256,27 +257,36 @@ func TestMoveRecipe_ChargesEarlier(t *testing.T) {
 	}
 }
 
+// provider returns the file of a destination that charges new orders under a condition, at an API of its own.
+func provider(t *testing.T, name, when string) string {
+	t.Helper()
+	return recipeFile(t, prepayPath, "prepay", name, "when: true", "when: "+when, "PAYMENTS", strings.ToUpper(name))
+}
+
 // This follows "Switch to another account or provider" in docs/reference/destinations/changes.md.
 func TestProviderSwitch_RefundsWhereTheOrderWasCharged(t *testing.T) {
 	t.Parallel()
 	const oldPath = "consumers/old.yaml"
 	const oldRefundPath = "consumers/old-refund.yaml"
-	charge := func(name, when string) string {
-		return recipeFile(t, prepayPath, "prepay", name, "when: true", "when: "+when, "PAYMENTS", strings.ToUpper(name))
-	}
 	refund := func(name, when string) string {
 		head := "destination: " + name + "-refund\nwhen: " + when
 		return recipeFile(t, refundPath, "destination: refund", head, eitherCharge, "from."+name+".id", "PAYMENTS", strings.ToUpper(name))
 	}
-	s := newShop(t, flowtest.Files{oldPath: charge("old", "true"), oldRefundPath: refund("old", "true")})
+	s := newShop(t, flowtest.Files{oldPath: provider(t, "old", "true"), oldRefundPath: refund("old", "true")})
 	s.place("before", "old")
+	s.Play("waiting", wording.Waiting,
+		"{ event: order.placed, payload: { total: 50 }, calls: [{ destination: old, result: retry, response: { status: 429 } }] }")
 	require.NoError(t, s.deploy(flowtest.Files{
 		oldRefundPath:               refund("old", "has(from.old)"),
-		"consumers/new.yaml":        charge("new", `"!has(from.old)"`),
+		"consumers/new.yaml":        provider(t, "new", `"!has(from.old)"`),
 		"consumers/new-refund.yaml": refund("new", "has(from.new)"),
 	}))
 	s.place("guarded", "old")
-	require.NoError(t, s.deploy(flowtest.Files{oldPath: charge("old", "false")}))
+	var now time.Time
+	require.NoError(t, s.cfg.Pool.QueryRow(t.Context(), "SELECT at FROM flow.clock").Scan(&now))
+	untilSwitch := fmt.Sprintf("timestamp(meta.createdAt) < timestamp(%q)", wording.ISO(now))
+	require.NoError(t, s.deploy(flowtest.Files{oldPath: provider(t, "old", untilSwitch)}))
+	s.Play("waiting", wording.Completed, "{ wait: 1h, calls: [{ destination: old, response: { status: 200, body: { id: ch_waiting } } }] }")
 	s.place("after", "new")
 	s.returnItem("before", "old-refund")
 	s.returnItem("guarded", "old-refund")

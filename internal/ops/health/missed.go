@@ -42,6 +42,10 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	f := inspect.Finding{Code: EventsMissed, Subject: "destination " + m.Destination, Since: m.First}
 	f.Message = fmt.Sprintf("destination %s missed %s while it was inactive or did not subscribe to them, including those of %s",
 		m.Destination, wording.Quantity(m.Events, "event"), strings.Join(m.Aggregates, ", "))
+	if m.Substituted > 0 {
+		f.Message += fmt.Sprintf("; %s of them went to %s, which %s been changed or removed since",
+			wording.Number(m.Substituted), wording.List(m.Substitutes), wording.Agree(len(m.Substitutes), "has", "have"))
+	}
 	// The period may include other events that the destination has never received.
 	replay := suggest.Replay(m.Destination, m.First, m.Last)
 	accept := suggest.AcceptMissedEvents(m.Destination)
@@ -61,7 +65,25 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	if hasBoth {
 		giveUp = giveUp.WithNote("this also gives up on its events that cannot be replayed")
 	}
-	f.Fix = replay.WithChoice(suggest.Ask(question, send, giveUp))
+	if m.Substituted == 0 {
+		f.Fix = replay.WithChoice(suggest.Ask(question, send, giveUp))
+		return f
+	}
+
+	// A replay of the whole period would repeat the work of a substitute, such as a former provider's charges.
+	substitute := strings.Join(m.Substitutes, " or ")
+	send = replay.If("it does, and its work differs from that of " + wording.List(m.Substitutes))
+	if m.Substituted == m.Events {
+		giveUp.If = "it does not, or " + substitute + " has done its work"
+		f.Fix = replay.WithChoice(suggest.Ask(question, giveUp, send))
+		return f
+	}
+	sendOthers := suggest.Answer{
+		If:   "it does, but " + substitute + " has done its work for some of them",
+		Note: "add --except-ids to the replay, with a file of those aggregates; then accept the loss of the rest",
+	}
+	giveUp.If = "it needs none of them"
+	f.Fix = replay.WithChoice(suggest.Ask(question, sendOthers, send, giveUp))
 	return f
 }
 

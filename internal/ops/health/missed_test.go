@@ -28,6 +28,19 @@ func TestMissedFinding_ReplaysNoEventBeforeTheFirstOrAfterTheLast(t *testing.T) 
 	require.Contains(t, fix, "ebb replay crm --since 2026-01-01T09:00:00.638001Z --until 2026-01-01T09:00:01.638002Z")
 }
 
+func TestMissedFinding_DoesNotSuggestRepeatingTheWorkOfASubstitute(t *testing.T) {
+	t.Parallel()
+	missed := sagastore.Missed{Destination: "adyen", Replayable: true, Events: 3, Substitutes: []string{"stripe"}, Substituted: 1}
+	finding := missedFinding(missed, []sagastore.Missed{missed})
+	require.Contains(t, finding.Message, "1 of them went to stripe")
+	require.Contains(t, finding.Fix.Args, "--dry-run")
+	require.Contains(t, finding.Fix.Choice.Answers[0].Note, "--except-ids")
+
+	missed.Substituted = missed.Events
+	finding = missedFinding(missed, []sagastore.Missed{missed})
+	require.Contains(t, finding.Fix.Choice.Answers[0].Args, "--accept-loss")
+}
+
 func TestSourceInterruptions(t *testing.T) {
 	t.Parallel()
 	day := func(n int) time.Time { return time.Date(2026, 1, 1+n, 0, 0, 0, 0, time.UTC) }

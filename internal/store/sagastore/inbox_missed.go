@@ -24,6 +24,12 @@ type Missed struct {
 	First, Last time.Time
 	// Aggregates holds the aggregate IDs of the earliest events.
 	Aggregates []string
+	// Substitutes are the destinations that may have done the work instead, such as a former payment provider.
+	// Each has a call for one of the events, and has been changed or removed since. They exclude the
+	// destination's own dependencies, because its file already takes those into account.
+	Substitutes []string
+	// Substituted is the number of events for which a substitute has a call.
+	Substituted int
 }
 
 // MissedEvents returns what the active destinations have missed, with up to limit aggregate IDs each. An event is
@@ -65,6 +71,9 @@ const boundaryMargin = 5 * time.Minute
 type interruption struct {
 	eventType string
 	from, to  time.Time
+	// storedAfter excludes the sagas that Ebb stored up to that time. It keeps the margin from bringing
+	// back an earlier loss that was accepted.
+	storedAfter time.Time
 }
 
 // renames reports whether a version took over at the moment of another name's removal.
@@ -72,9 +81,9 @@ func renames(v, removal *Version) bool {
 	return !v.Removed && v.AppliedAt.Equal(removal.AppliedAt)
 }
 
-// interruptions returns those of an active destination that ended after a time, including those under its
-// former names.
-func interruptions(latest *Version, versions []*Version, after time.Time) (found []interruption) {
+// interruptions returns those of an active destination that ended after its loss was last accepted, including
+// those under its former names.
+func interruptions(latest *Version, versions []*Version, acceptedAt time.Time) (found []interruption) {
 	history := slices.DeleteFunc(slices.Clone(versions), func(v *Version) bool {
 		return v.Name != latest.Name && !slices.Contains(latest.FormerNames, v.Name)
 	})
@@ -93,13 +102,17 @@ func interruptions(latest *Version, versions []*Version, after time.Time) (found
 				stoppedAt = v.AppliedAt
 			case startedAt.IsZero():
 				startedAt = v.AppliedAt
-				if v.RefusedSince != nil && v.AppliedAt.After(after) {
+				if v.RefusedSince != nil && v.AppliedAt.After(acceptedAt) {
 					// The start has no margin, because earlier events were never meant for the destination.
 					found = append(found, interruption{eventType: eventType, from: *v.RefusedSince, to: v.AppliedAt.Add(boundaryMargin)})
 				}
-			case v.AppliedAt.After(after):
+			case v.AppliedAt.After(acceptedAt):
 				from := slices.MaxFunc([]time.Time{startedAt, stoppedAt.Add(-boundaryMargin)}, time.Time.Compare)
-				found = append(found, interruption{eventType: eventType, from: from, to: v.AppliedAt.Add(boundaryMargin)})
+				period := interruption{eventType: eventType, from: from, to: v.AppliedAt.Add(boundaryMargin)}
+				if stoppedAt.After(acceptedAt) {
+					period.storedAfter = acceptedAt
+				}
+				found = append(found, period)
 			}
 			subscribed = subscribes
 		}
@@ -111,20 +124,30 @@ func interruptions(latest *Version, versions []*Version, after time.Time) (found
 // refuses an event that was erased, or whose successor has been sent. OFFSET 0 makes the planner read each period
 // on its own, and not the events between them. Periods may overlap.
 const missedSQL = `WITH missed AS (
-	SELECT DISTINCT m.* FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[]) AS i (type, from_at, to_at), LATERAL (
+	SELECT DISTINCT m.* FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[], @storedAfters::timestamptz[])
+		AS i (type, from_at, to_at, stored_after), LATERAL (
 		SELECT e.id, e.aggregate_id, e.created_at, (e.body IS NOT NULL OR e.payload IS NOT NULL) AND NOT EXISTS (
 			SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
 			WHERE (later.aggregate_type, later.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND later.aggregate_version > s.aggregate_version
 				AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED')
-		) AS replayable
+		) AS replayable, ARRAY(
+			SELECT t.destination FROM ebb.steps t
+			WHERE t.saga_id = s.id AND t.direction = 'do' AND t.destination <> ALL (coalesce(@dependencies::text[], '{}'))
+				AND (t.state NOT IN ('SKIPPED', 'REJECTED', 'ABANDONED') OR t.effect_remains)
+				AND EXISTS (SELECT FROM ebb.destinations d WHERE d.name = t.destination
+					AND (d.version > t.spec_version OR d.version = t.spec_version AND d.removed))
+			ORDER BY 1
+		) AS substitutes
 		FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
 		WHERE e.aggregate_type = @source AND e.type = i.type AND e.created_at BETWEEN from_at AND to_at AND s.state IN ('RUNNING', 'COMPLETED')
-			AND ` + ReplayableKindSQL + `
+			AND s.created_at > stored_after AND ` + ReplayableKindSQL + `
 			AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))
 		OFFSET 0
 	) m
 )
-SELECT replayable, count(*), min(created_at), max(created_at), (array_agg(aggregate_id ORDER BY created_at))[1 : @limit::int]
+SELECT replayable, count(*), min(created_at), max(created_at), (array_agg(aggregate_id ORDER BY created_at))[1 : @limit::int],
+	ARRAY(SELECT DISTINCT unnest(other.substitutes) FROM missed other WHERE other.replayable = missed.replayable ORDER BY 1),
+	count(*) FILTER (WHERE substitutes <> '{}')
 FROM missed GROUP BY 1 ORDER BY 1 DESC`
 
 func readMissed(ctx context.Context, db pgsession.Database, destination *Version, periods []interruption, limit int) ([]Missed, error) {
@@ -132,16 +155,18 @@ func readMissed(ctx context.Context, db pgsession.Database, destination *Version
 		return nil, nil
 	}
 	var types []string
-	var froms, tos []time.Time
+	var froms, tos, storedAfters []time.Time
 	for _, i := range periods {
 		types = append(types, i.eventType)
 		froms = append(froms, i.from)
 		tos = append(tos, i.to)
+		storedAfters = append(storedAfters, i.storedAfter)
 	}
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, missedSQL, pgx.NamedArgs{
 		"source": destination.Aggregate, "names": append([]string{destination.Name}, destination.FormerNames...),
-		"types": types, "froms": froms, "tos": tos, "limit": limit,
+		"types": types, "froms": froms, "tos": tos, "storedAfters": storedAfters,
+		"dependencies": destination.Rules.After, "limit": limit,
 	})
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Missed])
 	if err != nil {

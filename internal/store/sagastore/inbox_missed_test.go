@@ -90,3 +90,25 @@ func TestReadMissed_OmitsRepeatsAndExtraCreates(t *testing.T) {
 	require.Len(t, missed, 1)
 	require.Equal(t, []string{"1", "4"}, missed[0].Aggregates)
 }
+
+func TestReadMissed_OmitsAnAcceptedLossInTheMarginOfALaterInterruption(t *testing.T) {
+	t.Parallel()
+	pool := placeNineBookings(t)
+	_, err := pool.Exec(t.Context(), "UPDATE ebb.sagas SET created_at = to_timestamp(aggregate_id::int)")
+	require.NoError(t, err)
+	crm := Destination{Name: "crm", Aggregate: "booking", EventTypes: []string{"placed"}}
+	versions := []*Version{
+		{Destination: crm, AppliedAt: time.Unix(0, 0)},
+		{Destination: crm, AppliedAt: time.Unix(1, 0), Removed: true},
+		{Destination: crm, AppliedAt: time.Unix(6, 0)},
+		{Destination: crm, AppliedAt: time.Unix(8, 0), Removed: true},
+		{Destination: crm, AppliedAt: time.Unix(10, 0)},
+	}
+	latest := versions[len(versions)-1]
+	acceptedAt := time.Unix(7, 0)
+
+	missed, err := readMissed(t.Context(), pool, latest, interruptions(latest, versions, acceptedAt), 10)
+	require.NoError(t, err)
+	require.Len(t, missed, 1)
+	require.Equal(t, []string{"8", "9"}, missed[0].Aggregates)
+}
