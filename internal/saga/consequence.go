@@ -11,10 +11,11 @@ const (
 	CallSentAnyway                            // it is sent although what it builds on is missing
 	CallParks                                 // it parks when its turn comes, because what it builds on is missing
 	CallReleased                              // it no longer waits behind a parked step
-	CallDropped                               // its event had outlived an undone create, and is now undone too
+	CallDropped                               // it was owed, but its event is undone
 )
 
-// A Consequence is a part of an [Impact] that concerns a given-up call or an undone create.
+// A Consequence is a part of an [Impact] that concerns a given-up call, an undone create or an
+// undone pivot event.
 type Consequence struct {
 	Kind ConsequenceKind
 	// Saga and Dest identify a do step.
@@ -28,7 +29,8 @@ type Consequence struct {
 // consequencesSince returns the consequences of the transition that has turned old into a.
 func (a *Aggregate) consequencesSince(env Env, old *Aggregate) []Consequence {
 	outlivesCreate := slices.ContainsFunc(old.Sagas, func(s *Saga) bool { return s.OutlivesCreate })
-	if !outlivesCreate && !old.LacksCall() && !a.LacksCall() {
+	undoesPivotEvent := slices.ContainsFunc(forward(old.Sagas), func(s *Saga) bool { return s.isPivotEvent() && !a.Find(s.ID).isForward() })
+	if !outlivesCreate && !undoesPivotEvent && !old.LacksCall() && !a.LacksCall() {
 		return nil
 	}
 	oldForecast := old.forecast(env)
@@ -69,12 +71,13 @@ func prospectOf(a, forecast *Aggregate, id ID, dest string) prospect {
 func compareProspects(before, after prospect) (kind ConsequenceKind, dependency string) {
 	wasStuck := before.later.State == Waiting || before.later.lacksBasis()
 	isRetriedWithoutCreate := before.now.isParkedWithoutCreate() && after.now.State != Parked
+	wasOwed := before.saga.OutlivesCreate || before.saga.isPivotEvent() && before.now.isPivot()
 	switch {
 	case before.now.State.Terminal() && before.now.State == after.now.State:
 		return 0, ""
 	case after.saga.Lacks(after.now):
 		return CallGivenUp, ""
-	case before.saga.OutlivesCreate && before.saga.isForward() && !after.saga.isForward() && !after.now.mayTakeEffect():
+	case wasOwed && before.saga.isForward() && !after.saga.isForward() && !after.now.mayTakeEffect():
 		return CallDropped, ""
 	case after.now.State.Terminal():
 		return 0, ""

@@ -189,6 +189,9 @@ func mutations() []mutation {
 		{"an earlier event is compensated alone", authorizedTwice(cancelAt(0), compensations(1)), []edit{
 			{"lifecycle.go", "a.buildsOn(s, t, all)", "$0 && !MUTATED"},
 		}},
+		{"an owed shipment keeps a call that builds on its undone create", labeledOnShipment(pivotEvent, compensations(1)), []edit{
+			{"operator.go", "if a.mustBeUndoneBefore(owed, basis)", "$0 && !MUTATED"},
+		}},
 		{"a create runs after a cancel of no create", orders(strayCancel), []edit{
 			{"ingest.go", "if s.Kind == Create && a.CancelLimit != 0", "$0 && !MUTATED"},
 		}},

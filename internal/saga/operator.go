@@ -342,14 +342,20 @@ func (a *Aggregate) undoneByOperator(scope []*Saga) []*Saga {
 	undone := beforePivotEvent(later)
 	basis := slices.Concat(scope[:1], undone)
 	for _, owed := range later[len(undone):] {
-		for _, t := range owed.Steps {
-			staysAnyway := t.State == Succeeded && t.UndoMode == UndoNone
-			if !staysAnyway && a.buildsOn(owed, t, basis) {
-				return later
-			}
+		if a.mustBeUndoneBefore(owed, basis) {
+			return later
 		}
 	}
 	return undone
+}
+
+// mustBeUndoneBefore reports whether s has a call that builds on one of the earlier sagas, and has
+// an undo. A call without one, such as an email, stays in effect whatever becomes of s.
+func (a *Aggregate) mustBeUndoneBefore(s *Saga, earlier []*Saga) bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool {
+		hasUndo := !t.Rules.UndoNone && t.UndoMode != UndoNone
+		return hasUndo && a.buildsOn(s, t, earlier)
+	})
 }
 
 // checkUndoOfEvent returns why an operator must not compensate s. Both reasons are that the rest of

@@ -21,6 +21,8 @@ import "slices"
 //
 // A saga with parked calls stays RUNNING. The order needs action until an operator retries them,
 // completes them manually, gives them up or compensates their event.
+//
+// An operator who compensates the create may undo a pivot event with it; see undoneByOperator.
 
 // A fate is what becomes of a running or completed saga because of its create.
 type fate uint8

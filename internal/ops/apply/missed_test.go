@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/test/testkit/flowtest"
 )
 
@@ -158,10 +159,20 @@ func TestMissedEvents_NameTheProviderThatChargedSomeOfThem(t *testing.T) {
 	require.Equal(t, []string{"paid", "unpaid"}, missed.Aggregates)
 	require.Equal(t, []string{"old"}, missed.Substitutes)
 	require.Equal(t, 1, missed.Substituted)
+}
 
-	// With the guard, a replay skips the order that is paid.
-	require.NoError(t, s.deploy(flowtest.Files{newPath: provider(t, "new", `"!has(from.old)"`)}))
-	require.Empty(t, s.missedEvents().Substitutes)
+func TestMissedEvents_NameARemovedProviderThatMayStillCharge(t *testing.T) {
+	t.Parallel()
+	const otherPath = "consumers/other.yaml"
+	charge := provider(t, "charge", "true") + "distinct_from: other\n"
+	other := provider(t, "other", "true") + "distinct_from: charge\n"
+	s := newShop(t, flowtest.Files{chargePath: charge, otherPath: other})
+	s.cfg.Prune = true
+	require.NoError(t, s.register(flowtest.Files{otherPath: other}))
+	s.Play("waiting", wording.Waiting,
+		"{ event: order.placed, payload: { total: 50 }, calls: [{ destination: other, result: retry, response: { status: 429 } }] }")
+	require.NoError(t, s.register(flowtest.Files{chargePath: charge}))
+	require.Equal(t, []string{"other"}, s.missedEvents().Substitutes)
 }
 
 func TestMissedEvents_NameNoDestinationThatIsUnchanged(t *testing.T) {

@@ -43,7 +43,7 @@ func describeConsequence(c saga.Consequence) PlannedStep {
 		step.Reason = "it stops waiting, and is sent in its turn"
 	case saga.CallDropped:
 		step.Effect = Record
-		step.Reason = "the call is never made, because its event is undone along with the create"
+		step.Reason = "the call is never made, because its event is undone"
 	}
 	return step
 }

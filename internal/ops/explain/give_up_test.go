@@ -108,6 +108,16 @@ func TestGiveUp_WithdrawsProtectionOfPivotEvent(t *testing.T) {
 	}, o.giveUp(shipped, "capture"))
 }
 
+func TestUndo_SaysThatAnOwedCaptureIsDropped(t *testing.T) {
+	t.Parallel()
+	o := newOrder(t, saga.Rules{})
+	o.call(saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned})
+	shipped := o.follow("shipped", "capture", saga.Rules{Pivot: true, PivotEvent: true, After: []string{"pay"}})
+	require.NoError(t, o.aggregate.CancelByOperator(testEnv, createID, "fraud"))
+	consequences := o.consequencesOf(func() error { return o.aggregate.Compensate(testEnv, createID, "fraud") })
+	require.Equal(t, []saga.Consequence{{Kind: saga.CallDropped, Saga: shipped, Dest: "capture"}}, consequences)
+}
+
 func TestExplain_EventsOfUndoneOrder(t *testing.T) {
 	t.Parallel()
 	o := newDeclinedOrder(t, saga.Rules{})

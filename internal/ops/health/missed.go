@@ -43,8 +43,8 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	f.Message = fmt.Sprintf("destination %s missed %s while it was inactive or did not subscribe to them, including those of %s",
 		m.Destination, wording.Quantity(m.Events, "event"), strings.Join(m.Aggregates, ", "))
 	if m.Substituted > 0 {
-		f.Message += fmt.Sprintf("; %s of them went to %s, which %s been changed or removed since",
-			wording.Number(m.Substituted), wording.List(m.Substitutes), wording.Agree(len(m.Substitutes), "has", "have"))
+		f.Message += fmt.Sprintf("; for %s of these events, %s has made or may still make a call, and has been changed or removed since",
+			wording.Number(m.Substituted), strings.Join(m.Substitutes, " or "))
 	}
 	// The period may include other events that the destination has never received.
 	replay := suggest.Replay(m.Destination, m.First, m.Last)
@@ -70,19 +70,14 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 		return f
 	}
 
-	// A replay of the whole period would repeat the work of a substitute, such as a former provider's charges.
+	// A replay of the whole period could repeat the work of a substitute, such as a former provider's charges.
 	substitute := strings.Join(m.Substitutes, " or ")
-	send = replay.If("it does, and its work differs from that of " + wording.List(m.Substitutes))
-	if m.Substituted == m.Events {
-		giveUp.If = "it does not, or " + substitute + " has done its work"
-		f.Fix = replay.WithChoice(suggest.Ask(question, giveUp, send))
-		return f
-	}
 	sendOthers := suggest.Answer{
-		If:   "it does, but " + substitute + " has done its work for some of them",
-		Note: "add --except-ids to the replay, with a file of those aggregates; then accept the loss of the rest",
+		If:   "it does, and " + substitute + " does the same work",
+		Note: "wait until the calls of " + substitute + " have finished; then add --except-ids to the replay, to leave out what is done",
 	}
-	giveUp.If = "it needs none of them"
+	send.If = "it does, and no other destination does the same work"
+	giveUp.If = "it does not, or the work has been done for every one of them"
 	f.Fix = replay.WithChoice(suggest.Ask(question, sendOthers, send, giveUp))
 	return f
 }

@@ -30,15 +30,12 @@ func TestMissedFinding_ReplaysNoEventBeforeTheFirstOrAfterTheLast(t *testing.T) 
 
 func TestMissedFinding_DoesNotSuggestRepeatingTheWorkOfASubstitute(t *testing.T) {
 	t.Parallel()
-	missed := sagastore.Missed{Destination: "adyen", Replayable: true, Events: 3, Substitutes: []string{"stripe"}, Substituted: 1}
+	// That email has all three events does not mean that stripe has charged them all.
+	missed := sagastore.Missed{Destination: "adyen", Replayable: true, Events: 3, Substitutes: []string{"email", "stripe"}, Substituted: 3}
 	finding := missedFinding(missed, []sagastore.Missed{missed})
-	require.Contains(t, finding.Message, "1 of them went to stripe")
+	require.Contains(t, finding.Message, "for 3 of these events, email or stripe has made")
 	require.Contains(t, finding.Fix.Args, "--dry-run")
 	require.Contains(t, finding.Fix.Choice.Answers[0].Note, "--except-ids")
-
-	missed.Substituted = missed.Events
-	finding = missedFinding(missed, []sagastore.Missed{missed})
-	require.Contains(t, finding.Fix.Choice.Answers[0].Args, "--accept-loss")
 }
 
 func TestSourceInterruptions(t *testing.T) {

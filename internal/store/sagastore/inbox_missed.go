@@ -24,11 +24,10 @@ type Missed struct {
 	First, Last time.Time
 	// Aggregates holds the aggregate IDs of the earliest events.
 	Aggregates []string
-	// Substitutes are the destinations that may have done the work instead, such as a former payment provider.
-	// Each has a call for one of the events, and has been changed or removed since. They exclude the
-	// destination's own dependencies, because its file already takes those into account.
+	// Substitutes are the destinations that may do the work instead, such as a former payment provider. Each has
+	// made or may still make a call for one of the events, and has been changed or removed since.
 	Substitutes []string
-	// Substituted is the number of events for which a substitute has a call.
+	// Substituted is the number of events for which a substitute has made or may still make a call.
 	Substituted int
 }
 
@@ -120,6 +119,13 @@ func interruptions(latest *Version, versions []*Version, acceptedAt time.Time) (
 	return found
 }
 
+// substitutesSQL selects the [Missed.Substitutes] of a saga s.
+const substitutesSQL = `SELECT t.destination FROM ebb.steps t
+WHERE t.saga_id = s.id AND t.direction = 'do' AND (t.state NOT IN ('SKIPPED', 'REJECTED', 'ABANDONED') OR t.effect_remains)
+	AND EXISTS (SELECT FROM ebb.destinations d WHERE d.name = t.destination
+		AND (d.version > t.spec_version OR d.version = t.spec_version AND d.removed))
+ORDER BY 1`
+
 // missedSQL describes the uncompensated sagas of some periods that lack a destination's step. A replay
 // refuses an event that was erased, or whose successor has been sent. OFFSET 0 makes the planner read each period
 // on its own, and not the events between them. Periods may overlap.
@@ -130,14 +136,7 @@ const missedSQL = `WITH missed AS (
 			SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
 			WHERE (later.aggregate_type, later.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND later.aggregate_version > s.aggregate_version
 				AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED')
-		) AS replayable, ARRAY(
-			SELECT t.destination FROM ebb.steps t
-			WHERE t.saga_id = s.id AND t.direction = 'do' AND t.destination <> ALL (coalesce(@dependencies::text[], '{}'))
-				AND (t.state NOT IN ('SKIPPED', 'REJECTED', 'ABANDONED') OR t.effect_remains)
-				AND EXISTS (SELECT FROM ebb.destinations d WHERE d.name = t.destination
-					AND (d.version > t.spec_version OR d.version = t.spec_version AND d.removed))
-			ORDER BY 1
-		) AS substitutes
+		) AS replayable, ARRAY(` + substitutesSQL + `) AS substitutes
 		FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
 		WHERE e.aggregate_type = @source AND e.type = i.type AND e.created_at BETWEEN from_at AND to_at AND s.state IN ('RUNNING', 'COMPLETED')
 			AND s.created_at > stored_after AND ` + ReplayableKindSQL + `
@@ -165,8 +164,7 @@ func readMissed(ctx context.Context, db pgsession.Database, destination *Version
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, missedSQL, pgx.NamedArgs{
 		"source": destination.Aggregate, "names": append([]string{destination.Name}, destination.FormerNames...),
-		"types": types, "froms": froms, "tos": tos, "storedAfters": storedAfters,
-		"dependencies": destination.Rules.After, "limit": limit,
+		"types": types, "froms": froms, "tos": tos, "storedAfters": storedAfters, "limit": limit,
 	})
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Missed])
 	if err != nil {

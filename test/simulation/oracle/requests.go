@@ -201,7 +201,7 @@ func (o *Order) checkParent(r *Record) *Violation {
 	}
 	for _, undo := range o.Ledger {
 		// Ebb cannot keep an operator from undoing a record that a request in doubt already names (G4).
-		isOvertaken := o.took(undo.Call, "manual") && o.firstSent(r.Call).Before(undo.Began)
+		isOvertaken := o.firstSent(r.Call).Before(undo.Began) && (o.took(undo.Call, "manual") || o.outlivesOperatorUndo(r.Call, undo.Began))
 		if slices.Contains(undo.Undoes, parent) && undo.State != Declined && undo.Began < r.Began && !isOvertaken {
 			return o.Violation("T4/names-undone-record", "the %s names the %s, which was undone", r.Call, parent.Call)
 		}
@@ -241,4 +241,12 @@ func (o *Order) checkOneCreate() *Violation {
 		}
 	}
 	return nil
+}
+
+// outlivesOperatorUndo reports whether a call has no undo, and its event still stood at a moment although an operator
+// had undone its create.
+func (o *Order) outlivesOperatorUndo(c story.Call, m Moment) bool {
+	e := o.Event(c.Event)
+	create := o.createOf(e)
+	return create != nil && o.wasCompensatedByOperator(create) && !e.Undoing.Before(m) && !o.file(c).HasUndo()
 }
