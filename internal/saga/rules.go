@@ -45,6 +45,9 @@ type Rules struct {
 	Window time.Duration
 	// Conditional indicates that the step may be skipped because its condition is false.
 	Conditional bool `json:",omitempty"`
+	// ConditionsRead lists the destinations in After whose responses the step's conditions read. The
+	// store uses it to refuse a replay that comes after those conditions were tested.
+	ConditionsRead []string `json:",omitempty"`
 	// IgnoreRejections prevents a rejection from triggering compensation.
 	IgnoreRejections bool `json:",omitempty"`
 	// ParkRejections makes a rejection park the step, because it leaves a debt that compensation

@@ -49,6 +49,7 @@ func parse(name string, data []byte) (*Spec, []yamlfile.Problem) {
 		p.document(root)
 	}
 	p.spec.Rules.Conditional = p.spec.maySkip()
+	p.spec.Rules.ConditionsRead = p.spec.readByConditions()
 	return p.spec, p.Problems
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/internal/destinations/expr"
@@ -79,6 +80,23 @@ func (s *Spec) maySkip() bool {
 		}
 	}
 	return s.Single || s.Otherwise == saga.OutcomeSkipped
+}
+
+// readByConditions returns the destinations whose responses the conditions of the routes read.
+func (s *Spec) readByConditions() []string {
+	var names []string
+	for _, route := range s.Routes {
+		if route.When == nil {
+			continue
+		}
+		for _, read := range route.When.Paths() {
+			if read.Variable == expr.From && len(read.Steps) > 0 {
+				names = append(names, read.Steps[0].Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Limits apply to all calls to a destination, in all processes and both directions.

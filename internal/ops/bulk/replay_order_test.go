@@ -105,7 +105,7 @@ func TestReplay_LooksBehindACallThatHasFinished(t *testing.T) {
 func TestReplay_DoesNotChargeAnOrderThatALaterEventHasCharged(t *testing.T) {
 	t.Parallel()
 	r := newReplayer(t, flowtest.Files{
-		"sources/order.yaml":     "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once, shipped: once } }",
+		"sources/order.yaml":     shippingSource,
 		"consumers/stock.yaml":   "{ destination: stock, on: placed, handler: go }",
 		"consumers/postpay.yaml": "{ destination: postpay, on: shipped, handler: go, on_rejected: park }",
 	})
@@ -115,4 +115,78 @@ func TestReplay_DoesNotChargeAnOrderThatALaterEventHasCharged(t *testing.T) {
 		"consumers/postpay.yaml": `{ destination: postpay, on: shipped, when: "!has(from.card)", handler: go, on_rejected: park }`,
 	})
 	r.requireRefusal("card", "postpay runs after it, and has been sent for a later event")
+}
+
+const shippingSource = "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once, shipped: once } }"
+
+func TestReplay_DoesNotSendACallAfterAConditionWasTestedWithoutIt(t *testing.T) {
+	t.Parallel()
+	const refusal = "the condition of next reads it, and has been tested without it"
+	for name, c := range map[string]struct {
+		next      string
+		isRefused bool
+	}{
+		"a skipped capture":         {`when: has(from.card), on_rejected: park`, true},
+		"a skipped optional read":   {`when: "from.?card.id.hasValue()", on_rejected: park`, true},
+		"a condition on the event":  {`when: has(event.gift), after: card, on_rejected: park`, false},
+		"a condition on other call": {`when: "!has(from.stock)", after: card, on_rejected: park`, false},
+		"a skipped notice":          {`when: has(from.card), undo: none, on_rejected: ignore`, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newReplayer(t, flowtest.Files{
+				"sources/order.yaml":   shippingSource,
+				"consumers/stock.yaml": "{ destination: stock, on: placed, handler: go }",
+			})
+			r.Play("1", wording.Completed, "{ event: placed, calls: [stock] }")
+			r.Apply(flowtest.Files{
+				"consumers/card.yaml": cardFile,
+				"consumers/next.yaml": "{ destination: next, on: shipped, handler: go, " + c.next + " }",
+			})
+			r.Play("1", wording.Completed, "{ event: shipped, calls: [] }", "{ wait: 1h }")
+			if c.isRefused {
+				r.requireRefusal("card", refusal)
+				return
+			}
+			r.replay("card")
+			r.Play("1", wording.Completed, "{ wait: 1s, calls: [card] }")
+		})
+	}
+}
+
+func TestReplay_DoesNotChargeAnOrderThatAFallbackHasCharged(t *testing.T) {
+	t.Parallel()
+	r := newReplayer(t, flowtest.Files{
+		"sources/order.yaml":     shippingSource,
+		"consumers/invoice.yaml": "{ destination: invoice, on: placed, handler: go }",
+	})
+	r.Play("1", wording.Completed, "{ event: placed, calls: [invoice] }", "{ wait: 1h }")
+	r.Apply(flowtest.Files{
+		"consumers/card.yaml":    cardFile,
+		"consumers/invoice.yaml": `{ destination: invoice, on: placed, when: "!has(from.card)", handler: go }`,
+	})
+	r.requireRefusal("card", "the condition of invoice reads it, and has been tested without it")
+}
+
+// This follows "The old provider is down during a switch" in docs/reference/destinations/changes.md.
+func TestReplay_MovesWaitingOrdersToAnotherProvider(t *testing.T) {
+	t.Parallel()
+	r := newReplayer(t, flowtest.Files{
+		"sources/order.yaml":         shippingSource,
+		"consumers/old.yaml":         "{ destination: old, on: placed, handler: go }",
+		"consumers/old-capture.yaml": "{ destination: old-capture, on: shipped, when: has(from.old), handler: go, on_rejected: park }",
+	})
+	require.NoError(t, r.Store.Operator.Pause(t.Context(), "old", 0, by))
+	r.Play("1", wording.Waiting, "{ event: placed, calls: [] }", "{ event: shipped, calls: [] }", "{ wait: 1h }")
+	r.Apply(flowtest.Files{
+		"consumers/new.yaml":         `{ destination: new, on: placed, when: "!has(from.old)", handler: go }`,
+		"consumers/new-capture.yaml": "{ destination: new-capture, on: shipped, when: has(from.new), handler: go, on_rejected: park }",
+	})
+	r.replay("new")
+	r.replay("new-capture")
+	r.Play("1", wording.Waiting, noCalls)
+
+	r.Apply(flowtest.Files{"consumers/old.yaml": "{ destination: old, on: placed, when: false, handler: go }"})
+	require.NoError(t, r.Store.Operator.Resume(t.Context(), "old", by))
+	r.Play("1", wording.Completed, "{ wait: 1s, calls: [new, new-capture] }")
 }

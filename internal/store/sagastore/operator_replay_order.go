@@ -21,6 +21,9 @@ func (c *catalog) checkReplayOrder(a *saga.Aggregate, s *saga.Saga, v *Version) 
 	if name := c.findOvertakingCall(a, s, v); name != "" {
 		return fmt.Errorf("%w: %s runs after it, and has been sent for a later event", ErrReplayOutOfOrder, name)
 	}
+	if name := c.findTestedCondition(a, s, v); name != "" {
+		return fmt.Errorf("%w: the condition of %s reads it, and has been tested without it", ErrReplayOutOfOrder, name)
+	}
 	return c.checkPredecessors(s, v, true)
 }
 
@@ -32,14 +35,38 @@ func (c *catalog) findOvertakingCall(a *saga.Aggregate, s *saga.Saga, v *Version
 			continue
 		}
 		for _, t := range later.Steps {
-			isSent := t.State == saga.Succeeded || t.Epoch > 0 && !t.State.Terminal()
 			file := c.latest(t.Dest, later.EventType)
-			if t.Dir == saga.Do && isSent && !t.IsNotice() && file != nil && slices.Contains(file.Rules.After, v.Name) {
+			if t.Dir == saga.Do && isSent(t) && !t.IsNotice() && file != nil && slices.Contains(file.Rules.After, v.Name) {
 				return t.Dest
 			}
 		}
 	}
 	return ""
+}
+
+// findTestedCondition returns a destination whose condition reads v, and whose required call for s or a later event
+// has been skipped or sent. It returns "" if there is none. A finished step does not test its condition again. For
+// example, if a capture was skipped for lack of an authorization, a replayed authorization would never be captured.
+func (c *catalog) findTestedCondition(a *saga.Aggregate, s *saga.Saga, v *Version) string {
+	for _, other := range a.Sagas {
+		// The steps of a repeat are skipped without a test of their conditions.
+		if other.Version < s.Version || other.State.BeingCompensated() || other.Kind == saga.Repeat {
+			continue
+		}
+		for _, t := range other.Steps {
+			isTested := t.State == saga.Skipped || isSent(t)
+			file := c.latest(t.Dest, other.EventType)
+			if t.Dir == saga.Do && isTested && !t.IsNotice() && file != nil && slices.Contains(file.Rules.ConditionsRead, v.Name) {
+				return t.Dest
+			}
+		}
+	}
+	return ""
+}
+
+// isSent reports whether a step has succeeded, or has been attempted and may still succeed.
+func isSent(t *saga.Step) bool {
+	return t.State == saga.Succeeded || t.Epoch > 0 && !t.State.Terminal()
 }
 
 // checkPredecessors checks the calls of s that v runs after, directly or through others. For example, the void of an old
