@@ -288,6 +288,9 @@ func skipReasonOf(err error) (reason string, skipped bool) {
 			return refusal.Error(), true
 		}
 	}
+	if errors.Is(err, sagastore.ErrReplayOutOfOrder) {
+		return err.Error(), true
+	}
 	if errors.Is(err, sagastore.ErrDeadLetterClosed) {
 		return "already retried or dismissed", true
 	}

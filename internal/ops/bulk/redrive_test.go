@@ -65,6 +65,40 @@ func TestRedrive_SendsNoCreateThatTheSameRetryCancels(t *testing.T) {
 	require.ElementsMatch(t, []string{"shipped", "kept"}, charged)
 }
 
+func TestRedrive_SendsNoAuthorizationWhoseCaptureWasSkipped(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	b := setup(t)
+	_, err := storetest.Replace(ctx, b.store, []sagastore.Destination{
+		{Name: "billing", Hash: "2", Source: []byte("2"), Aggregate: "order", EventTypes: []string{"OrderCreated"},
+			Rules: saga.Rules{MaxAttempts: 4}},
+		{Name: "capture", Hash: "2", Source: []byte("2"), Aggregate: "order", EventTypes: []string{"Shipped"},
+			Rules: saga.Rules{MaxAttempts: 4, After: []string{"billing"}, Conditional: true, ConditionsRead: []string{"billing"}}},
+	})
+	require.NoError(t, err)
+	r := b.shopRedriver(time.Now().Add(time.Minute), [][2]string{
+		{"OrderCreated", "shipped"}, {"OrderCreated", "placed"}, {"Shipped", "shipped"},
+	}...)
+	shipment, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{IDs: []int64{3}})
+	require.NoError(t, err)
+	_, err = r.Execute(ctx, Redrive, shipment.ID, by)
+	require.NoError(t, err)
+
+	// The plan predates the skip, so its execution has to notice that.
+	creates, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{})
+	require.NoError(t, err)
+	require.Equal(t, 2, creates.Items)
+	b.claim("capture", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped})
+	results, err := r.Execute(ctx, Redrive, creates.ID, by)
+	require.NoError(t, err)
+	require.Contains(t, results[0].Result, "the condition of capture reads it")
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters WHERE resolution = ''"))
+
+	charged := b.claim("billing", saga.Do, sagastore.Prepared{Content: []byte("charge")}).Claimed
+	require.Len(t, charged, 1)
+	require.Equal(t, "placed", charged[0].Aggregate.ID)
+}
+
 func TestRedrive_LeavesEventPastRetentionOpenUntilItIsDismissed(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/test/testkit/flowtest"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // replayer replays the events that destinations have missed.
@@ -117,41 +118,80 @@ func TestReplay_DoesNotChargeAnOrderThatALaterEventHasCharged(t *testing.T) {
 	r.requireRefusal("card", "postpay runs after it, and has been sent for a later event")
 }
 
-const shippingSource = "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once, shipped: once } }"
+const (
+	shippingSource    = "{ aggregate: order, topic: orders, created_by: placed, unique_by: { placed: once, shipped: once } }"
+	testedWithoutCard = "the condition of next reads it, and has been tested without it"
+)
+
+// newReplayerWithoutCard places order 1, and then adds the destination card, and the destination next for shipments.
+// nextKeys holds the further keys of that file.
+func newReplayerWithoutCard(t *testing.T, nextKeys string) replayer {
+	t.Helper()
+	r := newReplayer(t, flowtest.Files{
+		"sources/order.yaml":   shippingSource,
+		"consumers/stock.yaml": "{ destination: stock, on: placed, handler: go }",
+	})
+	r.Play("1", wording.Completed, "{ event: placed, calls: [stock] }", "{ wait: 1h }")
+	r.Apply(flowtest.Files{
+		"consumers/card.yaml": cardFile,
+		"consumers/next.yaml": "{ destination: next, on: shipped, handler: go, " + nextKeys + " }",
+	})
+	return r
+}
 
 func TestReplay_DoesNotSendACallAfterAConditionWasTestedWithoutIt(t *testing.T) {
 	t.Parallel()
-	const refusal = "the condition of next reads it, and has been tested without it"
 	for name, c := range map[string]struct {
 		next      string
 		isRefused bool
 	}{
-		"a skipped capture":         {`when: has(from.card), on_rejected: park`, true},
-		"a skipped optional read":   {`when: "from.?card.id.hasValue()", on_rejected: park`, true},
-		"a condition on the event":  {`when: has(event.gift), after: card, on_rejected: park`, false},
-		"a condition on other call": {`when: "!has(from.stock)", after: card, on_rejected: park`, false},
-		"a skipped notice":          {`when: has(from.card), undo: none, on_rejected: ignore`, false},
+		"a skipped capture":           {`when: has(from.card), on_rejected: park`, true},
+		"a skipped optional read":     {`when: "from.?card.id.hasValue()", on_rejected: park`, true},
+		"a condition on the event":    {`when: has(event.gift), after: card, on_rejected: park`, false},
+		"a condition on another call": {`when: "!has(from.stock)", after: card, on_rejected: park`, false},
+		"a skipped notice":            {`when: has(from.card), undo: none, on_rejected: ignore`, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newReplayer(t, flowtest.Files{
-				"sources/order.yaml":   shippingSource,
-				"consumers/stock.yaml": "{ destination: stock, on: placed, handler: go }",
-			})
-			r.Play("1", wording.Completed, "{ event: placed, calls: [stock] }")
-			r.Apply(flowtest.Files{
-				"consumers/card.yaml": cardFile,
-				"consumers/next.yaml": "{ destination: next, on: shipped, handler: go, " + c.next + " }",
-			})
-			r.Play("1", wording.Completed, "{ event: shipped, calls: [] }", "{ wait: 1h }")
+			r := newReplayerWithoutCard(t, c.next)
+			r.Play("1", wording.Completed, "{ event: shipped, calls: [] }")
 			if c.isRefused {
-				r.requireRefusal("card", refusal)
+				r.requireRefusal("card", testedWithoutCard)
 				return
 			}
 			r.replay("card")
 			r.Play("1", wording.Completed, "{ wait: 1s, calls: [card] }")
 		})
 	}
+}
+
+func TestReplay_FindsASkippedStepUnderItsFormerName(t *testing.T) {
+	t.Parallel()
+	r := newReplayerWithoutCard(t, "when: has(from.card), on_rejected: park")
+	r.Play("1", wording.Completed, "{ event: shipped, calls: [] }")
+	_, err := storetest.Add(t.Context(), r.Store, []sagastore.Destination{{
+		Name: "capture", FormerNames: []string{"next"}, Hash: "1", Source: []byte("1"), Aggregate: "order", EventTypes: []string{"shipped"},
+		Rules: saga.Rules{After: []string{"card"}, Conditional: true, ConditionsRead: []string{"card"}},
+	}})
+	require.NoError(t, err)
+	r.requireRefusal("card", testedWithoutCard)
+}
+
+func TestReplay_IgnoresASkippedStepOfAnUndoneEvent(t *testing.T) {
+	t.Parallel()
+	r := newReplayerWithoutCard(t, "when: has(from.card), on_rejected: compensate")
+	r.Apply(flowtest.Files{"consumers/label.yaml": "{ destination: label, on: shipped, after: next, handler: go, on_rejected: compensate }"})
+	r.Play("1", wording.ChangeUndone, "{ event: shipped, calls: [{ destination: label, result: rejected }] }")
+	r.replay("card")
+	r.Play("1", wording.ChangeUndone, "{ wait: 1s, calls: [card] }")
+}
+
+func TestReplay_SendsACallForWhichAStepHasParked(t *testing.T) {
+	t.Parallel()
+	r := newReplayerWithoutCard(t, "when: from.card.approved, on_rejected: park")
+	r.Play("1", wording.NeedsAction, "{ event: shipped, calls: [] }")
+	r.replay("card")
+	r.Play("1", wording.NeedsAction, "{ wait: 1s, calls: [{ destination: card, response: { status: 200, body: { approved: true } } }] }")
 }
 
 func TestReplay_DoesNotChargeAnOrderThatAFallbackHasCharged(t *testing.T) {

@@ -280,15 +280,22 @@ type Admission struct {
 	Reordered bool
 }
 
-// PreviewRedrive reports how Redrive would treat an event. It may return ErrNotComparable.
+// PreviewRedrive reports how Redrive would treat an event. It may return ErrNotComparable, or
+// ErrReplayOutOfOrder if the event should stay a dead letter.
 func (dl *DeadLetters) PreviewRedrive(ctx context.Context, e *Event) (Admission, error) {
 	b := &pgx.Batch{}
 	prior := queuePriorEvents(b, []*Event{e}, nil)
 	if err := dl.pool.SendBatch(ctx, b).Close(); err != nil {
 		return Admission{}, fmt.Errorf("find events: %w", err)
 	}
-	_, a, err := dl.readmit(ctx, dl.pool, e, saga.At(e.CreatedAt), prior)
-	return a, err
+	placed, a, err := dl.readmit(ctx, dl.pool, e, saga.At(e.CreatedAt), prior)
+	if err != nil {
+		return Admission{}, err
+	}
+	if placed == nil {
+		return a, nil
+	}
+	return a, dl.checkRedriveOrder(ctx, placed)
 }
 
 // readmit returns the event to apply for a dead letter or a held event, or nil if there is none. It adds a new event to prior.

@@ -1,6 +1,8 @@
 package sagastore
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,8 +10,9 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// ErrReplayOutOfOrder is JoinAll's result for a call that would break the order of the files' after. A step waits only
-// for the steps that exist, and only until they have finished once, so the order of replays must do the rest.
+// ErrReplayOutOfOrder is the result of JoinAll or PreviewRedrive for a call that would break the order of the files'
+// after. A step waits only for the steps that exist, and only until they have finished once, so the order of replays
+// must do the rest.
 var ErrReplayOutOfOrder = errors.New("the call would be out of order")
 
 // checkReplayOrder returns ErrReplayOutOfOrder if it is too early or too late to give the saga s of aggregate a its
@@ -18,55 +21,92 @@ func (c *catalog) checkReplayOrder(a *saga.Aggregate, s *saga.Saga, v *Version) 
 	if stepAt(s, v) != nil {
 		return nil // joining fails for that reason
 	}
-	if name := c.findOvertakingCall(a, s, v); name != "" {
-		return fmt.Errorf("%w: %s runs after it, and has been sent for a later event", ErrReplayOutOfOrder, name)
+	ahead := c.stepsAhead(a.Sagas, s.Version)
+	for _, t := range ahead {
+		// For example, an order that was captured must not get another authorization.
+		if t.isSent && t.version > s.Version && slices.Contains(t.rules.After, v.Name) {
+			return fmt.Errorf("%w: %s runs after it, and has been sent for a later event", ErrReplayOutOfOrder, t.destination)
+		}
 	}
-	if name := c.findTestedCondition(a, s, v); name != "" {
-		return fmt.Errorf("%w: the condition of %s reads it, and has been tested without it", ErrReplayOutOfOrder, name)
+	if err := checkConditions(ahead, v.Name); err != nil {
+		return err
 	}
 	return c.checkPredecessors(s, v, true)
 }
 
-// findOvertakingCall returns a destination that runs after v, and was sent a required call for an event after s. It
-// returns "" if there is none. For example, an order that was captured must not get another authorization.
-func (c *catalog) findOvertakingCall(a *saga.Aggregate, s *saga.Saga, v *Version) string {
-	for _, later := range a.Sagas {
-		if later.Version <= s.Version || later.State.BeingCompensated() {
+// checkRedriveOrder is the equivalent of checkReplayOrder for a dead letter's event, which has its final version. It
+// checks only conditions. A redrive adds all of the event's steps at once, and parks those that were overtaken.
+func (dl *DeadLetters) checkRedriveOrder(ctx context.Context, e *Event) error {
+	views, err := dl.views.SagasOf(ctx, e.Aggregate)
+	if err != nil {
+		return err
+	}
+	var sagas []*saga.Saga
+	own := &saga.Saga{} // a replay may have started it
+	for _, view := range views {
+		sagas = append(sagas, view.Saga)
+		if view.ID == e.ID {
+			own = view.Saga
+		}
+	}
+	ahead := dl.catalog.stepsAhead(sagas, e.Version)
+	for _, planned := range dl.catalog.plan(dl.catalog.asRedriven(e)) {
+		if stepAt(own, dl.catalog.find(planned.Dest, planned.SpecVersion)) != nil {
 			continue
 		}
-		for _, t := range later.Steps {
-			file := c.latest(t.Dest, later.EventType)
-			if t.Dir == saga.Do && isSent(t) && !t.IsNotice() && file != nil && slices.Contains(file.Rules.After, v.Name) {
-				return t.Dest
+		if err := checkConditions(ahead, planned.Dest); err != nil {
+			return fmt.Errorf("%s: %w; replay the event to any other destinations, make the calls that the order lacks, then dismiss it",
+				planned.Dest, err)
+		}
+	}
+	return nil
+}
+
+// stepAhead is a required call that has been sent or skipped, and can therefore no longer wait for a missed call.
+type stepAhead struct {
+	destination string
+	version     int64       // of its event
+	rules       *saga.Rules // of its destination's latest file
+	isSent      bool        // otherwise, it was skipped
+}
+
+// stepsAhead returns those of the events with at least a given version.
+func (c *catalog) stepsAhead(sagas []*saga.Saga, version int64) []stepAhead {
+	var found []stepAhead
+	for _, s := range sagas {
+		if s.Version < version || s.State.BeingCompensated() {
+			continue
+		}
+		for _, t := range s.Steps {
+			file := cmp.Or(c.latest(t.Dest, s.EventType), c.successor(t.Dest))
+			if t.Dir != saga.Do || t.IsNotice() || file == nil {
+				continue
+			}
+
+			// A step that has parked without a request starts over when it is retried.
+			lacksRequest := !t.InDoubt() && (t.Code == saga.ReasonMissingResponse || t.Code == saga.ReasonNoRoute)
+			isSent := t.State == saga.Succeeded || t.Epoch > 0 && !t.State.Terminal() && !lacksRequest
+
+			// A step that was never claimed has not tested its condition, and an undone event no longer needs its call.
+			isSkipped := t.State == saga.Skipped && t.Epoch > 0 && s.State != saga.Compensated
+			if isSent || isSkipped {
+				found = append(found, stepAhead{destination: t.Dest, version: s.Version, rules: &file.Rules, isSent: isSent})
 			}
 		}
 	}
-	return ""
+	return found
 }
 
-// findTestedCondition returns a destination whose condition reads v, and whose required call for s or a later event
-// has been skipped or sent. It returns "" if there is none. A finished step does not test its condition again. For
-// example, if a capture was skipped for lack of an authorization, a replayed authorization would never be captured.
-func (c *catalog) findTestedCondition(a *saga.Aggregate, s *saga.Saga, v *Version) string {
-	for _, other := range a.Sagas {
-		// The steps of a repeat are skipped without a test of their conditions.
-		if other.Version < s.Version || other.State.BeingCompensated() || other.Kind == saga.Repeat {
-			continue
-		}
-		for _, t := range other.Steps {
-			isTested := t.State == saga.Skipped || isSent(t)
-			file := c.latest(t.Dest, other.EventType)
-			if t.Dir == saga.Do && isTested && !t.IsNotice() && file != nil && slices.Contains(file.Rules.ConditionsRead, v.Name) {
-				return t.Dest
-			}
+// checkConditions returns ErrReplayOutOfOrder if the condition of a step ahead reads a destination's missed call. That
+// step will not test its condition again. For example, if a capture was skipped for lack of an authorization, a late
+// authorization would never be captured.
+func checkConditions(ahead []stepAhead, destination string) error {
+	for _, t := range ahead {
+		if slices.Contains(t.rules.ConditionsRead, destination) {
+			return fmt.Errorf("%w: the condition of %s reads it, and has been tested without it", ErrReplayOutOfOrder, t.destination)
 		}
 	}
-	return ""
-}
-
-// isSent reports whether a step has succeeded, or has been attempted and may still succeed.
-func isSent(t *saga.Step) bool {
-	return t.State == saga.Succeeded || t.Epoch > 0 && !t.State.Terminal()
+	return nil
 }
 
 // checkPredecessors checks the calls of s that v runs after, directly or through others. For example, the void of an old
