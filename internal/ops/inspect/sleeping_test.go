@@ -178,7 +178,10 @@ func storeWithSleepingOrders(t *testing.T, n int) inspect.StatusConfig {
 	require.NoError(t, err)
 	require.NoError(t, storetest.CopyAggregate(ctx, pool, key, n-1))
 	// Updates leave a real table in no order, which makes the planner prefer to sort.
-	_, err = pool.Exec(ctx, "UPDATE ebb.sagas SET created_at = created_at - abs(lock_key % 1000) * interval '1 second'")
+	// An UPDATE would leave old versions of the rows, which VACUUM cannot remove while autovacuum holds a snapshot.
+	// They would count as read.
+	_, err = pool.Exec(ctx, `ALTER TABLE ebb.sagas ALTER created_at TYPE timestamptz
+		USING created_at - abs(lock_key % 1000) * interval '1 second'`)
 	require.NoError(t, err)
 	_, err = pool.Exec(ctx, "VACUUM ANALYZE ebb.events, ebb.sagas, ebb.steps")
 	require.NoError(t, err)
