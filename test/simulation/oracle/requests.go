@@ -208,9 +208,11 @@ func (o *Order) checkParent(r *Record) *Violation {
 	}
 
 	// Ebb goes by a success that the API has reversed, until an operator accepts the failure. A request that
-	// was first sent before that does not change (G4).
+	// was first sent before that does not change (G4). A failure that was accepted before the record began belongs
+	// to an earlier attempt.
 	accepted := o.lastAction(parent.Call, "accept-conflict").Taken
-	mayStillCount := parent.Reversed && !accepted.Before(o.firstSent(r.Call))
+	wasAccepted := parent.Began.Before(accepted) && accepted.Before(o.firstSent(r.Call))
+	mayStillCount := parent.Reversed && !wasAccepted
 	hadSucceeded := parent.State == Done && parent.Ended.Before(r.Began)
 	if !hadSucceeded && !mayStillCount {
 		return o.Violation("T4/names-record-without-effect", "the %s names the %s, which had no effect", r.Call, parent.Call)
