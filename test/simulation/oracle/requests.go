@@ -37,6 +37,12 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 	if o.followsRevivedEvent(e) || o.followsPivotEventInEffect(e, r.Sent) {
 		return nil
 	}
+
+	// T4 allows the receipt for a payment that has been taken.
+	_, isPastPivot := o.pivotInEffectAt(e, r.Sent)
+	if isPastPivot && o.file(r.Call).IsNotice() {
+		return nil
+	}
 	if len(o.cancels()) == 0 {
 		return o.Violation("T4/call-after-undone-create", "the %s was sent after event %d was undone", r.Call, create.Number)
 	}
