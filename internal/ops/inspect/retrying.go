@@ -56,9 +56,12 @@ const lookupErrorSQL = `CASE WHEN (t.state = 'RESOLVING' OR t.looking_up) AND t.
 	FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1
 ) END`
 
-// commonErrorsSQL lists the errors of the steps that wait for a destination, most common first.
-const commonErrorsSQL = `SELECT ` + errorSQL + ` FROM ` + attemptedSteps + `
-WHERE destination = @destination AND (failure_code <> '' OR failure_status <> 0) GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT 10`
+// commonErrorsSQL lists the errors of the steps that wait for a destination, and those of their lookups, most common first.
+const commonErrorsSQL = `SELECT e.name FROM ` + attemptedSteps + `, LATERAL (VALUES
+	(CASE WHEN failure_code <> '' OR failure_status <> 0 THEN ` + errorSQL + ` END),
+	(` + lookupErrorSQL + `)
+) e (name)
+WHERE destination = @destination AND e.name IS NOT NULL GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT 10`
 
 // addErrorsBeforePause adds the errors of a paused destination's steps to its finding. They have no findings of their
 // own, because Ebb is not retrying them. It does nothing for other findings.

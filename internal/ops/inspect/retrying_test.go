@@ -122,6 +122,14 @@ func TestStatus_NamesEveryErrorThatLastsFiveMinutes(t *testing.T) {
 			in.Wait(90 * time.Minute)
 			in.failQuery(403)
 		}, []string{"the lookup fails with 403"}},
+
+		"a lookup fails before a pause": {func(in incident) {
+			in.Apply(destinationFile("pay", "lookup: { url: '/calls/{{ key }}', result: [succeeded: response.ok, not_found: status == 404] }"))
+			in.Play("a", wording.Waiting, event("placed", call("pay", "request", 418, "")))
+			in.Wait(90 * time.Minute)
+			in.failQuery(403)
+			require.NoError(in, in.Store.Operator.Pause(in.Context(), "pay", 0, by))
+		}, []string{"before the pause, calls failed with 403 and 418"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
