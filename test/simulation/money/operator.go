@@ -84,12 +84,15 @@ func (o *Order) RecordAction(action, destination string) {
 	if action == "not-needed" {
 		o.notNeeded = append(o.notNeeded, destination)
 	}
-	if o.shipped() > 0 && slices.Contains([]string{"cancel", "compensate", "skip"}, action) {
-		o.writtenOff = true
-	}
-	// The customer has paid after all. See "Handle the outcomes" in docs/guides/checkout.md.
 	h := o.Account.holdings()
-	if action == "manual" && destination == "capture" && h.captured-h.refunded >= o.shipped() {
+	isAboutPaidCapture := destination == "capture" && h.captured-h.refunded >= o.shipped()
+	switch {
+	case action == "manual" && isAboutPaidCapture:
+		// The customer has paid after all. See "Handle the outcomes" in docs/guides/checkout.md.
 		o.writtenOff = false
+	case action == "skip" && isAboutPaidCapture:
+		// Giving up a second capture of the same goods writes nothing off.
+	case o.shipped() > 0 && slices.Contains([]string{"cancel", "compensate", "skip"}, action):
+		o.writtenOff = true
 	}
 }
