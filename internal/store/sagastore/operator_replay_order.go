@@ -70,7 +70,7 @@ type stepAhead struct {
 	isSent      bool        // otherwise, it was skipped
 }
 
-// stepsAhead returns those of the events with at least a given version.
+// stepsAhead returns the required calls that have been sent or skipped for the events with at least a given version.
 func (c *catalog) stepsAhead(sagas []*saga.Saga, version int64) []stepAhead {
 	var found []stepAhead
 	for _, s := range sagas {
