@@ -92,7 +92,7 @@ func (c *checkout) act(ctx context.Context, m story.Move) error {
 	}
 	s := c.sales[m.Order]
 	s.Account = account
-	s.RecordAction(m.What, m.At)
+	s.RecordAction(m.What, m.Event, m.At)
 	s.causes = append(s.causes, causeOf(m, c.order(m.Order).Event(m.Event)))
 	c.order(m.Order).changed = true
 	c.run.Reached["action "+m.What] = true

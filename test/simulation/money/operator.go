@@ -78,21 +78,34 @@ func (a *Account) chargeByHand(amount int64) Reply {
 	return a.payment(created.newPayment).capture(request)
 }
 
-// RecordAction tells the shop what an operator has decided. action is spelled like its flag, and destination is empty
-// unless the action is about one call.
-func (o *Order) RecordAction(action, destination string) {
+// RecordAction tells the shop what an operator has decided about an event. action is spelled like its flag, and
+// destination is empty unless the action is about one call.
+func (o *Order) RecordAction(action string, event int, destination string) {
 	if action == "not-needed" {
 		o.notNeeded = append(o.notNeeded, destination)
 	}
 	h := o.Account.holdings()
-	isAboutPaidCapture := destination == "capture" && h.captured-h.refunded >= o.shipped()
+	isPaid := h.captured-h.refunded >= o.shipped()
+	isAboutPaidCapture := destination == "capture" && isPaid
 	switch {
 	case action == "manual" && isAboutPaidCapture:
 		// The customer has paid after all. See "Handle the outcomes" in docs/guides/checkout.md.
 		o.writtenOff = false
 	case action == "skip" && isAboutPaidCapture:
 		// Giving up a second capture of the same goods writes nothing off.
+	case action == "compensate" && isPaid && o.isCapturedUnderAnotherRow(event):
+		// Neither does undoing a second row for them.
 	case o.shipped() > 0 && slices.Contains([]string{"cancel", "compensate", "skip"}, action):
 		o.writtenOff = true
 	}
+}
+
+// isCapturedUnderAnotherRow reports whether an event is a shipment, and the capture of another shipment row has succeeded.
+func (o *Order) isCapturedUnderAnotherRow(event int) bool {
+	if o.Event(event).Type != shipped {
+		return false
+	}
+	return slices.ContainsFunc(o.Events, func(e *Event) bool {
+		return e.Number != event && e.Type == shipped && e.outcome.Results["capture"].State == "SUCCEEDED"
+	})
 }

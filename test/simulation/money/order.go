@@ -26,8 +26,8 @@ type Order struct {
 	confirmed int
 	// notNeeded lists the destinations whose call an operator has declared as no longer needed.
 	notNeeded []string
-	// writtenOff is set once an operator has undone or given up anything after the shipment, except a capture of
-	// goods that are paid for. Collecting the whole amount manually clears it.
+	// writtenOff is set once an operator has undone or given up anything after the shipment, except a second
+	// capture of goods that are paid for. Collecting the whole amount manually clears it.
 	writtenOff bool
 }
 
