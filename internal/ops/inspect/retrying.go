@@ -80,7 +80,7 @@ func (f *Finding) addErrorsBeforePause(ctx context.Context, cfg StatusConfig) er
 		return fmt.Errorf("read the errors of %s: %w", f.Impact.Destination, err)
 	}
 	if len(names) > 0 {
-		f.Impact.Diagnosis = "before the pause, calls failed with " + wording.List(names)
+		f.Impact.Diagnosis = "before the pause, requests failed with " + wording.List(names)
 	}
 	return nil
 }

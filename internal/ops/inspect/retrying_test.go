@@ -101,7 +101,7 @@ func TestStatus_NamesEveryErrorThatLastsFiveMinutes(t *testing.T) {
 		"the destination is paused": {func(in incident) {
 			in.forbidRefund("a")
 			require.NoError(in, in.Store.Operator.Pause(in.Context(), "pay", 0, by))
-		}, []string{"before the pause, calls failed with 403"}},
+		}, []string{"before the pause, requests failed with 403"}},
 
 		"a poll fails": {func(in incident) {
 			in.write("a", "placed")
@@ -129,7 +129,7 @@ func TestStatus_NamesEveryErrorThatLastsFiveMinutes(t *testing.T) {
 			in.Wait(90 * time.Minute)
 			in.failQuery(403)
 			require.NoError(in, in.Store.Operator.Pause(in.Context(), "pay", 0, by))
-		}, []string{"before the pause, calls failed with 403 and 418"}},
+		}, []string{"before the pause, requests failed with 403 and 418"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
