@@ -38,7 +38,7 @@ func (o *Order) checkNotTooLate(r Request) *Violation {
 		return nil
 	}
 
-	// T4 allows the receipt for a payment that has been taken.
+	// An event whose pivot has succeeded still sends its notices, such as a receipt. See the exceptions to T4.
 	_, isPastPivot := o.pivotInEffectAt(e, r.Sent)
 	if isPastPivot && o.file(r.Call).IsNotice() {
 		return nil
@@ -214,7 +214,7 @@ func (o *Order) checkParent(r *Record) *Violation {
 	}
 
 	// Ebb goes by a success that the API has reversed, until an operator accepts the failure. A request that
-	// was first sent before that does not change (G4). A failure that was accepted before the record began belongs
+	// was first sent before that does not change (G4). A failure that was accepted before the parent began belongs
 	// to an earlier attempt.
 	accepted := o.lastAction(parent.Call, "accept-conflict").Taken
 	wasAccepted := parent.Began.Before(accepted) && accepted.Before(o.firstSent(r.Call))
