@@ -68,13 +68,27 @@ func (o *Order) CheckPreview() *Violation {
 	if len(o.cancels()) > 0 && a.Action != "compensate" || slices.ContainsFunc(o.Events, o.hasFailed) && a.Action != "cancel" {
 		return nil // the action may only have let that take its course
 	}
+	mayReleaseCancel := len(o.cancels()) > 0 && o.hadUnwantedPivot(a)
 	for _, r := range sent {
+		if mayReleaseCancel && r.Event != a.Event {
+			continue
+		}
 		isNew := r.Undo && o.Event(r.Event).Undoing > a.Taken && o.Confirmed[r.Opposite()].Before(a.Taken)
 		if isNew && !slices.ContainsFunc(a.Preview, func(line Previewed) bool { return line.Call == r.Call }) {
 			return o.Violation("T5/undo-not-previewed", "the preview of %s lacks the %s", a.Action, r.Call)
 		}
 	}
 	return nil
+}
+
+// hadUnwantedPivot reports whether an action was taken while another event was open, whose pivot has a false condition.
+// A cancel waits for such a pivot, and undoes the order once it is skipped. A preview does not test conditions, so it
+// cannot foresee that. See the exceptions to T5.
+func (o *Order) hadUnwantedPivot(a Action) bool {
+	return slices.ContainsFunc(o.Events, func(e *Event) bool {
+		wasOpen := !e.Finished.Before(a.Taken)
+		return e.Number != a.Event && wasOpen && slices.ContainsFunc(o.pivotsOf(e), o.hasFalseCondition)
+	})
 }
 
 // isStillWanted reports whether the file has a request for a call, and its event stands.
