@@ -88,6 +88,8 @@ func (o *Order) RecordAction(action string, event int, destination string) {
 	isPaid := h.captured-h.refunded >= o.shipped()
 	isAboutPaidCapture := destination == "capture" && isPaid
 	switch {
+	case action == "manual" && o.Event(event).outcome.isUndoing():
+		// The operator's call is undone with the rest of its event, so a write-off stands.
 	case action == "manual" && isAboutPaidCapture:
 		// The customer has paid after all. See "Handle the outcomes" in docs/guides/checkout.md.
 		o.writtenOff = false

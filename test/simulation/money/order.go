@@ -27,7 +27,8 @@ type Order struct {
 	// notNeeded lists the destinations whose call an operator has declared as no longer needed.
 	notNeeded []string
 	// writtenOff is set once an operator has undone or given up anything after the shipment, except a second
-	// capture of goods that are paid for. Collecting the whole amount manually clears it.
+	// capture of goods that are paid for. Collecting the whole amount manually clears it, unless the shipment
+	// is being undone.
 	writtenOff bool
 }
 
