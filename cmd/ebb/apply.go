@@ -58,12 +58,14 @@ func (applyCmd) Help() string {
 destinations. Running services pick up the changes without a restart. The files always win, so applying old files rolls
 back. Events written before a source or destination was added are not delivered to it.
 
-If a file fails, the command exits nonzero, and "ebb status" reports the file until the next apply. Unrelated files are
-still applied. A source file that fails holds back the changes to its destinations.
+A source's file and its destinations' files are checked together. While one is invalid or refused, or an active
+destination's file is missing, none of their changes is applied, and the previous versions keep running. The command
+then exits nonzero, and "ebb status" reports the faulty file and the changes that wait for it until the next apply. A
+file that cannot be parsed holds back the changes of every source. A new source is registered in any case.
 
-A source or destination whose file is missing keeps running. With --watch, "ebb status" reports it. Only --prune removes
-it, and not while its directory has an invalid file. The exception is a rename: a destination file with renamed_from
-removes the former name without --prune, also with --watch.
+A source or destination whose file is missing keeps running. That is no error unless a change waits for it. With --watch,
+"ebb status" reports it. Only --prune removes it. The exception is a rename: a destination file with renamed_from removes
+the former name without --prune, also with --watch.
 
 A file that both drops and adds an event type is refused without --prune, once its destination or one that it runs after
 has had a successful call. Open orders could get its call twice, or not at all. See docs/recipes/move-a-call.md for a
@@ -81,7 +83,10 @@ Examples:
 }
 
 func (c *applyCmd) Run(e *env, command *kong.Context) error {
-	cfg := apply.Config{Sources: c.sourceDir(), Destinations: c.destinationDir(), Prune: c.Prune, DryRun: c.DryRun}
+	cfg := apply.Config{
+		Sources: c.sourceDir(), Destinations: c.destinationDir(), Sample: services.BundledFiles(apply.DestinationDir),
+		Prune: c.Prune, DryRun: c.DryRun,
+	}
 	if c.Watch {
 		return c.watch(e, cfg)
 	}
@@ -90,7 +95,7 @@ func (c *applyCmd) Run(e *env, command *kong.Context) error {
 	}
 	// As in `ebb up`, the sample's bundled destinations count as files for as long as its source is bundled too.
 	if cfg.Destinations.Optional && !cfg.Sources.Exists() {
-		cfg.Destinations.Retained = services.BundledFiles(apply.DestinationDir)
+		cfg.Destinations.Retained = cfg.Sample
 	}
 	open := e.openInstallation
 	if c.DryRun {
@@ -167,6 +172,8 @@ func summarize(r apply.Result, dryRun bool) string {
 	switch {
 	case r.Action == apply.Failed:
 		return subject + " failed"
+	case r.Action == apply.Waiting:
+		return subject + " waits for " + r.Reason
 	case r.Action == apply.Kept:
 		return subject + " has no file and stays active; --prune removes it"
 	case dryRun && r.Action != apply.Unchanged:

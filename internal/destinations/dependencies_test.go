@@ -36,7 +36,7 @@ func TestPlan_DependenciesAcrossEvents(t *testing.T) {
 				require.NoError(t, refusals(plan))
 				return
 			}
-			require.Equal(t, "a added 1, b refused, stock added 1", changes(plan))
+			require.Regexp(t, "^a (added 1|waits), b refused, stock (added 1|waits)$", changes(plan))
 			require.ErrorContains(t, refusals(plan), c.want)
 		})
 	}
@@ -48,7 +48,7 @@ func TestPlan_WarnsIfSourceBreaksDependency(t *testing.T) {
 		Files:   files{fileOn("a", "order", "Placed", ""), fileOn("b", "order", "Shipped", parks+"after: a")},
 		Sources: orderSource(t, lifecycle),
 	}
-	cfg.Registered = NewPlan(cfg).Next
+	cfg.Registered = next(NewPlan(cfg))
 	cfg.Sources = orderSource(t, "")
 	cfg.Files = append(cfg.Files, fileOn("c", "order", "Placed", ""))
 

@@ -91,17 +91,17 @@ func TestPlan_RefusesChangeThatInvalidatesAnotherDestination(t *testing.T) {
 		},
 		Sources: orderSource(t, lifecycle),
 	}
-	cfg.Registered = NewPlan(cfg).Next
+	cfg.Registered = next(NewPlan(cfg))
 
 	withCapture := cfg
 	withCapture.Files = files{cfg.Files[0], cfg.Files[1], fileOn("capture", "order", "Shipped", parks+"after: pay")}
 	plan := NewPlan(withCapture)
-	require.Equal(t, "capture refused", changes(plan))
+	require.Equal(t, "capture waits, mail refused", changes(plan))
 	require.ErrorContains(t, refusals(plan), "a rejection by mail")
 
 	narrowed := cfg
 	narrowed.Files = files{fileOn("pay", "order", "Placed", ""), cfg.Files[1]}
 	plan = NewPlan(narrowed)
-	require.Equal(t, "pay refused", changes(plan))
+	require.Equal(t, "mail refused, pay waits", changes(plan))
 	require.ErrorContains(t, refusals(plan), "on_rejected is required, because mail depends on pay")
 }

@@ -64,20 +64,19 @@ func TestNewPlan_RefusesMoves(t *testing.T) {
 			{keep, append(pay("A, B"), fileOn("capture", "order", "A", "after: pay")), "capture refused"},
 			{keep, append(pay("A, B"), on("capture", "A")), "capture refused"},
 		},
-		"to another source":    {{keep, files{fileOn("pay", "trip", "C", "")}, "pay refused"}},
-		"under another name":   {{keep, files{edited(on("charge", "C"), "/charge", "/pay")}, "charge refused"}},
-		"unrelated to missing": {{keep, files{on("mail", "C")}, "mail added 1"}},
+		"to another source":  {{keep, files{fileOn("pay", "trip", "C", "")}, "pay refused"}},
+		"under another name": {{keep, files{edited(on("charge", "C"), "/charge", "/pay")}, "charge waits"}},
 		"renamed and moved": {
-			{keep, renamed("C"), "charge refused, pay refused"},
+			{keep, renamed("C"), "charge refused, pay waits"},
 			{prune, renamed("C"), "charge added 1, pay removed 2"},
 			{keep, renamed("C, D"), "charge changed 2"},
 		},
 		"other changes wait": {
-			{keep, files{on("pay", "C"), on("old", "B"), on("new", "C"), on("mail", "D")}, "mail added 1, new refused, old refused, pay refused"},
-			{prune, files{on("pay", "C"), on("old", "B"), on("new", "C"), on("mail", "D")}, "new added 1, old added 1, pay changed 2"},
+			{keep, files{on("pay", "C"), on("old", "B"), on("new", "C"), on("mail", "D")}, "mail waits, new waits, old waits, pay refused"},
+			{prune, files{on("pay", "C"), on("old", "B"), on("new", "C"), on("mail", "D")}, "mail added 1, new added 1, old added 1, pay changed 2"},
 		},
 		"other changes wait for a pruned move that is invalid": {
-			{prune, files{fileOn("pay", "order", "C", "after: nobody"), on("old", "B")}, "old refused, pay refused"},
+			{prune, files{fileOn("pay", "order", "C", "after: nobody"), on("old", "B")}, "old waits, pay refused"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -85,67 +84,6 @@ func TestNewPlan_RefusesMoves(t *testing.T) {
 			deployInTurn(t, append([]deployment{first}, deployments...)...)
 		})
 	}
-}
-
-func TestNewPlan_RefusesADropOnlyIfADestinationWithoutFileWouldRunAlone(t *testing.T) {
-	t.Parallel()
-	const keep, prune = false, true
-	chain := func(eventTypes string) files {
-		return files{fileOn("pay", "order", eventTypes, ""), fileOn("label", "order", eventTypes, "after: pay")}
-	}
-	deployInTurn(t,
-		deployment{keep, append(chain("[A, B]"), fileOn("void", "order", "B", "after: label")), "label added 1, pay added 1, void added 1"},
-		deployment{keep, chain("A"), "label refused, pay refused"},
-		deployment{prune, append(chain("A"), fileOn("void", "order", "[", "")), "label refused, pay refused, void refused"},
-		deployment{prune, chain("A"), "label changed 2, pay changed 2, void removed 2"},
-	)
-	deployInTurn(t,
-		deployment{keep, append(chain("[A, B]"), fileOn("mail", "order", "B", "")), "label added 1, mail added 1, pay added 1"},
-		deployment{keep, chain("A"), "label changed 2, pay changed 2"},
-	)
-}
-
-func TestNewPlan_ChangesNothingForASourceThatWasNotApplied(t *testing.T) {
-	t.Parallel()
-	var r registry
-	stays := fileOn("stays", "order", "OrderCreated", "")
-	r.apply(PlanConfig{Files: files{stays, fileOn("pay", "order", "A", ""), fileOn("old", "order", "B", "")}})
-	plan := r.apply(PlanConfig{
-		Files:            files{stays, fileOn("pay", "order", "[A, C]", ""), fileOn("new", "order", "D", ""), fileOn("hotel", "trip", "E", "")},
-		UnappliedSources: []string{"order"},
-		Prune:            true,
-	})
-	require.Equal(t, "hotel added 1, new refused, old refused, pay refused", changes(plan))
-	require.ErrorIs(t, refusals(plan), ErrUnappliedSource)
-
-	edit := fileOn("pay", "order", "[A, C]", "")
-	plan = r.apply(PlanConfig{Files: files{stays, edit, fileOn("old", "order", "B", "")}, UnappliedSources: []string{"order"}, Prune: true})
-	require.Equal(t, "hotel removed 2, pay refused", changes(plan), "another source's prune goes ahead")
-
-	typo := fileOn("pay", "order", "A", "after: nobody")
-	plan = r.apply(PlanConfig{Files: files{stays, typo, fileOn("old", "order", "B", "")}, UnappliedSources: []string{"order"}})
-	require.ErrorContains(t, refusals(plan), "nobody", "a file's own problem is not hidden")
-}
-
-// A Go handler has no endpoint to compare, so only the lost dependency shows that both would charge.
-func TestNewPlan_KeepsAGuardWhileItsDestinationHasNoFile(t *testing.T) {
-	t.Parallel()
-	const postpay = "destination: postpay\non: Shipped\nhandler: go\non_rejected: park\n"
-	prepay := fileOn("prepay", "order", "Placed", "")
-	guarded := yamlfile.File{Path: "postpay.yaml", Data: []byte(postpay + `when: "!has(from.prepay)"`)}
-	cfg := PlanConfig{
-		Files:   files{prepay, guarded},
-		Sources: orderSource(t, "created_by: Placed\nunique_by: { Placed: once, Shipped: once }"),
-	}
-	first := NewPlan(cfg)
-	require.NoError(t, refusals(first))
-	cfg.Registered = first.Next
-	cfg.Files = files{{Path: "postpay.yaml", Data: []byte(postpay)}}
-	require.ErrorContains(t, refusals(NewPlan(cfg)), `"postpay" no longer depends on "prepay"`)
-	cfg.Files = append(cfg.Files, yamlfile.File{Path: "prepay.yaml", Data: []byte("destination: prepay\non: [")})
-	require.ErrorContains(t, refusals(NewPlan(cfg)), `"postpay" no longer depends on "prepay"`)
-	cfg.Files[0].Data = []byte(postpay + "after: prepay")
-	require.ErrorContains(t, refusals(NewPlan(cfg)), `its condition may be a guard for "prepay"`)
 }
 
 func TestNewPlan_ExplainsAMove(t *testing.T) {
@@ -178,7 +116,7 @@ func TestNewPlan_RefusesASwitchBetweenHTTPAndGo(t *testing.T) {
 		"renamed, and rolled back": {
 			{keep, http("pay"), "pay added 1"},
 			{keep, handler("charge", "renamed_from: pay"), "charge added 1, pay removed 2"},
-			{prune, handler("pay", "renamed_from: charge"), "charge refused, pay refused"},
+			{prune, handler("pay", "renamed_from: charge"), "charge waits, pay refused"},
 			{prune, http("pay"), "charge removed 2, pay added 3"},
 		},
 	} {

@@ -1,8 +1,8 @@
 package destinations
 
 import (
+	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,34 +22,36 @@ type PlanConfig struct {
 	Registered []*sagastore.Version
 	// Succeeded names the destinations that have had a successful call. See [History].
 	Succeeded []string
-	// Sources holds the sources that are active or have a file. Unless it is empty, a destination
-	// of any other source is refused.
+	// Sources holds the sources as they will be once their files are applied. Unless it is empty, a
+	// destination of any other source is refused.
 	Sources sources.Set
-	// UnappliedSources names the Sources whose file is not in effect. Their destinations are not added,
-	// changed or removed, because such a change may be right only together with that file.
-	UnappliedSources []string
-	// SourcesIncomplete indicates that Sources lacks one whose file is invalid. A new destination must
-	// then name its aggregate.
-	SourcesIncomplete bool
+	// SourceFaults holds the faults that leave Sources in doubt, such as a source file that cannot be
+	// parsed. Their Source must be empty. If there are any, no destination is checked against Sources.
+	SourceFaults []Fault
 	// Prune removes the active destinations that have no file, and accepts the files that cause a [MoveError].
 	Prune bool
 	// CanEncrypt indicates that an encryption key is configured. Without one, a file that uses redact
 	// is refused, because it would stop every consumer that lacks the key.
 	CanEncrypt bool
-	// Skip, if set, selects destinations to leave as they are and to omit from the plan.
+	// NeedsNoFile, if set, selects the active destinations whose absent file is not a fault.
+	NeedsNoFile func(*config.Spec) bool
+	// Skip, if set, selects the files that do not replace their registered version.
 	Skip func(*config.Spec) bool
 }
 
-// Plan holds the changes that make the registered destinations match their files.
+// Plan holds the changes that make the registered destinations match their files. The changes of a source
+// may be registered only if [Plan.FaultsOf] returns nothing for it.
 type Plan struct {
-	// Next holds the versions to pass to [sagastore.Registry.Register].
-	Next []*sagastore.Version
 	// Entries describes every file and every active destination without one, sorted by name.
 	Entries []Entry
-	// Active holds the destinations that are active once the plan is registered, sorted by name.
+	// Faults holds those of [PlanConfig.SourceFaults] and of the entries. A caller that fails to apply a
+	// source adds that source's fault.
+	Faults []Fault
+	// Active holds the destinations that are active once all changes are registered, sorted by name.
 	Active []*config.Spec
-	// Replacements names the destinations in Next that may take over the work of one that the plan removes or moves.
-	Replacements []string
+
+	// spansSources is set if a file takes a destination from one source to another.
+	spansSources bool
 }
 
 // Entry is the part of a plan that concerns one destination.
@@ -57,47 +59,55 @@ type Entry struct {
 	// Name is a guess if the file is invalid.
 	Name string
 	// File is empty for a destination without a file.
-	File   string
+	File string
+	// Source is empty if it is unknown.
+	Source string
 	Action sagastore.ChangeAction
-	// Version is the latest version once the plan is registered, or zero if there is none.
-	Version  int
-	Warnings []yamlfile.Problem
+	// Version is the latest registered version, or zero if there is none.
+	Version int
+	// Next is the version to pass to [sagastore.Registry.Register]. It is nil if Action is Unchanged.
+	Next *sagastore.Version
+	// IsReplacement reports whether Next may take over the work of a destination that the plan removes or moves.
+	IsReplacement bool
+	// IsMissing reports whether the absence of the file is a fault.
+	IsMissing bool
+	Warnings  []yamlfile.Problem
 	// Err is the reason why the file or the removal is refused. Action is then Unchanged.
 	Err error
 }
 
-// ErrUnappliedSource refuses a change to a destination of one of [PlanConfig.UnappliedSources].
-var ErrUnappliedSource = errors.New("its source was not applied")
-
-// errInvalidFile is the reason why a destination without a file is not pruned.
-var errInvalidFile = errors.New("an invalid or refused file may be meant to replace it")
-
-// NewPlan compares files with the registered versions. A file that is invalid, or that conflicts
-// with other destinations, is refused and does not affect unrelated files. Nothing is pruned while a
-// file is invalid.
+// NewPlan compares files with the registered versions. The package comment lists what it refuses.
 func NewPlan(cfg PlanConfig) Plan {
 	p := &planner{
 		PlanConfig: cfg,
+		plan:       Plan{Faults: slices.Clone(cfg.SourceFaults)},
 		latest:     sagastore.Latest(cfg.Registered),
 		before:     ActiveSpecs(cfg.Registered),
 		files:      map[string]*config.Spec{},
+		changes:    changeSet{},
 		moves:      map[string]*MoveError{},
 		refused:    map[string]error{},
 	}
 	p.parseFiles()
-	changes := p.withoutConflicts(p.proposeChanges())
-	changes = p.withoutConflicts(p.withoutUnappliedSources(changes))
-	next := p.versions(changes)
-	return Plan{Next: next, Entries: p.entries(next), Active: p.after(changes), Replacements: p.replacements(changes)}
+	p.proposeFiles()
+	p.proposeRemovals()
+	p.plan.Active = p.after(p.changes)
+	p.refuseInvalidSets()
+	p.refuseEmptyPlans()
+	p.plan.Entries = p.entries()
+	return p.plan
 }
 
 type planner struct {
 	PlanConfig
+	plan   Plan
 	latest map[string]*sagastore.Version
 	before []*config.Spec // the active destinations
 
 	files   map[string]*config.Spec // the valid files, by destination
 	invalid []Entry
+	missing []string              // the destinations whose absent file is a fault
+	changes changeSet             // even those that are refused or held back
 	moves   map[string]*MoveError // by destination, even if a prune accepts them
 	refused map[string]error      // by destination
 }
@@ -105,32 +115,39 @@ type planner struct {
 // changeSet maps each destination that changes to its new file, or to nil for a removal.
 type changeSet map[string]*config.Spec
 
+// parseFiles sorts the files into valid and invalid ones.
 func (p *planner) parseFiles() {
 	byName := map[string][]*config.Spec{}
 	for _, file := range p.Files {
 		spec, err := p.parse(file)
 		if err != nil {
-			p.addInvalid(cmp.Or(config.NameIn(file.Data), file.Stem()), file.Path, err)
+			p.addInvalid(Entry{Name: cmp.Or(config.NameIn(file.Data), file.Stem()), File: file.Path, Err: err}, file.Data)
 			continue
 		}
 		byName[spec.Name] = append(byName[spec.Name], spec)
+		if p.changesSource(spec) {
+			p.plan.spansSources = true
+		}
 	}
-	for name, specs := range byName {
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		specs := byName[name]
 		if len(specs) == 1 {
 			p.files[name] = specs[0]
 			continue
 		}
 		for i, spec := range specs {
 			other := specs[(i+1)%len(specs)]
-			problem := yamlfile.Problem{
-				File: spec.File, Line: 1, Column: 1,
-				Message: fmt.Sprintf("destination %q is defined twice", name), Suggestion: "also defined in " + other.File,
-			}
-			p.addInvalid(name, spec.File, &yamlfile.Problems{List: []yamlfile.Problem{problem}})
+			err := errorInFile(spec, fmt.Sprintf("destination %q is defined twice", name), "also defined in "+other.File)
+			p.addInvalid(Entry{Name: name, File: spec.File, Source: spec.Aggregate, Err: err}, spec.Source)
 		}
 	}
 }
 
+func errorInFile(spec *config.Spec, message, suggestion string) error {
+	return yamlfile.AsError([]yamlfile.Problem{{File: spec.File, Line: 1, Column: 1, Message: message, Suggestion: suggestion}})
+}
+
+// parse parses a file and determines its source.
 func (p *planner) parse(file yamlfile.File) (*config.Spec, error) {
 	if file.Err != nil {
 		return nil, file.Err
@@ -139,20 +156,56 @@ func (p *planner) parse(file yamlfile.File) (*config.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
-	if spec.Aggregate == "" && p.SourcesIncomplete && !p.active(spec.Name) {
-		return nil, &yamlfile.Problems{List: []yamlfile.Problem{{
-			File: spec.File, Line: 1, Column: 1,
-			Message: "aggregate is required while a source file is invalid", Suggestion: "correct that file, or add `aggregate: NAME`",
-		}}}
+	if len(p.SourceFaults) > 0 { // nothing is registered, and an error about the source could be false
+		if spec.Aggregate == "" && p.active(spec.Name) {
+			spec.Aggregate = p.latest[spec.Name].Aggregate
+		}
+		return spec, nil
 	}
 	if err := ResolveAggregates([]*config.Spec{spec}, p.Sources, p.Registered); err != nil {
+		return nil, err
+	}
+	// A project may start with its destinations, because they cannot miss a saga while there is no source at all.
+	if p.hasNoSources() {
+		return spec, nil
+	}
+	if err := CheckSource(spec, p.Sources); err != nil {
 		return nil, err
 	}
 	return spec, nil
 }
 
-func (p *planner) addInvalid(name, path string, err error) {
-	p.invalid = append(p.invalid, Entry{Name: name, File: path, Action: sagastore.Unchanged, Version: p.version(name), Err: err})
+func (p *planner) hasNoSources() bool {
+	return len(p.Sources.Active()) == 0 && len(p.SourceFaults) == 0
+}
+
+// changesSource reports whether a file takes the place of an active destination of another source.
+func (p *planner) changesSource(file *config.Spec) bool {
+	return slices.ContainsFunc(append([]string{file.Name}, file.RenamedFrom...), func(name string) bool {
+		return p.active(name) && p.latest[name].Aggregate != file.Aggregate
+	})
+}
+
+// addInvalid adds the entry of an invalid file that has the given text. It is no fault if that text is already
+// in effect, as when a second source makes its omitted aggregate ambiguous.
+func (p *planner) addInvalid(e Entry, text []byte) {
+	e.Action = sagastore.Unchanged
+	e.Version = p.version(e.Name)
+	p.invalid = append(p.invalid, e)
+	isInEffect := p.active(e.Name) && bytes.Equal(p.latest[e.Name].Source, text)
+	if !isInEffect {
+		p.plan.Faults = append(p.plan.Faults, Fault{Source: e.Source, Subject: e.File})
+	}
+}
+
+// refuse makes a valid file or a removal a fault.
+func (p *planner) refuse(s *config.Spec, err error) {
+	p.refused[s.Name] = err
+	subject := "destination " + s.Name
+	if file := p.files[s.Name]; file != nil {
+		subject = file.File
+	}
+	p.plan.Faults = append(p.plan.Faults, Fault{Source: s.Aggregate, Subject: subject})
 }
 
 // version returns the number of a destination's latest version, or zero.
@@ -165,8 +218,6 @@ func (p *planner) version(name string) int {
 
 func (p *planner) active(name string) bool { return p.latest[name] != nil && !p.latest[name].Removed }
 
-func (p *planner) skips(s *config.Spec) bool { return p.Skip != nil && p.Skip(s) }
-
 // orphans returns the active destinations that have no file, valid or not.
 func (p *planner) orphans() []*config.Spec {
 	return slices.DeleteFunc(slices.Clone(p.before), func(s *config.Spec) bool {
@@ -174,255 +225,124 @@ func (p *planner) orphans() []*config.Spec {
 	})
 }
 
-// withoutValidFile returns the active destinations whose file is missing or invalid.
-func (p *planner) withoutValidFile() []*config.Spec {
-	return slices.DeleteFunc(slices.Clone(p.before), func(s *config.Spec) bool { return p.files[s.Name] != nil })
-}
-
-// proposeChanges returns the changes that are valid on their own, and refuses the others.
-func (p *planner) proposeChanges() changeSet {
-	changes := changeSet{}
-	for name, file := range p.files {
-		if p.skips(file) {
-			continue
-		}
-		if err := p.checkSource(file); err != nil {
-			p.refused[name] = err
+// proposeFiles adds the new and changed files to the changes, and refuses those that are unsafe on their own.
+func (p *planner) proposeFiles() {
+	history := History{Versions: p.Registered, Succeeded: p.Succeeded}
+	for _, name := range slices.Sorted(maps.Keys(p.files)) {
+		file := p.files[name]
+		if p.Skip != nil && p.Skip(file) {
 			continue
 		}
 		if p.active(name) && p.latest[name].Same(endpoint.Destination(file)) {
 			continue
 		}
-		if move := p.history().findMove(file); move != nil {
+		p.changes[name] = file
+		if move := history.findMove(file); move != nil {
 			p.moves[name] = move
 		}
-		if err := p.checkChange(file); err != nil {
-			p.refused[name] = err
-			continue
-		}
-		changes[name] = file
-	}
-	if !p.Prune {
-		p.refuseFormerNamesOfMoves()
-		return changes
-	}
-	for _, orphan := range p.orphans() {
-		switch {
-		case p.skips(orphan):
-		case len(p.invalid) > 0 || p.refusesFile():
-			p.refused[orphan.Name] = errInvalidFile
-		default:
-			changes[orphan.Name] = nil
+		if err := p.checkChange(file, history); err != nil {
+			p.refuse(file, err)
 		}
 	}
-	return changes
 }
 
 // checkChange returns why a new or changed file must not be applied, whatever becomes of the other files.
-func (p *planner) checkChange(file *config.Spec) error {
+func (p *planner) checkChange(file *config.Spec, history History) error {
 	if move := p.moves[file.Name]; move != nil && !p.Prune {
 		return move
 	}
-	if err := p.history().checkHandlerSwitch(file); err != nil {
+	if err := history.checkHandlerSwitch(file); err != nil {
 		return err
 	}
-	if err := config.CheckEncrypted([]*config.Spec{file}); err != nil && !p.CanEncrypt {
-		return err
+	if p.CanEncrypt {
+		return nil
 	}
-	return nil
+	return config.CheckEncrypted([]*config.Spec{file})
 }
 
-func (p *planner) history() History { return History{Versions: p.Registered, Succeeded: p.Succeeded} }
-
-// refuseFormerNamesOfMoves gives a destination that a refused move would rename its own reason for staying. If it were
-// reported as a deleted file, the advice would be a prune, which also applies the move.
-func (p *planner) refuseFormerNamesOfMoves() {
+// proposeRemovals adds the renamed and the pruned destinations to the changes. Any other absent file is missing.
+func (p *planner) proposeRemovals() {
 	for _, orphan := range p.orphans() {
-		for _, move := range p.moves {
-			if slices.Contains(move.to.RenamedFrom, orphan.Name) {
-				p.refused[orphan.Name] = errInvalidFile
-			}
+		switch {
+		case p.Prune || isRenamed(orphan.Name, p.changes):
+			p.changes[orphan.Name] = nil
+		case p.NeedsNoFile == nil || !p.NeedsNoFile(orphan):
+			p.missing = append(p.missing, orphan.Name)
+			p.plan.Faults = append(p.plan.Faults, Fault{Source: orphan.Aggregate, Subject: "the missing file of destination " + orphan.Name})
 		}
 	}
 }
 
-// unappliedMoves returns the moves that are not among the changes, sorted by destination.
-func (p *planner) unappliedMoves(changes changeSet) []*MoveError {
-	var moves []*MoveError
-	for _, name := range slices.Sorted(maps.Keys(p.moves)) {
-		if changes[name] == nil {
-			moves = append(moves, p.moves[name])
+// refuseInvalidSets checks the destinations of each source together, as the changes would leave them.
+//
+// It leaves out a source that has a fault already, because the problems could be false. For example, a
+// dependency would be reported as unknown only because its new file has a typo.
+func (p *planner) refuseInvalidSets() {
+	after := p.plan.Active
+	unchanged := p.after(nil)
+	problemsBefore := p.setProblems(unchanged)
+	problemsAfter := slices.Concat(p.setProblems(after), duplicates(p.before, after, p.latest), undeclaredRenames(p.before, after, p.latest))
+	candidates := slices.DeleteFunc(slices.Clone(after), func(s *config.Spec) bool { return len(p.plan.FaultsOf(s.Aggregate)) > 0 })
+	for _, s := range candidates {
+		problems := problemsIn(s, problemsAfter)
+		switch {
+		case len(problems) == 0:
+		case p.changes[s.Name] != nil:
+			p.refuse(s, yamlfile.AsError(problems))
+		case hasNewProblem(problems, problemsIn(s, problemsBefore)):
+			p.refuse(s, fmt.Errorf("the other changes would make it invalid: %w", yamlfile.AsError(problems)))
 		}
 	}
-	return moves
 }
 
-func (p *planner) hasNoSources() bool { return len(p.Sources.Active()) == 0 && !p.SourcesIncomplete }
-
-// checkSource refuses a file whose source is unknown. A project may start with its destinations,
-// because they cannot miss a saga while there is no source at all.
-func (p *planner) checkSource(file *config.Spec) error {
-	if p.hasNoSources() {
-		return nil
-	}
-	return CheckSource(file, p.Sources)
-}
-
-// refusesFile reports whether a new or changed file is refused. It may be meant to
-// replace a destination that has no file.
-func (p *planner) refusesFile() bool {
-	for name := range p.refused {
-		if p.files[name] != nil {
-			return true
-		}
-	}
-	return false
-}
-
-// withoutConflicts refuses changes until the remaining ones leave a consistent set of destinations.
-func (p *planner) withoutConflicts(changes changeSet) changeSet {
-	for len(changes) > 0 {
-		culprits := p.conflicts(changes)
-		if len(culprits) == 0 {
-			culprits = p.emptyPlans(changes)
-		}
-		if len(culprits) == 0 {
-			break
-		}
-		maps.Copy(p.refused, culprits)
-		for name, file := range changes {
-			switch {
-			case culprits[name] != nil:
-				delete(changes, name)
-			case file == nil && p.refusesFile():
-				p.refused[name] = errInvalidFile
-				delete(changes, name)
-			}
-		}
-	}
-	return changes
-}
-
-// withoutUnappliedSources refuses the changes that must wait for their source's file. It runs after the other checks,
-// because a destination's own problem may be why that file has failed.
-func (p *planner) withoutUnappliedSources(changes changeSet) changeSet {
-	refusesNewFile := false
-	for name, file := range changes {
-		spec := cmp.Or(file, specNamed(p.before, name))
-		if slices.Contains(p.UnappliedSources, spec.Aggregate) {
-			p.refused[name] = fmt.Errorf("%w: %s", ErrUnappliedSource, spec.Aggregate)
-			delete(changes, name)
-			refusesNewFile = refusesNewFile || !p.active(name)
-		}
-	}
-
-	// A new file may be meant to replace a destination of another source.
-	for name, file := range changes {
-		if file == nil && refusesNewFile {
-			p.refused[name] = errInvalidFile
-			delete(changes, name)
-		}
-	}
-	return changes
-}
-
-// conflicts returns the changes that conflict with other destinations, each with its reason.
-func (p *planner) conflicts(changes changeSet) map[string]error {
-	problems := p.problems(changes)
-	if len(problems) == 0 {
-		return nil
-	}
-	culprits := map[string]error{}
-	for name, file := range changes {
-		own := slices.DeleteFunc(slices.Clone(problems), func(x yamlfile.Problem) bool { return file == nil || x.File != file.File })
-		if len(own) > 0 {
-			culprits[name] = &yamlfile.Problems{List: own}
-		}
-	}
-	if len(culprits) > 0 {
-		return culprits
-	}
-	// The problems are in unchanged destinations, such as one whose dependency is being removed.
-	for name := range changes {
-		others := maps.Clone(changes)
-		delete(others, name)
-		remaining := p.problems(others)
-		caused := slices.DeleteFunc(slices.Clone(problems), func(x yamlfile.Problem) bool {
-			return slices.ContainsFunc(remaining, func(y yamlfile.Problem) bool { return x.File == y.File && x.Message == y.Message })
-		})
-		if len(caused) > 0 {
-			culprits[name] = &yamlfile.Problems{List: caused}
-		}
-	}
-	if len(culprits) > 0 {
-		return culprits
-	}
-	for name := range changes {
-		culprits[name] = &yamlfile.Problems{List: problems}
-	}
-	return culprits
-}
-
-// problems validates the destinations that would be active after the changes.
-func (p *planner) problems(changes changeSet) []yamlfile.Problem {
-	after := p.after(changes)
-	problems := unfinishedReplacements(p.before, after, p.orphans(), p.unappliedMoves(changes))
-	problems = append(problems, brokenDependencies(p.before, after, p.withoutValidFile())...)
-	if len(problems) == 0 { // the advice about a duplicate would not help while the other file is missing
-		problems = duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.latest)
-	}
-	problems = append(problems, p.relationProblems(changes, after)...)
-	return slices.Concat(problems, undeclaredRenames(p.before, after, p.latest), yamlfile.ProblemsOf("", config.CheckSet(after)))
-}
-
-// relationProblems returns the problems of [CheckRelations] that the changes are responsible for. A changed
-// source file can also break an unchanged destination, but that must not block other changes.
-func (p *planner) relationProblems(changes changeSet, after []*config.Spec) []yamlfile.Problem {
-	var problems []yamlfile.Problem
-	for _, s := range after {
-		found := CheckRelations(s, after, p.Sources)
-		if changes[s.Name] != nil || len(found) > len(CheckRelations(s, p.before, p.Sources)) {
-			problems = append(problems, found...)
-		}
+// setProblems returns the problems that a set of destinations has with each other and with their sources.
+func (p *planner) setProblems(set []*config.Spec) []yamlfile.Problem {
+	problems := yamlfile.ProblemsOf("", config.CheckSet(set))
+	for _, s := range set {
+		problems = append(problems, CheckRelations(s, set, p.Sources)...)
 	}
 	return problems
 }
 
-// emptyPlans returns the changes that would leave a source's create event without a destination.
-func (p *planner) emptyPlans(changes changeSet) map[string]error {
-	var set []sagastore.Destination
-	for _, s := range p.after(changes) {
-		set = append(set, endpoint.Destination(s))
-	}
-	culprits := map[string]error{}
+// problemsIn returns the problems that are located in the file of s.
+func problemsIn(s *config.Spec, problems []yamlfile.Problem) []yamlfile.Problem {
+	return slices.DeleteFunc(slices.Clone(problems), func(problem yamlfile.Problem) bool { return problem.File != s.File })
+}
+
+// hasNewProblem reports whether any of the problems is not among the known ones.
+func hasNewProblem(problems, known []yamlfile.Problem) bool {
+	return slices.ContainsFunc(problems, func(problem yamlfile.Problem) bool {
+		return !slices.ContainsFunc(known, func(old yamlfile.Problem) bool { return old.Message == problem.Message })
+	})
+}
+
+// refuseEmptyPlans refuses the changes of each source whose create event they would leave without a destination.
+func (p *planner) refuseEmptyPlans() {
 	for _, source := range p.Sources.Active() {
-		err := sagastore.CheckPlans([]*sources.Version{source}, set, p.latest)
+		if len(p.plan.FaultsOf(source.Aggregate)) > 0 {
+			continue
+		}
+		err := CheckCreates(source.Spec, p.plan.Active, p.latest)
 		if err == nil {
 			continue
 		}
-		for name, file := range changes {
-			if file != nil && file.Aggregate == source.Aggregate || p.active(name) && p.latest[name].Aggregate == source.Aggregate {
-				culprits[name] = err
+		for _, name := range slices.Sorted(maps.Keys(p.changes)) {
+			s := cmp.Or(p.changes[name], specNamed(p.before, name))
+			belongedToSource := p.active(name) && p.latest[name].Aggregate == source.Aggregate
+			if s.Aggregate == source.Aggregate || belongedToSource {
+				p.refuse(s, err)
 			}
 		}
 	}
-	return culprits
 }
 
-// withRenames returns the changes and the removal of every destination that they rename.
-func (p *planner) withRenames(changes changeSet) changeSet {
-	all := maps.Clone(changes)
-	for _, file := range changes {
-		if file == nil {
-			continue
-		}
-		for _, name := range file.RenamedFrom {
-			if p.active(name) && p.files[name] == nil {
-				all[name] = nil
-			}
-		}
+// CheckCreates is [sagastore.CheckPlans] for one source and parsed files. before may be nil.
+func CheckCreates(source *sources.Spec, set []*config.Spec, before map[string]*sagastore.Version) error {
+	var subscribers []sagastore.Destination
+	for _, s := range set {
+		subscribers = append(subscribers, endpoint.Destination(s))
 	}
-	return all
+	return sagastore.CheckPlans([]*sources.Version{{Spec: source}}, subscribers, before)
 }
 
 // after returns the destinations that would be active after the changes, sorted by name.
@@ -434,70 +354,69 @@ func (p *planner) after(changes changeSet) []*config.Spec {
 			set[s.Name] = file // so that problems name the file
 		}
 	}
-	maps.Copy(set, p.withRenames(changes))
+	maps.Copy(set, changes)
 	maps.DeleteFunc(set, func(_ string, s *config.Spec) bool { return s == nil })
 	return slices.SortedFunc(maps.Values(set), func(a, b *config.Spec) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// versions returns the versions that register the changes, sorted by name.
-func (p *planner) versions(changes changeSet) []*sagastore.Version {
-	after := p.after(changes)
-	all := p.withRenames(changes)
-	var next []*sagastore.Version
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		v := &sagastore.Version{Version: p.version(name) + 1}
-		if file := all[name]; file != nil {
-			v.Destination = endpoint.Destination(file)
-			v.FormerNames = formerNames(file, p.before, after, p.latest)
-		} else {
-			v.Name = name
-			v.Removed = true
-		}
-		next = append(next, v)
-	}
-	return next
-}
-
-func (p *planner) entries(next []*sagastore.Version) []Entry {
+func (p *planner) entries() []Entry {
 	entries := slices.Clone(p.invalid)
-	files := slices.Collect(maps.Values(p.files))
-	for _, s := range append(p.orphans(), files...) {
-		e := Entry{Name: s.Name, Action: sagastore.Unchanged, Version: p.version(s.Name)}
-		if p.files[s.Name] != nil {
-			e.File = s.File
-			e.Warnings = Warnings(s, files, p.Sources)
-			if p.hasNoSources() {
-				e.Warnings = append(e.Warnings, yamlfile.ProblemsOf(s.File, CheckSource(s, p.Sources))...)
-			}
-		}
-		i := slices.IndexFunc(next, func(v *sagastore.Version) bool { return v.Name == s.Name })
-		switch {
-		case i >= 0:
-			e.Action = p.action(next[i])
-			e.Version = next[i].Version
-			if move := p.moves[s.Name]; move != nil {
-				e.Warnings = append(e.Warnings, move.problem())
-			}
-		case p.skips(s):
-			continue
-		default:
-			e.Err = p.refused[s.Name]
-			if e.Err == nil && p.files[s.Name] != nil {
-				e.Warnings = append(e.Warnings, brokenRelations(s, files, p.Sources)...)
-			}
-		}
-		entries = append(entries, e)
+	for i, e := range entries {
+		entries[i].Err = cmp.Or(p.refused[e.Name], e.Err) // its registered version may be a fault of the set
+	}
+	for _, s := range slices.AppendSeq(p.orphans(), maps.Values(p.files)) {
+		entries = append(entries, p.entry(s))
 	}
 	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.File, b.File)) })
 	return entries
 }
 
-func (p *planner) action(v *sagastore.Version) sagastore.ChangeAction {
-	switch {
-	case v.Removed:
-		return sagastore.Removed
-	case p.active(v.Name):
-		return sagastore.Changed
+// entry describes a valid file, or an active destination that has no file.
+func (p *planner) entry(s *config.Spec) Entry {
+	e := Entry{
+		Name: s.Name, Source: s.Aggregate, Action: sagastore.Unchanged, Version: p.version(s.Name),
+		IsMissing: slices.Contains(p.missing, s.Name), Err: p.refused[s.Name],
 	}
-	return sagastore.Added
+	if p.files[s.Name] != nil {
+		e.File = s.File
+		e.Warnings = p.warnings(s)
+	}
+	file, isChange := p.changes[s.Name]
+	if !isChange || e.Err != nil {
+		return e
+	}
+	e.Next = &sagastore.Version{Version: e.Version + 1}
+	if file == nil {
+		e.Action = sagastore.Removed
+		e.Next.Name = s.Name
+		e.Next.Removed = true
+		return e
+	}
+	e.Action = sagastore.Added
+	if p.active(s.Name) {
+		e.Action = sagastore.Changed
+	}
+	e.Next.Destination = endpoint.Destination(file)
+	e.Next.FormerNames = formerNames(file, p.before, p.plan.Active, p.latest)
+	e.IsReplacement = p.isReplacement(file)
+	return e
+}
+
+// warnings returns what should be reviewed in a valid file. That includes the problems for which it is not refused.
+func (p *planner) warnings(file *config.Spec) []yamlfile.Problem {
+	files := slices.Collect(maps.Values(p.files))
+	warnings := Warnings(file, files, p.Sources)
+	if p.hasNoSources() {
+		warnings = append(warnings, yamlfile.ProblemsOf(file.File, CheckSource(file, p.Sources))...)
+	}
+	if p.refused[file.Name] != nil {
+		return warnings
+	}
+	if move := p.moves[file.Name]; move != nil {
+		warnings = append(warnings, move.problem())
+	}
+	if len(p.plan.FaultsOf(file.Aggregate)) == 0 {
+		warnings = append(warnings, brokenRelations(file, files, p.Sources)...)
+	}
+	return warnings
 }

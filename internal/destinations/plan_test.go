@@ -41,13 +41,24 @@ func (r *registry) apply(cfg PlanConfig) Plan {
 		{Spec: &sources.Spec{Aggregate: "trip"}, Number: 1},
 	}
 	plan := NewPlan(cfg)
-	for _, v := range plan.Next {
+	for _, v := range next(plan) {
 		if v.Removed {
 			v.Destination = sagastore.Latest(r.versions)[v.Name].Destination
 		}
 		r.versions = append(r.versions, v)
 	}
 	return plan
+}
+
+// next returns the versions of a plan that no fault holds back.
+func next(plan Plan) []*sagastore.Version {
+	var versions []*sagastore.Version
+	for _, e := range plan.Entries {
+		if e.Next != nil && len(plan.FaultsOf(e.Source)) == 0 {
+			versions = append(versions, e.Next)
+		}
+	}
+	return versions
 }
 
 // active returns the names of the active destinations, separated by spaces.
@@ -59,14 +70,18 @@ func (r *registry) active() string {
 	return strings.Join(names, " ")
 }
 
-// changes describes the entries that change or are refused.
+// changes describes the entries that change, wait or are refused.
 func changes(plan Plan) string {
 	var parts []string
 	for _, e := range plan.Entries {
-		if e.Err != nil {
+		switch {
+		case e.Err != nil:
 			parts = append(parts, e.Name+" refused")
-		} else if e.Action != sagastore.Unchanged {
-			parts = append(parts, fmt.Sprintf("%s %s %d", e.Name, e.Action, e.Version))
+		case e.Next == nil:
+		case len(plan.FaultsOf(e.Source)) > 0:
+			parts = append(parts, e.Name+" waits")
+		default:
+			parts = append(parts, fmt.Sprintf("%s %s %d", e.Name, e.Action, e.Next.Version))
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -89,88 +104,139 @@ func TestNewPlan_OldFilesRollBack(t *testing.T) {
 	require.Equal(t, "billing changed 3", changes(r.apply(old)))
 }
 
-func TestNewPlan_RefusesOnlyWhatIsAtFault(t *testing.T) {
+// ofTrip returns a file for the source trip instead of order.
+func ofTrip(file yamlfile.File) yamlfile.File {
+	return edited(file, "aggregate: order", "aggregate: trip")
+}
+
+// Each case also adds crm to the source order and hotel to the source trip, which shows how far its fault reaches.
+func TestNewPlan_FaultHoldsBackItsSource(t *testing.T) {
 	t.Parallel()
 	billing := destinationFile("billing", "/charges")
 	shipping := destinationFile("shipping", "/labels", "after: billing")
 	mail := destinationFile("mail", "/mail")
-	crm := destinationFile("crm", "/deals")
 	halfWritten := yamlfile.File{Path: "mail.yaml", Data: []byte("destination: [")}
 	copied := edited(billing, "/charges", "/other")
 	copied.Path = "a-copy.yaml"
-	otherEvent := func(file yamlfile.File) yamlfile.File { return edited(file, "OrderCreated", "OrderUpdated") }
+	const keep, prune = false, true
+	const none, order, all = "crm added 1, hotel added 1", "crm waits, hotel added 1", "crm waits, hotel waits"
 	for name, tc := range map[string]struct {
+		prune        bool
 		files        files
 		want, reason string
 	}{
-		"deleted file":    {files{billing, shipping}, "mail removed 2", ""},
-		"no files":        {nil, "billing refused, mail refused, shipping refused", "no destination subscribes"},
-		"invalid file":    {files{billing, shipping, halfWritten, crm}, "crm added 1, mail refused", "mail.yaml:1:"},
-		"unreadable file": {files{billing, shipping, {Path: "mail.yaml", Err: errors.New("denied")}}, "mail refused", "denied"},
-		"invalid file of an unknown destination": {
-			files{billing, shipping, {Path: "other.yaml"}}, "mail refused, other refused", "an invalid or refused file may be meant to replace it",
+		"missing file":    {keep, files{billing, shipping}, order, ""},
+		"pruned file":     {prune, files{billing, shipping}, none + ", mail removed 2", ""},
+		"declared rename": {keep, files{billing, shipping, destinationFile("sms", "/sms", "renamed_from: mail")}, none + ", mail removed 2, sms added 1", ""},
+		"invalid file":    {keep, files{billing, shipping, halfWritten}, all + ", mail refused", "mail.yaml:1:"},
+		"unreadable file": {keep, files{billing, shipping, {Path: "mail.yaml", Err: errors.New("denied")}}, all + ", mail refused", "denied"},
+		"prune beside an invalid file": {
+			prune, files{billing, shipping, {Path: "other.yaml"}}, all + ", mail waits, other refused", "other.yaml:1:",
 		},
-		"unknown dependency": {
-			files{billing, shipping, mail, crm, destinationFile("sms", "/sms", "after: nobody")},
-			"crm added 1, sms refused", `sms.yaml:9:8: after refers to unknown destination "nobody"`,
+		"dependency on an invalid file": {
+			keep, files{billing, edited(shipping, "after: billing", "after: sms"), mail, {Path: "sms.yaml"}},
+			all + ", shipping waits, sms refused", "sms.yaml:1:",
 		},
 		"unknown source": {
-			files{billing, shipping, edited(mail, "aggregate: order", "aggregate: orders"), crm},
-			"crm added 1, mail refused", `did you mean "order"?`,
+			keep, files{billing, shipping, edited(mail, "aggregate: order", "aggregate: orders")}, all + ", mail refused", `did you mean "order"?`,
 		},
-		"removal of a dependency": {files{shipping}, "billing refused, mail removed 2", `shipping.yaml:9:8: after refers to unknown`},
-		"cycle": {
-			files{destinationFile("billing", "/charges", "after: shipping"), shipping, mail, crm}, "billing refused, crm added 1", "cycle",
+		"omitted source": {
+			keep, files{billing, shipping, edited(mail, "aggregate: order\n", "")}, all + ", mail refused", "aggregate is required",
 		},
-		"one name in two files": {files{copied, billing, shipping, mail, crm}, "billing refused, billing refused, crm added 1", "defined twice"},
+		"other source": {keep, files{billing, shipping, ofTrip(mail)}, none + ", mail changed 2", ""},
+		"refused file that changes its source": {
+			keep, files{billing, ofTrip(shipping), mail}, all + ", shipping refused", "belongs to the source order",
+		},
+		"other source, beside a missing file": {keep, files{billing, ofTrip(mail)}, all + ", mail waits", ""},
+		"renamed to another source, beside a missing file": {
+			keep, files{billing, ofTrip(destinationFile("sms", "/sms", "renamed_from: mail"))}, all + ", mail waits, sms waits", "",
+		},
+		"unknown dependency": {
+			keep, files{billing, shipping, mail, destinationFile("sms", "/sms", "after: nobody")},
+			order + ", sms refused", `sms.yaml:9:8: after refers to unknown destination "nobody"`,
+		},
+		"removal of a dependency": {
+			prune, files{shipping, mail}, "billing waits, " + order + ", shipping refused",
+			"the other changes would make it invalid: shipping.yaml:9:8: after refers to unknown",
+		},
+		"cycle": {keep, files{destinationFile("billing", "/charges", "after: shipping"), shipping, mail}, "billing refused, " + order, "cycle"},
+		"one name in two files": {
+			keep, files{copied, billing, shipping, mail}, "billing refused, billing refused, " + order, "defined twice",
+		},
 		"redact without a key": {
-			files{billing, shipping, destinationFile("mail", "/mail", "redact: { body: [$.address] }"), crm},
-			"crm added 1, mail refused", "EBB_ENCRYPTION_KEY",
-		},
-		"refused change that may replace a deleted file": {
-			files{billing, destinationFile("shipping", "/shipments", "after: nobody")}, "mail refused, shipping refused", "unknown destination",
-		},
-		"create event without a destination": {
-			files{otherEvent(billing), otherEvent(shipping), otherEvent(mail), edited(crm, "aggregate: order", "aggregate: trip")},
-			"billing refused, crm added 1, mail refused, shipping refused", "no destination subscribes",
+			keep, files{billing, shipping, destinationFile("mail", "/mail", "redact: { body: [$.address] }")},
+			order + ", mail refused", "EBB_ENCRYPTION_KEY",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var r registry
 			r.apply(PlanConfig{Files: files{billing, shipping, mail}})
-			plan := r.apply(PlanConfig{Files: tc.files, Prune: true})
+			added := files{destinationFile("crm", "/deals"), ofTrip(destinationFile("hotel", "/rooms"))}
+			plan := r.apply(PlanConfig{Files: append(added, tc.files...), Prune: tc.prune})
 			require.Equal(t, tc.want, changes(plan))
-			if tc.reason != "" {
-				require.ErrorContains(t, refusals(plan), tc.reason)
+			if tc.reason == "" {
+				require.NoError(t, refusals(plan))
+				return
 			}
+			require.ErrorContains(t, refusals(plan), tc.reason)
 		})
 	}
+}
+
+func TestNewPlan_KeepsADestinationForEachCreateEvent(t *testing.T) {
+	t.Parallel()
+	var r registry
+	billing := destinationFile("billing", "/charges")
+	r.apply(PlanConfig{Files: files{billing}})
+
+	plan := r.apply(PlanConfig{Files: files{ofTrip(destinationFile("hotel", "/rooms"))}, Prune: true})
+	require.Equal(t, "billing refused, hotel added 1", changes(plan))
+	require.ErrorIs(t, refusals(plan), sagastore.ErrEmptyPlan)
+
+	plan = r.apply(PlanConfig{Files: files{edited(billing, "OrderCreated", "OrderUpdated")}})
+	require.Equal(t, "billing refused", changes(plan))
+	require.ErrorIs(t, refusals(plan), sagastore.ErrEmptyPlan)
+}
+
+// A second source makes a file invalid that omits its aggregate, although nobody has touched it.
+func TestNewPlan_RegisteredFileHoldsNothingBack(t *testing.T) {
+	t.Parallel()
+	billing := edited(destinationFile("billing", "/charges"), "aggregate: order\n", "")
+	r := registry{versions: next(NewPlan(PlanConfig{Files: files{billing}, Sources: activeSources("order")}))}
+	plan := r.apply(PlanConfig{Files: files{billing, destinationFile("crm", "/deals", "after: billing")}})
+	require.Equal(t, "billing refused, crm added 1", changes(plan))
+}
+
+func TestNewPlan_ExemptFileMayBeAbsent(t *testing.T) {
+	t.Parallel()
+	var r registry
+	r.apply(PlanConfig{Files: files{destinationFile("billing", "/charges")}})
+	plan := r.apply(PlanConfig{Files: files{destinationFile("crm", "/deals")}, NeedsNoFile: func(s *config.Spec) bool { return s.Name == "billing" }})
+	require.Equal(t, "crm added 1", changes(plan))
 }
 
 func TestNewPlan_LeavesSkippedDestinationsAlone(t *testing.T) {
 	t.Parallel()
 	var r registry
-	r.apply(PlanConfig{Files: files{destinationFile("billing", "/charges"), destinationFile("mail", "/mail")}})
+	r.apply(PlanConfig{Files: files{destinationFile("billing", "/charges")}})
 	plan := r.apply(PlanConfig{
-		Files: files{destinationFile("billing", "/new"), edited(destinationFile("crm", "/deals"), "aggregate: order", "aggregate: trip")},
-		Prune: true,
-		Skip:  func(s *config.Spec) bool { return s.Aggregate == "order" },
+		Files: files{destinationFile("billing", "/new"), destinationFile("crm", "/deals")},
+		Skip:  func(s *config.Spec) bool { return s.Name == "billing" },
 	})
 	require.Equal(t, "crm added 1", changes(plan))
-	require.Len(t, plan.Entries, 1)
 }
 
-// With two source files of which one is invalid, the valid one is not the only source.
-func TestNewPlan_DoesNotGuessAggregateBesideInvalidSource(t *testing.T) {
+// The invalid source file may be the one that a destination names, or make its omitted aggregate ambiguous.
+func TestNewPlan_BlamesNoDestinationForAnInvalidSourceFile(t *testing.T) {
 	t.Parallel()
-	cfg := PlanConfig{
-		Files:   files{edited(destinationFile("billing", "/charges"), "aggregate: order\n", "")},
-		Sources: sources.Set{{Spec: &sources.Spec{Aggregate: "order"}, Number: 1}},
-	}
-	require.Equal(t, "billing added 1", changes(NewPlan(cfg)))
-	cfg.SourcesIncomplete = true
-	require.ErrorContains(t, refusals(NewPlan(cfg)), "aggregate is required")
+	plan := NewPlan(PlanConfig{
+		Files:        files{edited(destinationFile("billing", "/charges"), "aggregate: order\n", ""), ofTrip(destinationFile("hotel", "/rooms"))},
+		Sources:      activeSources("order"),
+		SourceFaults: []Fault{{Subject: "trip.yaml"}},
+	})
+	require.Equal(t, "billing waits, hotel waits", changes(plan))
+	require.Equal(t, []Fault{{Subject: "trip.yaml"}}, plan.Faults)
 }
 
 // If the old and the new name were both active, every call would be made twice.
@@ -228,7 +294,7 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 			{keep, files{moved}, "pay payments", refused},
 			{prune, files{moved}, "payments", accepted},
 		},
-		"other event":   {{keep, files{edited(moved, "OrderCreated", "OrderUpdated")}, "pay payments", accepted}},
+		"other event":   {{keep, files{edited(moved, "OrderCreated", "OrderUpdated")}, "pay", refused}},
 		"old file kept": {{keep, files{pay, moved}, "pay payments", accepted}},
 		"abandoned":     {{keep, files{payments}, "pay", refused}, {keep, files{pay}, "pay", accepted}},
 		"pruned":        {{prune, files{payments}, "pay", refused}, {prune, files{declared}, "payments", accepted}},
@@ -266,7 +332,8 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 			for i, s := range slices.Insert(steps, 0, step{keep, files{pay}, "pay", accepted}) {
 				plan := r.apply(PlanConfig{Files: s.files, Prune: s.prune})
 				require.Equal(t, s.active, r.active(), "step %d", i)
-				require.Equal(t, s.refused, refusals(plan) != nil, "step %d: %v", i, refusals(plan))
+				isHeldBack := strings.Contains(changes(plan), "waits")
+				require.Equal(t, s.refused, isHeldBack || refusals(plan) != nil, "step %d: %v", i, refusals(plan))
 			}
 		})
 	}

@@ -46,7 +46,7 @@ func TestRename_CarriesLineagePauseAndHold(t *testing.T) {
 					Files: append(set, destinationFile("mail", "/mail")), Registered: versions, Sources: activeSources("order"), Prune: true,
 				})
 				require.NoError(t, refusals(plan))
-				_, err := store.Registry.Register(ctx, plan.Next)
+				_, err := store.Registry.Register(ctx, next(plan))
 				require.NoError(t, err)
 				versions, err = store.Registry.Versions(ctx)
 				require.NoError(t, err)

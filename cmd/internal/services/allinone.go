@@ -99,7 +99,7 @@ func (a *AllInOne) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.O
 	}
 	watcher, err := apply.NewWatcher(apply.Config{
 		Config:  provision.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Partitions: a.Partitions},
-		Sources: a.Sources, Destinations: a.Destinations,
+		Sources: a.Sources, Destinations: a.Destinations, Sample: BundledFiles(apply.DestinationDir),
 	})
 	if err != nil {
 		return err

@@ -9,10 +9,14 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/ops/mapping"
 	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/process/pgsession"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // Config describes an installation and its files. The caller must have verified that services would
@@ -22,6 +26,9 @@ type Config struct {
 	provision.Config
 
 	Sources, Destinations Dir
+	// Sample holds the destination files of the built-in sample. They may be absent without holding
+	// back any change, unless the project has its own file for their source.
+	Sample []yamlfile.File
 	// Prune removes the sources and destinations that have no file, and applies moves. [NewWatcher] rejects it.
 	Prune bool
 	// DryRun changes and stores nothing. It also checks the tables and topics of unchanged sources.
@@ -52,7 +59,12 @@ const (
 	// Kept marks a source or destination that has no file and was not pruned.
 	Kept   Action = "kept"
 	Failed Action = "failed"
+	// Waiting marks a change that is held back until a faulty file is corrected.
+	Waiting Action = "waiting"
 )
+
+// isProblem reports whether the action leaves a file unapplied.
+func (a Action) isProblem() bool { return a == Failed || a == Waiting }
 
 // Result is the outcome for one source, connector or destination, or for a directory that cannot be
 // read.
@@ -72,7 +84,8 @@ type Result struct {
 	// Preview is set in a dry run for a source that would change or fail.
 	Preview *mapping.Report `json:"preview,omitempty"`
 
-	// Err, its text Reason, and Fix are set if the action is Failed.
+	// Err, its text Reason, and Fix are set if the action is Failed. If it is Waiting, only Reason is
+	// set, and names the faults that the change waits for.
 	Err    error  `json:"-"`
 	Reason string `json:"reason,omitempty"`
 	Fix    string `json:"next,omitempty"`
@@ -87,7 +100,19 @@ func (r Result) failed(err error, fix string) Result {
 	return r
 }
 
-// fileMissing reports whether r is the failure of a source or destination that a watcher keeps without a file.
+// waiting returns r as a change that the faults hold back.
+func (r Result) waiting(faults []destinations.Fault) Result {
+	var subjects []string
+	for _, fault := range faults {
+		subjects = append(subjects, fault.Subject)
+	}
+	slices.Sort(subjects)
+	r.Action = Waiting
+	r.Reason = wording.List(slices.Compact(subjects))
+	return r
+}
+
+// fileMissing reports whether r is the failure of a source or destination that stays active without a file.
 func (r Result) fileMissing() bool { return errors.Is(r.Err, errNoFile) }
 
 // key identifies the subject of a result across passes.
@@ -98,20 +123,36 @@ type key struct {
 
 func (r Result) key() key { return key{r.Kind, r.Name, r.File} }
 
+// compareResults sorts results by kind, except that the waiting ones come last, after the faults that they wait for.
 func compareResults(a, b Result) int {
-	return cmp.Or(cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), cmp.Compare(a.Name, b.Name),
-		cmp.Compare(a.File, b.File))
+	rank := func(r Result) int {
+		if r.Action == Waiting {
+			return len(kinds) + slices.Index(kinds, r.Kind)
+		}
+		return slices.Index(kinds, r.Kind)
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Name, b.Name), cmp.Compare(a.File, b.File))
 }
 
-// Failures returns the errors of the results that failed, each with its subject and fix, or nil.
+// Failures returns the errors of the results that failed, each with its subject and fix, and then one for
+// all changes that wait for them. It returns nil if there are none.
 func Failures(results []Result) error {
 	var errs []error
+	var waiting []Problem
 	for _, r := range results {
-		if r.Action != Failed {
-			continue
-		}
 		subject := strings.TrimSpace(string(r.Kind) + " " + r.Name)
-		errs = append(errs, fmt.Errorf("%s: %w\n  fix: %s", subject, r.Err, r.Fix))
+		switch {
+		case r.Action == Waiting:
+			waiting = append(waiting, r.problem())
+		case r.fileMissing():
+			errs = append(errs, fmt.Errorf("%s: %w\n  fix: %s; if you deleted it on purpose, start with %s",
+				subject, r.Err, r.Fix, suggest.Prune().DryRun().Code()))
+		case r.Action == Failed:
+			errs = append(errs, fmt.Errorf("%s: %w\n  fix: %s", subject, r.Err, r.Fix))
+		}
+	}
+	if len(waiting) > 0 {
+		errs = append(errs, fmt.Errorf("%s\n  fix: %s", DescribeWaiting(waiting), WaitingFix))
 	}
 	return errors.Join(errs...)
 }
@@ -119,9 +160,9 @@ func Failures(results []Result) error {
 // ErrNoFiles indicates that there is nothing to work on, as when a command runs outside its project.
 var ErrNoFiles = errors.New("found no source or destination files")
 
-// Run applies all files once. It returns the results in the order of their kinds, also with an
-// error. A file that fails is a result, so an error means that the pass could not finish, or that a
-// required directory cannot be read.
+// Run applies all files once. It returns the results in the order of their kinds, with the waiting
+// changes last, and does so even with an error. A file that fails is a result, so an error means that
+// the pass could not finish, or that a required directory cannot be read.
 func Run(ctx context.Context, cfg Config) ([]Result, error) {
 	unlock, err := lock(ctx, cfg)
 	if err != nil {

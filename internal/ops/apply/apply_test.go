@@ -159,7 +159,7 @@ func TestRun_StoresFailuresUntilFixedOrDeleted(t *testing.T) {
 	p.apply()
 	require.Empty(t, p.problems())
 	p.cfg.DryRun = false
-	require.Equal(t, []string{"source booking added", "source trip failed", "destination mail failed", "destination room added"}, p.apply())
+	require.Equal(t, []string{"source booking added", "source trip failed", "destination mail failed", "destination room waiting"}, p.apply())
 	require.Regexp(t, `^source trip \(.*trip.yaml\) was not applied: .*EBB_TEST_UNSET} is not set \| set EBB_TEST_UNSET .*`+
 		`\ndestination mail \(.*mail.yaml\) was not applied: .*mail.yaml:2:`, p.problems())
 
@@ -226,7 +226,7 @@ func TestRun_PrunesOnlyOnRequestAndOnlyWhenSure(t *testing.T) {
 	p.cfg = files
 	p.saveSource("half", "aggre")
 	save(t, p.cfg.Destinations, "half", "")
-	require.Subset(t, p.apply(), []string{"source trip failed", "destination seat failed"})
+	require.Subset(t, p.apply(), []string{"source trip waiting", "destination seat waiting"})
 	require.Equal(t, all, p.active(), "half-written files")
 
 	p.delete(p.cfg.Sources, "half")
@@ -277,7 +277,7 @@ func TestRun_RefusesDestinationWithoutActiveSource(t *testing.T) {
 	p.saveDestination("room", "bookings", "/rooms")
 	for _, dryRun := range []bool{true, false} {
 		p.cfg.DryRun = dryRun
-		require.Subset(t, p.apply(), []string{"source stay failed", "destination bed failed", "destination room failed"})
+		require.Subset(t, p.apply(), []string{"source stay failed", "destination bed waiting", "destination room failed"})
 	}
 	require.Equal(t, "booking:1 room:1", p.active())
 	require.Regexp(t, `version 1 remains in effect: .*did you mean "booking"\?`, p.problems())

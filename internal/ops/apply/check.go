@@ -10,12 +10,10 @@ import (
 	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/destinations/dryrun"
-	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/ops/flow"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/keyring"
-	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // CheckConfig selects the files for [Check].
@@ -167,12 +165,8 @@ func (c *checker) seesSources() bool {
 
 // checkSubscriptions reports the destinations of a source whose create event none of them receives.
 func (c *checker) checkSubscriptions(specs []*config.Spec) {
-	var set []sagastore.Destination
 	for _, spec := range specs {
-		set = append(set, endpoint.Destination(spec))
-	}
-	for _, spec := range specs {
-		err := sagastore.CheckPlans([]*sources.Version{c.known.Get(spec.Aggregate)}, set, nil)
+		err := destinations.CheckCreates(c.known.Get(spec.Aggregate).Spec, specs, nil)
 		c.report(yamlfile.ProblemsOf(spec.File, err))
 	}
 }

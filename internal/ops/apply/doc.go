@@ -6,28 +6,32 @@
 // to the files or the registered state. The files always win, so applying old files rolls back.
 // Passes of all processes take turns.
 //
-// A file that fails is stored as a [Problem] until a later pass applies it or no longer finds it. It
-// does not stop unrelated files. A source that fails or is slow holds back only its own destinations.
-//
-// A source file fails if it takes away a declaration that an active destination needs.
+// A file that fails is stored as a [Problem] until a later pass applies it or no longer finds it.
 //
 // [Check] validates the same files offline.
 //
+// # Faults
+//
+// A source's file and its destinations' files are checked together. While one is invalid or refused, or
+// an active destination's file is missing, none of their changes is applied. Each is [Waiting], and the
+// previous versions keep running. See [destinations.Fault].
+//
+//   - A faulty file whose source is in doubt holds back every source. It cannot be parsed, names an
+//     unknown source, or changes its source.
+//   - A file that equals its registered version is no fault, unless other changes make it invalid.
+//   - A new source is registered in any case, because its earlier events are never delivered.
+//   - Destinations also wait if the setup of their source fails, but not if its connector does.
+//
+// A source file is refused if it takes away a declaration that an active destination needs. Package
+// destinations lists the refusals of destination files.
+//
 // # Removal
 //
-// Only [Run] with [Config.Prune] removes what has no file. It removes nothing of a kind that has an
-// invalid file, because that may be the missing one, and no source if their directory is empty.
+// Only [Run] with [Config.Prune] removes what has no file, and applies a move to another event. It
+// removes no source if their directory is empty. A removal waits for a fault like any other change.
 //
 // A Watcher never prunes, because it cannot tell a deleted file from an incomplete deployment.
-// The registered version keeps running, and a [Problem] says that its file is missing. Until that is
-// resolved, a new or changed destination for the same events is refused, because it may be the replacement.
-// While a file is missing or invalid, no other file can end a dependency on that destination, or of it.
+// The registered version keeps running, and a [Problem] says that its file is missing.
 //
 // A file that declares renamed_from removes the former name in any pass, also in a Watcher's.
-//
-// # Open orders
-//
-// Once orders depend on a destination, two changes to its file are refused: a change between HTTP and Go
-// without a rename, and a move to another event. A prune applies the move. Until then, the move holds back other
-// changes for its events, as a missing file does. See [destinations.History].
 package apply

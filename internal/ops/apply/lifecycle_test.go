@@ -25,7 +25,7 @@ func TestRun_KeepsUniqueByOfFollowUp(t *testing.T) {
 	p.saveDestination("room", "booking", "/rooms")
 	save(t, p.cfg.Destinations, "bill", followUp("ended"))
 	p.apply()
-	require.Equal(t, "booking:1 room:1", p.active())
+	require.Equal(t, "booking:1", p.active())
 	require.Contains(t, p.problems(), "needs unique_by for ended")
 
 	p.saveSource("booking", bookingSource("placed: once, ended: once"))

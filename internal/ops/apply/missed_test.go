@@ -48,6 +48,28 @@ func TestRefusedDestination_ReportsTheOrdersThatRanWithoutIt(t *testing.T) {
 	require.Empty(t, s.missedOrders())
 }
 
+func TestWaitingDestination_ReportsTheOrdersThatRanWithoutIt(t *testing.T) {
+	t.Parallel()
+	s, charge := newShopWithoutCharge(t)
+	s.place("earlier", "")
+	require.Error(t, s.deploy(flowtest.Files{chargePath: charge, "consumers/mail.yaml": "destination: ["}))
+	s.place("unpaid", "")
+	require.NoError(t, s.deploy(flowtest.Files{chargePath: charge}))
+	require.Equal(t, map[string][]string{"charge": {"unpaid"}}, s.missedOrders())
+}
+
+func TestWaitingChange_ReportsTheEventsOfTheTypeThatItAdds(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, chargeOn(t, "order.placed"))
+	wider := chargeOn(t, "[order.placed, order.shipped]")
+	require.Error(t, s.deploy(flowtest.Files{chargePath: wider[chargePath], "consumers/mail.yaml": "destination: ["}))
+	s.place("placed", "charge")
+	s.place("shipped", "charge")
+	s.ship("shipped", "")
+	require.NoError(t, s.deploy(wider))
+	require.Equal(t, map[string][]string{"charge": {"shipped"}}, s.missedOrders())
+}
+
 func TestRefusedDestination_IsRecognizedByItsFile(t *testing.T) {
 	t.Parallel()
 	s, charge := newShopWithoutCharge(t)
@@ -112,7 +134,7 @@ func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAnotherMoved(t *testi
 	s.place("earlier", "charge")
 	moved := chargeOn(t, "order.shipped")
 	moved["consumers/authorize.yaml"] = "{ destination: authorize, on: order.placed, handler: go }"
-	require.ErrorContains(t, s.register(moved), "whose move to another event was not applied")
+	require.ErrorContains(t, s.register(moved), "the new destination authorize")
 	s.place("paid", "charge")
 	s.cfg.Prune = true
 	require.NoError(t, s.register(moved))
@@ -146,17 +168,15 @@ func TestMissedEvents_NameTheProviderThatChargedSomeOfThem(t *testing.T) {
 	const oldPath = "consumers/old.yaml"
 	const newPath = "consumers/new.yaml"
 	s := newShop(t, flowtest.Files{oldPath: provider(t, "old", "true")})
-	require.Error(t, s.deploy(flowtest.Files{newPath: "destination: ["}))
+	switchedOff := provider(t, "old", "false")
+	require.Error(t, s.deploy(flowtest.Files{oldPath: switchedOff, newPath: "destination: ["}))
 	s.place("paid", "old")
-	switchedOff := flowtest.Files{oldPath: provider(t, "old", "false")}
-	require.Error(t, s.register(flowtest.Files{oldPath: switchedOff[oldPath], newPath: "destination: ["}))
-	s.files = switchedOff
-	s.Apply(switchedOff)
-	s.place("unpaid", "")
-	require.NoError(t, s.deploy(flowtest.Files{newPath: provider(t, "new", "true")}))
+	s.Play("declined", wording.Undone,
+		"{ event: order.placed, payload: { total: 50 }, calls: [{ destination: old, response: { status: 402 }, result: rejected }] }")
+	require.NoError(t, s.deploy(flowtest.Files{oldPath: switchedOff, newPath: provider(t, "new", "true")}))
 
 	missed := s.missedEvents()
-	require.Equal(t, []string{"paid", "unpaid"}, missed.Aggregates)
+	require.Equal(t, []string{"paid"}, missed.Aggregates)
 	require.Equal(t, []string{"old"}, missed.Substitutes)
 	require.Equal(t, 1, missed.Substituted)
 }

@@ -247,7 +247,7 @@ func TestMoveRecipe_ChargesEarlier(t *testing.T) {
 	s.place("new", "prepay")
 
 	// A rollback of both deployments would leave prepay running without its file, and postpay without its guard.
-	require.ErrorContains(t, s.register(original), `"postpay" may be meant to take over`)
+	require.ErrorContains(t, s.register(original), "wait for the missing file of destination prepay")
 
 	s.ship("old", "postpay")
 	s.ship("guarded", "postpay")

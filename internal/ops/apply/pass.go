@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ebbline/ebb/internal/destinations"
 	"github.com/ebbline/ebb/internal/sources"
 )
 
@@ -33,12 +35,16 @@ type pass struct {
 	onSlow func(key)
 
 	// start is zero in a dry run.
-	start   passStart
-	specs   []*sources.Spec // the valid source files
-	invalid []invalidFile
-	// sourceWarnings holds the warnings of the valid source files, by aggregate.
-	sourceWarnings map[string][]string
-	results        map[key]Result
+	start passStart
+	// registered and history hold the sources and the destinations at the start of the pass.
+	registered sources.Set
+	history    destinations.History
+	specs      []*sources.Spec // the valid source files
+	invalid    []invalidFile
+	plan       destinations.Plan
+	// unreported holds the entries of the plan that have no result yet.
+	unreported []destinations.Entry
+	results    map[key]Result
 	// pending holds the results that tasks have yet to report.
 	pending map[key]bool
 }
@@ -59,7 +65,8 @@ func (p *pass) run(ctx context.Context) ([]Result, error) {
 }
 
 func (p *pass) applyAll(ctx context.Context) error {
-	registered, err := p.registeredSources(ctx)
+	var err error
+	p.registered, err = p.registeredSources(ctx)
 	if err != nil {
 		return err
 	}
@@ -69,12 +76,10 @@ func (p *pass) applyAll(ctx context.Context) error {
 			return err
 		}
 	}
-	p.specs, p.invalid = parseSources(p.files.sources.files)
-	if err := p.checkSourcesAgainstDestinations(ctx, registered); err != nil {
+	if err := p.makePlan(ctx); err != nil {
 		return err
 	}
-	p.addSourcesWithoutTask(registered)
-	tasks := p.tasks(registered)
+	tasks := p.tasks()
 	for _, t := range tasks {
 		for _, k := range t.keys() {
 			p.pending[k] = true
@@ -130,8 +135,13 @@ func (p *pass) announcePending() {
 
 func (p *pass) receive(ctx context.Context, r report) {
 	delete(p.pending, r.key)
-	if r.result != nil && ctx.Err() == nil {
-		p.add(*r.result)
+	if r.result == nil || ctx.Err() != nil {
+		return
+	}
+	p.add(*r.result)
+	if p.leavesSourceUnapplied(*r.result) {
+		subject := cmp.Or(r.result.File, "the removal of source "+r.result.Name)
+		p.plan.Faults = append(p.plan.Faults, destinations.Fault{Source: r.result.Name, Subject: subject})
 	}
 }
 
@@ -163,10 +173,15 @@ func (p *pass) isSettled(k key) bool {
 	return ok
 }
 
-// sourcePending reports whether a source is still being applied.
-func (p *pass) sourcePending(name string) bool {
+func (p *pass) hasResult(k key) bool {
+	_, ok := p.results[k]
+	return ok
+}
+
+// sourcePending reports whether the changes to a source's destinations have to await a source that is still being applied.
+func (p *pass) sourcePending(source string) bool {
 	for k := range p.pending {
-		if k.kind == Source && k.name == name {
+		if k.kind == Source && p.plan.Joins(k.name, source) {
 			return true
 		}
 	}

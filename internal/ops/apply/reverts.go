@@ -29,7 +29,7 @@ func (v *reverts) observe(r Result) {
 	}
 	subject := key{kind: r.Kind, name: r.Name}
 	previous := v.previous[subject]
-	if previous.Action == Failed || r.Version <= previous.Version+1 {
+	if previous.Action.isProblem() || r.Version <= previous.Version+1 {
 		return
 	}
 	if v.failures == nil {

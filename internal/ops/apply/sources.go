@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -42,30 +43,61 @@ func (t task) keys() []key {
 	return keys
 }
 
-// addSourcesWithoutTask adds the results of invalid files, and of the sources that are kept without a file.
-func (p *pass) addSourcesWithoutTask(registered sources.Set) {
+// addInvalidSources adds the results of the source files that cannot be read or parsed.
+func (p *pass) addInvalidSources() {
 	p.addUnreadableDir(Source, p.Sources, p.files.sources)
 	for _, file := range p.invalid {
 		r := Result{Kind: Source, Name: file.Stem(), File: file.Path}
-		if v := registeredFrom(registered, file.Path); v != nil {
+		if v := registeredFrom(p.registered, file.Path); v != nil {
 			r.Name = v.Aggregate
 			r.Version = v.Number
 		}
-		p.add(r.failed(file.reason, p.fix("correct or restore the file")))
+		p.add(r.failed(file.reason, p.fix("correct the file")))
 	}
-	for _, v := range p.orphanedSources(registered) {
-		r := Result{Kind: Source, Name: v.Aggregate, Version: v.Number}
+}
+
+// addSourcesWithoutFile adds the results of the active sources that have no file and are not pruned.
+func (p *pass) addSourcesWithoutFile() {
+	if p.prunesSources() {
+		return
+	}
+	for _, v := range p.orphanedSources() {
+		r := p.sourceResult(v.Aggregate)
+		successor := p.successorOf(v)
 		switch {
-		case !p.Prune:
-			p.add(p.keptResult(r))
-		case len(p.invalid) > 0:
-			p.add(r.failed(errors.New("it was not removed: an invalid file may belong to it"), "correct or restore that file"))
-		case len(p.specs) == 0:
-			err := errors.New("it was not removed: the directory has no source files, which may be a mistake; " +
+		case p.Prune:
+			err := errors.New("it was not removed: the directory has no valid source files, which may be a mistake; " +
 				"to remove the last source, run " + suggest.RemoveSource(v.Aggregate).Code())
 			p.add(r.failed(err, p.fix("restore its file")))
+		case successor != nil && p.holdsBackChanges(""):
+			err := fmt.Errorf("its file %s now declares the source %s", successor.File, successor.Aggregate)
+			p.add(r.failed(err, p.fix("correct the file")+"; to replace the source, start with "+suggest.Prune().DryRun().Code()))
+		default:
+			p.add(p.keptResult(r))
 		}
 	}
+}
+
+// sourceResult returns the result of a source, without an action.
+func (p *pass) sourceResult(aggregate string) Result {
+	r := Result{Kind: Source, Name: aggregate}
+	if p.isActive(aggregate) {
+		r.Version = p.registered.Get(aggregate).Number
+	}
+	spec := p.specOf(aggregate)
+	if spec == nil {
+		return r
+	}
+	r.File = spec.File
+	for _, warning := range sourceWarnings(spec, p.plan.Active) {
+		r.Warnings = append(r.Warnings, warning.String())
+	}
+	return r
+}
+
+// isActive reports whether a source was active at the start of the pass.
+func (p *pass) isActive(aggregate string) bool {
+	return slices.Contains(p.registered.Names(), aggregate)
 }
 
 // registeredFrom returns the active source whose file had the same name as path, or nil.
@@ -79,19 +111,40 @@ func registeredFrom(registered sources.Set, path string) *sources.Version {
 }
 
 // orphanedSources returns the active sources that have no file, valid or not.
-func (p *pass) orphanedSources(registered sources.Set) []*sources.Version {
+func (p *pass) orphanedSources() []*sources.Version {
 	if !p.covers(Source) {
 		return nil
 	}
-	return slices.DeleteFunc(registered.Active(), func(v *sources.Version) bool {
-		return p.specOf(v.Aggregate) != nil ||
-			slices.ContainsFunc(p.invalid, func(f invalidFile) bool { return registeredFrom(registered, f.Path) == v })
+	return slices.DeleteFunc(p.registered.Active(), func(v *sources.Version) bool {
+		ownsFile := func(f invalidFile) bool {
+			return registeredFrom(p.registered, f.Path) == v || bytes.Equal(f.Data, v.Text)
+		}
+		return p.specOf(v.Aggregate) != nil || slices.ContainsFunc(p.invalid, ownsFile)
 	})
+}
+
+// successorOf returns the valid file that has the name of an orphaned source's file, or nil. It declares another source,
+// perhaps only because its aggregate is misspelled.
+func (p *pass) successorOf(orphan *sources.Version) *sources.Spec {
+	for _, spec := range p.specs {
+		if filepath.Base(spec.File) == filepath.Base(orphan.File) {
+			return spec
+		}
+	}
+	return nil
 }
 
 // prunesSources reports whether the pass removes the sources that have no file. An empty directory is no
 // evidence: Docker creates one for a missing bind mount, and a removal drops the source's replication slot.
-func (p *pass) prunesSources() bool { return p.Prune && len(p.specs) > 0 && len(p.invalid) == 0 }
+func (p *pass) prunesSources() bool { return p.Prune && len(p.specs) > 0 }
+
+// prunedSources returns the active sources that the pass removes, unless a fault holds that back.
+func (p *pass) prunedSources() []*sources.Version {
+	if !p.prunesSources() {
+		return nil
+	}
+	return p.orphanedSources()
+}
 
 // specOf returns the valid file of a source, or nil.
 func (p *pass) specOf(aggregate string) *sources.Spec {
@@ -104,12 +157,12 @@ func (p *pass) specOf(aggregate string) *sources.Spec {
 }
 
 // tasks returns a task for every source that has a file or is registered.
-func (p *pass) tasks(registered sources.Set) []task {
+func (p *pass) tasks() []task {
 	var aggregates []string
 	for _, spec := range p.specs {
 		aggregates = append(aggregates, spec.Aggregate)
 	}
-	for _, v := range registered {
+	for _, v := range p.registered {
 		aggregates = append(aggregates, v.Aggregate)
 	}
 	slices.Sort(aggregates)
@@ -120,8 +173,8 @@ func (p *pass) tasks(registered sources.Set) []task {
 		if t.spec != nil {
 			source.file = t.spec.File
 		}
-		prune := p.prunesSources() && slices.Contains(registered.Active(), registered.Get(aggregate))
-		if (t.spec != nil || prune) && !p.isSettled(source) {
+		isPruned := slices.Contains(p.prunedSources(), p.registered.Get(aggregate))
+		if (t.spec != nil || isPruned) && !p.hasResult(source) { // it may be settled, refused or waiting
 			t.source = &source
 		}
 		stream := key{Connector, p.Connectors.NameOf(aggregate), source.file}
@@ -133,7 +186,7 @@ func (p *pass) tasks(registered sources.Set) []task {
 	return tasks
 }
 
-// runTask sends one report for each of the task's keys. It must not modify p.
+// runTask sends one report for each of the task's keys. It must not modify p, nor read its results or faults.
 func (p *pass) runTask(ctx context.Context, t task, reports chan<- report) {
 	var source Result
 	if t.source != nil {
@@ -148,14 +201,7 @@ func (p *pass) runTask(ctx context.Context, t task, reports chan<- report) {
 func (p *pass) applySource(ctx context.Context, t task) Result {
 	ctx, cancel := withSetupTimeout(ctx, sourceTimeout)
 	defer cancel()
-	r := Result{Kind: Source, Name: t.aggregate, File: t.source.file, Warnings: p.sourceWarnings[t.aggregate]}
-	registered, err := p.registeredSources(ctx)
-	if err != nil {
-		return r.failed(err, p.fix("restore access to Ebb's database"))
-	}
-	if v := registered.Get(t.aggregate); !v.Removed {
-		r.Version = v.Number
-	}
+	r := p.sourceResult(t.aggregate)
 	var done provision.Result
 	switch {
 	case t.spec == nil:
@@ -165,7 +211,7 @@ func (p *pass) applySource(ctx context.Context, t task) Result {
 		if Action(done.Action) != Unchanged {
 			r.Preview = done.Preview
 		}
-	case registered.Unchanged(t.spec): // the health checks report on its stream
+	case p.registered.Unchanged(t.spec): // the health checks report on its stream
 		r.Action = Unchanged
 		return r
 	default:
@@ -182,6 +228,19 @@ func (p *pass) applySource(ctx context.Context, t task) Result {
 	r.Action = Action(done.Action)
 	r.Version = done.Version
 	return r
+}
+
+// leavesSourceUnapplied reports whether the result of a task is a failure to change or remove a source. The changes to
+// its destinations must then wait, because they may be right only together with it.
+func (p *pass) leavesSourceUnapplied(r Result) bool {
+	if r.Kind != Source || r.Action != Failed {
+		return false
+	}
+	if spec := p.specOf(r.Name); spec != nil {
+		return !p.registered.Unchanged(spec) // a dry run also checks unchanged files
+	}
+	_, isRemoved := errors.AsType[*provision.CleanupError](r.Err)
+	return !isRemoved
 }
 
 // withSetupTimeout is like context.WithTimeout, but starts over whenever a batch of a table's existing

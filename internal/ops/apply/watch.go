@@ -159,8 +159,8 @@ func (w *Watcher) registeredState(ctx context.Context) (string, error) {
 	return fmt.Sprint(latest, len(versions)), nil // maps are printed in key order
 }
 
-func hasFailure(results []Result) bool {
-	return slices.ContainsFunc(results, func(r Result) bool { return r.Action == Failed })
+func hasProblem(results []Result) bool {
+	return slices.ContainsFunc(results, func(r Result) bool { return r.Action.isProblem() })
 }
 
 // runPass applies the files, except those that have succeeded according to state, and updates state.
@@ -183,7 +183,7 @@ func (w *Watcher) runPass(ctx context.Context, state *progress) error {
 		onSlow:   func(k key) { w.logSlow(ctx, k) },
 	}
 	for _, r := range state.results {
-		if r.Action != Failed {
+		if !r.Action.isProblem() {
 			p.settled[r.key()] = r
 		}
 	}
@@ -192,7 +192,7 @@ func (w *Watcher) runPass(ctx context.Context, state *progress) error {
 		return err
 	}
 	state.reverts.remember(state.results)
-	state.done = !hasFailure(state.results)
+	state.done = !hasProblem(state.results)
 	w.applied.Store(true)
 	maps.DeleteFunc(w.logged, func(k key, _ Result) bool { return p.results[k].Action == "" })
 	return nil
@@ -214,6 +214,8 @@ func (w *Watcher) logResult(ctx context.Context, r Result) {
 		log.ErrorContext(ctx, string(r.Kind)+" has no file, and keeps running", "version", r.Version, "fix", r.Fix)
 	case r.Action == Failed && r.Reason != last.Reason:
 		log.ErrorContext(ctx, string(r.Kind)+" not applied", "problem", r.Reason, "fix", r.Fix)
+	case r.Action == Waiting && r.Reason != last.Reason:
+		log.WarnContext(ctx, string(r.Kind)+" waits for a faulty file", "faulty", r.Reason, "fix", WaitingFix)
 	case r.Action == Added || r.Action == Changed || r.Action == Removed:
 		log.InfoContext(ctx, string(r.Kind)+" applied", "change", string(r.Action), "version", r.Version)
 	}

@@ -24,11 +24,11 @@ func TestWatcher_FollowsChanges(t *testing.T) {
 	p.saveDestination("mail", "booking", "/mail")
 	p.awaitActive("booking:1 mail:1 room:1")
 
-	// An invalid file leaves its last valid version active, and other files are still applied.
+	// An invalid file leaves its last valid version active, and holds back the others.
 	save(t, p.cfg.Destinations, "mail", "destination: mail\nonn: placed\n")
 	p.saveDestination("crm", "booking", "/deals")
-	p.awaitProblems(`^destination mail .* version 1 remains in effect: .*mail.yaml:2:1`)
-	require.Equal(t, "booking:1 crm:1 mail:1 room:1", p.active())
+	p.awaitProblems(`(?s)^destination mail .* version 1 remains in effect: .*mail.yaml:2:1.*the new destination crm .* waits for .*mail.yaml`)
+	require.Equal(t, "booking:1 mail:1 room:1", p.active())
 
 	p.saveDestination("mail", "booking", "/letters")
 	p.awaitActive("booking:1 crm:1 mail:2 room:1")

@@ -17,6 +17,7 @@ import (
 const (
 	FileUnapplied inspect.Code = "file.unapplied"
 	FileMissing   inspect.Code = "file.missing"
+	FileWaiting   inspect.Code = "file.waiting"
 	FileWatchers  inspect.Code = "file.watchers"
 	FileNoSource  inspect.Code = "file.no-source"
 )
@@ -29,8 +30,16 @@ func checkFiles(ctx context.Context, p *probe) error {
 	if err != nil {
 		return err
 	}
+	var waiting []apply.Problem
 	for _, problem := range problems {
-		p.report(fileFinding(problem))
+		if problem.Waiting {
+			waiting = append(waiting, problem)
+		} else {
+			p.report(fileFinding(problem))
+		}
+	}
+	if len(waiting) > 0 {
+		p.report(waitingFinding(waiting))
 	}
 	watchers, since, err := apply.Watchers(ctx, p.Pool)
 	if err != nil {
@@ -58,6 +67,14 @@ func fileFinding(problem apply.Problem) inspect.Finding {
 			suggest.Prune().If("it was").WithNote(pruneEffects))}
 	}
 	return f
+}
+
+// waitingFinding lists all waiting changes in one finding, so that they do not bury the faulty file.
+func waitingFinding(waiting []apply.Problem) inspect.Finding {
+	oldest := slices.MinFunc(waiting, func(a, b apply.Problem) int { return a.Since.Compare(b.Since) })
+	return inspect.Finding{
+		Code: FileWaiting, Message: apply.DescribeWaiting(waiting), Fix: suggest.Fix{Note: apply.WaitingFix}, Since: oldest.Since,
+	}
 }
 
 // reportMissingSources reports the active destinations whose source is not active, except in a

@@ -82,6 +82,7 @@ var headlines = map[inspect.Code]wording.Headline{
 
 	FileUnapplied: {Title: "File not applied", Detail: "changes to {} are not in effect"},
 	FileMissing:   {Title: "File missing", Detail: "{} keeps running as it was last applied"},
+	FileWaiting:   {Title: "Changes held back", Detail: "they wait for a faulty or missing file"},
 	FileWatchers:  {Title: "Files in conflict", Detail: "more than one process is applying files"},
 	FileNoSource:  {Title: "Source missing", Detail: "{} has nothing to deliver"},
 }

@@ -591,6 +591,7 @@ CREATE TABLE ebb.apply_problems (
 	reason  text        NOT NULL,
 	fix     text        NOT NULL,
 	missing boolean     NOT NULL DEFAULT false, -- it is active, but has no file
+	waiting boolean     NOT NULL DEFAULT false, -- it is held back, and reason names the faulty files
 	since   timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (kind, name, file)
 );
