@@ -2,7 +2,9 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/test/doctest"
@@ -159,31 +162,75 @@ func (c *checkout) addReaders(ctx context.Context) error {
 	return err
 }
 
-// deploy applies the files of a recipe. The shop switches to that recipe's events only if Ebb accepts them all.
-func (c *checkout) deploy(ctx context.Context, recipe string) error {
+// destinationFiles returns the destination files of the project in a directory.
+func destinationFiles(dir string) []yamlfile.File {
+	return config.WithoutTests(apply.Dir{Path: filepath.Join(dir, apply.DestinationDir)}.Files())
+}
+
+// addFlaw damages the file of a deployment in a project's directory.
+func (c *checkout) addFlaw(dir string, m story.Move) error {
+	path := filepath.Join(dir, m.File)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) { // shrinking has replaced the recipe
+		return errImpossible
+	}
+	if err != nil {
+		return err
+	}
+	switch m.Flaw {
+	case story.Typo:
+		return os.WriteFile(path, append(text, "\ntimeuot: 5s\n"...), 0o600)
+	case story.Conflict:
+		others := slices.DeleteFunc(destinationFiles(dir), func(other yamlfile.File) bool { return other.Path == path })
+		return os.WriteFile(path, fmt.Appendf(text, "\nrenamed_from: %s\n", config.NameIn(others[0].Data)), 0o600)
+	case story.Forgotten:
+		if c.endpoints[config.NameIn(text)] == nil { // Ebb cannot miss a file that it has never seen
+			return errImpossible
+		}
+		return os.Remove(path)
+	}
+	return fmt.Errorf("unknown flaw %q", m.Flaw)
+}
+
+// deploy applies the files of a recipe. The shop switches to that recipe's events if Ebb accepts them all. It also
+// does if Ebb applies a part of a deployment with a flaw, because nobody suspects one when the new calls begin.
+func (c *checkout) deploy(ctx context.Context, m story.Move) error {
+	recipe := m.What
 	dir, err := c.writeRecipe(recipe)
 	if err != nil {
 		return err
+	}
+	if m.Flaw != "" {
+		if err := c.addFlaw(dir, m); err != nil {
+			return err
+		}
 	}
 	results, err := c.applyDir(ctx, dir)
 	if err != nil {
 		return err
 	}
-	var applied, refused []string
+	var applied, refused, waiting []string
 	for _, r := range results {
 		switch r.Action {
 		case apply.Added, apply.Changed:
 			applied = append(applied, r.Name)
 		case apply.Failed:
 			refused = append(refused, r.Name)
+		case apply.Waiting:
+			waiting = append(waiting, r.Name)
 		}
 	}
 	move := len(c.run.Story.Moves)
-	c.run.Notes[move] = append(c.run.Notes[move], fmt.Sprintf("Ebb applies %v and refuses %v", applied, refused))
-	if len(refused) > 0 {
-		if len(applied) > 0 {
-			c.deployments = append(c.deployments, "partial deployment")
-		}
+	c.run.Notes[move] = append(c.run.Notes[move], fmt.Sprintf("Ebb applies %v, refuses %v and holds back %v", applied, refused, waiting))
+	if m.Flaw != "" && len(waiting) > 0 {
+		c.run.Reached["deploy with "+m.Flaw] = true
+	}
+	isPartial := len(refused) > 0 && len(applied) > 0
+	if isPartial {
+		c.deployments = append(c.deployments, "partial deployment")
+	}
+	hasUnnoticedFlaw := isPartial && m.Flaw != ""
+	if len(refused) > 0 && !hasUnnoticedFlaw {
 		return nil
 	}
 	// The checkout is not named, so that a fault which it shows is known for every recipe that builds on it.

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/resolve"
 	"github.com/ebbline/ebb/internal/saga"
@@ -60,13 +62,23 @@ func (g *checkoutGenerator) playRound(ctx context.Context, round int) error {
 		turns = append(turns, slices.Repeat([]int{round*ordersPerRound + i + 1}, 3+g.IntN(5))...)
 	}
 	g.Shuffle(len(turns), func(i, j int) { turns[i], turns[j] = turns[j], turns[i] })
-	deployment := -1
+	deployments := map[int]story.Move{} // by turn
 	if round > 0 && g.percent(80) {
-		deployment = ordersPerRound + g.IntN(len(turns)/2)
+		turn := ordersPerRound + g.IntN(len(turns)/2)
+		deployment := story.Move{Kind: story.Deploy, What: g.drawRecipe()}
+		deployments[turn] = deployment
+		if g.percent(50) {
+			flawed, err := g.withFlaw(deployment)
+			if err != nil {
+				return err
+			}
+			deployments[turn] = flawed
+			deployments[turn+1+g.IntN(len(turns)/2)] = deployment // the correction, unless the round ends first
+		}
 	}
 	for i, number := range turns {
-		if i == deployment {
-			if err := g.deploy(ctx); err != nil {
+		if deployment, isDue := deployments[i]; isDue {
+			if err := g.deploy(ctx, deployment); err != nil {
 				return err
 			}
 		}
@@ -77,10 +89,28 @@ func (g *checkoutGenerator) playRound(ctx context.Context, round int) error {
 	return g.endRound(ctx)
 }
 
+// withFlaw returns a deployment in which one file is broken or missing.
+func (g *checkoutGenerator) withFlaw(m story.Move) (story.Move, error) {
+	dir, err := g.c.writeRecipe(m.What)
+	if err != nil {
+		return m, err
+	}
+	m.Flaw = pick(g.dice, story.Typo, story.Conflict, story.Forgotten)
+	var paths []string
+	for _, file := range destinationFiles(dir) {
+		paths = append(paths, filepath.Join(apply.DestinationDir, filepath.Base(file.Path)))
+	}
+	if m.Flaw == story.Typo {
+		paths = append(paths, filepath.Join(apply.SourceDir, story.SourceName+".yaml"))
+	}
+	m.File = pick(g.dice, paths...)
+	return m, nil
+}
+
 // deploy deploys a recipe. The operator may then send the latest orders to the destinations that have missed their events.
-func (g *checkoutGenerator) deploy(ctx context.Context) error {
+func (g *checkoutGenerator) deploy(ctx context.Context, deployment story.Move) error {
 	before := maps.Clone(g.c.eventTypes)
-	if err := g.c.play(ctx, story.Move{Kind: story.Deploy, What: g.drawRecipe()}); err != nil {
+	if err := g.c.play(ctx, deployment); err != nil {
 		return err
 	}
 	var moves []story.Move

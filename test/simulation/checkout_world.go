@@ -111,7 +111,7 @@ func (c *checkout) makeMove(ctx context.Context, m story.Move) error {
 	case story.Replay:
 		err = c.replay(ctx, m)
 	case story.Deploy:
-		err = c.deploy(ctx, m.What)
+		err = c.deploy(ctx, m)
 	case story.Edit:
 		err = c.edit(ctx, m.At)
 	default:

@@ -14,7 +14,7 @@
 // the old authorization. [Simulator.ExploreCheckout] searches for such endings with the same scheduler. It plays the
 // shipped files of examples/checkout and its recipes, with the shop and the providers of package money, which also judges
 // the orders. The operator takes any truthful action that Ebb accepts, replays orders, and deploys one recipe over another
-// with package apply. A refusal is never a failure.
+// with package apply. Half of those deployments begin with a file that is broken or missing. A refusal is never a failure.
 //
 // That search does not cover yet:
 //

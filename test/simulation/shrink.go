@@ -47,6 +47,7 @@ func (k *shrinker) shrinkCheckout(failing int) {
 		switch m.Kind {
 		case story.Deploy:
 			k.try(func(s *story.Story) { s.Moves[i].What = story.Checkout })
+			k.try(func(s *story.Story) { s.Moves[i] = story.Move{Kind: story.Deploy, What: s.Moves[i].What} })
 		case story.Place, story.Change, story.Ship, story.Authenticate:
 			k.try(func(s *story.Story) { s.Moves[i].What = "" })
 		}

@@ -38,8 +38,15 @@ const (
 // The operator's moves that only a story with a recipe has. In such a story, Act takes any action that Ebb accepts, and
 // Edit adds a comment to a file.
 const (
-	Deploy Kind = "deploy" // applies the files of the recipe What without --prune
+	Deploy Kind = "deploy" // applies the files of the recipe What without --prune; one of them may have a Flaw
 	Replay Kind = "replay" // replays an order to a destination in the mode What: "missed", "resend" or "redo"
+)
+
+// The values of Move.Flaw.
+const (
+	Typo      = "typo"      // the file has an unknown key
+	Conflict  = "conflict"  // the destination's file is valid on its own, but claims the name of another file
+	Forgotten = "forgotten" // the file of an active destination is missing
 )
 
 // Cards. The provider accepts any other value at once.

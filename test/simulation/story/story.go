@@ -64,6 +64,10 @@ type Move struct {
 	Lacks string `yaml:"lacks,omitempty"`
 	// SendAt describes the payload's time: "soon", "late", "missing", "zoneless", or "" for one that has passed.
 	SendAt string `yaml:"send_at,omitempty"`
+
+	// Flaw is what is wrong with one file of a deployment, or "" for nothing. File is its path in the project.
+	Flaw string `yaml:"flaw,omitempty"`
+	File string `yaml:"file,omitempty"`
 }
 
 // Kind is the kind of a move.
