@@ -64,7 +64,7 @@ func TestRun_FaultHoldsBackItsSource(t *testing.T) {
 			},
 			onlyTrip,
 		},
-		"source has a misspelled name": {func(p *project) { p.saveSource("booking", "aggregate: boking\noutbox: {table: public.none}") }, nothing},
+		"source has a misspelled name": {func(p *project) { p.saveSource("booking", "aggregate: boking\noutbox: {table: public.booking}") }, nothing},
 		"source is missing":            {func(p *project) { p.delete(p.cfg.Sources, "booking") }, onlyRoomToo},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -127,6 +127,22 @@ func TestRun_MissingFileFailsOnlyIfAChangeWaits(t *testing.T) {
 	p.cfg.Prune = true
 	require.Subset(t, p.apply(), []string{"destination mail removed", "destination room changed"})
 	require.Empty(t, p.problems())
+}
+
+func TestRun_ReplacesASourceOnlyWithAPrune(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/rooms")
+	p.apply()
+	p.saveSource("booking", "aggregate: stay\noutbox: {table: public.booking}")
+	p.saveDestination("room", "stay", "/rooms")
+	require.Equal(t, []string{"source booking failed", "destination room waiting"}, p.apply())
+	require.Contains(t, p.problems(), "from booking to stay (to replace the source, start with `ebb apply --prune --dry-run`)")
+
+	p.cfg.Prune = true
+	p.apply()
+	require.Equal(t, "stay:1 room:2", p.active())
 }
 
 func TestRun_RegistersANewSourceBesideAFault(t *testing.T) {

@@ -31,6 +31,7 @@ func (p *pass) makePlan(ctx context.Context) error {
 		}
 	}
 	p.specs, p.invalid = parseSources(p.files.sources.files)
+	p.refuseReplacedSources()
 	p.plan = destinations.NewPlan(destinations.PlanConfig{
 		Files:        slices.Concat(p.files.destinations.files, p.retainedFiles()),
 		Registered:   p.history.Versions,
@@ -89,14 +90,6 @@ func (p *pass) sourceFaults() []destinations.Fault {
 		isInEffect := slices.ContainsFunc(p.registered.Active(), func(v *sources.Version) bool { return bytes.Equal(v.Text, file.Data) })
 		if !isInEffect {
 			faults = append(faults, destinations.Fault{Subject: file.Path})
-		}
-	}
-	if p.Prune {
-		return faults
-	}
-	for _, v := range p.orphanedSources() {
-		if spec := p.successorOf(v); spec != nil {
-			faults = append(faults, destinations.Fault{Subject: spec.File})
 		}
 	}
 	return faults

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/ops/provision"
+	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
@@ -63,18 +64,13 @@ func (p *pass) addSourcesWithoutFile() {
 	}
 	for _, v := range p.orphanedSources() {
 		r := p.sourceResult(v.Aggregate)
-		successor := p.successorOf(v)
-		switch {
-		case p.Prune:
-			err := errors.New("it was not removed: the directory has no valid source files, which may be a mistake; " +
-				"to remove the last source, run " + suggest.RemoveSource(v.Aggregate).Code())
-			p.add(r.failed(err, p.fix("restore its file")))
-		case successor != nil && p.holdsBackChanges(""):
-			err := fmt.Errorf("its file %s now declares the source %s", successor.File, successor.Aggregate)
-			p.add(r.failed(err, p.fix("correct the file")+"; to replace the source, start with "+suggest.Prune().DryRun().Code()))
-		default:
+		if !p.Prune {
 			p.add(p.keptResult(r))
+			continue
 		}
+		err := errors.New("it was not removed: the directory has no valid source files, which may be a mistake; " +
+			"to remove the last source, run " + suggest.RemoveSource(v.Aggregate).Code())
+		p.add(r.failed(err, p.fix("restore its file")))
 	}
 }
 
@@ -123,15 +119,28 @@ func (p *pass) orphanedSources() []*sources.Version {
 	})
 }
 
-// successorOf returns the valid file that has the name of an orphaned source's file, or nil. It declares another source,
-// perhaps only because its aggregate is misspelled.
-func (p *pass) successorOf(orphan *sources.Version) *sources.Spec {
-	for _, spec := range p.specs {
-		if filepath.Base(spec.File) == filepath.Base(orphan.File) {
-			return spec
-		}
+// refuseReplacedSources turns each new file into an invalid one if it has the file name and the table or topic of a
+// source that has no file any more. Its aggregate may only be misspelled, so it takes a prune to replace that source.
+func (p *pass) refuseReplacedSources() {
+	if p.Prune {
+		return
 	}
-	return nil
+	for _, old := range p.orphanedSources() {
+		i := slices.IndexFunc(p.specs, func(spec *sources.Spec) bool {
+			return !p.isActive(spec.Aggregate) && filepath.Base(spec.File) == filepath.Base(old.File) && spec.Origin() == old.Origin()
+		})
+		if i < 0 {
+			continue
+		}
+		spec := p.specs[i]
+		problem := yamlfile.Problem{
+			File: spec.File, Line: 1, Column: 1,
+			Message:    fmt.Sprintf("the file has changed its aggregate from %s to %s", old.Aggregate, spec.Aggregate),
+			Suggestion: "to replace the source, start with " + suggest.Prune().DryRun().Code(),
+		}
+		p.invalid = append(p.invalid, invalidFile{yamlfile.File{Path: spec.File}, yamlfile.AsError([]yamlfile.Problem{problem})})
+		p.specs = slices.Delete(p.specs, i, i+1)
+	}
 }
 
 // prunesSources reports whether the pass removes the sources that have no file. An empty directory is no
