@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/cdc/relay"
 	"github.com/ebbline/ebb/internal/kafka/auth"
+	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/ops/mapping"
@@ -58,7 +59,7 @@ func exitCode(err error) int {
 	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.AddrInUseError](err),
 		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*audit.TooManyRowsError](err), cmderr.Is[*relay.TableError](err),
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*yamlfile.Problems](err),
-		errors.Is(err, sagastore.ErrEmptyPlan), errors.Is(err, sheet.ErrInvalid),
+		errors.Is(err, sagastore.ErrEmptyPlan), errors.Is(err, apply.ErrFileMissing), errors.Is(err, sheet.ErrInvalid),
 		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter), errors.Is(err, recovery.ErrInvalid),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
 		cmderr.Is[*provision.MappingError](err), cmderr.Is[*mapping.MismatchError](err), errors.Is(err, provision.ErrNoEbb):

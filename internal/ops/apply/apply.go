@@ -113,7 +113,7 @@ func (r Result) waiting(faults []destinations.Fault) Result {
 }
 
 // fileMissing reports whether r is the failure of a source or destination that stays active without a file.
-func (r Result) fileMissing() bool { return errors.Is(r.Err, errNoFile) }
+func (r Result) fileMissing() bool { return errors.Is(r.Err, ErrFileMissing) }
 
 // key identifies the subject of a result across passes.
 type key struct {

@@ -90,7 +90,7 @@ func (p *pass) destinationResult(ctx context.Context, e destinations.Entry, regi
 	case e.Err != nil:
 		return p.refusedResult(r, e)
 	case e.IsMissing && p.holdsBackChanges(e.Source):
-		return r.failed(errNoFile, p.fix("restore its file, or add `renamed_from: "+e.Name+"` to the file that has its new name"))
+		return r.failed(ErrFileMissing, p.fix("restore its file, or add `renamed_from: "+e.Name+"` to the file that has its new name"))
 	case e.Next == nil && e.File == "":
 		return p.keptResult(r)
 	case e.Next == nil:

@@ -202,13 +202,14 @@ func (p *pass) addUnreadableDir(kind Kind, dir Dir, l listing) {
 	}
 }
 
-var errNoFile = errors.New("it is still active, but has no file")
+// ErrFileMissing is the failure of an active source or destination that has no file.
+var ErrFileMissing = errors.New("it is still active, but has no file")
 
 // keptResult returns r for a source or destination that stays active without a file. For a watcher
 // that is a failure, because nobody reads its results.
 func (p *pass) keptResult(r Result) Result {
 	if p.watching {
-		return r.failed(errNoFile, p.fix("restore its file"))
+		return r.failed(ErrFileMissing, p.fix("restore its file"))
 	}
 	r.Action = Kept
 	return r
