@@ -205,7 +205,7 @@ type responseFlags struct {
 	Response string `help:"File with the destination's response body, or - for standard input. The undo and later steps read it." placeholder:"FILE" type:"existingfile"`
 	Status   int    `help:"HTTP status of the response. Defaults to 200." name:"response-status" placeholder:"CODE"`
 
-	WithoutResponse bool `help:"Continue without a response. A later undo of the step must then be made manually."`
+	WithoutResponse bool `help:"Continue without a response. An undo or a later step that reads it then needs action."`
 }
 
 // maxResponseBytes is the maximum size of a destination response in bytes.

@@ -89,6 +89,17 @@ func (t *Step) isNamed(name string) bool {
 	return t.Dest == name || slices.Contains(t.Rules.LaterNames, name)
 }
 
+// OwnSuccess returns the saga's own call to the named destination if it has succeeded, or nil. The
+// call may have been made under a former name, and may be in the middle of a resend.
+func (s *Saga) OwnSuccess(name string) *Step {
+	for _, t := range s.Steps {
+		if t.Dir == Do && t.isNamed(name) && (t.State == Succeeded || t.HasPriorSuccess()) {
+			return t
+		}
+	}
+	return nil
+}
+
 // followsEarlierEvents reports whether t is a pivot or depends on an earlier event. It then runs
 // only after all earlier events have finished, because until then a rejection could undo what it
 // builds on.

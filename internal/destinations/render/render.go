@@ -71,9 +71,9 @@ type Input struct {
 	CreatedAt time.Time
 	// Responses holds the successful responses of upstream destinations, by name. See StoredResponse.
 	Responses map[string]Response
-	// Missing explains, by destination, why a response to an earlier event is unknown. An expression
-	// fails if it evaluates such a response, even with has(). A destination that is in neither map is
-	// known to have none.
+	// Missing explains, by destination, why the response to a call that may have succeeded is unknown.
+	// An expression fails if it evaluates such a response, even with has(). A destination that is in
+	// neither map is known to have no success.
 	Missing map[string]string
 }
 
@@ -99,14 +99,18 @@ func parked(err error) Rendered {
 	return out
 }
 
-// parkedWithoutResponse parks a step that reads a response which Ebb does not have, and never will.
-func parkedWithoutResponse(s *config.Spec, in Input, destination string) Rendered {
+// parkedWithoutResponse parks a step that reads a response which Ebb does not have, and never will. condition is
+// the one that could not be tested, or nil if the request itself reads the response.
+func parkedWithoutResponse(s *config.Spec, in Input, destination string, condition *expr.Expr) Rendered {
 	read := expr.Read{Variable: expr.From, Steps: []expr.Step{{Name: destination}}}
 	why, unknown := in.Missing[destination]
 	if unknown {
+		if condition != nil {
+			why += "; check by hand whether the condition " + condition.String() + " is true"
+		}
 		why += fmt.Sprintf("; if the event has the value, read it from there, as in has(event.paymentId) ? event.paymentId : %s.id", read)
 	} else {
-		const format = "%s has not succeeded earlier in this %s (or was undone, or resolved without a response)"
+		const format = "%s has not succeeded earlier in this %s (or was undone)"
 		why = fmt.Sprintf(format, destination, cmp.Or(s.Aggregate, "aggregate"))
 	}
 	return Rendered{Outcome: saga.OutcomeParked, Reason: fmt.Sprintf("cannot read %s: %s", read, why), Code: saga.ReasonMissingResponse}
@@ -120,7 +124,7 @@ func Do(s *config.Spec, in Input) Rendered {
 	}
 	rendered, err := r.route(s)
 	if absent, ok := errors.AsType[*expr.NoResponseError](err); ok {
-		return parkedWithoutResponse(s, in, absent.Destination)
+		return parkedWithoutResponse(s, in, absent.Destination, r.untested)
 	}
 	if err != nil {
 		return parked(err)
@@ -147,6 +151,7 @@ func (r *renderer) route(s *config.Spec) (Rendered, error) {
 			name = fmt.Sprintf("routes[%d].when", i)
 		}
 		if err != nil {
+			r.untested = route.When
 			return Rendered{}, within(name, err)
 		}
 		reasons = append(reasons, name+" is false: "+route.When.String())

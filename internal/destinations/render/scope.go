@@ -58,6 +58,8 @@ type renderer struct {
 	*expr.Evaluator
 	event  *jsondoc.Node
 	values map[string]expr.Value
+	// untested is the condition of a route that could not be evaluated, or nil.
+	untested *expr.Expr
 }
 
 func (s Scope) renderer() *renderer {

@@ -245,6 +245,8 @@ func (x *explainer) skipCondition(t sagastore.StepView) string {
 		return "you give up on it, and " + t.Dest + " may stay in effect"
 	case t.InDoubt() && x.mayNeverSucceed(t):
 		return "it did not, and you give up on it but keep the " + x.noun()
+	case t.Code == saga.ReasonMissingResponse && x.saga.SkipGivesUp(t.Step): // its condition may be false
+		return "it does not; the " + x.noun() + " then stays partly completed until you record the " + x.callNoun(t) + " as no longer needed"
 	case x.saga.SkipGivesUp(t.Step):
 		return "you give up on it, and the " + x.noun() + " may stay partly completed"
 	}

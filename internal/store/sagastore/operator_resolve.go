@@ -153,16 +153,20 @@ func (u *unitOfWork) saveResolution(a *saga.Aggregate, id saga.ID, dest string, 
 	if dir == saga.Do && p.UndoMode == saga.UndoPinned {
 		u.saveUndo(id, t, p.Route, p.Undo)
 	}
-	ev := callData{undo: p.Undo, route: p.Route}
+	x := Exchange{Err: "recorded by an operator without a response: " + by.Reason}
 	if p.Response != nil {
-		ev.status = p.Response.Status
-		ev.response = p.Response.Body
-		u.saveCall(u.env.Now, &AttemptResult{
-			Claimed: Claimed{Saga: id, Dest: dest, Dir: dir, Epoch: t.Epoch, Attempt: t.Attempt}, Worker: operatorWorker + by.Who,
-			Result:   saga.Result{Outcome: saga.OutcomeSucceeded},
-			Exchange: Exchange{Status: p.Response.Status, Body: p.Response.Body, Err: "supplied by an operator: " + by.Reason},
-			Identity: p.Identity, VendorID: p.VendorID,
-		}, true, false)
+		x = Exchange{Status: p.Response.Status, Body: p.Response.Body, Err: "supplied by an operator: " + by.Reason}
 	}
-	u.callData[stepKey{id, dest, dir}] = ev
+	u.callData[stepKey{id, dest, dir}] = callData{undo: p.Undo, route: p.Route, status: x.Status, response: x.Body}
+
+	// A restarted step may have the response of an earlier success, such as a charge that a redo has refunded. Later
+	// steps and the undo read the latest row, so it takes a row to say that this success has no response.
+	mayHaveOlderResponse := dir == saga.Do && t.Since > 0
+	if p.Response == nil && !mayHaveOlderResponse {
+		return
+	}
+	u.saveCall(u.env.Now, &AttemptResult{
+		Claimed: Claimed{Saga: id, Dest: dest, Dir: dir, Epoch: t.Epoch, Attempt: t.Attempt}, Worker: operatorWorker + by.Who,
+		Result: saga.Result{Outcome: saga.OutcomeSucceeded}, Exchange: x, Identity: p.Identity, VendorID: p.VendorID,
+	}, true, false)
 }

@@ -47,8 +47,8 @@ type ClaimRequest struct {
 type Response struct {
 	Status int
 	Body   []byte
-	// Missing is why a success in an earlier event has no response, or why it is unknown whether there
-	// was one. The other fields are then zero.
+	// Missing is why a call that succeeded has no response, or why it is unknown whether a call
+	// succeeded. The other fields are then zero.
 	Missing string
 }
 
@@ -325,7 +325,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		return // claimed by another process, or not ready
 	}
 	if m.request == nil && m.err == nil {
-		if err := u.addEarlierResponses(ctx, c.key, s, t, m); err != nil {
+		if err := u.addDependencyResponses(ctx, c.key, s, t, m); err != nil {
 			u.fail(err)
 			return
 		}

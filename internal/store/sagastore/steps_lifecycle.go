@@ -2,11 +2,8 @@ package sagastore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/saga"
 )
@@ -86,12 +83,6 @@ FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.
 ) ` + selectChosenSQL
 )
 
-const (
-	// A call with an error and no body stands for a response that could not be stored or restored.
-	earlierResponseSQL = `SELECT status, response_body, response_body IS NULL AND error <> '' FROM ebb.calls
-WHERE saga_id = $1 AND destination = $2 AND direction = 'do' AND settled ORDER BY epoch DESC LIMIT 1`
-)
-
 // isPartial reports whether the unit has loaded only a part of an aggregate's sagas.
 func (u *unitOfWork) isPartial(k Key) bool { return u.loadedFrom[k] != wholeHistory }
 
@@ -122,34 +113,6 @@ func (u *unitOfWork) loadMore(ctx context.Context, k Key, sql string, args ...an
 	return u.loadRestIfNeeded(ctx, k)
 }
 
-// addEarlierResponses adds the responses that do step t reads from earlier events.
-func (u *unitOfWork) addEarlierResponses(ctx context.Context, k Key, s *saga.Saga, t *saga.Step, to *requestInput) error {
-	names := s.EarlierDependencies(t)
-	if len(names) == 0 || len(u.store.catalog.sourceSet().Get(k.Type).CreatedBy) == 0 {
-		return nil
-	}
-	if err := u.loadEarlierSuccesses(ctx, k, s, names); err != nil {
-		return err
-	}
-	for _, name := range names {
-		from, success, err := u.aggs[k].agg.EarlierSuccess(s, name)
-		if err != nil {
-			to.responses[name] = Response{Missing: err.Error()}
-			continue
-		}
-		if from == nil {
-			continue
-		}
-		response, err := readResponse(ctx, u.tx, from, success)
-		if err != nil {
-			return err
-		}
-		response.Body = to.decrypt(u.store.steps, response.Body, from.ID)
-		to.responses[name] = response
-	}
-	return nil
-}
-
 func (u *unitOfWork) loadEarlierSuccesses(ctx context.Context, k Key, s *saga.Saga, names []string) error {
 	if !u.isPartial(k) {
 		return nil
@@ -162,54 +125,4 @@ func (u *unitOfWork) loadEarlierSuccesses(ctx context.Context, k Key, s *saga.Sa
 		return err
 	}
 	return u.aggs[k].err
-}
-
-// readResponse returns the response to a successful do step, with the body in its stored form.
-func readResponse(ctx context.Context, db eventReader, s *saga.Saga, t *saga.Step) (Response, error) {
-	var r Response
-	var lost bool
-	err := db.QueryRow(ctx, earlierResponseSQL, [16]byte(s.ID), t.Dest).Scan(&r.Status, &r.Body, &lost)
-	missing := Response{Missing: "its response to " + s.EventType + " was erased or is not stored"}
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return missing, nil
-	case err != nil:
-		return Response{}, fmt.Errorf("read response of %s: %w", t.Dest, err)
-	case lost:
-		return missing, nil
-	}
-	return r, nil
-}
-
-// Responses returns the responses that a step's expressions can read, by destination. They are those that
-// finished the do steps of its saga, and those from earlier events that it depends on.
-func (s *Steps) Responses(ctx context.Context, c Claimed) (map[string]Response, error) {
-	b := &pgx.Batch{}
-	in := &requestInput{responses: map[string]Response{}}
-	s.queueResponses(b, uuidsOf([]saga.ID{c.Saga}), map[saga.ID]*requestInput{c.Saga: in})
-	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
-		return nil, fmt.Errorf("load responses: %w", err)
-	}
-	if !s.registry.SpansEvents(c.Aggregate.Type) {
-		return in.responses, in.err
-	}
-	if err := s.readEarlierResponses(ctx, c, in); err != nil {
-		return nil, fmt.Errorf("load responses: %w", err)
-	}
-	return in.responses, in.err
-}
-
-// readEarlierResponses is like addEarlierResponses, in a transaction of its own.
-func (s *Steps) readEarlierResponses(ctx context.Context, c Claimed, to *requestInput) error {
-	return s.readSnapshot(ctx, []loadScope{scopeForSaga(c.Aggregate, c.Saga)}, func(u *unitOfWork) error {
-		l := u.aggs[c.Aggregate]
-		if l.err != nil {
-			return l.err
-		}
-		t := step(l.agg, c.Saga, c.Dest, saga.Do)
-		if t == nil {
-			return saga.ErrNoStep
-		}
-		return u.addEarlierResponses(ctx, c.Aggregate, l.agg.Find(c.Saga), t, to)
-	})
 }
