@@ -284,7 +284,11 @@ func (g *checkoutGenerator) drawAction(o *order) story.Move {
 		return story.Move{Kind: story.Act, What: string(action), Call: story.Call{Order: o.Number, Event: e.Number}}
 	}
 	request := pick(g.dice, append(resolve.Resolutions(), resolve.Request{Action: explain.Retry})...)
-	return story.Move{Kind: story.Act, What: string(request.Action), Call: pick(g.dice, steps...).Call}
+	m := story.Move{Kind: story.Act, What: string(request.Action), Call: pick(g.dice, steps...).Call}
+	if request.Action == explain.Happened || request.Action == explain.Manual {
+		m.WithoutResponse = g.percent(35)
+	}
+	return m
 }
 
 func stuckSteps(o *order) []oracle.Step {

@@ -60,6 +60,10 @@ func (c *checkout) truthfulDecision(m story.Move) (bulk.Decision, *money.Account
 	if !isTrue {
 		return bulk.Decision{}, nil, errImpossible
 	}
+	if m.WithoutResponse {
+		d.Response = ""
+		d.WithoutResponse = true
+	}
 	return d, account, nil
 }
 
@@ -96,6 +100,10 @@ func (c *checkout) act(ctx context.Context, m story.Move) error {
 	s.causes = append(s.causes, causeOf(m, c.order(m.Order).Event(m.Event)))
 	c.order(m.Order).changed = true
 	c.run.Reached["action "+m.What] = true
+	if m.WithoutResponse {
+		s.causes = append(s.causes, "no response of "+m.At)
+		c.run.Reached["action without response"] = true
+	}
 	return nil
 }
 

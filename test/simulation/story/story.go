@@ -68,6 +68,8 @@ type Move struct {
 	// Flaw is what is wrong with one file of a deployment, or "" for nothing. File is its path in the project.
 	Flaw string `yaml:"flaw,omitempty"`
 	File string `yaml:"file,omitempty"`
+	// WithoutResponse makes the operator of a recipe record a call without its response.
+	WithoutResponse bool `yaml:"without_response,omitempty"`
 }
 
 // Kind is the kind of a move.
