@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
+	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/sources"
+	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
 // CheckRelations reports the problems of s that involve its source or the other destinations in set: the
@@ -39,6 +41,29 @@ func CheckLifecycle(source *sources.Spec, set []*config.Spec) []yamlfile.Problem
 		problems = append(problems, checkLifecycle(s, set, source)...)
 	}
 	return problems
+}
+
+// CheckChangedSource returns an error if the new file of an active source takes away what its destinations in set need,
+// or declares a create event that none of them receives.
+func CheckChangedSource(source *sources.Spec, set []*config.Spec) error {
+	known := sources.Set{{Spec: source, Number: 1}}
+	var problems []yamlfile.Problem
+	for _, s := range ofSource(set, source) {
+		problems = append(problems, brokenRelations(s, set, known)...)
+	}
+	if len(problems) > 0 {
+		return yamlfile.AsError(problems)
+	}
+	return CheckCreates(source, set, nil)
+}
+
+// CheckCreates is [sagastore.CheckPlans] for one source and parsed files. before may be nil.
+func CheckCreates(source *sources.Spec, set []*config.Spec, before map[string]*sagastore.Version) error {
+	var subscribers []sagastore.Destination
+	for _, s := range set {
+		subscribers = append(subscribers, endpoint.Destination(s))
+	}
+	return sagastore.CheckPlans([]*sources.Version{{Spec: source}}, subscribers, before)
 }
 
 // checkLifecycle returns the problems of [CheckLifecycle] that are located in the file of s.

@@ -25,6 +25,9 @@ type PlanConfig struct {
 	// Sources holds the sources as they will be once their files are applied. Unless it is empty, a
 	// destination of any other source is refused.
 	Sources sources.Set
+	// ChangedSources names the active sources whose file has changed. The caller must check those files
+	// with [CheckChangedSource].
+	ChangedSources []string
 	// SourceFaults holds the faults that leave Sources in doubt, such as a source file that cannot be
 	// parsed. Their Source must be empty. If there are any, no destination is checked against Sources.
 	SourceFaults []Fault
@@ -316,7 +319,7 @@ func hasNewProblem(problems, known []yamlfile.Problem) bool {
 	})
 }
 
-// refuseEmptyPlans refuses the changes of each source whose create event they would leave without a destination.
+// refuseEmptyPlans refuses the changes that would leave a create event of a source without a destination.
 func (p *planner) refuseEmptyPlans() {
 	for _, source := range p.Sources.Active() {
 		if len(p.plan.FaultsOf(source.Aggregate)) > 0 {
@@ -326,23 +329,38 @@ func (p *planner) refuseEmptyPlans() {
 		if err == nil {
 			continue
 		}
-		for _, name := range slices.Sorted(maps.Keys(p.changes)) {
-			s := cmp.Or(p.changes[name], specNamed(p.before, name))
-			belongedToSource := p.active(name) && p.latest[name].Aggregate == source.Aggregate
-			if s.Aggregate == source.Aggregate || belongedToSource {
-				p.refuse(s, err)
-			}
+		for _, s := range p.emptyPlanCulprits(source.Spec) {
+			p.refuse(s, err)
 		}
 	}
 }
 
-// CheckCreates is [sagastore.CheckPlans] for one source and parsed files. before may be nil.
-func CheckCreates(source *sources.Spec, set []*config.Spec, before map[string]*sagastore.Version) error {
-	var subscribers []sagastore.Destination
-	for _, s := range set {
-		subscribers = append(subscribers, endpoint.Destination(s))
+// emptyPlanCulprits returns the changes to blame if a create event of a source has no destination. They are those that
+// drop such an event. If none does, the source's file is to blame if it has changed, and otherwise all changes of the source.
+func (p *planner) emptyPlanCulprits(source *sources.Spec) []*config.Spec {
+	var droppers, all []*config.Spec
+	for _, name := range slices.Sorted(maps.Keys(p.changes)) {
+		previous := specNamed(p.before, name)
+		s := cmp.Or(p.changes[name], previous)
+		if s.Aggregate == source.Aggregate {
+			all = append(all, s)
+		}
+		if len(without(createsOf(previous, source), createsOf(p.changes[name], source))) > 0 {
+			droppers = append(droppers, s)
+		}
 	}
-	return sagastore.CheckPlans([]*sources.Version{{Spec: source}}, subscribers, before)
+	if len(droppers) > 0 || slices.Contains(p.ChangedSources, source.Aggregate) {
+		return droppers
+	}
+	return all
+}
+
+// createsOf returns the create events of a source that a destination receives. s may be nil.
+func createsOf(s *config.Spec, source *sources.Spec) []string {
+	if s == nil || s.Aggregate != source.Aggregate {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.EventTypes), func(eventType string) bool { return !slices.Contains(source.CreatedBy, eventType) })
 }
 
 // after returns the destinations that would be active after the changes, sorted by name.

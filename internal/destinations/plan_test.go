@@ -194,8 +194,9 @@ func TestNewPlan_KeepsADestinationForEachCreateEvent(t *testing.T) {
 	require.Equal(t, "billing refused, hotel added 1", changes(plan))
 	require.ErrorIs(t, refusals(plan), sagastore.ErrEmptyPlan)
 
-	plan = r.apply(PlanConfig{Files: files{edited(billing, "OrderCreated", "OrderUpdated")}})
-	require.Equal(t, "billing refused", changes(plan))
+	mail := edited(destinationFile("mail", "/mail"), "OrderCreated", "OrderUpdated")
+	plan = r.apply(PlanConfig{Files: files{edited(billing, "OrderCreated", "OrderUpdated"), mail}, Prune: true})
+	require.Equal(t, "billing refused, hotel removed 2, mail waits", changes(plan))
 	require.ErrorIs(t, refusals(plan), sagastore.ErrEmptyPlan)
 }
 

@@ -110,7 +110,10 @@ func TestMoney(t *testing.T) {
 	}
 	t.Logf("%d seeds, %d orders in %s", s.seeds, s.orders, s.elapsed.Round(time.Second))
 	if *reach { // any refusal is normal, so a broken driver would otherwise pass by doing nothing
-		assert.Subset(t, slices.Collect(maps.Keys(s.reached)), []string{"deploy", "replay resend", "action compensate", "action retry"})
+		assert.Subset(t, slices.Collect(maps.Keys(s.reached)), []string{
+			"deploy", "deploy with " + story.Typo, "deploy with " + story.Conflict, "deploy with " + story.Forgotten,
+			"replay resend", "action compensate", "action retry",
+		})
 		assert.True(t, s.reached["action without response"])
 	}
 	for _, e := range s.endings {

@@ -145,8 +145,8 @@ func Failures(results []Result) error {
 		case r.Action == Waiting:
 			waiting = append(waiting, r.problem())
 		case r.fileMissing():
-			errs = append(errs, fmt.Errorf("%s: %w\n  fix: %s; if you deleted it on purpose, start with %s",
-				subject, r.Err, r.Fix, suggest.Prune().DryRun().Code()))
+			errs = append(errs, fmt.Errorf("%s: %w\n  fix: if you deleted it on purpose, start with %s. Otherwise, %s",
+				subject, r.Err, suggest.Prune().DryRun().Code(), r.Fix))
 		case r.Action == Failed:
 			errs = append(errs, fmt.Errorf("%s: %w\n  fix: %s", subject, r.Err, r.Fix))
 		}

@@ -90,7 +90,8 @@ func (p *pass) destinationResult(ctx context.Context, e destinations.Entry, regi
 	case e.Err != nil:
 		return p.refusedResult(r, e)
 	case e.IsMissing && p.holdsBackChanges(e.Source):
-		return r.failed(ErrFileMissing, p.fix("restore its file, or add `renamed_from: "+e.Name+"` to the file that has its new name"))
+		fix := p.fix("restore its file, to run it beside the waiting changes")
+		return r.failed(ErrFileMissing, fix+"; if you have only renamed it, add `renamed_from: "+e.Name+"` to its new file instead")
 	case e.Next == nil && e.File == "":
 		return p.keptResult(r)
 	case e.Next == nil:

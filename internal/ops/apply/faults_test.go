@@ -57,13 +57,6 @@ func TestRun_FaultHoldsBackItsSource(t *testing.T) {
 			},
 			onlyTrip,
 		},
-		"source leaves its create without a destination": {
-			func(p *project) {
-				p.saveSource("booking", tableSource("booking")+"created_by: made\nunique_by: {made: once}\n")
-				p.saveDestination("room", "booking", "/rooms")
-			},
-			onlyTrip,
-		},
 		"source has a misspelled name": {func(p *project) { p.saveSource("booking", "aggregate: boking\noutbox: {table: public.booking}") }, nothing},
 		"source is missing":            {func(p *project) { p.delete(p.cfg.Sources, "booking") }, onlyRoomToo},
 	} {

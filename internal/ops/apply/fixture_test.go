@@ -167,7 +167,11 @@ func (p *project) problems() string {
 	require.NoError(p.t, err)
 	var lines []string
 	for _, problem := range problems {
-		lines = append(lines, problem.String()+" | "+problem.Fix)
+		if problem.Waiting {
+			lines = append(lines, apply.DescribeWaiting([]apply.Problem{problem}))
+		} else {
+			lines = append(lines, problem.String()+" | "+problem.Fix)
+		}
 	}
 	return strings.Join(lines, "\n")
 }

@@ -39,7 +39,7 @@ func TestRun_KeepsUniqueByOfFollowUp(t *testing.T) {
 	onlySources.cfg.Destinations = apply.Dir{}
 	require.Contains(t, onlySources.apply(), "source booking failed")
 	require.Contains(t, p.apply(), "source booking failed")
-	require.Contains(t, p.problems(), "an active destination would become invalid")
+	require.Contains(t, p.problems(), "it does not match its destinations")
 
 	// Nor can it while the destination's new file is refused.
 	save(t, p.cfg.Destinations, "bill", followUp("departed"))
@@ -50,6 +50,25 @@ func TestRun_KeepsUniqueByOfFollowUp(t *testing.T) {
 	p.apply()
 	require.Equal(t, "booking:3 bill:2 room:1", p.active())
 	require.Empty(t, p.problems())
+}
+
+func TestRun_KeepsCreatedByOfFollowUp(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", bookingSource("placed: once, ended: once"))
+	p.saveDestination("room", "booking", "/rooms")
+	save(t, p.cfg.Destinations, "bill", followUp("ended"))
+	p.apply()
+	p.saveSource("booking", tableSource("booking"))
+	require.Contains(t, p.apply(), "source booking failed")
+	require.Contains(t, p.problems(), "without created_by")
+}
+
+func TestRun_BlamesTheSourceForACreateEventThatItAdds(t *testing.T) {
+	t.Parallel()
+	p := newEditedProject(t)
+	p.saveSource("booking", tableSource("booking")+"created_by: imported\nunique_by: {imported: once}\n")
+	require.Subset(t, p.apply(), []string{"source booking failed", "destination room waiting"})
 }
 
 func TestRun_RequiresUniqueByForCreates(t *testing.T) {

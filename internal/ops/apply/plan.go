@@ -33,15 +33,16 @@ func (p *pass) makePlan(ctx context.Context) error {
 	p.specs, p.invalid = parseSources(p.files.sources.files)
 	p.refuseReplacedSources()
 	p.plan = destinations.NewPlan(destinations.PlanConfig{
-		Files:        slices.Concat(p.files.destinations.files, p.retainedFiles()),
-		Registered:   p.history.Versions,
-		Succeeded:    p.history.Succeeded,
-		Sources:      p.expectedSources(),
-		SourceFaults: p.sourceFaults(),
-		Prune:        p.Prune && p.covers(Destination),
-		CanEncrypt:   !keys.IsZero(),
-		NeedsNoFile:  p.needsNoFile,
-		Skip:         func(s *config.Spec) bool { return p.isSettled(key{Destination, s.Name, s.File}) },
+		Files:          slices.Concat(p.files.destinations.files, p.retainedFiles()),
+		Registered:     p.history.Versions,
+		Succeeded:      p.history.Succeeded,
+		Sources:        p.expectedSources(),
+		ChangedSources: p.changedActiveSources(),
+		SourceFaults:   p.sourceFaults(),
+		Prune:          p.Prune && p.covers(Destination),
+		CanEncrypt:     !keys.IsZero(),
+		NeedsNoFile:    p.needsNoFile,
+		Skip:           func(s *config.Spec) bool { return p.isSettled(key{Destination, s.Name, s.File}) },
 	})
 	p.unreported = slices.Clone(p.plan.Entries)
 	p.Subscribers = p.plan.Active
@@ -80,7 +81,7 @@ func (p *pass) expectedSources() sources.Set {
 	return setOf(slices.Collect(maps.Values(byName)))
 }
 
-// sourceFaults returns the source files of which Ebb cannot tell what source they are meant for. Each holds back every source.
+// sourceFaults returns a fault for each source file whose source is unknown. Each holds back every source.
 func (p *pass) sourceFaults() []destinations.Fault {
 	var faults []destinations.Fault
 	if err := p.files.sources.err; err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -127,7 +128,7 @@ func (p *pass) needsNoFile(s *config.Spec) bool {
 func (p *pass) refuseSourcesThatBreakDestinations() {
 	for _, spec := range p.changedSources() {
 		if err := p.checkAgainstDestinations(spec); err != nil {
-			err = fmt.Errorf("an active destination would become invalid: %w", err)
+			err = fmt.Errorf("it does not match its destinations: %w", err)
 			p.add(p.sourceResult(spec.Aggregate).failed(err, p.fix("correct the file")))
 			p.plan.Faults = append(p.plan.Faults, destinations.Fault{Source: spec.Aggregate, Subject: spec.File})
 		}
@@ -141,16 +142,12 @@ func (p *pass) checkAgainstDestinations(spec *sources.Spec) error {
 	switch {
 	case isNew && isHeldBack: // it is registered without the changes to its destinations
 		return yamlfile.AsError(destinations.CheckLifecycle(spec, destinations.ActiveSpecs(p.history.Versions)))
+	case isNew:
+		return yamlfile.AsError(destinations.CheckLifecycle(spec, p.plan.Active))
 	case isHeldBack:
 		return nil
 	}
-	if err := yamlfile.AsError(destinations.CheckLifecycle(spec, p.plan.Active)); err != nil {
-		return err
-	}
-	if isNew {
-		return nil
-	}
-	return destinations.CheckCreates(spec, p.plan.Active, nil)
+	return destinations.CheckChangedSource(spec, p.plan.Active)
 }
 
 // addWaitingSources adds the results of the changes to active sources that a fault holds back. A new source never

@@ -42,15 +42,13 @@ func (r Result) problem() Problem {
 
 func (p Problem) key() key { return key{p.Kind, p.Name, p.File} }
 
-// String describes the problem and its effect in one line.
+// String describes a failure and its effect in one line. For waiting changes, see [DescribeWaiting].
 func (p Problem) String() string {
 	subject := strings.TrimSpace(string(p.Kind) + " " + p.Name)
 	reason := strings.Join(strings.Fields(p.Reason), " ")
 	switch {
 	case p.Name == "":
 		return fmt.Sprintf("the %s files cannot be read: %s", p.Kind, reason)
-	case p.Waiting:
-		return DescribeWaiting([]Problem{p})
 	case p.Missing:
 		return fmt.Sprintf("%s has no file, so version %d remains in effect", subject, p.Version)
 	case p.File == "":
@@ -63,7 +61,8 @@ func (p Problem) String() string {
 
 // WaitingFix is the advice for the changes that [DescribeWaiting] describes.
 const WaitingFix = "correct the faulty file, and Ebb applies these changes with it. For an urgent fix, first revert the faulty file and " +
-	"every waiting one to their registered versions, and remove the new ones. Reverting only the faulty file would release the others"
+	"every waiting one to their registered versions, and delete the files that are new. " +
+	"Reverting only the faulty file would release the others"
 
 // DescribeWaiting lists waiting changes, grouped by what they wait for. For example: "the change to destination label
 // (consumers/label.yaml) and the new destination void (consumers/void.yaml) wait for consumers/pay.yaml".
