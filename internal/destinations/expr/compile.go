@@ -194,6 +194,9 @@ func firstIssue(source string, issues *cel.Issues) *CompileError {
 		e.Unknown = name[1]
 	case e.Message != issue.Message:
 		e.Message, _, _ = strings.Cut("syntax error: "+e.Message, " expecting {")
+	case e.Message == "invalid argument to has() macro":
+		e.Message = "has() requires a field that is selected with a dot"
+		e.Suggestion = suggestHas(source, e.Offset)
 	case strings.Contains(e.Message, "optional_type"):
 		e.Suggestion = "unwrap an optional with .orValue(default)"
 	case strings.Contains(e.Message, "(int, string)"), strings.Contains(e.Message, "(string, int)"):
@@ -202,6 +205,23 @@ func firstIssue(source string, issues *cel.Issues) *CompileError {
 	e.Message = strings.NewReplacer("found no matching overload for", "cannot apply", "applied to", "to").Replace(e.Message)
 	e.Message = intType.ReplaceAllString(e.Message, "number$1")
 	return e
+}
+
+// The usual attempts to test for a name that is not an identifier. The groups are the parent and the name.
+var (
+	hasWithBrackets = regexp.MustCompile(`^has\(\s*([\w.]+)\[["']([\w.-]+)["']\]\s*\)`) // has(from["my-name"])
+	hasWithHyphen   = regexp.MustCompile(`^has\(\s*([\w.]+)\.(\w+-[\w-]+)\s*\)`)        // has(from.my-name)
+)
+
+// suggestHas returns the correct spelling of the call to has() whose argument is at offset, or else an example.
+func suggestHas(source string, offset int) string {
+	start := max(strings.LastIndex(source[:offset], "has("), 0)
+	for _, attempt := range []*regexp.Regexp{hasWithBrackets, hasWithHyphen} {
+		if match := attempt.FindStringSubmatch(source[start:]); match != nil {
+			return fmt.Sprintf("put the name in backticks: has(%s.`%s`)", match[1], match[2])
+		}
+	}
+	return "write has(event.note), or has(from.`my-name`) for a name with a hyphen"
 }
 
 // byteOffset converts an offset in code points, which cel-go uses.

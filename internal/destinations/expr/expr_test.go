@@ -390,6 +390,27 @@ func TestCompile_Errors(t *testing.T) {
 	}
 }
 
+func TestCompile_SpellsOutHasForANameWithAHyphen(t *testing.T) {
+	t.Parallel()
+	for source, want := range map[string]string{
+		`has(from["stripe-capture"])`:                 "has(from.`stripe-capture`)",
+		`!has( from['stripe-capture'] )`:              "has(from.`stripe-capture`)",
+		`has(from.stripe-capture-eu)`:                 "has(from.`stripe-capture-eu`)",
+		`has(from.old) || has(from["new-one"])`:       "has(from.`new-one`)",
+		`has(from["old-one"]) || has(from.new)`:       "has(from.`old-one`)",
+		"'é' != '' &&\n  has(event.tags['gift-box'])": "has(event.tags.`gift-box`)",
+		`has(event.items[0])`:                         "has(from.`my-name`)",
+	} {
+		_, err := expr.Compile(source, variables)
+		bad, ok := errors.AsType[*expr.CompileError](err)
+		if assert.True(t, ok, source) {
+			assert.Contains(t, bad.Suggestion, want, source)
+		}
+		_, err = expr.Compile(want, variables)
+		assert.NoError(t, err, want)
+	}
+}
+
 func TestPaths(t *testing.T) {
 	t.Parallel()
 	for source, want := range map[string]string{
@@ -397,6 +418,7 @@ func TestPaths(t *testing.T) {
 		"event.?a.b.orValue(event.c)":            "event.a.b?, event.c",
 		"has(event.a.b) ? size(event.c) : 0":     "event.a.b? shallow, event.c? shallow",
 		"event.l.map(event, event.x + from.a.y)": "event.l shallow, from.a.y?",
+		"has(from.`a-b`)":                        `from["a-b"]? shallow`,
 		"from[event.name].id":                    "from, event.name",
 		"{event.k: [event.v]}":                   "event.k, event.v",
 	} {
