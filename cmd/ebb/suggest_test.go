@@ -37,6 +37,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"Why":                       {suggest.Why(text)},
 		"ShowSaga":                  {suggest.ShowSaga(text)},
 		"ListSagas":                 {suggest.ListSagas("OPEN")},
+		"ListSkipped":               {suggest.ListSkipped("billing")},
 		"ListSagasNeedingAttention": {suggest.ListSagasNeedingAttention()},
 		"Cancel":                    {suggest.Cancel(text)},
 		"AcceptSkippedCancels":      {suggest.AcceptSkippedCancels(7)},

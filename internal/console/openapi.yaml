@@ -306,7 +306,10 @@ paths:
         - { name: ids, in: query, description: Only these aggregates. Repeat it for each., schema: { type: array, items: { type: string } } }
         - { name: source, in: query, description: An aggregate type, schema: { type: string } }
         - { name: destination, in: query, schema: { type: string } }
-        - { name: step, in: query, description: The state of a step, schema: { enum: [ACTIVE, PARKED, HELD, REJECTED] } }
+        - name: step
+          in: query
+          description: The state of a step. SKIPPED selects only the calls that a false condition has skipped.
+          schema: { enum: [ACTIVE, PARKED, HELD, REJECTED, SKIPPED] }
         - { name: code, in: query, description: "Why a step is blocked or was rejected, such as key_expired", schema: { type: string } }
         - { name: error, in: query, description: "The API's own error, its HTTP status, or both", schema: { type: string } }
         - { name: customer, in: query, schema: { type: string } }

@@ -232,7 +232,14 @@ func (s *Saga) handleFalseCondition(t *Step, reason string) {
 		t.park(ReasonConditionFalse, "the call may still be owed, but was not sent: "+reason)
 		return
 	}
+	t.skipByCondition(reason)
+}
+
+// skipByCondition finishes a do step whose condition is false. Its code lets an operator find the
+// calls that a wrong condition has skipped.
+func (t *Step) skipByCondition(reason string) {
 	t.finish(Skipped, "skipped: "+reason)
+	t.Code = ReasonSkippedByCondition
 }
 
 // Names under which a finished saga is reported if an operator has given up on one of its steps.

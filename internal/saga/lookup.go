@@ -37,7 +37,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	}
 	switch {
 	case r.Outcome == OutcomeSkipped && t.Doubt == HistoryInDoubt: // there was no request to send in the lost period either
-		t.finish(Skipped, "skipped: "+r.Reason)
+		t.skipByCondition(r.Reason)
 	case r.Outcome == OutcomePending && !t.Pending():
 		t.keepResponse(env, t.Epoch, r)
 		a.handlePending(env, s, t, r)

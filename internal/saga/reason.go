@@ -25,6 +25,9 @@ const (
 	ReasonCreateCompensated ReasonCode = "create_compensated"
 	// ReasonRepeated marks a skipped step of a [Repeat].
 	ReasonRepeated ReasonCode = "repeated"
+	// ReasonSkippedByCondition marks a do step that is skipped because its condition was false, or
+	// because none of its routes matched.
+	ReasonSkippedByCondition ReasonCode = "skipped_by_condition"
 	// ReasonUncompared marks a parked step of an event that may or may not be a [Repeat].
 	ReasonUncompared ReasonCode = "uncompared"
 	// ReasonExtraCreate marks a parked step of a saga that is or was an [ExtraCreate].

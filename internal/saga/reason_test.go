@@ -31,6 +31,8 @@ func TestRecord_CodeFollowsReason(t *testing.T) {
 		switch outcome {
 		case saga.OutcomePending: // not a failure
 			result.CodeArg = ""
+		case saga.OutcomeSkipped:
+			result.Code = saga.ReasonSkippedByCondition
 		case saga.OutcomeRejected:
 			require.Equal(t, saga.Parked, step.State)
 			result = saga.Result{Code: saga.ReasonRejectedResend, CodeArg: "URL"}
@@ -38,6 +40,28 @@ func TestRecord_CodeFollowsReason(t *testing.T) {
 		require.Equal(t, result.Code, step.Code, outcome)
 		require.Equal(t, result.CodeArg, step.Failure.Name, outcome)
 		require.Empty(t, step.CodeArg, outcome)
+	}
+}
+
+func TestRestore_RemembersThatAConditionSkippedACall(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		conditional bool
+		givenUp     []string
+		want        saga.ReasonCode
+	}{
+		"a condition":  {conditional: true, want: saga.ReasonSkippedByCondition},
+		"no condition": {},
+		"given up":     {conditional: true, givenUp: []string{"A"}},
+	} {
+		a, s, env := done(t, saga.Rules{Conditional: c.conditional})
+		step := s.Step("A", saga.Do)
+		s.State = saga.Running
+		*step = saga.Step{Dest: "A", Dir: saga.Do, State: saga.Ready, Rules: step.Rules}
+		completed := saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompleted, GivenUp: c.givenUp}
+		a.Restore(env, saga.PublishedHistory{Sagas: []saga.PublishedSaga{completed}})
+		require.Equal(t, saga.Skipped, step.State, name)
+		require.Equal(t, c.want, step.Code, name)
 	}
 }
 

@@ -228,8 +228,11 @@ func (a *Aggregate) restoreFinished(p PublishedSaga, as StepState, outcome strin
 	for _, t := range s.Steps {
 		if t.Dir == Do && !t.State.Terminal() && (as == Abandoned || !t.SentByOperator && !slices.Contains(p.Succeeded, t.Dest)) {
 			t.finish(as, outcome)
-			if slices.Contains(p.GivenUp, t.Dest) { // the checkpoint of the operator's skip could not be restored
+			switch {
+			case slices.Contains(p.GivenUp, t.Dest): // the checkpoint of the operator's skip could not be restored
 				t.GivenUp = true
+			case as == Skipped && t.Rules.Conditional: // a false condition publishes no result
+				t.Code = ReasonSkippedByCondition
 			}
 		}
 	}

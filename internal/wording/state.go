@@ -49,10 +49,10 @@ var codeWords = map[string]string{
 	"PARKED":   "blocked",
 	"HELD":     "on hold",
 	"REJECTED": "rejected",
+	"SKIPPED":  "skipped",
 
 	// The outcomes of an attempt, other than those above.
 	"SUCCEEDED":     "succeeded",
-	"SKIPPED":       "skipped",
 	"RETRY":         "to be retried",
 	"NOT_SENT":      "not sent",
 	"UNKNOWN":       "outcome unknown",

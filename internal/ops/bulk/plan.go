@@ -21,6 +21,7 @@ import (
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // Effect describes what an operation would do to a step.
@@ -192,15 +193,31 @@ func (p *planner) selectSteps(ctx context.Context, args pgx.NamedArgs) ([]sagast
 }
 
 // countExcluded reports what matches the filters but is not selected by the action's query.
-func (p *planner) countExcluded(ctx context.Context, args pgx.NamedArgs) (err error) {
+func (p *planner) countExcluded(ctx context.Context, args pgx.NamedArgs) error {
 	if p.action == Replay {
-		var n int
-		err = p.cfg.Pool.QueryRow(ctx, "SELECT count(*) "+subscribedEvents(p.predicate)+" AND "+hasReceived, args).Scan(&n)
-		p.count(PlannedSteps{Destination: p.plan.target, Effect: AlreadyDone}, n)
+		return p.countReceived(ctx, args)
 	}
 	if p.action == Resend || p.action == Redo {
-		err = p.countRenamed(ctx, maps.Clone(args))
+		return p.countRenamed(ctx, maps.Clone(args))
 	}
+	return nil
+}
+
+// countReceived reports the events that a replay leaves out because the destination has a step for them. A step that
+// its condition has skipped must not read as done: if the condition was wrong, the order still lacks the call.
+func (p *planner) countReceived(ctx context.Context, args pgx.NamedArgs) error {
+	var skippedAt string
+	var events int
+	rows, _ := p.cfg.Pool.Query(ctx, receivedQuery(p.predicate), args) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&skippedAt, &events}, func() error {
+		if skippedAt == "" {
+			p.count(PlannedSteps{Destination: p.plan.target, Effect: AlreadyDone}, events)
+			return nil
+		}
+		reason := "its condition skipped the call, and a replay does not test it again; see " + suggest.ListSkipped(skippedAt).Code()
+		p.count(PlannedSteps{Destination: skippedAt, Effect: Skip, Reason: reason}, events)
+		return nil
+	})
 	return err
 }
 

@@ -135,6 +135,14 @@ const hasReceived = `EXISTS (SELECT FROM ebb.steps t
 	WHERE t.saga_id = e.id AND t.destination = ANY (d.former_names || d.name) AND t.direction = 'do'
 		AND NOT (t.destination = d.name AND ` + inspect.UnsentNoticeSQL + `))`
 
+// receivedQuery counts the subscribed events that the destination has received. Its first column is the name under which
+// a condition has skipped their calls, which may be a former one. It is empty for all other events.
+func receivedQuery(p inspect.Predicate) string {
+	const skippedAt = `(SELECT min(t.destination) FROM ebb.steps t
+	WHERE t.saga_id = e.id AND t.destination = ANY (d.former_names || d.name) AND ` + inspect.SkippedByConditionSQL + `)`
+	return "SELECT coalesce(" + skippedAt + ", ''), count(*) " + subscribedEvents(p) + " AND " + hasReceived + " GROUP BY 1 ORDER BY 1"
+}
+
 // resendQuery omits a step that both succeeded and was undone within the period, which has no net
 // effect.
 func resendQuery(p inspect.Predicate) string {

@@ -69,7 +69,7 @@ func (s Selection) checkFilters() error {
 		problem = string(s.Action) + " takes no resolution"
 	case s.Action.replays() && s.Direction+s.Step+string(s.Code)+s.Error != "":
 		problem = string(s.Action) + " does not support the direction, step, code and error filters"
-	case s.Action != Cancel && (step == inspect.StepActive || step == inspect.StepRejected):
+	case s.Action != Cancel && (step == inspect.StepActive || step == inspect.StepRejected || step == inspect.StepSkipped):
 		problem = string(s.Action) + " does not apply to steps that are " + wording.ForCode(step)
 	case s.Action == Cancel && s.Destination+s.Direction != "" && s.ID+s.Step+string(s.Code)+s.Error == "" && s.IDs == nil:
 		// Almost every saga has a step at a destination, so this is probably not what the operator means.

@@ -21,6 +21,9 @@ func (f Filter) sagaConditions(hasStep string) string {
 	switch {
 	case f.Step == StepRejected: // many may match, and a subquery would read them all
 		return where + f.rejectionConditions()
+	case f.Step == StepSkipped: // these steps have no index, because ordinary conditions skip many
+		skipped := SkippedByConditionSQL + f.stepConditions() + f.failureConditions()
+		return where + " AND EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = o.id AND " + skipped + ")"
 	case f.Step == "" && !f.selectsFailure():
 		return where + when(f.stepConditions() != "", "EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = o.id"+f.stepConditions()+")")
 	case f.Step == "" && f.Code == explain.CodeAfterPivot && f.stepConditions() == "" && f.Error == "":

@@ -47,8 +47,8 @@ func QueueErase(b *pgx.Batch, e Erasure) {
 	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, keptCodes)
 }
 
-// keptCodes lists the codes of finished steps that an erasure keeps, because outcomes and transitions depend on them.
-var keptCodes = []string{string(saga.ReasonRepeated), string(saga.ReasonCreateCompensated)}
+// keptCodes lists the codes of finished steps that an erasure keeps, because outcomes, transitions or filters depend on them.
+var keptCodes = []string{string(saga.ReasonRepeated), string(saga.ReasonCreateCompensated), string(saga.ReasonSkippedByCondition)}
 
 // QueueErasureAudit queues the journal entry and the audit entry for an erasure.
 func QueueErasureAudit(b *pgx.Batch, e Erasure, by Action) {

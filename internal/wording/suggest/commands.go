@@ -26,6 +26,11 @@ func ListSagasNeedingAttention() Command {
 	return command("saga list").withValue("--status", "needs-action")
 }
 
+// ListSkipped lists the sagas in which a false condition has skipped a destination's call.
+func ListSkipped(destination string) Command {
+	return command("saga list").withValue("--destination", destination).withValue("--step", "SKIPPED")
+}
+
 // ListRejected lists the sagas that a destination's rejections failed in a period, which excludes its end.
 func ListRejected(destination string, since, until time.Time) Command {
 	c := command("saga list").withValue("--destination", destination).withValue("--step", "REJECTED")
