@@ -42,7 +42,7 @@ type Filter struct {
 	// Destination, Direction, Step, Code and Error must match the same step.
 	Destination string          `json:"destination,omitempty" help:"Select sagas with a step at this destination." placeholder:"NAME" nonempty:""`
 	Direction   string          `json:"direction,omitempty" help:"Select sagas with a step in this direction: do or undo." placeholder:"DIRECTION" nonempty:""`
-	Step        string          `json:"step,omitempty" help:"Select sagas with a step in this state: ${steps}. A step that is blocked or on hold needs action. SKIPPED selects only the calls that a false condition has skipped." placeholder:"STATE" nonempty:""`
+	Step        string          `json:"step,omitempty" help:"Select sagas with a step in this state: ${steps}. A step that is blocked or on hold needs action. A skipped step matches only if its condition was false." placeholder:"STATE" nonempty:""`
 	Code        saga.ReasonCode `json:"code,omitempty" help:"Select sagas with a step that is retrying, blocked or rejected for this reason, such as rejected or key_expired." placeholder:"CODE" nonempty:""`
 	// With Code, Error must be the whole error, so that the two select exactly one problem. See also NoError.
 	Error string `json:"error,omitempty" help:"Select sagas with such a step by the API's own error, its HTTP status, or both, such as '409 balance_insufficient'. A failure without a response has a name such as timeout. With --code, give the whole error." placeholder:"ERROR" nonempty:""`
