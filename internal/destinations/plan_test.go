@@ -125,9 +125,11 @@ func TestNewPlan_FaultHoldsBackItsSource(t *testing.T) {
 		files        files
 		want, reason string
 	}{
-		"missing file":    {keep, files{billing, shipping}, order, ""},
-		"pruned file":     {prune, files{billing, shipping}, none + ", mail removed 2", ""},
-		"declared rename": {keep, files{billing, shipping, destinationFile("sms", "/sms", "renamed_from: mail")}, none + ", mail removed 2, sms added 1", ""},
+		"missing file": {keep, files{billing, shipping}, order, ""},
+		"pruned file":  {prune, files{billing, shipping}, none + ", mail removed 2", ""},
+		"declared rename": {
+			keep, files{billing, shipping, destinationFile("sms", "/sms", "renamed_from: mail")}, none + ", mail removed 2, sms added 1", "",
+		},
 		"invalid file":    {keep, files{billing, shipping, halfWritten}, all + ", mail refused", "mail.yaml:1:"},
 		"unreadable file": {keep, files{billing, shipping, {Path: "mail.yaml", Err: errors.New("denied")}}, all + ", mail refused", "denied"},
 		"prune beside an invalid file": {
@@ -213,7 +215,10 @@ func TestNewPlan_ExemptFileMayBeAbsent(t *testing.T) {
 	t.Parallel()
 	var r registry
 	r.apply(PlanConfig{Files: files{destinationFile("billing", "/charges")}})
-	plan := r.apply(PlanConfig{Files: files{destinationFile("crm", "/deals")}, NeedsNoFile: func(s *config.Spec) bool { return s.Name == "billing" }})
+	plan := r.apply(PlanConfig{
+		Files:       files{destinationFile("crm", "/deals")},
+		NeedsNoFile: func(s *config.Spec) bool { return s.Name == "billing" },
+	})
 	require.Equal(t, "crm added 1", changes(plan))
 }
 
