@@ -57,8 +57,10 @@ func TestRun_FaultHoldsBackItsSource(t *testing.T) {
 			},
 			onlyTrip,
 		},
-		"source has a misspelled name": {func(p *project) { p.saveSource("booking", "aggregate: boking\noutbox: {table: public.booking}") }, nothing},
-		"source is missing":            {func(p *project) { p.delete(p.cfg.Sources, "booking") }, onlyRoomToo},
+		"source has a misspelled name": {
+			func(p *project) { p.saveSource("booking", "aggregate: boking\noutbox: {table: public.booking}") }, nothing,
+		},
+		"source is missing": {func(p *project) { p.delete(p.cfg.Sources, "booking") }, onlyRoomToo},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
