@@ -50,6 +50,10 @@ func (c *Consumer) isNew(ctx context.Context) bool {
 
 // readTopic consumes the source's topic until ctx is canceled.
 func (c *Consumer) readTopic(ctx context.Context, source *sources.Version) error {
+	c.awaitUnroutedEvents(ctx)
+	if ctx.Err() != nil {
+		return nil
+	}
 	c.failing.Store(nil)
 	reader, err := c.newReader(source)
 	if err != nil {

@@ -176,7 +176,7 @@ func (c *checkout) startReplay(ctx context.Context, o *order, selection bulk.Sel
 	return err
 }
 
-// backfill stands in for bulk.Topic. It stores the events of an order that a destination subscribes to, and Ebb lacks.
+// backfill stands in for inbox.Topic. It stores the events of an order that a destination subscribes to, and Ebb lacks.
 func (c *checkout) backfill(ctx context.Context, o *order, destination *sagastore.Version) error {
 	var found []*sagastore.Event
 	for _, record := range c.topic {

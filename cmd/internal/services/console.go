@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/process/lifecycle"
+	"github.com/ebbline/ebb/internal/store/inbox"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/store/service"
 )
@@ -53,7 +54,7 @@ func TopicScanner(s *service.Session) bulk.Backfill {
 			return err
 		}
 		defer client.Close()
-		n, err := bulk.Topic{Env: s.Env, Client: client, Decoder: s.Codec, Store: s.Store}.Backfill(ctx, v, from, until)
+		n, err := inbox.Topic{Env: s.Env, Client: client, Decoder: s.Codec, Store: s.Store}.Backfill(ctx, v, from, until)
 		if n > 0 {
 			s.Logger.InfoContext(ctx, "read unrouted events from the topic", "events", n)
 		}

@@ -120,14 +120,15 @@ func replayQuery(p inspect.Predicate) string {
 		subscribedEvents(p) + " AND NOT " + hasReceived
 }
 
-// subscribedEvents selects the events that the destination subscribes to, except repeats and extra creates.
+// subscribedEvents selects the events that the destination subscribes to, except repeats, extra creates and undone ones.
 // An event that no destination has received has no saga.
 func subscribedEvents(p inspect.Predicate) string {
 	p.Destination = "" // it is the receiver, which has no step yet
 	return `FROM ebb.events e LEFT JOIN ebb.sagas o ON o.id = e.id
 JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate
 	AND e.type = ANY (d.event_types)
-WHERE coalesce(o.state, 'RUNNING') IN ('RUNNING', 'COMPLETED') AND (o.id IS NULL OR ` + sagastore.ReplayableKindSQL + `)` + p.Events()
+WHERE (o.state IN ('RUNNING', 'COMPLETED') AND ` + sagastore.ReplayableKindSQL + `
+	OR o.id IS NULL AND NOT ` + sagastore.UndoneWithoutSagaSQL + `)` + p.Events()
 }
 
 // hasReceived is the condition that the destination has a step for one of subscribedEvents, other than an unsent notice.

@@ -21,7 +21,7 @@ import (
 
 // topic returns the order topic after writing create events for orders 1 to n and update events for
 // orders 1 to updated.
-func (b *bundle) topic(n, updated int) Topic {
+func (b *bundle) topic(n, updated int) inbox.Topic {
 	b.Helper()
 	kafka := stream.New(b, 1)
 	var records []*kgo.Record
@@ -42,7 +42,7 @@ func (b *bundle) topic(n, updated int) Topic {
 	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Brokers...), kgo.KeepControlRecords())
 	require.NoError(b, err)
 	b.Cleanup(client.Close)
-	return Topic{Env: testkit.Env(b.pool), Client: client, Decoder: kafka.Codec, Store: b.store}
+	return inbox.Topic{Env: testkit.Env(b.pool), Client: client, Decoder: kafka.Codec, Store: b.store}
 }
 
 // A newly added destination is backfilled from the topic with events that had no subscriber.
@@ -127,7 +127,7 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	defer client.Close()
 	billing, err := b.store.Inbox.Latest(t.Context(), "billing")
 	require.NoError(t, err)
-	n, err := Topic{Env: testkit.Env(b.pool), Client: client, Decoder: kafka.Codec, Store: b.store}.
+	n, err := inbox.Topic{Env: testkit.Env(b.pool), Client: client, Decoder: kafka.Codec, Store: b.store}.
 		Backfill(t.Context(), billing, time.Time{}, time.Time{})
 	require.NoError(t, err)
 	require.Equal(t, 1, n)

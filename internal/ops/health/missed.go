@@ -24,7 +24,7 @@ const EventsMissed inspect.Code = "events.missed"
 // maxMissedExamples is the number of aggregates that a finding about missed events names.
 const maxMissedExamples = 5
 
-// checkMissed reports the sagas that ran without a destination that they were meant to have.
+// checkMissed reports the events that a destination was meant to receive, in the order in which to replay them.
 func checkMissed(ctx context.Context, p *probe) error {
 	missed, err := p.Store.Inbox.MissedEvents(ctx, maxMissedExamples)
 	for _, m := range missed {
@@ -51,7 +51,8 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	accept := suggest.AcceptMissedEvents(m.Destination)
 	question := "Does " + m.Destination + " need these events?"
 	if !m.Replayable {
-		f.Message += "; they cannot be replayed, because they were erased or it has received later events of their aggregates"
+		f.Message += "; they cannot be replayed, because they were erased or have expired, their aggregates were canceled afterward, " +
+			"or it has received later events of their aggregates"
 		if hasBoth {
 			f.Fix = suggest.Fix{Note: "first decide about the events of " + m.Destination + " that can be replayed"}
 			return f
@@ -60,7 +61,12 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 		f.Fix = accept.WithChoice(suggest.Ask(question, manual, accept.If("it does not, or has them now")))
 		return f
 	}
-	send := replay.If("it does, and nothing else has done its work")
+	sendAll := replay
+	if order := replayOrder(m.Source, all); len(order) > 1 {
+		f.Message += "; replay in this order, and let each finish before the next: " + strings.Join(order, ", ")
+		sendAll = replay.AndWait()
+	}
+	send := sendAll.If("it does, and nothing else has done its work")
 	giveUp := accept.If("it does not, or another destination or your own code has done its work")
 	if hasBoth {
 		giveUp = giveUp.WithNote("this also gives up on its events that cannot be replayed")
@@ -80,6 +86,17 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	giveUp.If = "it does not, or the work has been done for every one of them"
 	f.Fix = replay.WithChoice(suggest.Ask(question, sendOthers, send, giveUp))
 	return f
+}
+
+// replayOrder returns the destinations of a source that have events to replay, in the order of all.
+func replayOrder(source string, all []sagastore.Missed) []string {
+	var names []string
+	for _, m := range all {
+		if m.Source == source && m.Replayable {
+			names = append(names, m.Destination)
+		}
+	}
+	return names
 }
 
 // interruption is a period in which a source was removed.

@@ -104,6 +104,13 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 	case a.Why != "":
 		return a, nil
 	}
+	a, err = explainMissed(ctx, s.StatusConfig, s.value)
+	switch {
+	case err != nil:
+		return a, err
+	case a.Why != "":
+		return a, nil
+	}
 	a, caveats, err := explainUnstored(ctx, s.StatusConfig, s.value)
 	switch {
 	case err != nil:
@@ -155,6 +162,9 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 		if err := a.addOperation(ctx, cfg, v.ID.String()); err != nil {
 			return a, err
 		}
+	}
+	if err := a.addMissed(ctx, cfg); err != nil {
+		return a, err
 	}
 	if err := a.addUnstored(ctx, cfg); err != nil {
 		return a, err

@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
@@ -133,8 +134,10 @@ func (s *originSearch) fates(ctx context.Context, known cdc.Gaps) ([]fate, error
 
 // trace is what the store has of an event.
 type trace struct {
-	// stored is set if the event is stored, was applied as a cancel or was erased.
+	// stored is set if the event has a saga, was applied as a cancel or was erased.
 	stored bool
+	// undone is set if the event has no saga, and gets none because its aggregate was canceled or undone.
+	undone bool
 	// held is the event's ID among the dead letters if it awaits an operator's decision, or 0.
 	held int64
 	// dismissed is set if an operator decided never to send the event.
@@ -145,8 +148,9 @@ type trace struct {
 }
 
 const traceSQL = `SELECT
-	EXISTS (SELECT FROM ebb.events WHERE id = $1 AND type = $4) OR EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)
+	EXISTS (SELECT FROM ebb.sagas WHERE id = $1 AND event_type = $4) OR EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)
 		OR EXISTS (SELECT FROM ebb.cancels WHERE (aggregate_type, aggregate_id, event_id) = ($2, $3, $1)),
+	EXISTS (SELECT FROM ebb.events e WHERE e.id = $1 AND ` + sagastore.UndoneWithoutSagaSQL + `),
 	(SELECT coalesce(min(id), 0) FROM ebb.held_events WHERE (aggregate_type, aggregate_id, event_id, resolution) = ($2, $3, $1, '')),
 	EXISTS (SELECT FROM ebb.held_events WHERE (aggregate_type, aggregate_id, event_id, resolution) = ($2, $3, $1, 'dismissed')),
 	coalesce(d.id, 0), coalesce(d.code, ''), coalesce(d.reason, ''), coalesce(d.resolution, ''),
@@ -161,7 +165,7 @@ func (s *originSearch) readTrace(ctx context.Context, seen sighting) (t trace, e
 	l := &t.deadLetter
 	err = s.Pool.QueryRow(ctx, traceSQL, [16]byte(seen.ID), s.source.Aggregate, seen.Key, seen.label.Type,
 		at.Topic, at.Partition, at.Offset, seen.topicID).
-		Scan(&t.stored, &t.held, &t.dismissed, &l.ID, &l.Code, &l.Reason, &l.Resolution, &t.horizon)
+		Scan(&t.stored, &t.undone, &t.held, &t.dismissed, &l.ID, &l.Code, &l.Reason, &l.Resolution, &t.horizon)
 	if err != nil {
 		return t, fmt.Errorf("find event: %w", err)
 	}
@@ -182,6 +186,8 @@ func (s *originSearch) fateOf(seen sighting, t trace, known cdc.Gaps) fate {
 		return fate{why: "was held by a recovery", next: suggest.Run(suggest.ShowDeadLetter(t.held))}
 	case t.dismissed:
 		return fate{why: "was held by a recovery, and an operator chose never to send it", expected: true}
+	case t.undone:
+		return fate{why: "had no destination, and needs no replay: its " + wording.Noun(source) + " has been canceled or undone", expected: true}
 	case s.Store.Registry.Excuses(source, name):
 		return fate{why: "needs no delivery: it is listed under ignore in " + s.source.File + ", or belongs to another source", expected: true}
 	case !seen.inTopic() && len(known) > 0:

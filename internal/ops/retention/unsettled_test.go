@@ -68,3 +68,31 @@ func TestCleaner_KeepsOrderUntilItsProblemIsSettled(t *testing.T) {
 		})
 	}
 }
+
+func TestRun_KeepsAMissedEventThatHasNoSaga(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	store := b.openStore()
+	b.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, refused_since)
+		VALUES ('crm', 1, '', '', 'trip', '{Booked}', '{}', false, now() - interval '18 days', now() - interval '22 days');
+		INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, encrypted, created_at)
+		SELECT gen_random_uuid(), 'Booked', 'trip', id, 1, 0, '{}', false, now() - days * interval '1 day'
+		FROM (VALUES ('earlier', 30), ('missed', 20)) AS v (id, days)`)
+	cleaner, err := retention.New(b.cfg)
+	require.NoError(t, err)
+	remainingTrips := func() []string {
+		_, err := cleaner.Run(t.Context())
+		require.NoError(t, err)
+		return b.texts("SELECT aggregate_id FROM ebb.events")
+	}
+
+	require.Equal(t, []string{"missed"}, remainingTrips())
+	missed, err := store.Inbox.MissedEvents(t.Context(), 1)
+	require.NoError(t, err)
+	require.Len(t, missed, 1)
+	require.False(t, missed[0].Replayable, "the event is past retention")
+
+	by := sagastore.Action{Who: "ops", Reason: "entered manually"}
+	require.NoError(t, sagastore.AcceptLoss(t.Context(), b.cfg.Pool, "destination", "crm", by))
+	require.Empty(t, remainingTrips())
+}

@@ -40,6 +40,9 @@ func (u *unitOfWork) queueUnmatchedCancels(ctx context.Context, b *pgx.Batch) er
 		if slices.ContainsFunc(u.aggs[c.Aggregate].agg.Sagas, isItsCreate) || !u.store.catalog.deliversCreates(c.Aggregate.Type) {
 			continue
 		}
+		if u.store.catalog.isUnrouted(c) {
+			continue
+		}
 		// Retention may have deleted the create, or the dismissed dead letter, since this record was first read.
 		expired, err := u.predatesHorizon(ctx, c.at)
 		if err != nil {
@@ -60,6 +63,25 @@ func (u *unitOfWork) queueUnmatchedCancels(ctx context.Context, b *pgx.Batch) er
 func (c *catalog) deliversCreates(source string) bool {
 	isCreate := func(eventType string) bool { return c.kind(source, eventType) == saga.Create }
 	return slices.ContainsFunc(c.list(), func(v *Version) bool { return v.Aggregate == source && slices.ContainsFunc(v.EventTypes, isCreate) })
+}
+
+// isUnrouted reports whether a cancel was written while its source had no destination, because the first files were
+// refused. Its create has had no effect either. Their consumers may still read it, because they start a little early.
+func (c *catalog) isUnrouted(cancel *Cancel) bool {
+	c.mu.RLock()
+	at := c.planTime(&Event{Aggregate: cancel.Aggregate, CreatedAt: cancel.at.Time(), Origin: cancel.origin})
+	c.mu.RUnlock()
+	wasRefused := false
+	for _, v := range c.list() {
+		if v.Aggregate != cancel.Aggregate.Type {
+			continue
+		}
+		if !v.AppliedAt.After(at) {
+			return false
+		}
+		wasRefused = wasRefused || v.RefusedSince != nil && !at.Before(*v.RefusedSince)
+	}
+	return wasRefused
 }
 
 // queueMatchedCancels closes the dead letters of the cancels whose create this transaction has found.

@@ -12,13 +12,14 @@ import (
 	"github.com/ebbline/ebb/internal/process/pgsession"
 )
 
-// Missed describes sagas that ran without a destination, because its first file was refused, it was
-// removed for a while, or it did not subscribe to their events. An event that had no destination at
-// all has no saga, and is a dead letter instead.
+// Missed describes events that a destination did not receive, because its first file was refused, it was
+// removed for a while, or it did not subscribe to them. An event that had no destination at all is a dead
+// letter instead, unless it belongs to an [UnroutedPeriod].
 type Missed struct {
 	Destination string `db:"-"`
 	Source      string `db:"-"`
 	// Replayable is false if the events were erased, or the destination has received later ones of their aggregates.
+	// It is also false for events without a saga that are past retention, or whose aggregates were undone.
 	Replayable  bool
 	Events      int
 	First, Last time.Time
@@ -29,22 +30,53 @@ type Missed struct {
 	Substitutes []string
 	// Substituted is the number of events for which a substitute has made or may still make a call.
 	Substituted int
+	// HasCreates reports whether any of the events is a create.
+	HasCreates bool
 }
 
 // MissedEvents returns what the active destinations have missed, with up to limit aggregate IDs each. An event is
 // no longer missed once it is replayed, its aggregate is compensated, or [AcceptLoss] is called for the destination.
+//
+// The result is in the order in which to replay the destinations.
 func (in *Inbox) MissedEvents(ctx context.Context, limit int) ([]Missed, error) {
 	versions, err := in.registry.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return findMissed(ctx, in.pool, versions, limit)
+	return findMissed(ctx, in.pool, versions, missedScope{limit: limit})
 }
 
-func findMissed(ctx context.Context, db pgsession.Database, versions []*Version, limit int) (all []Missed, err error) {
+// MissedBy returns the destinations for which [Inbox.MissedEvents] counts an event of an aggregate, in the order in
+// which to replay them.
+func (in *Inbox) MissedBy(ctx context.Context, k Key) ([]string, error) {
+	versions, err := in.registry.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, err := findMissed(ctx, in.pool, versions, missedScope{aggregate: &k})
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, m := range all {
+		names = append(names, m.Destination)
+	}
+	return slices.Compact(names), nil
+}
+
+// missedScope limits a search for missed events.
+type missedScope struct {
+	aggregate *Key // nil for all
+	limit     int  // of Missed.Aggregates
+}
+
+func findMissed(ctx context.Context, db pgsession.Database, versions []*Version, scope missedScope) (all []Missed, err error) {
 	latest := Latest(versions)
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
 		v := latest[name]
+		if scope.aggregate != nil && scope.aggregate.Type != v.Aggregate {
+			continue
+		}
 		if v.Removed || len(interruptions(v, versions, time.Time{})) == 0 {
 			continue
 		}
@@ -52,13 +84,13 @@ func findMissed(ctx context.Context, db pgsession.Database, versions []*Version,
 		if err != nil {
 			return nil, err
 		}
-		found, err := readMissed(ctx, db, v, interruptions(v, versions, acceptedAt), limit)
+		found, err := readMissed(ctx, db, v, interruptions(v, versions, acceptedAt), scope)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, found...)
 	}
-	return all, nil
+	return inReplayOrder(all, latest), nil
 }
 
 // boundaryMargin widens an interruption, because files take effect at a position in the topic, and an
@@ -73,6 +105,38 @@ type interruption struct {
 	// storedAfter excludes the sagas that Ebb stored up to that time. It keeps the margin from bringing
 	// back an earlier loss that was accepted.
 	storedAfter time.Time
+	// unrouted is set if the source had no destination yet, so that the events may have no saga.
+	unrouted bool
+}
+
+// UnroutedPeriod is the time in which a source had no destination, because the files of its first ones were refused.
+// Nothing stores the events of such a source. The consumers of those destinations therefore read them from the topic
+// before they start, and store them without sagas.
+type UnroutedPeriod struct {
+	// EventTypes are the types to which any of those destinations subscribes.
+	EventTypes  []string
+	From, Until time.Time
+}
+
+// UnroutedPeriodOf returns the period that ended with the first version of a destination, if there is one.
+func UnroutedPeriodOf(first *Version, versions []*Version) (period UnroutedPeriod, found bool) {
+	if !endsUnroutedPeriod(first, versions) {
+		return UnroutedPeriod{}, false
+	}
+	period = UnroutedPeriod{From: *first.RefusedSince, Until: first.AppliedAt.Add(boundaryMargin)}
+	for _, v := range versions {
+		if v.Aggregate == first.Aggregate && endsUnroutedPeriod(v, versions) {
+			period.EventTypes = append(period.EventTypes, v.EventTypes...)
+		}
+	}
+	return period, true
+}
+
+// endsUnroutedPeriod reports whether the file of v was refused at a time when its source had never had a destination.
+func endsUnroutedPeriod(v *Version, versions []*Version) bool {
+	return v.RefusedSince != nil && !slices.ContainsFunc(versions, func(other *Version) bool {
+		return other.Aggregate == v.Aggregate && other.AppliedAt.Before(*v.RefusedSince)
+	})
 }
 
 // renames reports whether a version took over at the moment of another name's removal.
@@ -103,7 +167,10 @@ func interruptions(latest *Version, versions []*Version, acceptedAt time.Time) (
 				startedAt = v.AppliedAt
 				if v.RefusedSince != nil && v.AppliedAt.After(acceptedAt) {
 					// The start has no margin, because earlier events were never meant for the destination.
-					found = append(found, interruption{eventType: eventType, from: *v.RefusedSince, to: v.AppliedAt.Add(boundaryMargin)})
+					found = append(found, interruption{
+						eventType: eventType, from: *v.RefusedSince, to: v.AppliedAt.Add(boundaryMargin),
+						unrouted: endsUnroutedPeriod(v, versions),
+					})
 				}
 			case v.AppliedAt.After(acceptedAt):
 				from := slices.MaxFunc([]time.Time{startedAt, stoppedAt.Add(-boundaryMargin)}, time.Time.Compare)
@@ -126,45 +193,87 @@ WHERE t.saga_id = s.id AND t.direction = 'do' AND (t.state NOT IN ('SKIPPED', 'R
 		AND (d.version > t.spec_version OR d.version = t.spec_version AND d.removed))
 ORDER BY 1`
 
-// missedSQL describes the uncompensated sagas of some periods that lack a destination's step. A replay
-// refuses an event that was erased, or whose successor has been sent. OFFSET 0 makes the planner read each period
-// on its own, and not the events between them. Periods may overlap.
+// UndoneWithoutSagaSQL is the condition that an event e, which has no saga, belongs to an aggregate that has been
+// canceled or undone. A replay leaves it out, because [saga.Aggregate.JoinNew] would refuse it. A cancel does not count
+// if a later event has outlived it, as a shipment may.
+const UndoneWithoutSagaSQL = `(NOT EXISTS (SELECT FROM ebb.cancel_markers c
+		WHERE (c.aggregate_type, c.aggregate_id, c.cancel_event) = (e.aggregate_type, e.aggregate_id, e.id))
+	AND (EXISTS (SELECT FROM ebb.cancel_markers c
+		WHERE (c.aggregate_type, c.aggregate_id) = (e.aggregate_type, e.aggregate_id) AND e.aggregate_version < c.version
+			AND NOT EXISTS (SELECT FROM ebb.sagas later WHERE (later.aggregate_type, later.aggregate_id) = (e.aggregate_type, e.aggregate_id)
+				AND later.aggregate_version > e.aggregate_version AND later.aggregate_version < c.version
+				AND later.kind = 'change' AND later.state IN ('RUNNING', 'COMPLETED')))
+	OR NOT e.is_create AND coalesce((SELECT state NOT IN ('RUNNING', 'COMPLETED') FROM ebb.sagas created
+		WHERE (created.aggregate_type, created.aggregate_id, created.kind) = (e.aggregate_type, e.aggregate_id, 'create')
+			AND created.aggregate_version < e.aggregate_version ORDER BY created.aggregate_version DESC LIMIT 1), false)))`
+
+// missedSagaSQL is the condition that the saga s of a period i is in effect, and lacks the destination's step.
+const missedSagaSQL = `s.state IN ('RUNNING', 'COMPLETED') AND s.created_at > i.stored_after AND ` + ReplayableKindSQL + `
+	AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))`
+
+// missedUnroutedSQL is the condition that an event e of a period i has no saga, and needs one. A repeat does not, once its
+// original has a saga. Nor does an event of an undone aggregate, unless it is a pivot: the parcel has left despite the cancel.
+const missedUnroutedSQL = `i.unrouted AND s.id IS NULL AND (@isPivotEvent OR NOT ` + UndoneWithoutSagaSQL + `)
+	AND NOT EXISTS (SELECT FROM ebb.events original JOIN ebb.sagas USING (id) WHERE original.unique_hash = e.unique_hash)`
+
+// isReplayableSQL is the condition that a replay accepts a missed event e, whose saga s may be null. It refuses an event
+// that was erased, or whose successor has been sent.
+const isReplayableSQL = `(e.body IS NOT NULL OR e.payload IS NOT NULL) AND NOT EXISTS (
+		SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
+		WHERE (later.aggregate_type, later.aggregate_id) = (e.aggregate_type, e.aggregate_id) AND later.aggregate_version > e.aggregate_version
+			AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED')
+	) AND (s.id IS NOT NULL OR e.created_at >= (SELECT horizon FROM ebb.retention) AND NOT ` + UndoneWithoutSagaSQL + `)`
+
+// earliestSQL bounds the times of the events of @aggregate, because no index finds an aggregate's events that have no saga.
+// It is null if the aggregate's create is unknown, or @aggregate is null.
+const earliestSQL = `(SELECT min(e.created_at) - @margin::interval FROM ebb.sagas s JOIN ebb.events e USING (id)
+	WHERE s.aggregate_type = @source AND s.aggregate_id = @aggregate AND s.kind = 'create')`
+
+// missedSQL describes the events of some periods that a destination has missed. OFFSET 0 makes the planner read each
+// period on its own, and not the events between them. Periods may overlap.
 const missedSQL = `WITH missed AS (
-	SELECT DISTINCT m.* FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[], @storedAfters::timestamptz[])
-		AS i (type, from_at, to_at, stored_after), LATERAL (
-		SELECT e.id, e.aggregate_id, e.created_at, (e.body IS NOT NULL OR e.payload IS NOT NULL) AND NOT EXISTS (
-			SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
-			WHERE (later.aggregate_type, later.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND later.aggregate_version > s.aggregate_version
-				AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED')
-		) AS replayable, ARRAY(` + substitutesSQL + `) AS substitutes
-		FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
-		WHERE e.aggregate_type = @source AND e.type = i.type AND e.created_at BETWEEN from_at AND to_at AND s.state IN ('RUNNING', 'COMPLETED')
-			AND s.created_at > stored_after AND ` + ReplayableKindSQL + `
-			AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))
+	SELECT DISTINCT m.*
+	FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[], @storedAfters::timestamptz[], @unrouted::bool[])
+		AS i (type, from_at, to_at, stored_after, unrouted), LATERAL (
+		SELECT e.id, e.aggregate_id, e.created_at, e.is_create, ` + isReplayableSQL + ` AS replayable,
+			ARRAY(` + substitutesSQL + `) AS substitutes
+		FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id
+		WHERE e.aggregate_type = @source AND e.type = i.type AND (@aggregate::text IS NULL OR e.aggregate_id = @aggregate)
+			AND e.created_at BETWEEN greatest(from_at, ` + earliestSQL + `) AND to_at
+			AND (` + missedSagaSQL + ` OR ` + missedUnroutedSQL + `)
 		OFFSET 0
 	) m
 )
 SELECT replayable, count(*), min(created_at), max(created_at), (array_agg(aggregate_id ORDER BY created_at))[1 : @limit::int],
 	ARRAY(SELECT DISTINCT unnest(other.substitutes) FROM missed other WHERE other.replayable = missed.replayable ORDER BY 1),
-	count(*) FILTER (WHERE substitutes <> '{}')
+	count(*) FILTER (WHERE substitutes <> '{}'), bool_or(is_create)
 FROM missed GROUP BY 1 ORDER BY 1 DESC`
 
-func readMissed(ctx context.Context, db pgsession.Database, destination *Version, periods []interruption, limit int) ([]Missed, error) {
+func readMissed(
+	ctx context.Context, db pgsession.Database, destination *Version, periods []interruption, scope missedScope,
+) ([]Missed, error) {
 	if len(periods) == 0 {
 		return nil, nil
 	}
 	var types []string
 	var froms, tos, storedAfters []time.Time
+	var unrouted []bool
 	for _, i := range periods {
 		types = append(types, i.eventType)
 		froms = append(froms, i.from)
 		tos = append(tos, i.to)
 		storedAfters = append(storedAfters, i.storedAfter)
+		unrouted = append(unrouted, i.unrouted)
+	}
+	var aggregateID *string
+	if scope.aggregate != nil {
+		aggregateID = &scope.aggregate.ID
 	}
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, missedSQL, pgx.NamedArgs{
 		"source": destination.Aggregate, "names": append([]string{destination.Name}, destination.FormerNames...),
-		"types": types, "froms": froms, "tos": tos, "storedAfters": storedAfters, "limit": limit,
+		"types": types, "froms": froms, "tos": tos, "storedAfters": storedAfters, "unrouted": unrouted,
+		"isPivotEvent": destination.Rules.PivotEvent, "aggregate": aggregateID, "margin": boundaryMargin, "limit": scope.limit,
 	})
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Missed])
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -46,6 +47,34 @@ func TestInterruptions(t *testing.T) {
 	}
 }
 
+func TestInReplayOrder(t *testing.T) {
+	t.Parallel()
+	latest := map[string]*Version{}
+	for name, after := range map[string]string{
+		"authorize": "fraud", "fraud": "stock", "stock": "", "label": "authorize",
+		"capture": "authorize capture", "email": "refund", "refund": "",
+	} {
+		latest[name] = &Version{Destination: Destination{Rules: saga.Rules{After: strings.Fields(after)}}}
+	}
+	// The first missed event is the shipment of an older order, and fraud has missed nothing.
+	shipped := time.Unix(1, 0)
+	placed := time.Unix(2, 0)
+	returned := time.Unix(3, 0)
+	var names []string
+	for _, m := range inReplayOrder([]Missed{
+		{Destination: "authorize", First: placed, HasCreates: true},
+		{Destination: "capture", First: shipped, Replayable: true},
+		{Destination: "capture", First: returned},
+		{Destination: "email", First: placed, HasCreates: true},
+		{Destination: "label", First: placed, HasCreates: true},
+		{Destination: "refund", First: returned},
+		{Destination: "stock", First: placed, HasCreates: true},
+	}, latest) {
+		names = append(names, m.Destination)
+	}
+	require.Equal(t, []string{"stock", "authorize", "label", "capture", "capture", "refund", "email"}, names)
+}
+
 // placeNineBookings returns a database in which booking n was placed at second n, and no saga has a step.
 func placeNineBookings(t *testing.T) *pgxpool.Pool {
 	t.Helper()
@@ -67,8 +96,9 @@ func TestReadMissed_CountsEachEventOfThePeriodsOnce(t *testing.T) {
 		return interruption{eventType: eventType, from: time.Unix(from, 0), to: time.Unix(to, 0)}
 	}
 	periods := []interruption{period("placed", 2, 3), period("placed", 3, 4), period("moved", 5, 7), period("placed", 8, 8)}
+	crm := &Version{Destination: Destination{Name: "crm", Aggregate: "booking"}}
 
-	missed, err := readMissed(t.Context(), pool, &Version{Destination: Destination{Name: "crm", Aggregate: "booking"}}, periods, 10)
+	missed, err := readMissed(t.Context(), pool, crm, periods, missedScope{limit: 10})
 	require.NoError(t, err)
 	require.Len(t, missed, 1)
 	require.True(t, missed[0].Replayable)
@@ -84,8 +114,9 @@ func TestReadMissed_OmitsRepeatsAndExtraCreates(t *testing.T) {
 		UPDATE ebb.sagas SET kind = 'extra_create' WHERE aggregate_id = '3'`)
 	require.NoError(t, err)
 	periods := []interruption{{eventType: "placed", from: time.Unix(1, 0), to: time.Unix(4, 0)}}
+	crm := &Version{Destination: Destination{Name: "crm", Aggregate: "booking"}}
 
-	missed, err := readMissed(t.Context(), pool, &Version{Destination: Destination{Name: "crm", Aggregate: "booking"}}, periods, 10)
+	missed, err := readMissed(t.Context(), pool, crm, periods, missedScope{limit: 10})
 	require.NoError(t, err)
 	require.Len(t, missed, 1)
 	require.Equal(t, []string{"1", "4"}, missed[0].Aggregates)
@@ -107,7 +138,7 @@ func TestReadMissed_OmitsAnAcceptedLossInTheMarginOfALaterInterruption(t *testin
 	latest := versions[len(versions)-1]
 	acceptedAt := time.Unix(7, 0)
 
-	missed, err := readMissed(t.Context(), pool, latest, interruptions(latest, versions, acceptedAt), 10)
+	missed, err := readMissed(t.Context(), pool, latest, interruptions(latest, versions, acceptedAt), missedScope{limit: 10})
 	require.NoError(t, err)
 	require.Len(t, missed, 1)
 	require.Equal(t, []string{"8", "9"}, missed[0].Aggregates)

@@ -49,12 +49,15 @@ const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = ''
 	" AND greatest(s.updated_at, e.created_at) < " + cutoff + ")"
 
 const (
-	// Aggregates locked by another process are left for the next run, and so are sleeping sagas.
+	// Aggregates locked by another process are left for the next run, and so are sleeping sagas. An event
+	// without a saga expires at the horizon, like the marker of its cancel, even if its source keeps sagas for longer.
 	oldEventsSQL = `SELECT e.created_at, e.id, e.aggregate_type, e.aggregate_id,
 	CASE WHEN s.asleep THEN false ELSE coalesce(pg_try_advisory_xact_lock(s.lock_key), true) END
 FROM (
 	SELECT created_at, id, aggregate_type, aggregate_id FROM ebb.events e
-	WHERE (created_at, id) > ($3, $4) AND created_at < $1 AND created_at < ` + cutoff + ` ORDER BY created_at, id LIMIT $5
+	WHERE (created_at, id) > ($3, $4) AND created_at < $1
+		AND (created_at < ` + cutoff + ` OR NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = e.id OFFSET 0))
+	ORDER BY created_at, id LIMIT $5
 ) AS e LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 
 	// Events that a replay read from their topic may have no saga.
@@ -162,7 +165,6 @@ const expiredOperation = "finished_at < $1 AND id NOT IN (SELECT o.id " + Skippe
 
 // byAge lists the remaining tables, each with a condition that matches expired rows.
 var byAge = []struct{ table, old string }{
-	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // stored by a backfill
 	{"ebb.dead_letters", "created_at < $1 AND resolution <> ''"},
 	{"ebb.held_events", "decided_at < $1 AND resolution = 'redriven'"}, // an outbox may keep a dismissed row forever
 	{"ebb.operator_actions", "at < $1 AND action <> '" + acceptLoss + "'"},

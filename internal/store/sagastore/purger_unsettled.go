@@ -80,7 +80,7 @@ func unsettledAggregates(ctx context.Context, db pgsession.Database) (map[Key]bo
 	if err != nil {
 		return nil, err
 	}
-	missed, err := findMissed(ctx, db, versions, math.MaxInt32)
+	missed, err := findMissed(ctx, db, versions, missedScope{limit: math.MaxInt32})
 	if err != nil {
 		return nil, err
 	}

@@ -248,6 +248,12 @@ func Replay(destination string, first, last time.Time) Command {
 	return c.withValue("--until", until.Format(time.RFC3339Nano)).withReason().withStake(final)
 }
 
+// AndWait makes a bulk command return only when its operation has finished.
+func (c Command) AndWait() Command {
+	c.wait = true
+	return c
+}
+
 // AcceptMissedEvents gives up on the events that a destination missed while it was inactive or unsubscribed.
 func AcceptMissedEvents(destination string) Command {
 	return command("replay", destination).with("--accept-loss").withReason().withStake(final)

@@ -29,6 +29,8 @@ type Command struct {
 	operands []string
 	flags    []string
 	reason   bool // the command changes something, so it requires --reason
+	// wait adds --wait, which a dry run does not accept.
+	wait     bool
 	stake    stake
 	evidence *Command // see withEvidence
 }
@@ -64,6 +66,7 @@ func (c Command) withReason() Command {
 // DryRun returns the command that previews c. A preview requires no reason.
 func (c Command) DryRun() Command {
 	c.reason = false
+	c.wait = false
 	c.stake = harmless
 	return c.with("--dry-run")
 }
@@ -72,6 +75,9 @@ func looksLikeFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
 
 // Args returns the arguments that follow the program name.
 func (c Command) Args() []string {
+	if c.wait {
+		c = c.with("--wait")
+	}
 	if c.reason {
 		c = c.withValue("--reason", reasonPlaceholder)
 	}

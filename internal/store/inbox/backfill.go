@@ -1,4 +1,4 @@
-package bulk
+package inbox
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"github.com/ebbline/ebb/internal/kafka/topicread"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/saga"
-	"github.com/ebbline/ebb/internal/store/inbox"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
@@ -21,23 +20,23 @@ type Topic struct {
 	process.Env
 	// Client must read committed records, keep control records and not consume anything else.
 	Client  *kgo.Client
-	Decoder inbox.Decoder
+	Decoder Decoder
 	Store   *sagastore.Store
 }
 
 // backfillBatchSize is the number of events stored per transaction.
 const backfillBatchSize = 1000
 
-// Backfill stores the destination's missing events in the given time range so that Replay can
+// Backfill stores the destination's missing events in the given time range so that a replay can
 // select them. It returns the number stored.
 func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, from, until time.Time) (stored int, err error) {
 	set, err := t.Store.Registry.Sources(ctx)
 	if err != nil {
 		return 0, err
 	}
-	mapping := inbox.NewMapping(t.Namespace, set.Get(destination.Aggregate).Spec, t.Decoder)
+	mapping := NewMapping(t.Namespace, set.Get(destination.Aggregate).Spec, t.Decoder)
 	topic := mapping.Source().Topic(t.Namespace)
-	mark, err := inbox.Watermark(ctx, t.Client, topic)
+	mark, err := Watermark(ctx, t.Client, topic)
 	if err != nil {
 		return 0, err
 	}
@@ -77,7 +76,7 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 
 // ignoredCancels returns each aggregate's latest cancel among those that predate canceled_by. They
 // undo nothing, but the events that they canceled must not be backfilled.
-func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagastore.Watermark, from time.Time,
+func (t Topic) ignoredCancels(ctx context.Context, m Mapping, mark *sagastore.Watermark, from time.Time,
 ) (latest map[sagastore.Key]*sagastore.Event, err error) {
 	latest = map[sagastore.Key]*sagastore.Event{}
 	if len(m.Source().CanceledBy) == 0 {
@@ -114,9 +113,9 @@ func precedes(x, y *sagastore.Event) bool {
 }
 
 // readEvent returns nil without an error if the record is not a valid event of the source.
-func readEvent(ctx context.Context, m inbox.Mapping, r *kgo.Record) (*sagastore.Event, error) {
+func readEvent(ctx context.Context, m Mapping, r *kgo.Record) (*sagastore.Event, error) {
 	e, err := m.Event(ctx, r)
-	if _, invalid := errors.AsType[inbox.InvalidError](err); invalid || errors.Is(err, inbox.ErrNoEvent) {
+	if _, invalid := errors.AsType[InvalidError](err); invalid || errors.Is(err, ErrNoEvent) {
 		err = nil
 	}
 	return e, err
@@ -127,6 +126,6 @@ func (t Topic) store(ctx context.Context, found []*sagastore.Event) (int, error)
 	if err != nil {
 		return 0, err
 	}
-	inbox.DecodeBodies(ctx, t.Decoder, missing)
+	DecodeBodies(ctx, t.Decoder, missing)
 	return len(missing), t.Store.Inbox.StoreEvents(ctx, missing)
 }
