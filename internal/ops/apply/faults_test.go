@@ -207,6 +207,10 @@ func TestMoveRecipe_DoesNotChargeTwiceIfItsGuardIsFaulty(t *testing.T) {
 			require.True(t, strings.HasPrefix(err.Error(), "destination postpay: "), err)
 			s.place("open", "")
 			s.ship("open", "postpay")
+
+			// A replay to prepay would charge the order again, so the status must name what has charged it.
+			require.NoError(t, s.deploy(flowtest.Files{prepayPath: files[prepayPath], postpayPath: recipeFile(t, postpayPath)}))
+			require.Equal(t, []string{"postpay"}, s.missedEvents().Substitutes)
 		})
 	}
 }

@@ -68,6 +68,7 @@ func TestWaitingChange_ReportsTheEventsOfTheTypeThatItAdds(t *testing.T) {
 	s.ship("shipped", "")
 	require.NoError(t, s.deploy(wider))
 	require.Equal(t, map[string][]string{"charge": {"shipped"}}, s.missedOrders())
+	require.Empty(t, s.missedEvents().Substitutes)
 }
 
 func TestRefusedDestination_IsRecognizedByItsFile(t *testing.T) {

@@ -43,8 +43,8 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 	f.Message = fmt.Sprintf("destination %s missed %s while it was inactive or did not subscribe to them, including those of %s",
 		m.Destination, wording.Quantity(m.Events, "event"), strings.Join(m.Aggregates, ", "))
 	if m.Substituted > 0 {
-		f.Message += fmt.Sprintf("; for %s of these events, %s has made or may still make a call, and has been changed or removed since",
-			wording.Number(m.Substituted), strings.Join(m.Substitutes, " or "))
+		f.Message += fmt.Sprintf("; for %s of these events, %s has made or may still make a call for the same %s, "+
+			"and has been changed or removed since", wording.Number(m.Substituted), strings.Join(m.Substitutes, " or "), wording.Noun(m.Source))
 	}
 	// The period may include other events that the destination has never received.
 	replay := suggest.Replay(m.Destination, m.First, m.Last)

@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/internal/process/pgsession"
 )
 
-// Missed describes events that a destination did not receive, because its first file was refused, it was
-// removed for a while, or it did not subscribe to them. An event that had no destination at all is a dead
+// Missed describes events that a destination did not receive, because its file was refused or held back, it
+// was removed for a while, or it did not subscribe to them. An event that had no destination at all is a dead
 // letter instead, unless it belongs to an [UnroutedPeriod].
 type Missed struct {
 	Destination string `db:"-"`
@@ -26,9 +26,9 @@ type Missed struct {
 	// Aggregates holds the aggregate IDs of the earliest events.
 	Aggregates []string
 	// Substitutes are the destinations that may do the work instead, such as a former payment provider. Each has
-	// made or may still make a call for one of the events, and has been changed or removed since.
+	// made or may still make a call for the aggregate of one of the events, and has been changed or removed since.
 	Substitutes []string
-	// Substituted is the number of events for which a substitute has made or may still make a call.
+	// Substituted is the number of events for whose aggregate a substitute has made or may still make a call.
 	Substituted int
 	// HasCreates reports whether any of the events is a create.
 	HasCreates bool
@@ -98,7 +98,7 @@ func findMissed(ctx context.Context, db pgsession.Database, versions []*Version,
 const boundaryMargin = 5 * time.Minute
 
 // interruption is a period in which a destination did not subscribe to an event type that it had before and after,
-// or in which its first file was refused.
+// or in which the first file with that type was refused or held back.
 type interruption struct {
 	eventType string
 	from, to  time.Time
@@ -186,9 +186,11 @@ func interruptions(latest *Version, versions []*Version, acceptedAt time.Time) (
 	return found
 }
 
-// substitutesSQL selects the [Missed.Substitutes] of a saga s.
-const substitutesSQL = `SELECT t.destination FROM ebb.steps t
-WHERE t.saga_id = s.id AND t.direction = 'do' AND (t.state NOT IN ('SKIPPED', 'REJECTED', 'ABANDONED') OR t.effect_remains)
+// substitutesSQL selects the [Missed.Substitutes] of an event e. It reads all sagas of the aggregate, because a charge at
+// shipment can stand in for one that was missed when the order was placed.
+const substitutesSQL = `SELECT DISTINCT t.destination FROM ebb.sagas sibling JOIN ebb.steps t ON t.saga_id = sibling.id
+WHERE (sibling.aggregate_type, sibling.aggregate_id) = (e.aggregate_type, e.aggregate_id) AND t.destination <> ALL (@names)
+	AND t.direction = 'do' AND (t.state NOT IN ('SKIPPED', 'REJECTED', 'ABANDONED') OR t.effect_remains)
 	AND EXISTS (SELECT FROM ebb.destinations d WHERE d.name = t.destination
 		AND (d.version > t.spec_version OR d.version = t.spec_version AND d.removed))
 ORDER BY 1`

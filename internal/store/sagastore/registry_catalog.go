@@ -48,8 +48,8 @@ type Version struct {
 	AppliedAt time.Time
 	// Watermark holds the end offsets of the destination's topic at AppliedAt, or nil if unknown.
 	Watermark *Watermark
-	// RefusedSince is when the file of a new destination was first refused, or nil. The events from then
-	// until AppliedAt count as [Missed].
+	// RefusedSince is when the file was first refused or held back, or nil. The events from then until
+	// AppliedAt count as [Missed], if their type is new to the destination.
 	RefusedSince *time.Time
 }
 
