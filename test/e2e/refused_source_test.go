@@ -167,6 +167,19 @@ func TestRefusedSource_ReplaysLeaveTheLedgerRight(t *testing.T) {
 	}, got)
 }
 
+// The cancel may be a late one for the first card, and the order then stands.
+func TestRefusedSource_ReportsASecondAttemptBeforeACancel(t *testing.T) {
+	t.Parallel()
+	s := startRefusedShop(t)
+	s.publish("canceled", "Placed1", "Canceled")
+	s.publish("retried", "Placed1", "Placed2", "Canceled")
+	s.correctFile()
+	for _, f := range s.awaitMissed(3) {
+		require.Regexp(t, "missed 1 event .* retried; they cannot be replayed", f.Message)
+	}
+	require.Contains(t, s.exits(0, "why", "retried"), "never sent to")
+}
+
 func TestRefusedSource_ReportsACanceledShipmentUntilItsLossIsAccepted(t *testing.T) {
 	t.Parallel()
 	s := startRefusedShop(t)

@@ -106,7 +106,8 @@ func parkedWithoutResponse(s *config.Spec, in Input, destination string, conditi
 	why, unknown := in.Missing[destination]
 	if unknown {
 		if condition != nil {
-			why += "; check by hand whether the condition " + condition.String() + " is true"
+			const format = "; check by hand whether the condition %s is true, and count has(%s) as true if that call succeeded"
+			why += fmt.Sprintf(format, condition, read)
 		}
 		why += fmt.Sprintf("; if the event has the value, read it from there, as in has(event.paymentId) ? event.paymentId : %s.id", read)
 	} else {

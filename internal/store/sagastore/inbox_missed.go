@@ -214,9 +214,21 @@ const missedSagaSQL = `s.state IN ('RUNNING', 'COMPLETED') AND s.created_at > i.
 	AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))`
 
 // missedUnroutedSQL is the condition that an event e of a period i has no saga, and needs one. A repeat does not, once its
-// original has a saga. Nor does an event of an undone aggregate, unless it is a pivot: the parcel has left despite the cancel.
-const missedUnroutedSQL = `i.unrouted AND s.id IS NULL AND (@isPivotEvent OR NOT ` + UndoneWithoutSagaSQL + `)
+// original has a saga. Nor does an event of an undone aggregate, with two exceptions:
+//
+//   - A pivot, because the parcel has left despite the cancel.
+//   - A second attempt, because the cancel may have named only the first. Ebb applied it without knowing either.
+const missedUnroutedSQL = `i.unrouted AND s.id IS NULL
+	AND (@isPivotEvent OR NOT ` + UndoneWithoutSagaSQL + ` OR e.id IN (` + secondAttemptsSQL + `))
 	AND NOT EXISTS (SELECT FROM ebb.events original JOIN ebb.sagas USING (id) WHERE original.unique_hash = e.unique_hash)`
+
+// secondAttemptsSQL selects the creates of all periods that differ from the previous create of their aggregate. It does
+// not depend on the outer row, so PostgreSQL runs it at most once.
+const secondAttemptsSQL = `SELECT id FROM (
+	SELECT id, unique_hash <> lag(unique_hash) OVER (PARTITION BY aggregate_id ORDER BY aggregate_version) AS differs FROM ebb.events
+	WHERE is_create AND aggregate_type = @source
+		AND created_at BETWEEN (SELECT min(at) FROM unnest(@froms::timestamptz[]) at) AND (SELECT max(at) FROM unnest(@tos::timestamptz[]) at)
+) attempts WHERE differs`
 
 // isReplayableSQL is the condition that a replay accepts a missed event e, whose saga s may be null. It refuses an event
 // that was erased, or whose successor has been sent.
