@@ -40,6 +40,10 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		return ErrNoStep
 	case !t.isIdle() && t.State != Expected:
 		return ErrInProgress
+	case t.State == Expected && a.waitsForOtherDestination(s, t):
+		// The steps after t would stop waiting for those before it. For example, an order would
+		// ship before its charge if the packing between them were skipped.
+		return ErrInProgress
 	}
 	wasProtecting := s.protectsLaterEvents()
 	wasPending := t.Pending()
@@ -63,6 +67,16 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 	}
 	a.advance(env)
 	return nil
+}
+
+// waitsForOtherDestination reports whether step t of s waits for a step of another destination.
+func (a *Aggregate) waitsForOtherDestination(s *Saga, t *Step) bool {
+	for w := range a.Waits(s, t) {
+		if w.Kind == ForStep && w.Step.Dest != t.Dest {
+			return true
+		}
+	}
+	return false
 }
 
 // skipUndo skips an undo step. The undo of a Redo leaves no effect to report, because its step is

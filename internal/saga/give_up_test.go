@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 func TestSkipLeavesEffect(t *testing.T) {
@@ -28,4 +30,23 @@ func TestSkipLeavesEffect(t *testing.T) {
 		}
 		require.Equal(t, c.want, c.step.EffectRemains, name)
 	}
+}
+
+func TestSkipStep_UnreadEventKeepsOrderOfSteps(t *testing.T) {
+	t.Parallel()
+	o := newShopOrder(t)
+	event := Event{ID: ID{1}, Kind: Create, Version: 1}
+	plan := []Planned{
+		{Dest: "pay", Rules: &Rules{}},
+		{Dest: "pack", Rules: &Rules{After: []string{"pay"}}},
+		{Dest: "ship", Rules: &Rules{After: []string{"pack"}}},
+	}
+	o.Ingest(o.env, event, plan, "pay", 0)
+	o.Ingest(o.env, event, plan, "ship", 0)
+	require.ErrorIs(t, o.SkipStep(o.env, event.ID, "pack", Do, "removed"), ErrInProgress, "the order could then ship unpaid")
+
+	o.run(wording.InProgress, "do pay")
+	require.NoError(t, o.SkipStep(o.env, event.ID, "pack", Do, "removed"))
+	require.NoError(t, o.ResolveNotNeeded(o.env, event.ID, "pack", Do))
+	o.run(wording.Completed, "do ship")
 }

@@ -52,6 +52,9 @@ func (w *world) transition(m action, finished call) bool {
 	case actManual:
 		return w.applied(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder)
 	case actOperatorSkip:
+		if a.Find(id).Step(dest, dir).State == saga.Expected { // it may wait for another destination
+			return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrInProgress)
+		}
 		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt, saga.ErrRedoInDoubt)
 	case actCompensate:
 		if s := a.Find(id); w.b.operatorCancels && s.Kind == saga.Create && s.PendingDecision == "" {

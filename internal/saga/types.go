@@ -148,7 +148,7 @@ func (s State) BeingCompensated() bool { return s == Failing || s == Compensatin
 //	ABANDONED  had no effect, unless in doubt       terminal; late success → SUCCEEDED
 //
 // A saga is fenced when it begins to fail. An operator may also resolve a READY or RESOLVING step,
-// or skip an EXPECTED one.
+// or skip an EXPECTED one that waits for no other destination.
 type StepState uint8
 
 // Step states. The zero value is invalid.
