@@ -149,9 +149,12 @@ func (sagaSkipCmd) Help() string {
 	return `Skipping a required call gives it up. Its saga ends as partly completed, and a step that depends on it needs action.
 Skipping an undo leaves its call in effect.
 
-Example:
+Filters select the steps that need action. If --destination names a removed destination, they also select its unsent calls.
 
-  ebb saga skip 21 shipping undo --reason "package delivered and paid for"`
+Examples:
+
+  ebb saga skip 21 shipping undo --reason "package delivered and paid for"
+  ebb saga skip --destination loyalty --direction do --dry-run`
 }
 
 func (c *sagaSkipCmd) Run(e *env) error {

@@ -55,6 +55,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"ResolveAll": {
 			suggest.ResolveAll(steps, suggest.NotHappened), suggest.ResolveAll(steps, suggest.Rejected),
 		},
+		"ResolveCallsTo":     {suggest.ResolveCallsTo("billing", suggest.Skip), suggest.ResolveCallsTo("billing", suggest.NotNeeded)},
 		"Happened":           resolve(suggest.Happened),
 		"NotHappened":        resolve(suggest.NotHappened),
 		"Rejected":           resolve(suggest.Rejected),

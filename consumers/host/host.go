@@ -92,6 +92,9 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	if err != nil {
 		return err
 	}
+	if handler == nil && d.File.Handler && d.Removed && h.servesHTTP() {
+		return h.readWithoutHandler(ctx, d.File)
+	}
 	if handler == nil && (d.File.Handler || !h.servesHTTP()) { // another process serves it
 		<-ctx.Done()
 		return nil
@@ -125,6 +128,21 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 		g.Add("heartbeat", h.newReporter(d.File.Name).Run)
 	}
 	return g.Run(ctx)
+}
+
+// readWithoutHandler stores the events of a removed Go destination until ctx is canceled. Its program may be gone for
+// good, or may never have started. Each call that it owes thus becomes a step, which an operator can see and skip.
+func (h *host) readWithoutHandler(ctx context.Context, file *config.Spec) error {
+	if err := checkEncryptionKey(ctx, h.session); err != nil {
+		return err
+	}
+	destination := worker.Destination{Name: file.Name, Aggregate: file.Aggregate, Limits: file.Limits}
+	c, err := worker.NewConsumer(worker.ConsumerConfig{Process: h.process, Destination: destination, Decoder: h.session.Codec, ReadOnly: true})
+	if err != nil {
+		return err
+	}
+	h.ops.Check(heartbeat.CheckRecords(file.Name), func(context.Context) error { return c.IngestError() })
+	return c.Run(ctx)
 }
 
 // NewProcess returns the worker.Process shared by all destinations in this process. It stops when

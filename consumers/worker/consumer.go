@@ -27,6 +27,9 @@ type ConsumerConfig struct {
 	Decoder inbox.Decoder
 	// MaxDue is the number of due steps above which consumption pauses. The default is 10,000.
 	MaxDue int
+	// ReadOnly stores the destination's events, but makes no calls. Destination then needs no
+	// Endpoint, and the process does not count as serving it.
+	ReadOnly bool
 }
 
 // Consumer consumes a destination's events and makes its forward calls. Create one with
@@ -83,6 +86,9 @@ func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, 
 // interrupted calls, and leaves the group. It returns nil after a graceful shutdown, or the error
 // that stopped it.
 func (c *Consumer) Run(ctx context.Context) error {
+	if c.cfg.ReadOnly {
+		return c.follower.Run(ctx)
+	}
 	var background sync.WaitGroup
 	defer background.Wait()
 	ctx, cancel := context.WithCancel(ctx)

@@ -184,6 +184,9 @@ func (c *Consumer) recordIntake(ctx context.Context, got sagastore.IngestResult,
 
 // ingest stores the records and starts any steps that are immediately due.
 func (c *Consumer) ingest(ctx context.Context, poll sagastore.Poll) (sagastore.IngestResult, error) {
+	if c.cfg.ReadOnly {
+		return c.calls.record.submitPoll(ctx, poll)
+	}
 	slots, _ := c.calls.reserve(fromQueue, c.calls.cfg.Batch)
 	defer func() { c.calls.unreserve(fromQueue, slots) }()
 	started := time.Now()

@@ -47,6 +47,7 @@ type soldTicket struct {
 // It is also the handler of the seats, which runs in the test's process and so has none of them.
 type ticketOffice struct {
 	ebb     *harness.Installation
+	dir     string // of the project
 	cluster *testkit.Cluster
 	config  consumers.Config
 	ledger  fakeapi.Ledger
@@ -78,8 +79,8 @@ func startTicketOffice(t *testing.T) *ticketOffice {
 	o := &ticketOffice{cluster: testkit.StartCluster(t, testkit.Databases{"ebb": nil, "tickets": nil})}
 	o.cluster.Exec("tickets", `CREATE TABLE outbox (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), ticket text NOT NULL, type text NOT NULL,
 		payload jsonb NOT NULL, created_at timestamptz NOT NULL DEFAULT clock_timestamp()); CREATE INDEX ON outbox (created_at)`)
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, ticketProject))
+	o.dir = t.TempDir()
+	require.NoError(t, os.CopyFS(o.dir, ticketProject))
 	api := (&fakeapi.API{Handler: o.serveAPI}).Start(t)
 	kafka := harness.StartKafka(t)
 	o.config = consumers.Config{
@@ -92,7 +93,7 @@ func startTicketOffice(t *testing.T) *ticketOffice {
 	shared := harness.NewInstallation(t, kafka...).With("EBB_DSN="+o.config.DSN, "EBB_ALLOW_PRIVATE=1")
 	sources := []string{"TICKETS_DSN=" + o.cluster.DSN("tickets"), "TICKETS_URL=" + api}
 	destinations := []string{"QUEUE_URL=" + api, "QUEUE_KEY=s3cret"}
-	o.ebb = shared.With(sources...).With("EBB_SOURCES="+dir+"/sources", "EBB_DESTINATIONS="+dir+"/consumers")
+	o.ebb = shared.With(sources...).With("EBB_SOURCES="+o.dir+"/sources", "EBB_DESTINATIONS="+o.dir+"/consumers")
 	o.ebb.Run(0, "admin", "migrate", "--partitions", "1")
 	o.ebb.Run(0, "apply", "--partitions", "1")
 	slices.Concat(

@@ -30,6 +30,9 @@ func (p *planner) query() string {
 		const canSendNow = "(t.asleep OR t.state = 'PARKED' AND t.reason_code = 'invalid_delay')"
 		return stepsQuery(canSendNow + p.predicate.Steps())
 	}
+	if v := p.latest[p.predicate.Destination]; p.resolution.Action == explain.Skip && v != nil && v.Removed {
+		return stepsQuery("(" + needsResolution + " OR " + isUnsent + ")" + p.predicate.Steps())
+	}
 	return selections[p.action](p.predicate)
 }
 
@@ -74,11 +77,16 @@ func givenUpQuery(p inspect.Predicate) string {
 	return stepsQuery(inspect.LackingStepSQL + p.Steps())
 }
 
-// resolveQuery omits a dismissed conflict, which can be accepted only on its own.
-func resolveQuery(p inspect.Predicate) string {
-	return stepsQuery(`o.attention <> '' AND (t.state = 'PARKED' OR t.conflict = 'open') AND NOT (@accepts AND t.conflict = 'dismissed')` +
-		p.Steps())
-}
+// Conditions on a step t of a saga o.
+const (
+	// needsResolution omits a dismissed conflict, which can be accepted only on its own.
+	needsResolution = `o.attention <> '' AND (t.state = 'PARKED' OR t.conflict = 'open') AND NOT (@accepts AND t.conflict = 'dismissed')`
+	// isUnsent holds for a call that cannot have taken effect. A skip selects those only at a removed destination that
+	// its filter names, because any other is about to make them.
+	isUnsent = `o.state IN ('RUNNING', 'COMPLETED') AND t.direction = 'do' AND t.state IN ('EXPECTED', 'WAITING', 'READY') AND t.doubt = ''`
+)
+
+func resolveQuery(p inspect.Predicate) string { return stepsQuery(needsResolution + p.Steps()) }
 
 // stepsQuery returns a query for the steps that match condition. The least recently tried come
 // first, so that steps that stop one operation do not stop the next. Versions are compared only

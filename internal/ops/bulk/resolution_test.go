@@ -75,3 +75,46 @@ func TestResolve_AppliesEveryPreviewedResolution(t *testing.T) {
 		})
 	}
 }
+
+func TestSkip_SelectsUnsentCallsOfRemovedDestination(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.apply("billing", "shipping")
+	b.read("billing", 1, 7)
+
+	// The call of order 1 is in doubt, and that of order 2 is in flight. Those of orders 3 and 4 are due. Shipping has not
+	// read orders 5 and 6.
+	b.read("shipping", 1, 2)
+	lost := sagastore.AttemptResult{
+		Claimed: b.claim("shipping", saga.Do, sagastore.Prepared{Content: []byte("ship")}).Claimed[0], Worker: "w",
+		Result: saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true}, Exchange: sagastore.Exchange{Sent: true},
+	}
+	b.read("shipping", 2, 3)
+	require.Len(t, b.claim("shipping", saga.Do, sagastore.Prepared{Content: []byte("ship")}).Claimed, 1)
+	_, err := b.store.Steps.Record(t.Context(), []sagastore.AttemptResult{lost})
+	require.NoError(t, err)
+	b.read("shipping", 3, 5)
+
+	selection := func(action explain.Action, filter inspect.Filter) Selection {
+		return Selection{Action: Resolve, Resolution: resolve.Request{Action: action}, Filter: filter}
+	}
+	shipping := inspect.Filter{Destination: "shipping"}
+	require.Zero(t, b.plan(selection(explain.Skip, shipping)).Items, "the destination is active")
+
+	b.apply("billing")
+	require.Zero(t, b.plan(selection(explain.Skip, inspect.Filter{Source: "order"})).Items, "the filter does not name it")
+	require.Zero(t, b.plan(selection(explain.Skip, inspect.Filter{Destination: "shipping", Step: inspect.StepParked})).Items)
+	require.Zero(t, b.plan(selection(explain.Rejected, shipping)).Items)
+
+	b.run()
+	const skipped = "SELECT count(*) FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id WHERE t.state = 'SKIPPED' AND s.aggregate_id > '2'"
+	for _, action := range []explain.Action{explain.Skip, explain.NotNeeded} {
+		id, err := b.start(selection(action, shipping), 0)
+		require.NoError(t, err, action)
+		done := b.await(id, finished)
+		require.EqualValues(t, 4, done.Items, action)
+		require.EqualValues(t, 4, done.Succeeded, action)
+		require.Equal(t, 4, b.count(skipped), action)
+	}
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.sagas WHERE lacks_call"))
+}

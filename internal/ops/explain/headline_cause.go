@@ -31,6 +31,8 @@ func (q *Queue) headline(kind StallKind) wording.Headline {
 		return failure("Misconfigured")
 	case kind == Blocked:
 		return failure("Schema unavailable")
+	case kind == Unattended && q.IsRemovedWithoutHandler():
+		return wording.Headline{Title: "Handler unavailable", Detail: "The Go handler " + q.Name + " was removed, but still has calls to make"}
 	case kind == Unattended && q.isHandler():
 		return wording.Headline{Title: "Handler unavailable", Detail: "The Go handler " + q.Name + " is not running, or does not match its file"}
 	case kind == Unattended && q.Unattended == saga.Undo.String():

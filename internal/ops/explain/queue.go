@@ -8,10 +8,11 @@ import (
 
 // Queue describes the steps that wait for one destination.
 type Queue struct {
-	Name   string    // of the destination
-	Source string    // the aggregate type that it subscribes to
-	File   []byte    // its latest file
-	Now    time.Time // by the database's clock
+	Name    string    // of the destination
+	Source  string    // the aggregate type that it subscribes to
+	File    []byte    // its latest file
+	Removed bool      // it gets no new events
+	Now     time.Time // by the database's clock
 
 	Steps       int64
 	Calling     int64     // the steps that are in flight

@@ -57,6 +57,8 @@ func (q *Queue) classify() (kind StallKind, since time.Time, fix suggest.Fix) {
 	case q.Pause != nil:
 		resume := suggest.ResumeDestination(q.Name)
 		return Paused, q.Pause.Since, resume.WithChoice(ResumeChoice(resume))
+	case q.IsRemovedWithoutHandler(): // an outage cannot end without another attempt
+		return Unattended, q.Since, q.removedHandlerAdvice()
 	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonUnreadableEvent:
 		const note = "start the schema registry, or register the schema; calls resume automatically"
 		return Blocked, q.Outage.Since, suggest.Fix{Note: note}
@@ -84,6 +86,26 @@ func (q *Queue) classify() (kind StallKind, since time.Time, fix suggest.Fix) {
 
 func (q *Queue) isHandler() bool {
 	return destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: q.File}})
+}
+
+// IsRemovedWithoutHandler reports whether steps wait for the Go handler of a removed destination, and no process serves it.
+func (q *Queue) IsRemovedWithoutHandler() bool {
+	return q.Removed && q.Unattended != "" && q.isHandler()
+}
+
+// removedHandlerAdvice returns the advice for a queue for which IsRemovedWithoutHandler is true.
+func (q *Queue) removedHandlerAdvice() suggest.Fix {
+	const start = "start the program that registers the handler with `consumers.Add`, until its calls have finished"
+	if q.Unattended == saga.Undo.String() {
+		return suggest.Fix{Note: start}
+	}
+	skip := suggest.ResolveCallsTo(q.Name, suggest.Skip)
+	notNeeded := suggest.ResolveCallsTo(q.Name, suggest.NotNeeded)
+	return skip.WithChoice(suggest.Ask("Should the calls to "+q.Name+" still be made?",
+		suggest.Answer{If: "they should", Note: start},
+		skip.If("you give up on them").WithNote("calls that are in doubt or wait for another step remain, so check the status again"),
+		notNeeded.If("you have given up on them, and nothing is missing without them").WithNote("this sends the steps that depend on them"),
+	))
 }
 
 // suggestedFix returns the suggested fix for a misconfigured destination.

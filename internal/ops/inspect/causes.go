@@ -85,6 +85,8 @@ func delayFinding(q *explain.Queue) Finding {
 		Filter: Filter{Source: q.Source, Destination: q.Name, Step: StepActive}, waiting: q.Steps, stall: &stall,
 	}
 	switch {
+	case c.Code == SagaUnattended && q.IsRemovedWithoutHandler():
+		c.Impact.Late = true // no other finding asks for the handler of a removed destination
 	case c.Code == SagaUnattended, c.Code == DestinationPaused:
 	case q.Outage != nil:
 		c.Impact.Late = c.Impact.Late || c.Code == DestinationBehind && q.FailingLong

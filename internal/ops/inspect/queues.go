@@ -40,15 +40,15 @@ func readQueues(ctx context.Context, db Database, words explain.Vocabulary) ([]*
 }
 
 // destinationsSQL selects each destination with its pause and its hold. Those are JSON objects or null.
-const destinationsSQL = `SELECT n.name, n.aggregate, n.spec, statement_timestamp(),
+const destinationsSQL = `SELECT n.name, n.aggregate, n.spec, n.removed, statement_timestamp(),
 	(SELECT to_json(p) FROM (SELECT paused_at AS since, until, who, reason FROM ebb.paused_destinations WHERE name = n.name) p),
 	(SELECT to_json(h) FROM (SELECT changed_at AS since, reason, version, failing_since AS "failingSince"
 		FROM ebb.compensation_holds WHERE destination = n.name AND active) h)
-FROM (SELECT DISTINCT ON (name) name, spec, aggregate FROM ebb.destinations ORDER BY name, version DESC) n ORDER BY n.name`
+FROM (SELECT DISTINCT ON (name) name, spec, aggregate, removed FROM ebb.destinations ORDER BY name, version DESC) n ORDER BY n.name`
 
 func scanDestination(row pgx.CollectableRow) (*explain.Queue, error) {
 	q := &explain.Queue{}
-	err := row.Scan(&q.Name, &q.Source, &q.File, &q.Now, &q.Pause, &q.Hold)
+	err := row.Scan(&q.Name, &q.Source, &q.File, &q.Removed, &q.Now, &q.Pause, &q.Hold)
 	return q, err
 }
 

@@ -115,6 +115,11 @@ func ResolveAll(s Steps, v Verdict) Command {
 	return verdictCommand(v).withSteps(s).withReason().withStake(final)
 }
 
+// ResolveCallsTo records a verdict on all calls to a destination that allow it, but not on their undos.
+func ResolveCallsTo(destination string, v Verdict) Command {
+	return verdictCommand(v).withValue("--destination", destination).withValue("--direction", "do").withReason().withStake(final)
+}
+
 // SendScheduled ends the delay of a destination's calls, for the events before a time.
 func SendScheduled(destination string, until time.Time) Command {
 	c := verdictCommand(SendNow).withValue("--destination", destination)
