@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
 	"github.com/ebbline/ebb/internal/sources"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
 // Deployment is what the services will have once a new version of them is deployed.
@@ -36,6 +37,27 @@ const (
 	pruneFirst  = "it has no file, but is still active: keep its secrets and handler until you have pruned it"
 	finishFirst = "it has no file, but still has calls to make: keep its secrets and handler until they have finished"
 )
+
+// handlerAdvice follows pruneFirst for a Go destination. A rollback gets this error after a release whose new handler has
+// failed to start, and repeating the rollback cannot help.
+const handlerAdvice = `if its handler does not start, correct the image and upgrade, instead of rolling back
+  if a failed rollback has locked Helm, first run ` + "`helm rollback --no-hooks`" + ` to the revision that added the destination
+  to abandon the destination instead, roll back further with --no-hooks, and then prune
+  see docs/guides/kubernetes.md#if-a-new-go-handler-does-not-start`
+
+// adviceWithoutFile returns the text that follows the error about a destination that has no file.
+func adviceWithoutFile(spec *config.Spec, isRemoved, staysActive bool) string {
+	switch {
+	case isRemoved:
+		preview := suggest.ResolveCallsTo(spec.Name, suggest.Skip).DryRun()
+		return finishFirst + "\n  to give up on them instead, start with " + preview.Code()
+	case !staysActive: // a file renames it
+		return finishFirst
+	case spec.Handler:
+		return pruneFirst + "\n  " + handlerAdvice
+	}
+	return pruneFirst
+}
 
 // CheckSources returns an error for each source that the deployment could not serve after applying the files.
 func (d Deployment) CheckSources(ctx context.Context, files sources.Set) error {
@@ -108,7 +130,6 @@ func (d Deployment) CheckDestinations(ctx context.Context, files []*config.Spec)
 
 // checkWithoutFile checks a registered destination, unless it has no calls left to make.
 func (d Deployment) checkWithoutFile(ctx context.Context, v *sagastore.Version, handlerNames []string, staysActive bool) error {
-	advice := pruneFirst
 	if !staysActive {
 		hasCalls, err := d.Store.Views.HasCallsToMake(ctx, v.Name)
 		if err != nil {
@@ -117,14 +138,13 @@ func (d Deployment) checkWithoutFile(ctx context.Context, v *sagastore.Version, 
 		if !hasCalls {
 			return nil
 		}
-		advice = finishFirst
 	}
 	spec, err := endpoint.ParseVersion(v)
 	if err != nil {
 		return fmt.Errorf("destination %s is still in use, but this release of Ebb cannot read it: %w", v.Name, err)
 	}
 	if err := d.checkDestination(spec, handlerNames); err != nil {
-		return fmt.Errorf("%w\n  %s", err, advice)
+		return fmt.Errorf("%w\n  %s", err, adviceWithoutFile(spec, v.Removed, staysActive))
 	}
 	return nil
 }

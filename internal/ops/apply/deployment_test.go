@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/ops/apply"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // callingFile returns a destination of the source trip, whose address is in a variable.
@@ -62,4 +63,22 @@ func TestDeployment_MustServeWhatStaysInUseWithoutAFile(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.ErrorContains(t, p.checkDeployment(renamed), "still has calls to make")
+
+	_, err = storetest.Replace(t.Context(), p.cfg.Store, nil)
+	require.NoError(t, err)
+	require.ErrorContains(t, p.checkDeployment(), "`ebb saga skip --destination crm --direction do --dry-run`")
+}
+
+func TestDeployment_NamesTheWaysOutOfAHandlerThatDoesNotStart(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("trip", tableSource("trip"))
+	save(t, p.cfg.Destinations, "labels", "destination: labels\non: placed\nidempotent: true\nhandler: go\n")
+	p.apply()
+	require.ErrorContains(t, apply.AwaitServed(t.Context(), p.cfg, 0), "correct the handler's image")
+
+	rollback := p.checkDeployment()
+	require.ErrorContains(t, rollback, "correct the image and upgrade")
+	require.ErrorContains(t, rollback, "`helm rollback --no-hooks`")
+	require.ErrorContains(t, rollback, "and then prune")
 }

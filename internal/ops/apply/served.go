@@ -57,6 +57,9 @@ func checkServed(ctx context.Context, cfg Config) error {
 // checkReadyInstance returns an error unless a ready instance serves the destination.
 func checkReadyInstance(name string, latest map[string]*sagastore.Version, instances []heartbeat.Instance) error {
 	reason := "no running consumer or Go handler has loaded it"
+	if destinations.IsHandler(latest[name]) {
+		reason += "; orders wait for it, so correct the handler's image or settings and deploy again, instead of rolling back"
+	}
 	for _, in := range instances {
 		if !destinations.IsServedBy(latest, name, in.Service) {
 			continue
