@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -36,6 +35,7 @@ func TestGuide(t *testing.T) {
 		{"NetworkPolicies", p.checkNetworkPolicies},
 		{"UpgradeAndRollBack", p.upgradeAndRollBack},
 		{"Restore", p.restore},
+		{"AbandonHandler", p.abandonHandler},
 		{"Handler", p.replaceDestinationWithHandler},
 		{"Uninstall", p.uninstall},
 		{"WithoutHooks", p.reinstallWithoutHooks},
@@ -227,31 +227,6 @@ func (p *project) restore(t *testing.T) {
 	p.requireExactLedger(t)
 	p.awaitGreenStatus(t)
 	p.awaitAutoscaler(t)
-}
-
-func (p *project) replaceDestinationWithHandler(t *testing.T) {
-	change := guide(t, "Change a file or a secret", 2)
-	p.run(t, "rm consumers/purchase-ship.yaml")
-	p.run(t, helmCommand(t))
-	p.await(t, "("+cli+"status || true) | grep 'File missing'")
-	p.run(t, change[0])
-	rollback := p.rollbackCommand(t)
-
-	p.write(t, "consumers/purchase-pack.yaml", read(t, "testdata/handler.yaml"))
-	p.run(t, "kubectl -n ebb create secret generic packing --from-literal PACKING_URL=http://api.infrastructure.svc.cluster.local:9000")
-	p.run(t, "kubectl -n ebb create secret generic packing-files --from-file ../production/api-key")
-	p.addValues(t, "handlers: { packing: { image: '"+handlerImage+"', destinations: [purchase-pack], "+
-		"secrets: { env: packing, files: packing-files } } }\n")
-	p.run(t, helmCommand(t))
-	clearFailedRollback := p.rollbackCommand(t)
-	p.requireFailure(t, rollback, "destination purchase-pack: no program serves its Go handler")
-	p.run(t, clearFailedRollback)
-	p.awaitGreenStatus(t)
-	p.run(t, shopSQL+strconv.Quote(insertEvent("purchase", "packed", "placed", "")))
-	p.want["packed"] = []string{"charge", "pack"}
-	p.requireExactLedger(t)
-
-	require.Contains(t, p.run(t, change[1]), "ebb-handler-packing restarted")
 }
 
 // reinstallWithoutHooks deploys another installation, whose database is empty, so

@@ -13,8 +13,13 @@ import (
 // rollbackCommand returns the script that rolls back to the current revision.
 func (p *project) rollbackCommand(t *testing.T) string {
 	t.Helper()
-	revision := p.run(t, "helm status ebb -n ebb | sed -n 's/^REVISION: //p'")
-	return "REVISION=" + revision + guide(t, "Upgrade and roll back", 2)[1]
+	return "REVISION=" + p.currentRevision(t) + "\n" + guide(t, "Upgrade and roll back", 2)[1]
+}
+
+// currentRevision returns the number of the latest revision, even if it has failed.
+func (p *project) currentRevision(t *testing.T) string {
+	t.Helper()
+	return strings.TrimSpace(p.run(t, "helm status ebb -n ebb | sed -n 's/^REVISION: //p'"))
 }
 
 func (p *project) rejectMissingTable(t *testing.T) {
