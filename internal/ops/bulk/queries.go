@@ -82,7 +82,7 @@ const (
 	// needsResolution omits a dismissed conflict, which can be accepted only on its own.
 	needsResolution = `o.attention <> '' AND (t.state = 'PARKED' OR t.conflict = 'open') AND NOT (@accepts AND t.conflict = 'dismissed')`
 	// isUnsent holds for a call that cannot have taken effect. A skip selects those only at a removed destination that
-	// its filter names, because any other is about to make them.
+	// its filter names, because nothing may be left to make them.
 	isUnsent = `o.state IN ('RUNNING', 'COMPLETED') AND t.direction = 'do' AND t.state IN ('EXPECTED', 'WAITING', 'READY') AND t.doubt = ''`
 )
 
