@@ -55,6 +55,8 @@ func (p Problem) String() string {
 		return fmt.Sprintf("%s: %s", subject, reason)
 	case p.Version > 0:
 		return fmt.Sprintf("%s (%s) was not applied, so version %d remains in effect: %s", subject, p.File, p.Version, reason)
+	case p.Kind == Source:
+		return fmt.Sprintf("%s (%s) was not applied, and misses the events that are written meanwhile: %s", subject, p.File, reason)
 	}
 	return fmt.Sprintf("%s (%s) was not applied: %s", subject, p.File, reason)
 }
@@ -62,7 +64,8 @@ func (p Problem) String() string {
 // WaitingFix is the advice for the changes that [DescribeWaiting] describes.
 const WaitingFix = "correct the faulty file, and Ebb applies these changes with it. For an urgent fix, first revert the faulty file and " +
 	"every waiting one to their registered versions, and delete the files that are new. " +
-	"Reverting only the faulty file would release the others"
+	"Reverting only the faulty file would release the others. " +
+	"Ebb forgets what a reverted or deleted file has missed, so replay those events once it is back"
 
 // DescribeWaiting lists waiting changes, grouped by what they wait for. For example: "the change to destination label
 // (consumers/label.yaml) and the new destination void (consumers/void.yaml) wait for consumers/pay.yaml".

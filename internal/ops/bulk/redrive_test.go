@@ -65,6 +65,32 @@ func TestRedrive_SendsNoCreateThatTheSameRetryCancels(t *testing.T) {
 	require.ElementsMatch(t, []string{"shipped", "kept"}, charged)
 }
 
+func TestRedrive_SendsNoAuthorizationAfterItsCapture(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	b := setup(t)
+	_, err := storetest.Replace(ctx, b.store, []sagastore.Destination{
+		{Name: "billing", Hash: "2", Source: []byte("2"), Aggregate: "order", EventTypes: []string{"OrderCreated"},
+			Rules: saga.Rules{MaxAttempts: 4}},
+		{Name: "capture", Hash: "2", Source: []byte("2"), Aggregate: "order", EventTypes: []string{"Shipped"},
+			Rules: saga.Rules{MaxAttempts: 4, After: []string{"billing"}}},
+	})
+	require.NoError(t, err)
+	r := b.shopRedriver(time.Now().Add(time.Minute), [][2]string{{"OrderCreated", "shipped"}, {"Shipped", "shipped"}}...)
+	shipment, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{IDs: []int64{2}})
+	require.NoError(t, err)
+	_, err = r.Execute(ctx, Redrive, shipment.ID, by)
+	require.NoError(t, err)
+
+	create, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{})
+	require.NoError(t, err)
+	require.Len(t, b.claim("capture", saga.Do, sagastore.Prepared{Content: []byte("capture")}).Claimed, 1)
+	results, err := r.Execute(ctx, Redrive, create.ID, by)
+	require.NoError(t, err)
+	require.Contains(t, results[0].Result, "capture runs after it, and has been sent for a later event")
+	require.Empty(t, b.claim("billing", saga.Do, sagastore.Prepared{Content: []byte("charge")}).Claimed)
+}
+
 func TestRedrive_SendsNoAuthorizationWhoseCaptureWasSkipped(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -31,7 +31,8 @@ var deadLetterQuestions = map[sagastore.DeadLetterCode]DeadLetterQuestion{
 	sagastore.DeadLetterUnmentioned: {
 		Text: "Does the event need delivery?", OneCause: true,
 		Before: "first add the name to the destination files, and " + suggest.ApplyUnlessWatched() + "; " +
-			"if a create or a cancel was renamed, also rename it under `created_by`, `canceled_by` and `unique_by` in the source file; " +
+			"if the event was renamed, list both names, also under `created_by`, `canceled_by` and `unique_by` in the source file, " +
+			"and write each event under only one; " +
 			"if the name never needs delivery, list it under `ignore` there instead",
 		RetryIf: "it does, and you have corrected the destination files and the source file", DismissIf: "it is old, or was handled elsewhere",
 	},

@@ -21,21 +21,14 @@ func (c *catalog) checkReplayOrder(a *saga.Aggregate, s *saga.Saga, v *Version) 
 	if stepAt(s, v) != nil {
 		return nil // joining fails for that reason
 	}
-	ahead := c.stepsAhead(a.Sagas, s.Version)
-	for _, t := range ahead {
-		// For example, an order that was captured must not get another authorization.
-		if t.isSent && t.version > s.Version && slices.Contains(t.rules.After, v.Name) {
-			return fmt.Errorf("%w: %s runs after it, and has been sent for a later event", ErrReplayOutOfOrder, t.destination)
-		}
-	}
-	if err := checkConditions(ahead, v.Name); err != nil {
+	if err := checkStepsAhead(c.stepsAhead(a.Sagas, s.Version), v.Name, s.Version); err != nil {
 		return err
 	}
 	return c.checkPredecessors(s, v, true)
 }
 
 // checkRedriveOrder is the equivalent of checkReplayOrder for a dead letter's event, which has its final version. It
-// checks only conditions. A redrive adds all of the event's steps at once, and parks those that were overtaken.
+// checks no predecessors, because a redrive adds all of the event's steps at once.
 func (dl *DeadLetters) checkRedriveOrder(ctx context.Context, e *Event) error {
 	views, err := dl.views.SagasOf(ctx, e.Aggregate)
 	if err != nil {
@@ -54,7 +47,7 @@ func (dl *DeadLetters) checkRedriveOrder(ctx context.Context, e *Event) error {
 		if stepAt(own, dl.catalog.find(planned.Dest, planned.SpecVersion)) != nil {
 			continue
 		}
-		if err := checkConditions(ahead, planned.Dest); err != nil {
+		if err := checkStepsAhead(ahead, planned.Dest, e.Version); err != nil {
 			return fmt.Errorf("%s: %w; replay the event to any other destinations, make the calls that the order lacks, then dismiss it",
 				planned.Dest, err)
 		}
@@ -97,11 +90,18 @@ func (c *catalog) stepsAhead(sagas []*saga.Saga, version int64) []stepAhead {
 	return found
 }
 
-// checkConditions returns ErrReplayOutOfOrder if the condition of a step ahead reads a destination's missed call. That
-// step will not test its condition again. For example, if a capture was skipped for lack of an authorization, a late
-// authorization would never be captured.
-func checkConditions(ahead []stepAhead, destination string) error {
+// checkStepsAhead returns ErrReplayOutOfOrder if it is too late for a destination's missed call for the event with a
+// version. That is so in two cases:
+//
+//   - A later event has sent a call that runs after it. For example, an order that was captured must not get another
+//     authorization.
+//   - The condition of a step ahead reads it, and will not be tested again. For example, if a capture was skipped for
+//     lack of an authorization, a late authorization would never be captured.
+func checkStepsAhead(ahead []stepAhead, destination string, version int64) error {
 	for _, t := range ahead {
+		if t.isSent && t.version > version && slices.Contains(t.rules.After, destination) {
+			return fmt.Errorf("%w: %s runs after it, and has been sent for a later event", ErrReplayOutOfOrder, t.destination)
+		}
 		if slices.Contains(t.rules.ConditionsRead, destination) {
 			return fmt.Errorf("%w: the condition of %s reads it, and has been tested without it", ErrReplayOutOfOrder, t.destination)
 		}
