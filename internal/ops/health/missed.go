@@ -67,7 +67,7 @@ func missedFinding(m sagastore.Missed, all []sagastore.Missed) inspect.Finding {
 		sendAll = replay.AndWait()
 	}
 	send := sendAll.If("it does, and nothing else has done its work").
-		WithNote("if its plan says that a call would be out of order, make the calls that are missing by hand, and then accept the loss")
+		WithNote("a call that would be out of order is skipped; check whether its order lacks anything, settle that, and accept the loss")
 	giveUp := accept.If("it does not, or another destination or your own code has done its work")
 	if hasBoth {
 		giveUp = giveUp.WithNote("this also gives up on its events that cannot be replayed")
