@@ -167,6 +167,23 @@ func TestRefusedSource_ReplaysLeaveTheLedgerRight(t *testing.T) {
 	}, got)
 }
 
+func TestRefusedSource_ReportsItsEventsDespiteACrash(t *testing.T) {
+	t.Parallel()
+	const beforeCommit = "sagastore.backfill.before-commit"
+	s := startRefusedShop(t)
+	s.kill()
+	s.restart(beforeCommit + "=kill")
+	s.publish("open", "Placed")
+	s.correctFile()
+	s.awaitKilled(beforeCommit)
+
+	s.restart()
+	for _, f := range s.awaitMissed(3) {
+		s.answer(f, 0)
+	}
+	require.Equal(t, map[string][]string{"open": {"mail", "stock", "authorize"}}, s.ledger.Accounts())
+}
+
 // The cancel may be a late one for the first card, and the order then stands.
 func TestRefusedSource_ReportsASecondAttemptBeforeACancel(t *testing.T) {
 	t.Parallel()

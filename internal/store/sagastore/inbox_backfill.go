@@ -67,7 +67,7 @@ func (in *Inbox) StoreEvents(ctx context.Context, events []*Event) error {
 			needs = append(needs, scopeForSaga(e.Aggregate, e.ID))
 		}
 	}
-	return in.transact(ctx, "store events", needs, func(u *unitOfWork) error {
+	return in.transact(ctx, "backfill", needs, func(u *unitOfWork) error {
 		lines := timelines{}
 		b := &pgx.Batch{}
 		lines.queue(b, events)
