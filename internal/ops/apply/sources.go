@@ -127,7 +127,7 @@ func (p *pass) refuseReplacedSources() {
 	}
 	for _, old := range p.orphanedSources() {
 		i := slices.IndexFunc(p.specs, func(spec *sources.Spec) bool {
-			return !p.isActive(spec.Aggregate) && filepath.Base(spec.File) == filepath.Base(old.File) && spec.Origin() == old.Origin()
+			return !p.isActive(spec.Aggregate) && filepath.Base(spec.File) == filepath.Base(old.File) && sameOrigin(spec, old.Spec)
 		})
 		if i < 0 {
 			continue
@@ -141,6 +141,14 @@ func (p *pass) refuseReplacedSources() {
 		p.invalid = append(p.invalid, invalidFile{yamlfile.File{Path: spec.File}, yamlfile.AsError([]yamlfile.Problem{problem})})
 		p.specs = slices.Delete(p.specs, i, i+1)
 	}
+}
+
+// sameOrigin reports whether two sources read the same topic, or the same table of the same database.
+func sameOrigin(a, b *sources.Spec) bool {
+	if a.Outbox != nil && b.Outbox != nil && a.Outbox.Database != b.Outbox.Database {
+		return false
+	}
+	return a.Origin() == b.Origin()
 }
 
 // prunesSources reports whether the pass removes the sources that have no file. An empty directory is no
