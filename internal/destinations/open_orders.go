@@ -57,7 +57,7 @@ func (h History) checkHandlerSwitch(file *config.Spec) error {
 
 // MoveError refuses a move: a file that both drops and adds an event type, compared with a version that it replaces.
 // If a charge moves from order.placed to order.shipped, the orders between those events are charged twice. If it moves
-// the other way, they are never charged.
+// the other way, they are never charged. A change of source is a move too, even if the event types keep their names.
 type MoveError struct {
 	from *sagastore.Version
 	to   *config.Spec
@@ -67,6 +67,11 @@ type MoveError struct {
 func (m *MoveError) Error() string { return m.problem().String() }
 
 func (m *MoveError) problem() yamlfile.Problem {
+	if changesAggregate(m.from, m.to) {
+		message := fmt.Sprintf("%q moves the call of %s version %d from the source %s to %s, so an open order could miss it",
+			m.to.Name, m.from.Name, m.from.Version, m.from.Aggregate, m.to.Aggregate)
+		return yamlfile.ProblemAt(m.to.File, m.to.KeyPos("aggregate"), message, "keep this file, and add another one for "+m.to.Aggregate)
+	}
 	message := fmt.Sprintf("%q moves the call of %s version %d from %s to %s, so an open order could get it twice or not at all",
 		m.to.Name, m.from.Name, m.from.Version,
 		strings.Join(without(m.from.EventTypes, m.to.EventTypes), ", "),
@@ -89,12 +94,18 @@ func (h History) findMove(file *config.Spec) *MoveError {
 		for _, v := range h.versionsSinceLastAddition(name) {
 			drops := len(without(v.EventTypes, file.EventTypes)) > 0
 			adds := len(without(file.EventTypes, v.EventTypes)) > 0
-			if drops && adds && h.isNeededByOrders(file, v) {
+			isMove := drops && adds || changesAggregate(v, file)
+			if isMove && h.isNeededByOrders(file, v) {
 				return &MoveError{from: v, to: file}
 			}
 		}
 	}
 	return nil
+}
+
+// changesAggregate reports whether a file belongs to another source than a version. It is false if the file's source is unknown.
+func changesAggregate(v *sagastore.Version, file *config.Spec) bool {
+	return file.Aggregate != "" && file.Aggregate != v.Aggregate
 }
 
 // isNeededByOrders reports whether open orders may count on the call of a version that a file replaces. They do not if it
@@ -121,16 +132,19 @@ func replacedNames(file *config.Spec, latest map[string]*sagastore.Version) []st
 }
 
 // versionsSinceLastAddition returns a destination's versions from its latest back to the last one that added an event
-// type. Comparing a file with all of them reveals a move that is split over two deployments. For example, after the
-// versions [a, b] and [a], the file [a, c] moves the call from b to c. The file [a, b] is only a rollback.
+// type or changed its source. Comparing a file with all of them reveals a move that is split over two deployments.
+// For example, after the versions [a, b] and [a], the file [a, c] moves the call from b to c. The file [a, b] is only a rollback.
 func (h History) versionsSinceLastAddition(name string) []*sagastore.Version {
 	var found []*sagastore.Version
 	for _, v := range slices.Backward(h.Versions) {
 		if v.Name != name || v.Removed {
 			continue
 		}
-		if len(found) > 0 && len(without(found[len(found)-1].EventTypes, v.EventTypes)) > 0 {
-			break
+		if len(found) > 0 {
+			next := found[len(found)-1]
+			if next.Aggregate != v.Aggregate || len(without(next.EventTypes, v.EventTypes)) > 0 {
+				break
+			}
 		}
 		found = append(found, v)
 	}

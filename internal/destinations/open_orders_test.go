@@ -64,7 +64,11 @@ func TestNewPlan_RefusesMoves(t *testing.T) {
 			{keep, append(pay("A, B"), fileOn("capture", "order", "A", "after: pay")), "capture refused"},
 			{keep, append(pay("A, B"), on("capture", "A")), "capture refused"},
 		},
-		"to another source":  {{keep, files{fileOn("pay", "trip", "C", "")}, "pay refused"}},
+		"to another source": {
+			{keep, files{fileOn("pay", "trip", "[A, B]", ""), on("mail", "A")}, "mail waits, pay refused"},
+			{prune, files{fileOn("pay", "trip", "[A, B]", "")}, "pay changed 2"},
+			{keep, files{fileOn("pay", "trip", "[A, B]", "timeout: 5s")}, "pay changed 3"},
+		},
 		"under another name": {{keep, files{edited(on("charge", "C"), "/charge", "/pay")}, "charge waits"}},
 		"renamed and moved": {
 			{keep, renamed("C"), "charge refused, pay waits"},

@@ -103,7 +103,7 @@ func (q *Queue) removedHandlerAdvice() suggest.Fix {
 	notNeeded := suggest.ResolveCallsTo(q.Name, suggest.NotNeeded)
 	return skip.WithChoice(suggest.Ask("Should the calls to "+q.Name+" still be made?",
 		suggest.Answer{If: "they should", Note: start},
-		skip.If("you give up on them").WithNote("calls that are in doubt or wait for another step remain, so check the status again"),
+		skip.AndWait().If("you give up on them").WithNote("calls that are in doubt or wait for another step remain, so check the status again"),
 		notNeeded.If("you have given up on them, and nothing is missing without them").WithNote("this sends the steps that depend on them"),
 	))
 }

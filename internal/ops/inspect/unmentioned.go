@@ -85,11 +85,12 @@ func unmentionedAdvice(cfg StatusConfig, source *sources.Version, counts []sagas
 		return explain.DeadLettersAdvice(sagastore.DeadLetterUnmentioned, topic)
 	}
 	rename := suggest.Answer{If: "one was", Note: "before any retry, add the new name there, and " + suggest.ApplyUnlessWatched()}
-	retry := suggest.RetryDeadLetters(topic).WithCause(string(sagastore.DeadLetterUnmentioned))
+	retry := suggest.RetryDeadLetters(topic).WithCause(string(sagastore.DeadLetterUnmentioned)).If("none was, and the events are changes").
+		WithNote("it skips an event that is too late; check whether its order lacks anything, settle that, and dismiss the event")
 	return suggest.Fix{
 		Note: "check `created_by`, `canceled_by` and `unique_by` in " + source.File + ", by which Ebb takes " + wording.List(changes) +
 			" for a change",
-		Choice: suggest.Ask("Was a create or a cancel renamed?", rename, retry.If("none was, and the events are changes")),
+		Choice: suggest.Ask("Was a create or a cancel renamed?", rename, retry),
 	}
 }
 
