@@ -43,7 +43,7 @@ func TestAlerts_FireAndResolve(t *testing.T) {
 	s.quiet()
 	s.dashboard()
 	tested := []string{"EbbConnectorRestarts", "EbbNotReady", "EbbRecoverySlow"} // connector.yml
-	for _, phase := range [][]fault{s.destinationFaults(), s.serviceFaults(), {s.killFault("monitor")}} {
+	for _, phase := range [][]fault{s.destinationFaults(), {s.fileFault()}, s.serviceFaults(), {s.killFault("monitor")}} {
 		for _, f := range phase {
 			tested = append(tested, f.alert)
 			f.cause()
@@ -98,10 +98,6 @@ func (s *stack) destinationFaults() []fault {
 			require.Contains(s.t, s.follow(a), "${env:NEW_URL}")
 			s.save("new", fmt.Sprintf(file, "new", ""))
 		}},
-		{"EbbActionNeeded", "file.unapplied", func() { s.save("invalid", "destination: [") }, func(a alert) {
-			require.Contains(s.t, s.follow(a), "invalid.yaml")
-			s.save("invalid", fmt.Sprintf(file, "invalid", ""))
-		}},
 		{"EbbActionNeeded", "dlq.open", func() {
 			client, _ := s.infra.Kafka()
 			require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("{}")}).FirstErr())
@@ -110,6 +106,15 @@ func (s *stack) destinationFaults() []fault {
 			s.ebb("ebb dlq dismiss --reason TEXT")
 		}},
 	}
+}
+
+// fileFault returns the fault of an invalid file. It needs a phase of its own, because it holds back
+// the corrections of other files.
+func (s *stack) fileFault() fault {
+	return fault{"EbbActionNeeded", "file.unapplied", func() { s.save("invalid", "destination: [") }, func(a alert) {
+		require.Contains(s.t, s.follow(a), "invalid.yaml")
+		s.save("invalid", fmt.Sprintf(file, "invalid", ""))
+	}}
 }
 
 // killFault returns a fault that kills a service. Killing the monitor silences the other alerts.
