@@ -159,7 +159,7 @@ func (p *planner) parse(file yamlfile.File) (*config.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(p.SourceFaults) > 0 { // nothing is registered, and an error about the source could be false
+	if len(p.SourceFaults) > 0 { // every change waits anyway, and an error about the source could be false
 		if spec.Aggregate == "" && p.active(spec.Name) {
 			spec.Aggregate = p.latest[spec.Name].Aggregate
 		}
@@ -185,7 +185,7 @@ func (p *planner) hasNoSources() bool {
 // changesSource reports whether a file takes the place of an active destination of another source.
 func (p *planner) changesSource(file *config.Spec) bool {
 	return slices.ContainsFunc(append([]string{file.Name}, file.RenamedFrom...), func(name string) bool {
-		return p.active(name) && p.latest[name].Aggregate != file.Aggregate
+		return p.active(name) && changesAggregate(p.latest[name], file)
 	})
 }
 
