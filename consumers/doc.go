@@ -121,9 +121,9 @@
 //
 // Each running Do or Undo holds a database lock on its key, even past its timeout, so no replica
 // starts a second attempt or calls Find for it. ErrNotFound counts only 30 seconds after the
-// attempt's timeout has passed and its lock is free. Set "find: {consistency_delay: 2m}" to the
-// longest time that the external system may take to apply a request and show it to Find. undo.find
-// takes the same setting.
+// attempt's timeout has passed and its lock is free. With the defaults, Ebb has established that about
+// two minutes after the attempt. Set "find: {consistency_delay: 2m}" to the longest time that the
+// external system may take to apply a request and show it to Find. undo.find takes the same setting.
 //
 // A process that cannot reach PostgreSQL loses its locks, so honor the context: a Do that ignores it
 // throughout such an outage may be duplicated.

@@ -44,8 +44,8 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	if t.FirstAttempt == 0 {
 		t.FirstAttempt = env.Now
 	}
+	t.countClaim(isLookup)
 	if !isLookup {
-		t.Attempt++
 		if t.Response.Kind != 0 && t.HasPriorSuccess() {
 			t.Doubt = ResendInDoubt // the response can no longer prove to be a rejection
 		}

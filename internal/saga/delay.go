@@ -63,6 +63,7 @@ func (a *Aggregate) Sleep(env Env, id ID, dest string) {
 	t.Asleep = true
 	t.Due = t.NotBefore
 	t.FirstAttempt = 0
+	t.Requests = 0
 	if !t.InDoubt() {
 		t.FirstSent = 0
 	}
@@ -82,6 +83,7 @@ func (a *Aggregate) RecordUnsent(env Env, id ID, dest string, r Result) {
 	s, t := a.findStep(id, dest, Do)
 	t.Epoch++
 	t.Attempt++
+	t.Requests++
 	if t.FirstAttempt == 0 {
 		t.FirstAttempt = env.Now
 	}

@@ -15,9 +15,7 @@ func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch in
 	if t.State != Calling || t.Epoch != epoch {
 		return ErrFenced
 	}
-	if !t.LookingUp {
-		t.Attempt--
-	}
+	t.uncountClaim()
 	reason := "postponed by its worker"
 	if sent {
 		reason = "interrupted by shutdown"

@@ -68,7 +68,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 // needed, waits only for as long as the destination's index may lag. The former outlasts a lookup
 // that fails, because the next one may find the effect.
 func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
-	caughtUp := env.Now >= t.SentUntil.Add(UnprovenFactor*t.Rules.ConsistencyDelayFor(t.Dir)) && !r.Outage
+	caughtUp := env.Now >= t.caughtUpAt() && !r.Outage
 	mayResend := t.deduplicated(env) && !t.exhausted() && !t.Unmatched() && (t.Dir == Undo || !s.State.BeingCompensated())
 	switch {
 	case t.Unmatched() && (r.Unmatched || caughtUp && r.Outcome == OutcomeNotFound || t.maxElapsedExceeded(env)):
@@ -85,11 +85,21 @@ func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
 		if r.Outcome == OutcomeNotFound || r.Outcome == OutcomeRejected {
 			t.Due = max(t.Due, t.consistentAt())
 		}
+		if r.Outcome == OutcomeNotFound && env.Now < t.caughtUpAt() {
+			// The same answer may be conclusive by then, so the backoff must not overshoot.
+			t.Due = min(t.Due, max(t.caughtUpAt(), env.Now.Add(r.RetryAfter)))
+		}
 	}
 }
 
 // consistentAt returns the time after which no attempt of the step can take effect.
 func (t *Step) consistentAt() Instant { return t.SentUntil.Add(t.Rules.ConsistencyDelayFor(t.Dir)) }
+
+// caughtUpAt returns the time after which the destination's index is assumed to show the step's
+// effect, even if no later call proves it.
+func (t *Step) caughtUpAt() Instant {
+	return t.SentUntil.Add(UnprovenFactor * t.Rules.ConsistencyDelayFor(t.Dir))
+}
 
 // trustsRejection reports whether a rejection that a lookup, poll or callback reports is
 // definitive, because no other attempt of the step can take effect.

@@ -67,6 +67,7 @@ func (t *Step) keepResponse(env Env, epoch int64, r Result) {
 	t.Response = StoredResponse{Epoch: epoch}
 	if r.Outcome == OutcomePending {
 		t.FirstAttempt = env.Now // an earlier outage must not use up the pending timeout
+		t.Lookups = 0
 	}
 	// A resend that was only turned away must not cast doubt on the known success.
 	provisional := r.Outcome == OutcomeUnmatched || r.Unmatched && !t.hasKnownSuccess()
@@ -118,6 +119,8 @@ func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch
 		t.clearDoubt() // any doubt came from this response
 	}
 	t.Attempt = 1
+	t.Requests = 1
+	t.Lookups = 0
 	t.FirstAttempt = env.Now
 	a.applyResponse(env, s, t, epoch, r)
 	a.advance(env)

@@ -77,9 +77,30 @@ func (a *Aggregate) endRetries(s *Saga, t *Step, reason string) {
 	}
 }
 
+// countClaim records a claim for the step's request, or else for a lookup of it.
+func (t *Step) countClaim(isLookup bool) {
+	if isLookup {
+		t.Lookups++
+		return
+	}
+	t.Attempt++
+	t.Requests++
+	t.Lookups = 0
+}
+
+// uncountClaim takes back countClaim for the current claim.
+func (t *Step) uncountClaim() {
+	if t.LookingUp {
+		t.Lookups--
+		return
+	}
+	t.Attempt--
+	t.Requests--
+}
+
 // exhausted reports whether the step has used all of its attempts. An attempt that ended with its
 // worker says nothing about the destination, so only MaxExpiredLeases keeps it from being repeated.
-func (t *Step) exhausted() bool { return t.Attempt >= t.Rules.Attempts(t.Dir) && t.ExpiredLeases == 0 }
+func (t *Step) exhausted() bool { return t.Attempt >= t.Rules.MaxAttempts && t.ExpiredLeases == 0 }
 
 func (t *Step) exhaustedReason(lastResult string) string {
 	reason := fmt.Sprintf("retries exhausted after %d attempts: %s", t.Attempt, lastResult)
@@ -97,16 +118,19 @@ func (t *Step) maxElapsedExceeded(env Env) bool {
 	return t.timeout() > 0 && t.FirstAttempt != 0 && env.Now > t.FirstAttempt.Add(t.timeout())
 }
 
-// nextAttemptAt returns when the step is next due. The backoff doubles with every attempt, counted
-// or not, and is at least the wait that the destination requested. Its growth is capped by the time
-// since the first attempt, so that an operator's retry resets it.
+// nextAttemptAt returns when the step is next due, which is no sooner than the wait that the
+// destination requested.
+//
+// Requests and lookups back off separately. For example, if it takes five lookups to learn that the
+// first request had no effect, the second request still follows after Rules.BackoffBase.
 func (t *Step) nextAttemptAt(env Env, wait time.Duration) Instant {
-	d := t.Rules.BackoffBase
-	for i := int64(1); i < t.Epoch && d < t.Rules.BackoffMax; i++ {
-		d *= 2
+	doublings := t.Requests - 1
+	if t.NextIsLookup(env) {
+		doublings = t.Lookups
 	}
-	if t.FirstAttempt != 0 {
-		d = min(d, t.Rules.BackoffBase+max(0, env.Now.Sub(t.FirstAttempt)))
+	d := t.Rules.BackoffBase
+	for i := 0; i < doublings && d < t.Rules.BackoffMax; i++ {
+		d *= 2
 	}
 	if t.Rules.BackoffMax > 0 {
 		d = min(d, t.Rules.BackoffMax)

@@ -54,9 +54,9 @@ type Rules struct {
 	// would not settle. It excludes IgnoreRejections and CompensateOnTimeout.
 	ParkRejections bool `json:",omitempty"`
 	// MaxAttempts limits the attempts that get no definitive response while other sagas succeed. It
-	// is at least 1, and is doubled for undo steps.
+	// is at least 1.
 	MaxAttempts int
-	// BackoffBase doubles with every attempt up to BackoffMax.
+	// BackoffBase doubles with every request, or with every lookup of one, up to BackoffMax.
 	BackoffBase time.Duration
 	BackoffMax  time.Duration
 	// Hold sets the failure threshold at which compensation is put on hold. The store enforces it;
@@ -70,14 +70,6 @@ type Rules struct {
 	// CompensateOnTimeout makes PendingTimeout start compensation instead of parking a do step,
 	// which then parks MaxElapsed later. It requires PendingTimeout and excludes IgnoreRejections.
 	CompensateOnTimeout bool `json:",omitempty"`
-}
-
-// Attempts returns the maximum number of attempts without a definitive response for dir.
-func (r *Rules) Attempts(dir Direction) int {
-	if dir == Undo {
-		return 2 * r.MaxAttempts
-	}
-	return r.MaxAttempts
 }
 
 // KeyPolicy returns what the destination does with the keys of requests in direction dir.

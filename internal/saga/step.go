@@ -37,6 +37,10 @@ type Step struct {
 	ExpiredLeases int
 	// Attempt counts attempts without a definitive response, excluding those due to an outage.
 	Attempt int
+	// Requests counts the claims for the step's request, even in an outage. Lookups counts the
+	// lookups, polls and aborts since the latest of them. Both only set the backoff.
+	Requests int
+	Lookups  int
 	// FirstAttempt is the time from which Rules.MaxElapsed is counted. It is reset when the step
 	// becomes pending.
 	FirstAttempt Instant
@@ -189,10 +193,12 @@ func (t *Step) release() {
 	t.LookingUp = false
 }
 
-// restart returns the step to WAITING and resets its attempt count and retry timeout.
+// restart returns the step to WAITING and resets its attempt count, backoff and retry timeout.
 func (t *Step) restart(env Env) {
 	t.moveTo(Waiting)
 	t.Attempt = 0
+	t.Requests = 0
+	t.Lookups = 0
 	t.FirstAttempt = 0
 	t.Outage = false
 	t.Due = env.Now

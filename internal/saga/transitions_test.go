@@ -87,7 +87,7 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 	r.MaxElapsed = 1_000_000_000
 	attempts := 2
 	if end.exhausted {
-		attempts = r.Attempts(dir)
+		attempts = r.MaxAttempts
 	}
 	a, step := attempt(state, dir, &r, inDoubt, attempts)
 	env := saga.Env{Now: early}

@@ -197,7 +197,7 @@ func TestBackoff_GrowsWithEveryAttempt(t *testing.T) {
 				state = saga.Compensating
 			}
 			a, step := attempt(state, dir, &rules, false, 1)
-			step.Epoch = 1
+			step.Requests = 1
 			env := saga.Env{Now: early}
 			again := func(result saga.Result) time.Duration {
 				require.NoError(t, a.Record(env, eventID(0), "A", dir, step.Epoch, result))
@@ -221,6 +221,60 @@ func TestBackoff_GrowsWithEveryAttempt(t *testing.T) {
 			require.Equal(t, 2*time.Second, again(saga.Result{Outcome: c}), "an operator retry resets the backoff")
 		}
 	}
+}
+
+// However many lookups it takes to trust "not found", they do not delay the resend. Nor do they delay
+// the lookups of that resend.
+func TestBackoff_CountsRequestsAndLookupsSeparately(t *testing.T) {
+	t.Parallel()
+	rules := saga.Rules{Lookup: true, UndoLookup: true, MaxAttempts: 9, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute}
+	for dir, state := range map[saga.Direction]saga.State{saga.Do: saga.Running, saga.Undo: saga.Compensating} {
+		a, step := attempt(state, dir, &rules, false, 1)
+		step.Requests = 1
+		step.SentUntil = early
+		env := saga.Env{Now: early}
+		secondsAfter := func(result saga.Result) float64 {
+			require.NoError(t, a.Record(env, eventID(0), "A", dir, step.Epoch, result))
+			wait := step.Due.Sub(env.Now)
+			env.Now = step.Due
+			_, err := a.Claim(env, eventID(0), "A", dir, "w", env.Now)
+			require.NoError(t, err)
+			return wait.Seconds()
+		}
+		for _, resendDelay := range []float64{2, 4, 8} {
+			require.Equal(t, 2.0, secondsAfter(saga.Result{Outcome: saga.OutcomeUnknown}))
+			for _, lookupDelay := range []float64{4, 8, 16, 32} {
+				require.True(t, step.LookingUp)
+				require.Equal(t, lookupDelay, secondsAfter(saga.Result{Outcome: saga.OutcomeNotFound, InDoubt: true}))
+			}
+			require.Equal(t, resendDelay, secondsAfter(saga.Result{Outcome: saga.OutcomeNotFound}))
+			require.False(t, step.LookingUp)
+		}
+		require.Equal(t, 16.0, secondsAfter(saga.Result{Outcome: saga.OutcomeRetry}), "a 429 for the fourth request")
+	}
+}
+
+// A quiet destination has no later call to prove that its index is current. "Not found" then counts
+// after ten consistency delays, and a lookup is due at that very time.
+func TestBackoff_DoesNotOvershootAConclusiveLookup(t *testing.T) {
+	t.Parallel()
+	rules := saga.Rules{
+		Lookup: true, ConsistencyDelay: 30 * time.Second, MaxAttempts: 9, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute,
+	}
+	a, step := attempt(saga.Running, saga.Do, &rules, false, 1)
+	step.SentUntil = early.Add(33 * time.Second)
+	env := saga.Env{Now: early}
+	result := saga.Result{Outcome: saga.OutcomeUnknown}
+	var lookups []float64
+	for range 9 {
+		require.NoError(t, a.Record(env, eventID(0), "A", saga.Do, step.Epoch, result))
+		env.Now = step.Due
+		_, err := a.Claim(env, eventID(0), "A", saga.Do, "w", env.Now)
+		require.NoError(t, err)
+		lookups = append(lookups, env.Now.Sub(early).Seconds())
+		result = saga.Result{Outcome: saga.OutcomeNotFound, InDoubt: true}
+	}
+	require.Equal(t, []float64{2, 63, 71, 87, 119, 183, 311, 333, 633}, lookups)
 }
 
 func TestBackoff_BoundsJitter(t *testing.T) {

@@ -219,13 +219,13 @@ func verify(p *pipeline, sim *harness.Sim, a *api, c *clients, handler fileLedge
 // be one of:
 //   - a repeated call to shipping ($1), which has no lookup, in doubt
 //   - the handler's ($2) Undo, which is not idempotent, in doubt
-//   - an undo that has used all of its attempts, twice maxAttempts ($3)
+//   - an undo that has used all of its maxAttempts ($3)
 //   - a call whose last attempt got an unmatched response, such as an HTML page
 const orderStepsSQL = `SELECT o.id::text, o.status, coalesce(o.attention, ''),
 	coalesce(string_agg(t.destination || ' ' || t.direction, ', ' ORDER BY t.destination) FILTER (WHERE t.state = 'PARKED'), ''),
 	coalesce(string_agg(t.destination || ' ' || t.direction, ', ' ORDER BY t.destination) FILTER (WHERE t.state = 'PARKED' AND NOT (
 		t.doubt <> '' AND (t.destination = $1 AND t.epoch > 1 OR t.direction = 'undo' AND t.destination = $2)
-		OR t.direction = 'undo' AND t.attempt >= 2 * $3 OR t.reason_code = 'unmatched' AND t.attempt >= $3)), ''),
+		OR (t.direction = 'undo' OR t.reason_code = 'unmatched') AND t.attempt >= $3)), ''),
 	coalesce(bool_or(t.state = 'REJECTED' AND t.destination <> $2 AND t.attempt >= $3 AND EXISTS (SELECT FROM ebb.calls c
 		WHERE (c.saga_id, c.destination, c.direction, c.epoch) = (t.saga_id, t.destination, t.direction, t.epoch)
 		AND c.outcome = 'NOT_FOUND')), false)

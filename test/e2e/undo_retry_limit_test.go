@@ -18,7 +18,7 @@ func TestUndo_RetriesAreBounded(t *testing.T) {
 		status, tries int
 		reason        string
 	}{
-		"1": {500, 8, "undo retries exhausted after 8 attempts"},
+		"1": {500, 4, "undo retries exhausted after 4 attempts"},
 		"2": {422, 1, "undo rejected"},
 		"3": {400, 1, "status 400: no result rule matches"},
 	}

@@ -96,6 +96,9 @@ func (w *world) respond(kind string, sent httpcall.Attempt) config.SampleRespons
 
 func (w *world) takeAnswer(c story.Call, purpose string) string {
 	for _, outage := range w.outages {
+		if outage.OnlyRequests && purpose != "request" {
+			continue
+		}
 		if outage.At == c.At && outage.Undo == c.Undo && (outage.Order == 0 || outage.Order == c.Order) {
 			return outage.What
 		}

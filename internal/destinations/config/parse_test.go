@@ -48,7 +48,7 @@ func TestParseValid(t *testing.T) {
 	require.Equal(t, []string{"stock", "OrderCreated"}, []string{s.Name, s.EventTypes[0]})
 	require.Empty(t, s.Aggregate, "only the sources can tell")
 	require.Equal(t, saga.Rules{
-		Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute, MaxElapsed: 24 * time.Hour,
+		Idempotency: saga.Idempotent, MaxAttempts: 9, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute, MaxElapsed: 24 * time.Hour,
 		Hold: saga.HoldPolicy{Count: 15},
 	}, s.Rules)
 	require.Equal(t, config.Limits{Concurrency: 16, BreakerThreshold: 3, ProbeInterval: time.Second, ProbeMax: 30 * time.Second}, s.Limits)
@@ -85,7 +85,7 @@ breaker: { after: 7, probe: 500ms, probe_max: 10s }
 headers: { X-Tenant: "{{ event.tenant }}", X-Fixed: 7 }
 on_rejected: ignore
 otherwise: reject
-retry: { max_attempts: 9, max_elapsed: 12h, base: 1s, max: 1m, retry_after: { header: X-Wait, fallback: 30s, cap: 2m } }
+retry: { max_attempts: 7, max_elapsed: 12h, base: 1s, max: 1m, retry_after: { header: X-Wait, fallback: 30s, cap: 2m } }
 request:
   method: put
   headers: { X-Tenant: request }

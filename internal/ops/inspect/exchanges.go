@@ -33,7 +33,7 @@ func Details(ctx context.Context, db Database, store *sagastore.Store, brief boo
 			version, err := store.Registry.VersionOf(ctx, t.Dest, t.SpecVersion)
 			t.StepDetails = masked.show(stored[stepKey{v.ID, t.Dest, t.Dir.String()}], t.Dest, version)
 			if err == nil {
-				t.MaxAttempts = version.Rules.Attempts(t.Dir)
+				t.MaxAttempts = version.Rules.MaxAttempts
 			}
 			if brief {
 				shorten(t.StepDetails)

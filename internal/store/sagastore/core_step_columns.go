@@ -13,6 +13,8 @@ var stepColumns = columnList[saga.Step]{
 	column("state", asEnum(saga.ParseStepState), func(t *saga.Step) *saga.StepState { return &t.State }),
 	column("doubt", asEnum(saga.ParseDoubt), func(t *saga.Step) *saga.Doubt { return &t.Doubt }),
 	column("attempt", asInt, func(t *saga.Step) *int { return &t.Attempt }),
+	column("requests", asInt, func(t *saga.Step) *int { return &t.Requests }),
+	column("lookups", asInt, func(t *saga.Step) *int { return &t.Lookups }),
 	column("epoch", asEpoch, func(t *saga.Step) *int64 { return &t.Epoch }),
 	column("expired_leases", asInt, func(t *saga.Step) *int { return &t.ExpiredLeases }),
 	column("credential", asName, func(t *saga.Step) *string { return &t.Credential }),

@@ -53,6 +53,8 @@ type Move struct {
 	What string `yaml:"what,omitempty"`
 	Call `yaml:",inline"`
 	For  time.Duration `yaml:"for,omitempty"`
+	// OnlyRequests makes a Break spare the lookups, polls and aborts.
+	OnlyRequests bool `yaml:"only_requests,omitempty"`
 
 	// Version is "same" as the order's highest so far, "lower" than that, or "" for a higher one.
 	Version string `yaml:"version,omitempty"`

@@ -117,6 +117,8 @@ CREATE TABLE ebb.steps (
 	seq              bigint      NOT NULL DEFAULT 0, -- completion order within the aggregate; undone in reverse (G7)
 	spec_version     int         NOT NULL, -- destination version
 	attempt          int         NOT NULL DEFAULT 0, -- attempts counted toward the limit
+	requests         int         NOT NULL DEFAULT 0, -- claims for the request, even in an outage; sets its backoff
+	lookups          int         NOT NULL DEFAULT 0, -- lookups, polls and aborts since the latest request; sets their backoff
 	epoch            int         NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
 	expired_leases   int         NOT NULL DEFAULT 0, -- claims in a row that ended without a result
 	since_epoch      int         NOT NULL DEFAULT 0, -- results from earlier epochs are ignored, even successes
@@ -829,14 +831,14 @@ CREATE TYPE ebb.saga_row AS (
 CREATE TYPE ebb.step_row AS (
 	saga_id uuid, plan_position smallint, queue_type text, queue_id text, queue_version bigint, delayed boolean,
 	-- The rest follows stepColumns in core_step_columns.go.
-	destination text, direction text, state text, doubt text, attempt int, epoch int, expired_leases int, credential text,
-	since_epoch int, worker text, lease_until timestamptz, looking_up boolean, sent_until timestamptz, next_attempt_at timestamptz,
-	first_attempt_at timestamptz, first_sent_at timestamptz, expect_by timestamptz, seq bigint, spec_version int, superseded boolean,
-	sent_by_operator boolean, response_kind text, response_epoch int, abort text, conflict text, outage boolean, undo_by_key boolean,
-	undo_mode text, resolution text, reason text, reason_code text, reason_arg text, failure_code text, failure_status int,
-	failure_name text, not_before timestamptz, asleep boolean, credential_changed boolean, completed_manually boolean, set_aside boolean,
-	given_up boolean, effect_remains boolean, effect_certain boolean, sent_anyway boolean, undone_by_redo boolean, left_pending boolean,
-	sent_after_loss boolean
+	destination text, direction text, state text, doubt text, attempt int, requests int, lookups int, epoch int, expired_leases int,
+	credential text, since_epoch int, worker text, lease_until timestamptz, looking_up boolean, sent_until timestamptz,
+	next_attempt_at timestamptz, first_attempt_at timestamptz, first_sent_at timestamptz, expect_by timestamptz, seq bigint,
+	spec_version int, superseded boolean, sent_by_operator boolean, response_kind text, response_epoch int, abort text, conflict text,
+	outage boolean, undo_by_key boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
+	failure_code text, failure_status int, failure_name text, not_before timestamptz, asleep boolean, credential_changed boolean,
+	completed_manually boolean, set_aside boolean, given_up boolean, effect_remains boolean, effect_certain boolean, sent_anyway boolean,
+	undone_by_redo boolean, left_pending boolean, sent_after_loss boolean
 );
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],
