@@ -129,6 +129,76 @@ func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
 	}
 }
 
+// failing is a handler whose methods all call the function.
+type failing func() error
+
+func (f failing) Do(context.Context, Call[record]) (record, error) { return record{}, f() }
+
+func (f failing) Find(context.Context, Call[record]) (record, error) { return record{}, f() }
+
+func (f failing) Undo(context.Context, Call[record], record) error { return f() }
+
+func (f failing) Poll(context.Context, Call[record], record) (record, error) { return record{}, f() }
+
+func (f failing) Abort(context.Context, Call[record], record) error { return f() }
+
+func TestCaller_ReducesURLsInEveryKindOfError(t *testing.T) {
+	t.Parallel()
+	cause := errors.New(`Post "https://api.example.com/SECRET?api_key=SECRET": EOF`)
+	value := []byte(`{"id":1}`)
+	call := gocall.Call{Input: value, Output: value, Pending: value, Timeout: time.Hour}
+	for name, h := range map[string]failing{
+		"unclassified":  func() error { return cause },
+		"wrapped":       func() error { return fmt.Errorf("charge: %w", cause) },
+		"joined":        func() error { return errors.Join(cause, cause) },
+		"rejection":     func() error { return Reject(cause) },
+		"retry":         func() error { return RetryAfter(time.Second, cause) },
+		"unavailable":   func() error { return Unavailable(cause) },
+		"misconfigured": func() error { return Misconfigured(cause) },
+		"pending":       func() error { return fmt.Errorf("%s: %w", cause.Error(), ErrPending) },
+		"not found":     func() error { return fmt.Errorf("%s: %w", cause.Error(), ErrNotFound) },
+		"timeout":       func() error { return errors.Join(cause, context.DeadlineExceeded) },
+		"panic":         func() error { panic(cause) },
+		"panic of text": func() error { panic(cause.Error()) },
+	} {
+		caller := gocall.Caller{Handler: adapt(h), Locks: gocall.NoLocks{}}
+		for _, got := range []gocall.Result{
+			caller.Do(t.Context(), call), caller.Undo(t.Context(), call), caller.Abort(t.Context(), call),
+			caller.Find(t.Context(), saga.Do, call), caller.Poll(t.Context(), saga.Do, call),
+		} {
+			require.Contains(t, got.Reason, `Post "https://api.example.com": EOF`, name)
+			require.NotContains(t, got.Reason+got.CodeArg+string(got.Stack), "SECRET", name)
+		}
+	}
+}
+
+func TestDo_ReducesURLsBeforeItShortensTheMessage(t *testing.T) {
+	t.Parallel()
+	cause := errors.New("https://" + strings.Repeat("SECRET", 500) + "@api.example.com is down")
+	h := &fake{do: func(context.Context) (record, error) { return record{}, cause }}
+	f := setupWithFile(t, h, "{ destination: vault, on: E, handler: go, find: true }")
+	got := f.Attempt(t.Context(), f.step)
+	require.Equal(t, "https://api.example.com is down", got.Result.Reason)
+	require.NotContains(t, got.Exchange.Err, "SECRET")
+}
+
+// traced is a handler that records the trace context of its Do.
+type traced struct{ traceparent string }
+
+func (h *traced) Do(_ context.Context, call Call[record]) (record, error) {
+	h.traceparent = call.Traceparent
+	return record{}, nil
+}
+
+func TestDo_ReceivesTheTraceOfItsEvent(t *testing.T) {
+	t.Parallel()
+	h := new(traced)
+	f := setupWithFile(t, h, "{ destination: vault, on: E, handler: go, undo: none }")
+	f.step.TraceParent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+	f.Attempt(t.Context(), f.step)
+	require.Equal(t, f.step.TraceParent, h.traceparent)
+}
+
 func TestInput_ReadsEarlierEvent(t *testing.T) {
 	t.Parallel()
 	h := &fake{do: func(context.Context) (record, error) { return record{}, nil }}

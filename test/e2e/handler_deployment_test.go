@@ -50,6 +50,7 @@ type ticketOffice struct {
 	dir     string // of the project
 	cluster *testkit.Cluster
 	config  consumers.Config
+	api     *fakeapi.API // the queue, and the receiver of outcomes
 	ledger  fakeapi.Ledger
 }
 
@@ -81,7 +82,8 @@ func startTicketOffice(t *testing.T) *ticketOffice {
 		payload jsonb NOT NULL, created_at timestamptz NOT NULL DEFAULT clock_timestamp()); CREATE INDEX ON outbox (created_at)`)
 	o.dir = t.TempDir()
 	require.NoError(t, os.CopyFS(o.dir, ticketProject))
-	api := (&fakeapi.API{Handler: o.serveAPI}).Start(t)
+	o.api = &fakeapi.API{Handler: o.serveAPI, RecordCalls: true}
+	api := o.api.Start(t)
 	kafka := harness.StartKafka(t)
 	o.config = consumers.Config{
 		DSN:          o.cluster.DSN("ebb"),
@@ -105,9 +107,12 @@ func startTicketOffice(t *testing.T) *ticketOffice {
 }
 
 // startHandler returns a function that waits for the handler to stop, and returns its error.
-func (o *ticketOffice) startHandler(t *testing.T) (wait func() error) {
+func (o *ticketOffice) startHandler(t *testing.T) (wait func() error) { return o.serve(t, o) }
+
+// serve is like startHandler, for another handler of the seats.
+func (o *ticketOffice) serve(t *testing.T, h consumers.Handler[soldTicket, soldTicket]) (wait func() error) {
 	client := consumers.NewClient(o.config)
-	consumers.Add(client, "seats", o)
+	consumers.Add(client, "seats", h)
 	stopped := make(chan error, 1)
 	go func() {
 		defer close(stopped)

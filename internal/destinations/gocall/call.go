@@ -73,10 +73,11 @@ type Call struct {
 
 func (c Call) isLate() bool { return !c.StartBy.IsZero() && time.Now().After(c.StartBy) }
 
-// describe returns the text to report for an error or a panic value.
+// describe returns the text to report for an error or a panic value. No other code may read their text, because
+// it can hold a credential.
 func (c Call) describe(v any) string {
 	if !c.Sensitive {
-		return fmt.Sprint(v)
+		return reduceURLs(fmt.Sprint(v))
 	}
 	const withheld = " (message withheld by redact.body)"
 	err, _ := v.(error)
