@@ -4,9 +4,10 @@ import "slices"
 
 // IsNotice reports whether t is a call, such as an email, whose result does not change the course
 // of its saga.
-func (t *Step) IsNotice() bool {
-	return t.Dir == Do && t.Rules.UndoNone && t.Rules.IgnoreRejections && !t.Rules.Pivot
-}
+func (t *Step) IsNotice() bool { return t.Dir == Do && t.Rules.IsNotice() }
+
+// IsNotice reports whether the calls with these rules are notices. See [Step.IsNotice].
+func (r *Rules) IsNotice() bool { return r.UndoNone && r.IgnoreRejections && !r.Pivot }
 
 // isRequired reports whether t is a call other than a notice.
 func (t *Step) isRequired() bool { return t.Dir == Do && !t.IsNotice() }

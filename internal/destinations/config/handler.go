@@ -44,6 +44,7 @@ func (p *fileParser) handler(root *yamlfile.Node) {
 	p.checkAborts(nil)
 	p.checkUndos()
 	p.setUndoRules()
+	p.warnOfLostResponses(root)
 	p.pendingTimeout(root)
 	p.after(root)
 }

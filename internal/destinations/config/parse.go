@@ -101,6 +101,7 @@ func (p *fileParser) document(root *yamlfile.Node) {
 	p.routes(root)
 	p.checkUndos()
 	p.setUndoRules()
+	p.warnOfLostResponses(root)
 	p.pendingTimeout(root)
 	p.after(root)
 	p.unreachable()
@@ -241,24 +242,30 @@ func (p *fileParser) retry(n *yamlfile.Node) {
 func (p *fileParser) idempotent(root *yamlfile.Node) {
 	r := &p.spec.Rules
 	n := root.Get("idempotent")
-	suggestion := "set idempotent: true if it honors Idempotency-Key or another header that you set to {{ key }}, or add a lookup"
-	hasLookup := root.Get("lookup") != nil
-	if p.spec.Handler {
-		suggestion = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true"
-		hasLookup = r.Lookup
-	}
 	policy := p.keyPolicy(n, "idempotent")
 	r.Idempotency = policy.Idempotency
 	r.Window = policy.Window
-	if n == nil && !hasLookup {
-		p.warn(root.Pos, "a lost response requires operator action: the destination is not idempotent and has no lookup",
-			suggestion+"; to accept this, set idempotent: false")
-	}
 	// The default needs no warning: an in-doubt call is never resent blindly after the window.
 	if r.Window > 0 && r.MaxElapsed > r.Window && root.Get("retry").Get("max_elapsed") != nil {
 		p.warn(n.Pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window),
 			"set retry.max_elapsed to the window or less")
 	}
+}
+
+// warnOfLostResponses warns if a lost response would park the step, unless the file accepts that. It needs the undo
+// rules, because a saga goes on without the result of a notice.
+func (p *fileParser) warnOfLostResponses(root *yamlfile.Node) {
+	suggestion := "set idempotent: true if it honors Idempotency-Key or another header that you set to {{ key }}, or add a lookup"
+	hasLookup := root.Get("lookup") != nil
+	if p.spec.Handler {
+		suggestion = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true"
+		hasLookup = p.spec.Rules.Lookup
+	}
+	if root.Get("idempotent") != nil || hasLookup || p.spec.Rules.IsNotice() {
+		return
+	}
+	p.warn(root.Pos, "a lost response requires operator action: the destination is not idempotent and has no lookup",
+		suggestion+"; to accept this, set idempotent: false")
 }
 
 // keyPolicy parses the value of idempotent or undo.idempotent.

@@ -363,6 +363,30 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
+func TestWarnings_LostResponseOfANoticeNeedsNoOperator(t *testing.T) {
+	t.Parallel()
+	for _, transport := range []string{
+		"handler: go",
+		`base_url: "${env:MAIL_URL}", request: { url: /mail }, result: [{ succeeded: status == 200 }]`,
+	} {
+		for keys, warns := range map[string]bool{
+			"undo: none, on_rejected: ignore":               false,
+			"undo: none, on_rejected: ignore, pivot: true":  true,
+			"undo: none, on_rejected: ignore, pivot: event": true,
+			"undo: none": true,
+		} {
+			s, err := config.Parse("mail.yaml", []byte("{ destination: mail, on: OrderCreated, "+transport+", "+keys+" }"))
+			require.NoError(t, err, keys)
+			if !warns {
+				require.Empty(t, s.Warnings, keys)
+				continue
+			}
+			require.Len(t, s.Warnings, 1, keys)
+			require.Contains(t, s.Warnings[0].Message, "a lost response requires operator action")
+		}
+	}
+}
+
 func TestParse_RejectsMalformedDocuments(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
