@@ -28,7 +28,8 @@ type Contract struct {
 	// OtherInput is the input of another order. Set it if Find or UndoByKey identifies a call by its input.
 	OtherInput any
 	// Effects reads a number from the external system that every effect of Do and Undo changes, such as a balance,
-	// a stock level, or the count of charges and refunds. Required.
+	// a stock level, or the count of charges and refunds. It is required, unless Do only reads and the file has
+	// "undo: none".
 	//
 	// A count of open charges is a poor choice, because a second refund would not change it.
 	Effects func() (int, error)
@@ -47,14 +48,14 @@ type Contract struct {
 //   - poll: Poll reports the success of a pending call. With Complete, it reports ErrPending before that.
 //   - undo.by_key: UndoByKey succeeds without a Do, and a Do that arrives later has no effect.
 //
-// Do and Undo must each have an effect. After Undo, a Do with a new key must have one again or be rejected, because a
-// redo relies on that.
+// If Effects is set, Do and Undo must each have an effect. After Undo, a Do with a new key must have one again or be
+// rejected, because a redo relies on that.
 //
 // The error describes the first violation. Effects must be visible as soon as a call returns, since CheckContract does
 // not wait for find.consistency_delay.
 func CheckContract(ctx context.Context, c Contract) error {
-	if c.File == "" || c.Register == nil || c.Input == nil || c.Effects == nil {
-		return errors.New("consumertest: File, Register, Input and Effects are required")
+	if c.File == "" || c.Register == nil || c.Input == nil {
+		return errors.New("consumertest: File, Register and Input are required")
 	}
 	if c.OtherInput == nil {
 		c.OtherInput = c.Input
@@ -66,6 +67,9 @@ func CheckContract(ctx context.Context, c Contract) error {
 	}
 	if !file.Handler {
 		return fmt.Errorf("consumertest: %s must have `handler: go`", c.File)
+	}
+	if c.Effects == nil && !file.Rules.UndoNone {
+		return fmt.Errorf("consumertest: Effects is required, because %s has an undo; if Do only reads, set `undo: none`", c.File)
 	}
 	err = resolveAggregate(file)
 	if err != nil {
@@ -113,6 +117,9 @@ func (k checker) run(ctx context.Context) error {
 		return err
 	}
 	done, err := k.checkRequest(ctx, do)
+	if _, ok := errors.AsType[noEffectError](err); ok {
+		return fmt.Errorf("%w; if Do only reads, leave Contract.Effects unset, and give the file `undo: none`", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -129,6 +136,16 @@ func (k checker) run(ctx context.Context) error {
 		return k.checkUndoBeforeDo(ctx, other)
 	}
 	return k.checkRedo(ctx, do.withNewKey())
+}
+
+// noEffectError reports a success that did not change Contract.Effects.
+type noEffectError struct {
+	method  string
+	effects int
+}
+
+func (e noEffectError) Error() string {
+	return fmt.Sprintf("%s succeeded, but Effects is still %d", e.method, e.effects)
 }
 
 // checkRequest takes a Do or an Undo from its first attempt to its success, and returns that success.
@@ -155,8 +172,8 @@ func (k checker) checkSent(ctx context.Context, r request, first observation) (d
 	if done.Outcome != saga.OutcomeSucceeded || done.Reason != "" {
 		return done, fmt.Errorf("%s must succeed, but returned %s", done.method, done)
 	}
-	if done.after == first.before {
-		return done, fmt.Errorf("%s succeeded, but Effects is still %d", first.method, done.after)
+	if k.Effects != nil && done.after == first.before {
+		return done, noEffectError{method: first.method, effects: done.after}
 	}
 	if err := k.checkRetry(ctx, r, first, done); err != nil {
 		return done, err

@@ -153,6 +153,9 @@ func (k checker) newHandler() (gocall.Handler, error) {
 }
 
 func (k checker) readEffects() (int, error) {
+	if k.Effects == nil { // the handler only reads
+		return 0, nil
+	}
 	effects, err := k.Effects()
 	if err != nil {
 		return 0, fmt.Errorf("call Contract.Effects: %w", err)

@@ -3,6 +3,7 @@ package consumertest_test
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -90,6 +91,34 @@ func TestCheckContract_CatchesBrokenHandlers(t *testing.T) {
 		h.bank = NewBank()
 		require.ErrorContains(t, consumertest.CheckContract(t.Context(), contractOf(t, h.bank, h, "")), want)
 	}
+}
+
+func TestCheckContract_ReadOnlyStepNeedsNoEffects(t *testing.T) {
+	t.Parallel()
+	bank := NewBank()
+	contract := contractOf(t, bank, priceList{}, "")
+	const file = "{ destination: payments, on: placed, handler: go, idempotent: true, undo: none }"
+	require.NoError(t, os.WriteFile(contract.File, []byte(file), 0o600))
+	require.ErrorContains(t, consumertest.CheckContract(t.Context(), contract), "if Do only reads, leave Contract.Effects unset")
+	contract.Effects = nil
+	require.NoError(t, consumertest.CheckContract(t.Context(), contract))
+
+	contract.Input = Order{Card: "visa"}
+	require.ErrorContains(t, consumertest.CheckContract(t.Context(), contract), "Do must succeed")
+
+	withUndo := contractOf(t, bank, Payments{bank}, "")
+	withUndo.Effects = nil
+	require.ErrorContains(t, consumertest.CheckContract(t.Context(), withUndo), "Effects is required")
+}
+
+// priceList is a handler that only reads.
+type priceList struct{}
+
+func (priceList) Do(_ context.Context, c call) (Charge, error) {
+	if c.Input.Cents == 0 {
+		return Charge{}, errors.New("no such price")
+	}
+	return Charge{ID: "standard"}, nil
 }
 
 func TestCheckContract_CatchesKeysThatARestartLoses(t *testing.T) {
