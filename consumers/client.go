@@ -50,6 +50,7 @@ type Config struct {
 	Namespace string
 	// DataDir is the data directory of a local `ebb up`, which supplies any address that is still
 	// missing (EBB_DATA). The default is .ebb in the working directory or one of its parents.
+	// [Client.Run] waits up to 30 seconds for that `ebb up` to start.
 	DataDir string
 	// OpsAddr is the listen address for /healthz, /readyz and /metrics (EBB_OPS). The default is a
 	// free port on 127.0.0.1.
@@ -107,7 +108,10 @@ func (c *Client) Run(ctx context.Context) error {
 	if len(c.handlers) == 0 {
 		return errors.New("consumers: no handlers are registered")
 	}
-	svc, err := c.cfg.service()
+	svc, err := c.cfg.service(ctx)
+	if err != nil && errors.Is(err, ctx.Err()) { // canceled while waiting for `ebb up`
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("consumers: %w", err)
 	}
@@ -119,8 +123,8 @@ func (c *Client) Run(ctx context.Context) error {
 	return err
 }
 
-// service applies the defaults.
-func (c Config) service() (svc service.Service, err error) {
+// service applies the defaults. It waits for a local `ebb up` if an address is missing.
+func (c Config) service(ctx context.Context) (svc service.Service, err error) {
 	svc = service.Service{
 		Config: service.Config{
 			DSN: cmp.Or(c.DSN, os.Getenv("EBB_DSN")), DSNSource: "Config.DSN or EBB_DSN",
@@ -147,14 +151,14 @@ func (c Config) service() (svc service.Service, err error) {
 		return svc, errors.New("EBB_POOL_SIZE must be an integer")
 	}
 	svc.PoolSize = cmp.Or(c.PoolSize, int32(size))
-	err = discover(&svc.Config, cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb"))
+	err = discover(ctx, &svc.Config, cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb"))
 	return svc, err
 }
 
 var errInvalidGrace = errors.New("the grace period (Config.Grace or EBB_GRACE) must be a positive duration")
 
 // discover fills missing addresses from a local `ebb up`.
-func discover(cfg *service.Config, dir string) error {
+func discover(ctx context.Context, cfg *service.Config, dir string) error {
 	if cfg.DSN != "" && len(cfg.Brokers) > 0 && len(cfg.Registry) > 0 {
 		return nil
 	}
@@ -162,12 +166,9 @@ func discover(cfg *service.Config, dir string) error {
 	if err != nil {
 		return err
 	}
-	local, err := runfile.Find(dir)
+	local, err := awaitRunFile(ctx, dir, cfg.Logger)
 	if err != nil {
 		return err
-	}
-	if local.DSN == "" {
-		return fmt.Errorf("%s not found: start `ebb up`, or set EBB_DSN, EBB_BROKERS and EBB_REGISTRY_URL", runfile.Path(dir))
 	}
 	if cfg.DSN == "" {
 		cfg.DSN = local.DSN
@@ -183,6 +184,45 @@ func discover(cfg *service.Config, dir string) error {
 		cfg.EmbeddedRegistry = true
 	}
 	return nil
+}
+
+const (
+	// startupWait is how long a handler waits for a local `ebb up` that was started at the same time.
+	startupWait     = 30 * time.Second
+	runFileInterval = 100 * time.Millisecond
+)
+
+// awaitRunFile returns the addresses of a running `ebb up`. It ignores a file that an earlier run has left behind,
+// because the next run listens on other ports.
+func awaitRunFile(ctx context.Context, dir string, logger *slog.Logger) (runfile.File, error) {
+	const advice = "start `ebb up`, or set EBB_DSN, EBB_BROKERS and EBB_REGISTRY_URL"
+	deadline := time.Now().Add(startupWait)
+	for attempt := 0; ; attempt++ {
+		local, err := runfile.Find(dir)
+		if err != nil {
+			return runfile.File{}, err
+		}
+		var reason string
+		switch {
+		case local.DSN == "":
+			reason = runfile.Path(dir) + " not found"
+		case local.Exited():
+			reason = fmt.Sprintf("%s is from process %d, which has exited", local.Path, local.PID)
+		default:
+			return local, nil
+		}
+		if attempt == 0 {
+			logger.InfoContext(ctx, "waiting for `ebb up` to start", "timeout", startupWait, "reason", reason)
+		}
+		if !time.Now().Before(deadline) {
+			return runfile.File{}, fmt.Errorf("waited %s for `ebb up`, but %s: %s", startupWait, reason, advice)
+		}
+		select {
+		case <-ctx.Done():
+			return runfile.File{}, ctx.Err()
+		case <-time.After(runFileInterval):
+		}
+	}
 }
 
 func listOrEnv(list []string, variable string) []string {

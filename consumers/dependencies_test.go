@@ -34,7 +34,7 @@ func TestConfig_AmazonMSKRequiresCredentials(t *testing.T) {
 	t.Setenv("EBB_KAFKA_SASL", "AWS_MSK_IAM")
 	cfg := Config{DSN: "postgres://db/ebb", Brokers: []string{"kafka:9098"}, RegistryURLs: []string{"http://registry"}}
 	check := func() error {
-		svc, err := cfg.service()
+		svc, err := cfg.service(t.Context())
 		require.NoError(t, err)
 		_, err = svc.Env()
 		return err
