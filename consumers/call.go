@@ -20,7 +20,8 @@ type Call[T any] struct {
 	Event Event
 	// UndoReason says why the step is undone or aborted. Only Undo, UndoByKey and Abort can rely on it.
 	UndoReason UndoReason
-	// Traceparent is the step's W3C trace context, or empty if it has none.
+	// Traceparent is the step's W3C trace context, or empty if it has none. To join the order's
+	// trace, extract it into the context with your tracing library, or send it as a traceparent header.
 	Traceparent string
 }
 

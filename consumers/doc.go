@@ -80,6 +80,12 @@
 //     context error or is returned after the context is done, and any error that wraps several
 //     errors ([errors.Join], or more than one %w) unless all of them are classified alike.
 //
+// Return [RetryAfter] for a 429. Return a 5xx or a timeout unchanged, and never as [Unavailable],
+// because the call may have taken effect.
+//
+// Ebb stores and logs the message of an error or panic, and sends it in outcomes. It first reduces
+// each URL to its scheme and host. It recognizes no other secret, so keep those out of the message.
+//
 // A call that is still running 15 seconds after its timeout fails the readiness check and appears
 // in "ebb status".
 //

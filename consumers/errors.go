@@ -27,15 +27,21 @@ func PendingUndo(id string) error {
 func Reject(err error) error { return classified(saga.OutcomeRejected, 0, err, "rejected") }
 
 // RetryAfter reports that the call had no effect and should be retried after at least d, as with a
-// rate limit. d is capped by retry.retry_after.cap, 10 minutes by default. The attempt does not
-// count toward retry.max_attempts. The result is never nil.
+// 429. d is capped by retry.retry_after.cap, 10 minutes by default. The attempt does not count
+// toward retry.max_attempts. The result is never nil.
+//
+// A Retry-After header on a 5xx does not prove that the call had no effect. Return such an error
+// unchanged, unless the API documents that it has not processed the request.
 func RetryAfter(d time.Duration, err error) error {
 	return classified(saga.OutcomeRetry, d, err, "retry requested")
 }
 
 // Unavailable reports that the request was certainly not sent, as with a failure to connect. The
 // call is retried with backoff, and counts toward the circuit breaker but not toward
-// retry.max_attempts. Do not use it for a connection that broke mid-call. The result is never nil.
+// retry.max_attempts. The result is never nil.
+//
+// Do not use it for a 5xx, a timeout or a connection that broke mid-call. Such a call may have taken
+// effect, which a retry could repeat and a cancel would not undo. Return that error unchanged.
 //
 // A dial error from net/http is not always such a failure. If a reused connection breaks, it resends a request
 // that has an Idempotency-Key header, and returns only the error of the second attempt.

@@ -102,6 +102,8 @@ func readResponse(resp *http.Response) (response, error) {
 	// A body that is not the API's, such as a proxy's error page, leaves the fields empty.
 	_ = json.NewDecoder(io.LimitReader(resp.Body, maxResponseBytes)).Decode(&r)
 	switch {
+	// This API documents that it has not processed a request that it answers with the code "unavailable". Any
+	// other 5xx, including a 503 from a proxy, must stay in doubt.
 	case r.httpStatus == http.StatusTooManyRequests, r.hasError(http.StatusServiceUnavailable, "unavailable"):
 		seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After")) // without it, Ebb chooses the delay
 		return response{}, consumers.RetryAfter(time.Duration(seconds)*time.Second, r.asError())

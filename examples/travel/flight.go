@@ -22,7 +22,10 @@ func (h flightHandler) Do(ctx context.Context, call consumers.Call[flight]) (sea
 	if errors.Is(err, errSoldOut) {
 		return seat{}, consumers.Reject(err)
 	}
-	return seat{ID: id}, err
+	if limit, ok := errors.AsType[rateLimitError](err); ok {
+		return seat{}, consumers.RetryAfter(limit.Wait, err)
+	}
+	return seat{ID: id}, err // after a 5xx or a timeout, the seat may be booked
 }
 
 func (h flightHandler) Undo(ctx context.Context, call consumers.Call[flight], booked seat) error {

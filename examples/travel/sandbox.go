@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // A sandbox stands in for the SDKs of an airline, a hotel chain, a bank and a mail service. It keeps
@@ -14,12 +16,14 @@ import (
 //
 // The flight or hotel "sold-out" cannot be booked. The hotel "no-response" is booked, but its
 // response is lost. The card "no-funds" is declined, and a payment with the card "needs-approval"
-// waits for Approve.
+// waits for Approve. The first request for the flight "busy" exceeds a rate limit.
 type sandbox struct {
 	mu      sync.Mutex
 	records []record
 	// effects counts the requests that have added or changed a record.
 	effects int
+	// throttled is set once a request has exceeded the rate limit.
+	throttled atomic.Bool
 }
 
 // A record is a seat, a room, a payment or an email.
@@ -47,10 +51,19 @@ var (
 	errNoRecord   = errors.New("no such record")
 )
 
+// A rateLimitError is a 429. The request had no effect, and may be repeated after Wait.
+type rateLimitError struct{ Wait time.Duration }
+
+func (rateLimitError) Error() string { return "too many requests" }
+
 // BookSeat books a seat and returns its ID. It books only one for each key.
 func (s *sandbox) BookSeat(_ context.Context, key, flight string) (string, error) {
 	if flight == "sold-out" {
 		return "", errSoldOut
+	}
+	if flight == "busy" && !s.throttled.Load() {
+		s.throttled.Store(true)
+		return "", rateLimitError{Wait: 5 * time.Second}
 	}
 	return s.addOnce("seat", record{Status: confirmed, Key: key, Detail: flight}).ID, nil
 }

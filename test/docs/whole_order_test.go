@@ -30,3 +30,15 @@ func TestWholeOrder_QuotesTheExample(t *testing.T) {
 		require.Equal(t, read(t, path.Join(example, name)), block[2], name)
 	}
 }
+
+func TestGoConsumer_QuotesTheCourierExample(t *testing.T) {
+	t.Parallel()
+	const example = "examples/courier/handler.go"
+	_, section, _ := strings.Cut(read(t, "docs/guides/go-consumer.md"), "\n## Call an API\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	blocks := quotedCode.FindAllStringSubmatch(section, -1)
+	require.NotEmpty(t, blocks)
+	for _, block := range blocks {
+		requireContains(t, example, read(t, example), block[2])
+	}
+}

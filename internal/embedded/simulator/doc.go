@@ -14,9 +14,9 @@
 // A destination stores its response for each Idempotency-Key, whether a success or a rejection, and
 // replays it with the Idempotent-Replayed header. Reusing a key for a different request returns
 // 422. A retry while the first call is being processed returns 409 with the code in_progress. An
-// "unavailable" response is not stored, and calls without a key are never deduplicated. GET
-// /api/NAME/by-key/KEY returns the stored response with the status "done", "rejected" or
-// "in_progress", or 404.
+// "unavailable" response means that the call had no effect, and is not stored. Calls without a key
+// are never deduplicated. GET /api/NAME/by-key/KEY returns the stored response with the status
+// "done", "rejected" or "in_progress", or 404.
 //
 // # Rejections
 //
