@@ -62,8 +62,10 @@ func TestG13_HandlerErrorsDoNotLeakURLs(t *testing.T) {
 			}
 			return false, "no outcome of the ticket " + ticket + " quotes the handler"
 		})
+		shown, _ := o.ebb.CLI("saga", "show", "ticket/"+ticket, "--json")
+		require.Contains(t, shown, reduced)
+		require.NotContains(t, shown, canary)
 		why, _ := o.ebb.CLI("why", ticket)
-		require.Contains(t, why, reduced)
 		require.NotContains(t, why, canary)
 	}
 	status, _ := o.ebb.CLI("status", "--json")
