@@ -90,7 +90,7 @@ func readAnswers(rows *rowReader) ([]Answer, error) {
 func checkHeader(header []string) error {
 	for i, name := range header {
 		switch {
-		case name == "":
+		case name == "", name == whyBlankColumn:
 		case !slices.Contains(columns, name):
 			return fmt.Errorf("it has the unknown column %.40q; the columns are %s", name, strings.Join(columns, ", "))
 		case slices.Contains(header[:i], name):

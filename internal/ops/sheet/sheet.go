@@ -32,6 +32,9 @@ const (
 	responseColumn    = "response"
 )
 
+// whyBlankColumn is added by the query in docs/guides/answer-sheets.md. It is for people, so Read accepts it without using it.
+const whyBlankColumn = "why_blank"
+
 var columns = []string{
 	questionColumn, aggregateIDColumn, eventIDColumn, "idempotency_key", "amount", "currency",
 	"sent_from", "sent_until", "other_calls", "needs", answerColumn, responseColumn,
