@@ -140,7 +140,10 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	}
 	if t.InDoubt() || t.LeftPending || t.Dir == saga.Do && t.EffectRemains { // otherwise it definitely had no effect
 		add(Happened, resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
-		add(NotHappened, resolve(suggest.NotHappened), a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
+		after := a.Clone()
+		err = after.ResolveNotHappened(env, s.ID, t.Dest, t.Dir)
+		words.ifNotHappened = after.Find(s.ID).Step(t.Dest, t.Dir).State
+		add(NotHappened, resolve(suggest.NotHappened), err)
 	}
 	add(Rejected, resolve(suggest.Rejected), a.Clone().ResolveRejected(env, s.ID, t.Dest, t.Dir, ""))
 	add(Manual, resolve(suggest.Manual), a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))

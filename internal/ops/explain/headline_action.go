@@ -66,6 +66,8 @@ type stepWords struct {
 	saga   *saga.Saga
 	step   *saga.Step
 	labels wording.Labels
+	// ifNotHappened is the state that the step would have after NotHappened. Only that action's description needs it.
+	ifNotHappened saga.StepState
 }
 
 // callNoun returns the word for a destination's call in a direction, such as "refund".
@@ -165,8 +167,14 @@ func (w stepWords) afterNotHappened() string {
 		return "Ebb discards the earlier success, and sends the same request again if it is still needed."
 	case t.HasPriorSuccess():
 		return "This applies only to the resend, and the earlier success stays recorded."
-	case t.Dir == saga.Undo && t.Response.Kind != 0:
+	case t.Dir == saga.Undo && w.ifNotHappened == saga.Parked:
 		return "You can then retry it with the latest destination file and a new idempotency key."
+	case w.ifNotHappened == saga.Parked:
+		return "Ebb does not send it yet, and the step will still need action."
+	case w.ifNotHappened.Terminal():
+		return "Ebb does not send it again."
+	case t.Dir == saga.Undo:
+		return "Ebb sends the " + w.noun() + " again."
 	}
 	return "Ebb sends the same request again, if it is still needed."
 }
