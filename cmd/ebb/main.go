@@ -52,7 +52,7 @@ type cli struct {
 	Saga        sagaCmd        `cmd:"" group:"Resources" help:"List and show sagas, and act on those that need it."`
 	Destination destinationCmd `cmd:"" group:"Resources" help:"List, show, add, pause and resume destinations."`
 	Source      sourceCmd      `cmd:"" group:"Resources" help:"List, show, add and remove the services whose events Ebb delivers."`
-	Dlq         dlqCmd         `cmd:"" group:"Resources" help:"Resolve unreadable, unknown and held events, and undelivered outcomes."`
+	Dlq         dlqCmd         `cmd:"" group:"Resources" help:"Retry or dismiss unreadable, unknown and held events, and undelivered outcomes."`
 	Operation   operationCmd   `cmd:"" group:"Resources" help:"List, show, wait for, pause, resume and stop bulk operations."`
 
 	Service runCmd   `cmd:"" group:"Deployment" name:"run" help:"Run one service."`

@@ -163,6 +163,9 @@ The compensator runs the operation in the background. It retries one step at a t
 the batch size. If the first three fail, or an entire later batch fails, the operation stops and skips the rest. A step
 that is rejected again needs action again, and its saga is not undone.
 
+A call in doubt is retried only if Ebb can look it up or resend it safely. Otherwise, use "ebb saga record".
+A pending call only keeps waiting.
+
 A call that its order may not want is retried only if you pass its saga ID or its --code. Those codes are extra_create,
 uncompared, dependency_given_up and create_compensated.
 
@@ -198,7 +201,7 @@ it, and any that a stopped operation never reached, until you cancel it again or
 
 The compensator undoes the create event's saga and the later ones. Ebb does not change the service's tables, so the
 service learns of the cancel from the outcome. If a pivot has succeeded or has an unknown result, the cancel waits for
-"ebb saga keep" or "ebb saga undo".
+"ebb saga keep" or "ebb saga undo". If the source has operators_cancel: false, only its service can cancel.
 
 Examples:
 

@@ -30,8 +30,13 @@ type sagaUndoCmd struct {
 }
 
 func (sagaUndoCmd) Help() string {
-	return `Also undoes the sagas that build on this one or, for a create event, its whole lifecycle. If the source has
-operators_cancel: false, only a saga that a destination rejected, or whose service canceled it after the pivot, can be undone.
+	return `Ebb makes no more calls for the saga, and undoes its completed steps in reverse order. This cannot be reversed. It also
+undoes the sagas that build on this one or, for a create event, the later events of its aggregate. A call that has no undo
+stays in effect.
+
+Ebb refuses to undo a later event alone if it still owes a call with on_rejected: park, or has made one that has no undo.
+If the source has operators_cancel: false, you can undo only a saga for which Ebb has left that decision to you, for example
+after a rejection, or after its service has canceled it past the pivot.
 
 Example:
 
@@ -49,7 +54,8 @@ type sagaKeepCmd struct {
 }
 
 func (sagaKeepCmd) Help() string {
-	return `A cancel after a pivot waits for either this command or "ebb saga undo", on the saga of the create event.
+	return `Dismisses the cancel. Nothing is undone or refunded, and the remaining steps continue. To apply the cancel instead, use
+"ebb saga undo". If the aggregate has several sagas, pass the ID of the one that waits for this decision.
 
 Example:
 

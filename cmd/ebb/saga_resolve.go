@@ -17,8 +17,8 @@ import (
 // destination, the filters select several.
 type stepFlags struct {
 	sagaFilter
-	StepDestination string `arg:"" optional:"" name:"destination" help:"Destination of the step. Omit it to select steps with filters."`
-	StepDirection   string `arg:"" optional:"" name:"direction" help:"Direction of the step: do or undo." enum:"do,undo" default:"do"`
+	StepDestination string `arg:"" optional:"" name:"destination" help:"Destination of the step. Omit it to use filters."`
+	StepDirection   string `arg:"" optional:"" name:"direction" help:"do (the default), or undo for a step such as a refund." enum:"do,undo" default:"do"`
 	bulkFlags
 	connFlags
 }
@@ -42,7 +42,7 @@ func (f *stepFlags) resolve(e *env, r resolve.Request) error {
 }
 
 type sagaRecordCmd struct {
-	Happened    recordHappenedCmd    `cmd:"" help:"Record that a call in doubt took effect."`
+	Happened    recordHappenedCmd    `cmd:"" help:"Record that Ebb's own call, which is in doubt, took effect."`
 	NotHappened recordNotHappenedCmd `cmd:"" help:"Record that a call in doubt had no effect, and can no longer have one."`
 	Rejected    recordRejectedCmd    `cmd:"" help:"Record that the destination declined a call that is pending or in doubt."`
 	Manual      recordManualCmd      `cmd:"" help:"Record that you have made a call yourself, outside Ebb."`
@@ -54,8 +54,8 @@ func (sagaRecordCmd) Help() string {
 record and send, and asks for confirmation.
 
 If several sagas of the aggregate have a step at the destination, pass a saga ID, which "ebb saga show" prints. Without a
-destination argument, a command applies to every matching step that needs action. That operation runs in the background,
-in growing batches like "ebb saga retry".`
+destination argument, a command applies to every matching step that needs action, including undos unless you add
+--direction do. That operation runs in the background, in growing batches like "ebb saga retry".`
 }
 
 type recordHappenedCmd struct {
@@ -64,7 +64,9 @@ type recordHappenedCmd struct {
 }
 
 func (recordHappenedCmd) Help() string {
-	return `The step is done, and is undone along with its saga.
+	return `Ebb continues without sending it again. If the saga is being undone, or is undone later, Ebb undoes this call too. The
+undo usually needs an ID from the destination's response, so pass that with --response. If you made the call yourself,
+use "ebb saga record manual".
 
 Example:
 
@@ -82,12 +84,19 @@ func (c *recordHappenedCmd) Run(e *env) error {
 type recordNotHappenedCmd struct{ stepFlags }
 
 func (recordNotHappenedCmd) Help() string {
-	return `Ebb sends the call again, unless its saga is being undone.
+	return `Check the destination first, because a wrong answer can charge or refund a customer twice.
+
+Ebb sends the call again, unless its saga is being undone or you have skipped it. If a later event has overtaken the call,
+or it was waiting for your approval, it needs action instead.
+
+Ebb also sends an undo again, such as a refund. If that needs a new request, the undo waits for "ebb saga retry" instead.
+The preview shows what Ebb would send.
 
 Examples:
 
   ebb saga record not-happened 21 billing --reason "not in the gateway's report"
-  ebb saga record not-happened --destination billing --error timeout --dry-run`
+  ebb saga record not-happened 21 billing undo --reason "the gateway has no refund"
+  ebb saga record not-happened --destination billing --direction do --error timeout --dry-run`
 }
 
 func (c *recordNotHappenedCmd) Run(e *env) error {
@@ -97,7 +106,10 @@ func (c *recordNotHappenedCmd) Run(e *env) error {
 type recordRejectedCmd struct{ stepFlags }
 
 func (recordRejectedCmd) Help() string {
-	return `The saga is undone, as after any rejection. A declined undo needs action until you retry it.
+	return `Ebb continues as after any rejection, which normally undoes the saga. With on_rejected: ignore, the saga goes on without
+the call. With on_rejected: park, past a pivot or in a saga that has completed, the step needs action instead.
+
+A declined undo leaves its call in effect. It needs action until you retry it, record it as manual or skip it.
 
 Example:
 
@@ -115,7 +127,14 @@ type recordManualCmd struct {
 }
 
 func (recordManualCmd) Help() string {
-	return `Example:
+	return `Use this if you did the work yourself, for example by refunding in the provider's dashboard. If Ebb's own request took
+effect, use "ebb saga record happened" instead. Both count the step as done, and Ebb does not send it. If the saga is undone,
+Ebb undoes a manual call like any other, so pass its response with --response.
+
+Unlike "happened", this says nothing about Ebb's own request. If that is in doubt, check it first: it may have taken effect
+too, and Ebb will not undo it. If it is pending, cancel it at the destination, and then run "ebb saga dismiss-conflict".
+
+Example:
 
   ebb saga record manual 21 billing undo --reference R-4711 --reason "API closed"`
 }
@@ -132,7 +151,10 @@ func (c *recordManualCmd) Run(e *env) error {
 type recordNotNeededCmd struct{ stepFlags }
 
 func (recordNotNeededCmd) Help() string {
-	return `The steps that depend on the call are sent. Filters select calls that were given up.
+	return `Use this after "ebb saga skip" has given up on a call. Ebb stops reporting the call as missing, and sends the steps that
+depend on it. If the call was in doubt or pending when you skipped it, first record whether it happened.
+
+Filters select calls that were given up.
 
 Example:
 
@@ -147,9 +169,13 @@ type sagaSkipCmd struct{ stepFlags }
 
 func (sagaSkipCmd) Help() string {
 	return `Skipping a required call gives it up. Its saga ends as partly completed, and a step that depends on it needs action.
-Skipping an undo leaves its call in effect.
+A call in doubt may still have an effect.
 
-Filters select the steps that need action. If --destination names a removed destination, they also select its unsent calls.
+Skipping an undo leaves its call in effect, and its saga ends as partly undone. If you skip a refund, the customer stays
+charged. If you made the refund yourself, use "ebb saga record manual".
+
+Filters select the steps that need action, including undos. If --destination names a removed destination, they also select
+its unsent calls.
 
 Examples:
 
@@ -164,7 +190,8 @@ func (c *sagaSkipCmd) Run(e *env) error {
 type sagaSendNowCmd struct{ stepFlags }
 
 func (sagaSendNowCmd) Help() string {
-	return `Filters select the calls that are asleep or have no valid time.
+	return `The call still waits for the steps that it runs after. Filters select the calls that wait for their delay, or whose event has
+no valid time for it.
 
 Example:
 
@@ -178,7 +205,11 @@ func (c *sagaSendNowCmd) Run(e *env) error {
 type sagaAcceptConflictCmd struct{ stepFlags }
 
 func (sagaAcceptConflictCmd) Help() string {
-	return `A late success is undone if its saga was, and a failed undo is sent again.
+	return `Confirm the delivered result at the destination first. What follows depends on that result:
+
+  - A call or an undo succeeded after all. Ebb counts it as done, and undoes such a call if its saga is or was being undone.
+  - A call failed after all. Ebb counts it as rejected. If its saga still needs it, retry it or undo the saga.
+  - An undo failed after all. Ebb sends it again, with a new idempotency key.
 
 Example:
 
@@ -192,7 +223,7 @@ func (c *sagaAcceptConflictCmd) Run(e *env) error {
 type sagaDismissConflictCmd struct{ stepFlags }
 
 func (sagaDismissConflictCmd) Help() string {
-	return `The step is unchanged, so settle the difference at the destination first.
+	return `The step is unchanged, and Ebb sends nothing to correct it. Settle the difference at the destination first.
 
 Example:
 

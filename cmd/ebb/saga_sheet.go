@@ -18,7 +18,8 @@ func (sagaSheetCmd) Help() string {
 	return `Requires --destination. For undos, add --direction undo. Take the destinations in the order in which "ebb status" lists them.
 
 The sheet is CSV. Look each call up at the destination, and fill in its answer: happened, not-happened or rejected. For a
-call that happened, add the response as JSON, with the fields in the column "needs". Then pass the sheet to "ebb saga answer".
+call that happened, add the response as JSON, with the fields in the column "needs". If you do not know, leave the answer
+blank, and the call stays in doubt. Then pass the sheet to "ebb saga answer".
 
 Example:
 
@@ -54,8 +55,10 @@ type sagaAnswerCmd struct {
 }
 
 func (sagaAnswerCmd) Help() string {
-	return `Ebb sends each call whose answer is not-happened, if its order still needs it. The preview lists those calls. A call stays
-in doubt if its row is blank, missing, repeated or out of date.
+	return `Each answer has the effect of the "ebb saga record" command of that name. Ebb sends each call or undo whose answer is
+not-happened, if its order still needs it. An answer of rejected normally undoes the order. The preview lists what Ebb would send.
+
+A call stays in doubt if its row is blank, missing, repeated or out of date. The preview gives the reason.
 
 Example:
 
