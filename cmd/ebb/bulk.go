@@ -83,7 +83,7 @@ func (f bulkFlags) checkSelection(s bulk.Selection) error {
 }
 
 func printStartedOperation(w io.Writer, o bulk.Operation) {
-	fmt.Fprintf(w, "operation %d: %s %s, %d total; see %s\n", o.ID, o.Action, escape(o.Selection), o.Items, suggest.ShowOperation(o.ID).Code())
+	fmt.Fprintf(w, "operation %d: %s %s, %d total; see %s\n", o.ID, o.Verb(), escape(o.Selection), o.Items, suggest.ShowOperation(o.ID).Code())
 	if bulk.Action(o.Action) == bulk.Cancel {
 		fmt.Fprintln(w, "Anything that changes before its turn is not canceled, and is reported by `ebb status`.")
 	}
@@ -131,7 +131,7 @@ func printResolvedCalls(w io.Writer, plan bulk.Plan) {
 	}
 }
 
-// printResolutionExamples prints some of the undos that a resolution stores, and some of the steps that it skips for each reason.
+// printResolutionExamples prints some of the undos that a resolution stores, and some of the steps that it leaves out for each reason.
 func printResolutionExamples(w io.Writer, plan bulk.Plan) {
 	const maxExamples = 5
 	seen := map[bulk.PlannedSteps]int{}
@@ -142,8 +142,8 @@ func printResolutionExamples(w io.Writer, plan bulk.Plan) {
 			switch {
 			case step.StoredUndo != "":
 				text = "undo at " + step.Destination + ", sent only if needed later: " + step.StoredUndo
-			case step.Effect == bulk.Skip && plan.Action == bulk.Resolve:
-				text = "not resolved: " + step.Reason
+			case step.Effect == bulk.Unchanged, step.Effect == bulk.StaysInDoubt:
+				text = string(step.Effect) + ": " + step.Reason
 			default:
 				continue
 			}

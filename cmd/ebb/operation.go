@@ -49,7 +49,7 @@ func printOperations(w io.Writer, all []bulk.Operation) {
 	rows := make([][]string, len(all))
 	for i, o := range all {
 		rows[i] = []string{
-			strconv.FormatInt(o.ID, 10), o.Action, o.Title(), fmt.Sprintf("%d/%d", o.Succeeded, o.Items),
+			strconv.FormatInt(o.ID, 10), o.Verb(), o.Title(), fmt.Sprintf("%d/%d", o.Succeeded, o.Items),
 			strconv.Itoa(o.Failed), strconv.Itoa(o.Skipped), formatTime(o.CreatedAt), o.Who, o.Selection,
 		}
 	}
@@ -82,7 +82,7 @@ func (c *operationShowCmd) Run(e *env) error {
 }
 
 func printOperation(w io.Writer, o bulk.Progress) {
-	fmt.Fprintf(w, "operation %d  %s %s  %s\n", o.ID, o.Action, escape(o.Selection), o.Title())
+	fmt.Fprintf(w, "operation %d  %s %s  %s\n", o.ID, o.Verb(), escape(o.Selection), o.Title())
 	fmt.Fprintf(w, "  by %s, %s: %s\n", escape(o.Who), formatTime(o.CreatedAt), escape(o.Reason))
 	if o.Note != "" {
 		fmt.Fprintf(w, "  %s\n", escape(o.Note))

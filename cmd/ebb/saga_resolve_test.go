@@ -177,11 +177,17 @@ func TestSagaAnswer_RecordsReturnedSheet(t *testing.T) {
 
 	preview := run(exitOK, "saga", "answer", file, "--dry-run")
 	require.Contains(t, preview, "order 1043: call crm\n")
-	require.Contains(t, preview, "order 1044: not resolved: its answer is blank\n")
+	require.Contains(t, preview, "order 1044: stays in doubt: its answer is blank\n")
+	require.NotRegexp(t, "(?i)skip|resolve", preview)
+	fromQuery := "question,answer,why_blank\n" + strings.Split(lines[1], ",")[0] + ",,the amount or currency differs\n"
+	require.Contains(t, run(exitOK, "saga", "answer", writeTemp(t, fromQuery), "--dry-run"), "order 1041: stays in doubt: its answer is blank")
+	single := run(exitOK, "saga", "record", "rejected", "1044", "crm", "--dry-run", "--registry", stream.New(t, 1).Registry())
+	require.Contains(t, single, "Plan: Record the crm call of order 1044 as rejected.")
 	plan := regexp.MustCompile(`--plan (\S+)`).FindStringSubmatch(preview)[1]
 	run(exitUsage, "saga", "answer", file, "--plan", plan, "--yes", "--reason", "see the report")
 	run(exitUsage, "saga", "record", "not-happened", "--plan", plan, "--yes", "--reason", "see the report")
-	run(exitOK, "saga", "answer", "--plan", plan, "--yes", "--reason", "see the report")
+	started := run(exitOK, "saga", "answer", "--plan", plan, "--yes", "--reason", "see the report")
+	require.NotRegexp(t, "(?i)resolve", started+run(exitOK, "operation", "list")+run(exitOK, "operation", "show", "1"))
 	testkit.Eventually(t, func() (bool, string) {
 		var steps string
 		require.NoError(t, c.pool.QueryRow(t.Context(), `SELECT string_agg(s.aggregate_id || ' ' || t.state, ', ' ORDER BY s.aggregate_id)

@@ -113,6 +113,14 @@ func (v listView) Tabs() []tab {
 // bulkLink is a link to the preview of an operation on everything that matches the filter.
 type bulkLink struct{ Verb, Path string }
 
+// ActionLabel returns the text of the link or button that leads to an action's form.
+func (listView) ActionLabel(action bulk.Action) string {
+	if action == bulk.Resolve {
+		return "Record or skip"
+	}
+	return wording.Capitalize(action.Verb())
+}
+
 // BulkActions returns the operations that apply to the filter.
 func (v listView) BulkActions() []bulkLink {
 	if len(v.Rows) == 0 {
@@ -132,7 +140,7 @@ func (v listView) BulkActions() []bulkLink {
 	var links []bulkLink
 	for _, action := range actions {
 		if action.Accepts(v.Filter) {
-			links = append(links, bulkLink{wording.Capitalize(string(action)), v.operationPath(action)})
+			links = append(links, bulkLink{v.ActionLabel(action), v.operationPath(action)})
 		}
 	}
 	return links

@@ -184,7 +184,7 @@ func TestList_OffersOnlyActionsThatApply(t *testing.T) {
 	b.consume("invoice/1", 1, `{}`, saga.OutcomeParked)
 	b.compensate()
 	for query, want := range map[string]string{
-		"status=needs-action": "Retry Resolve Cancel", "status=needs-action&source=invoice": "Retry Resolve", "status=waiting": "Cancel",
+		"status=needs-action": "Retry Record Cancel", "status=needs-action&source=invoice": "Retry Record", "status=waiting": "Cancel",
 		"status=undone": "", "status=completed": "", "status=completed&until=1h": "Cancel", "": "", "step=ACTIVE": "Cancel",
 	} {
 		var verbs []string

@@ -38,7 +38,7 @@ type choice struct {
 func choices(s scope) []choice {
 	return []choice{
 		{bulk.Retry, "Retry blocked steps"},
-		{bulk.Resolve, "Resolve blocked steps"},
+		{bulk.Resolve, "Record or skip blocked steps"},
 		{bulk.Replay, "Replay missed events"},
 		{bulk.Resend, "Resend events that a destination lost"},
 		{bulk.Redo, "Undo and redo with the latest destination file"},
@@ -134,6 +134,11 @@ func (v planView) command() string {
 		return "Release the hold and undo " + orders
 	case bulk.Redo:
 		return "Undo and redo " + orders
+	case bulk.Resolve:
+		if v.IsSheet {
+			return "Record answers for " + orders
+		}
+		return v.Table.Plan.Summary + " for " + orders
 	default:
 		return wording.Capitalize(string(action)) + " " + orders
 	}
@@ -148,7 +153,15 @@ var warnings = map[bulk.Action]string{
 }
 
 // Warning returns what makes the plan hard to take back, or "".
-func (v planView) Warning() string { return warnings[v.Table.Plan.Action] }
+func (v planView) Warning() string {
+	if v.Skips() {
+		return "Ebb will not send these steps. If you skip a refund, the customer stays charged."
+	}
+	return warnings[v.Table.Plan.Action]
+}
+
+// Skips reports whether the plan ends steps without sending them.
+func (v planView) Skips() bool { return v.Form != nil && v.Form.Resolution == explain.Skip }
 
 func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	form := &selectionForm{Kept: r.URL.Query(), Entered: r.URL.Query()}

@@ -63,7 +63,7 @@ func (t *planTable) callsOf(step bulk.PlannedStep) []string {
 		return []string{undo}
 	case bulk.UndoAndDo:
 		return []string{undo, do}
-	case bulk.AlreadyDone, bulk.Reclassify, bulk.Manual, bulk.Record, bulk.Skip:
+	case bulk.AlreadyDone, bulk.Reclassify, bulk.Manual, bulk.Record, bulk.Skip, bulk.Unchanged, bulk.StaysInDoubt:
 	}
 	return nil
 }
@@ -145,6 +145,8 @@ func (t *planTable) cellOf(step bulk.PlannedStep) planCell {
 		return planCell{Text: "Record"}
 	case bulk.AlreadyDone:
 		return planCell{Text: "Already sent"}
+	case bulk.Unchanged, bulk.StaysInDoubt:
+		return planCell{Text: wording.Capitalize(string(step.Effect))}
 	case bulk.Skip:
 	}
 	return planCell{Text: "Skipped"}

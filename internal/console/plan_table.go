@@ -102,7 +102,7 @@ func (t *planTable) addRows(leftOut []inspect.Summary) {
 		}
 	}
 	for _, order := range leftOut {
-		step := bulk.PlannedStep{Effect: bulk.Skip, Reason: whyLeftOut(t.Plan.Action, order)}
+		step := bulk.PlannedStep{Effect: t.Plan.LeftOut, Reason: whyLeftOut(t.Plan.Action, order)}
 		skipped = append(skipped, bulk.PlannedAggregate{Aggregate: order.Aggregate, AggregateID: order.ID, Steps: []bulk.PlannedStep{step}})
 	}
 	t.Affected = len(affected)
@@ -111,14 +111,15 @@ func (t *planTable) addRows(leftOut []inspect.Summary) {
 		t.Rows = append(t.Rows, t.affectedRow(order))
 	}
 	for _, order := range skipped[:min(len(skipped), maxPlanRows)] {
-		t.Rows = append(t.Rows, planRow{PlannedAggregate: order, Remark: "Skipped: " + order.Steps[0].Reason})
+		effect := t.cellOf(bulk.PlannedStep{Effect: t.Plan.LeftOut}).Text
+		t.Rows = append(t.Rows, planRow{PlannedAggregate: order, Remark: effect + ": " + order.Steps[0].Reason})
 	}
 }
 
 func whyLeftOut(action bulk.Action, order inspect.Summary) string {
 	switch {
 	case action != bulk.Cancel:
-		return "nothing to " + string(action) + " with these filters"
+		return "nothing to " + action.Verb() + " with these filters"
 	case order.Status == wording.Undone, order.Status == wording.PartlyUndone:
 		return "already " + strings.ToLower(order.Status.Title())
 	case order.State == saga.Failing.String(), order.State == saga.Compensating.String():
@@ -173,6 +174,18 @@ func (t planTable) Unlisted() int { return max(t.Affected-maxPlanRows, 0) }
 
 // MoreSkipped reports whether some skipped orders have no row.
 func (t planTable) MoreSkipped() bool { return t.Skipped > maxPlanRows }
+
+// SkippedAs says what becomes of the orders that the plan leaves alone, as in "and 3 skipped".
+func (t planTable) SkippedAs() string {
+	switch t.Plan.LeftOut {
+	case bulk.StaysInDoubt:
+		return "left in doubt"
+	case bulk.Unchanged:
+		return "unchanged"
+	default:
+		return "skipped"
+	}
+}
 
 // Span returns the number of columns between a row's status and its amount.
 func (t planTable) Span() int { return max(len(t.Columns), 1) }

@@ -81,8 +81,16 @@ func TestOperationForm_ResolvesSteps(t *testing.T) {
 	require.Contains(t, b.get("/operations/new?action=resolve&resolution=&error=timeout").text, "choose a resolution")
 	page := b.get("/operations/new?action=resolve&resolution=skip&withoutResponse=false&error=timeout").text
 	require.Contains(t, page, "The call is given up")
-	require.Contains(t, page, ">Resolve 2 bookings worth 199.80 CHF</button>")
+	require.Contains(t, page, ">Skip 2 steps for 2 bookings worth 199.80 CHF</button>")
+	require.Contains(t, page, "If you skip a refund, the customer stays charged.")
+	require.NotContains(t, page, "continue as usual")
+	refused := b.get("/operations/new?action=resolve&resolution=not-happened&error=timeout").text
+	require.Contains(t, refused, "Unchanged: step is not in doubt")
 	require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {planIn(t, page)}, "reason": {"obsolete"}}).status)
+	require.NotContains(t, page, "Resolve", "no command has that name")
+	for _, path := range []string{"/aggregates?status=needs-action", "/operations", "/operations/1"} {
+		require.NotContains(t, b.get(path).text, "Resolve", path)
+	}
 	require.Equal(t, 400, b.get("/api/plan?action=retry&resolution=skip&error=timeout").status)
 }
 

@@ -20,7 +20,7 @@ var (
 	ErrNotGivenUp = errors.New("the call has not been given up")
 	// ErrEffectUnknown is returned for a call that was skipped while it was in doubt or pending. The
 	// order would read Completed, although it may have a payment that it does not need.
-	ErrEffectUnknown = errors.New("the call may have taken effect, or still may; resolve it as happened or not happened first")
+	ErrEffectUnknown = errors.New("the call may have taken effect, or still may; record it as happened or not happened first")
 )
 
 // SkipStep ends a do or undo step without a call. It undoes nothing, and lets later events run.

@@ -30,10 +30,10 @@ var (
 	ErrHasDependents = errors.New("a later step or event depends on it; correct the call at the destination, and keep its ID")
 	// ErrResendInDoubt is returned by SkipStep for a resend that may have replaced a lost effect
 	// with one that Ebb could not undo.
-	ErrResendInDoubt = errors.New("the resend may have had an effect of its own; resolve it as happened or rejected first")
+	ErrResendInDoubt = errors.New("the resend may have had an effect of its own; record it as happened or rejected first")
 	// ErrRedoInDoubt is returned by SkipStep for the undo of a redo that may have taken effect. The
 	// saga would stay COMPLETED without its call.
-	ErrRedoInDoubt = errors.New("the undo of the redo may have taken effect; resolve it as happened, not happened or rejected first")
+	ErrRedoInDoubt = errors.New("the undo of the redo may have taken effect; record it as happened, not happened or rejected first")
 )
 
 // Resend marks a successful step as in doubt because its destination may have lost the effect. The

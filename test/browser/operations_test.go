@@ -159,7 +159,7 @@ func TestPlan_SkippedRefundsLeaveAnEffect(t *testing.T) {
 	b := openTab(t, s.API())
 	ids := s.refundsRejected("ann", "bob")
 	b.open("/operations/new?action=resolve&resolution=skip&destination=payment&direction=undo")
-	b.waitText("#start:enabled", "Resolve 2 bookings")
+	b.waitText("#start:enabled", "Skip 2 steps for 2 bookings")
 	b.waitText("main", "Any effect remains")
 	b.waitText("#plan tfoot", "2 undos")
 	b.checkPage("plan-resolve")

@@ -143,7 +143,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			require.Len(t, s.effects(id, simulator.Billing, simulator.Undo), 1)
 			require.Equal(t, []simulator.Kind{simulator.ShipmentCancel, simulator.StockRelease},
 				s.kinds(id)[4:], "steps are undone in reverse order")
-			require.Equal(t, "resolve billing do as happened: seen at the gateway", s.text(
+			require.Equal(t, "record billing do as happened: seen at the gateway", s.text(
 				`SELECT action || ': ' || reason FROM ebb.operator_actions WHERE target = $1`, s.sagaID(id)))
 		}
 		s.oracle()

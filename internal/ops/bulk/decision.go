@@ -93,7 +93,11 @@ func (d Decision) summary(v sagastore.SagaView, step sagastore.SelectedStep) str
 	case explain.Keep:
 		return "Keep the " + v.EventType + " saga" + of
 	default:
-		return "Resolve " + step.Dest + " " + step.Dir.String() + of
+		call := " call"
+		if step.Dir == saga.Undo {
+			call = " undo"
+		}
+		return d.Title("the " + step.Dest + call + of)
 	}
 }
 

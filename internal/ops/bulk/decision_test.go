@@ -294,7 +294,7 @@ func TestResolve_ManySteps(t *testing.T) {
 	plan := b.preview(Selection{
 		Action: Resolve, Filter: inspect.Filter{Customer: "c-1", Error: "timeout", Direction: "do"}, Resolution: notHappened,
 	})
-	require.Equal(t, "Resolve 3 steps", plan.Summary)
+	require.Equal(t, "Record 3 steps as not processed", plan.Summary)
 	require.Equal(t, []PlannedSteps{
 		{Destination: "billing", Effect: Record, Reason: "the call had no effect", Steps: 3},
 		{Destination: "billing", Effect: Call, Steps: 3},

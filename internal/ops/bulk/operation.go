@@ -50,6 +50,9 @@ type Operation struct {
 	StoppedByFailures bool `json:"-"`
 }
 
+// Verb returns the word for the operation's action; see [Action.Verb].
+func (o Operation) Verb() string { return Action(o.Action).Verb() }
+
 // LeftToOperator returns the number of failed items that are cancels. Such a cancel is recorded, and
 // continues when an operator acts on its aggregate.
 func (o Operation) LeftToOperator() int {

@@ -43,6 +43,12 @@ const (
 	Skip        Effect = "skip"
 )
 
+// Effects that take the place of Skip in a Resolve plan, where "skip" would mean giving up on the step.
+const (
+	Unchanged    Effect = "unchanged"      // the resolution does not apply to the step
+	StaysInDoubt Effect = "stays in doubt" // an answer sheet has no usable answer for the call
+)
+
 // PlannedSteps counts a destination's steps that share the same effect.
 type PlannedSteps struct {
 	Destination string `json:"destination,omitempty"` // empty for a whole aggregate
@@ -71,6 +77,8 @@ type Plan struct {
 	Notes []string `json:"notes,omitempty"`
 	// AsksForDecision reports that a cancel meets a pivot, so that an operator must then keep or undo the completed steps.
 	AsksForDecision bool `json:"-"`
+	// LeftOut is the effect of the steps that match but are not acted on: Skip, Unchanged or StaysInDoubt.
+	LeftOut Effect `json:"-"`
 
 	items []planItem
 	named inspect.Target // zero unless the selection names one aggregate or saga
@@ -83,7 +91,7 @@ func (p Plan) Aggregate() sagastore.Key { return p.named.Key }
 // forbids the action. That differs from having nothing to do.
 func (p Plan) Blocked() error {
 	for _, step := range p.Steps {
-		if p.named.Key.Type != "" && p.Items == 0 && step.Effect == Skip {
+		if p.named.Key.Type != "" && p.Items == 0 && step.Effect == p.LeftOut {
 			return fmt.Errorf("%w: %s", ErrBlocked, strings.TrimPrefix(step.Destination+": "+step.Reason, ": "))
 		}
 	}
@@ -289,7 +297,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		Replay:     "Replay " + wording.Quantity(len(steps), "event") + " to " + p.plan.target,
 		Resend:     "Resend " + wording.Quantity(len(steps), "call") + " to " + p.plan.target,
 		Redo:       "Undo and redo " + wording.Quantity(len(steps), "call") + " to " + p.plan.target,
-		Resolve:    "Resolve " + wording.Quantity(len(steps), "step"),
+		Resolve:    p.resolution.Title(wording.Quantity(len(steps), "step")),
 		Cancel:     "Cancel " + explain.Count(len(aggregates), p.types),
 		Compensate: "Release the hold and undo " + explain.Count(len(aggregates), p.types),
 	}[p.action]
@@ -366,7 +374,7 @@ func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 		cfg: cfg, action: s.Action,
 		counts: map[PlannedSteps]int{}, included: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
 		resolution: s.Resolution, sheet: s.Sheet, fingerprints: map[sagastore.SelectedStep]string{},
-		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}},
+		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}, LeftOut: s.leftOutEffect()},
 	}
 }
 
@@ -401,7 +409,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 			calls[entry.Destination] += entry.Steps
 		case UndoAndDo:
 			calls[entry.Destination] += 2 * entry.Steps
-		case AlreadyDone, Reclassify, Manual, Record, Skip:
+		case AlreadyDone, Reclassify, Manual, Record, Skip, Unchanged, StaysInDoubt:
 		}
 	}
 	for name, n := range calls {

@@ -94,7 +94,7 @@ func loadFor[T any](ctx context.Context, pool *pgxpool.Pool, id string, action A
 	case err != nil:
 		return h, nil, err
 	case h.Action != action:
-		return h, nil, fmt.Errorf("%w: the plan's action is %s, not %s", ErrInvalid, h.Action, action)
+		return h, nil, fmt.Errorf("%w: the plan's action is %s, not %s", ErrInvalid, h.Action.Verb(), action.Verb())
 	case h.target != target && (action == Resolve || action == Decide): // such a target means nothing to a person
 		return h, nil, fmt.Errorf("%w: the plan is for another command, or has other arguments or options", ErrInvalid)
 	case h.target != target:

@@ -70,7 +70,7 @@ func (s Selection) checkFilters() error {
 	case s.Action.replays() && s.Direction+s.Step+string(s.Code)+s.Error != "":
 		problem = string(s.Action) + " does not support the direction, step, code and error filters"
 	case s.Action != Cancel && (step == inspect.StepActive || step == inspect.StepRejected || step == inspect.StepSkipped):
-		problem = string(s.Action) + " does not apply to steps that are " + wording.ForCode(step)
+		problem = s.Action.Verb() + " does not apply to steps that are " + wording.ForCode(step)
 	case s.Action == Cancel && s.Destination+s.Direction != "" && s.ID+s.Step+string(s.Code)+s.Error == "" && s.IDs == nil:
 		// Almost every saga has a step at a destination, so this is probably not what the operator means.
 		problem = "a destination or direction alone also matches steps that succeeded; add a step filter, such as --step " +
@@ -85,6 +85,14 @@ func (s Selection) checkFilters() error {
 func (a Action) Accepts(f inspect.Filter) bool {
 	s := Selection{Action: a, Filter: f}
 	return s.HasFilters() && s.checkFilters() == nil
+}
+
+// Verb returns the action's word for people. It differs only for Resolve, which no command is named after.
+func (a Action) Verb() string {
+	if a == Resolve {
+		return "record"
+	}
+	return string(a)
 }
 
 // replays reports whether the action sends events to a destination.
@@ -106,6 +114,17 @@ func (s Selection) Target() string {
 		return string(encoded)
 	}
 	return ""
+}
+
+// leftOutEffect returns the value of Plan.LeftOut.
+func (s Selection) leftOutEffect() Effect {
+	switch {
+	case s.Sheet != nil:
+		return StaysInDoubt
+	case s.Action == Resolve:
+		return Unchanged
+	}
+	return Skip
 }
 
 // HasFilters reports whether anything but the action and its target is set.

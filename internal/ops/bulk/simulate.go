@@ -167,7 +167,7 @@ func blockedReason(b saga.Blocker) string {
 	case b.Dir == saga.Do:
 		return "it waits for the result of the call to " + b.Dest
 	case b.Parked:
-		return "it waits until you retry or resolve the undo at " + b.Dest
+		return "it waits until you retry, record or skip the undo at " + b.Dest
 	}
 	return "it waits for the result of the undo at " + b.Dest
 }
@@ -175,7 +175,7 @@ func blockedReason(b saga.Blocker) string {
 func (p *planner) effect(r sagastore.Released) Effect {
 	switch {
 	case p.skipped[r.SelectedStep]:
-		return Skip
+		return p.plan.LeftOut
 	case r.Err != nil:
 		return Manual
 	case p.resolves():

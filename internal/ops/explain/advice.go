@@ -75,11 +75,11 @@ func (x *explainer) parkedAdvice(t sagastore.StepView) suggest.Fix {
 	}
 	if slices.ContainsFunc(x.owedCalls, func(owed saga.OwedCall) bool { return owed.Call == t.Step }) {
 		return x.evidence().WithNote("if the " + x.callNoun(t) + " is owed, first make it at the provider yourself; " +
-			"then resolve the steps that block it, and record it as manual")
+			"then settle the steps that block it, and record it as manual")
 	}
 	options := x.options(t)
 	if len(options) < 2 || x.isBeforeItsTurn(t) {
-		return x.evidence().WithNote("first resolve the steps that must finish before it; you can then make the " + x.callNoun(t) + " yourself")
+		return x.evidence().WithNote("first settle the steps that must finish before it; you can then make the " + x.callNoun(t) + " yourself")
 	}
 	answers := make([]suggest.Answer, len(options))
 	for i, option := range options {

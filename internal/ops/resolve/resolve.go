@@ -89,6 +89,23 @@ var verdicts = map[explain.Action]string{
 	explain.DismissConflict: "keeps its result despite the conflict",
 }
 
+// titles holds the title of each action on steps, with a placeholder for the steps. Each starts with the verb of its command.
+var titles = map[explain.Action]string{
+	explain.Happened:        "Record %s as done",
+	explain.NotHappened:     "Record %s as not processed",
+	explain.Rejected:        "Record %s as rejected",
+	explain.Manual:          "Record %s as completed manually",
+	explain.NotNeeded:       "Record %s as no longer needed",
+	explain.Skip:            "Skip %s",
+	explain.SendNow:         "Send %s now",
+	explain.AcceptConflict:  "Accept the conflicting result of %s",
+	explain.DismissConflict: "Dismiss the conflict of %s",
+}
+
+// Title says what the request does to the given steps, as in "Skip 3 steps". It returns "" unless the action
+// resolves a step.
+func (r Request) Title(steps string) string { return strings.Replace(titles[r.Action], "%s", steps, 1) }
+
 // Resolutions returns a request for each action that resolves a step, sorted by action.
 func Resolutions() []Request {
 	var requests []Request

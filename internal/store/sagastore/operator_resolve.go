@@ -63,7 +63,7 @@ type openStepRow struct {
 // follow, it returns ErrNoSaga, ErrNoReason or an error from the corresponding saga.Aggregate
 // method. It returns a *ForeignResponseError if the response belongs to another step.
 func (o *Operator) ResolveHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) error {
-	return o.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by,
+	return o.operate(ctx, id, "record "+dest+" "+dir.String()+" as happened", by,
 		func(ctx context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			u.saveResolution(a, id, dest, dir, p, by)
 			if err := a.ResolveHappened(u.env, id, dest, dir, p.UndoMode); err != nil {
@@ -91,7 +91,7 @@ func (o *Operator) ResolveManually(
 
 // ResolveNotHappened resumes or abandons a step that an operator has verified had no effect.
 func (o *Operator) ResolveNotHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return o.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not happened", by,
+	return o.operate(ctx, id, "record "+dest+" "+dir.String()+" as not happened", by,
 		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			return a.ResolveNotHappened(u.env, id, dest, dir)
 		})
@@ -99,7 +99,7 @@ func (o *Operator) ResolveNotHappened(ctx context.Context, id saga.ID, dest stri
 
 // ResolveRejected rejects a step that an operator has verified the destination declined.
 func (o *Operator) ResolveRejected(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return o.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as rejected", by,
+	return o.operate(ctx, id, "record "+dest+" "+dir.String()+" as rejected", by,
 		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			return a.ResolveRejected(u.env, id, dest, dir, "confirmed by an operator: "+by.Reason)
 		})
@@ -107,7 +107,7 @@ func (o *Operator) ResolveRejected(ctx context.Context, id saga.ID, dest string,
 
 // ResolveNotNeeded records that a call which an operator has given up on is no longer needed.
 func (o *Operator) ResolveNotNeeded(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return o.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not needed", by,
+	return o.operate(ctx, id, "record "+dest+" "+dir.String()+" as not needed", by,
 		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 			return a.ResolveNotNeeded(u.env, id, dest, dir)
 		})

@@ -44,7 +44,7 @@ func TestResolveHappened_UsesSuppliedResponse(t *testing.T) {
 
 	proof := Resolution{Response: &Response{Status: 201, Body: []byte("what it made")}, UndoMode: saga.UndoPinned, Undo: []byte("undo a")}
 	require.NoError(t, b.Operator.ResolveHappened(t.Context(), eventID(1), "a", saga.Do, proof, by))
-	require.Equal(t, []string{"operator: resolve a do as happened: seen at the destination"}, b.actions())
+	require.Equal(t, []string{"operator: record a do as happened: seen at the destination"}, b.actions())
 	require.Contains(t, b.published(), "StepSucceeded")
 	o := &fakeReserver{slots: 1}
 	got, err := b.Steps.Claim(t.Context(), o.reserve("z", 1))
