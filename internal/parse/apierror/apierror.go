@@ -21,8 +21,10 @@ const maxBodySize = 64 << 10
 
 // The fields in which APIs commonly name an error, the most specific first.
 var (
-	codeFields    = []string{"code", "error_code", "errorCode", "error", "errors", "details", "issue", "reason"}
-	messageFields = []string{"error", "errors", "title", "message", "detail", "error_description"}
+	codeFields = []string{
+		"code", "error_code", "errorCode", "error", "errors", "details", "issue", "reason", "failure_code", "failure_reason",
+	}
+	messageFields = []string{"error", "errors", "title", "message", "detail", "error_description", "failure_message", "failure_reason"}
 	statusFields  = []string{"error", "status"}
 )
 
@@ -41,11 +43,12 @@ const maxMessageLength = 80
 // or else the standard text of the status. The result is never empty. The body must already be masked.
 // orderData holds the documents whose values the API may quote, such as the event and the request.
 func InResponse(status int, body []byte, orderData ...[]byte) string {
+	return cmp.Or(valuesOf(orderData).nameIn(status, body), Unnamed(status))
+}
+
+// nameIn returns the name of the error in a body, or "". A code that only repeats the status is no name.
+func (values orderValues) nameIn(status int, body []byte) string {
 	document := decode(body)
-	if document == nil {
-		return Unnamed(status)
-	}
-	values := valuesOf(orderData)
 	search := func(fields []string, accept func(any) string) string {
 		return find(document, fields, func(value any) string { return values.unlessQuoted(accept(value)) })
 	}
@@ -56,27 +59,11 @@ func InResponse(status int, body []byte, orderData ...[]byte) string {
 		}
 		return asCode(number.String())
 	}
-	return cmp.Or(
-		search(codeFields, asCode), search(messageFields, asMessage), search(codeFields, asNumber),
-		search(statusFields, asCode), Unnamed(status))
+	return cmp.Or(search(codeFields, asCode), search(messageFields, asMessage), search(codeFields, asNumber), search(statusFields, asCode))
 }
 
 // Unnamed returns the result of InResponse for a response that names no error.
 func Unnamed(status int) string { return cmp.Or(http.StatusText(status), "Error") }
-
-// InMessage returns the name of the error in the message of a Go error, or "". That is the last part of a
-// chain such as "charge order 7: card declined", or else an HTTP status, as in "status 503". orderData is as for InResponse.
-func InMessage(text string, orderData ...[]byte) string {
-	parts := strings.Split(text, ": ")
-	name := valuesOf(orderData).unlessQuoted(asMessage(parts[len(parts)-1]))
-	if match := statusInMessage.FindStringSubmatch(text); name == "" && match != nil {
-		return "status " + match[1]
-	}
-	return name
-}
-
-// statusInMessage matches the ways in which clients report an HTTP error, such as StatusCode: 503 and "status":503.
-var statusInMessage = regexp.MustCompile(`(?i)\b(?:status[ _]?code|status|http)[ :="]+([45]\d\d)\b`)
 
 // decode returns a body as a JSON object or array, or nil.
 func decode(body []byte) any {
