@@ -146,7 +146,7 @@ func TestPrintAttempts_Truncates(t *testing.T) {
 		attempts[i].Attempt = i + 1
 	}
 	var out strings.Builder
-	printAttempts(&out, attempts[0].StartedAt, attempts)
+	printAttempts(&out, attempts[0].StartedAt, attempts, false)
 	require.Contains(t, out.String(), "… 7 earlier attempts omitted; use --json to show all\n      attempt 8 ")
 	require.Equal(t, maxPrintedAttempts+1, strings.Count(out.String(), "\n"))
 }

@@ -63,7 +63,7 @@ func printStep(w io.Writer, s sagastore.SagaView, t sagastore.StepView) {
 	}
 	printLine(w, indent, "detail", t.Reason)
 	if t.StepDetails != nil {
-		printAttempts(w, s.CreatedAt, t.Attempts)
+		printAttempts(w, s.CreatedAt, t.Attempts, t.Rules.Handler)
 		printRequest(w, t.Request)
 	}
 	switch {
@@ -155,19 +155,19 @@ func ordinal(n int) string {
 // number.
 const maxPrintedAttempts = 20
 
-func printAttempts(w io.Writer, start time.Time, attempts []sagastore.AttemptView) {
+func printAttempts(w io.Writer, start time.Time, attempts []sagastore.AttemptView, isHandler bool) {
 	if omitted := len(attempts) - maxPrintedAttempts; omitted > 0 {
 		fmt.Fprintf(w, "      … %d earlier attempts omitted; use --json to show all\n", omitted)
 		attempts = attempts[omitted:]
 	}
 	for _, a := range attempts {
-		printAttempt(w, start, a)
+		printAttempt(w, start, a, isHandler)
 	}
 }
 
 // printAttempt prints an attempt with its offset from the start of the saga. JSON output uses the
 // absolute time.
-func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView) {
+func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView, isHandler bool) {
 	latency := time.Duration(a.Micros) * time.Microsecond
 	offset := roundMillis(max(0, a.StartedAt.Sub(start))) // a recovery starts a saga after its restored attempts
 	outcome := wording.ForCode(a.Outcome)
@@ -175,12 +175,16 @@ func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView) {
 	if a.Status > 0 {
 		status = fmt.Sprintf("status %d", a.Status)
 	}
-	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s",
-		a.Attempt, formatTime(a.StartedAt), offset, outcome, status,
+	result := outcome + "  " + status
+	if isHandler {
+		result = explain.HandlerResult(a)
+	}
+	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  took %s",
+		a.Attempt, formatTime(a.StartedAt), offset, result,
 		latency.Round(100*time.Microsecond))
 	if a.Delivered {
 		line = fmt.Sprintf("      delivered  %s  +%s  %s", formatTime(a.StartedAt), offset, outcome)
-	} else if !a.Sent && a.Outcome != saga.OutcomeNotSent.String() {
+	} else if !isHandler && !a.Sent && a.Outcome != saga.OutcomeNotSent.String() {
 		line += "  not sent"
 	}
 	if a.Conflict() {

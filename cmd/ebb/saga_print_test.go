@@ -50,3 +50,27 @@ func TestPrintMatch_NamesAnEventID(t *testing.T) {
 	printMatch(&out, "26", target)
 	require.Equal(t, "26 matched an event ID in order 7\n\n", out.String())
 }
+
+func TestPrintSagas_ShowsWhatAHandlerReturned(t *testing.T) {
+	t.Parallel()
+	for want, attempt := range map[string]sagastore.AttemptView{
+		"succeeded":               {Outcome: "SUCCEEDED", Sent: true, Status: 200},
+		"result pending":          {Outcome: "PENDING", Sent: true, Status: 202},
+		"rejected by the handler": {Outcome: "REJECTED", Sent: true},
+		"not sent":                {Outcome: "NOT_SENT"},
+		"retry requested":         {Outcome: "RETRY", Sent: true},
+		"misconfigured":           {Outcome: "MISCONFIGURED", Sent: true},
+		"outcome unknown":         {Outcome: "UNKNOWN", Sent: true},
+		"nothing found":           {Outcome: "NOT_FOUND", Sent: true, Queried: true},
+		"check inconclusive":      {Outcome: "UNKNOWN", Sent: true, Queried: true},
+		"abort accepted":          {Outcome: "ABORT", Sent: true, Queried: true, Status: 200},
+		"abort failed":            {Outcome: "ABORT", Sent: true, Queried: true},
+	} {
+		step := &saga.Step{Dest: "pay", Dir: saga.Do, State: saga.Ready, Rules: &saga.Rules{Handler: true}}
+		sagas := sagastore.ViewsOf(&saga.Aggregate{Sagas: []*saga.Saga{{State: saga.Running, Steps: []*saga.Step{step}}}}, saga.Env{})
+		sagas[0].Steps[0].StepDetails = &sagastore.StepDetails{Attempts: []sagastore.AttemptView{attempt}}
+		var out strings.Builder
+		printSagas(&out, sagas)
+		require.Contains(t, out.String(), "+0s  "+want+"  took 0s\n")
+	}
+}

@@ -170,3 +170,32 @@ func TestFind_RedirectsByID(t *testing.T) {
 	require.Contains(t, unknown.text, "No results for “unknown”")
 	require.Contains(t, b.get("/find?id=customer-9").text, "customer ID")
 }
+
+func TestAggregatePage_ShowsThatAHandlerRejectedACall(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.registerFile("{ destination: pay, aggregate: booking, on: placed, handler: go, idempotent: true }")
+	e := b.ingestBooking("pay", `{"price":"99.90"}`)
+	got, err := b.sagas.Steps.Claim(b.Context(), sagastore.ClaimRequest{
+		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
+		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
+			return sagastore.Prepared{Content: []byte("call")}
+		},
+	})
+	require.NoError(t, err)
+	require.Len(t, got.Claimed, 1)
+	const reason = "merchant balance too low"
+	_, err = b.sagas.Steps.Record(b.Context(), []sagastore.AttemptResult{{
+		Claimed: got.Claimed[0], Worker: "w",
+		Result:   saga.Result{Outcome: saga.OutcomeRejected, Reason: reason, Code: saga.ReasonHandlerError, CodeArg: reason},
+		Exchange: sagastore.Exchange{Sent: true, Err: reason},
+	}})
+	require.NoError(t, err)
+	_, err = b.sagas.Compensations.Sweep(b.Context(), 0, 10)
+	require.NoError(t, err)
+
+	page := b.get("/aggregates/booking/" + e.Aggregate.ID).text
+	require.Regexp(t, "^Result Rejected by the handler .* "+reason, between(t, page, `class="responses"`, "Idempotency key"))
+	require.Contains(t, between(t, page, `id="why"`, "</section>"), "pay reported "+reason)
+	require.NotContains(t, page, "No response")
+}

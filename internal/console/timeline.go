@@ -62,6 +62,7 @@ func (l lane) HasDetails() bool { return l.Request != nil || len(l.Calls) > 0 ||
 type callView struct {
 	sagastore.AttemptView
 	Repeated bool // the response equals the one before
+	Handler  bool // the step calls a Go handler, so Status is not that of an HTTP response
 }
 
 // Title says what the response answers.
@@ -71,6 +72,8 @@ func (c callView) Title() string {
 		return "Abort"
 	case c.Queried:
 		return "Check"
+	case c.Handler:
+		return "Result"
 	}
 	return "Response"
 }
@@ -82,6 +85,8 @@ func (c callView) Summary() string {
 		return "Callback, not applied (conflict)"
 	case c.Delivered:
 		return "Callback"
+	case c.Handler:
+		return wording.Capitalize(explain.HandlerResult(c.AttemptView))
 	case c.Status != 0:
 		return strings.TrimSpace(fmt.Sprint(c.Status, " ", http.StatusText(c.Status)))
 	case !c.Sent:
@@ -232,7 +237,7 @@ func (l *lane) addCalls(start time.Time, length time.Duration) {
 		x := min(position(a.StartedAt), axisWidth-minBarWidth)
 		width := max(position(endOf(a))-x, minBarWidth)
 		l.Bars = append(l.Bars, bar{percent(x), percent(width)})
-		l.Calls = append(l.Calls, callView{AttemptView: a, Repeated: a.Response != "" && a.Response == previous})
+		l.Calls = append(l.Calls, callView{AttemptView: a, Repeated: a.Response != "" && a.Response == previous, Handler: l.Rules.Handler})
 		previous = a.Response
 		if l.Waits != "" {
 			l.WaitFrom = percent(x + width)
