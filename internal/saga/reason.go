@@ -112,6 +112,9 @@ const (
 	ReasonHandlerError ReasonCode = "handler_error"
 	// ReasonHandlerPanicked means that a Go handler panicked, or ended its goroutine.
 	ReasonHandlerPanicked ReasonCode = "handler_panicked"
+	// ReasonHandlerTimeout means that a Go handler did not finish in time. Unlike ReasonTimeout, it
+	// does not show that a request has reached the API.
+	ReasonHandlerTimeout ReasonCode = "handler_timeout"
 	// ReasonAbortFailed means that the destination did not accept an abort. Without a response,
 	// CodeArg is a handler's error, or else a code such as "timeout".
 	ReasonAbortFailed ReasonCode = "abort_failed"
@@ -141,7 +144,7 @@ var ReasonCodes = []ReasonCode{
 	ReasonUnauthorized, ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout,
 	ReasonConnectionClosed, ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
 	ReasonCreateCompensated, ReasonDependencyGivenUp, ReasonConditionFalse, ReasonNoEncryptionKey, ReasonInvalidDelay,
-	ReasonHandlerPanicked, ReasonAbortFailed,
+	ReasonHandlerPanicked, ReasonHandlerTimeout, ReasonAbortFailed,
 }
 
 // Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what

@@ -33,8 +33,8 @@ type Health string
 
 // The values of Health.
 const (
-	Up     Health = "up"     // no failure is known
-	Slow   Health = "slow"   // calls are rate limited or far behind
+	Up     Health = "up"     // no failure of the API is known
+	Slow   Health = "slow"   // calls are rate limited or far behind, or a handler times out
 	Down   Health = "down"   // calls fail
 	Paused Health = "paused" // an operator has stopped the calls
 )

@@ -253,7 +253,7 @@ func (c *Caller) query(ctx context.Context, name string, method Func, call Call)
 	}
 	return c.invoke(ctx, func(ctx context.Context, call Call) ([]byte, error) {
 		output, err := method(ctx, call)
-		if ctx.Err() != nil {
+		if ctx.Err() != nil && OutcomeOf(err) != saga.OutcomeUnknown { // any other error says what took so long
 			return nil, ctx.Err()
 		}
 		return output, err
@@ -287,7 +287,7 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 	case <-ctx.Done():
 	case <-c.Abandon:
 	}
-	return failure(saga.OutcomeUnknown, saga.ReasonTimeout, "handler did not return in time")
+	return failure(saga.OutcomeUnknown, saga.ReasonHandlerTimeout, "handler did not return in time")
 }
 
 func classify(ctx context.Context, call Call, err error) Result {
@@ -303,7 +303,7 @@ func classify(ctx context.Context, call Call, err error) Result {
 		return Park(call.describe(err))
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		// An interrupted call cannot know its outcome, however the handler has wrapped the error.
-		return failure(saga.OutcomeUnknown, saga.ReasonTimeout, "timed out or canceled: "+call.describe(err))
+		return failure(saga.OutcomeUnknown, saga.ReasonHandlerTimeout, "timed out or canceled: "+call.describe(err))
 	case !classified:
 		r := handlerError(saga.OutcomeUnknown, call, err)
 		r.Fault = true

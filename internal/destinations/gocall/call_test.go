@@ -2,6 +2,7 @@ package gocall
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,4 +30,20 @@ func TestCaller_ReportsHungCalls(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, caller.Hung.Err())
 	})
+}
+
+func TestFind_QuotesALateErrorButDiscardsALateResult(t *testing.T) {
+	for want, late := range map[string]error{
+		"lookup: timed out or canceled: no free connection":        errors.New("no free connection"),
+		"lookup: timed out or canceled: context deadline exceeded": &Error{Outcome: saga.OutcomePending, Summary: "pending"},
+	} {
+		caller := Caller{Handler: Handler{Find: func(ctx context.Context, _ Call) ([]byte, error) {
+			<-ctx.Done()
+			return nil, late
+		}}}
+		got := caller.Find(t.Context(), saga.Do, Call{Timeout: time.Millisecond})
+		require.Equal(t, saga.OutcomeUnknown, got.Outcome)
+		require.Equal(t, saga.ReasonHandlerTimeout, got.Code)
+		require.Equal(t, want, got.Reason)
+	}
 }

@@ -35,7 +35,7 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 		return f.blocker.next()
 	case f.isScheduled(), f.Response.Kind == saga.Awaited, f.State == saga.Calling && !f.Outage:
 		return suggest.Fix{}
-	case f.stall != nil && f.stall.Kind != Behind:
+	case f.isStalled():
 		return f.stall.Fix
 	case IsUndoNotFound(f.Step):
 		return undoNotFoundAdvice(x.saga, f.StepView, f.labels)
@@ -43,6 +43,8 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 		return suggest.Fix{Note: fixAbort}
 	case f.Failure.Code == saga.ReasonHandlerPanicked:
 		return suggest.Fix{Note: fixPanic}
+	case f.Failure.Code == saga.ReasonHandlerTimeout:
+		return suggest.Fix{Note: fixTimeout}
 	case f.overdue:
 		return StartHint(heartbeat.Consumer(""))
 	}
@@ -361,6 +363,8 @@ func RetryingAdvice(v sagastore.SagaView, t sagastore.StepView, labels wording.L
 		return undoNotFoundAdvice(v, t, labels)
 	case t.Failure.Code == saga.ReasonHandlerPanicked:
 		return why.WithNote(fixPanic)
+	case t.Failure.Code == saga.ReasonHandlerTimeout:
+		return why.WithNote(fixTimeout)
 	case t.Failure.Code == saga.ReasonAbortFailed:
 		return why.WithNote(fixAbort)
 	case t.Code != saga.ReasonUnmatched:

@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/saga"
@@ -11,8 +10,9 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 )
 
-// headline describes the reason why a destination's steps are waiting.
-func (q *Queue) headline(kind StallKind) wording.Headline {
+// describe returns the health of a destination and the reason why its steps are waiting. It decides both, so that
+// they agree: a destination is not down if the headline blames Ebb or a handler's code.
+func (q *Queue) describe(kind StallKind) (wording.Health, wording.Headline) {
 	failure := func(title string) wording.Headline {
 		h := describeFailure(title, q.Name, q.Outage.Failure)
 		h.Detail = cmp.Or(h.Detail, "Calls to "+q.Name+" are failing")
@@ -20,30 +20,46 @@ func (q *Queue) headline(kind StallKind) wording.Headline {
 	}
 	switch {
 	case kind == Paused:
-		return q.pauseHeadline()
+		return wording.Paused, q.pauseHeadline()
 	case kind == Misconfigured && q.Outage.Code == saga.ReasonUnauthorized:
-		return failure("Credentials rejected")
+		return wording.Down, failure("Credentials rejected")
 	case kind == Misconfigured && q.Outage.Failure.Code == saga.ReasonNoEncryptionKey:
-		return failure("Encryption key missing")
+		return wording.Up, failure("Encryption key missing")
 	case kind == Misconfigured && q.Outage.Failure.Code == saga.ReasonHandlerPanicked:
-		return failure(titlePanicked)
+		return wording.Up, failure(titlePanicked)
+	case kind == Misconfigured && IsInternal(q.Outage.Failure):
+		return wording.Up, failure("Misconfigured")
 	case kind == Misconfigured:
-		return failure("Misconfigured")
+		return wording.Down, failure("Misconfigured")
 	case kind == Blocked:
-		return failure("Schema unavailable")
-	case kind == Unattended && q.IsRemovedWithoutHandler():
-		return wording.Headline{Title: "Handler unavailable", Detail: "The Go handler " + q.Name + " was removed, but still has calls to make"}
-	case kind == Unattended && q.isHandler():
-		return wording.Headline{Title: "Handler unavailable", Detail: "The Go handler " + q.Name + " is not running, or does not match its file"}
-	case kind == Unattended && q.Unattended == saga.Undo.String():
-		return wording.Headline{Title: NoCompensatorHeadline.Title, Detail: "No compensator is running for " + q.Name}
+		return wording.Up, failure("Schema unavailable")
 	case kind == Unattended:
-		return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + q.Name}
-	case q.Outage != nil && q.Outage.Failure.Status == http.StatusTooManyRequests:
-		return failure("Rate limited")
+		return wording.Up, q.unattendedHeadline()
+	case q.Outage != nil && q.Outage.isRateLimited():
+		return wording.Slow, failure("Rate limited")
+	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonHandlerTimeout:
+		return wording.Slow, failure(titleTimedOut)
 	case q.Outage != nil:
-		return failure("API down")
+		return wording.Down, failure("API down")
+	case q.Backlogged:
+		return wording.Slow, q.queuedHeadline()
 	}
+	return wording.Up, q.queuedHeadline()
+}
+
+func (q *Queue) unattendedHeadline() wording.Headline {
+	switch {
+	case q.IsRemovedWithoutHandler():
+		return wording.Headline{Title: "Handler unavailable", Detail: "The Go handler " + q.Name + " was removed, but still has calls to make"}
+	case q.isHandler():
+		return wording.Headline{Title: "Handler unavailable", Detail: "The Go handler " + q.Name + " is not running, or does not match its file"}
+	case q.Unattended == saga.Undo.String():
+		return wording.Headline{Title: NoCompensatorHeadline.Title, Detail: "No compensator is running for " + q.Name}
+	}
+	return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + q.Name}
+}
+
+func (q *Queue) queuedHeadline() wording.Headline {
 	h := wording.Headline{Title: "Queued", Detail: q.Name + " is busy"}
 	switch key, limits := q.limit(); key {
 	case limitConcurrency:

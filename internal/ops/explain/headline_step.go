@@ -121,6 +121,7 @@ const (
 	titleChecking      = "Checking the outcome"
 	titleRetrying      = "Retrying"
 	titlePanicked      = "Handler panicked"
+	titleTimedOut      = "Handler timed out"
 	titleHeld          = "Undo on hold"
 	titleRepeatIgnored = "Repeat ignored"
 )
@@ -262,6 +263,8 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 		h.Detail = name + " returned an error"
 	case saga.ReasonHandlerPanicked:
 		h.Detail = "The Go handler " + name + " has a bug"
+	case saga.ReasonHandlerTimeout:
+		h.Detail = "The Go handler " + name + " did not finish in time"
 	case saga.ReasonAbortFailed:
 		h.Detail = "The request to " + name + " ended with"
 		h.Error = f.Name
@@ -291,7 +294,8 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 func Diagnosis(f saga.Failure, reason string) string {
 	switch f.Code {
 	case saga.ReasonUnreachable, saga.ReasonMisconfigured, saga.ReasonInvalidEnv, saga.ReasonUnreadableEvent, saga.ReasonEventTooLarge,
-		saga.ReasonHandlerError, saga.ReasonHandlerPanicked, saga.ReasonMissingResponse, saga.ReasonNoEncryptionKey, saga.ReasonInvalidDelay:
+		saga.ReasonHandlerError, saga.ReasonHandlerPanicked, saga.ReasonHandlerTimeout,
+		saga.ReasonMissingResponse, saga.ReasonNoEncryptionKey, saga.ReasonInvalidDelay:
 		return reason
 	}
 	return ""
@@ -308,9 +312,23 @@ func (f stepFacts) unread() wording.Headline {
 // isScheduled reports whether the step is asleep, and its time has not come.
 func (f stepFacts) isScheduled() bool { return f.Asleep && f.NotBefore.Time().After(f.now) }
 
+// isStalled reports whether the step has the problem of its whole destination. A handler's panic or timeout is never
+// explained by an API that is down, nor the other way around.
+func (f stepFacts) isStalled() bool {
+	switch {
+	case f.stall == nil, f.stall.Kind == Behind:
+		return false
+	case f.stall.Kind != Failing, f.Failure == saga.Failure{}:
+		return true
+	case f.Failure.Code == saga.ReasonHandlerPanicked:
+		return false
+	}
+	return (f.Failure.Code == saga.ReasonHandlerTimeout) == (f.stall.Code == saga.ReasonHandlerTimeout)
+}
+
 // active describes a step that proceeds without an operator.
 func (f stepFacts) active() (wording.Status, wording.Headline) {
-	stopped := f.stall != nil && f.stall.Kind != Behind
+	stopped := f.isStalled()
 	failed := f.Failure != saga.Failure{}
 	switch {
 	case f.isScheduled():
@@ -347,6 +365,8 @@ func (f stepFacts) retrying(title string) wording.Headline {
 		title = "Abort failing"
 	case f.Failure.Code == saga.ReasonHandlerPanicked:
 		title = titlePanicked
+	case f.Failure.Code == saga.ReasonHandlerTimeout && title == titleRetrying: // a lookup or poll under way matters more
+		title = titleTimedOut
 	case IsUndoNotFound(f.Step):
 		title = f.title("finds nothing to undo")
 	}

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"net/http"
 	"time"
 
 	"github.com/ebbline/ebb/internal/saga"
@@ -59,10 +60,16 @@ type Outage struct {
 	Throttled bool
 
 	// These describe the step that has been failing for the longest time. Failure is masked.
-	Code          saga.ReasonCode
-	Reason        string
-	Failure       saga.Failure
-	Misconfigured bool
+	Code           saga.ReasonCode
+	Reason         string
+	Failure        saga.Failure
+	Misconfigured  bool
+	RetryRequested bool // its latest call had the outcome RETRY
+}
+
+// isRateLimited reports whether the API has answered with status 429, or a handler with consumers.RetryAfter.
+func (o *Outage) isRateLimited() bool {
+	return o.Failure.Status == http.StatusTooManyRequests || o.RetryRequested && o.Failure.Code == saga.ReasonHandlerError
 }
 
 // NeedsOperator reports whether waiting for the API cannot end the outage.

@@ -20,7 +20,7 @@ const (
 	Behind        StallKind = iota // calls are queued behind others
 	Paused                         // an operator has paused the destination
 	Misconfigured                  // calls fail because of a bad file, variable, credential, key or handler
-	Failing                        // the API fails
+	Failing                        // the API fails, or a handler times out
 	Blocked                        // events cannot be decoded without the schema registry
 	Unattended                     // no process serves the destination
 )
@@ -32,15 +32,23 @@ type Stall struct {
 	Direction   string // the only one that it applies to, or "" for both
 	Steps       int64
 	Since       time.Time
-	Headline    wording.Headline
-	Fix         suggest.Fix
+	// Code is that of the failure which the headline names. It is set if Kind is Failing.
+	Code saga.ReasonCode
+	// Health is what every page and summary reports about the destination.
+	Health   wording.Health
+	Headline wording.Headline
+	Fix      suggest.Fix
 }
 
 // Stall returns the primary reason why the queue's steps are waiting. It counts all of them, whatever their errors,
 // because they have one remedy and most have not been tried. It omits only a direction that is known to work.
 func (q *Queue) Stall() Stall {
 	kind, since, fix := q.classify()
-	d := Stall{Kind: kind, Destination: q.Name, Steps: q.Steps, Since: since.UTC(), Headline: q.headline(kind), Fix: fix}
+	d := Stall{Kind: kind, Destination: q.Name, Steps: q.Steps, Since: since.UTC(), Fix: fix}
+	d.Health, d.Headline = q.describe(kind)
+	if kind == Failing {
+		d.Code = q.Outage.Failure.Code
+	}
 	switch {
 	case kind == Unattended:
 		d.Direction = q.Unattended
@@ -64,6 +72,8 @@ func (q *Queue) classify() (kind StallKind, since time.Time, fix suggest.Fix) {
 		return Blocked, q.Outage.Since, suggest.Fix{Note: note}
 	case q.Outage != nil && q.Outage.NeedsOperator():
 		return Misconfigured, q.Outage.Since, suggest.Fix{Note: q.suggestedFix()}
+	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonHandlerTimeout:
+		return Failing, q.Outage.Since, suggest.Fix{Note: fixTimeout}
 	case q.Outage != nil && !q.Outage.Throttled:
 		pause := suggest.PauseDestination(q.Name).Code()
 		note := "wait for the destination to recover, or run " + pause + " to stop retrying"
@@ -128,6 +138,10 @@ func (q *Queue) suggestedFix() string {
 }
 
 const fixPanic = "fix the bug, whose stack trace is in the log of the handler's program, and deploy it; calls resume automatically"
+
+// fixTimeout blames neither side, because Ebb cannot see what a handler waits for.
+const fixTimeout = "find out whether the handler waits for its API or for something of its own, such as a connection pool; " +
+	"fix that, or lower `concurrency` or raise `timeout` in the destination file; Ebb keeps trying"
 
 const startHandler = "start the program that registers the handler with `consumers.Add`; " +
 	"if it is running, correct the error that `ebb status` shows"

@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 
-	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/parse/yamlfile"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 	"github.com/ebbline/ebb/internal/wording"
@@ -122,21 +120,4 @@ type DestinationState struct {
 	// that require operator action.
 	Waiting int64 `json:"waiting,omitempty"`
 	Parked  int64 `json:"parked,omitempty"`
-}
-
-// health returns what a cause says about its destination's API. Most causes say nothing, because an
-// API that rejects a request or is not being called may be working well.
-func (f Finding) health() wording.Health {
-	rateLimited := f.Impact.failure.Status == http.StatusTooManyRequests
-	switch {
-	case f.Code == DestinationPaused:
-		return wording.Paused
-	case explain.IsInternal(f.Impact.failure):
-		return wording.Up
-	case f.Code == DestinationMisconfigured, f.Code == DestinationFailing && !rateLimited:
-		return wording.Down
-	case f.Code == DestinationFailing, f.Code == DestinationBehind && (rateLimited || f.Impact.Late):
-		return wording.Slow
-	}
-	return wording.Up
 }

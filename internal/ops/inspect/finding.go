@@ -57,7 +57,7 @@ const (
 var groupTexts = map[Group]struct{ title, meaning string }{
 	NeedsAction: {"Needs action", "Stopped until someone acts"},
 	InProgress:  {"In progress", "Ends without an operator"},
-	Retrying:    {"Retrying automatically", "Continues when the API recovers"},
+	Retrying:    {"Retrying automatically", "Continues when the calls succeed"},
 	Paused:      {"Paused", "Stopped on purpose"},
 	Warnings:    {"Warnings", "Work continues for now"},
 }

@@ -184,7 +184,12 @@ func (f *Finding) describeLike(v sagastore.SagaView, labels wording.Labels) {
 	}
 	f.Headline.Effect = "" // it differs between aggregates
 	f.Impact.Reason = t.Reason
-	f.Impact.Diagnosis = cmp.Or(f.Impact.Diagnosis, explain.Diagnosis(t.Failure, t.Reason))
+	switch {
+	case f.Impact.Diagnosis == "":
+		f.Impact.Diagnosis = explain.Diagnosis(t.Failure, t.Reason)
+	case t.Code == saga.ReasonHandlerTimeout: // only the error of the lookup can say what the handler waits for
+		f.Impact.Diagnosis += "; " + t.Reason
+	}
 	switch {
 	case f.Code == SagaRetrying:
 		f.Fix = explain.RetryingAdvice(v, *t, labels)

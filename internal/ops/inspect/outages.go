@@ -125,10 +125,10 @@ func (l lane) readOutage(ctx context.Context, db Database, words explain.Vocabul
 // failingSteps is the table and the condition for the steps t that an outage delays, at destination $1 in direction $2.
 const failingSteps = waitingSteps + " WHERE destination = $1 AND direction = $2 AND " + inOutage
 
-// oldestFailureSQL selects the step that has been failing for the longest time, and whether its latest call was misconfigured.
+// oldestFailureSQL selects the step that has been failing for the longest time, and the outcome of its latest call.
 // It prefers an unreadable step, which the API's recovery would not help.
 const oldestFailureSQL = `SELECT began, reason_code, reason, failure_code, failure_status, failure_name, spec_version,
-	(SELECT outcome = 'MISCONFIGURED' FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1) IS TRUE
+	coalesce((SELECT outcome FROM ` + callsOfStep + ` ORDER BY epoch DESC, recorded_at DESC LIMIT 1), '')
 FROM (SELECT coalesce(first_attempt_at, created_at) AS began, * FROM ` + failingSteps + `
 	ORDER BY ` + isUnreadable + ` DESC, began LIMIT 1) t`
 
@@ -137,7 +137,10 @@ func (l lane) readOldestFailure(ctx context.Context, db Database, words explain.
 	return pgx.CollectOneRow(rows, func(row pgx.CollectableRow) (*explain.Outage, error) {
 		o := &explain.Outage{Direction: l.direction}
 		var version int
-		err := row.Scan(&o.Since, &o.Code, &o.Reason, &o.Failure.Code, &o.Failure.Status, &o.Failure.Name, &version, &o.Misconfigured)
+		var outcome string
+		err := row.Scan(&o.Since, &o.Code, &o.Reason, &o.Failure.Code, &o.Failure.Status, &o.Failure.Name, &version, &outcome)
+		o.Misconfigured = outcome == saga.OutcomeMisconfigured.String()
+		o.RetryRequested = outcome == saga.OutcomeRetry.String()
 		o.Failure = words.Mask(o.Failure, l.queue.Name, version)
 		return o, err
 	})

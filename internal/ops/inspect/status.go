@@ -247,8 +247,8 @@ func readDestinationStates(ctx context.Context, cfg StatusConfig, causes []Findi
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
 		state := DestinationState{Name: name, Health: wording.Up, Parked: parked[name]}
 		for _, c := range causes {
-			if c.Impact.Destination == name && c.Code != DestinationHeld { // held steps are not waiting for the API
-				state.Health = c.health()
+			if c.Impact.Destination == name && c.Impact.stall != nil { // a hold has none, because its steps do not wait for the API
+				state.Health = c.Impact.stall.Health
 				state.Waiting = c.Impact.waiting
 			}
 		}
