@@ -28,8 +28,8 @@ type Contract struct {
 	// OtherInput is the input of another order. Set it if Find or UndoByKey identifies a call by its input.
 	OtherInput any
 	// Effects reads a number from the external system that every effect of Do and Undo changes, such as a balance,
-	// a stock level, or the count of charges and refunds. It is required, unless Do only reads and the file has
-	// "undo: none".
+	// a stock level, or the count of charges and refunds. Leave it unset only if Do just reads, because no
+	// duplicate can then be detected. The file must have "undo: none", and neither pivot nor find.
 	//
 	// A count of open charges is a poor choice, because a second refund would not change it.
 	Effects func() (int, error)
@@ -68,8 +68,9 @@ func CheckContract(ctx context.Context, c Contract) error {
 	if !file.Handler {
 		return fmt.Errorf("consumertest: %s must have `handler: go`", c.File)
 	}
-	if c.Effects == nil && !file.Rules.UndoNone {
-		return fmt.Errorf("consumertest: Effects is required, because %s has an undo; if Do only reads, set `undo: none`", c.File)
+	mayOnlyRead := file.Rules.UndoNone && !file.Rules.Pivot && !file.Rules.Lookup
+	if c.Effects == nil && !mayOnlyRead {
+		return fmt.Errorf("consumertest: Effects is required, because %s has an undo, pivot or find; a Do that only reads needs none", c.File)
 	}
 	err = resolveAggregate(file)
 	if err != nil {

@@ -106,6 +106,10 @@ func TestCheckContract_ReadOnlyStepNeedsNoEffects(t *testing.T) {
 	contract.Input = Order{Card: "visa"}
 	require.ErrorContains(t, consumertest.CheckContract(t.Context(), contract), "Do must succeed")
 
+	const capture = "{ destination: payments, on: placed, handler: go, idempotent: true, undo: none, pivot: true }"
+	require.NoError(t, os.WriteFile(contract.File, []byte(capture), 0o600))
+	require.ErrorContains(t, consumertest.CheckContract(t.Context(), contract), "Effects is required")
+
 	withUndo := contractOf(t, bank, Payments{bank}, "")
 	withUndo.Effects = nil
 	require.ErrorContains(t, consumertest.CheckContract(t.Context(), withUndo), "Effects is required")

@@ -76,6 +76,8 @@ func TestInMessage(t *testing.T) {
 		"refund order 7: E12":                            "",
 		"":                                               "",
 
+		"could not refund charge ch_1: insufficient funds (code 51)": "insufficient funds",
+
 		"refund ch_1: 409 " + reason:                     reason,
 		reason + ": need 12.50, have 3.10":               reason,
 		reason + " (request req_81)":                     reason,

@@ -40,7 +40,7 @@ var (
 func InMessage(text string, orderData ...[]byte) string {
 	values := valuesOf(orderData)
 	line, _, _ := strings.Cut(chainSeparator.ReplaceAllString(strings.TrimSpace(text), ": "), "\n")
-	parts := strings.Split(line, ": ")
+	parts := strings.Split(aside.ReplaceAllString(line, ""), ": ")
 	if name := values.unlessQuoted(asMessage(parts[len(parts)-1])); name != "" {
 		return name
 	}
