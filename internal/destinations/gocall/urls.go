@@ -22,9 +22,9 @@ var (
 	// authority matches what follows a scheme. Its group is the host, with the port.
 	authority = regexp.MustCompile(`^(?:[^/?#\\;]*@)?(` + hostPattern + `)(?:[/?#\\,;]|[` + regexp.QuoteMeta(punctuation) + `]*$)`)
 
-	// urlError matches the start of the message of a *url.Error, whose groups are the operation and the URL. The
-	// message is all that remains of an error that was wrapped with %v.
-	urlError  = regexp.MustCompile(`\b(Get|Head|Post|Put|Patch|Delete|Options|parse) "((?:[^"\\]|\\.)*)": `)
+	// urlError matches a URL as the errors of net/http quote it: after a capitalized method, or after what could not
+	// be parsed. Its group is the URL. The quotes are escaped if the message has itself been quoted.
+	urlError  = regexp.MustCompile(`\b(?:[A-Z][a-z]+|parse|Location header) \\*"(.*?)\\*": `)
 	hasScheme = regexp.MustCompile(`^` + schemePattern)
 	// invalidPort matches what url.Parse says about a password that contains a slash. It quotes half of that password.
 	invalidPort = regexp.MustCompile(`invalid port \\*".*?" after host`)
@@ -56,13 +56,11 @@ func reduceURLs(message string) string {
 func omitMalformedURLs(message string) string {
 	message = invalidPort.ReplaceAllString(message, "invalid port after host")
 	return urlError.ReplaceAllStringFunc(message, func(text string) string {
-		match := urlError.FindStringSubmatch(text)
-		operation := match[1]
-		url := match[2]
+		url := urlError.FindStringSubmatch(text)[1]
 		if hasScheme.MatchString(url) || !strings.ContainsAny(url, "/?#@") {
 			return text
 		}
-		return operation + ` "` + omitted + `": `
+		return strings.Replace(text, url, omitted, 1)
 	})
 }
 

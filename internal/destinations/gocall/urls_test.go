@@ -37,6 +37,10 @@ func TestReduceURLs(t *testing.T) {
 		{`cut short: "https://a.example/SECRET`, `cut short: "https://a.example`},
 		{"(https://a.example/SECRET), <ftp://b/SECRET>.\nsee 'http://c/it's/SECRET'", "(https://a.example), <ftp://b>.\nsee 'http://c'"},
 
+		{`Propfind "a.example/?key=SECRET": no scheme`, `Propfind "...": no scheme`},
+		{`send: "Post \"a.example/?key=SECRET\": no scheme"`, `send: "Post \"...\": no scheme"`},
+		{`failed to parse Location header "/%zz?t=SECRET": parse "/%zz?t=SECRET": bad`, `failed to parse Location header "...": parse "...": bad`},
+
 		{`merchant balance too low: 3/4 of "a/b" // why?`, `merchant balance too low: 3/4 of "a/b" // why?`},
 		{`parse "12,50": not a number`, `parse "12,50": not a number`},
 	} {

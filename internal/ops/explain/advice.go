@@ -41,7 +41,7 @@ func (x *explainer) stepAdvice(f stepFacts) suggest.Fix {
 		return undoNotFoundAdvice(x.saga, f.StepView, f.labels)
 	case f.Failure.Code == saga.ReasonAbortFailed:
 		return suggest.Fix{Note: fixAbort}
-	case f.Failure.Code == saga.ReasonHandlerPanicked:
+	case hasPanicked(f.Step):
 		return suggest.Fix{Note: fixPanic}
 	case f.Failure.Code == saga.ReasonHandlerTimeout:
 		return suggest.Fix{Note: fixTimeout}
@@ -355,13 +355,18 @@ const fixAbort = "correct the abort or its credential, or cancel the request at 
 
 const keepsTrying = "Ebb keeps trying, and asks for a decision if that does not help"
 
+// hasPanicked reports whether a Go handler has panicked in the step's latest call, or in the lookup of that call.
+func hasPanicked(t *saga.Step) bool {
+	return t.Failure.Code == saga.ReasonHandlerPanicked || t.Code == saga.ReasonHandlerPanicked
+}
+
 // RetryingAdvice returns the advice for a step t of v that keeps failing, or stays in doubt.
 func RetryingAdvice(v sagastore.SagaView, t sagastore.StepView, labels wording.Labels) suggest.Fix {
 	why := suggest.Why(sagaReference(v.Aggregate, v.Saga))
 	switch {
 	case IsUndoNotFound(t.Step):
 		return undoNotFoundAdvice(v, t, labels)
-	case t.Failure.Code == saga.ReasonHandlerPanicked:
+	case hasPanicked(t.Step):
 		return why.WithNote(fixPanic)
 	case t.Failure.Code == saga.ReasonHandlerTimeout:
 		return why.WithNote(fixTimeout)

@@ -187,7 +187,7 @@ func (f *Finding) describeLike(v sagastore.SagaView, labels wording.Labels) {
 	switch {
 	case f.Impact.Diagnosis == "":
 		f.Impact.Diagnosis = explain.Diagnosis(t.Failure, t.Reason)
-	case t.Code == saga.ReasonHandlerTimeout: // only the error of the lookup can say what the handler waits for
+	case t.Code == saga.ReasonHandlerTimeout, t.Code == saga.ReasonHandlerPanicked: // only the lookup's own error has the cause
 		f.Impact.Diagnosis += "; " + t.Reason
 	}
 	switch {

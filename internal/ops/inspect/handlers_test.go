@@ -115,16 +115,26 @@ func TestHandlerFailures_KeepTheirHeadlinesWhenMixed(t *testing.T) {
 	}
 }
 
-func TestHandlerFailures_QuoteALookupThatTimesOut(t *testing.T) {
+func TestHandlerFailures_QuoteALookupThatTimesOutOrPanics(t *testing.T) {
 	t.Parallel()
+	report := reportAfterLookup(t, exhaustPool)
+	require.Contains(t, report, "the lookup fails with a timeout of the handler; timed out or canceled: acquire a connection")
+
+	report = reportAfterLookup(t, crash)
+	require.Contains(t, report, "the lookup fails with a panic of the handler; ")
+	require.Contains(t, report, "fix the bug")
+}
+
+// reportAfterLookup returns the status after a call in doubt has been looked up with find.
+func reportAfterLookup(t *testing.T, find func() error) string {
 	in := newIncident(t)
 	in.Apply(destinationFile("pay", "lookup: { url: '/calls/{{ key }}', result: [succeeded: response.ok, not_found: status == 404] }"))
 	in.Play("a", wording.Waiting, event("placed", call("pay", "request", 418, "")))
 	in.exec("UPDATE ebb.steps SET response_kind = '', reason_code = ''") // a handler has no unmatched responses
 	in.Wait(90 * time.Minute)
-	lookup := sagastore.AttemptResult{Claimed: in.claim(), Worker: "w", Result: in.handlerOutage(gocall.Call{}, exhaustPool)}
+	lookup := sagastore.AttemptResult{Claimed: in.claim(), Worker: "w", Result: in.handlerOutage(gocall.Call{}, find)}
 	errs, err := in.Store.Steps.Record(in.Context(), []sagastore.AttemptResult{lookup})
 	require.NoError(t, errors.Join(append(errs, err)...))
 
-	require.Contains(t, in.report(), "the lookup fails with a timeout of the handler; timed out or canceled: acquire a connection")
+	return in.report()
 }

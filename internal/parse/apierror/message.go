@@ -11,8 +11,8 @@ import (
 // omission stands for the values that a name leaves out.
 const omission = "…"
 
-// minPhraseWords is the number of plain words that make a reason. Shorter parts of a chain, such as "refund order 7",
-// tend to name the operation.
+// minPhraseWords is the number of plain words that make a reason of a part that also has values. Shorter ones, such as
+// "refund order 7", tend to name the operation.
 const minPhraseWords = 3
 
 var (
@@ -74,7 +74,8 @@ func (values orderValues) phraseOf(text string) string {
 	var phrase []string
 	plainWords := 0
 	length := 0
-	for _, word := range token.FindAllString(text, -1) {
+	words := token.FindAllString(text, -1)
+	for _, word := range words {
 		length += utf8.RuneCountInString(word) + len(" ")
 		isQuoted := slices.ContainsFunc(lowercaseWords(word), func(w string) bool { return slices.Contains(quoted, w) })
 		isPlain := plainWord.MatchString(word) && !isQuoted && length <= maxMessageLength
@@ -86,7 +87,8 @@ func (values orderValues) phraseOf(text string) string {
 			phrase = append(phrase, omission)
 		}
 	}
-	if plainWords < minPhraseWords {
+	isShortAndPlain := plainWords == 2 && len(words) == 2 // as in "insufficient funds"
+	if plainWords < minPhraseWords && !isShortAndPlain {
 		return ""
 	}
 	return strings.TrimRight(strings.Join(phrase, " "), ".,;")
