@@ -26,6 +26,8 @@ const (
 	chargesHeader = "id,reference,created,amount,currency,status,decline_code\n"
 	paid          = "ch_1,1041,2026-01-05 09:00Z,50.00,eur,paid,\n"
 	declined      = "ch_2,1042,2026-01-05 09:00Z,50.00,eur,failed,\n"
+	// earlier shows that the report reaches back far enough. It precedes the rows of a report, unless that is capped.
+	earlier = "ch_0,900,2026-01-05 08:05Z,1.00,eur,failed,\n"
 	// completed is the call that the guide's example has looked up in Ebb. It also shows that the report has caught up.
 	completed = "ch_9,977,2026-01-05 09:30Z,9.00,eur,paid,\n"
 )
@@ -39,6 +41,10 @@ type awkwardReport struct {
 	edits []string
 	// shared is set if other callers use the provider's account.
 	shared bool
+	// capped omits the row earlier, and filtered is set if the report omits a payment method.
+	capped, filtered bool
+	// knownTime is the time that Ebb has for the completed call. By default, it agrees with the report.
+	knownTime string
 	// change modifies each question of the sheet.
 	change func(*sheet.Question)
 	// want has the answers for the two orders, with the responses. A blank answer is a dash.
@@ -56,20 +62,27 @@ func TestAnswerSheetGuide_RequiresACompleteReport(t *testing.T) {
 	endsEarly := []string{"11:00+00", "09:00:30+00"}
 	checkReports(t, map[string]awkwardReport{
 		"clean":              {rows: rows, want: both},
-		"pages that overlap": {rows: rows + paid, edits: []string{"912 AS", "2 AS"}, want: both},
+		"pages that overlap": {rows: rows + paid, edits: []string{"912 AS", "3 AS"}, want: both},
 		"declined":           {rows: rows + declined, want: confirmed + " rejected"},
 
 		"ends early":                         {rows: rows, edits: endsEarly, want: first, why: "period"},
 		"starts late":                        {rows: rows, edits: []string{"08:00+00", "09:00:30+00"}, want: first, why: "period"},
 		"declined, and ends early":           {rows: rows + declined, edits: endsEarly, want: first, why: "period"},
 		"repeats one row, and drops another": {rows: rows + paid, want: first, why: "report_rows"},
-		"cut off":                            {rows: rows, edits: []string{"912 AS", "3 AS"}, want: first, why: "report_rows"},
+		"cut off":                            {rows: rows, edits: []string{"912 AS", "4 AS"}, want: first, why: "report_rows"},
 		"length unknown":                     {rows: rows, edits: []string{"912 AS", "NULL::int AS"}, want: first, why: "report_rows"},
 		"no row matches":                     {rows: completed, want: "- -", why: "wrong report"},
 		"another service's table": {
 			rows: rows, edits: []string{"FROM orders;", "FROM orders WHERE id <> 1042;"}, want: first, why: "your table",
 		},
 
+		"has only the newest rows":                 {rows: rows, capped: true, want: first, why: "no earlier row"},
+		"omits a payment method":                   {rows: rows, filtered: true, want: first, why: "payment method"},
+		"lags, and is read in the wrong time zone": {rows: rows, knownTime: "2026-01-05 08:30Z", want: first, why: "time zone"},
+
+		"lists refunds sooner": {
+			rows: paid + early + "re_1,977,2026-01-05 10:00Z,-9.00,eur,paid,\n", want: first, why: "no later success",
+		},
 		"lags silently":      {rows: paid + early, want: first, why: "no later success"},
 		"declined, and lags": {rows: paid + early + declined, want: first, why: "no later success"},
 		"later only by a fast clock": {
@@ -311,7 +324,7 @@ func connectToOrders(t *testing.T) *pgconn.PgConn {
 	conn, err := pgconn.Connect(t.Context(), testkit.DB(t))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close(t.Context()) }) // it closes the socket even though the context has ended
-	const create = "CREATE TABLE orders (id bigint PRIMARY KEY); INSERT INTO orders VALUES (42), (104), (977), (1041), (1042)"
+	const create = "CREATE TABLE orders (id bigint PRIMARY KEY); INSERT INTO orders VALUES (42), (104), (900), (977), (1041), (1042)"
 	require.NoError(t, conn.Exec(t.Context(), create).Close())
 	return conn
 }
@@ -324,7 +337,8 @@ func readSheetGuide(t *testing.T) string {
 }
 
 var (
-	sqlBlock = regexp.MustCompile("(?s)```sql\n(.*?)```")
+	sqlBlock      = regexp.MustCompile("(?s)```sql\n(.*?)```")
+	completedTime = regexp.MustCompile(`,977,([^,]+),`)
 	// psqlStep matches statements up to a \copy command, and that command's table, direction and file.
 	psqlStep = regexp.MustCompile(`(?s)(.*?)\\copy ([^\n]+) (FROM|TO) '(\S+)' CSV HEADER\n`)
 )
@@ -340,12 +354,20 @@ func (r awkwardReport) followGuide(t *testing.T, conn *pgconn.PgConn, questions 
 		require.Equal(t, 1, strings.Count(script, r.edits[i]), r.edits[i])
 		script = strings.Replace(script, r.edits[i], r.edits[i+1], 1)
 	}
-	script = strings.Replace(script, "912 AS", strconv.Itoa(strings.Count(r.rows, "\n"))+" AS", 1)
+	rows := earlier + r.rows
+	if r.capped {
+		rows = r.rows
+	}
+	script = strings.Replace(script, "912 AS", strconv.Itoa(strings.Count(rows, "\n"))+" AS", 1)
+	script = strings.Replace(script, "2026-01-05 09:30Z", cmp.Or(r.knownTime, completedTime.FindStringSubmatch(rows)[1]), 1)
+	if !r.filtered {
+		script = strings.Replace(script, "false AS unfiltered", "true AS unfiltered", 1)
+	}
 	if !r.shared {
 		script = strings.Replace(script, "false AS only", "true AS only", 1)
 	}
 
-	files := map[string]*bytes.Buffer{"sheet.csv": {}, "charges.csv": bytes.NewBufferString(chargesHeader + r.rows), "answers.csv": {}}
+	files := map[string]*bytes.Buffer{"sheet.csv": {}, "charges.csv": bytes.NewBufferString(chargesHeader + rows), "answers.csv": {}}
 	require.NoError(t, sheet.Write(files["sheet.csv"], questions))
 	for _, step := range psqlStep.FindAllStringSubmatch(script, -1) {
 		err := conn.Exec(t.Context(), step[1]).Close()
