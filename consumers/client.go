@@ -116,7 +116,7 @@ func (c *Client) Run(ctx context.Context) error {
 		return fmt.Errorf("consumers: %w", err)
 	}
 	svc.Name = heartbeat.Handlers(slices.Sorted(maps.Keys(c.handlers)))
-	err = host.Run(ctx, svc, host.Config{Handlers: c.handlers, Worker: process.Name(), Lookup: config.OSLookup()})
+	err = host.Run(ctx, svc, host.Config{Handlers: c.handlers, Worker: process.WorkerName(), Lookup: config.OSLookup()})
 	if errors.Is(err, ctx.Err()) { // canceled during startup
 		return nil
 	}

@@ -26,7 +26,7 @@ type retentionCmd struct {
 
 func (retentionCmd) Help() string {
 	return `Immediately deletes data older than --keep and prints the row count for each table. Unfinished work and outbox rows that
-the replication slot has not confirmed are retained. "ebb up" and "ebb run monitor" do this automatically every hour. The
+the replication slot has not confirmed are retained. The monitor does this automatically every hour. The
 database role must own the tables.
 
 Rows of ebb.outbox are deleted sooner if Ebb's topics have a shorter retention. Without broker addresses, only --keep

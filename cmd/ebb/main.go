@@ -1,4 +1,4 @@
-// Command ebb runs Ebb's services, either individually or all in one process with `ebb up`.
+// Command ebb runs Ebb's services, either individually or all in one process.
 package main
 
 import (
@@ -38,7 +38,7 @@ type cli struct {
 	Version kong.VersionFlag `help:"Print the version." group:"Global"`
 
 	Init       initCmd       `cmd:"" group:"Setup" help:"Create a project, with its Docker Compose and Kubernetes files."`
-	Up         upCmd         `cmd:"" group:"Setup" help:"Run all services in one process, with an embedded database, broker, schema registry and relay."`
+	Up         upCmd         `cmd:"" group:"Setup" help:"Run Ebb for development, with an embedded database, broker and schema registry."`
 	Check      checkCmd      `cmd:"" group:"Setup" help:"Validate source and destination files and run their test cases, offline."`
 	Test       testCmd       `cmd:"" group:"Setup" help:"Run whole orders through the files, and list how they end if something goes differently."`
 	Apply      applyCmd      `cmd:"" group:"Setup" help:"Make the registered sources, connectors and destinations match the files."`
@@ -55,11 +55,12 @@ type cli struct {
 	Dlq         dlqCmd         `cmd:"" group:"Resources" help:"Retry or dismiss unreadable, unknown and held events, and undelivered outcomes."`
 	Operation   operationCmd   `cmd:"" group:"Resources" help:"List, show, wait for, pause, resume and stop bulk operations."`
 
-	Service runCmd   `cmd:"" group:"Deployment" name:"run" help:"Run one service."`
+	Service runCmd   `cmd:"" group:"Deployment" name:"run" help:"Run one service, or all of them in one process."`
 	Admin   adminCmd `cmd:"" group:"Deployment" help:"Maintain an installation."`
 }
 
 type runCmd struct {
+	All         allCmd         `cmd:"" help:"Run the consumers, compensator, relay, monitor and console in one process."`
 	Producer    producerCmd    `cmd:"" help:"Run the sample order service."`
 	Consumer    consumerCmd    `cmd:"" help:"Run consumers for one or all destinations."`
 	Compensator compensatorCmd `cmd:"" help:"Run the compensator, which undoes the steps of rejected or canceled aggregates."`

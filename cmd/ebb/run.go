@@ -40,6 +40,10 @@ func (f poolFlag) withPool(w connFlags) connFlags {
 	return w
 }
 
+type batchFlag struct {
+	Batch int `help:"Maximum number of step claims or results per transaction." default:"256"`
+}
+
 type memoryFlag struct {
 	MemoryBudget mebibytes `help:"Memory in MiB for fetched events and claimed steps, shared by all destinations. Allow the process 200 MiB plus twice this amount." default:"48" env:"EBB_MEMORY_BUDGET" placeholder:"MIB"`
 }

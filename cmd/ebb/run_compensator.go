@@ -31,7 +31,7 @@ func (c *compensatorCmd) Run(e *env) error {
 	svc := e.service(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags)
 	return svc.Run(e.ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := host.NewProcess(g, s, worker.ProcessConfig{
-			Worker: process.Name(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
+			Worker: process.WorkerName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
 			MemoryBudget: c.MemoryBudget.bytes(),
 		})
 		return services.AddCompensator(g, ops, s, p, services.Lookup())

@@ -10,14 +10,31 @@ import (
 	"github.com/ebbline/ebb/internal/store/service"
 )
 
+// consoleFlags holds the flags of a service that serves the console.
+type consoleFlags struct {
+	authFlags
+	HTTP      string `help:"Listen address for the console and its API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
+	PublicURL string `help:"URL to print once the console is ready, for when users reach it through a published port or a proxy." name:"public-url" placeholder:"URL"`
+}
+
+// printURLWhenReady makes the service print the console's public URL, if there is one.
+func (f consoleFlags) printURLWhenReady(e *env) {
+	if f.PublicURL == "" {
+		return
+	}
+	e.onReady = func() {
+		_ = printOne(e, map[string]string{"console": f.PublicURL}, func(w io.Writer, _ map[string]string) {
+			fmt.Fprintln(w, "Console:", f.PublicURL)
+		})
+	}
+}
+
 type consoleCmd struct {
 	connFlags
 	serverFlags
 	schemaCacheFlag
-	authFlags
+	consoleFlags
 	slotFlag
-	HTTP      string `help:"Listen address for the console and its API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
-	PublicURL string `help:"URL to print once the console is ready, for when users reach it through a published port or a proxy." name:"public-url" placeholder:"URL"`
 }
 
 func (c *consoleCmd) Run(e *env) error {
@@ -28,13 +45,7 @@ func (c *consoleCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if c.PublicURL != "" {
-		e.onReady = func() {
-			_ = printOne(e, map[string]string{"console": c.PublicURL}, func(w io.Writer, _ map[string]string) {
-				fmt.Fprintln(w, "Console:", c.PublicURL)
-			})
-		}
-	}
+	c.printURLWhenReady(e)
 	limitMemory(0)
 	svc := e.service("console", c.withSlot(c.withSchemaFile(c.connFlags)), c.serverFlags)
 	svc.API, err = svc.Listen(e.ctx, "http", c.HTTP)

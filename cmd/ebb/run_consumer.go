@@ -12,8 +12,8 @@ type consumerCmd struct {
 	serverFlags
 	schemaCacheFlag
 	memoryFlag
+	batchFlag
 	Destination string `help:"Run only this destination's consumer, to scale it independently." env:"EBB_DESTINATION" placeholder:"NAME"`
-	Batch       int    `help:"Maximum number of step claims or results per transaction." default:"256"`
 }
 
 func (consumerCmd) Help() string {
@@ -32,7 +32,7 @@ func (c *consumerCmd) Run(e *env) error {
 	}
 	limitMemory(c.MemoryBudget)
 	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.withSchemaFile(c.connFlags), c.serverFlags), host.Config{
-		Only: c.Destination, Batch: c.Batch, Worker: process.Name(), Lookup: services.Lookup(),
+		Only: c.Destination, Batch: c.Batch, Worker: process.WorkerName(), Lookup: services.Lookup(),
 		MemoryBudget: c.MemoryBudget.bytes(),
 	})
 }

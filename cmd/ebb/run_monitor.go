@@ -66,8 +66,8 @@ After a failover of Ebb's database or a source's, it runs "ebb recover" and resu
 needs a decision. It therefore needs that command's privileges.
 
 It also deletes expired data every hour, like "ebb admin retention", so its database role must own the tables. If
-OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished sagas to that collector. One instance is enough. "ebb
-up" does not need a separate monitor.
+OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished sagas to that collector. One instance is enough.
+"ebb run all" and "ebb up" need no separate monitor.
 
 Examples:
 

@@ -27,6 +27,7 @@ type upCmd struct {
 	poolFlag
 	dirFlags
 	memoryFlag
+	batchFlag
 	auditFlag
 	failoverFlag
 	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
@@ -39,9 +40,13 @@ type upCmd struct {
 	Quiet         bool          `help:"Disable random failures and rejections in the simulator."`
 	Demo          int           `help:"Create N sample orders and print their outcomes. Logs are written to ebb.log in the data directory." placeholder:"N"`
 	Exit          bool          `help:"Exit when the demo finishes."`
-	Batch         int           `help:"Maximum number of step claims or results per transaction." default:"256"`
 	Grace         time.Duration `help:"Maximum time for in-flight work at shutdown. By default, calls may use their whole timeout, and HTTP requests have 10s." env:"EBB_GRACE" placeholder:"DURATION"`
 	Pprof         string        `help:"Loopback listen address for net/http/pprof profiles." name:"pprof" placeholder:"HOST:PORT"`
+}
+
+func (upCmd) Help() string {
+	return `This is for development, and not for production, because its broker is only a stand-in for Kafka. To run Ebb as one
+process in production, use "ebb run all".`
 }
 
 func (c *upCmd) Run(e *env, command *kong.Context) error {

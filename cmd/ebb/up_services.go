@@ -25,7 +25,7 @@ import (
 // upServices runs the services of `ebb up`, and starts them again after each recovery.
 type upServices struct {
 	*upCmd
-	all     services.AllInOne
+	all     services.Up
 	conn    connFlags
 	servers *infra.Servers
 	// sample is nil without the sample order service.
@@ -39,7 +39,7 @@ type upServices struct {
 func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listeners, gate *signin.Gate) error {
 	u := &upServices{upCmd: c, servers: servers, conn: c.withPool(embeddedConn(servers))}
 	u.conn.slotName = servers.RunFile.Slot
-	svc := e.service(heartbeat.AllInOne, u.conn, serverFlags{hostsFlag: c.hostsFlag, poolFlag: c.poolFlag, Grace: c.Grace})
+	svc := e.service(heartbeat.Up, u.conn, serverFlags{hostsFlag: c.hostsFlag, poolFlag: c.poolFlag, Grace: c.Grace})
 	svc.API = listeners.API
 	env, err := svc.Env()
 	if err != nil {
@@ -57,11 +57,14 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listene
 		return err
 	}
 	sourceDir, destinationDir := c.dirs(servers)
-	u.all = services.AllInOne{
-		Service: svc, Servers: servers, Listeners: listeners, Gate: gate, Batch: c.Batch, Keep: c.Keep,
-		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
-		Simulator:     simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
-		AuditInterval: c.AuditInterval, Failovers: failovers, Sample: u.sample != nil || sampleIsRegistered(servers),
+	u.all = services.Up{
+		AllConfig: services.AllConfig{
+			Service: svc, Gate: gate, Batch: c.Batch, MemoryBudget: c.MemoryBudget.bytes(),
+			Keep: c.Keep, AuditInterval: c.AuditInterval, Failovers: failovers,
+		},
+		Servers: servers, Listeners: listeners, Sample: u.sample != nil || sampleIsRegistered(servers),
+		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions,
+		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
 	return u.all.Run(e.ctx, func(ctx context.Context) error {
 		running := *e
@@ -119,7 +122,7 @@ func (u *upServices) runSession(e *env, g *lifecycle.Group, ops *lifecycle.Ops) 
 		u.addDemo(e, g, u.servers, s.Store.Views)
 	}
 	u.started = true
-	err = e.runService(heartbeat.AllInOne, s.Env, g, ops)
+	err = e.runService(heartbeat.Up, s.Env, g, ops)
 	if !service.AwaitsRecovery(err) {
 		printOpenSagas(e, s)
 	}

@@ -65,7 +65,7 @@ func (h *host) checkRegistered(ctx context.Context) error {
 	latest := sagastore.Latest(versions)
 	for _, name := range slices.Sorted(maps.Keys(h.Handlers)) {
 		declared := latest[name] != nil && destinations.IsHandler(latest[name])
-		if !declared && !h.AllInOne {
+		if !declared && !h.BuiltIn {
 			err = errors.Join(err, fmt.Errorf("no destination file with `destination: %s` and `handler: go` is registered", name))
 		}
 	}

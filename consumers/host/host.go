@@ -29,9 +29,9 @@ type Config struct {
 	// Handlers are the Go handlers to serve, by destination. A process serves either handlers or,
 	// if there are none, HTTP destinations.
 	Handlers map[string]gocall.Handler
-	// AllInOne is for `ebb up`, which serves both. Its handlers are built in, so one that no
+	// BuiltIn says that Handlers are part of the ebb command, which then serves both. One that no
 	// destination file declares is unused, and not an error.
-	AllInOne bool
+	BuiltIn bool
 	// Batch is the maximum batch size per transaction. Zero selects the default.
 	Batch int
 	// MemoryBudget is worker.ProcessConfig.MemoryBudget. Zero selects the default.
@@ -44,7 +44,7 @@ type Config struct {
 	hung  *gocall.Hung
 }
 
-func (c Config) servesHTTP() bool { return c.AllInOne || len(c.Handlers) == 0 }
+func (c Config) servesHTTP() bool { return c.BuiltIn || len(c.Handlers) == 0 }
 
 // Run runs the consumer service until ctx is canceled or the service fails.
 func Run(ctx context.Context, svc service.Service, cfg Config) error {
@@ -124,7 +124,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	var g lifecycle.Group
 	g.Add("do", c.Run)
 	g.Add("undo", func(ctx context.Context) error { return h.process.Undo(ctx, worker.DestinationOf(ep)) })
-	if h.AllInOne { // the heartbeat of `ebb up` names no handlers
+	if h.BuiltIn { // the heartbeat of `ebb up` names no handlers
 		g.Add("heartbeat", h.newReporter(d.File.Name).Run)
 	}
 	return g.Run(ctx)

@@ -230,7 +230,7 @@ func IsServedBy(latest map[string]*sagastore.Version, destination, service strin
 		hasHandler := func(name string) bool { return slices.Contains(heartbeat.HandlersOf(service), name) }
 		return slices.ContainsFunc(HandlerNames(latest, destination), hasHandler)
 	}
-	if service == heartbeat.AllInOne || service == heartbeat.Consumer("") {
+	if heartbeat.RunsAll(service) || service == heartbeat.Consumer("") {
 		return true
 	}
 	return slices.ContainsFunc(sagastore.Lineage(latest, destination), func(name string) bool { return service == heartbeat.Consumer(name) })

@@ -184,7 +184,7 @@ func areSourcesAudited(ctx context.Context, cfg Config, report *Report) (bool, e
 	}
 	return slices.ContainsFunc(instances, func(in heartbeat.Instance) bool {
 		// A backup has the heartbeats of its time, so only a session shows that the process is running.
-		return in.Alive() && in.Connected && (in.Service == heartbeat.Monitor || in.Service == heartbeat.AllInOne)
+		return in.Alive() && in.Connected && (in.Service == heartbeat.Monitor || heartbeat.RunsAll(in.Service))
 	}), nil
 }
 

@@ -9,8 +9,8 @@ import (
 
 // bundledHandlers returns the sample's Go handler, so that the sample needs no second program. Without
 // the sample it returns none, because a project may have its own handler of the same name.
-func (a *AllInOne) bundledHandlers(addresses config.Lookup) (map[string]gocall.Handler, error) {
-	if !a.Sample {
+func (u *Up) bundledHandlers(addresses config.Lookup) (map[string]gocall.Handler, error) {
+	if !u.Sample {
 		return nil, nil
 	}
 	baseURL, _ := addresses.Env(inventory.URLVariable) // the handler reports a missing one

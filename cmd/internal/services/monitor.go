@@ -46,7 +46,7 @@ type MonitorConfig struct {
 	Failovers *failover.Recoverer
 }
 
-// AddMonitor adds everything that `ebb run monitor` does. `ebb up` does the same.
+// AddMonitor adds everything that `ebb run monitor` does.
 func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
 	if err := addHealthChecks(g, ops, cfg); err != nil {
 		return err

@@ -121,9 +121,9 @@ func explains(cause, f inspect.Finding) bool {
 		return f.Subject != subjectOutbox && isAny(SlotInactive, SlotStalled, SlotBehind)
 	case ServiceMissing, ServiceDead:
 		if f.Code == AuditStalled {
-			return cause.Subject == serviceSubject(heartbeat.Monitor) || cause.Subject == serviceSubject(heartbeat.AllInOne)
+			return cause.Subject == serviceSubject(heartbeat.Monitor) || isAboutAllServices(cause)
 		}
-		sameService := slices.Equal(cause.Fix.Args, f.Fix.Args) || cause.Subject == serviceSubject(heartbeat.AllInOne)
+		sameService := slices.Equal(cause.Fix.Args, f.Fix.Args) || isAboutAllServices(cause)
 		return f.Code == inspect.SagaUnattended && sameService
 	case RegistryUnreachable:
 		return isAny(ServiceUnready, ConsumerStalled, inspect.DestinationBlocked)

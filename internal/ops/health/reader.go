@@ -70,15 +70,16 @@ func (p *probe) needsRelay() bool { return p.source == nil || connector.NeedsRel
 func (p *probe) startReaderFix() suggest.Fix {
 	restart := suggest.RestartConnector(p.sourceName())
 	beside := suggest.Start(heartbeat.RelayBesideDebezium)
+	relay := suggest.Start(heartbeat.Relay).WithNote("or run " + suggest.Start(heartbeat.All).Code())
 	switch {
 	case p.Connect != nil && p.needsRelay():
 		return beside.WithNote(suggest.WithCompose())
 	case p.Connect != nil:
 		return suggest.Run(restart)
 	case p.needsRelay():
-		return suggest.Start(heartbeat.Relay).WithNote("or, with Debezium, " + beside.Code())
+		return relay.AddNote("or, with Debezium, " + beside.Code())
 	}
-	return suggest.Start(heartbeat.Relay).WithNote("or, with Debezium, " + restart.Code())
+	return relay.AddNote("or, with Debezium, " + restart.Code())
 }
 
 // checkConnector checks Kafka Connect and the connector of a stream.

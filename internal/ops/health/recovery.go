@@ -67,7 +67,7 @@ func isDatabaseRecovering(running, manual []string, instances []heartbeat.Instan
 }
 
 func isRunningMonitor(in heartbeat.Instance) bool {
-	return in.Alive() && (in.Service == heartbeat.Monitor || in.Service == heartbeat.AllInOne)
+	return in.Alive() && (in.Service == heartbeat.Monitor || heartbeat.RunsAll(in.Service))
 }
 
 func hasFoundCopyInUse(in heartbeat.Instance) bool {

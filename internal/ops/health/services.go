@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/destinations"
+	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/process/heartbeat"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -49,7 +50,8 @@ func checkServices(ctx context.Context, p *probe) error {
 	}
 	latest := sagastore.Latest(versions)
 	p.reportMissingHandlers(latest)
-	if len(latest) > 0 && !p.hasStarted(heartbeat.AllInOne) {
+	runsAll := func(in heartbeat.Instance) bool { return heartbeat.RunsAll(in.Service) }
+	if len(latest) > 0 && !p.anyInstance(runsAll) {
 		p.reportMissingServices(latest)
 	}
 	return nil
@@ -117,6 +119,11 @@ func startFix(service string) suggest.Fix {
 	return suggest.Start(service).WithNote(suggest.WithCompose())
 }
 
+// isAboutAllServices reports whether the subject of a finding is a process that runs all services.
+func isAboutAllServices(f inspect.Finding) bool {
+	return f.Subject == serviceSubject(heartbeat.All) || f.Subject == serviceSubject(heartbeat.Up)
+}
+
 // hasStarted reports whether a service has a process, even a dead one.
 func (r *round) hasStarted(service string) bool {
 	return r.anyInstance(func(in heartbeat.Instance) bool { return in.Service == service })
@@ -126,7 +133,7 @@ func (r *round) hasStarted(service string) bool {
 // destination is "". It errs toward true, because a process keeps a renamed destination's old name.
 func mayRead(service, destination string) bool {
 	switch {
-	case service == heartbeat.AllInOne:
+	case heartbeat.RunsAll(service):
 		return true
 	case destination == "":
 		return service == heartbeat.Compensator
@@ -135,7 +142,11 @@ func mayRead(service, destination string) bool {
 }
 
 func (p *probe) reportMissing(service, message string) {
-	p.report(inspect.Finding{Code: ServiceMissing, Subject: serviceSubject(service), Message: message, Fix: startFix(service)})
+	fix := explain.StartHint(service) // no heartbeat says whether it runs alone or in `ebb run all`
+	if heartbeat.HandlersOf(service) != nil {
+		fix = startFix(service)
+	}
+	p.report(inspect.Finding{Code: ServiceMissing, Subject: serviceSubject(service), Message: message, Fix: fix})
 }
 
 func (p *probe) reportMissingServices(latest map[string]*sagastore.Version) {

@@ -206,7 +206,7 @@ func TestStatus_ReportsDeadInstancesUntilReplacedOrPruned(t *testing.T) {
 func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
-	f.pretendRunning(heartbeat.AllInOne)
+	f.pretendRunning(heartbeat.All)
 	f.storeOffset(0, 0)
 	f.elapse()
 	f.produce(testkit.TopicOrder, 0)
@@ -234,7 +234,7 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 func TestStatus_IgnoresTransactionMarkers(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
-	f.pretendRunning(heartbeat.AllInOne)
+	f.pretendRunning(heartbeat.All)
 	client := f.client(kgo.TransactionalID("connector"))
 	require.NoError(t, client.BeginTransaction())
 	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: testkit.TopicOrder}).FirstErr())
@@ -247,7 +247,7 @@ func TestStatus_IgnoresTransactionMarkers(t *testing.T) {
 func TestStatus_ReportsReaderAtTheLimitAsDeadLettersOnly(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
-	f.pretendRunning(heartbeat.AllInOne)
+	f.pretendRunning(heartbeat.All)
 	f.produce(testkit.TopicOrder, 0)
 	f.elapse()
 	f.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, code, source, event_type)
@@ -261,7 +261,7 @@ func TestStatus_ReportsReaderAtTheLimitAsDeadLettersOnly(t *testing.T) {
 func TestStatus_IgnoresBackpressureWhileCallsSucceed(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
-	f.pretendRunning(heartbeat.AllInOne)
+	f.pretendRunning(heartbeat.All)
 	f.produce(testkit.TopicOrder, 0)
 	f.elapse()
 	f.exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker,

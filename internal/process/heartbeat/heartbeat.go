@@ -39,12 +39,17 @@ const (
 	silentSQL = `abs(extract(epoch FROM clock_timestamp() - seen_at)) > CASE WHEN ` + connectedSQL + ` THEN 15 ELSE 5 END`
 )
 
-// Names of the services that every installation needs.
+// Names of the services that stand for all others.
 const (
-	// AllInOne is `ebb up`, which runs all services in one process.
-	AllInOne    = "up"
-	Compensator = "compensator"
+	All = "all" // `ebb run all`
+	Up  = "up"  // `ebb up`
 )
+
+// RunsAll reports whether a service is the consumers, compensator, relay, monitor and console in one.
+func RunsAll(service string) bool { return service == All || service == Up }
+
+// Compensator is the service name of `ebb run compensator`.
+const Compensator = "compensator"
 
 // Consumer returns the service name of a destination's consumer, or of the consumer of all
 // destinations if destination is empty.
@@ -72,7 +77,7 @@ const (
 // Streams reports whether a service runs the relay for an outbox. needsRelay is true of Ebb's own outbox,
 // and of a table that Debezium cannot stream.
 func Streams(service string, needsRelay bool) bool {
-	return service == AllInOne || service == Relay || service == RelayBesideDebezium && needsRelay
+	return RunsAll(service) || service == Relay || service == RelayBesideDebezium && needsRelay
 }
 
 const handlerPrefix = "handler "
@@ -95,7 +100,7 @@ func Program(service string) string {
 	switch {
 	case HandlersOf(service) != nil:
 		return service
-	case service == AllInOne || service == Apply:
+	case service == Up || service == Apply:
 		return "ebb " + service
 	}
 	return "ebb run " + service

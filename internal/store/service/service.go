@@ -57,10 +57,15 @@ func (v Service) Run(ctx context.Context, conns int32, setup Setup) error {
 	if err != nil {
 		return err
 	}
-	return v.Supervise(ctx, Task{
+	return v.Supervise(ctx, v.SessionTask(ctx, env, conns, setup))
+}
+
+// SessionTask returns the task that [Service.Run] supervises. env is the result of [Config.CheckedEnv].
+func (v Service) SessionTask(ctx context.Context, env process.Env, conns int32, setup Setup) Task {
+	return Task{
 		Run:   func(g *lifecycle.Group, ops *lifecycle.Ops) error { return v.runSession(ctx, conns, setup, g, ops) },
 		Check: func(ctx context.Context) error { return CheckIdentity(ctx, dbidentity.Config{Env: env}) },
-	})
+	}
 }
 
 func (v Service) runSession(ctx context.Context, conns int32, setup Setup, g *lifecycle.Group, ops *lifecycle.Ops) error {
