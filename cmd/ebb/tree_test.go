@@ -33,7 +33,7 @@ func TestCommandTree(t *testing.T) {
 		"source":      "list show add remove",
 		"dlq":         "list show retry dismiss",
 		"operation":   "list show wait pause resume stop",
-		"run":         "producer consumer compensator relay console monitor simulator demo",
+		"run":         "all producer consumer compensator relay console monitor simulator demo",
 		"admin":       "migrate connector erase retention ready idle",
 	}
 	root := model(t).Node
