@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -92,6 +93,7 @@ func observeStack(ctx context.Context, b *bench, h *host, s *sample) ([]measurem
 	if err != nil {
 		return nil, err
 	}
+	footprint := footprintFigures(ctx, h)
 	busy, err := observe(ctx, h, s, busyRate, length)
 	if err != nil {
 		return nil, err
@@ -103,7 +105,24 @@ func observeStack(ctx context.Context, b *bench, h *host, s *sample) ([]measurem
 	// The load generator's fetches would be half of an idle Kafka's requests.
 	s.sagas.PauseFetchTopics(s.sagas.GetConsumeTopics()...)
 	idle := observeIdle(ctx, h, 3*length) // as long as the interval of the health checks
-	return slices.Concat(ordinary.pacedFigures(ordinaryRate), busy.pacedFigures(busyRate), full.fullLoadFigures(), idle.idleFigures()), nil
+	paced := slices.Concat(ordinary.pacedFigures(ordinaryRate), busy.pacedFigures(busyRate))
+	return slices.Concat(paced, full.fullLoadFigures(), footprint, idle.idleFigures()), nil
+}
+
+// footprintFigures returns the connections and the memory of a stack that has just been at full load.
+func footprintFigures(ctx context.Context, h *host) []measurement {
+	const memoryName = "after full load: memory"
+	all := readProcesses()
+	total := measurement{name: memoryName, unit: "MiB"}
+	var parts []measurement
+	for _, service := range slices.Sorted(maps.Keys(h.containers)) {
+		mebibytes := all.treeMebibytes(h.containers[service])
+		total.value += mebibytes
+		parts = append(parts, measurement{name: memoryName + " in " + service, unit: "MiB", value: mebibytes, detail: true})
+	}
+	// Only the benchmark connects as postgres.
+	connections := h.number(ctx, "SELECT count(*) FROM pg_stat_activity WHERE datname = 'ebb' AND usename <> 'postgres'")
+	return append([]measurement{{name: "after full load: connections to Ebb's database", value: connections}, total}, parts...)
 }
 
 // observeIdle measures the CPU for the given length of time, after the tasks that follow the last order.

@@ -15,7 +15,15 @@ type measurement struct {
 	detail bool
 }
 
-const relativeCPUName = "CPU relative to the API and load generator"
+const (
+	relativeCPUName = "CPU relative to the API and load generator"
+	idleCPUName     = "when idle: CPU"
+)
+
+// valueOf returns the value of the figure with a name, which must exist.
+func valueOf(figures []measurement, name string) float64 {
+	return figures[slices.IndexFunc(figures, func(m measurement) bool { return m.name == name })].value
+}
 
 // pacedFigures returns the figures of a window in which rate orders were created per second.
 func (w window) pacedFigures(rate int) []measurement {
@@ -46,10 +54,10 @@ func (w window) cpuFigures(prefix string) []measurement {
 
 // idleFigures returns the CPU of a window without orders, in total and in each part of the system.
 func (w window) idleFigures() []measurement {
-	const name, unit = "when idle: CPU", "% of a core"
+	const unit = "% of a core"
 	percent := 100 / w.seconds
-	total := measurement{name: name, unit: unit, value: percent * (w.cpu.total() - w.cpu.rest)}
-	return append([]measurement{total}, w.cpu.partFigures(name, unit, percent)...)
+	total := measurement{name: idleCPUName, unit: unit, value: percent * (w.cpu.total() - w.cpu.rest)}
+	return append([]measurement{total}, w.cpu.partFigures(idleCPUName, unit, percent)...)
 }
 
 // partFigures returns the seconds of each part of the system that used any, multiplied by factor.

@@ -37,7 +37,8 @@ var scenarios = []scenario{
 	{"embedded", "latency, CPU and throughput of `ebb up`, compared with a plain worker pool (default)", embedded},
 	{"compose", "latency, CPU per container and throughput of the Compose stack; needs Docker on Linux (default)", compose},
 	{"compose-relay", "the same without Debezium", composeRelay},
-	{"compose-million", "the same with a million finished orders; needs 15 GB of disk", composeMillion},
+	{"compose-all", "the same with `ebb run all`, taking turns with the Compose stack", composeAll},
+	{"compose-million", "the Compose stack with a million finished orders; needs 15 GB of disk", composeMillion},
 }
 
 // selectScenarios returns the named scenarios, or the defaults if there are no names.

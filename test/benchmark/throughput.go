@@ -57,18 +57,26 @@ func measureVersions(ctx context.Context, b *bench, measure func(context.Context
 			return nil
 		})
 	}
-	if b.round%2 == 1 {
-		slices.Reverse(runs)
-	}
-	for _, run := range runs {
-		if err := run(); err != nil {
-			return nil, err
-		}
+	if err := b.takeTurns(runs...); err != nil {
+		return nil, err
 	}
 	b.recordFigures("Ebb ", ebb)
 	b.recordFigures("baseline ", baseline)
 	b.recordRatios("Ebb / baseline ", ebb, baseline)
 	return ebb, nil
+}
+
+// takeTurns calls each of runs. It reverses their order in every other round, so that a drift in the machine's speed favors none.
+func (b *bench) takeTurns(runs ...func() error) error {
+	if b.round%2 == 1 {
+		slices.Reverse(runs)
+	}
+	for _, run := range runs {
+		if err := run(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func measureEmbedded(ctx context.Context, b *bench, v version, start starter) (figures []measurement, err error) {

@@ -89,6 +89,21 @@ func (all processes) treeSeconds(root int) float64 {
 	return seconds
 }
 
+// treeMebibytes returns the proportional set size of a process and its descendants, which counts shared memory once.
+func (all processes) treeMebibytes(root int) float64 {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", root))
+	_, line, _ := strings.Cut(string(text), "Pss:")
+	var kibibytes float64
+	_, _ = fmt.Sscan(line, &kibibytes) // a process that has exited uses none
+	mebibytes := kibibytes / 1024
+	for pid, p := range all {
+		if p.parent == root {
+			mebibytes += all.treeMebibytes(pid)
+		}
+	}
+	return mebibytes
+}
+
 // parseStat returns a process's parent PID and its CPU time, including that of exited children.
 func parseStat(text []byte) (parent, ticks int) {
 	// The second field is the parenthesized command name, which may contain spaces and parentheses.
