@@ -296,6 +296,26 @@ services:
     depends_on:
       apply: { condition: service_healthy }
 
+  # Replaces the five services above if you add all.yml. It is defined here so that other files, such as
+  # users.yml, can add to it whether or not it runs.
+  all:
+    <<: *service
+    profiles: [all]
+    command: [run, all, "--public-url=http://127.0.0.1:${CONSOLE_PORT:-8082}"]
+    environment:
+      <<: *owner-env
+      EBB_CONNECT_URL: ""
+      EBB_HTTP: 0.0.0.0:8080
+      EBB_ALLOW_ANYONE: "true" # the port is published on loopback only
+      EBB_FAILOVER: # passed through from the host
+    env_file: [callers.env, *source-settings, *destination-settings, *encryption-key]
+    volumes: [*source-secrets, *destination-secrets]
+    networks:
+      default: { aliases: [console] } # your services reach the console at the same address either way
+    depends_on:
+      apply: { condition: service_completed_successfully }
+    ports: ["127.0.0.1:${CONSOLE_PORT:-8082}:8080"]
+
   # `docker compose --profile observability up --detach --wait`
   prometheus:
     <<: *infrastructure

@@ -80,7 +80,15 @@ services:
     env_file: !override
       - simulator.env
       - callers.env
-      - { path: ../../secrets/sources.env, required: false }
+      - &source-settings { path: ../../secrets/sources.env, required: false }
+      - *destination-settings
+      - *encryption-key
+  all:
+    <<: *source-reader
+    env_file: !override
+      - simulator.env
+      - callers.env
+      - *source-settings
       - *destination-settings
       - *encryption-key
 
@@ -120,8 +128,11 @@ services:
       OTEL_EXPORTER_OTLP_ENDPOINT: # passed through from the host, for tracing
       OTEL_EXPORTER_OTLP_HEADERS:
     depends_on:
-      apply: { condition: service_healthy } # Ebb does not deliver events that were written before their source was applied
-      console: { condition: service_healthy } # the printed addresses must work
+      # Ebb does not deliver events that were written before their source was applied. A stack has either the
+      # monitor or `all`, and each starts only after that.
+      monitor: { condition: service_started, required: false }
+      all: { condition: service_healthy, required: false }
+      console: { condition: service_healthy, required: false } # the printed addresses must work
       simulator: { condition: service_healthy }
     ports: ["127.0.0.1:${EBB_PORT}:8080"]
 

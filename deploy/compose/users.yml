@@ -3,10 +3,13 @@
 #
 #   docker compose --file docker-compose.yml --file deploy/compose/users.yml up --detach --wait
 
+x-sign-in: &sign-in
+  environment:
+    EBB_USERS: /etc/ebb/users/users.yaml
+    EBB_ALLOW_ANYONE: "false"
+  volumes:
+    - { type: bind, source: ./secrets/users, target: /etc/ebb/users, read_only: true }
+
 services:
-  console:
-    environment:
-      EBB_USERS: /etc/ebb/users/users.yaml
-      EBB_ALLOW_ANYONE: "false"
-    volumes:
-      - { type: bind, source: ./secrets/users, target: /etc/ebb/users, read_only: true }
+  console: *sign-in
+  all: *sign-in # serves the console under all.yml
