@@ -6,8 +6,9 @@
 //   - DATABASE_URL is the connection string of the agency's database.
 //   - ADDRESS is the host and port to listen on. The outcomes URL in sources/trip.yaml must reach it.
 //   - CONSOLE_URL is the address of Ebb's console, which receives the bank's webhooks.
+//   - CONSOLE_TOKEN is a token with the role callback, if the console requires sign-in.
 //
-// The defaults of the last two suit `ebb up`.
+// The defaults of the last three suit `ebb up`.
 package main
 
 import (
@@ -58,7 +59,7 @@ func run() error {
 
 	api := &sandbox{}
 	mux := http.NewServeMux()
-	service{db: db, console: consoleURL}.addRoutes(mux)
+	service{db: db, console: consoleURL, consoleToken: os.Getenv("CONSOLE_TOKEN")}.addRoutes(mux)
 	api.addRoutes(mux, "http://"+address+"/webhooks/bank")
 	listener, err := net.Listen("tcp", address)
 	if err != nil {

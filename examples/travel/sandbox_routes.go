@@ -18,6 +18,6 @@ func (s *sandbox) addRoutes(mux *http.ServeMux, webhookURL string) {
 		if err := s.Approve(id); err != nil {
 			return fmt.Errorf("%w: %w", errInvalid, err)
 		}
-		return postJSON(r.Context(), webhookURL, map[string]string{"paymentId": id})
+		return postJSON(r.Context(), webhookURL, "", map[string]string{"paymentId": id})
 	}))
 }

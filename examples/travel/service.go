@@ -18,6 +18,8 @@ type service struct {
 	db *pgxpool.Pool
 	// console is the address of Ebb's console, such as http://127.0.0.1:8080.
 	console string
+	// consoleToken has the role callback. It is empty if the console requires no sign-in.
+	consoleToken string
 }
 
 // trip is the body of a request for a trip, and the payload of trip.requested.
@@ -154,11 +156,12 @@ func (s service) forwardWebhook(_ http.ResponseWriter, r *http.Request) error {
 	if err := decode(r, &webhook); err != nil {
 		return err
 	}
-	return postJSON(r.Context(), s.console+"/api/results", map[string]string{"destination": "payment", "id": webhook.PaymentID})
+	result := map[string]string{"destination": "payment", "id": webhook.PaymentID}
+	return postJSON(r.Context(), s.console+"/api/results", s.consoleToken, result)
 }
 
-// postJSON returns an error unless the response has status 200.
-func postJSON(ctx context.Context, url string, body any) error {
+// postJSON returns an error unless the response has status 200. The bearer token may be empty.
+func postJSON(ctx context.Context, url, token string, body any) error {
 	encoded, err := json.Marshal(body)
 	if err != nil {
 		return err
@@ -168,6 +171,9 @@ func postJSON(ctx context.Context, url string, body any) error {
 		return err
 	}
 	request.Header.Set("Content-Type", "application/json")
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err
