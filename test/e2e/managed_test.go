@@ -143,17 +143,22 @@ func TestManaged_GuideCreatesRoles(t *testing.T) {
 			}
 
 			// The administrator receives everything that the server logs about its sessions.
-			require.NotContains(t, sh.Output("CDC_DB_PASSWORD= PGOPTIONS=-cclient_min_messages=log "+run+mustFail), "$ecret")
-			require.Contains(t, sh.Output("CDC_DB_PASSWORD= "+run+mustFail), "set the environment variable CDC_DB_PASSWORD")
-			require.Empty(t, listRoles("true"))
 			server.execAs("admin", "CREATE ROLE cdc")
-			require.Contains(t, sh.Output(run+mustFail), "may belong to another application")
-			server.execAs("admin", "DROP ROLE cdc")
+			refused := sh.Output("PGOPTIONS=-cclient_min_messages=log " + run + mustFail)
+			require.Contains(t, refused, "may belong to another application")
+			require.NotContains(t, refused, "$ecret")
+			require.Contains(t, sh.Output("EBB_DB_PASSWORD= "+run+mustFail), "set the environment variable EBB_DB_PASSWORD")
+			require.Equal(t, "cdc\n", listRoles("true"))
 
 			server.execAs("admin", "CREATE ROLE stranger LOGIN PASSWORD $p$"+rolePassword+"$p$")
 			denied := sh.Output(`psql "$STRANGER_DSN" --file ` + rolesFile + mustFail)
 			require.Contains(t, denied, "permission denied")
 			require.NotContains(t, denied, "$ecret", "the server logs the same error")
+
+			require.Contains(t, sh.Output("CONSOLE_DB_PASSWORD= CDC_DB_PASSWORD= "+run+" 2>&1"), "skipped the role console")
+			require.Equal(t, "cdc\nebb\npipeline\n", listRoles("true"))
+			require.Equal(t, "ebb\n", listRoles(c.replicates), "cdc is another application's")
+			server.execAs("admin", "DROP ROLE cdc")
 
 			followManagedGuide(t, sh)
 			sh.Run("EBB_DB_PASSWORD=other CDC_DB_PASSWORD= " + run)
@@ -173,6 +178,7 @@ type managedInstallation struct {
 
 	t                 *testing.T
 	own, source       managedServer
+	database          string // the name of Ebb's database, and of its owner
 	sim               *harness.Sim
 	orders            *harness.Orders
 	services          harness.Processes
@@ -182,42 +188,60 @@ type managedInstallation struct {
 }
 
 // createOwnDatabase runs the roles file, and returns the name of the database and its owner. That is
-// not ebb, because the cluster needs its superuser of that name for a failover.
-func createOwnDatabase(t *testing.T, server managedServer) (name string) {
+// not ebb, because the cluster needs its superuser of that name for a failover. env overrides the passwords.
+func createOwnDatabase(t *testing.T, server managedServer, env ...string) (name string) {
 	name = "sagas"
 	sh := server.newAdministrator()
 	path := filepath.Join(sh.Dir, rolesFile)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(path, regexp.MustCompile(`\bebb\b`).ReplaceAll(text, []byte(name)), 0o600))
-	sh.Run(`psql "$ADMIN_DSN" --file ` + rolesFile)
+	sh.Run(strings.Join(env, " ") + ` psql "$ADMIN_DSN" --file ` + rolesFile)
 	return name
 }
 
-func installOnManagedServers(t *testing.T) *managedInstallation {
+// prepareManagedServers installs the sample, but starts no service. roleEnv is passed to createOwnDatabase.
+func prepareManagedServers(t *testing.T, roleEnv ...string) *managedInstallation {
 	m := &managedInstallation{t: t, own: startManagedServer(t), source: startManagedServer(t)}
 	m.own.addRDSRole()
-	database := createOwnDatabase(t, m.own)
+	m.database = createOwnDatabase(t, m.own, roleEnv...)
 	m.own.honorRDSRole()
 	m.source.addRDSRole()
 	m.source.execAs("admin", "CREATE ROLE shop LOGIN PASSWORD $p$"+rolePassword+"$p$", "GRANT rds_replication TO shop",
 		"GRANT shop TO admin", "CREATE DATABASE orders OWNER shop")
 	m.source.honorRDSRole()
 
-	env := append(harness.StartKafka(t), "EBB_DSN="+m.own.dsnOf(database, database), "SAMPLE_DSN="+m.source.dsnOf("shop", "orders"))
+	env := append(harness.StartKafka(t), "EBB_DSN="+m.own.dsnOf(m.database, m.database), "SAMPLE_DSN="+m.source.dsnOf("shop", "orders"))
 	sample := harness.InstallSample(t, env...)
 	m.Installation = sample.Installation
 	m.sim = sample.Sim
-	as := func(role string) *harness.Installation { return m.With("EBB_DSN=" + m.own.dsnOf(role, database)) }
-	m.services = slices.Concat(as("pipeline").LaunchServices("consumer", "compensator", "producer"),
-		as(database).LaunchServices("monitor"), as("cdc").LaunchServices("relay"))
-	m.services = append(m.services, as("pipeline").LaunchSampleHandler())
+	return m
+}
+
+func installOnManagedServers(t *testing.T) *managedInstallation {
+	m := prepareManagedServers(t)
+	m.launchSeparateServices()
+	m.startSample()
+	return m
+}
+
+func (m *managedInstallation) as(role string) *harness.Installation {
+	return m.With("EBB_DSN=" + m.own.dsnOf(role, m.database))
+}
+
+func (m *managedInstallation) launchSeparateServices() {
+	m.services = slices.Concat(m.services, m.as("pipeline").LaunchServices("consumer", "compensator"),
+		m.as(m.database).LaunchServices("monitor"), m.as("cdc").LaunchServices("relay"))
 	m.consumer = m.services.Named("consumer")[0]
 	m.monitor = m.services.Named("monitor")[0]
-	producer := m.services.Named("producer")[0]
+}
+
+// startSample starts the sample's order service and its Go handler.
+func (m *managedInstallation) startSample() {
+	producer := m.as("pipeline").LaunchServices("producer")[0]
+	m.services = append(m.services, producer, m.as("pipeline").LaunchSampleHandler())
 	producer.AwaitReady()
 	m.orders = producer.Orders()
-	return m
 }
 
 // placeAndCancel completes one order and then cancels it.
@@ -241,6 +265,28 @@ func (m *managedInstallation) requireHealthy() {
 	for _, s := range m.services {
 		require.False(m.t, s.HasLine("permission denied"), s.Name())
 	}
+}
+
+// The logins that are added later must work without another migration.
+func TestManaged_OneProcessNeedsOnlyTwoRoles(t *testing.T) {
+	t.Parallel()
+	requirePrograms(t, "psql")
+	m := prepareManagedServers(t, "CONSOLE_DB_PASSWORD=", "CDC_DB_PASSWORD=")
+	require.Error(t, testkit.Pool(t, m.own.dsnOf("cdc", m.database)).Ping(t.Context()))
+	all := m.LaunchServices("all")
+	m.services = all
+	m.startSample()
+	m.placeAndCancel("first")
+	m.requireHealthy()
+
+	createOwnDatabase(t, m.own)
+	m.own.honorRDSRole()
+	m.launchSeparateServices()
+	m.services = append(m.services, m.as("console").LaunchServices("console")...)
+	all.Stop()
+	m.services[1:].AwaitReady()
+	m.placeAndCancel("after-move")
+	m.requireHealthy()
 }
 
 func TestManaged_RecoversFromFailoversWithoutSuperuser(t *testing.T) {
