@@ -9,7 +9,7 @@ scrape_configs:
   - job_name: ebb
     static_configs:
       - targets: ["all:8081"]
-        labels: { service: all }
+        labels: { service: monitor } # the alerts look for the process that runs the monitor
   # Your own services.
   - job_name: services
     file_sd_configs:

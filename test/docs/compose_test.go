@@ -78,10 +78,11 @@ func TestCompose_ServicesReadOnlyTheSecretsThatTheyNeed(t *testing.T) {
 		"console":     "encryption.env users",
 		"consumers":   "destinations.env encryption.env destinations",
 		"compensator": "sources.env destinations.env encryption.env sources destinations",
+		"all":         "sources.env destinations.env encryption.env sources destinations users",
 		"handler":     "encryption.env",
 	}
 	require.Equal(t, allowed["consumers"], composeServices(t, "deploy/compose/ebb.yml")["consumers"].secrets())
-	for _, file := range []string{"ebb.yml", "handler.yml", "relay.yml", "sample.yml", "scale.yml", "secure.yml", "users.yml"} {
+	for _, file := range []string{"all.yml", "ebb.yml", "handler.yml", "relay.yml", "sample.yml", "scale.yml", "secure.yml", "users.yml"} {
 		for name, s := range composeServices(t, "deploy/compose/"+file) {
 			own := "handlers/" + strings.TrimPrefix(name, "handler-")
 			paths := append(strings.Fields(allowed[name]), own, own+".env")
