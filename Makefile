@@ -83,6 +83,10 @@ compose-test: build ## Test the Docker Compose stacks of a new project and of th
 compose-recover-test: build ## Test backup, restore and deploy/compose/recover
 	$(COMPOSE_TESTS) -run TestRecover $(COMPOSE_TEST_FLAGS)
 
+.PHONY: compose-one-process-test
+compose-one-process-test: build ## Test the guide to running Ebb as one process, and its Compose override
+	$(COMPOSE_TESTS) -run TestOneProcess $(COMPOSE_TEST_FLAGS)
+
 .PHONY: compose-secure-test
 compose-secure-test: build ## Test the stack with TLS and authentication, and verify access controls
 	$(COMPOSE_TESTS) -run TestSecure $(COMPOSE_TEST_FLAGS)

@@ -44,6 +44,7 @@ jobs:
           - contract
           - compose-test
           - compose-recover-test
+          - compose-one-process-test
           - compose-secure-test
           - compose-scale-test
           - kubernetes-test

@@ -138,8 +138,9 @@ type hotel struct {
 	ledger  fakeapi.Ledger // paths of the calls that have taken effect, by booking
 }
 
-// deployHotel runs the deployment guide until the project is ready for bookings.
-func deployHotel(t *testing.T) *hotel {
+// deployHotel runs the deployment guide until the project is ready for bookings. The overrides are
+// compose files.
+func deployHotel(t *testing.T, overrides ...string) *hotel {
 	t.Helper()
 	steps := documentedBlocks(t, deployPage, "Deploy a project")
 	require.LessOrEqual(t, strings.Count(strings.Join(steps, ""), "\n"), 8, "the guide has too many commands")
@@ -150,14 +151,18 @@ func deployHotel(t *testing.T) *hotel {
 
 	h.dir = t.TempDir()
 	h.run(t, "umask 077; "+steps[0])
-	h.useFiles(t, "docker-compose.yml")
+	h.useFiles(t, append([]string{"docker-compose.yml"}, overrides...)...)
 	h.writeFile(t, "secrets/sources.env", strings.ReplaceAll(documentedFile(t, deployPage, "secrets/sources.env"), "5432", databasePort))
 	h.writeFile(t, "secrets/destinations.env",
 		strings.ReplaceAll(documentedFile(t, deployPage, "secrets/destinations.env"), "9000", apiPort))
 	h.run(t, "umask 077; echo "+paymentsKey+" >secrets/destinations/payments-key") // only `ebb init` has admitted the containers
 	h.run(t, steps[1])
 	added := h.run(t, steps[2])
-	require.Contains(t, added, "reader: Debezium\n")
+	if slices.Contains(overrides, oneProcessFile) {
+		require.Contains(t, added, "reader: Ebb's relay")
+	} else {
+		require.Contains(t, added, "reader: Debezium\n")
+	}
 	require.NotContains(t, added, "EBB_CDC_PASSWORD")
 	h.writeFile(t, "consumers/payments.yaml", fmt.Sprintf(hotelDestination, "payments", "charge", ""))
 	h.writeFile(t, "consumers/rooms.yaml", fmt.Sprintf(hotelDestination, "rooms", "reserve", "after: payments"))
