@@ -244,7 +244,9 @@ func (h *hotel) testFaultyFile(t *testing.T) {
 func (h *hotel) requireSignIn(t *testing.T) {
 	t.Helper()
 	require.Equal(t, "200", h.consoleStatus(t))
-	h.run(t, "mkdir secrets/users; echo 'users: []' >secrets/users/users.yaml")
+	h.run(t, `mkdir secrets/users
+		hash=$(openssl rand -hex 32)
+		echo "users: [{ name: ada, role: admin, token_sha256: '$hash' }]" >secrets/users/users.yaml`)
 	h.addFiles(t, "deploy/compose/users.yml")
 	h.up(t)
 	require.Equal(t, "401", h.consoleStatus(t))
