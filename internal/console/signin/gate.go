@@ -46,7 +46,7 @@ func NewGate(cfg Config) (*Gate, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.users, err = readUsers(g.UsersFile, false)
+	g.users, err = readUsers(g.UsersFile)
 	return g, err
 }
 
@@ -62,7 +62,7 @@ func (g *Gate) current() *users {
 	}
 	var changed *users
 	if err == nil {
-		changed, err = readUsers(g.UsersFile, true) // removing the last user must revoke their access
+		changed, err = readUsers(g.UsersFile)
 	}
 	switch {
 	case err == nil:

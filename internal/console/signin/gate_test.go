@@ -175,7 +175,7 @@ func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 	t.Parallel()
 	const user = "users: [{ name: ada, role: admin }]\n"
 	for text, want := range map[string]string{
-		"users: []":              "users must not be empty; add at least one user",
+		"":                       "the file is empty; add at least one user",
 		"users: [{ name: ada }]": `users[0].role: invalid role ""; use viewer, operator, admin, callback or outcomes`,
 		"users: [{ name: hooks, role: callback }]":                   "users[0].token_sha256 is required for the callback role",
 		"users: [{ name: hooks, role: callback, destinations: [] }]": "users[0].destinations is required for the callback role",
@@ -229,6 +229,10 @@ func TestGate_RemovingLastUserRevokesAccess(t *testing.T) {
 		h := protected(t, path)
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		status, _, _ := send(h, "GET", "/", "Authorization", "Bearer "+adaToken)
+		require.Equal(t, http.StatusUnauthorized, status, text)
+
+		restarted := protected(t, path)
+		status, _, _ = send(restarted, "GET", "/", "Authorization", "Bearer "+adaToken)
 		require.Equal(t, http.StatusUnauthorized, status, text)
 	}
 }

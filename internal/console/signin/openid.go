@@ -106,7 +106,7 @@ func (o *openID) loadSecrets() error {
 
 // readSecret returns a file's text without surrounding white space. An empty file is an error.
 func readSecret(path string) (string, error) {
-	secretfile.Reserve(path) // `ebb up` also calls destinations
+	secretfile.Reserve(path) // `ebb run all` also calls destinations
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", fmt.Errorf("file is unreadable: %w", secretfile.Explain(err))

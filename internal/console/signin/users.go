@@ -56,8 +56,8 @@ type proxy struct {
 
 // readUsers loads a users file and the secrets it references. Validation errors name the field and
 // the expected value.
-func readUsers(path string, allowNone bool) (*users, error) {
-	secretfile.Reserve(path) // `ebb up` also calls destinations
+func readUsers(path string) (*users, error) {
+	secretfile.Reserve(path) // `ebb run all` also calls destinations
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, secretfile.Explain(err)
@@ -66,8 +66,9 @@ func readUsers(path string, allowNone bool) (*users, error) {
 	if err := yaml.UnmarshalWithOptions(text, u, yaml.Strict()); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	// A zero-length file is probably being written.
-	problems := []error{check(len(u.Users) > 0 || allowNone && len(text) > 0, "users must not be empty; add at least one user with a role")}
+	// A zero-length file is probably being written. Any other file without users revokes all access. It must also be
+	// valid at startup, or the next restart of `ebb run all` would stop the orders.
+	problems := []error{check(len(text) > 0, "the file is empty; add at least one user with a role")}
 	for i := range u.Users {
 		problems = append(problems, u.Users[i].parse(fmt.Sprintf("users[%d]", i)))
 	}
