@@ -92,6 +92,8 @@ console:
 #     image: registry.example.com/invoices:1.4.0
 #     destinations: [invoices, credit-notes] # those that the program serves; defaults to its name
 #     secrets: { env: ebb-invoices, files: ebb-invoices-files }
+#     env: { ADDRESS: "0.0.0.0:9000" } # in the form of `env` above, which it overrides
+#     ports: { http: 9000 } # the TCP ports of the program's own API, for the Service RELEASE-handler-NAME
 #     replicas: 2
 #     resources: { limits: { memory: 1Gi } }
 handlers: {}
@@ -105,6 +107,11 @@ resources:
   default:
     requests: { cpu: 100m, memory: 128Mi }
     limits: { memory: 512Mi }
+
+# How long each Job may take, including its retries and the pull of its image. Kubernetes then stops the Job, and the
+# release fails. Keep this below Helm's --timeout. To give a long migration more time, raise both that flag and
+# components.migrate.jobDeadlineSeconds. The minimum is 180, because verify waits up to two minutes for the handlers.
+jobDeadlineSeconds: 840
 
 # These resources require Prometheus Operator.
 monitoring:
@@ -122,10 +129,14 @@ networkPolicy:
   # The TCP ports of PostgreSQL, Kafka, the schema registry, Kafka Connect, and any identity provider or trace
   # collector. They are open to any host. For a server in the cluster, list the port of its pods, not of its Service.
   egressPorts: [443, 4318, 5432, 8080, 8083, 9092]
-  # Who may reach the console, such as your ingress controller and the services that query outcomes. For example:
+  # Who may reach the console, such as your ingress controller and the services that query outcomes. The Go
+  # handlers always may. For example:
   #
   #   - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: ingress } }
   consoleFrom: []
+  # Who may reach the `ports` of the Go handlers, in the same form. The consumers, the compensator and the handlers
+  # always may.
+  handlersFrom: []
   # Who may read the metrics, in the same form.
   metricsFrom: []
 
@@ -137,6 +148,7 @@ serviceAccountName: ""
 commonLabels: {}
 
 # These apply to every pod.
+imagePullPolicy: IfNotPresent
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
@@ -160,8 +172,9 @@ extraInitContainers: []
 # These run as sidecars, such as a database proxy. They start before Ebb and stop after it, also in Jobs.
 extraContainers: []
 
-# Overrides serviceAccountName, or any of the above values for every pod, for one component or handler-NAME. Maps are
-# merged, and lists are replaced. A volume with the destinations' secrets must also reach check-destinations.
+# Overrides serviceAccountName, jobDeadlineSeconds, or any of the above values for every pod, for one component or
+# handler-NAME. Maps are merged, and lists are replaced. A volume with the destinations' secrets must also reach
+# check-destinations.
 #
 #   console:
 #     nodeSelector: { pool: web }

@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -126,6 +127,7 @@ func TestValues_AreApplied(t *testing.T) {
 		require.Equal(t, "orders", pod.Spec.NodeSelector["pool"], component)
 		require.Equal(t, "orders", pod.Spec.Tolerations[0].Key, component)
 		require.Equal(t, "registry", pod.Spec.ImagePullSecrets[0].Name, component)
+		require.Equal(t, corev1.PullAlways, pod.Spec.Containers[0].ImagePullPolicy, component)
 	}
 	for component, memory := range map[string]string{"relay": "1Gi", "handler-invoices": "2Gi", "monitor": "512Mi"} {
 		resources := pods[component].Spec.Containers[0].Resources
@@ -169,12 +171,68 @@ func TestValues_AreRejected(t *testing.T) {
 		"console.ingress.host=example.com,console.usersSecret=users":                         "tlsEndsUpstream",
 		"networkPolicy.enabled=true,monitoring.podMonitor=true":                              "networkPolicy.metricsFrom",
 		"networkPolicy.enabled=true,console.ingress.host=example.com,console.usersSecret=us": "networkPolicy.consoleFrom",
+
+		"imagePullPolicy=always":                       "imagePullPolicy",
+		"jobDeadlineSeconds=120":                       "jobDeadlineSeconds",
+		"components.relay.jobDeadlineSeconds=300":      "are Jobs",
+		`commonLabels.app\.kubernetes\.io/version=one`: "the chart sets it",
+		`commonLabels.helm\.sh/chart=shop`:             "the chart sets it",
+		"env.EBB_POOL_SIZE=many":                       "EBB_POOL_SIZE",
+
+		"handlers.books.image=books,handlers.books.env.EBB_OPS=:9000":                    "remove handlers.books.env.EBB_OPS",
+		"handlers.books.image=books,handlers.books.env.DSN=postgres://app:s3cret@db":     "that handlers.books.secrets.env names",
+		"handlers.books.image=books,handlers.books.ports.http=8081":                      "serve the health checks",
+		"handlers.books.image=books,handlers.books.ports.ops=9000":                       "serve the health checks",
+		"handlers.books.image=books,handlers.books.ports.a=80,handlers.books.ports.b=80": "same port twice",
+		"networkPolicy.handlersFrom[0].ipBlock.cidr=::/0":                                "restrict nothing",
+		"networkPolicy.enabled=true,networkPolicy.handlersFrom[0].ipBlock.cidr=::/0":     "allows nothing",
 	} {
 		_, err := p.tryTemplate("--set=" + values)
 		require.Error(t, err, values)
 		_, output, _ := strings.Cut(err.Error(), "exit status")
 		require.Contains(t, output, problem)
 	}
+}
+
+func TestLabels_NameTheVersions(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	const chart = "apiVersion: v2\nname: ebb\nversion: %s\nappVersion: %s\n"
+	p.write(t, "Chart.yaml", fmt.Sprintf(chart, "1.0.0+abc", "v1.0.0"))
+	all := p.render(t, everything)
+	for name, object := range all {
+		require.Equal(t, "v1.0.0", object.GetLabels()["app.kubernetes.io/version"], name)
+		require.Equal(t, "ebb-1.0.0_abc", object.GetLabels()["helm.sh/chart"], name)
+	}
+	for component, pod := range all.pods() {
+		require.Equal(t, "v1.0.0", pod.Labels["app.kubernetes.io/version"], component)
+	}
+
+	p.write(t, "Chart.yaml", fmt.Sprintf(chart, "1.0.0+def", "v1.0.0"))
+	require.Equal(t, all.pods(), p.render(t, everything).pods(), "with Flux, every commit would replace the pods")
+
+	// A selector must outlast an upgrade, so each resource's and each pod's own label must be the only mentions.
+	text, err := p.tryTemplate(everything)
+	require.NoError(t, err)
+	require.Equal(t, len(all)+len(all.pods()), strings.Count(text, "app.kubernetes.io/version"))
+	require.Equal(t, len(all), strings.Count(text, "helm.sh/chart"))
+}
+
+func TestJobs_HaveDeadlines(t *testing.T) {
+	t.Parallel()
+	deadlines := func(all manifests) map[string]int64 {
+		seconds := map[string]int64{}
+		for _, object := range all {
+			if job, ok := object.(*batchv1.Job); ok {
+				seconds[job.Labels["app.kubernetes.io/component"]] = *job.Spec.ActiveDeadlineSeconds
+			}
+		}
+		return seconds
+	}
+	require.Equal(t, map[string]int64{"migrate": 840, "check-sources": 840, "check-destinations": 840, "verify": 840},
+		deadlines(newProject(t).render(t)))
+	require.Equal(t, map[string]int64{"migrate": 1000000, "check-sources": 300, "check-destinations": 300, "verify": 300},
+		deadlines(renderExtended(t)))
 }
 
 func TestRelay_HasAStandby(t *testing.T) {

@@ -44,10 +44,12 @@ func TestExtensions_CanDifferByComponent(t *testing.T) {
 	require.Equal(t, []corev1.Container{sidecar, prepare}, migrate.InitContainers)
 	require.Equal(t, "1Gi", migrate.Containers[0].Resources.Limits.Memory().String())
 	require.Empty(t, migrate.NodeSelector)
+	require.Equal(t, corev1.PullNever, migrate.Containers[0].ImagePullPolicy)
 
 	relay := pods["relay"].Spec
 	require.Equal(t, []corev1.Container{prepare}, relay.InitContainers)
 	require.Equal(t, "streams", relay.NodeSelector["pool"])
+	require.Equal(t, corev1.PullIfNotPresent, relay.Containers[0].ImagePullPolicy)
 	require.False(t, *relay.Containers[0].SecurityContext.ReadOnlyRootFilesystem)
 }
 

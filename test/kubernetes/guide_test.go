@@ -16,11 +16,13 @@ import (
 
 func TestGuide(t *testing.T) {
 	startInfrastructure(t)
+	t.Run("GoProgram", deployTravelAgency) // it removes its installation, even if it fails
 	p := newProject(t)
 	p.addSource(t, "purchase", "aggregate_id") // Debezium streams this source
 	p.addSource(t, "rental", "$.order")        // a key that is a path needs the relay
 	p.addValues(t, read(t, "testdata/values.yaml"))
 	p.createSecrets(t)
+	connections := watchConnections(t, p.shell)
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)
@@ -43,6 +45,7 @@ func TestGuide(t *testing.T) {
 		if !t.Run(step.name, step.run) {
 			return // the cluster is in an unknown state
 		}
+		connections.requireWithinNotes(t, step.name)
 	}
 }
 

@@ -10,6 +10,12 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: {{ .component }}
 {{- end }}
 
+{{/* ebb.labels labels a resource or a pod. A selector must not have the version. It takes root and component. */}}
+{{- define "ebb.labels" -}}
+{{ include "ebb.selector" . }}
+app.kubernetes.io/version: {{ .root.Chart.AppVersion | quote }}
+{{- end }}
+
 {{/*
 ebb.metadata names and labels a resource. It takes root and component, and optionally a suffix for the name and more
 labels.
@@ -18,8 +24,10 @@ labels.
 name: {{ list .root.Release.Name .component .suffix | compact | join "-" }}
 namespace: {{ .root.Release.Namespace | quote }}
 labels:
-  {{- include "ebb.selector" . | nindent 2 }}
+  {{- include "ebb.labels" . | nindent 2 }}
   app.kubernetes.io/managed-by: {{ .root.Release.Service }}
+  {{- /* Flux adds each commit to the chart's version, so a pod with this label would be replaced at every commit. */}}
+  helm.sh/chart: {{ print .root.Chart.Name "-" .root.Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." | quote }}
   {{- with merge (dict) (.labels | default dict) .root.Values.commonLabels }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
@@ -91,3 +99,6 @@ data:
 {{- define "ebb.applyArgs" -}}
 {{- list "apply" (print "--partitions=" .Values.partitions) (print "--by=Helm release " .Release.Name) | toJson }}
 {{- end }}
+
+{{/* ebb.relayReplicas returns the number of the relay's pods. */}}
+{{- define "ebb.relayReplicas" }}2{{ end }}

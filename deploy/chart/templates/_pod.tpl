@@ -12,6 +12,7 @@ ebb.pod renders the template of every pod. It takes:
   caller       Whether the pod calls destinations.
   hook         Whether the pod belongs to a Job.
   users        The Secret with the users of a console that listens outside its pod, or nothing.
+  ports        The ports of the pod's Service, such as {"http": 8080}, or nothing.
   env          More environment variables.
   image        An image other than Ebb's.
   resources    Overrides of the default resources.
@@ -21,7 +22,7 @@ ebb.pod renders the template of every pod. It takes:
 {{- $values := include "ebb.podValues" . | fromYaml -}}
 metadata:
   labels:
-    {{- include "ebb.selector" . | nindent 4 }}
+    {{- include "ebb.labels" . | nindent 4 }}
     {{- if .caller }}
     ebb/caller: "true"
     {{- end }}
@@ -122,6 +123,7 @@ root and secrets.
 {{- $overrides := .resources | default (get $values.resources .component) | default dict -}}
 name: ebb
 image: {{ .image | default $values.image | quote }}
+imagePullPolicy: {{ $values.imagePullPolicy }}
 {{- with .args }}
 args: {{ toJson . }}
 {{- end }}
@@ -188,7 +190,11 @@ takes pod, and env or files as kind.
     {{- $_ := set $env "EBB_CONSOLE_URL" (print "https://" .host) }}
   {{- end }}
 {{- end }}
-{{- $env = mergeOverwrite $env (deepCopy $values.env) (.env | default dict) }}
+{{- $env = mergeOverwrite $env (deepCopy $values.env) }}
+{{- /* A merge would combine two valueFroms of the same variable. */}}
+{{- range $name, $value := .env }}
+  {{- $_ := set $env $name (deepCopy $value) }}
+{{- end }}
 {{- range $group := .secrets }}
   {{- $env = mergeOverwrite $env (dig $group "variables" dict $values.secrets | deepCopy) }}
 {{- end }}
@@ -233,8 +239,8 @@ takes pod, and env or files as kind.
 {{- define "ebb.portsAndProbes" -}}
 ports:
   - { name: ops, containerPort: 8081 }
-  {{- if .users }}
-  - { name: http, containerPort: 8080 }
+  {{- range $name, $port := .ports }}
+  - { name: {{ $name | quote }}, containerPort: {{ int $port }} }
   {{- end }}
 {{- /* Allows two minutes for a slow database or broker. */}}
 startupProbe:
@@ -247,12 +253,15 @@ livenessProbe:
   periodSeconds: 10
   timeoutSeconds: 5
   failureThreshold: 6
-{{- /* A console that is not ready explains why, so it stays in its Service. */}}
+{{- /*
+A pod stays in its Service while Ebb is not ready. The console then explains why, and a handler's program keeps writing
+orders to its outbox.
+*/}}
 readinessProbe:
-  httpGet: { path: {{ if .users }}/healthz{{ else }}/readyz{{ end }}, port: ops }
+  httpGet: { path: {{ if .ports }}/healthz{{ else }}/readyz{{ end }}, port: ops }
   periodSeconds: 5
   timeoutSeconds: 4
-{{- if .users }}
+{{- if .ports }}
 {{- /* Keeps serving until the Service no longer sends requests to the pod. */}}
 lifecycle:
   preStop: { sleep: { seconds: 5 } }

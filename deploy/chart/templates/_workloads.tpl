@@ -1,5 +1,6 @@
 {{/*
-ebb.deployment renders a Deployment. It takes the arguments of ebb.pod, and one of these:
+ebb.deployment renders a Deployment, and a Service if its pods have ports. It takes the arguments of ebb.pod, and one of
+these:
 
   single      Never run two pods, not even during an upgrade.
   replicas    Run this many pods, with a disruption budget.
@@ -41,6 +42,20 @@ spec:
     matchLabels:
       {{- include "ebb.selector" . | nindent 6 }}
 {{- end }}
+{{- if .ports }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "ebb.metadata" . | nindent 2 }}
+spec:
+  selector:
+    {{- include "ebb.selector" . | nindent 4 }}
+  ports:
+    {{- range $name, $port := .ports }}
+    - { name: {{ $name | quote }}, port: {{ int $port }}, targetPort: {{ $name | quote }} }
+    {{- end }}
+{{- end }}
 {{- end }}
 
 {{/*
@@ -61,6 +76,7 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: {{ .retries }}
+  activeDeadlineSeconds: {{ (include "ebb.podValues" . | fromYaml).jobDeadlineSeconds | int }}
   ttlSecondsAfterFinished: 3600
   template:
     {{- $pod | nindent 4 }}

@@ -2,7 +2,9 @@
 {{- $names := dict "root" $ "component" "console" }}
 
 {{- $env := dict "EBB_HTTP" "127.0.0.1:8080" }}
+{{- $ports := dict }}
 {{- if $console.usersSecret }}
+  {{- $ports = dict "http" 8080 }}
   {{- $env = dict "EBB_HTTP" "0.0.0.0:8080" "EBB_USERS" "/etc/ebb/users/users.yaml" }}
   {{- /* The console refuses a request for an unknown hostname. It knows those that end with .svc. */}}
   {{- $service := printf "%s-console.%s" .Release.Name .Release.Namespace }}
@@ -15,23 +17,11 @@
   "role" "console"
   "secrets" (list "shared" "encryption")
   "env" $env
+  "ports" $ports
   "users" $console.usersSecret
   "replicas" $console.replicas
   "service" true
 ) $names) }}
-
-{{- if $console.usersSecret }}
----
-apiVersion: v1
-kind: Service
-metadata:
-  {{- include "ebb.metadata" $names | nindent 2 }}
-spec:
-  selector:
-    {{- include "ebb.selector" $names | nindent 4 }}
-  ports:
-    - { name: http, port: 8080, targetPort: http }
-{{- end }}
 
 {{- with $console.ingress }}
 {{- if .host }}

@@ -10,6 +10,27 @@ egress:
       {{- end }}
 {{- end }}
 
+{{- /* ebb.ingressPolicy lets peers reach a component. It takes root, component, the peers as from, and ports by name. */}}
+{{- define "ebb.ingressPolicy" }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "ebb.metadata" . | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "ebb.selector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        {{- toYaml .from | nindent 8 }}
+      ports:
+        {{- range .ports }}
+        - { protocol: TCP, port: {{ int . }} }
+        {{- end }}
+{{- end }}
+
 {{- with .Values.networkPolicy }}
 {{- if .enabled }}
 ---
@@ -60,22 +81,24 @@ spec:
         - namespaceSelector: {}
         - ipBlock: { cidr: 0.0.0.0/0, except: [169.254.0.0/16] }
         - ipBlock: { cidr: "::/0", except: ["fe80::/10", "fd00:ec2::254/128"] }
-{{- with .consoleFrom }}
----
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  {{- include "ebb.metadata" (dict "root" $ "component" "console") | nindent 2 }}
-spec:
-  podSelector:
-    matchLabels:
-      {{- include "ebb.selector" (dict "root" $ "component" "console") | nindent 6 }}
-  policyTypes: [Ingress]
-  ingress:
-    - from:
-        {{- toYaml . | nindent 8 }}
-      ports:
-        - { protocol: TCP, port: 8080 }
+
+{{- /* A handler's program may forward a provider's webhook to the console, or query an outcome. */}}
+{{- $consoleFrom := .consoleFrom }}
+{{- range $name, $_ := $.Values.handlers }}
+  {{- $labels := include "ebb.selector" (dict "root" $ "component" (print "handler-" $name)) | fromYaml }}
+  {{- $consoleFrom = append $consoleFrom (dict "podSelector" (dict "matchLabels" $labels)) }}
+{{- end }}
+{{- if $consoleFrom }}
+  {{- include "ebb.ingressPolicy" (dict "root" $ "component" "console" "from" $consoleFrom "ports" (dict "http" 8080)) }}
+{{- end }}
+
+{{- /* A handler's program may receive outcomes, or serve the API of an HTTP destination. */}}
+{{- $callers := set (include "ebb.releaseLabels" $ | fromYaml) "ebb/caller" "true" }}
+{{- $handlersFrom := append .handlersFrom (dict "podSelector" (dict "matchLabels" $callers)) }}
+{{- range $name, $handler := $.Values.handlers }}
+  {{- with $handler.ports }}
+    {{- include "ebb.ingressPolicy" (dict "root" $ "component" (print "handler-" $name) "from" $handlersFrom "ports" .) }}
+  {{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -28,7 +28,7 @@
   "role" "cdc"
   "secrets" (list "shared" "sources")
   "service" true
-  "replicas" 2
+  "replicas" (include "ebb.relayReplicas" $)
 ) }}
 
 {{- /*
@@ -59,6 +59,8 @@ instead of scaling it to zero.
   "image" $handler.image
   "secrets" (list "shared" "encryption")
   "handler" $name
+  "env" $handler.env
+  "ports" $handler.ports
   "replicas" (dig "replicas" 1 $handler)
   "resources" $handler.resources
 ) $caller) }}

@@ -24,16 +24,37 @@
   "EBB_HTTP" "set console.usersSecret to expose the console"
   "EBB_USERS" "set console.usersSecret instead"
 }}
-{{- range $name, $advice := $reserved }}
-  {{- if hasKey $.Values.env $name }}
-    {{- fail (printf "remove env.%s: %s" $name $advice) }}
+{{- $environments := dict "env" .Values.env }}
+{{- range $name, $handler := .Values.handlers }}
+  {{- $_ := set $environments (printf "handlers.%s.env" $name) $handler.env }}
+{{- end }}
+{{- range $path, $env := $environments }}
+  {{- $secret := ternary "secrets.shared.env" ($path | trimSuffix "env" | printf "%ssecrets.env") (eq $path "env") }}
+  {{- range $name, $value := $env }}
+    {{- with get $reserved $name }}
+      {{- fail (printf "remove %s.%s: %s" $path $name .) }}
+    {{- end }}
+    {{- /* Kubernetes replaces $(NAME) with a variable from a Secret. */}}
+    {{- if regexMatch "://[^/:@]*:[^$/@][^/@]*@|password *= *'?[^$' ]" (toString $value) }}
+      {{- fail (printf "%s.%s has a password: write $(EBB_PASSWORD) in its place, and put EBB_PASSWORD in the Secret that %s names" $path $name $secret) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 
-{{- /* Kubernetes replaces $(NAME) with a variable from a Secret. */}}
-{{- range $name, $value := .Values.env }}
-  {{- if regexMatch "://[^/:@]*:[^$/@][^/@]*@|password *= *'?[^$' ]" (toString $value) }}
-    {{- fail (printf "env.%s has a password: write $(EBB_PASSWORD) in its place, and put EBB_PASSWORD in the Secret that secrets.shared.env names" $name) }}
+{{- $hasHandlerPorts := false }}
+{{- range $name, $handler := .Values.handlers }}
+  {{- with $handler.ports }}
+    {{- $hasHandlerPorts = true }}
+    {{- if or (hasKey . "ops") (has "8081" (values . | toStrings)) }}
+      {{- fail (printf "handlers.%s.ports cannot have the name ops or the port 8081, which serve the health checks" $name) }}
+    {{- end }}
+    {{- if ne (len .) (values . | toStrings | uniq | len) }}
+      {{- fail (printf "handlers.%s.ports has the same port twice" $name) }}
+    {{- end }}
+    {{- $service := printf "%s-handler-%s" $.Release.Name $name }}
+    {{- if gt (len $service) 63 }}
+      {{- fail (printf "shorten the name of handlers.%s: that of its Service, %s, can have at most 63 characters" $name $service) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 
@@ -44,7 +65,8 @@
 {{- end }}
 
 {{- $components := list "apply" "cli" "compensator" "console" "consumers" "monitor" "relay" }}
-{{- $components = concat $components (list "migrate" "check-sources" "check-destinations" "verify") }}
+{{- $jobs := list "migrate" "check-sources" "check-destinations" "verify" }}
+{{- $components = concat $components $jobs }}
 {{- range $name, $_ := .Values.handlers }}
   {{- $components = append $components (print "handler-" $name) }}
 {{- end }}
@@ -53,11 +75,14 @@
   {{- if not (has $name $components) }}
     {{- fail (printf "components.%s is not one of %s" $name (join ", " $components)) }}
   {{- end }}
+  {{- if and $overrides.jobDeadlineSeconds (not (has $name $jobs)) }}
+    {{- fail (printf "remove components.%s.jobDeadlineSeconds: only %s are Jobs" $name (join ", " $jobs)) }}
+  {{- end }}
   {{- $labels = concat $labels (keys ($overrides.podLabels | default dict)) }}
 {{- end }}
 
 {{- range $labels }}
-  {{- if regexMatch "^(app\\.kubernetes\\.io/(name|instance|component|managed-by)$|ebb/)" . }}
+  {{- if regexMatch "^(app\\.kubernetes\\.io/(name|instance|component|version|managed-by)$|helm\\.sh/chart$|ebb/)" . }}
     {{- fail (printf "remove the label %s: the chart sets it, or selects pods by it" .) }}
   {{- end }}
 {{- end }}
@@ -82,8 +107,11 @@
 {{- end }}
 
 {{- with .Values.networkPolicy }}
-  {{- if and (not .enabled) (or .consoleFrom .metricsFrom) }}
-    {{- fail "set networkPolicy.enabled, or consoleFrom and metricsFrom restrict nothing" }}
+  {{- if and (not .enabled) (or .consoleFrom .handlersFrom .metricsFrom) }}
+    {{- fail "set networkPolicy.enabled, or consoleFrom, handlersFrom and metricsFrom restrict nothing" }}
+  {{- end }}
+  {{- if and .handlersFrom (not $hasHandlerPorts) }}
+    {{- fail "set handlers.NAME.ports, or networkPolicy.handlersFrom allows nothing" }}
   {{- end }}
   {{- if and .enabled $ingress.host (not .consoleFrom) }}
     {{- fail "list your ingress controller in networkPolicy.consoleFrom, or it cannot reach the console" }}

@@ -1,4 +1,5 @@
 imagePullSecrets: [registry]
+imagePullPolicy: Always
 env: { EBB_CONNECT_URL: "http://ebb:$(PASSWORD)@connect:8083", EBB_HOSTS: callbacks.example.com }
 secrets:
   database: database
@@ -13,7 +14,11 @@ console:
   usersSecret: users
   ingress: { host: ebb.example.com, className: traefik, tlsSecret: tls, annotations: { example.com/issuer: public } }
 handlers:
-  invoices: { image: "invoices:1", secrets: { env: invoices, files: invoices-files }, resources: { limits: { memory: 2Gi } } }
+  invoices:
+    image: "invoices:1"
+    secrets: { env: invoices, files: invoices-files }
+    ports: { http: 9000, grpc: 9090 }
+    resources: { limits: { memory: 2Gi } }
   paused: { image: "paused:1", replicas: 0 }
 resources:
   relay: { limits: { memory: 1Gi } }
@@ -21,6 +26,7 @@ monitoring: { podMonitor: true, alerts: true, labels: { release: prometheus } }
 networkPolicy:
   enabled: true
   consoleFrom: [{ podSelector: { matchLabels: { app: shop } } }]
+  handlersFrom: [{ podSelector: { matchLabels: { app: gateway } } }]
   metricsFrom: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } } }]
 serviceAccountName: ebb
 podAnnotations: { example.com/owner: payments }

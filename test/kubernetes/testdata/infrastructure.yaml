@@ -15,7 +15,7 @@ spec:
   containers:
     - name: postgres
       image: ${POSTGRES_IMAGE}
-      args: [postgres, -c, wal_level=logical, -c, max_slot_wal_keep_size=1GB, -c, max_connections=300]
+      args: [postgres, -c, wal_level=logical, -c, max_slot_wal_keep_size=1GB, -c, max_connections=200]
       env:
         - { name: POSTGRES_PASSWORD, value: s3cret }
         - { name: EBB_DB_PASSWORD, value: s3cret }

@@ -3,7 +3,7 @@ resources:
   default:
     requests: { cpu: 50m } # two versions of every pod must fit on a node with two cores
 consumers:
-  autoscaling: { enabled: true, minReplicas: 2 }
+  autoscaling: { enabled: true, minReplicas: 2, maxReplicas: 2 } # more would need over 200 connections
 networkPolicy:
   enabled: true
   consoleFrom:

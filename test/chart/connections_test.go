@@ -1,0 +1,84 @@
+package chart
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// notes returns what Helm prints after a release, with single spaces. `helm template` does not render it.
+func (p project) notes(t *testing.T, flags ...string) string {
+	t.Helper()
+	args := []string{"install", "ebb", ".", "--dry-run=client", "--namespace=shop", "--values=values.production.yaml"}
+	_, notes, found := strings.Cut(p.run(t, "helm", append(args, flags...)...), "\nNOTES:\n")
+	require.True(t, found)
+	return strings.Join(strings.Fields(notes), " ")
+}
+
+func TestNotes_CountTheConnections(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	const handler = "--set=handlers.books.image=books:1"
+	for name, c := range map[string]struct {
+		flags []string
+		// These are the expected row of a component, total and max_connections.
+		row            string
+		total, setting int
+	}{
+		"defaults":        {nil, "consumers 4 x 11 = 44", 166, 200},
+		"replicas":        {[]string{"--set=compensator.replicas=5"}, "compensator 10 x 11 = 110", 232, 235},
+		"autoscaler":      {[]string{"--set=consumers.autoscaling.enabled=true"}, "consumers 12 x 11 = 132", 254, 257},
+		"handler":         {[]string{handler}, "handler-books 2 x 12 = 24", 190, 200},
+		"two of them":     {[]string{handler, "--set=handlers.books.replicas=2"}, "handler-books 4 x 12 = 48", 214, 217},
+		"stopped handler": {[]string{handler, "--set=handlers.books.replicas=0"}, "handler-books 0 x 12 = 0", 166, 200},
+		"every pool":      {[]string{"--set-string=env.EBB_POOL_SIZE=4"}, "relay 4 x 6 = 24", 134, 200},
+		"default pools":   {[]string{"--set-string=env.EBB_POOL_SIZE=0"}, "relay 4 x 4 = 16", 166, 200},
+		"handler's pool": {
+			[]string{handler, "--set-string=env.EBB_POOL_SIZE=4,handlers.books.env.EBB_POOL_SIZE=20"}, "handler-books 2 x 24 = 48", 182, 200,
+		},
+	} {
+		notes := p.notes(t, c.flags...)
+		require.Contains(t, notes, c.row, name)
+		require.Contains(t, notes, fmt.Sprintf("up to %d connections", c.total), name)
+		require.Contains(t, notes, fmt.Sprintf("max_connections to at least %d,", c.setting), name)
+	}
+}
+
+func TestNotes_CountEveryDeployment(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	notes := p.notes(t, everything)
+	for name := range p.render(t, everything) {
+		if component, ok := strings.CutPrefix(name, "Deployment/ebb-"); ok {
+			require.Regexp(t, " "+component+` \d+ x \d+ = `, notes)
+		}
+	}
+}
+
+func TestNotes_AgreeWithTheDocs(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	total := regexp.MustCompile(`up to \d+ connections`).FindString(p.notes(t))
+	require.NotEmpty(t, total)
+	require.Contains(t, read(t, "../../docs/guides/kubernetes.md"), total)
+
+	notes := p.notes(t, everything)
+	reference := read(t, "../../docs/reference/configuration.md")
+	for component, service := range map[string]string{
+		"consumers": "`ebb run consumer`", "compensator": "`ebb run compensator`", "console": "`ebb run console`",
+		"relay": "`ebb run relay`", "monitor": "`ebb run monitor`", "apply": "`ebb apply --watch`",
+		"handler-invoices": "A program with Go handlers", "cli": "A single command", "Jobs": "A single command",
+	} {
+		row := regexp.MustCompile(service + `[^|\n]* \| (\d+) \| (\d+)`).FindStringSubmatch(reference)
+		require.NotNil(t, row, service)
+		pool, err := strconv.Atoi(row[1])
+		require.NoError(t, err)
+		additional, err := strconv.Atoi(row[2])
+		require.NoError(t, err)
+		require.Regexp(t, fmt.Sprintf(` %s \d+ x %d = `, component, pool+additional), notes)
+	}
+}
