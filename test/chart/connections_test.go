@@ -8,14 +8,23 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 )
 
-// notes returns what Helm prints after a release, with single spaces. `helm template` does not render it.
+// notesTemplate puts the notes in a resource. `helm template` omits them, and Helm 3 needs a cluster for a dry run.
+const notesTemplate = `
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: notes }
+data:
+  text: {{ include (print .Template.BasePath "/NOTES.txt") . | toJson }}
+`
+
+// notes returns what Helm prints after a release, with single spaces.
 func (p project) notes(t *testing.T, flags ...string) string {
 	t.Helper()
-	args := []string{"install", "ebb", ".", "--dry-run=client", "--namespace=shop", "--values=values.production.yaml"}
-	_, notes, found := strings.Cut(p.run(t, "helm", append(args, flags...)...), "\nNOTES:\n")
-	require.True(t, found)
+	p.write(t, "templates/notes.yaml", notesTemplate)
+	notes := get[*corev1.ConfigMap](t, p.render(t, flags...), "ConfigMap/notes").Data["text"]
 	return strings.Join(strings.Fields(notes), " ")
 }
 
