@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -48,21 +47,21 @@ func watchConnections(t *testing.T, s *shell) *connectionWatch {
 }
 
 // requireWithinNotes checks the samples since the previous call.
-func (w *connectionWatch) requireWithinNotes(t *testing.T, step string) {
+func (w *connectionWatch) requireWithinNotes(t *testing.T) {
 	t.Helper()
 	// The notes of an uninstalled release are gone. The installation that follows it has no more pods.
 	notes, _ := w.try("helm get notes ebb -n ebb")
 	if printed := printedConnections.FindStringSubmatch(notes); printed != nil {
 		w.limit = number(t, printed[1])
-		assert.Equal(t, "200", printed[2], "the guide's max_connections must suffice")
+		require.Equal(t, "200", printed[2], "the guide's max_connections must suffice")
 	}
 
 	const takePeak = "WITH taken AS (DELETE FROM samples RETURNING *) SELECT total, roles FROM taken ORDER BY total DESC LIMIT 1"
 	out := w.run(t, ebbSQL+strconv.Quote(takePeak)+" -d postgres")
 	peak, roles, _ := strings.Cut(strings.TrimSpace(out), "|")
-	t.Logf("%s used up to %s of %d connections: %s", step, peak, w.limit, roles)
-	assert.Positive(t, number(t, peak), "%s has no samples", step)
-	assert.LessOrEqual(t, number(t, peak), w.limit, "%s used more connections than the chart prints: %s", step, roles)
+	t.Logf("Ebb used up to %s of %d connections: %s", peak, w.limit, roles)
+	require.Positive(t, number(t, peak))
+	require.LessOrEqual(t, number(t, peak), w.limit, "Ebb used more connections than the chart prints")
 }
 
 func number(t *testing.T, text string) int {

@@ -42,10 +42,13 @@ func TestGuide(t *testing.T) {
 		{"Uninstall", p.uninstall},
 		{"WithoutHooks", p.reinstallWithoutHooks},
 	} {
-		if !t.Run(step.name, step.run) {
+		passed := t.Run(step.name, func(t *testing.T) {
+			step.run(t)
+			connections.requireWithinNotes(t)
+		})
+		if !passed {
 			return // the cluster is in an unknown state
 		}
-		connections.requireWithinNotes(t, step.name)
 	}
 }
 
