@@ -11,9 +11,10 @@ groups:
         annotations:
           summary: "{{ $labels.service }} is down: start it, then check the backlog with `ebb status`"
           runbook: docs/reference/monitoring.md#ebbservicedown
+      # `ebb run all` also has the checks of the other services, whose failures are findings.
       - alert: EbbNotReady
         expr: >-
-          min by (service, check) (ebb_ready{service="monitor"}) == 0
+          min by (service, check) (ebb_ready{service="monitor", check=~"postgres|database identity|resume|first checks"}) == 0
           unless on () ebb_findings{code="recovery.running", subject="database"}
         for: 2m
         labels: { severity: page }

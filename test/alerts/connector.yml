@@ -27,6 +27,13 @@ tests:
             exp_annotations:
               summary: "monitor is not ready: postgres. Run `ebb admin ready` in its container for details"
               runbook: docs/reference/monitoring.md#ebbnotready
+  # One process lacks a destination's secret, for which the separate monitor would not page either.
+  - interval: 1m
+    input_series:
+      - series: ebb_ready{job="ebb", service="monitor", check="destination settings"}
+        values: 0x10
+    alert_rule_test:
+      - { eval_time: 10m, alertname: EbbNotReady }
   # The recovery runs for 20 minutes, and then stops at a decision.
   - interval: 1m
     input_series:

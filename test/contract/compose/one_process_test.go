@@ -215,6 +215,7 @@ func TestOneProcess_Compose(t *testing.T) {
 	h.requireSignIn(t)
 	h.testMetricsOfOneProcess(t)
 	h.testRestoreOfOneProcess(t)
+	h.testRecoveryBesideFaultyFile(t)
 	h.testMove(t)
 
 	h.awaitLedger(t, "full", "/charge", "/undo-charge")
@@ -287,6 +288,20 @@ func (h *hotel) testRestoreOfOneProcess(t *testing.T) {
 	require.Equal(t, "401", h.consoleStatus(t))
 	h.awaitLedger(t, "meanwhile", "/charge", "/reserve")
 	h.registerGuest(t, "grace")
+}
+
+// testRecoveryBesideFaultyFile checks that the recovery script starts Ebb again, although its deployment fails.
+func (h *hotel) testRecoveryBesideFaultyFile(t *testing.T) {
+	t.Helper()
+	h.writeFile(t, "consumers/faulty.yaml", faultyDestination)
+	out, err := h.try(t, "deploy/compose/recover")
+	require.Error(t, err, out)
+	require.Equal(t, "all handler-visas kafka postgres registry\n", h.run(t, listRunning))
+	h.book(t, "recovered")
+	h.awaitLedger(t, "recovered", "/charge", "/reserve")
+
+	h.run(t, "rm consumers/faulty.yaml")
+	h.up(t)
 }
 
 // testMove moves to the separate services and back. Each finds a booking that was written before it started.
