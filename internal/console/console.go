@@ -7,6 +7,8 @@ import (
 	"html/template"
 	"net/http"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/ops/inspect"
@@ -35,6 +37,8 @@ type Console struct {
 	templates map[string]*template.Template
 	handler   http.Handler
 	querier   *outcomes.Querier
+
+	runningChecks singleflight.Group
 }
 
 // New checks the configuration and returns a Console that handles all paths.

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/ebbline/ebb/internal/cdc"
 	"github.com/ebbline/ebb/internal/cdc/relay"
@@ -29,6 +30,10 @@ const (
 	// maxSightings limits the events that are kept from a topic, and from each query of a table.
 	maxSightings = 200
 )
+
+// tableSearches limits how many searches of a process read a source's table at once. Each has its own
+// connection and may scan the table, and anyone who can view the console can start one.
+var tableSearches = semaphore.NewWeighted(2)
 
 // sighting is an event in a source's topic or table.
 type sighting struct {
@@ -127,6 +132,10 @@ func (s *originSearch) readTopic(ctx context.Context, m inbox.Mapping) error {
 func (s *originSearch) readTable(ctx context.Context, m inbox.Mapping) error {
 	ctx, cancel := context.WithTimeout(ctx, originTimeout)
 	defer cancel()
+	if err := tableSearches.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer tableSearches.Release(1)
 	conn, err := s.source.Outbox.Connect(ctx, s.DSN, "ebb-why")
 	if err != nil {
 		return err
