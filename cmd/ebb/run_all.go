@@ -16,7 +16,7 @@ import (
 )
 
 // allPoolSize leaves room for the connections outside the pool, so that a replica with two sources uses at most 30.
-const allPoolSize = 16
+const allPoolSize = 12
 
 type allCmd struct {
 	connFlags
