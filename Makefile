@@ -143,7 +143,7 @@ faults: build ## Cause each fault of the table, and repair it as Ebb suggests; F
 	$(FAULT_TESTS) $(FAULTS_FLAGS)
 
 # These tests of test/faults promote, restore, restart or copy a database. Slots survive a failover only on PostgreSQL 17 or later.
-FAILOVERS = Table/(standby_promoted|switchover|base_backup_restored|own_server_crashes|copy_runs)|^Test(Successor|Outage)_
+FAILOVERS = Table/(standby_promoted|switchover|base_backup_restored|own_server_crashes|copy_runs)|^Test(Successor|Outage)_|^TestRunAll_.*Recover
 
 .PHONY: failovers
 failovers: ## Run only the failovers of `make faults`; PostgreSQL 17 or later must be in PATH

@@ -22,6 +22,9 @@
 // No effect may be repeated at any time. A harmless fault must report no loss, and neither it nor a
 // transient fault may need a repair. If the recovery guide quotes a case, Ebb must have printed those lines.
 //
+// The tests named TestRunAll use the same installation and the same check, with replicas of
+// `ebb run all` in place of the services.
+//
 // # Running
 //
 //	make faults                                              # each fault, and a few pairs

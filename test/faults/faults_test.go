@@ -139,14 +139,6 @@ func startHealthy(t *testing.T, s schedule) *installation {
 		}
 	}
 	in.start()
-	t.Cleanup(func() {
-		if !t.Failed() && !t.Skipped() {
-			in.checkGuide()
-		}
-		if t.Failed() || testing.Verbose() {
-			t.Logf("transcript:\n%s", strings.Join(in.transcript, "\n"))
-		}
-	})
 	in.hotel.takeBookings()
 	in.waitFor("the first bookings were not delivered", in.wrongAccounts)
 	in.waitFor("a new installation reports problems", func() string { return in.readStatus().objections() })

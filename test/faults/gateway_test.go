@@ -79,11 +79,21 @@ timeout: 30s
 
 // startEmailHandler adds the email destination, and serves it with a Go handler in a process of its own.
 func (in *installation) startEmailHandler(apiURL string) {
-	require.NoError(in.t, os.WriteFile(filepath.Join(in.dir, "consumers", "email.yaml"), []byte(emailHandlerFile), 0o644))
+	in.declareEmailHandler()
 	in.ebb.Run(0, "apply")
+	in.launchEmailHandler(apiURL, in.own.dsn)
+}
+
+// declareEmailHandler writes the file of the email destination for a Go handler. Later bookings need an email.
+func (in *installation) declareEmailHandler() {
+	require.NoError(in.t, os.WriteFile(filepath.Join(in.dir, "consumers", "email.yaml"), []byte(emailHandlerFile), 0o644))
 	in.hotel.emails = true
-	harness.StartProgram(in.t, os.Args[0], nil, emailURLVariable+"="+apiURL+"/emails",
-		"EBB_DSN="+in.own.dsn, "EBB_BROKERS="+in.kafkaProxy.Addr(), "EBB_REGISTRY_URL=http://"+in.registryProxy.Addr())
+}
+
+// launchEmailHandler starts the handler's process, which connects to Ebb's database with dsn.
+func (in *installation) launchEmailHandler(apiURL, dsn string) *harness.Process {
+	return harness.StartProgram(in.t, os.Args[0], nil, emailURLVariable+"="+apiURL+"/emails",
+		"EBB_DSN="+dsn, "EBB_BROKERS="+in.kafkaProxy.Addr(), "EBB_REGISTRY_URL=http://"+in.registryProxy.Addr())
 }
 
 func serveEmails(url string) error {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -33,6 +34,8 @@ const (
 	consumer    = "consumer"
 	compensator = "compensator"
 	monitor     = "monitor"
+	// replica is `ebb run all`, which takes the place of the others.
+	replica = "all"
 )
 
 var allServices = append(ebbServices(), connect)
@@ -75,6 +78,8 @@ type installation struct {
 	dir      string // of the project's files
 	ebb      *harness.Installation
 	services harness.Processes // restarted while the test waits, as under an orchestrator
+	// replicas is the number of `ebb run all` processes to start. If it is zero, each service has its own process.
+	replicas int
 
 	// overlapping is set if another fault may have stopped what a fault waits for.
 	overlapping bool
@@ -90,6 +95,7 @@ type installation struct {
 func newInstallation(t *testing.T) *installation {
 	in := &installation{t: t, api: startAPI(t), dir: t.TempDir()}
 	in.ebb = harness.NewInstallation(t, "API_URL="+in.api.url, "EBB_ALLOW_PRIVATE=1", "EBB_AUDIT_INTERVAL=500ms")
+	in.ebb.Setenv("EBB_HTTP=127.0.0.1:0")
 	in.ebb.Timeout = *patience
 	in.ebb.Setenv("EBB_SOURCES="+filepath.Join(in.dir, "sources"), "EBB_DESTINATIONS="+filepath.Join(in.dir, "consumers"))
 	in.source = &stream{
@@ -115,6 +121,14 @@ func newInstallation(t *testing.T) *installation {
 	in.addFile("sources/booking.yaml")
 	in.addFile("consumers/payment.yaml")
 	in.addFile("consumers/voucher.yaml")
+	t.Cleanup(func() {
+		if !t.Failed() && !t.Skipped() {
+			in.checkGuide()
+		}
+		if t.Failed() || testing.Verbose() {
+			t.Logf("transcript:\n%s", strings.Join(in.transcript, "\n"))
+		}
+	})
 	return in
 }
 
@@ -175,12 +189,21 @@ func (in *installation) startRegistry() {
 
 // start sets Ebb up and starts its services.
 func (in *installation) start() {
+	in.install()
+	commands := ebbServices()
+	if in.replicas > 0 {
+		commands = slices.Repeat([]string{replica}, in.replicas)
+	}
+	in.services = append(in.services, in.ebb.LaunchServices(commands...)...)
+}
+
+// install migrates the database and applies the project's files, as each deployment does.
+func (in *installation) install() {
 	in.ebb.Run(0, "admin", "migrate", "--partitions", strconv.Itoa(partitions))
 	if *debeziumImage != "" {
 		in.startWorker()
 	}
 	in.ebb.Run(0, "apply", "--partitions", strconv.Itoa(partitions))
-	in.services = append(in.services, in.ebb.LaunchServices(ebbServices()...)...)
 }
 
 // addFile copies a file from testdata to a path in the project.
