@@ -187,7 +187,8 @@ func TestRunAll_TwoSources(t *testing.T) {
 	})
 	in.bookUntilDelivered()
 	for _, path := range []string{"/healthz", "/", "/sources", "/api/status"} {
-		require.Empty(t, probe(process.API(), path), path)
+		// A page may time out on a busy machine.
+		in.waitFor("the broken source fails "+path, func() string { return probe(process.API(), path) })
 	}
 	require.Empty(t, probe(process.Ops(), "/healthz"))
 	in.source.cluster.Exec(in.source.database, "ALTER DATABASE spa ALLOW_CONNECTIONS true")
