@@ -56,6 +56,15 @@ var errNoBacklog = errors.New("the status has no backlog for a destination")
 
 // describeDestinations returns the given destinations, sorted by name, and the status that describes them.
 func (c *Console) describeDestinations(r *http.Request, latest map[string]*sagastore.Version) ([]destinationView, health.Status, error) {
+	views, status, err := c.describeWithStatus(r, latest)
+	if errors.Is(err, errNoBacklog) {
+		// The shared checks may have begun before a destination was applied. The next run begins after that.
+		return c.describeWithStatus(r, latest)
+	}
+	return views, status, err
+}
+
+func (c *Console) describeWithStatus(r *http.Request, latest map[string]*sagastore.Version) ([]destinationView, health.Status, error) {
 	status, err := c.status(r)
 	if err != nil {
 		return nil, status, err
