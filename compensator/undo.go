@@ -23,7 +23,7 @@ func (c *Compensator) undo(ctx context.Context, d destinations.Destination) erro
 	if _, err := d.File.Resolve(c.cfg.Lookup); err != nil {
 		c.cfg.Logger.WarnContext(ctx, "compensation blocked: invalid destination config", "destination", d.File.Name, "reason", err)
 	}
-	return c.cfg.Process.Undo(ctx, worker.DestinationOf(ep))
+	return c.cfg.Process.Undo(ctx, worker.DestinationOf(ep, d.Version))
 }
 
 // Err is a readiness check. It returns an error while this process cannot undo the steps of some

@@ -100,7 +100,7 @@ func (b *fixture) consume(p *worker.Process, files []*config.Spec) {
 	for _, file := range files {
 		ep, err := endpoint.New(endpoint.Config{Live: file, Store: endpoint.StoreOf(b.store)})
 		require.NoError(b.t, err)
-		c, err := worker.NewConsumer(worker.ConsumerConfig{Process: p, Destination: worker.DestinationOf(ep), Decoder: b.kafka.Codec})
+		c, err := worker.NewConsumer(worker.ConsumerConfig{Process: p, Destination: worker.DestinationOf(ep, 0), Decoder: b.kafka.Codec})
 		require.NoError(b.t, err)
 		all.Go(func() {
 			defer ep.Close()

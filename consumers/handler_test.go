@@ -386,7 +386,7 @@ func TestFind_LeaseCoversEveryCall(t *testing.T) {
 	f.step.LookingUp = true
 	f.idle = true
 	f.Attempt(t.Context(), f.step)
-	d := worker.DestinationOf(f.HTTP)
+	d := worker.DestinationOf(f.HTTP, 0)
 	require.Greater(t, d.LookupLease, time.Duration(calls)*d.Timeout)
 }
 

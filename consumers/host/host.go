@@ -112,7 +112,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	defer ep.Close()
 	warnUnresolved(h.session.Logger, d.File, h.Lookup)
 	c, err := worker.NewConsumer(worker.ConsumerConfig{
-		Process: h.process, Destination: worker.DestinationOf(ep), Decoder: s.Codec,
+		Process: h.process, Destination: worker.DestinationOf(ep, d.Version), Decoder: s.Codec,
 	})
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	}
 	var g lifecycle.Group
 	g.Add("do", c.Run)
-	g.Add("undo", func(ctx context.Context) error { return h.process.Undo(ctx, worker.DestinationOf(ep)) })
+	g.Add("undo", func(ctx context.Context) error { return h.process.Undo(ctx, worker.DestinationOf(ep, d.Version)) })
 	if h.BuiltIn { // the heartbeat of `ebb up` names no handlers
 		g.Add("heartbeat", h.newReporter(d.File.Name).Run)
 	}

@@ -24,6 +24,8 @@ type Endpoint interface {
 type Destination struct {
 	// Name identifies the destination, which must have a registered version.
 	Name string
+	// Version is the version whose file Endpoint uses; see [sagastore.ClaimRequest.Version].
+	Version int
 	// Aggregate is the aggregate type whose events the destination receives.
 	Aggregate string
 	// Endpoint makes the calls.
@@ -53,10 +55,12 @@ const (
 	claimAhead = time.Second
 )
 
-// DestinationOf returns the configuration for an endpoint's latest spec.
-func DestinationOf(e *endpoint.HTTP) Destination {
+// DestinationOf returns the configuration for an endpoint's latest spec, which has the given version.
+func DestinationOf(e *endpoint.HTTP, version int) Destination {
 	s := e.Spec()
-	d := Destination{Name: s.Name, Aggregate: s.Aggregate, Endpoint: e, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits}
+	d := Destination{
+		Name: s.Name, Version: version, Aggregate: s.Aggregate, Endpoint: e, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits,
+	}
 	if s.Handler {
 		d.LookupLease = endpoint.MaxFinds*s.Timeout + leaseMargin
 	} else {

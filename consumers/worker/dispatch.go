@@ -83,7 +83,7 @@ func (c *caller) claim(ctx context.Context, slots, maxCandidates int, oldestFirs
 func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
 	req := sagastore.ClaimRequest{
 		Destination: c.dest.Name, Direction: c.dir, Worker: c.cfg.Worker, Limit: slots, Lease: c.dest.lease(), Prepare: c.dest.Endpoint.Prepare,
-		LookupLease: c.dest.LookupLease, CatchingUp: c.catchingUp.Load(),
+		Version: c.dest.Version, LookupLease: c.dest.LookupLease, CatchingUp: c.catchingUp.Load(),
 	}
 	if c.dest.Credential != nil {
 		req.Credential = c.dest.Credential()

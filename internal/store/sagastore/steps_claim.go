@@ -18,6 +18,9 @@ type ClaimRequest struct {
 	// Direction selects do or undo steps. Ingest and RecordAndClaimNext ignore it and claim do
 	// steps.
 	Direction saga.Direction
+	// Version is the destination version whose address and credential the caller uses. Nothing is claimed once the store
+	// knows a newer file, or that file's request would go to the old address. Zero disables the check.
+	Version int
 	// Worker identifies the process that will hold the leases.
 	Worker string
 	// Limit is the maximum number of claims.
@@ -198,11 +201,19 @@ type candidate struct {
 // Claim moves a destination's due steps to CALLING, skipping locked aggregates. A step for which
 // rendering produces no request is resolved or parked immediately.
 func (s *Steps) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, err error) {
+	if s.catalog.isOutdated(req) {
+		return ClaimBatch{Next: -1}, nil
+	}
 	err = reloading(func(additional []loadScope) (err error) {
 		out, err = s.claim(ctx, req, additional)
 		return err
 	})
 	return out, err
+}
+
+// isOutdated reports whether the caller of req has yet to load the destination's latest file.
+func (c *catalog) isOutdated(req ClaimRequest) bool {
+	return req.Version != 0 && c.latestFile(req.Destination) > req.Version
 }
 
 func (s *Steps) claim(ctx context.Context, req ClaimRequest, additional []loadScope) (ClaimBatch, error) {
@@ -285,7 +296,7 @@ func (s *Steps) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candida
 
 // claim moves a candidate to CALLING if it is still claimable, and renders its request if needed.
 func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m *requestInput, out *ClaimBatch) {
-	if u.paused[req.Destination] {
+	if u.paused[req.Destination] || u.store.catalog.isOutdated(req) {
 		return
 	}
 	if u.rendering > renderBudget {

@@ -72,6 +72,33 @@ func TestClaim_UnsentStepsUseLatestVersion(t *testing.T) {
 	require.Equal(t, 2, fresh[0].SpecVersion)
 }
 
+// A worker learns of a new version a moment after the store does. In between, it would send that version's request to the
+// old address, with the old credential.
+func TestClaim_RefusesAWorkerOfAnOlderVersion(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("a"))
+	b.applyVersions(dest("a"))
+	request := offered("a", 1)
+	request.Direction = saga.Do
+	request.Version = 1
+
+	record := Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: event(1, "OrderCreated", "o-1", 1)}
+	record.Event.CreatedAt = b.versionOf("a", 2).AppliedAt.Add(time.Second)
+	read, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{record}, Claim: request})
+	require.NoError(t, err)
+	require.Empty(t, read[0].Claimed)
+	batch, err := b.Steps.Claim(t.Context(), request)
+	require.NoError(t, err)
+	require.Empty(t, batch.Claimed)
+	require.False(t, batch.More, "the worker must wait to be replaced")
+
+	request.Version = 2
+	batch, err = b.Steps.Claim(t.Context(), request)
+	require.NoError(t, err)
+	require.Len(t, batch.Claimed, 1)
+	require.EqualValues(t, 1, batch.Claimed[0].Epoch)
+}
+
 func offered(dest string, n int) ClaimRequest {
 	return ClaimRequest{Destination: dest, Direction: saga.Do, Worker: "w1", Limit: n, Lease: time.Minute,
 		Prepare: func(_ context.Context, c Claimed, _ map[string]Response) Prepared {
