@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"path"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -55,7 +56,7 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 
 	// The first instance freezes with five calls in flight, until its leases expire and its
 	// partition moves to the second.
-	zombie := first.WorkerName()
+	zombie := first.HostAndPID()
 	second.Pause() // so that the first instance claims the steps
 	a.addFaults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangAfter, Next: 5})
 	frozen := five()
@@ -68,12 +69,12 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	}
 	later := a.create()
 	a.await(later, "CONFIRMED") // the partition has moved to the second instance
-	require.Equal(t, second.WorkerName(),
-		a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later)))
+	worker := a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later))
+	require.Equal(t, second.HostAndPID(), path.Dir(worker))
 
 	first.Resume()
-	const lateResults = `SELECT count(*)::text FROM ebb.calls WHERE worker = $1 AND epoch = 1 AND error <> 'worker lease expired'
-		AND saga_id IN (SELECT saga_id FROM ebb.steps WHERE destination = 'billing' AND epoch > 1)`
+	const lateResults = `SELECT count(*)::text FROM ebb.calls WHERE worker LIKE $1 || '/%' AND epoch = 1
+		AND error <> 'worker lease expired' AND saga_id IN (SELECT saga_id FROM ebb.steps WHERE destination = 'billing' AND epoch > 1)`
 	a.awaitText("5", lateResults, zombie)
 	a.awaitMembers(simulator.Billing, 2)
 	last := a.create()

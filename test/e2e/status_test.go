@@ -83,7 +83,7 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.awaitStatus(harness.ExitFailed, "4 of 5 services ready")
 	out, _ := a.run("status", "--prune")
 	require.Regexp(t, "^Service not running\n\nNeeds action\n.*\n +no monitor is running.*\n +next: ebb run monitor\n"+
-		" +note: with Docker Compose, run `docker compose up --detach`\n +help: .*\n\n", out)
+		" +note: or run `ebb run all`;\n +with Docker Compose, run `docker compose up --detach`\n +help: .*\n\n", out)
 
 	a.text("UPDATE ebb.database_identities SET timeline = timeline + 1 RETURNING ''")
 	a.awaitFinding(health.DatabaseRejected, "")

@@ -160,7 +160,7 @@ func TestOutage_SilentConsumerLeavesAllInDoubt(t *testing.T) {
 			standby := o.detachStandby()
 			known := len(o.hotel.events)
 			end := silence.begin(o)
-			name := o.processOf(consumer).WorkerName()
+			name := o.processOf(consumer).HostAndPID()
 			o.hotel.cancelLatest()
 			o.book(nil)
 			o.waitFor("the events were not published", o.unpublished)

@@ -116,8 +116,8 @@ func (p *Process) PID() int {
 	return 0
 }
 
-// WorkerName returns the name by which Ebb refers to the latest run, as in "myhost/4242".
-func (p *Process) WorkerName() string {
+// HostAndPID returns the name by which Ebb refers to the latest run, as in "myhost/4242". Its worker names add a random part.
+func (p *Process) HostAndPID() string {
 	host, err := os.Hostname()
 	require.NoError(p.t, err)
 	return fmt.Sprintf("%s/%d", host, p.PID())
