@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 
 	"github.com/ebbline/ebb/internal/destinations/config"
 	"github.com/ebbline/ebb/internal/saga"
@@ -35,8 +36,10 @@ func (q *Queue) describe(kind StallKind) (wording.Health, wording.Headline) {
 		return wording.Up, failure("Schema unavailable")
 	case kind == Unattended:
 		return wording.Up, q.unattendedHeadline()
-	case q.Outage != nil && q.Outage.isRateLimited():
+	case q.Outage != nil && q.Outage.Failure.Status == http.StatusTooManyRequests:
 		return wording.Slow, failure("Rate limited")
+	case q.Outage != nil && q.Outage.RetryRequested && q.Outage.Failure.Code == saga.ReasonHandlerError:
+		return wording.Slow, failure("Retry requested") // consumers.RetryAfter may stand for a rate limit or for an outage
 	case q.Outage != nil && q.Outage.Failure.Code == saga.ReasonHandlerTimeout:
 		return wording.Slow, failure(titleTimedOut)
 	case q.Outage != nil:

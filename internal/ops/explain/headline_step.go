@@ -318,12 +318,18 @@ func (f stepFacts) isStalled() bool {
 	switch {
 	case f.stall == nil, f.stall.Kind == Behind:
 		return false
-	case f.stall.Kind != Failing, f.Failure == saga.Failure{}:
+	case f.Failure == saga.Failure{}:
 		return true
-	case f.Failure.Code == saga.ReasonHandlerPanicked:
-		return false
+	case blamesHandler(f.stall.Code):
+		return f.Failure.Code == f.stall.Code
+	case f.stall.Kind == Failing:
+		return !blamesHandler(f.Failure.Code)
 	}
-	return (f.Failure.Code == saga.ReasonHandlerTimeout) == (f.stall.Code == saga.ReasonHandlerTimeout)
+	return true
+}
+
+func blamesHandler(code saga.ReasonCode) bool {
+	return code == saga.ReasonHandlerPanicked || code == saga.ReasonHandlerTimeout
 }
 
 // active describes a step that proceeds without an operator.

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"net/http"
 	"time"
 
 	"github.com/ebbline/ebb/internal/saga"
@@ -65,11 +64,6 @@ type Outage struct {
 	Failure        saga.Failure
 	Misconfigured  bool
 	RetryRequested bool // its latest call had the outcome RETRY
-}
-
-// isRateLimited reports whether the API has answered with status 429, or a handler with consumers.RetryAfter.
-func (o *Outage) isRateLimited() bool {
-	return o.Failure.Status == http.StatusTooManyRequests || o.RetryRequested && o.Failure.Code == saga.ReasonHandlerError
 }
 
 // NeedsOperator reports whether waiting for the API cannot end the outage.

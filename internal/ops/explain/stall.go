@@ -32,7 +32,7 @@ type Stall struct {
 	Direction   string // the only one that it applies to, or "" for both
 	Steps       int64
 	Since       time.Time
-	// Code is that of the failure which the headline names. It is set if Kind is Failing.
+	// Code is that of the failure which the headline names. It is set if Kind is Failing or Misconfigured.
 	Code saga.ReasonCode
 	// Health is what every page and summary reports about the destination.
 	Health   wording.Health
@@ -46,7 +46,7 @@ func (q *Queue) Stall() Stall {
 	kind, since, fix := q.classify()
 	d := Stall{Kind: kind, Destination: q.Name, Steps: q.Steps, Since: since.UTC(), Fix: fix}
 	d.Health, d.Headline = q.describe(kind)
-	if kind == Failing {
+	if kind == Failing || kind == Misconfigured {
 		d.Code = q.Outage.Failure.Code
 	}
 	switch {

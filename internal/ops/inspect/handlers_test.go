@@ -70,7 +70,7 @@ func TestHandlerFailures_ReadAsWhatTheyAre(t *testing.T) {
 		},
 		"RetryAfter": {
 			do:     func() error { return consumers.RetryAfter(time.Minute, errors.New("slow down")) },
-			health: wording.Slow, headline: "Rate limited. pay returned slow down.",
+			health: wording.Slow, headline: "Retry requested. pay returned slow down.",
 			detail: "slow down", advice: "wait for the destination",
 		},
 	} {
@@ -97,21 +97,66 @@ func TestHandlerFailures_ReadAsWhatTheyAre(t *testing.T) {
 	}
 }
 
+func TestHandlerFailures_OfARefund(t *testing.T) {
+	t.Parallel()
+	refuse := func() error { return consumers.Reject(errors.New("merchant balance too low")) }
+	for name, tt := range map[string]struct {
+		undo      func() error
+		sensitive bool
+		headline  string
+	}{
+		"rejection":             {undo: refuse, headline: "Refund blocked. pay reported merchant balance too low."},
+		"rejection with redact": {undo: refuse, sensitive: true, headline: "Refund blocked. pay rejected the request."},
+		"panic":                 {undo: crash, headline: "Handler panicked. The Go handler pay has a bug."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			in := newIncident(t)
+			in.Play("a", wording.Waiting, event("placed", charge), event("canceled", call("pay", "undo", 429, "")))
+			in.Wait(90 * time.Minute)
+
+			method := func(context.Context, gocall.Call) ([]byte, error) { return nil, tt.undo() }
+			caller := gocall.Caller{Handler: gocall.Handler{Undo: method}, Locks: freeLocks{}}
+			result := caller.Undo(t.Context(), gocall.Call{Sensitive: tt.sensitive, Timeout: time.Hour}).Result
+			result.Outage = result.Outcome != saga.OutcomeRejected
+			attempt := sagastore.AttemptResult{Claimed: in.claimIn(saga.Undo), Worker: "w", Result: result}
+			errs, err := in.Store.Steps.Record(t.Context(), []sagastore.AttemptResult{attempt})
+			require.NoError(t, errors.Join(append(errs, err)...))
+
+			require.Equal(t, []string{"1 " + tt.headline}, in.problems())
+			states, err := inspect.DestinationStates(t.Context(), in.StatusConfig)
+			require.NoError(t, err)
+			require.Equal(t, wording.Up, states[0].Health)
+		})
+	}
+}
+
 // The step that has failed first names the destination's problem, but does not speak for steps that fail in another way.
 func TestHandlerFailures_KeepTheirHeadlinesWhenMixed(t *testing.T) {
 	t.Parallel()
-	for want, methods := range map[string][2]func() error{
-		"Handler timed out. The Go handler pay did not finish in time.": {failWith503, exhaustPool},
-		"Handler panicked. The Go handler pay has a bug.":               {failWith503, crash},
-		"Retrying. pay returned status 503.":                            {exhaustPool, failWith503},
+	const (
+		timedOut = "Handler timed out. The Go handler pay did not finish in time."
+		panicked = "Handler panicked. The Go handler pay has a bug."
+		retrying = "Retrying. pay returned status 503."
+	)
+	for _, tt := range []struct {
+		first, second func() error
+		want          string
+	}{
+		{failWith503, exhaustPool, timedOut},
+		{failWith503, crash, panicked},
+		{exhaustPool, failWith503, retrying},
+		{exhaustPool, crash, panicked},
+		{crash, failWith503, retrying},
+		{crash, exhaustPool, timedOut},
 	} {
 		in := newIncident(t)
-		for i, order := range []string{"first", "second"} {
-			in.write(order, "placed")
-			in.finishCall(in.handlerOutage(gocall.Call{}, methods[i]))
-			in.Wait(time.Second)
-		}
-		require.Equal(t, want, in.sagas("second")[0].Headline.String())
+		in.write("first", "placed")
+		in.finishCall(in.handlerOutage(gocall.Call{}, tt.first))
+		in.Wait(time.Second)
+		in.write("second", "placed")
+		in.finishCall(in.handlerOutage(gocall.Call{}, tt.second))
+		require.Equal(t, tt.want, in.sagas("second")[0].Headline.String())
 	}
 }
 

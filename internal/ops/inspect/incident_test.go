@@ -86,8 +86,14 @@ func (in incident) write(order, eventType string) {
 // claim claims the next due charge.
 func (in incident) claim() sagastore.Claimed {
 	in.Helper()
+	return in.claimIn(saga.Do)
+}
+
+// claimIn claims the next due charge or refund.
+func (in incident) claimIn(dir saga.Direction) sagastore.Claimed {
+	in.Helper()
 	batch, err := in.Store.Steps.Claim(in.Context(), sagastore.ClaimRequest{
-		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
+		Destination: "pay", Direction: dir, Worker: "w", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 			return sagastore.Prepared{Content: []byte("{}")}
 		},
