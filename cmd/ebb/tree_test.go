@@ -90,13 +90,16 @@ func TestHelp_OfEachActionFitsOnOneScreen(t *testing.T) {
 	const screen = 50 // lines of 80 columns
 	filters := regexp.MustCompile(`(?s)\nFilters:.*?\n\n`)
 	for _, n := range model(t).Leaves(false) {
-		// Cancel also explains which aggregates it selects. Manual has the most flags, and explains how it differs from happened.
-		if !strings.HasPrefix(n.Path(), "saga ") || n.Name == "cancel" || n.Name == "manual" {
+		if !strings.HasPrefix(n.Path(), "saga ") || n.Name == "cancel" { // cancel also explains which aggregates it selects
 			continue
 		}
 		status, stdout, stderr := ebb(t, append(strings.Fields(n.Path()), "--help")...)
 		require.Equal(t, exitOK, status, stderr)
-		require.LessOrEqual(t, strings.Count(filters.ReplaceAllString(stdout, "\n"), "\n"), screen, n.Path())
+		limit := screen
+		if n.Name == "manual" {
+			limit += 6 // for how it differs from happened
+		}
+		require.LessOrEqual(t, strings.Count(filters.ReplaceAllString(stdout, "\n"), "\n"), limit, n.Path())
 	}
 }
 

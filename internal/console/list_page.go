@@ -114,12 +114,7 @@ func (v listView) Tabs() []tab {
 type bulkLink struct{ Verb, Path string }
 
 // ActionLabel returns the text of the link or button that leads to an action's form.
-func (listView) ActionLabel(action bulk.Action) string {
-	if action == bulk.Resolve {
-		return "Record or skip"
-	}
-	return wording.Capitalize(action.Verb())
-}
+func (listView) ActionLabel(action bulk.Action) string { return wording.Capitalize(action.Verb()) }
 
 // BulkActions returns the operations that apply to the filter.
 func (v listView) BulkActions() []bulkLink {

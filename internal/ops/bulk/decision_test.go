@@ -311,6 +311,19 @@ func TestResolve_ManySteps(t *testing.T) {
 	require.Equal(t, []int{1, 0, 0, 0, 1, 0}, charges.of(1, 2, 3, 4, 5, 6))
 }
 
+func TestResolve_OperationIsNamedAfterItsCommand(t *testing.T) {
+	t.Parallel()
+	for action, want := range map[explain.Action]string{
+		explain.Skip:     "skip blocked steps at billing",
+		explain.Rejected: "record blocked steps at billing as rejected",
+	} {
+		b := setupInDoubt(t, 1)
+		selection := Selection{Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: resolve.Request{Action: action}}
+		o := b.finish(b.preview(selection))
+		require.Equal(t, want, o.Verb()+" "+o.Selection)
+	}
+}
+
 func TestResolve_ReportsStepsThatWereResolvedMeanwhile(t *testing.T) {
 	t.Parallel()
 	b := setupInDoubt(t, 3)

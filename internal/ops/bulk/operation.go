@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/ops/inspect"
+	"github.com/ebbline/ebb/internal/ops/resolve"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
@@ -48,10 +50,17 @@ type Operation struct {
 	Skipped   int        `json:"skipped"`
 	// StoppedByFailures reports whether the runner stopped the operation, rather than an operator.
 	StoppedByFailures bool `json:"-"`
+	// Resolution is what a Resolve operation does to each step. It is zero for an answer sheet.
+	Resolution resolve.Request `json:"-"`
 }
 
-// Verb returns the word for the operation's action; see [Action.Verb].
-func (o Operation) Verb() string { return Action(o.Action).Verb() }
+// Verb returns the word for what the operation does, such as "retry" or "skip".
+func (o Operation) Verb() string {
+	if Action(o.Action) != Resolve {
+		return o.Action
+	}
+	return cmp.Or(o.Resolution.Verb(), "record")
+}
 
 // LeftToOperator returns the number of failed items that are cancels. Such a cancel is recorded, and
 // continues when an operator acts on its aggregate.
@@ -131,7 +140,8 @@ var (
 )
 
 const operationsSQL = `SELECT o.id, o.action, o.selection, o.state, o.note, o.who, o.reason, o.created_at, o.finished_at AS ended_at,
-	i.items, i.pending, i.released, i.succeeded, i.failed, i.skipped, o.gave_up AS stopped_by_failures
+	i.items, i.pending, i.released, i.succeeded, i.failed, i.skipped, o.gave_up AS stopped_by_failures,
+	CASE o.action WHEN 'resolve' THEN o.target ELSE '{}' END::json AS resolution
 FROM ebb.operations o CROSS JOIN LATERAL (
 	SELECT count(*) AS items, count(*) FILTER (WHERE state = 'PENDING') AS pending, count(*) FILTER (WHERE state = 'RELEASED') AS released,
 		count(*) FILTER (WHERE state = 'SUCCEEDED') AS succeeded, count(*) FILTER (WHERE state = 'FAILED') AS failed,

@@ -87,10 +87,10 @@ func (a Action) Accepts(f inspect.Filter) bool {
 	return s.HasFilters() && s.checkFilters() == nil
 }
 
-// Verb returns the action's word for people. It differs only for Resolve, which no command is named after.
+// Verb returns the action's word for people. It differs only for Resolve, which stands for several commands.
 func (a Action) Verb() string {
 	if a == Resolve {
-		return "record"
+		return "record or skip"
 	}
 	return string(a)
 }
@@ -243,12 +243,14 @@ func (s Selection) describe(aggregates string) string {
 		desc = "given-up calls"
 	case explain.SendNow:
 		desc = "delayed calls"
+	case explain.AcceptConflict, explain.DismissConflict:
+		desc = "conflicts"
 	}
 	f := s.Filter
 	if s.Action == Replay { // its destination is the target, not a filter
 		f.Destination = ""
 	}
-	if s.Resolution.Action == "" {
+	if s.Resolution.Verb() != "record" { // any other verb says it all
 		return desc + f.Describe()
 	}
 	// The customer must stay last, because inspect.MaskSelection drops what follows it.

@@ -106,6 +106,12 @@ var titles = map[explain.Action]string{
 // resolves a step.
 func (r Request) Title(steps string) string { return strings.Replace(titles[r.Action], "%s", steps, 1) }
 
+// Verb returns the first word of the Title in lowercase, such as "record" or "skip".
+func (r Request) Verb() string {
+	verb, _, _ := strings.Cut(titles[r.Action], " ")
+	return strings.ToLower(verb)
+}
+
 // Resolutions returns a request for each action that resolves a step, sorted by action.
 func Resolutions() []Request {
 	var requests []Request
