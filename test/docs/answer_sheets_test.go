@@ -78,7 +78,7 @@ func TestAnswerSheetGuide_RequiresACompleteReport(t *testing.T) {
 
 		"has only the newest rows":                 {rows: rows, capped: true, want: first, why: "no earlier row"},
 		"omits a payment method":                   {rows: rows, filtered: true, want: first, why: "payment method"},
-		"lags, and is read in the wrong time zone": {rows: rows, knownTime: "2026-01-05 08:30Z", want: first, why: "time zone"},
+		"lags, and is read in the wrong time zone": {rows: rows, knownTime: "2026-01-05 08:30Z", want: "- -", why: "time zone"},
 
 		"lists refunds sooner": {
 			rows: paid + early + "re_1,977,2026-01-05 10:00Z,-9.00,eur,paid,\n", want: first, why: "no later success",
