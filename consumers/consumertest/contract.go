@@ -28,8 +28,8 @@ type Contract struct {
 	// OtherInput is the input of another order. Set it if Find or UndoByKey identifies a call by its input.
 	OtherInput any
 	// Effects reads a number from the external system that every effect of Do and Undo changes, such as a balance,
-	// a stock level, or the count of charges and refunds. Leave it unset only if Do just reads, because no
-	// duplicate can then be detected. The file must have "undo: none", and neither pivot nor find.
+	// a stock level, or the count of charges and refunds. Without it, no duplicate can be detected, so leave it
+	// unset only if Do just reads. In that case, the file must have "undo: none", and neither pivot nor find.
 	//
 	// A count of open charges is a poor choice, because a second refund would not change it.
 	Effects func() (int, error)
