@@ -471,9 +471,6 @@ func TestDo_RefusesMiswiredVersionThatIsNotLive(t *testing.T) {
 	f := setup(t, &fake{})
 	f.file = "{ destination: vault, on: E, handler: go, find: true, input: { id: 1, pim: 2 } }"
 	f.step.SpecVersion = 2
-	f.step.LatestVersion = 2
-	require.True(t, f.Attempt(t.Context(), f.step).Released)
-	f.step.LatestVersion = 3
 	require.Contains(t, f.Attempt(t.Context(), f.step).Result.Reason, `did you mean "pin"?`)
 }
 

@@ -204,13 +204,9 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	if err != nil {
 		return requestErrorResult(err)
 	}
-	latest, err := h.latest(ctx, c)
-	if err != nil {
-		return sagastore.AttemptResult{Released: true} // a newer release registered it
-	}
-	t := newTarget(s, latest, c, request)
+	t := newTarget(s, h.cfg.Live, c, request)
 	if err := h.followRename(&t); err != nil {
-		return sagastore.AttemptResult{Released: true} // likewise
+		return sagastore.AttemptResult{Released: true} // a newer release registered the successor
 	}
 	switch {
 	case t.pinned == nil:

@@ -106,10 +106,6 @@ func (h *HTTP) doHandler(ctx context.Context, t target, call gocall.Call) gocall
 	if t.InDoubt {
 		return h.cfg.Handler.Do(ctx, call)
 	}
-	isNewerThanLive := t.SpecVersion == t.LatestVersion && t.spec.Hash != h.cfg.Live.Hash
-	if isNewerThanLive && h.cfg.Handler.Handler.CheckFile(t.spec) != nil {
-		return gocall.Result{Skipped: true} // this process is about to notice that version, and to report it
-	}
 	err := h.checkInput(t.spec)
 	if err != nil {
 		return gocall.Park(err.Error())

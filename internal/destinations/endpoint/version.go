@@ -58,12 +58,3 @@ func ParseVersion(v *sagastore.Version) (*config.Spec, error) {
 	s.Aggregate = v.Aggregate // the file may omit it
 	return s, nil
 }
-
-// latest returns the latest spec as of a claim. Live lags until this endpoint is replaced, and a
-// corrected rule must not miss the calls that are made in the meantime.
-func (h *HTTP) latest(ctx context.Context, c sagastore.Claimed) (*config.Spec, error) {
-	if c.LatestVersion == 0 {
-		return h.cfg.Live, nil
-	}
-	return h.version(ctx, c.LatestVersion)
-}

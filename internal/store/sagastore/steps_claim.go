@@ -19,7 +19,7 @@ type ClaimRequest struct {
 	// steps.
 	Direction saga.Direction
 	// Version is the destination version whose address and credential the caller uses. Nothing is claimed once the store
-	// knows a newer file, or that file's request would go to the old address. Zero disables the check.
+	// knows a newer file, because that file's request would go to the old address. Zero disables the check.
 	Version int
 	// Worker identifies the process that will hold the leases.
 	Worker string
@@ -111,9 +111,6 @@ type Claimed struct {
 	// SinceSent is the minimum time since the step's last attempt finished, based on its lease.
 	SinceSent   time.Duration
 	SpecVersion int
-	// LatestVersion is the destination's latest version when the step was claimed. It is 0 outside a
-	// claim.
-	LatestVersion int
 	// Successor is the latest file under the destination's new name, or nil if it was not renamed.
 	Successor   *Version
 	Route       int
@@ -296,7 +293,7 @@ func (s *Steps) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candida
 
 // claim moves a candidate to CALLING if it is still claimable, and renders its request if needed.
 func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m *requestInput, out *ClaimBatch) {
-	if u.paused[req.Destination] || u.store.catalog.isOutdated(req) {
+	if u.paused[req.Destination] {
 		return
 	}
 	if u.rendering > renderBudget {
@@ -322,6 +319,10 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	if !u.repeatsLostCondition(s, t) {
 		u.pin(l.agg, s, t)
+	}
+	// Another goroutine can refresh the catalog at any time, so only a check after pin covers the version that it chose.
+	if u.store.catalog.isOutdated(req) {
+		return
 	}
 	if m.request != nil && t.Dir == saga.Do && m.request.supersededFor(t) {
 		m.request = nil
@@ -378,7 +379,7 @@ func (u *unitOfWork) describeClaim(req ClaimRequest, k Key, s *saga.Saga, t *sag
 		Key: secret.Key(s.ID, t.Dest, t.Dir, number), UndoKey: secret.Key(s.ID, t.Dest, saga.Undo, m.undos+1),
 		LookingUp: t.LookingUp, SinceSent: u.env.Now.Sub(t.SentUntil), SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
-		Credential: req.Credential, LatestVersion: u.store.catalog.latestFile(t.Dest), Successor: u.store.catalog.successor(t.Dest),
+		Credential: req.Credential, Successor: u.store.catalog.successor(t.Dest),
 		Aborting: s.NextIsAbort(t), Redo: redoNotice(s, t), UndoReason: s.UndoReasonFor(t),
 	}
 }
