@@ -47,7 +47,17 @@ func NewGate(cfg Config) (*Gate, error) {
 		return nil, err
 	}
 	g.users, err = readUsers(g.UsersFile)
-	return g, err
+	if err != nil {
+		return nil, err
+	}
+	g.warnIfEmpty()
+	return g, nil
+}
+
+func (g *Gate) warnIfEmpty() {
+	if len(g.users.Users) == 0 {
+		g.Logger.Warn("the users file has no users, so nobody can sign in", "file", g.UsersFile)
+	}
 }
 
 // current returns the users, reloading the file if it has changed. If the reload fails, the
@@ -70,6 +80,7 @@ func (g *Gate) current() *users {
 		g.loadedInfo = info
 		g.failure = ""
 		g.Logger.Info("users file reloaded", "file", g.UsersFile)
+		g.warnIfEmpty()
 	case err.Error() != g.failure:
 		g.failure = err.Error()
 		g.Logger.Error("failed to reload users file; keeping previous users", "error", err)
