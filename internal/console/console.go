@@ -7,8 +7,6 @@ import (
 	"html/template"
 	"net/http"
 
-	"golang.org/x/sync/singleflight"
-
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/health"
 	"github.com/ebbline/ebb/internal/ops/inspect"
@@ -38,7 +36,7 @@ type Console struct {
 	handler   http.Handler
 	querier   *outcomes.Querier
 
-	runningChecks singleflight.Group
+	sharedChecks *sharedChecks
 }
 
 // New checks the configuration and returns a Console that handles all paths.
@@ -57,6 +55,8 @@ func New(cfg Config) (*Console, error) {
 		Config:    cfg,
 		templates: templates,
 		querier:   outcomes.NewQuerier(cfg.Pool, cfg.Store, maxWaiting),
+
+		sharedChecks: newSharedChecks(),
 	}
 	c.handler = c.routes()
 	return c, nil

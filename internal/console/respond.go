@@ -91,7 +91,7 @@ func actionHandler[In interface{ reason() string }](
 		if err != nil {
 			return err
 		}
-		c.runningChecks.Forget(statusKey) // the next page must not show checks that began before the action
+		c.sharedChecks.invalidate() // the next page must not show checks that began before the action
 		if isForm {
 			http.Redirect(w, r, d.Page, http.StatusSeeOther)
 			return nil

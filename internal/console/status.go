@@ -11,22 +11,9 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 )
 
-// statusKey is the only key of Console.runningChecks.
-const statusKey = "status"
-
 // status returns the pipeline's current status and problems, which the caller must not change.
-//
-// Requests that overlap share one run of the checks. Each run connects to every source's database,
-// so the number of connections would otherwise grow with the number of open pages.
 func (c *Console) status(r *http.Request) (health.Status, error) {
-	ctx := r.Context()
-	for {
-		shared, err, _ := c.runningChecks.Do(statusKey, func() (any, error) { return c.Checks.Status(ctx) })
-		// The checks fail only if their request has ended, which may have been another one.
-		if err == nil || ctx.Err() != nil {
-			return shared.(health.Status), err
-		}
-	}
+	return c.sharedChecks.status(r.Context(), c.Checks.Status)
 }
 
 // statusView is the data of the Status page.
