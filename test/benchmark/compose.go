@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"os"
 	"os/exec"
@@ -122,7 +123,12 @@ func footprintFigures(ctx context.Context, h *host) []measurement {
 	}
 	// Only the benchmark connects as postgres.
 	connections := h.number(ctx, "SELECT count(*) FROM pg_stat_activity WHERE datname = 'ebb' AND usename <> 'postgres'")
-	return append([]measurement{{name: "after full load: connections to Ebb's database", value: connections}, total}, parts...)
+	figures := []measurement{{name: "after full load: connections to Ebb's database", value: connections}}
+	if math.IsNaN(total.value) {
+		fmt.Fprintln(os.Stderr, "memory is not reported, because only root may read that of the containers")
+		return figures
+	}
+	return slices.Concat(figures, []measurement{total}, parts)
 }
 
 // observeIdle measures the CPU for the given length of time, after the tasks that follow the last order.

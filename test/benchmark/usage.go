@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
@@ -90,8 +92,12 @@ func (all processes) treeSeconds(root int) float64 {
 }
 
 // treeMebibytes returns the proportional set size of a process and its descendants, which counts shared memory once.
+// It returns NaN for the process of another user, which only root may read.
 func (all processes) treeMebibytes(root int) float64 {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", root))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", root))
+	if errors.Is(err, fs.ErrPermission) {
+		return math.NaN()
+	}
 	_, line, _ := strings.Cut(string(text), "Pss:")
 	var kibibytes float64
 	_, _ = fmt.Sscan(line, &kibibytes) // a process that has exited uses none
