@@ -29,8 +29,8 @@ type Config struct {
 	// Handlers are the Go handlers to serve, by destination. A process serves either handlers or,
 	// if there are none, HTTP destinations.
 	Handlers map[string]gocall.Handler
-	// BuiltIn says that Handlers are part of the ebb command, which then serves both. One that no
-	// destination file declares is unused, and not an error.
+	// BuiltIn says that the process is the ebb command, which serves HTTP destinations as well as
+	// Handlers. A handler that no destination file declares is then unused, and not an error.
 	BuiltIn bool
 	// Batch is the maximum batch size per transaction. Zero selects the default.
 	Batch int

@@ -26,8 +26,8 @@ type AllConfig struct {
 	MemoryBudget int64 // see worker.ProcessConfig
 	// Lookup resolves the references in source and destination files.
 	Lookup config.Lookup
-	// BuiltIn holds the Go handlers that are part of the binary, by destination. It may be nil.
-	BuiltIn map[string]gocall.Handler
+	// Handlers holds the Go handlers that are part of the binary, by destination. It may be nil.
+	Handlers map[string]gocall.Handler
 
 	Keep          time.Duration // the retention period
 	AuditInterval time.Duration
@@ -58,7 +58,7 @@ func AddAll(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *servi
 	if err := AddCompensator(g, ops, s, p, cfg.Lookup); err != nil {
 		return err
 	}
-	host.Add(g, ops, s, p, host.Config{Worker: cfg.Worker, Lookup: cfg.Lookup, Handlers: cfg.BuiltIn, BuiltIn: true})
+	host.Add(g, ops, s, p, host.Config{Worker: cfg.Worker, Lookup: cfg.Lookup, Handlers: cfg.Handlers, BuiltIn: true})
 	cfg.Service.Serve(g, "http", cfg.Service.API, PublicHandler(cfg.Gate, ops, mux))
 	return nil
 }

@@ -29,7 +29,7 @@ func (l Listeners) Close() {
 
 // Up runs the services of [AddAll] on the embedded servers, together with the watcher and the simulator.
 type Up struct {
-	// AllConfig needs no Worker, Lookup or BuiltIn.
+	// AllConfig needs no Worker, Lookup or Handlers.
 	AllConfig
 	Servers   *infra.Servers
 	Listeners Listeners
@@ -118,7 +118,7 @@ func (u *Up) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops, s 
 	cfg := u.AllConfig
 	cfg.Worker = "up" // a lock on the data directory rules out a second replica
 	cfg.Lookup = simulatorLookup(u.Servers.RunFile.Simulator)
-	cfg.BuiltIn, err = u.bundledHandlers(cfg.Lookup)
+	cfg.Handlers, err = u.bundledHandlers(cfg.Lookup)
 	if err != nil {
 		return err
 	}
