@@ -64,6 +64,22 @@ func (r Response) BodyIdentifiers() []Identifier {
 	return []Identifier{id}
 }
 
+// HasOnlyBlankIDs reports whether the body has a place for an ID but no ID, as in {"id": "", "status": "paid"}.
+func (r Response) HasOnlyBlankIDs() bool {
+	return r.IsComplete() && len(r.BodyIdentifiers()) == 0 && hasBlankID("", r.root())
+}
+
+// hasBlankID reports whether n has an empty or null ID. member is the name of the member that contains n.
+func hasBlankID(member string, n *jsondoc.Node) bool {
+	for i := range n.Members {
+		if hasBlankID(string(n.Members[i].Name), &n.Members[i].Value) {
+			return true
+		}
+	}
+	isBlank := n.Kind == jsondoc.Null || string(n.Raw) == `""`
+	return isBlank && slices.Contains(idWords, Identifier{Member: member}.lastWord())
+}
+
 // selected returns the value in the body that ref reads, or nil. A test for the presence of an object
 // reads nothing in it.
 func (r Response) selected(ref *config.Ref) *jsondoc.Node {

@@ -73,3 +73,18 @@ func TestResponse_BodyIdentifiers(t *testing.T) {
 		require.Equal(t, want, formatIdentifiers(render.NewResponse(200, nil, []byte(body)).BodyIdentifiers()), body)
 	}
 }
+
+func TestResponse_HasOnlyBlankIDs(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]bool{
+		`{"id":""}`:                    true,
+		`{"id":null,"status":"paid"}`:  true,
+		`{"charge":{"chargeId":""}}`:   true,
+		`{"id":12,"customerId":null}`:  false,
+		`{"status":"paid","note":""}`:  false,
+		`{"id":"","receipt":"rc_123"}`: false,
+		`done`:                         false,
+	} {
+		require.Equal(t, want, render.NewResponse(200, nil, []byte(body)).HasOnlyBlankIDs(), body)
+	}
+}

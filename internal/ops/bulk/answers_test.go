@@ -173,6 +173,23 @@ func TestSheet_CountsOtherCallsOfTheOrder(t *testing.T) {
 	require.Zero(t, questions["3"].OtherCalls)
 }
 
+// The API would not find a charge with a blank ID, which can pass for one that is already refunded.
+func TestSheet_TakesABlankIDForNoResponse(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	billing := strings.Replace(refundableSource, `"/charges/{{ response.id }}/refund"`, `/refunds, body: { charge: "{{ response.id }}" }`, 1)
+	_, err := storetest.Replace(t.Context(), b.store, []sagastore.Destination{
+		{Name: "billing", Hash: "2", Source: []byte(billing), Aggregate: "order", EventTypes: b.events, Rules: saga.Rules{MaxAttempts: 4}},
+	})
+	require.NoError(t, err)
+	b.read("billing", 1, 4)
+	b.timeOutCalls("billing")
+
+	plan := b.preview(b.fillIn(happened("1", `{"id":"ch_1"}`), happened("2", `{"id":""}`), happened("3", `{"id":null}`)))
+	requireReasons(t, plan, map[string]string{"1": "took effect", "2": "missing or unusable", "3": "missing or unusable"})
+	require.Equal(t, 1, plan.Items)
+}
+
 func TestSheet_LeavesUnusableRowsInDoubt(t *testing.T) {
 	t.Parallel()
 	b := setupCharges(t, 17)

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/internal/destinations/endpoint"
+	"github.com/ebbline/ebb/internal/destinations/render"
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/saga"
 	"github.com/ebbline/ebb/internal/store/sagastore"
@@ -190,10 +191,18 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 
 // resolutionOf renders the step's undo from the response in r, and identifies that response.
 func resolutionOf(ctx context.Context, store *sagastore.Store, step sagastore.OpenStep, r Request) (sagastore.Resolution, error) {
+	withoutResponse, err := endpoint.ResolutionOf(ctx, endpoint.StoreOf(store), step, nil)
+	if err != nil {
+		return withoutResponse, err
+	}
 	if r.Response == "" {
-		return endpoint.ResolutionOf(ctx, endpoint.StoreOf(store), step, nil)
+		return withoutResponse, nil
 	}
 	response := sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
+	undoNeedsResponse := withoutResponse.UndoMode == saga.UndoBroken
+	if undoNeedsResponse && render.NewResponse(response.Status, nil, response.Body).HasOnlyBlankIDs() {
+		return withoutResponse, nil // the undo would find nothing, which can pass for "already undone"
+	}
 	resolution, err := endpoint.ResolutionOf(ctx, endpoint.StoreOf(store), step, &response)
 	if err != nil {
 		return resolution, err
