@@ -209,6 +209,7 @@ func awaitRunFile(ctx context.Context, dir string, logger *slog.Logger) (runfile
 		case local.Exited():
 			reason = fmt.Sprintf("%s is from process %d, which has exited", local.Path, local.PID)
 		default:
+			logger.InfoContext(ctx, "using the addresses of a local `ebb up`", "file", local.Path) // it may be in a parent directory
 			return local, nil
 		}
 		if attempt == 0 {
