@@ -91,6 +91,19 @@ func TestAnswerSheetGuide_RequiresACompleteReport(t *testing.T) {
 		"lists declines sooner": {
 			rows: paid + early + "ch_8,977,2026-01-05 10:00Z,9.00,eur,failed,\n", want: first, why: "no later success",
 		},
+		"lists card checks sooner": {
+			rows: paid + early + "ch_8,977,2026-01-05 10:00Z,0.00,eur,paid,\n", want: first, why: "no later success",
+		},
+		"lists a row without an amount sooner": {
+			rows: paid + early + "ch_8,977,2026-01-05 10:00Z,,eur,paid,\n", want: first, why: "no later success",
+		},
+		"lists scheduled payments": {
+			rows: paid + early + "ch_8,977,2026-02-05 10:00Z,9.00,eur,paid,\n", want: first, why: "no later success",
+		},
+		"lists another shop sooner": {
+			rows: paid + early + "ch_8,POS-77,2026-01-05 10:00Z,9.00,eur,paid,\n", edits: []string{"0 AS unmatched", "1 AS unmatched"},
+			want: first, why: "no later success",
+		},
 		"lists fees sooner": {
 			rows: paid + early + "fee_1,,2026-01-05 10:00Z,1.00,eur,paid,\n", edits: []string{"0 AS unmatched", "1 AS unmatched"},
 			want: first, why: "no later success",
@@ -151,6 +164,8 @@ func TestAnswerSheetGuide_ChecksTheIDColumn(t *testing.T) {
 		"ID belongs to another row": {
 			rows: strings.Replace(paid, "ch_1", "ch_9", 1) + strings.Replace(completed, "ch_9", "ch_7", 1), want: "- -", why: "check the ID column",
 		},
+		"blank ID":       {rows: strings.Replace(paid, "ch_1", `""`, 1) + completed, want: "- not-happened", why: "placeholder"},
+		"placeholder ID": {rows: strings.Replace(paid, "ch_1", "N/A", 1) + completed, want: "- not-happened", why: "placeholder"},
 		"whole response is pasted": {
 			rows: paid + completed, edits: []string{`{"id": "ch_9"}`, `{"id": "ch_9", "paid": true}`}, want: confirmed + " not-happened",
 		},
@@ -165,13 +180,22 @@ func TestAnswerSheetGuide_MatchesRowsToCalls(t *testing.T) {
 	const both = confirmed + " not-happened"
 	changed := func(before, after string) string { return strings.Replace(rows, before, after, 1) }
 	paidAs := func(reference string) string { return "ch_2," + reference + ",2026-01-05 09:00Z,50.00,eur,paid,\n" }
+	oneUnmatched := []string{"0 AS unmatched", "1 AS unmatched"}
 	hasOtherCall := func(q *sheet.Question) { q.OtherCalls = 1 }
 	checkReports(t, map[string]awkwardReport{
 		"keys": {rows: changed("1041", "key-1041"), change: hasOtherCall, shared: true, want: both},
+		"keys, also for the completed call": {
+			rows: changed("1041", "key-1041"), want: both,
+			edits: []string{
+				"SELECT DISTINCT reference,", "SELECT DISTINCT replace(reference, '977', 'key-977') AS reference,",
+				"'977' AS known", "'key-977' AS known", "0 AS unmatched", "1 AS unmatched",
+			},
+		},
 
 		"reformatted reference":            {rows: rows + paidAs("#1042"), want: first, why: "unmatched_rows"},
 		"missing reference":                {rows: rows + paidAs(""), want: first, why: "unmatched_rows"},
-		"fee that is accounted for":        {rows: rows + paidAs(""), edits: []string{"0 AS unmatched", "1 AS unmatched"}, want: both},
+		"fee that is accounted for":        {rows: rows + strings.Replace(paidAs(""), "50.00", "1.00", 1), edits: oneUnmatched, want: both},
+		"charge that is taken for a fee":   {rows: rows + paidAs(""), edits: oneUnmatched, want: first, why: "no reference"},
 		"truncated to another order":       {rows: rows + paidAs("104"), want: "- -", why: "shortened"},
 		"truncated at the start":           {rows: rows + paidAs("42"), want: first, why: "shortened"},
 		"all references truncated":         {rows: completed + paidAs("104"), want: "- -", why: "shortened"},
