@@ -107,6 +107,10 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	c.join(ctx, c.dir) // before claiming, so other processes release slots
 	loops.Go(func() {
 		<-ctx.Done()
+		// Another process must not take the slots of calls that are still running. A newer version in this process keeps them.
+		if !errors.Is(context.Cause(ctx), destinations.ErrReplaced) {
+			<-calls.Done()
+		}
 		c.leave(ctx, c.dir)
 	})
 	c.peers.setAccepting(c, true)

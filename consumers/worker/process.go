@@ -88,7 +88,7 @@ func (p *Process) Start(ctx context.Context) (stop func()) {
 	loops.Go(func() { p.record.run(runCtx, retryCtx) })
 	loops.Go(func() { p.pollDue(pollCtx) })
 	loops.Go(func() { p.pollLeases(pollCtx) })
-	loops.Go(func() { p.sendHeartbeats(pollCtx) })
+	loops.Go(func() { p.sendHeartbeats(runCtx) }) // calls keep their slots during a shutdown
 	loops.Go(func() { p.repair(pollCtx) })
 	return func() {
 		stopPolling()
