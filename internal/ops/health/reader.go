@@ -72,6 +72,8 @@ func (p *probe) startReaderFix() suggest.Fix {
 	beside := suggest.Start(heartbeat.RelayBesideDebezium)
 	relay := suggest.Start(heartbeat.Relay).WithNote("or run " + suggest.Start(heartbeat.All).Code())
 	switch {
+	case p.hasRelay():
+		return suggest.Fix{Note: "wait while the process that streams it starts; if that takes minutes, read its log"}
 	case p.Connect != nil && p.needsRelay():
 		return beside.WithNote(suggest.WithCompose())
 	case p.Connect != nil:

@@ -374,6 +374,22 @@ func TestStatus_NamesWhySlotHasNoReader(t *testing.T) {
 	})
 }
 
+func TestStatus_AdvisesNoRelayWhileOneProcessStarts(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.Slot = testkit.Name(t, "slot")
+	conn, err := f.Pool.Acquire(t.Context())
+	require.NoError(t, err)
+	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Slot: f.Slot})
+	conn.Release()
+	require.NoError(t, err)
+
+	f.startAndAwait(heartbeat.All, "database identity: the coordinator is not available")
+	advice := f.requireFinding(health.SlotInactive).Fix.String()
+	require.Contains(t, advice, "wait while")
+	require.NotContains(t, advice, "ebb run relay")
+}
+
 func TestStatus_ReportsOneInstanceOfCrashLoop(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
