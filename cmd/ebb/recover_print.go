@@ -114,7 +114,7 @@ func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
 		if t.IfCanceled {
 			ifCanceled[t.Destination]++
 		} else {
-			fmt.Fprintf(w, "operator    %s/%s: %s %s requires operator action: %s\n",
+			fmt.Fprintf(w, "operator    %s/%s: %s %s needs action, now or when its turn comes: %s\n",
 				t.Source, escape(t.AggregateID), t.Destination, t.Direction, t.Reason)
 		}
 	}
