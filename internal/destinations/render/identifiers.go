@@ -64,21 +64,34 @@ func (r Response) BodyIdentifiers() []Identifier {
 	return []Identifier{id}
 }
 
-// HasOnlyBlankIDs reports whether the body has a place for an ID but no ID, as in {"id": "", "status": "paid"}.
-func (r Response) HasOnlyBlankIDs() bool {
-	return r.IsComplete() && len(r.BodyIdentifiers()) == 0 && hasBlankID("", r.root())
+// HasBlankID reports whether the ID of the record in the body is empty or null. That is so if its member "id" is
+// blank. It is also so if another member that is named like an ID is blank, and no value looks like an ID.
+func (r Response) HasBlankID() bool {
+	if !r.IsComplete() {
+		return false
+	}
+	if id := r.root().Member("id"); id != nil && isBlank(id) {
+		return true
+	}
+	return len(r.BodyIdentifiers()) == 0 && containsBlankID("", r.root())
 }
 
-// hasBlankID reports whether n has an empty or null ID. member is the name of the member that contains n.
-func hasBlankID(member string, n *jsondoc.Node) bool {
+// containsBlankID reports whether n is or contains a blank ID. member is the name of the member that contains n.
+func containsBlankID(member string, n *jsondoc.Node) bool {
 	for i := range n.Members {
-		if hasBlankID(string(n.Members[i].Name), &n.Members[i].Value) {
+		if containsBlankID(string(n.Members[i].Name), &n.Members[i].Value) {
 			return true
 		}
 	}
-	isBlank := n.Kind == jsondoc.Null || string(n.Raw) == `""`
-	return isBlank && slices.Contains(idWords, Identifier{Member: member}.lastWord())
+	for i := range n.Items {
+		if containsBlankID(member, &n.Items[i]) {
+			return true
+		}
+	}
+	return isBlank(n) && slices.Contains(idWords, Identifier{Member: member}.lastWord())
 }
+
+func isBlank(n *jsondoc.Node) bool { return n.Kind == jsondoc.Null || string(n.Raw) == `""` }
 
 // selected returns the value in the body that ref reads, or nil. A test for the presence of an object
 // reads nothing in it.

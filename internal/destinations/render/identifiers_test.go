@@ -74,17 +74,19 @@ func TestResponse_BodyIdentifiers(t *testing.T) {
 	}
 }
 
-func TestResponse_HasOnlyBlankIDs(t *testing.T) {
+func TestResponse_HasBlankID(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]bool{
-		`{"id":""}`:                    true,
-		`{"id":null,"status":"paid"}`:  true,
-		`{"charge":{"chargeId":""}}`:   true,
-		`{"id":12,"customerId":null}`:  false,
-		`{"status":"paid","note":""}`:  false,
-		`{"id":"","receipt":"rc_123"}`: false,
-		`done`:                         false,
+		`{"id":""}`:                           true,
+		`{"id":null,"status":"paid"}`:         true,
+		`{"charge":{"chargeId":""}}`:          true,
+		`{"id":12,"customerId":null}`:         false,
+		`{"status":"paid","note":""}`:         false,
+		`{"id":"","object":"payment_intent"}`: true,
+		`{"id":"","created":1736000000}`:      true,
+		`{"data":[{"id":""}]}`:                true,
+		`done`:                                false,
 	} {
-		require.Equal(t, want, render.NewResponse(200, nil, []byte(body)).HasOnlyBlankIDs(), body)
+		require.Equal(t, want, render.NewResponse(200, nil, []byte(body)).HasBlankID(), body)
 	}
 }

@@ -200,7 +200,7 @@ func resolutionOf(ctx context.Context, store *sagastore.Store, step sagastore.Op
 	}
 	response := sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
 	undoNeedsResponse := withoutResponse.UndoMode == saga.UndoBroken
-	if undoNeedsResponse && render.NewResponse(response.Status, nil, response.Body).HasOnlyBlankIDs() {
+	if undoNeedsResponse && render.NewResponse(response.Status, nil, response.Body).HasBlankID() {
 		return withoutResponse, nil // the undo would find nothing, which can pass for "already undone"
 	}
 	resolution, err := endpoint.ResolutionOf(ctx, endpoint.StoreOf(store), step, &response)
