@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/internal/ops/explain"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/store/sagastore"
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
@@ -144,7 +143,7 @@ func (c *dlqShowCmd) Run(e *env) error {
 	return printOne(e, l, func(w io.Writer, l inspect.FullDeadLetter) {
 		fmt.Fprintf(w, "dead letter %d, stored %s\n", l.ID, formatTime(l.At))
 		if l.Resolution != "" {
-			fmt.Fprintf(w, "resolved: %s\n", escape(wording.ForCode(l.Resolution)))
+			fmt.Fprintf(w, "resolved: %s\n", escape(l.Resolution))
 		}
 		fmt.Fprintf(w, "position: %s\n", formatPosition(l.DeadLetter))
 		fmt.Fprintf(w, "reason:   %s\n", escape(l.Reason))

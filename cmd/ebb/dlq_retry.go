@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/internal/ops/bulk"
 	"github.com/ebbline/ebb/internal/ops/inspect"
 	"github.com/ebbline/ebb/internal/store/sagastore"
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/wording/suggest"
 )
 
@@ -51,7 +50,7 @@ Examples:
   ebb dlq retry --topic outbox.event.booking --reason "corrected fields.id"`
 }
 
-func (c *dlqRetryCmd) Run(e *env) error { return c.run(e, bulk.Redrive) }
+func (c *dlqRetryCmd) Run(e *env) error { return c.run(e, bulk.RetryDeadLetters) }
 
 type dlqDismissCmd struct{ deadLetterArgs }
 
@@ -78,7 +77,7 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		return err
 	}
 	defer s.Close()
-	r := bulk.Redriver{Env: s.Env, Store: s.Store, Decoder: s.Codec}
+	r := bulk.DeadLetterResolver{Env: s.Env, Store: s.Store, Decoder: s.Codec}
 	target, err := r.Target(e.ctx, action)
 	if err != nil {
 		return err
@@ -93,7 +92,7 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		if len(c.IDs) > 0 { // a filter is expected to leave some events held
 			refusal = checkReleased(plan.Records)
 		}
-		return preview{plan.Header, plan, func(w io.Writer) { printRedriveResults(w, plan.Results) }}, err
+		return preview{plan.Header, plan, func(w io.Writer) { printDeadLetterResults(w, plan.Results) }}, err
 	})
 	if err != nil {
 		return err
@@ -107,7 +106,7 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 	if err != nil {
 		return fmt.Errorf("%w; see `ebb dlq list`", err)
 	}
-	if err := printList(e, bulk.CountResults(records), printRedriveResults); err != nil {
+	if err := printList(e, bulk.CountResults(records), printDeadLetterResults); err != nil {
 		return err
 	}
 	refusal = cmp.Or(refusal, checkReleased(records))
@@ -150,10 +149,10 @@ func (c *deadLetterArgs) checkRemaining(n int) error {
 	return nil
 }
 
-func printRedriveResults(w io.Writer, results []bulk.RedriveResult) {
+func printDeadLetterResults(w io.Writer, results []bulk.DeadLetterResult) {
 	rows := make([][]string, len(results))
 	for i, d := range results {
-		rows[i] = []string{orDash(d.Topic), strconv.Itoa(d.Records), wording.ForCode(d.Action), orDash(d.Result)}
+		rows[i] = []string{orDash(d.Topic), strconv.Itoa(d.Records), d.Action, orDash(d.Result)}
 	}
 	printTable(w, "dead letters", []string{"TOPIC", "RECORDS", "ACTION", "RESULT"}, rows)
 }

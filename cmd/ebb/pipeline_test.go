@@ -405,7 +405,7 @@ func (p *pipeline) testDeadLetters(t *testing.T) {
 
 	p.requireExit(exitUsage, "dlq", "retry", id)
 	require.Contains(t, p.mustRun("dlq", "retry", id, "--dry-run"), "header id is missing")
-	golden(t, "redrive.shape", shape(p.runJSON("dlq", "dismiss", id, "--yes", "--reason", "a test record")...))
+	golden(t, "dlq-dismiss.shape", shape(p.runJSON("dlq", "dismiss", id, "--yes", "--reason", "a test record")...))
 	require.Contains(t, p.mustRun("dlq", "show", id), "resolved: dismissed")
 	require.Contains(t, p.mustRun("dlq", "dismiss", id, "--reason", "a test record"), "Nothing to do")
 	p.requireExit(exitNotFound, "dlq", "dismiss", "0", "--yes", "--reason", "0 does not mean all")

@@ -87,7 +87,7 @@ func TestRecover_ShowsPhasesOnTerminal(t *testing.T) {
 	require.NotContains(t, stdout.String(), "\x1b")
 }
 
-func TestRedrive_ShowsProgressOnTerminal(t *testing.T) {
+func TestRetryDeadLetters_ShowsProgressOnTerminal(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	f := newWhyFixture(t)

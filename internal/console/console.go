@@ -23,7 +23,7 @@ type Config struct {
 	Checks *health.Checker
 	// Backfill loads the missing events for a replay. Required.
 	Backfill bulk.Backfill
-	// Decoder reads the dead letters that are redriven.
+	// Decoder reads the dead letters that are retried.
 	Decoder inbox.Decoder
 	// CheckWritable, if set, is called before each write. If it fails, the write is rejected with 503.
 	CheckWritable func(context.Context) error

@@ -37,7 +37,7 @@ func (c *Console) deadLetterTitles() deadLetterTitles {
 	return deadLetterTitles{outcomeTopic: c.Namespace.Topic(schemas.AggregateSaga)}
 }
 
-// deadLettersView lists the dead letters that have not been redriven or dismissed.
+// deadLettersView lists the dead letters that have not been retried or dismissed.
 type deadLettersView struct {
 	Groups []inspect.DeadLetterGroup `json:"groups"`
 	Latest []inspect.DeadLetter      `json:"latest"`
@@ -91,7 +91,7 @@ type deadLetterView struct {
 	Titles deadLetterTitles `json:"-"`
 }
 
-// Question returns the question that decides between redriving and dismissing the record.
+// Question returns the question that decides between retrying and dismissing the record.
 func (v deadLetterView) Question() explain.DeadLetterQuestion { return explain.QuestionAbout(v.Code) }
 
 // CanceledNoun returns what to call the aggregate of an unmatched cancel.
@@ -138,19 +138,19 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	return v, err
 }
 
-// redriveView previews both redriving and dismissing the selected dead letters.
-type redriveView struct {
+// deadLetterRetryView previews both retrying and dismissing the selected dead letters.
+type deadLetterRetryView struct {
 	scope
-	Chips            []chip
-	Redrive, Dismiss bulk.DeadLetterPlan
-	// Totals covers the records that can be redriven, and DismissedTotals those that can be dismissed.
+	Chips          []chip
+	Retry, Dismiss bulk.DeadLetterPlan
+	// Totals covers the records that can be retried, and DismissedTotals those that can be dismissed.
 	Totals, DismissedTotals []bulk.Total
 }
 
 // codes returns the codes of the records, each once.
-func (v redriveView) codes() []sagastore.DeadLetterCode {
+func (v deadLetterRetryView) codes() []sagastore.DeadLetterCode {
 	var codes []sagastore.DeadLetterCode
-	for _, record := range v.Redrive.Records {
+	for _, record := range v.Retry.Records {
 		if record.Code != "" && !slices.Contains(codes, record.Code) {
 			codes = append(codes, record.Code)
 		}
@@ -158,25 +158,25 @@ func (v redriveView) codes() []sagastore.DeadLetterCode {
 	return codes
 }
 
-// DismissOnly reports whether all of the records are of kinds that can never be redriven.
-func (v redriveView) DismissOnly() bool {
+// DismissOnly reports whether all of the records are of kinds that can never be retried.
+func (v deadLetterRetryView) DismissOnly() bool {
 	questions := v.Questions()
 	canRetry := func(q explain.DeadLetterQuestion) bool { return q.RetryIf != "" }
 	return len(questions) > 0 && !slices.ContainsFunc(questions, canRetry)
 }
 
 // HasCancels reports whether any of the records is an unmatched cancel.
-func (v redriveView) HasCancels() bool {
+func (v deadLetterRetryView) HasCancels() bool {
 	return slices.Contains(v.codes(), sagastore.DeadLetterUnmatchedCancel)
 }
 
 // OnlyHeld reports whether all of the records are events that a recovery has held.
-func (v redriveView) OnlyHeld() bool {
+func (v deadLetterRetryView) OnlyHeld() bool {
 	return slices.Equal(v.codes(), []sagastore.DeadLetterCode{sagastore.DeadLetterHeld})
 }
 
 // Questions returns the questions that decide between the page's two buttons.
-func (v redriveView) Questions() []explain.DeadLetterQuestion {
+func (v deadLetterRetryView) Questions() []explain.DeadLetterQuestion {
 	var questions []explain.DeadLetterQuestion
 	for _, code := range v.codes() {
 		if q := explain.QuestionAbout(code); !slices.Contains(questions, q) {
@@ -187,32 +187,32 @@ func (v redriveView) Questions() []explain.DeadLetterQuestion {
 }
 
 // AnswersMayDiffer reports whether one button may be wrong for some of the records, although it is right for others.
-func (v redriveView) AnswersMayDiffer() bool {
+func (v deadLetterRetryView) AnswersMayDiffer() bool {
 	questions := v.Questions()
 	if len(questions) == 1 {
-		return !questions[0].OneCause && len(v.Redrive.Records) > 1
+		return !questions[0].OneCause && len(v.Retry.Records) > 1
 	}
 	return len(questions) > 1
 }
 
 // Rows returns the records that the page lists.
-func (v redriveView) Rows() []bulk.RecordResult {
-	return v.Redrive.Records[:min(len(v.Redrive.Records), maxPlanRows)]
+func (v deadLetterRetryView) Rows() []bulk.RecordResult {
+	return v.Retry.Records[:min(len(v.Retry.Records), maxPlanRows)]
 }
 
 // Unlisted returns the number of records without a row.
-func (v redriveView) Unlisted() int { return len(v.Redrive.Records) - len(v.Rows()) }
+func (v deadLetterRetryView) Unlisted() int { return len(v.Retry.Records) - len(v.Rows()) }
 
-// Skipped returns the number of records that cannot be redriven.
-func (v redriveView) Skipped() int { return bulk.CountSkipped(v.Redrive.Results) }
+// Skipped returns the number of records that cannot be retried.
+func (v deadLetterRetryView) Skipped() int { return bulk.CountSkipped(v.Retry.Results) }
 
-func (c *Console) redriver() bulk.Redriver {
-	return bulk.Redriver{Env: c.Env, Store: c.Store, Decoder: c.Decoder}
+func (c *Console) deadLetterResolver() bulk.DeadLetterResolver {
+	return bulk.DeadLetterResolver{Env: c.Env, Store: c.Store, Decoder: c.Decoder}
 }
 
-func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
+func (c *Console) planDeadLetterRetry(r *http.Request) (v deadLetterRetryView, err error) {
 	v.Chips = chipsOf(r.URL)
-	v.Redrive, err = c.previewDeadLetters(r, bulk.Redrive)
+	v.Retry, err = c.previewDeadLetters(r, bulk.RetryDeadLetters)
 	if err != nil {
 		return v, err
 	}
@@ -221,7 +221,7 @@ func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
 		return v, err
 	}
 	var types []string
-	for _, record := range v.Redrive.Records {
+	for _, record := range v.Retry.Records {
 		types = append(types, record.Aggregate.Type)
 	}
 	v.scope, err = c.readScope(r.Context(), types...)
@@ -229,7 +229,7 @@ func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
 		return v, err
 	}
 	hasNoTotal := func(record bulk.RecordResult) bool { return !v.HasTotal(record.Aggregate.Type) }
-	withTotals := slices.DeleteFunc(slices.Clone(v.Redrive.Records), hasNoTotal)
+	withTotals := slices.DeleteFunc(slices.Clone(v.Retry.Records), hasNoTotal)
 	skipped := func(record bulk.RecordResult) bool { return record.Action == string(bulk.Skip) }
 	v.Totals, err = bulk.SumRecords(r.Context(), c.Pool, slices.DeleteFunc(slices.Clone(withTotals), skipped))
 	if err != nil {
@@ -240,14 +240,21 @@ func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
 		dismissed[record.ID] = !skipped(record)
 	}
 	kept := func(record bulk.RecordResult) bool { return !dismissed[record.ID] }
-	// Only the preview of a redrive reads the amounts.
+	// Only the preview of a retry reads the amounts.
 	v.DismissedTotals, err = bulk.SumRecords(r.Context(), c.Pool, slices.DeleteFunc(withTotals, kept))
 	return v, err
 }
 
-// planDeadLetters previews the action named by the last path element.
+// deadLetterAction returns the action that the last element of the request's path names.
+func deadLetterAction(r *http.Request) bulk.Action {
+	if path.Base(r.URL.Path) == "retry" {
+		return bulk.RetryDeadLetters
+	}
+	return bulk.Dismiss
+}
+
 func (c *Console) planDeadLetters(r *http.Request) (bulk.DeadLetterPlan, error) {
-	return c.previewDeadLetters(r, bulk.Action(path.Base(r.URL.Path)))
+	return c.previewDeadLetters(r, deadLetterAction(r))
 }
 
 // previewDeadLetters previews the action with the filters in the query string.
@@ -256,11 +263,11 @@ func (c *Console) previewDeadLetters(r *http.Request, action bulk.Action) (bulk.
 	if err := readQuery(r, &filter); err != nil {
 		return bulk.DeadLetterPlan{}, err
 	}
-	return c.redriver().Preview(r.Context(), action, filter)
+	return c.deadLetterResolver().Preview(r.Context(), action, filter)
 }
 
-// resolveDeadLetters redrives or dismisses dead letters, depending on the last path element.
+// resolveDeadLetters retries or dismisses dead letters, depending on the last path element.
 func (c *Console) resolveDeadLetters(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
-	records, err := c.redriver().Execute(r.Context(), bulk.Action(path.Base(r.URL.Path)), in.Plan, by)
+	records, err := c.deadLetterResolver().Execute(r.Context(), deadLetterAction(r), in.Plan, by)
 	return actionResult{Result: bulk.CountResults(records), Page: "/deadletters"}, err
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/internal/store/sagastore"
 )
 
-// For a row from before Ebb, a redrive charges an old booking.
+// For a row from before Ebb, a retry charges an old booking.
 func TestDeadLetters_AskBeforeOfferingADecision(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -39,7 +39,7 @@ func TestDeadLetters_AskBeforeOfferingADecision(t *testing.T) {
 	require.Contains(t, b.get("/deadletters/retry?cause=held").text, explain.QuestionAbout(sagastore.DeadLetterHeld).Text)
 }
 
-func TestDeadLetters_OfferNoRedriveOfExpiredOutcome(t *testing.T) {
+func TestDeadLetters_OfferNoRetryOfExpiredOutcome(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, code)

@@ -46,18 +46,18 @@ func TestHeldEvents_AreReleasedOnlyInAStatedOrder(t *testing.T) {
 	require.NotContains(t, page, " selected", "no order is proposed")
 
 	for _, query := range []string{"", "?topic=" + bookingTopic, "?cause=held", "?id=1"} {
-		preview := b.get("/api/deadletters/redrive" + query).text
+		preview := b.get("/api/deadletters/retry" + query).text
 		require.Contains(t, preview, `"action":"skip"`, query)
 		require.NotContains(t, preview, `"plan"`, query)
-		require.NotContains(t, b.get("/deadletters/retry"+query).text, `id="redrive"`, query)
+		require.NotContains(t, b.get("/deadletters/retry"+query).text, `id="retry"`, query)
 	}
 	require.NotContains(t, b.get("/api/deadletters/dismiss").text, `"plan"`)
-	require.Equal(t, 400, b.get("/api/deadletters/redrive?id=1&id=1").status)
+	require.Equal(t, 400, b.get("/api/deadletters/retry?id=1&id=1").status)
 
 	require.Contains(t, b.get("/deadletters/retry?id=2&id=1").text, "Sends changed of booking/7 as event 1 of 2")
-	plan := planIn(t, b.get("/api/deadletters/redrive?id=2&id=1").text)
-	b.post("/api/deadletters/redrive", url.Values{"plan": {plan}, "reason": {"see the service's log"}})
-	require.Contains(t, b.get("/api/deadletters/1").text, `"resolution":"redriven"`)
+	plan := planIn(t, b.get("/api/deadletters/retry?id=2&id=1").text)
+	b.post("/api/deadletters/retry", url.Values{"plan": {plan}, "reason": {"see the service's log"}})
+	require.Contains(t, b.get("/api/deadletters/1").text, `"resolution":"retried"`)
 	require.Contains(t, b.get("/deadletters").text, "No dead letters")
 }
 
@@ -66,10 +66,10 @@ func TestHeldEvents_WaitForTheirRecoveryToFinish(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.hold("changed")
-	plan := planIn(t, b.get("/api/deadletters/redrive?id=1").text)
+	plan := planIn(t, b.get("/api/deadletters/retry?id=1").text)
 	require.NoError(t, cdc.RecordGap(t.Context(), b.pool, cdc.Gap{Source: "booking", Cause: cdc.SlotLost, Reason: "the slot is gone"}))
-	b.post("/api/deadletters/redrive", url.Values{"plan": {plan}, "reason": {"checked"}})
-	require.Contains(t, b.get("/api/deadletters/redrive?id=1").text, "ebb recover --source booking")
+	b.post("/api/deadletters/retry", url.Values{"plan": {plan}, "reason": {"checked"}})
+	require.Contains(t, b.get("/api/deadletters/retry?id=1").text, "ebb recover --source booking")
 	require.NotContains(t, b.get("/api/deadletters/1").text, `"resolution"`)
 }
 
@@ -77,7 +77,7 @@ func TestHeldEvents_WaitForAFileToMentionThem(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.hold("voided", "changed")
-	preview := b.get("/api/deadletters/redrive?id=2&id=1").text
+	preview := b.get("/api/deadletters/retry?id=2&id=1").text
 	require.Contains(t, preview, "no file delivers or ignores type voided")
 	require.NotContains(t, preview, `"plan"`)
 	require.Contains(t, b.get("/api/deadletters/dismiss?id=1").text, `"plan"`)
@@ -87,15 +87,15 @@ func TestHeldEvents_AreNotReleasedByAFilterAfterACancel(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.hold("changed")
-	require.Contains(t, b.get("/api/deadletters/redrive?cause=held").text, `"plan"`)
+	require.Contains(t, b.get("/api/deadletters/retry?cause=held").text, `"plan"`)
 	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.cancels
 			(aggregate_type, aggregate_id, version, event_id, published_id, type, digest, unversioned, topic_id, partition,
 				created_at, cancel_limit)
 		VALUES ('booking', '7', 1, gen_random_uuid(), '1', 'canceled', '', true, gen_random_uuid(), 0, now(), 1)`)
 	require.NoError(t, err)
-	require.NotContains(t, b.get("/api/deadletters/redrive?cause=held").text, `"plan"`)
+	require.NotContains(t, b.get("/api/deadletters/retry?cause=held").text, `"plan"`)
 	page := b.get("/deadletters/1").text
 	require.Contains(t, page, "ebb why booking/7")
 	require.NotContains(t, page, `id="order"`)
-	require.Contains(t, b.get("/api/deadletters/redrive?id=1").text, `"plan"`)
+	require.Contains(t, b.get("/api/deadletters/retry?id=1").text, `"plan"`)
 }

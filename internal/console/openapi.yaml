@@ -542,7 +542,7 @@ paths:
           description: The record
           content: { application/json: { schema: { $ref: "#/components/schemas/DeadLetter" } } }
         default: { $ref: "#/components/responses/Problem" }
-  /api/deadletters/redrive:
+  /api/deadletters/retry:
     get: &lettersPreview
       tags: [deadletters]
       summary: Preview a retry or a dismissal

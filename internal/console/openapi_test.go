@@ -94,7 +94,7 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 		{"/api/operations/1/pause", `{"reason":"too fast"}`, `"state":"PAUSED"`, 200},
 		{"/api/operations", `{"action":"retry","reason":"everything"}`, `unknown field`, 400},
 		{"/api/aggregates/booking/3/cancel", `{"plan":"` + cancel + `","reason":"the guest called"}`, `"aggregateId":"3"`, 200},
-		{"/api/deadletters/redrive", `{"reason":"the header is right now"}`, `preview`, 400},
+		{"/api/deadletters/retry", `{"reason":"the header is right now"}`, `preview`, 400},
 	} {
 		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "kim", Role: signin.Admin}),
 			"POST", c.path, strings.NewReader(c.body))

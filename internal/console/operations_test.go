@@ -102,7 +102,7 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 func TestRoles_BulkRequiresAdmin(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	for _, path := range []string{"/api/operations", "/api/operations/1/stop", "/api/deadletters/redrive",
+	for _, path := range []string{"/api/operations", "/api/operations/1/stop", "/api/deadletters/retry",
 		"/api/deadletters/dismiss", "/api/destinations/inventory/compensate"} {
 		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Role: signin.Operator}), "POST", path, strings.NewReader(""))
 		w := httptest.NewRecorder()

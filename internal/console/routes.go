@@ -51,13 +51,13 @@ var routeTable = []route{
 	{"POST", sheetPlanPath, signin.Operator, (*Console).previewSheet},
 
 	{"GET", "/deadletters", signin.Viewer, livePage("deadletters", (*Console).deadLettersPage)},
-	{"GET", "/deadletters/retry", signin.Operator, staticPage("redrive", (*Console).planRedrive)},
+	{"GET", "/deadletters/retry", signin.Operator, staticPage("deadletters_retry", (*Console).planDeadLetterRetry)},
 	{"GET", "/deadletters/{id}", signin.Viewer, livePage("deadletter", (*Console).deadLetter)},
 	{"GET", "/api/deadletters", signin.Viewer, query((*Console).deadLetters)},
 	{"GET", "/api/deadletters/{id}", signin.Viewer, query((*Console).deadLetter)},
-	{"GET", "/api/deadletters/redrive", signin.Operator, query((*Console).planDeadLetters)},
+	{"GET", "/api/deadletters/retry", signin.Operator, query((*Console).planDeadLetters)},
 	{"GET", "/api/deadletters/dismiss", signin.Operator, query((*Console).planDeadLetters)},
-	{"POST", "/api/deadletters/redrive", signin.Admin, actionHandler((*Console).resolveDeadLetters)},
+	{"POST", "/api/deadletters/retry", signin.Admin, actionHandler((*Console).resolveDeadLetters)},
 	{"POST", "/api/deadletters/dismiss", signin.Admin, actionHandler((*Console).resolveDeadLetters)},
 
 	{"GET", "/destinations", signin.Viewer, livePage("destinations", (*Console).destinations)},

@@ -39,7 +39,7 @@ var parameters = map[string]string{
 	"GET /operations":              "after=",
 	"GET /deadletters":             letterParameters + "&after=",
 	"GET /deadletters/retry":       letterParameters,
-	"GET /api/deadletters/redrive": letterParameters,
+	"GET /api/deadletters/retry":   letterParameters,
 	"GET /api/deadletters/dismiss": letterParameters,
 
 	"GET /api/aggregates/{source}/{aggregateId}": "eventId=1&wait=1ms",
@@ -54,7 +54,7 @@ var parameters = map[string]string{
 	"POST /api/plan/sheet":                     "sheet=a&responseStatus=&withoutResponse=",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
-	"POST /api/deadletters/redrive":            "reason=r&plan=",
+	"POST /api/deadletters/retry":              "reason=r&plan=",
 	"POST /api/deadletters/dismiss":            "reason=r&plan=",
 	"POST /api/destinations/{name}/compensate": "reason=r&plan=",
 	"POST /api/destinations/{name}/{action}":   "reason=r&for=&for[=&for]=",

@@ -82,8 +82,8 @@ func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
 func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 	t.Parallel()
 	for action, want := range map[bulk.Action][]string{
-		bulk.Redrive: {"bad COMPLETED 1", "bad COMPENSATED 2"},
-		bulk.Dismiss: {"bad COMPENSATED 2"},
+		bulk.RetryDeadLetters: {"bad COMPLETED 1", "bad COMPENSATED 2"},
+		bulk.Dismiss:          {"bad COMPENSATED 2"},
 	} {
 		t.Run(string(action), func(t *testing.T) {
 			t.Parallel()
@@ -115,10 +115,10 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 			require.Regexp(t, "booking/bad$", cause.Message)
 			require.Contains(t, cause.Fix.String(), "ebb dlq retry 1 ")
 
-			if action == bulk.Redrive {
+			if action == bulk.RetryDeadLetters {
 				to.fail("")
 			}
-			r := bulk.Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
+			r := bulk.DeadLetterResolver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
 			plan, err := r.Preview(t.Context(), action, inspect.DeadLetterFilter{IDs: []int64{1}})
 			require.NoError(t, err)
 			_, err = r.Execute(t.Context(), action, plan.ID, by)
@@ -251,7 +251,7 @@ func TestWebhook_ReportsNewResultOfRedo(t *testing.T) {
 	require.Contains(t, to.bodies()[1], `"pay":{"state":"SUCCEEDED","status":201,"response":{"id":"pay-2"}}`)
 }
 
-func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
+func TestWebhook_RetriesRejectedOutcome(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	to := newReceiver(t, 422, 200)
@@ -263,11 +263,11 @@ func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
 	b.awaitDeadLetters(1)
 	require.NoError(t, runner.Err())
 
-	r := bulk.Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
-	plan, err := r.Preview(t.Context(), bulk.Redrive, inspect.DeadLetterFilter{Cause: "status 422"})
+	r := bulk.DeadLetterResolver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
+	plan, err := r.Preview(t.Context(), bulk.RetryDeadLetters, inspect.DeadLetterFilter{Cause: "status 422"})
 	require.NoError(t, err)
 	require.Equal(t, "the webhook of source booking", plan.Results[0].Result)
-	_, err = r.Execute(t.Context(), bulk.Redrive, plan.ID, by)
+	_, err = r.Execute(t.Context(), bulk.RetryDeadLetters, plan.ID, by)
 	require.NoError(t, err)
 	b.relay()
 	require.Equal(t, []string{"1 COMPLETED 1"}, to.await(1))

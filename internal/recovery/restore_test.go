@@ -395,13 +395,13 @@ func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	open := b.snapshot()
 	event := &sagastore.Event{ID: saga.ID{1}, Type: "OrderCreated", Aggregate: orderKey, Version: 1, Body: []byte("{}")}
 	require.NoError(t, b.store.DeadLetters.CloseDeadLetter(ctx, 1, "dismissed", by))
-	letter := sagastore.Redriven{ID: 2, Position: sagastore.Position{Offset: 1}, Events: []*sagastore.Event{event}}
-	require.NoError(t, b.store.DeadLetters.Redrive(ctx, by, letter))
+	letter := sagastore.RetriedLetter{ID: 2, Position: sagastore.Position{Offset: 1}, Events: []*sagastore.Event{event}}
+	require.NoError(t, b.store.DeadLetters.Retry(ctx, by, letter))
 	crash := b.snapshot()
 	for _, backup := range []snapshot{unread, open} {
 		requireLosses(t, b.recover(b.restore(backup, crash)))
 		read()
-		require.Equal(t, []string{"dismissed", "redriven", ""}, b.query("SELECT resolution FROM ebb.dead_letters ORDER BY record_offset"))
+		require.Equal(t, []string{"dismissed", "retried", ""}, b.query("SELECT resolution FROM ebb.dead_letters ORDER BY record_offset"))
 		b.order = event
 		b.drain()
 		require.Len(t, b.ledger, 1)

@@ -218,7 +218,7 @@ func TestSource_ResendsExpiredRecordsUnlessPruned(t *testing.T) {
 	require.Equal(t, []string{"records-expired repaired", "records-expired accepted"}, s.gaps())
 }
 
-// A record has only the columns that were mapped when it was published, so a redrive cannot repair it.
+// A record has only the columns that were mapped when it was published, so a retry cannot repair it.
 func TestSource_RepublishesRowsOfWrongMapping(t *testing.T) {
 	t.Parallel()
 	s := setupLiveShop(t, shopOptions{columns: serialID})

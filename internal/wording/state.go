@@ -61,10 +61,6 @@ var codeWords = map[string]string{
 	"NOT_FOUND":     "not found",
 	"UNMATCHED":     "no rule matched",
 	"ABORT":         "abort",
-
-	// The action on a dead letter, and its resolution.
-	"REDRIVE":  "retry",
-	"REDRIVEN": "retried",
 }
 
 // ForCode returns the lowercase words for a code, such as "being undone" for COMPENSATING. It ignores

@@ -116,7 +116,7 @@ func (p pipeline) seedOrders() (sagas []any) {
 	return sagas
 }
 
-// seedDeadLetters creates dead letter 1, which can be redriven, and one that is unreadable.
+// seedDeadLetters creates dead letter 1, which can be retried, and one that is unreadable.
 func (p pipeline) seedDeadLetters() {
 	ctx := testkit.Context(p.t)
 	addresses, _ := p.Addresses()
@@ -148,7 +148,7 @@ func (p pipeline) seed(sagas []any) map[string][]any {
 		"sagaId": {sagas[5], sagas[3]}, "name": {"wallet", "billing"}, "destination": {"wallet", "shipping", "billing"},
 		"plan": {
 			p.plan("/api/destinations/wallet/compensate"), retry, p.plan("/api/deadletters/dismiss?id=2"),
-			p.plan("/api/deadletters/redrive?id=1"),
+			p.plan("/api/deadletters/retry?id=1"),
 		},
 		"since": {"1h"}, "until": {"1s"}, "for": {"1s"}, "wait": {"1ms"}, "topic": {testkit.TopicOrder}, "cause": {"status"},
 		"code": {"rejected"}, "error": {"timeout"},

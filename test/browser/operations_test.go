@@ -92,7 +92,7 @@ func TestConsole_BulkTasks(t *testing.T) {
 }
 
 // The source file has the wrong path for the event type, and is then corrected.
-func TestDeadLetters_RedriveAfterFixingSource(t *testing.T) {
+func TestDeadLetters_RetryAfterFixingSource(t *testing.T) {
 	t.Parallel()
 	s := startHotelWith(t, "$.kind")
 	id := s.publish("placed", "ann")
@@ -106,20 +106,20 @@ func TestDeadLetters_RedriveAfterFixingSource(t *testing.T) {
 	b.checkPage("deadletter")
 	b.click(".head .button")
 	b.waitText("#plan", "$.kind")
-	b.waitGone("#redrive:enabled")
+	b.waitGone("#retry:enabled")
 
 	s.writeSource("$.what")
 	s.await("ebb.sources WHERE version = 2")
-	b.task("redrive", func() {
+	b.task("retry dead letters", func() {
 		b.click(`nav a[href="/deadletters"]`)
 		b.waitText(".cause", "$.kind")
 		b.checkPage("deadletters")
-		b.click(".redrive")
+		b.click(".retry")
 		b.waitText("#plan", "booking/"+id)
-		b.waitText("#redrive", "Retry 1 dead letter worth 240.50 CHF")
-		b.checkPage("redrive")
+		b.waitText("#retry", "Retry 1 dead letter worth 240.50 CHF")
+		b.checkPage("deadletters-retry")
 		b.fill("input[name=reason]", "mapping fixed")
-		b.click("#redrive")
+		b.click("#retry")
 		b.waitText(".empty", "No dead letters")
 	})
 	s.awaitCompleted(id)

@@ -67,8 +67,8 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	status.Store(http.StatusOK)
 	s.exits(0, "dlq", "retry", "--topic", "outbox.event.saga", "--yes", "--reason", "the receiver is fixed")
 	s.until(func() (bool, string) {
-		redriven := slices.ContainsFunc(service.Calls("", ""), func(r fakeapi.Request) bool { return r.Key != first.Key && r.Body == first.Body })
-		return redriven && strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"}`), "not delivered"
+		retried := slices.ContainsFunc(service.Calls("", ""), func(r fakeapi.Request) bool { return r.Key != first.Key && r.Body == first.Body })
+		return retried && strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"}`), "not delivered"
 	})
 
 	_, body := harness.Request(t, http.MethodGet, s.ebb.API()+"/api/aggregates/booking/"+url.PathEscape(id), "")

@@ -33,7 +33,7 @@ func (s shop) awaitCharges(n int) []string {
 	return s.charges()
 }
 
-func TestRedrive_ChargesReusedIDsOnce(t *testing.T) {
+func TestRetryDeadLetters_ChargesReusedIDsOnce(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, serialID)
 	s.charge("a", "a1")

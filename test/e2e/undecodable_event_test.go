@@ -113,7 +113,7 @@ func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 // A record with its ID in an unexpected header becomes a dead letter.
 // Once a source file names the header, `ebb dlq retry` charges each record once, even if it is rerun or
 // killed. Records that are still unreadable remain until they are dismissed.
-func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
+func TestRetryDeadLetters_ProcessesDeadLettersOnce(t *testing.T) {
 	t.Parallel()
 	s := startFees(t, "aggregate: fee")
 	const topic = "outbox.event.fee"
@@ -146,15 +146,15 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "fee.yaml")
 	require.NoError(t, os.WriteFile(file, []byte("aggregate: fee\ntopic: "+topic+"\nfields: {id: event_id}\n"), 0o600))
 	s.applySource(file)
-	redrive := []string{"dlq", "retry", "--yes", "--reason", "custom header name"}
+	retry := []string{"dlq", "retry", "--yes", "--reason", "custom header name"}
 	out = s.exits(0, "dlq", "retry", "--dry-run")
 	require.Regexp(t, `outbox\.event\.fee +3 +retry +fees`, out)
 	require.Equal(t, "4", letters())
-	_, code := s.ebb.CLIWith([]string{"EBB_FAILPOINTS=sagastore.redrive.after-commit=kill@2"}, redrive...)
+	_, code := s.ebb.CLIWith([]string{"EBB_FAILPOINTS=sagastore.retry.after-commit=kill@2"}, retry...)
 	require.Equal(t, -1, code, "killed")
 	require.Equal(t, "2", letters())
 	for range 2 {
-		out = s.exits(0, redrive...)
+		out = s.exits(0, retry...)
 		require.Contains(t, out, "record key is missing")
 	}
 	s.until(func() (bool, string) {

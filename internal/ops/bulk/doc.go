@@ -5,7 +5,7 @@
 // # Model
 //
 // [Preview] evaluates a [Selection] once and saves the items that it would affect as a plan.
-// [Start], [ReleaseHold] and [Redriver.Execute] take a plan ID, never filters. A [Decision] and
+// [Start], [ReleaseHold] and [DeadLetterResolver.Execute] take a plan ID, never filters. A [Decision] and
 // [CancelAggregate] execute a plan for one saga or aggregate at once.
 //
 // A preview applies the transition and discards it. Each item keeps the fingerprint of its

@@ -88,7 +88,9 @@ func heldIDs(events []sagastore.HeldEvent) []sagastore.HeldID {
 type heldSelection struct{ held, selected []sagastore.HeldEvent }
 
 // selectHeld returns the held events among the dead letters by aggregate, and the IDs of the other dead letters.
-func (r Redriver) selectHeld(ctx context.Context, ids []int64, how intent) (aggregates []heldSelection, others []int64, err error) {
+func (r DeadLetterResolver) selectHeld(
+	ctx context.Context, ids []int64, how intent,
+) (aggregates []heldSelection, others []int64, err error) {
 	events, err := r.Store.DeadLetters.HeldWith(ctx, ids...)
 	if err != nil {
 		return nil, nil, err
@@ -118,7 +120,7 @@ func (r Redriver) selectHeld(ctx context.Context, ids []int64, how intent) (aggr
 }
 
 // applyHeld applies the action to the selected events of one aggregate, in one transaction.
-func (r Redriver) applyHeld(ctx context.Context, job redriveJob, a heldSelection) ([]RecordResult, error) {
+func (r DeadLetterResolver) applyHeld(ctx context.Context, job deadLetterJob, a heldSelection) ([]RecordResult, error) {
 	set, err := r.Store.Registry.Sources(ctx)
 	if err != nil {
 		return nil, err
@@ -134,7 +136,7 @@ func (r Redriver) applyHeld(ctx context.Context, job redriveJob, a heldSelection
 		result.setEvent(set, &sagastore.Event{Aggregate: e.Aggregate, Type: e.Type, Body: e.Body})
 		switch {
 		case skipped:
-		case job.action == Redrive:
+		case job.action == RetryDeadLetters:
 			result.Action = actionRelease
 			result.Result = a.describeRelease(i, job.how)
 		case slices.Contains(d.Dismiss, e.HeldID):
@@ -157,7 +159,7 @@ func heldBecause(e sagastore.HeldEvent) string {
 	return " (" + e.Reason + ")"
 }
 
-// actionRelease is the Action of a held event that is redriven.
+// actionRelease is the Action of a held event that is retried.
 const actionRelease = "release"
 
 // describeRelease returns the Result of the selected event i. A filter's results name no event, so that they add up.
@@ -183,7 +185,7 @@ func (a heldSelection) describeRelease(i int, how intent) string {
 }
 
 // decide returns the decision on an aggregate, and applies it unless the job is a dry run.
-func (r Redriver) decide(ctx context.Context, job redriveJob, a heldSelection) (sagastore.HeldDecision, error) {
+func (r DeadLetterResolver) decide(ctx context.Context, job deadLetterJob, a heldSelection) (sagastore.HeldDecision, error) {
 	d, err := decideHeld(job.action, job.how, a.held, a.selected)
 	if err != nil {
 		return d, err
@@ -191,7 +193,7 @@ func (r Redriver) decide(ctx context.Context, job redriveJob, a heldSelection) (
 	for _, e := range a.selected {
 		name := sagastore.EventName{Type: e.Type}
 		mentioned := r.Store.Registry.Handles(e.Aggregate.Type, name) || r.Store.Registry.Excuses(e.Aggregate.Type, name)
-		if job.action == Redrive && !mentioned { // the release would drop an event that may be a renamed cancel
+		if job.action == RetryDeadLetters && !mentioned { // the release would drop an event that may be a renamed cancel
 			return d, skipError("no file delivers or ignores type " + e.Type + "; first correct the files, or dismiss that event")
 		}
 	}

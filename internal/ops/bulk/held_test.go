@@ -42,17 +42,17 @@ func TestDecideHeld(t *testing.T) {
 		release, dismiss string
 		err              error
 	}{
-		"retry of everything":      {action: Redrive, filter: all, held: "a", selected: "a", err: skipNotAsked},
+		"retry of everything":      {action: RetryDeadLetters, filter: all, held: "a", selected: "a", err: skipNotAsked},
 		"dismissal of everything":  {action: Dismiss, filter: all, held: "a", selected: "a", err: skipNotAsked},
-		"cause matches by chance":  {action: Redrive, filter: byText, held: "a", selected: "a", err: skipNotAsked},
-		"one event by cause":       {action: Redrive, filter: byCause, held: "aw", selected: "aw", release: "aw"},
-		"versions by cause":        {action: Redrive, filter: byCause, held: "xy", selected: "xy", release: "xy"},
-		"unknown order by cause":   {action: Redrive, filter: byCause, held: "ab", selected: "ab", err: skipUnknownOrder},
-		"one event by ID":          {action: Redrive, filter: named, held: "aw", selected: "a", release: "a"},
-		"stated order":             {action: Redrive, filter: named, held: "abw", selected: "ba", release: "ba"},
-		"first of unknown order":   {action: Redrive, filter: named, held: "ab", selected: "a", err: skipUnknownOrder},
-		"only the waiting event":   {action: Redrive, filter: named, held: "aw", selected: "w", err: skipIncomplete},
-		"against the versions":     {action: Redrive, filter: named, held: "xy", selected: "yx", err: skipVersionOrder},
+		"cause matches by chance":  {action: RetryDeadLetters, filter: byText, held: "a", selected: "a", err: skipNotAsked},
+		"one event by cause":       {action: RetryDeadLetters, filter: byCause, held: "aw", selected: "aw", release: "aw"},
+		"versions by cause":        {action: RetryDeadLetters, filter: byCause, held: "xy", selected: "xy", release: "xy"},
+		"unknown order by cause":   {action: RetryDeadLetters, filter: byCause, held: "ab", selected: "ab", err: skipUnknownOrder},
+		"one event by ID":          {action: RetryDeadLetters, filter: named, held: "aw", selected: "a", release: "a"},
+		"stated order":             {action: RetryDeadLetters, filter: named, held: "abw", selected: "ba", release: "ba"},
+		"first of unknown order":   {action: RetryDeadLetters, filter: named, held: "ab", selected: "a", err: skipUnknownOrder},
+		"only the waiting event":   {action: RetryDeadLetters, filter: named, held: "aw", selected: "w", err: skipIncomplete},
+		"against the versions":     {action: RetryDeadLetters, filter: named, held: "xy", selected: "yx", err: skipVersionOrder},
 		"dismissal of one":         {action: Dismiss, filter: named, held: "ab", selected: "b", dismiss: "b"},
 		"dismissal spares waiting": {action: Dismiss, filter: byCause, held: "abw", selected: "abw", dismiss: "ab"},
 	} {

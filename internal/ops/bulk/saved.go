@@ -105,7 +105,7 @@ func loadFor[T any](ctx context.Context, pool *pgxpool.Pool, id string, action A
 }
 
 // Saved returns the header of a saved plan. It returns ErrNoPlan if there is none, or ErrInvalid if
-// the plan has a different action or target (see Selection.Target and Redriver.Target).
+// the plan has a different action or target (see Selection.Target and DeadLetterResolver.Target).
 func Saved(ctx context.Context, pool *pgxpool.Pool, id string, action Action, target string) (Header, error) {
 	h, _, err := loadFor[json.RawMessage](ctx, pool, id, action, target)
 	return h, err

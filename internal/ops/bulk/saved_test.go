@@ -376,11 +376,11 @@ func TestReleaseHold_KeepsLaterFailuresOnHold(t *testing.T) {
 	require.Empty(t, b.preview(s).ID, "the hold is lifted")
 }
 
-func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
+func TestDeadLetterResolver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 	t.Parallel()
-	for action, other := range map[Action]Action{Redrive: Dismiss, Dismiss: Redrive} {
+	for action, other := range map[Action]Action{RetryDeadLetters: Dismiss, Dismiss: RetryDeadLetters} {
 		b := setup(t)
-		r := Redriver{Env: testkit.Env(b.pool), Store: b.store}
+		r := DeadLetterResolver{Env: testkit.Env(b.pool), Store: b.store}
 		add := func(n int) {
 			record := &kgo.Record{
 				Topic: testkit.TopicOrder, Offset: int64(n), Key: []byte(strconv.Itoa(n)), Value: []byte("{}"), Timestamp: time.Now().Add(time.Second),
@@ -412,7 +412,7 @@ func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 			_, err = r.Execute(t.Context(), action, plan.ID, by)
 			require.NoError(t, err)
 			require.Equal(t, 3, b.count("SELECT min(id) FROM ebb.dead_letters WHERE resolution = ''"))
-			require.Equal(t, map[Action]int{Redrive: 1}[action], b.count("SELECT count(*) FROM ebb.sagas"))
+			require.Equal(t, map[Action]int{RetryDeadLetters: 1}[action], b.count("SELECT count(*) FROM ebb.sagas"))
 		}
 	}
 }

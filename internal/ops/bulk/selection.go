@@ -39,9 +39,9 @@ const (
 	Decide Action = "decide"
 	// Compensate releases the sagas in a destination's compensation hold; see ReleaseHold.
 	Compensate Action = "compensate"
-	// Redrive and Dismiss apply to dead letters; see Redriver.
-	Redrive Action = "redrive"
-	Dismiss Action = "dismiss"
+	// RetryDeadLetters and Dismiss apply to dead letters; see DeadLetterResolver.
+	RetryDeadLetters Action = "retry-dead-letters"
+	Dismiss          Action = "dismiss"
 )
 
 // Selection specifies an action and the sagas that it applies to. The action affects those of the

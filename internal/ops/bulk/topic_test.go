@@ -104,7 +104,7 @@ func BenchmarkReplay(t *testing.B) {
 }
 
 // The history of an existing topic is stored only by a backfill, without the events of other sources
-// and those that were canceled. A cancel that was a dead letter can be redriven.
+// and those that were canceled. A cancel that was a dead letter can be retried.
 func TestBackfill_ReadsHistoryOfExistingTopic(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -140,12 +140,12 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	for _, r := range []*kgo.Record{old, fresh} {
 		storetest.SaveDeadLetter(t, b.store, inbox.PositionOf(r), inbox.DeadLetter(r, "header id is missing"))
 	}
-	r := Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: kafka.Codec}
-	plan, err := r.Preview(t.Context(), Redrive, inspect.DeadLetterFilter{})
+	r := DeadLetterResolver{Env: testkit.Env(b.pool), Store: b.store, Decoder: kafka.Codec}
+	plan, err := r.Preview(t.Context(), RetryDeadLetters, inspect.DeadLetterFilter{})
 	require.NoError(t, err)
 	require.Contains(t, plan.Results[0].Result, "run `ebb saga cancel order/gone --reason TEXT`")
 	require.Equal(t, "cancels its order", plan.Results[1].Result)
-	_, err = r.Execute(t.Context(), Redrive, plan.ID, by)
+	_, err = r.Execute(t.Context(), RetryDeadLetters, plan.ID, by)
 	require.NoError(t, err)
 	require.Equal(t, 6, b.count("SELECT sum(version) FROM ebb.cancel_markers"))
 }

@@ -152,7 +152,7 @@ func TrackSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 const deadLetterCountsSQL = `SELECT count(*), count(*) FILTER (WHERE webhook <> '') FROM ` + sagastore.DeadLettersSQL + `
 WHERE id = ANY ($1) AND resolution = ''`
 
-// TrackDeadLetters tracks the dead letters of a plan after Redriver.Execute. A delayed outcome is in
+// TrackDeadLetters tracks the dead letters of a plan after DeadLetterResolver.Execute. A delayed outcome is in
 // progress for as long as its webhook retries it. Any other dead letter that is still open has
 // failed. TrackDeadLetters may return ErrNoPlan.
 func TrackDeadLetters(ctx context.Context, pool *pgxpool.Pool, plan string) (Tracker, error) {

@@ -26,7 +26,7 @@ func TestTrackDeadLetters_WaitsForDelayedOutcome(t *testing.T) {
 			err := pool.QueryRow(ctx, `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, webhook)
 				VALUES ('outcomes', 0, 0, 'status 500', '[]', 'booking') RETURNING id`).Scan(&id)
 			require.NoError(t, err)
-			plan := Header{Action: Redrive, Items: 1}
+			plan := Header{Action: RetryDeadLetters, Items: 1}
 			require.NoError(t, plan.save(ctx, pool, []int64{id}))
 			track, err := TrackDeadLetters(ctx, pool, plan.ID)
 			require.NoError(t, err)

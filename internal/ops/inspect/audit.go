@@ -62,7 +62,7 @@ const isOperationItem = `EXISTS (
 const auditSQL = `SELECT a.id, at, who, action, a.reason, target, coalesce(aggregate_type, ''), coalesce(aggregate_id, '')
 FROM (
 	SELECT * FROM (
-		SELECT id, at, who, replace(rtrim(replace(action || ' ', ' do ', ' call ')), 'redriven', 'retried') AS action, reason, target
+		SELECT id, at, who, rtrim(replace(action || ' ', ' do ', ' call ')) AS action, reason, target
 			FROM ebb.operator_actions a WHERE NOT ` + isOperationItem + `
 		UNION ALL SELECT -id, created_at, who, 'start ' || action, reason, selection FROM ebb.operations
 		UNION ALL SELECT 0, started_at, who, 'recover', reason, 'database' FROM ebb.database_identities WHERE number > 1

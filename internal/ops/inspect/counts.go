@@ -200,7 +200,7 @@ func (p Predicate) countStatuses(ctx context.Context, pool *pgxpool.Pool, sagas 
 type ToDo struct {
 	// Aggregates is the number of aggregates that need action, by source.
 	Aggregates  map[string]int64
-	DeadLetters int64 // neither redriven nor dismissed
+	DeadLetters int64 // neither retried nor dismissed
 }
 
 // ReadToDo returns the exact numbers of what waits for an operator.

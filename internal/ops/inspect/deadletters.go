@@ -29,7 +29,7 @@ type DeadLetter struct {
 	Partition  int32     `json:"partition"`
 	Offset     int64     `json:"offset"`
 	Reason     string    `json:"reason"`
-	Resolution string    `json:"resolution,omitempty"` // redriven, dismissed, erased or matched
+	Resolution string    `json:"resolution,omitempty"` // retried, dismissed, erased or matched
 	Key        Bytes     `json:"key"`
 	Size       int       `json:"valueBytes"` // value length, or -1 if null
 	At         time.Time `json:"createdAt"`
@@ -91,7 +91,7 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 const deadLetterColumns = `id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at,
 	cancel_source, held_source, code`
 
-// DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Lists and actions
+// DeadLetterFilter selects dead letters that are neither retried nor dismissed. Lists and actions
 // share it. Its zero value selects all. As in [Filter], the tags define flags and query parameters.
 type DeadLetterFilter struct {
 	// IDs selects dead letters in the given order. Empty matches all.

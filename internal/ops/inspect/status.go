@@ -121,7 +121,7 @@ func ReadBlockedWork(ctx context.Context, cfg StatusConfig) (w Work, err error) 
 	return w, err
 }
 
-// deadLetters reports the dead letters that are neither redriven nor dismissed. Each code has its own finding, because
+// deadLetters reports the dead letters that are neither retried nor dismissed. Each code has its own finding, because
 // it has its own question.
 func deadLetters(ctx context.Context, cfg StatusConfig, _ []Finding) ([]Finding, error) {
 	groups, err := DeadLetterGroups(ctx, cfg.Pool, DeadLetterFilter{})

@@ -115,7 +115,7 @@ func (p *Plan) addDeadLetterAggregates(ctx context.Context, tx pgx.Tx) error {
 }
 
 // addDeadLetters adds the dead letters of the aggregates, and others that name the customer. Those
-// of skipped aggregates are kept, because they may still have to be redriven.
+// of skipped aggregates are kept, because they may still have to be retried.
 func (p *Plan) addDeadLetters(ctx context.Context, tx pgx.Tx) error {
 	return forEachDeadLetter(ctx, tx, func(d deadLetter) {
 		if a := p.ownerOf(d); a != nil {

@@ -31,7 +31,7 @@ type Selection struct {
 // Plan lists what an erasure affects.
 type Plan struct {
 	Aggregates []*Aggregate `json:"aggregates"`
-	// DeadLetters lists the dead letters to erase. Open ones can no longer be redriven afterward.
+	// DeadLetters lists the dead letters to erase. Open ones can no longer be retried afterward.
 	DeadLetters []int64 `json:"deadLetters"`
 	// Mentions counts the audit records and bulk operations that name the customer.
 	Mentions int64 `json:"mentions"`

@@ -31,7 +31,7 @@ func (h *hotel) unmentioned() (described []string) {
 	return described
 }
 
-// retryAll redrives the dead letters of unmentioned events in the order of their records.
+// retryAll retries the dead letters of unmentioned events in the order of their records.
 func (h *hotel) retryAll() {
 	h.t.Helper()
 	ctx := h.t.Context()
@@ -44,8 +44,8 @@ func (h *hotel) retryAll() {
 	_, err = pgx.ForEachRow(rows, []any{&id, &r.Offset, &r.Key, &r.Value, &r.Timestamp}, func() error {
 		records, err := inbox.NewMapping(names.Default, set.Get("booking").Spec, h.kafka.Codec).Records(ctx, []*kgo.Record{r})
 		require.NoError(h.t, err)
-		letter := sagastore.Redriven{ID: id, Position: inbox.PositionOf(r), Events: []*sagastore.Event{records[0].Event}}
-		return h.store.DeadLetters.Redrive(ctx, operator, letter)
+		letter := sagastore.RetriedLetter{ID: id, Position: inbox.PositionOf(r), Events: []*sagastore.Event{records[0].Event}}
+		return h.store.DeadLetters.Retry(ctx, operator, letter)
 	})
 	require.NoError(h.t, err)
 }
@@ -60,7 +60,7 @@ func (h *hotel) steps() []string {
 	return steps
 }
 
-func TestRedrive_DeliversAndCancelsRenamedTypes(t *testing.T) {
+func TestRetryDeadLetters_DeliversAndCancelsRenamedTypes(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.publish("booking", "History", "1")
@@ -88,7 +88,7 @@ func TestRedrive_DeliversAndCancelsRenamedTypes(t *testing.T) {
 }
 
 // The destinations skip the events, and the file is corrected before the compensator reads them.
-func TestRedrive_DeliversRenamedAggregateValue(t *testing.T) {
+func TestRetryDeadLetters_DeliversRenamedAggregateValue(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("created_by: Placed")
@@ -102,7 +102,7 @@ func TestRedrive_DeliversRenamedAggregateValue(t *testing.T) {
 	require.Equal(t, []string{"1 room READY"}, h.steps())
 }
 
-func TestRedrive_DeliversEventsFromWhileNoDestinationRemained(t *testing.T) {
+func TestRetryDeadLetters_DeliversEventsFromWhileNoDestinationRemained(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("")
@@ -117,7 +117,7 @@ func TestRedrive_DeliversEventsFromWhileNoDestinationRemained(t *testing.T) {
 	require.Equal(t, []string{"1 room READY"}, h.steps())
 }
 
-func TestRedrive_DeliversEventWhoseRecordHasExpired(t *testing.T) {
+func TestRetryDeadLetters_DeliversEventWhoseRecordHasExpired(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("")
@@ -132,7 +132,7 @@ func TestRedrive_DeliversEventWhoseRecordHasExpired(t *testing.T) {
 	require.Empty(t, h.gaps())
 }
 
-func TestRedrive_SendsNoRenamedCreateThatWasCanceledMeanwhile(t *testing.T) {
+func TestRetryDeadLetters_SendsNoRenamedCreateThatWasCanceledMeanwhile(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("created_by: Placed\ncanceled_by: Canceled")
@@ -150,7 +150,7 @@ func TestRedrive_SendsNoRenamedCreateThatWasCanceledMeanwhile(t *testing.T) {
 	require.Zero(t, letters, "the cancel has found its create")
 }
 
-func TestRedrive_AppliesTheFirstCancelTypeOfASource(t *testing.T) {
+func TestRetryDeadLetters_AppliesTheFirstCancelTypeOfASource(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("created_by: Placed")
@@ -165,7 +165,7 @@ func TestRedrive_AppliesTheFirstCancelTypeOfASource(t *testing.T) {
 }
 
 // The store is in the state of a backup that was taken before an operator retried the dead letter.
-func TestRedrive_StartsInDoubtIfARestoreHasLostAnEarlierOne(t *testing.T) {
+func TestRetryDeadLetters_StartsInDoubtIfARestoreHasLostAnEarlierOne(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	h := newHotel(t)
@@ -175,7 +175,7 @@ func TestRedrive_StartsInDoubtIfARestoreHasLostAnEarlierOne(t *testing.T) {
 	h.read(sourceReader)
 	h.applyDestinations("Renamed", "room")
 	var closed json.RawMessage
-	require.NoError(t, h.pool.QueryRow(ctx, `SELECT to_jsonb(d) || jsonb_build_object('resolution', 'redriven',
+	require.NoError(t, h.pool.QueryRow(ctx, `SELECT to_jsonb(d) || jsonb_build_object('resolution', 'retried',
 		'digest', sha256(headers || key || value)) FROM ebb.dead_letters d`).Scan(&closed))
 	require.NoError(t, h.store.Restorer.RestoreEntry(ctx, sagastore.Entry{Kind: sagastore.DeadLetterClosed, Seq: 1, Data: &closed}))
 	_, err := h.pool.Exec(ctx, `INSERT INTO ebb.database_identities
@@ -223,7 +223,7 @@ func TestUnmentioned_HeldEventIsAppliedOnlyInTheStatedOrder(t *testing.T) {
 	require.Empty(t, h.unmentioned())
 }
 
-func TestRedrive_WaitsBehindAHeldEvent(t *testing.T) {
+func TestRetryDeadLetters_WaitsBehindAHeldEvent(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("created_by: Placed\ncanceled_by: Canceled")

@@ -165,29 +165,29 @@ func closeDeadLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by
 	return RecordAction(ctx, tx, action, fmt.Sprint("dead letter ", id), by)
 }
 
-// asRedriven returns a copy of a dead letter's event.
-func (c *catalog) asRedriven(e *Event) *Event {
+// asRetried returns a copy of a dead letter's event.
+func (c *catalog) asRetried(e *Event) *Event {
 	out := *e
-	out.redriven = true
+	out.retried = true
 	out.unmentioned = c.passesOver(e, EventName{Type: e.Type})
 	return &out
 }
 
-// RedriveCancels reports whether Redrive would apply an event as a cancel.
-func (dl *DeadLetters) RedriveCancels(e *Event) bool {
-	return dl.catalog.kindOf(dl.catalog.asRedriven(e)) == saga.Canceling
+// RetryCancels reports whether Retry would apply an event as a cancel.
+func (dl *DeadLetters) RetryCancels(e *Event) bool {
+	return dl.catalog.kindOf(dl.catalog.asRetried(e)) == saga.Canceling
 }
 
-// LacksPayload reports whether an event cannot be redriven, because it needs a payload and has none.
+// LacksPayload reports whether an event cannot be retried, because it needs a payload and has none.
 func (dl *DeadLetters) LacksPayload(e *Event) bool {
-	return dl.catalog.lacksPayload(dl.catalog.asRedriven(e))
+	return dl.catalog.lacksPayload(dl.catalog.asRetried(e))
 }
 
-// ErrPastRetention is returned for the redrive of an event that predates the retention horizon.
+// ErrPastRetention is returned for the retry of an event that predates the retention horizon.
 var ErrPastRetention = errors.New("the event is older than the retention period, so Ebb cannot tell whether it was sent or canceled " +
 	"since; settle it at the destinations, then dismiss it")
 
-// CheckRetention returns ErrPastRetention if Redrive would.
+// CheckRetention returns ErrPastRetention if Retry would.
 func (dl *DeadLetters) CheckRetention(ctx context.Context, e *Event) error {
 	return checkRetention(ctx, dl.pool, e)
 }
@@ -203,21 +203,21 @@ func checkRetention(ctx context.Context, db eventReader, e *Event) error {
 	return nil
 }
 
-// Redriven is a dead letter whose record has been read again.
-type Redriven struct {
+// RetriedLetter is a dead letter whose record has been read again.
+type RetriedLetter struct {
 	ID int64
 	Position
 	// Events has the record's event for each source that owns it.
 	Events []*Event
 }
 
-// Redrive ingests the events of dead letters in order and closes them, all in one transaction. As in one poll of a
+// Retry ingests the events of dead letters in order and closes them, all in one transaction. As in one poll of a
 // consumer, an event therefore causes no call if a later one cancels it.
 //
 // Offsets are unchanged; a consumer that reaches a record later treats it as a duplicate. An event that reuses an ID gets a
-// new one, and an unversioned event that fits nowhere else becomes its aggregate's latest. Redrive may return
+// new one, and an unversioned event that fits nowhere else becomes its aggregate's latest. Retry may return
 // ErrNotComparable, ErrPastRetention, ErrDeadLetterClosed or the error of CheckKey.
-func (dl *DeadLetters) Redrive(ctx context.Context, by Action, letters ...Redriven) error {
+func (dl *DeadLetters) Retry(ctx context.Context, by Action, letters ...RetriedLetter) error {
 	if err := dl.keys.CheckKey(ctx); err != nil {
 		return err
 	}
@@ -231,7 +231,7 @@ func (dl *DeadLetters) Redrive(ctx context.Context, by Action, letters ...Redriv
 			needs = append(needs, loadScope{key: e.Aggregate, saga: e.ID, from: wholeHistory})
 		}
 	}
-	return dl.transactAndNotify(ctx, "redrive", needs, func(u *unitOfWork) error {
+	return dl.transactAndNotify(ctx, "retry", needs, func(u *unitOfWork) error {
 		u.byOperator = true
 		b := &pgx.Batch{}
 		prior := queuePriorEvents(b, events, keys)
@@ -241,10 +241,10 @@ func (dl *DeadLetters) Redrive(ctx context.Context, by Action, letters ...Redriv
 			return fmt.Errorf("find events: %w", err)
 		}
 		for _, letter := range letters {
-			if err := u.redriveLetter(ctx, letter, prior); err != nil {
+			if err := u.retryLetter(ctx, letter, prior); err != nil {
 				return err
 			}
-			if err := closeDeadLetter(ctx, u.tx, letter.ID, "redriven", by); err != nil {
+			if err := closeDeadLetter(ctx, u.tx, letter.ID, "retried", by); err != nil {
 				return err
 			}
 		}
@@ -252,7 +252,7 @@ func (dl *DeadLetters) Redrive(ctx context.Context, by Action, letters ...Redriv
 	})
 }
 
-func (u *unitOfWork) redriveLetter(ctx context.Context, letter Redriven, prior priorEvents) error {
+func (u *unitOfWork) retryLetter(ctx context.Context, letter RetriedLetter, prior priorEvents) error {
 	var unmentioned bool // the event alone does not show this if the cause was its aggregate value
 	err := u.tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.dead_letters WHERE id = $1 AND "+openUnmentionedSQL+")", letter.ID).
 		Scan(&unmentioned)
@@ -263,26 +263,26 @@ func (u *unitOfWork) redriveLetter(ctx context.Context, letter Redriven, prior p
 		if err := checkRetention(ctx, u.tx, e); err != nil {
 			return err
 		}
-		e = u.store.catalog.asRedriven(e)
+		e = u.store.catalog.asRetried(e)
 		e.unmentioned = e.unmentioned || unmentioned
 		prior.lost.mark(e)
-		if err := u.redrive(ctx, letter.Position, e, prior); err != nil {
+		if err := u.retry(ctx, letter.Position, e, prior); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Admission describes how Redrive treats an event.
+// Admission describes how Retry treats an event.
 type Admission struct {
 	Match Match
 	// Reordered is set if an unversioned event is sent after newer events from another partition.
 	Reordered bool
 }
 
-// PreviewRedrive reports how Redrive would treat an event. It may return ErrNotComparable, or
+// PreviewRetry reports how Retry would treat an event. It may return ErrNotComparable, or
 // ErrReplayOutOfOrder if the event should stay a dead letter.
-func (dl *DeadLetters) PreviewRedrive(ctx context.Context, e *Event) (Admission, error) {
+func (dl *DeadLetters) PreviewRetry(ctx context.Context, e *Event) (Admission, error) {
 	b := &pgx.Batch{}
 	prior := queuePriorEvents(b, []*Event{e}, nil)
 	if err := dl.pool.SendBatch(ctx, b).Close(); err != nil {
@@ -295,7 +295,7 @@ func (dl *DeadLetters) PreviewRedrive(ctx context.Context, e *Event) (Admission,
 	if placed == nil {
 		return a, nil
 	}
-	return a, dl.checkRedriveOrder(ctx, placed)
+	return a, dl.checkRetryOrder(ctx, placed)
 }
 
 // readmit returns the event to apply for a dead letter or a held event, or nil if there is none. It adds a new event to prior.
@@ -317,7 +317,7 @@ func (dl *DeadLetters) readmit(
 	return e, Admission{Match: m, Reordered: !ordered}, nil
 }
 
-func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, prior priorEvents) error {
+func (u *unitOfWork) retry(ctx context.Context, p Position, e *Event, prior priorEvents) error {
 	if e.unmentioned || e.Origin.HoldReason != "" {
 		admitted, err := u.holdOrAdmit(ctx, e, prior.holds)
 		if !admitted {
@@ -348,7 +348,7 @@ func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, prior pr
 	return nil
 }
 
-// CountDeadLetters counts the dead letters that were neither redriven nor dismissed.
+// CountDeadLetters counts the dead letters that were neither retried nor dismissed.
 func (dl *DeadLetters) CountDeadLetters(ctx context.Context) (n int64, err error) {
 	if err := dl.pool.QueryRow(ctx, "SELECT count(*) FROM "+DeadLettersSQL+" WHERE resolution = ''").Scan(&n); err != nil {
 		return 0, fmt.Errorf("count dead letters: %w", err)

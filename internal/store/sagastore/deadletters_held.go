@@ -24,7 +24,7 @@ import (
 
 // Resolutions of a held event, which are those of any dead letter. It is empty until an operator decides.
 const (
-	heldReleased  = "redriven"
+	heldReleased  = "retried"
 	heldDismissed = "dismissed"
 )
 
@@ -173,7 +173,7 @@ func (dl *DeadLetters) eventOf(h heldRow) (*Event, error) {
 	// An event that is dated before its source precedes every destination, so none would receive it. An operator who
 	// releases it wants it sent anyway.
 	misdated := e.Origin.HoldReason != "" && dl.catalog.datedBeforeSource(e)
-	e.redriven = e.unmentioned || misdated
+	e.retried = e.unmentioned || misdated
 	return e, nil
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// All consumers of a record share one dead letter, and one redrive serves them all. Later reads and
-// redrives have no effect.
-func TestRedrive_OnceForAllConsumers(t *testing.T) {
+// All consumers of a record share one dead letter, and one retry serves them all. Later reads and
+// retries have no effect.
+func TestRetryDeadLetters_OnceForAllConsumers(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	letter := Record{Position: Position{"orders", 0, 1}, DeadLetter: &DeadLetter{
@@ -35,10 +35,10 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 	e := event(1, "OrderCreated", "1", 1)
 	e.Body = nil // decoded by the consumers
 	by := Action{Who: "anna", Reason: "wrong header name"}
-	require.ErrorIs(t, b.DeadLetters.Redrive(t.Context(), Action{}, Redriven{id, letter.Position, []*Event{e}}), ErrNoReason)
+	require.ErrorIs(t, b.DeadLetters.Retry(t.Context(), Action{}, RetriedLetter{id, letter.Position, []*Event{e}}), ErrNoReason)
 	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "an error rolls back the change")
-	require.NoError(t, b.DeadLetters.Redrive(t.Context(), by, Redriven{id, letter.Position, []*Event{e}}))
-	require.ErrorIs(t, b.DeadLetters.Redrive(t.Context(), by, Redriven{id, letter.Position, []*Event{e}}), ErrDeadLetterClosed)
+	require.NoError(t, b.DeadLetters.Retry(t.Context(), by, RetriedLetter{id, letter.Position, []*Event{e}}))
+	require.ErrorIs(t, b.DeadLetters.Retry(t.Context(), by, RetriedLetter{id, letter.Position, []*Event{e}}), ErrDeadLetterClosed)
 	require.ErrorIs(t, b.DeadLetters.CloseDeadLetter(t.Context(), id, "dismissed", by), ErrDeadLetterClosed)
 	require.Len(t, b.actions(), 1)
 

@@ -96,11 +96,11 @@ func (dl *DeadLetters) DeleteExcused(ctx context.Context) error {
 	return nil
 }
 
-// holdOrAdmit prepares the redrive of an event that is unmentioned or has a hold reason. No consumer may have
+// holdOrAdmit prepares the retry of an event that is unmentioned or has a hold reason. No consumer may have
 // admitted it, so it may have to be held, and the result is then false.
 //
 // If the database has been restored since the event was written, its steps start in doubt: an operator may have
-// redriven it in the lost period, and a restore cannot rebuild such a saga from the files in effect for the record.
+// retried it in the lost period, and a restore cannot rebuild such a saga from the files in effect for the record.
 func (u *unitOfWork) holdOrAdmit(ctx context.Context, e *Event, holds knownHolds) (admitted bool, err error) {
 	switch {
 	case holds.withholds(e):

@@ -72,15 +72,15 @@ type Event struct {
 	// Row is nil if the source has no table.
 	Row *OutboxRow `json:"-"`
 
-	// reusedID is the ID that the event was published with, if a redrive gave it a new one.
+	// reusedID is the ID that the event was published with, if the retry of its dead letter gave it a new one.
 	reusedID saga.ID
-	// redriven is set for the event of a dead letter.
-	redriven bool
+	// retried is set for the event of a dead letter.
+	retried bool
 	// lost is the period in which the event may have been sent without a record, if any.
 	lost saga.LostPeriod
 	// heldAt is the record of a released event, whose Origin may now be that of another.
 	heldAt Origin
-	// unmentioned is set, along with redriven, if no file in effect for the record mentioned the event's type.
+	// unmentioned is set, along with retried, if no file in effect for the record mentioned the event's type.
 	unmentioned bool
 }
 

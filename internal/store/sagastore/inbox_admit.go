@@ -71,7 +71,7 @@ type priorEvents struct {
 	byID      knownEvents
 	cancels   knownCancels
 	timelines timelines
-	// holds and lost are loaded only for Ingest and Redrive.
+	// holds and lost are loaded only for Ingest and Retry.
 	holds knownHolds
 	lost  lostPeriods
 	// rows is loaded only for Ingest.

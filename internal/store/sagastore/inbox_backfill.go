@@ -83,7 +83,7 @@ func (in *Inbox) StoreEvents(ctx context.Context, events []*Event) error {
 				continue
 			}
 			lines.add(e, at)
-			u.saveEvent(e, at, u.identify(in.catalog.asRedriven(e)).hash) // it is compared once a replay starts its saga
+			u.saveEvent(e, at, u.identify(in.catalog.asRetried(e)).hash) // it is compared once a replay starts its saga
 		}
 		return nil
 	})

@@ -151,7 +151,7 @@ func TestCancel_FirstPositionCounts(t *testing.T) {
 	require.Equal(t, 1, h.consume(""))
 	require.Equal(t, []string{string(DeadLetterDoubtfulCancel)}, h.texts("SELECT code FROM ebb.dead_letters"))
 	require.Equal(t, []string{"COMPENSATED", "COMPLETED"}, h.states())
-	require.NoError(t, h.redriveOldest(reused))
+	require.NoError(t, h.retryOldest(reused))
 	require.Equal(t, []string{"COMPENSATED", "FAILING"}, h.states())
 }
 
@@ -180,7 +180,7 @@ func TestCancel_WithoutVersionAfterVersionedEventsIsDeadLetter(t *testing.T) {
 	require.Equal(t, 1, h.consume(""))
 	require.Equal(t, []string{"COMPLETED"}, h.states())
 
-	require.NoError(t, h.redriveOldest(cancel))
+	require.NoError(t, h.retryOldest(cancel))
 	h.publish(hotelEvent{id: 3, eventType: "Placed", booking: "bk"})
 	require.Zero(t, h.consume("pay"))
 	require.Equal(t, []string{"FAILING", "RUNNING"}, h.states())
@@ -229,7 +229,7 @@ func TestCancel_AppliesFromRegistration(t *testing.T) {
 	old := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	h.register("booking", bookingLifecycle)
 	require.Zero(t, h.consume("")+h.consume("pay"))
-	require.True(t, h.DeadLetters.RedriveCancels(old), "no file mentioned it, so only an operator's retry applies it")
+	require.True(t, h.DeadLetters.RetryCancels(old), "no file mentioned it, so only an operator's retry applies it")
 
 	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"}).Origin.RowTime = time.Now().Add(-time.Minute)
 	require.Equal(t, 1, h.consume(""), "a republished old cancel")
@@ -354,7 +354,7 @@ func TestIngest_DoesNotTrustTimeField(t *testing.T) {
 	for _, c := range claimed {
 		require.Equal(t, saga.At(h.log[c.Saga[15]-1].OccurredAt), saga.At(c.EventTime))
 	}
-	require.NoError(t, h.redriveOldest(h.log[2]))
+	require.NoError(t, h.retryOldest(h.log[2]))
 	require.Len(t, h.claim("pay"), 1)
 }
 
@@ -372,7 +372,7 @@ func TestIngest_KeepsSourcesApart(t *testing.T) {
 	invoice := h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "7"})
 	invoice.Aggregate.Type = "invoice"
 	require.Equal(t, 1, consumeInvoices(), "the ID determines the idempotency keys")
-	require.NoError(t, h.redriveOldest(invoice))
+	require.NoError(t, h.retryOldest(invoice))
 	require.NotEqual(t, eventID(1), h.do("books", succeeded).Saga)
 
 	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "7"}).Aggregate.Type = "invoice"

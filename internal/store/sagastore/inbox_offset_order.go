@@ -130,7 +130,7 @@ func (t timelines) add(e *Event, at saga.Instant) {
 	}
 }
 
-// wasUnordered reports whether another consumer made the record a dead letter. A redrive of an
+// wasUnordered reports whether another consumer made the record a dead letter. A retry of an
 // earlier record can make it fit afterward, but the decision remains the operator's.
 func (u *unitOfWork) wasUnordered(ctx context.Context, e *Event) (found bool, err error) {
 	if !e.Unversioned || e.Version < baseStep {

@@ -85,10 +85,10 @@ func TestIngest_DeadLettersEventOfUnknownOrder(t *testing.T) {
 	b.requireSent()
 
 	e := first.event(b.versionOf("a", 1).AppliedAt)
-	preview, err := b.DeadLetters.PreviewRedrive(t.Context(), e)
+	preview, err := b.DeadLetters.PreviewRetry(t.Context(), e)
 	require.NoError(t, err)
 	require.True(t, preview.Reordered)
-	require.NoError(t, b.redriveOldest(e))
+	require.NoError(t, b.retryOldest(e))
 	require.Equal(t, 1, b.poll(first, second), "a slower consumer leaves the second to the operator")
 	require.Zero(t, b.poll(located{n: 4, partition: 1, offset: 1}))
 	b.requireSent(1, 4)

@@ -57,7 +57,7 @@ func (c *catalog) uniqueRuleOf(e *Event) sources.UniqueRule {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	then := c.sourceAt(e.Aggregate.Type, e.Origin)
-	if then != nil && !e.redriven {
+	if then != nil && !e.retried {
 		return then.UniqueBy[e.Type]
 	}
 	return c.sources.Get(e.Aggregate.Type).UniqueBy[e.Type]

@@ -115,7 +115,7 @@ func TestOnce_AsksAboutRepeatOnceItsCreateArrives(t *testing.T) {
 		b.read("notify", row(2, "OrderNoted", ""), row(4, "OrderNoted", ""), row(5, "OrderNoted", ""))
 		require.Equal(t, []string{"create", "change", "repeat", "repeat"}, b.kinds())
 
-		require.NoError(t, b.redriveOldest(row(3, "OrderCreated", "b")))
+		require.NoError(t, b.retryOldest(row(3, "OrderCreated", "b")))
 		b.do("authorize", succeeded)
 		b.requirePossibleRepeat(4)
 		require.NoError(t, b.Retry(t.Context(), eventID(4), "notify", saga.Do, by))
@@ -152,7 +152,7 @@ func TestOnce_AsksAboutRetriedDeadLetter(t *testing.T) {
 		letter := Record{Position: Position{"orders", 0, 100}, DeadLetter: &DeadLetter{Reason: "unreadable"}}
 		_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("notify"), Records: []Record{letter}})
 		require.NoError(t, err)
-		require.NoError(t, b.redriveOldest(row(4, "OrderNoted", "")))
+		require.NoError(t, b.retryOldest(row(4, "OrderNoted", "")))
 		b.requirePossibleRepeat(4)
 	})
 }

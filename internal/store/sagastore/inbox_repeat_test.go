@@ -141,7 +141,7 @@ func TestIngest_UndecodedCancelNeverLiftsItsLimit(t *testing.T) {
 	got, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{record}})
 	require.NoError(t, err)
 	require.Equal(t, 1, got[0].DeadLetters, "the first reader cannot tell which attempt it names")
-	require.NoError(t, b.redriveOldest(row(3, "OrderCanceled", "a")))
+	require.NoError(t, b.retryOldest(row(3, "OrderCanceled", "a")))
 	require.Equal(t, "COMPLETED", b.saga(2).State)
 
 	b.read("capture", undecodedRow(3, "OrderCanceled"))
@@ -195,7 +195,7 @@ func TestIngest_CancelWithoutValue(t *testing.T) {
 	_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{record}})
 	require.NoError(t, err)
 	require.Equal(t, "COMPLETED", b.saga(3).State)
-	require.NoError(t, b.redriveOldest(second))
+	require.NoError(t, b.retryOldest(second))
 	require.Equal(t, "FAILING", b.saga(3).State)
 }
 
@@ -230,7 +230,7 @@ func TestIngest_AppliesSecondCancelOnlyIfItIsNoRepeat(t *testing.T) {
 			require.Equal(t, tc.wantState, b.saga(3).State)
 			require.Equal(t, tc.wantLetters, letters)
 			if letters > 0 {
-				require.NoError(t, b.redriveOldest(tc.second))
+				require.NoError(t, b.retryOldest(tc.second))
 				require.Equal(t, "FAILING", b.saga(3).State, "an operator has decided that it is no repeat")
 			}
 		})
@@ -277,7 +277,7 @@ func TestIngest_ParksWhatMayRepeatAnUndecodedRow(t *testing.T) {
 	})
 }
 
-func TestRedrive_RecognizesRepeats(t *testing.T) {
+func TestRetryDeadLetters_RecognizesRepeats(t *testing.T) {
 	t.Parallel()
 	b := setup(t, checkout()...)
 	b.addToSource(uniqueByRef)
@@ -288,7 +288,7 @@ func TestRedrive_RecognizesRepeats(t *testing.T) {
 		letter := Record{Position: Position{"orders", 0, int64(100 + i)}, DeadLetter: &DeadLetter{Reason: "unreadable"}}
 		_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("authorize"), Records: []Record{letter}})
 		require.NoError(t, err)
-		require.NoError(t, b.redriveOldest(e))
+		require.NoError(t, b.retryOldest(e))
 	}
 	require.Equal(t, "COMPLETED", b.saga(3).State)
 	require.Equal(t, []string{"create", "create", "repeat"}, b.kinds())
@@ -348,7 +348,7 @@ func TestIngest_DoesNotClaimEventBeforeItIsCompared(t *testing.T) {
 	require.Empty(t, got[0].Claimed)
 }
 
-func TestRedrive_RunsOneOfTwoStoredCopies(t *testing.T) {
+func TestRetryDeadLetters_RunsOneOfTwoStoredCopies(t *testing.T) {
 	t.Parallel()
 	b := setup(t, checkout()...)
 	b.addToSource(uniqueByRef)
@@ -361,7 +361,8 @@ func TestRedrive_RunsOneOfTwoStoredCopies(t *testing.T) {
 		at := Position{Topic: "orders", Offset: int64(i)}
 		_, err := b.Inbox.Ingest(t.Context(), Poll{Reader: reader("stock"), Records: []Record{{Position: at, DeadLetter: &DeadLetter{}}}})
 		require.NoError(t, err)
-		require.NoError(t, b.DeadLetters.Redrive(t.Context(), Action{Who: "test", Reason: "corrected"}, Redriven{int64(i + 1), at, []*Event{e}}))
+		letter := RetriedLetter{int64(i + 1), at, []*Event{e}}
+		require.NoError(t, b.DeadLetters.Retry(t.Context(), Action{Who: "test", Reason: "corrected"}, letter))
 	}
 	require.Equal(t, []string{"change", "repeat"}, b.kinds())
 }

@@ -48,7 +48,7 @@ type knownEvent struct {
 	pending   *Event // set if the event is not stored yet
 }
 
-// resolve returns the event to apply for a duplicate of k. It returns nil if a redrive has already
+// resolve returns the event to apply for a duplicate of k. It returns nil if a retry has already
 // ingested k for all destinations, under a new ID, or if k was erased.
 func (k knownEvent) resolve(duplicate *Event) *Event {
 	if k.id != duplicate.ID || k.erased {
@@ -172,7 +172,7 @@ func sameJSON(x, y []byte) (bool, error) {
 }
 
 // withNewID returns a copy of an event that reuses an ID, with an ID of its own. The ID is derived
-// from the content, so that the idempotency keys are the same if a restore loses the redrive.
+// from the content, so that the idempotency keys are the same if a restore loses the dead letter's retry.
 func (e *Event) withNewID() *Event {
 	hash := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%s\x00%s\x00%x", e.ID, e.Aggregate.Type, e.Aggregate.ID, e.Type, e.digest()))
 	out := *e

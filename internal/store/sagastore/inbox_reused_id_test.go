@@ -36,15 +36,15 @@ func (b *testBundle) offer(events ...*Event) int {
 	return got[0].DeadLetters
 }
 
-// redriveOldest redrives the oldest open dead letter as e.
-func (b *testBundle) redriveOldest(e *Event) error {
+// retryOldest retries the oldest open dead letter as e.
+func (b *testBundle) retryOldest(e *Event) error {
 	b.t.Helper()
 	var id int64
 	var p Position
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(),
 		"SELECT id, topic, partition, record_offset FROM ebb.dead_letters WHERE resolution = '' ORDER BY id LIMIT 1").
 		Scan(&id, &p.Topic, &p.Partition, &p.Offset))
-	return b.DeadLetters.Redrive(b.t.Context(), Action{Who: "anna", Reason: "test"}, Redriven{id, p, []*Event{e}})
+	return b.DeadLetters.Retry(b.t.Context(), Action{Who: "anna", Reason: "test"}, RetriedLetter{id, p, []*Event{e}})
 }
 
 func TestIngest_ComparesEventsWithKnownID(t *testing.T) {
@@ -76,7 +76,7 @@ func TestIngest_ComparesEventsWithKnownID(t *testing.T) {
 		"only the event that could not be compared is safe to retry")
 }
 
-func TestRedrive_AdmitsReusedIDOnce(t *testing.T) {
+func TestRetryDeadLetters_AdmitsReusedIDOnce(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"1", "2"} {
 		b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
@@ -88,8 +88,8 @@ func TestRedrive_AdmitsReusedIDOnce(t *testing.T) {
 		reencoded.Version = 3
 		require.Equal(t, 2, b.offer(second, reencoded))
 
-		require.NoError(t, b.redriveOldest(second))
-		require.NoError(t, b.redriveOldest(reencoded))
+		require.NoError(t, b.retryOldest(second))
+		require.NoError(t, b.retryOldest(reencoded))
 		got := b.do("a", succeeded)
 		require.NotEqual(t, first.Saga, got.Saga)
 		require.Equal(t, second.Body, got.EventBody)
@@ -110,16 +110,16 @@ func (b *testBundle) forget(id saga.ID) {
 	require.NoError(b.t, err)
 }
 
-func TestRedrive_WaitsUntilPayloadsAreComparable(t *testing.T) {
+func TestRetryDeadLetters_WaitsUntilPayloadsAreComparable(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 	b.offer(due("1", `{"sum":1}`))
 	b.do("a", succeeded)
 	e := undecoded(due("1", "avro"))
 	require.Equal(t, 1, b.offer(e))
-	require.ErrorIs(t, b.redriveOldest(e), ErrNotComparable)
+	require.ErrorIs(t, b.retryOldest(e), ErrNotComparable)
 	e.Body = []byte(`{"sum":1}`)
-	require.NoError(t, b.redriveOldest(e))
+	require.NoError(t, b.retryOldest(e))
 	require.Empty(t, b.claim("a"))
 }
 

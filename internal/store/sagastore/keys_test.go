@@ -128,7 +128,7 @@ func TestStore_CommandsRequireKeyOfNewestEvent(t *testing.T) {
 	for _, keys := range []keyring.Keyring{{}, testKeys(t, "b")} {
 		b.cfg.Keyring = keys
 		require.ErrorAs(t, b.Inbox.StoreEvents(ctx, []*Event{{}}), new(*keyring.KeyError))
-		require.ErrorAs(t, b.DeadLetters.Redrive(ctx, operatorKim, Redriven{}), new(*keyring.KeyError))
+		require.ErrorAs(t, b.DeadLetters.Retry(ctx, operatorKim, RetriedLetter{}), new(*keyring.KeyError))
 		require.ErrorAs(t, b.DeadLetters.DecideHeld(ctx, HeldDecision{Release: []HeldID{{}}}, operatorKim), new(*keyring.KeyError))
 	}
 	b.cfg.Keyring = testKeys(t, "b", "a")

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// ErrReplayOutOfOrder is the result of JoinAll or PreviewRedrive for a call that would break the order of the files'
+// ErrReplayOutOfOrder is the result of JoinAll or PreviewRetry for a call that would break the order of the files'
 // after. A step waits only for the steps that exist, and only until they have finished once, so the order of replays
 // must do the rest.
 var ErrReplayOutOfOrder = errors.New("the call would be out of order")
@@ -27,9 +27,9 @@ func (c *catalog) checkReplayOrder(a *saga.Aggregate, s *saga.Saga, v *Version) 
 	return c.checkPredecessors(s, v, true)
 }
 
-// checkRedriveOrder is the equivalent of checkReplayOrder for a dead letter's event, which has its final version. It
-// checks no predecessors, because a redrive adds all of the event's steps at once.
-func (dl *DeadLetters) checkRedriveOrder(ctx context.Context, e *Event) error {
+// checkRetryOrder is the equivalent of checkReplayOrder for a dead letter's event, which has its final version. It
+// checks no predecessors, because a retry adds all of the event's steps at once.
+func (dl *DeadLetters) checkRetryOrder(ctx context.Context, e *Event) error {
 	views, err := dl.views.SagasOf(ctx, e.Aggregate)
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func (dl *DeadLetters) checkRedriveOrder(ctx context.Context, e *Event) error {
 		}
 	}
 	ahead := dl.catalog.stepsAhead(sagas, e.Version)
-	for _, planned := range dl.catalog.plan(dl.catalog.asRedriven(e)) {
+	for _, planned := range dl.catalog.plan(dl.catalog.asRetried(e)) {
 		if stepAt(own, dl.catalog.find(planned.Dest, planned.SpecVersion)) != nil {
 			continue
 		}

@@ -108,18 +108,18 @@ func (outcomes *Outcomes) resendOutcomesOf(ctx context.Context, needs []loadScop
 	return n, nil
 }
 
-// RedriveOutcome atomically closes the dead letter of an outcome and publishes the saga's current
+// RetryOutcome atomically closes the dead letter of an outcome and publishes the saga's current
 // outcome, as ResendOutcomes does. It returns ErrNoSaga if the saga has been deleted.
-func (outcomes *Outcomes) RedriveOutcome(ctx context.Context, letter int64, k Key, id saga.ID, by Action) error {
+func (outcomes *Outcomes) RetryOutcome(ctx context.Context, letter int64, k Key, id saga.ID, by Action) error {
 	needs := []loadScope{{key: k, saga: id, from: wholeHistory}}
-	return outcomes.transact(ctx, "redrive-outcome", needs, func(u *unitOfWork) error {
+	return outcomes.transact(ctx, "retry-outcome", needs, func(u *unitOfWork) error {
 		if _, err := u.reemit(needs); err != nil {
 			return err
 		}
 		if u.aggs[k].agg.Find(id) == nil {
 			return ErrNoSaga
 		}
-		return closeDeadLetter(ctx, u.tx, letter, "redriven", by)
+		return closeDeadLetter(ctx, u.tx, letter, "retried", by)
 	})
 }
 

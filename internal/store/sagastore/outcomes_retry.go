@@ -93,6 +93,6 @@ func (outcomes *Outcomes) RetryDelayedOutcome(ctx context.Context, id int64, by 
 		if done.RowsAffected() == 0 {
 			return ErrDeadLetterClosed
 		}
-		return RecordAction(ctx, tx, "redriven", fmt.Sprint("dead letter ", id), by)
+		return RecordAction(ctx, tx, "retried", fmt.Sprint("dead letter ", id), by)
 	})
 }

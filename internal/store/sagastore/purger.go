@@ -166,7 +166,7 @@ const expiredOperation = "finished_at < $1 AND id NOT IN (SELECT o.id " + Skippe
 // byAge lists the remaining tables, each with a condition that matches expired rows.
 var byAge = []struct{ table, old string }{
 	{"ebb.dead_letters", "created_at < $1 AND resolution <> ''"},
-	{"ebb.held_events", "decided_at < $1 AND resolution = 'redriven'"}, // an outbox may keep a dismissed row forever
+	{"ebb.held_events", "decided_at < $1 AND resolution = 'retried'"}, // an outbox may keep a dismissed row forever
 	{"ebb.operator_actions", "at < $1 AND action <> '" + acceptLoss + "'"},
 	{"ebb.erased_events", "erased_at < $1"},
 	{"ebb.erased_payloads", "erased_at < $1 AND NOT EXISTS (SELECT FROM ebb.events e WHERE e.id = t.id)"},

@@ -287,16 +287,16 @@ func (c *catalog) at() int64 {
 }
 
 // plan returns the event's destinations as of its planTime, sorted by name. An event that predates
-// its source has none. A redriven event that had none gets the current ones.
+// its source has none. A retried event that had none gets the current ones.
 func (c *catalog) plan(e *Event) []saga.Planned {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	history := c.isHistory(e.Aggregate.Type, e.Origin)
-	if history && !e.redriven {
+	if history && !e.retried {
 		return nil
 	}
 	plan := c.planAt(e, c.planTime(e))
-	if len(plan) == 0 && e.redriven && !history {
+	if len(plan) == 0 && e.retried && !history {
 		return c.planAt(e, time.Time{})
 	}
 	return plan

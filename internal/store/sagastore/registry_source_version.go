@@ -100,13 +100,13 @@ func (c *catalog) wasReadWithoutFile(aggregate string, o Origin) bool {
 }
 
 // kindOf returns the kind of an event under the source version in effect for its record. History and
-// redriven events follow the latest version, but if the source had no cancels back then, only an
+// retried events follow the latest version, but if the source had no cancels back then, only an
 // unmentioned event becomes one.
 func (c *catalog) kindOf(e *Event) saga.EventKind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	v := c.sourceAt(e.Aggregate.Type, e.Origin)
-	if v != nil && !e.redriven {
+	if v != nil && !e.retried {
 		return EventKindOf(v.Spec, e.Type)
 	}
 	kind := EventKindOf(c.sources.Get(e.Aggregate.Type).Spec, e.Type)

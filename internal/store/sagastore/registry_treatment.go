@@ -185,7 +185,7 @@ func (r *Registry) DestinationsOf(ctx context.Context, e *Event) ([]string, erro
 		return nil, err
 	}
 	var out []string
-	for _, d := range r.catalog.plan(r.catalog.asRedriven(e)) {
+	for _, d := range r.catalog.plan(r.catalog.asRetried(e)) {
 		out = append(out, d.Dest)
 	}
 	return out, nil

@@ -154,7 +154,7 @@ var restorers = map[EntryKind]restorer{
 	}},
 	// If the record has not been read again yet, a row without content keeps it from reopening.
 	// An unmatched cancel is identified by its aggregate, because it may have been published again.
-	// A redriven event that no file mentioned does reopen, because its saga was lost; see holdOrAdmit.
+	// A retried event that no file mentioned does reopen, because its saga was lost; see holdOrAdmit.
 	DeadLetterClosed: {apply: []string{
 		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,
 				topic_id, cancel_source, cancel_limit)
@@ -165,7 +165,7 @@ var restorers = map[EntryKind]restorer{
 		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,
 				topic_id)
 			SELECT topic, partition, record_offset, reason, '[]', record_time, resolution, created_at, digest, topic_id
-			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1) WHERE cancel_source = '' AND (code, resolution) <> ('unmentioned', 'redriven')
+			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1) WHERE cancel_source = '' AND (code, resolution) <> ('unmentioned', 'retried')
 			ON CONFLICT (topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))))
 				WHERE cancel_source = ''
 			DO UPDATE SET resolution = excluded.resolution, digest = CASE WHEN excluded.resolution = 'erased' THEN excluded.digest

@@ -183,7 +183,7 @@ func TestCancel_AsksIfWrittenBeforeDelayedPivotWasDue(t *testing.T) {
 			letter := Record{Position: Position{"orders", 0, 100}, DeadLetter: &DeadLetter{Reason: "unreadable"}}
 			_, err := b.Inbox.Ingest(b.t.Context(), Poll{Reader: reader("kitchen"), Records: []Record{letter}})
 			require.NoError(b.t, err)
-			require.NoError(b.t, b.redriveOldest(cancel))
+			require.NoError(b.t, b.retryOldest(cancel))
 		},
 		"by a recovery": func(b *testBundle, cancel *Event) {
 			_, err := b.Inbox.Ingest(b.t.Context(), Poll{Reader: reader("kitchen"), Records: []Record{{Event: cancel}}, DeferCancels: true})

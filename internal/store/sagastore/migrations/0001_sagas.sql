@@ -218,7 +218,7 @@ CREATE TABLE ebb.events (
 	created_at        timestamptz NOT NULL DEFAULT clock_timestamp(),
 	occurred_at       timestamptz, -- the source's time field; destinations see it instead of created_at
 	digest            bytea, -- SHA-256 of the raw Kafka value
-	reused_id         uuid, -- the ID it was published with, if that was taken and a redrive gave it a new one
+	reused_id         uuid, -- the ID it was published with, if that was taken and its dead letter was retried
 	unversioned       boolean     NOT NULL DEFAULT false, -- aggregate_version is derived from the offset
 	topic_id          uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
 	partition         int         NOT NULL DEFAULT 0,
@@ -458,7 +458,7 @@ CREATE TABLE ebb.dead_letters (
 	value           bytea,
 	record_time     timestamptz, -- Kafka record timestamp
 	topic_id        uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
-	resolution      text        NOT NULL DEFAULT '', -- redriven, dismissed, erased or matched; empty while open
+	resolution      text        NOT NULL DEFAULT '', -- retried, dismissed, erased or matched; empty while open
 	digest          bytea, -- replaces content that was erased or restored from the journal; for an unmatched cancel, SHA-256 of key
 	webhook         text        NOT NULL DEFAULT '', -- for a delayed outcome, the source whose webhook retries it
 	retry_at        timestamptz NOT NULL DEFAULT clock_timestamp(), -- when a delayed outcome is due, or its lease expires
@@ -498,7 +498,7 @@ CREATE TABLE ebb.held_events (
 	topic_id       uuid        NOT NULL, -- zero if unknown
 	partition      int         NOT NULL,
 	record_offset  bigint      NOT NULL,
-	resolution     text        NOT NULL DEFAULT '', -- redriven or dismissed; empty until decided
+	resolution     text        NOT NULL DEFAULT '', -- retried or dismissed; empty until decided
 	held_at        timestamptz NOT NULL DEFAULT clock_timestamp(),
 	decided_at     timestamptz,
 	PRIMARY KEY (aggregate_type, aggregate_id, event_id, digest)
@@ -670,7 +670,7 @@ CREATE INDEX operation_items_cancels ON ebb.operation_items (saga_id) WHERE dest
 
 CREATE TABLE ebb.plans (
 	id         uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
-	action     text        NOT NULL, -- as in ebb.operations, or decide, compensate, redrive, dismiss
+	action     text        NOT NULL, -- as in ebb.operations, or decide, compensate, retry, dismiss
 	target     text        NOT NULL, -- what the plan is tied to: a destination, a resolution or the revision of the configuration
 	selection  text        NOT NULL, -- description of the filters; never evaluated
 	summary    text        NOT NULL, -- such as "Cancel 351 bookings"

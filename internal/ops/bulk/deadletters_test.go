@@ -18,8 +18,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// shopRedriver moves the source of orders to the topic shop, and stores a dead letter for each pair of a type and a key.
-func (b *bundle) shopRedriver(at time.Time, events ...[2]string) Redriver {
+// shopResolver moves the source of orders to the topic shop, and stores a dead letter for each pair of a type and a key.
+func (b *bundle) shopResolver(at time.Time, events ...[2]string) DeadLetterResolver {
 	b.Helper()
 	spec, err := sources.Parse("shop.yaml", []byte(`{aggregate: order, topic: shop, created_by: OrderCreated, canceled_by: Gone,
 fields: {id: $.id, type: $.type}}`))
@@ -31,10 +31,10 @@ fields: {id: $.id, type: $.type}}`))
 		r := &kgo.Record{Topic: "shop", Offset: int64(i), Key: []byte(e[1]), Value: value, Timestamp: at}
 		storetest.SaveDeadLetter(b, b.store, inbox.PositionOf(r), inbox.DeadLetter(r, "header id is missing"))
 	}
-	return Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: stream.New(b, 1).Codec}
+	return DeadLetterResolver{Env: testkit.Env(b.pool), Store: b.store, Decoder: stream.New(b, 1).Codec}
 }
 
-func TestRedrive_SendsNoCreateThatTheSameRetryCancels(t *testing.T) {
+func TestRetryDeadLetters_SendsNoCreateThatTheSameRetryCancels(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	_, err := storetest.Replace(t.Context(), b.store, []sagastore.Destination{
@@ -44,11 +44,11 @@ func TestRedrive_SendsNoCreateThatTheSameRetryCancels(t *testing.T) {
 			Rules: saga.Rules{Idempotency: saga.Idempotent, MaxAttempts: 4, Pivot: true, PivotEvent: true}},
 	})
 	require.NoError(t, err)
-	r := b.shopRedriver(time.Now().Add(time.Minute), [][2]string{
+	r := b.shopResolver(time.Now().Add(time.Minute), [][2]string{
 		{"OrderCreated", "gone"}, {"OrderCreated", "shipped"}, {"OrderCreated", "kept"}, {"Shipped", "shipped"},
 		{"Gone", "gone"}, {"Gone", "shipped"},
 	}...)
-	plan, err := r.Preview(t.Context(), Redrive, inspect.DeadLetterFilter{})
+	plan, err := r.Preview(t.Context(), RetryDeadLetters, inspect.DeadLetterFilter{})
 	require.NoError(t, err)
 
 	var charged []string
@@ -58,14 +58,14 @@ func TestRedrive_SendsNoCreateThatTheSameRetryCancels(t *testing.T) {
 		}
 	}
 	r.Progress = work
-	results, err := r.Execute(t.Context(), Redrive, plan.ID, by)
+	results, err := r.Execute(t.Context(), RetryDeadLetters, plan.ID, by)
 	require.NoError(t, err)
 	require.Zero(t, CountSkipped(CountResults(results)))
 	work(0, 0)
 	require.ElementsMatch(t, []string{"shipped", "kept"}, charged)
 }
 
-func TestRedrive_SendsNoAuthorizationAfterItsCapture(t *testing.T) {
+func TestRetryDeadLetters_SendsNoAuthorizationAfterItsCapture(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	b := setup(t)
@@ -76,22 +76,22 @@ func TestRedrive_SendsNoAuthorizationAfterItsCapture(t *testing.T) {
 			Rules: saga.Rules{MaxAttempts: 4, After: []string{"billing"}}},
 	})
 	require.NoError(t, err)
-	r := b.shopRedriver(time.Now().Add(time.Minute), [][2]string{{"OrderCreated", "shipped"}, {"Shipped", "shipped"}}...)
-	shipment, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{IDs: []int64{2}})
+	r := b.shopResolver(time.Now().Add(time.Minute), [][2]string{{"OrderCreated", "shipped"}, {"Shipped", "shipped"}}...)
+	shipment, err := r.Preview(ctx, RetryDeadLetters, inspect.DeadLetterFilter{IDs: []int64{2}})
 	require.NoError(t, err)
-	_, err = r.Execute(ctx, Redrive, shipment.ID, by)
+	_, err = r.Execute(ctx, RetryDeadLetters, shipment.ID, by)
 	require.NoError(t, err)
 
-	create, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{})
+	create, err := r.Preview(ctx, RetryDeadLetters, inspect.DeadLetterFilter{})
 	require.NoError(t, err)
 	require.Len(t, b.claim("capture", saga.Do, sagastore.Prepared{Content: []byte("capture")}).Claimed, 1)
-	results, err := r.Execute(ctx, Redrive, create.ID, by)
+	results, err := r.Execute(ctx, RetryDeadLetters, create.ID, by)
 	require.NoError(t, err)
 	require.Contains(t, results[0].Result, "capture runs after it, and has been sent for a later event")
 	require.Empty(t, b.claim("billing", saga.Do, sagastore.Prepared{Content: []byte("charge")}).Claimed)
 }
 
-func TestRedrive_SendsNoAuthorizationWhoseCaptureWasSkipped(t *testing.T) {
+func TestRetryDeadLetters_SendsNoAuthorizationWhoseCaptureWasSkipped(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	b := setup(t)
@@ -102,20 +102,20 @@ func TestRedrive_SendsNoAuthorizationWhoseCaptureWasSkipped(t *testing.T) {
 			Rules: saga.Rules{MaxAttempts: 4, After: []string{"billing"}, Conditional: true, ConditionsRead: []string{"billing"}}},
 	})
 	require.NoError(t, err)
-	r := b.shopRedriver(time.Now().Add(time.Minute), [][2]string{
+	r := b.shopResolver(time.Now().Add(time.Minute), [][2]string{
 		{"OrderCreated", "shipped"}, {"OrderCreated", "placed"}, {"Shipped", "shipped"},
 	}...)
-	shipment, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{IDs: []int64{3}})
+	shipment, err := r.Preview(ctx, RetryDeadLetters, inspect.DeadLetterFilter{IDs: []int64{3}})
 	require.NoError(t, err)
-	_, err = r.Execute(ctx, Redrive, shipment.ID, by)
+	_, err = r.Execute(ctx, RetryDeadLetters, shipment.ID, by)
 	require.NoError(t, err)
 
 	// The plan predates the skip, so its execution has to notice that.
-	creates, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{})
+	creates, err := r.Preview(ctx, RetryDeadLetters, inspect.DeadLetterFilter{})
 	require.NoError(t, err)
 	require.Equal(t, 2, creates.Items)
 	b.claim("capture", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped})
-	results, err := r.Execute(ctx, Redrive, creates.ID, by)
+	results, err := r.Execute(ctx, RetryDeadLetters, creates.ID, by)
 	require.NoError(t, err)
 	require.Contains(t, results[0].Result, "the condition of capture reads it")
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters WHERE resolution = ''"))
@@ -125,11 +125,11 @@ func TestRedrive_SendsNoAuthorizationWhoseCaptureWasSkipped(t *testing.T) {
 	require.Equal(t, "placed", charged[0].Aggregate.ID)
 }
 
-func TestRedrive_LeavesEventPastRetentionOpenUntilItIsDismissed(t *testing.T) {
+func TestRetryDeadLetters_LeavesEventPastRetentionOpenUntilItIsDismissed(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	b := setup(t)
-	r := b.shopRedriver(time.Now().Add(-2*sagastore.MinRetention), [2]string{"OrderCreated", "old"})
+	r := b.shopResolver(time.Now().Add(-2*sagastore.MinRetention), [2]string{"OrderCreated", "old"})
 	purger := sagastore.Purger{Pool: b.pool}
 	_, err := purger.AdvanceHorizon(ctx, sagastore.MinRetention)
 	require.NoError(t, err)
@@ -139,9 +139,9 @@ func TestRedrive_LeavesEventPastRetentionOpenUntilItIsDismissed(t *testing.T) {
 	}
 	require.Equal(t, 1, countAfterPurge())
 
-	plan, err := r.Preview(ctx, Redrive, inspect.DeadLetterFilter{})
+	plan, err := r.Preview(ctx, RetryDeadLetters, inspect.DeadLetterFilter{})
 	require.NoError(t, err)
-	require.Equal(t, []RedriveResult{{Topic: "shop", Action: "skip", Result: sagastore.ErrPastRetention.Error(), Records: 1}}, plan.Results)
+	require.Equal(t, []DeadLetterResult{{Topic: "shop", Action: "skip", Result: sagastore.ErrPastRetention.Error(), Records: 1}}, plan.Results)
 
 	require.NoError(t, b.store.DeadLetters.CloseDeadLetter(ctx, 1, "dismissed", by))
 	require.Zero(t, countAfterPurge())

@@ -22,10 +22,10 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Redriver reprocesses dead letters, once for all consumers of their topics. Unlike other
-// operations, a redrive needs no runner or canary batch, because only events that are new to the
+// DeadLetterResolver retries or dismisses dead letters, once for all consumers of their topics. Unlike
+// an operation, their retry needs no runner or canary batch, because only events that are new to the
 // saga store cause calls, and those are processed like any other event.
-type Redriver struct {
+type DeadLetterResolver struct {
 	process.Env
 	Store *sagastore.Store
 	// Decoder decodes record values.
@@ -35,10 +35,10 @@ type Redriver struct {
 	Progress func(done, total int)
 }
 
-// RedriveResult counts dead letters with the same outcome.
-type RedriveResult struct {
+// DeadLetterResult counts dead letters with the same outcome.
+type DeadLetterResult struct {
 	Topic string `json:"topic"`
-	// Action is "redrive", "release" for the redrive of a held event, "dismiss", or "skip" for those that stay dead letters.
+	// Action is "retry", "release" for the retry of a held event, "dismiss", or "skip" for those that stay dead letters.
 	Action string `json:"action"`
 	// Result names the recipients, or the reason for skipping.
 	Result  string `json:"result"`
@@ -49,7 +49,7 @@ const deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, val
 		cancel_source, ` + sagastore.DeadLetterCodeSQL + ` FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 
 // CountSkipped returns the number of dead letters that the action did not apply to.
-func CountSkipped(results []RedriveResult) (n int) {
+func CountSkipped(results []DeadLetterResult) (n int) {
 	for _, r := range results {
 		if r.Action == string(Skip) {
 			n += r.Records
@@ -58,10 +58,10 @@ func CountSkipped(results []RedriveResult) (n int) {
 	return n
 }
 
-// DeadLetterPlan describes what Redrive or Dismiss would do.
+// DeadLetterPlan describes what RetryDeadLetters or Dismiss would do.
 type DeadLetterPlan struct {
 	Header
-	Results []RedriveResult `json:"results"`
+	Results []DeadLetterResult `json:"results"`
 	// Records lists what Results counts.
 	Records []RecordResult `json:"-"`
 }
@@ -69,24 +69,24 @@ type DeadLetterPlan struct {
 // RecordResult is the outcome for one dead letter.
 type RecordResult struct {
 	ID                    int64
-	Topic, Action, Result string // as in RedriveResult
-	// Aggregate is zero unless the record is an unmatched cancel, or a redrive can read it as an event.
+	Topic, Action, Result string // as in DeadLetterResult
+	// Aggregate is zero unless the record is an unmatched cancel, or a retry can read it as an event.
 	Aggregate sagastore.Key
 	// Amount and Currency are those of a create event. Both are empty if the amount is unknown.
 	Amount, Currency string
 	// Code is empty if the dead letter is no longer open.
 	Code sagastore.DeadLetterCode
 
-	// pending holds the events of a source's record until they are redriven.
-	pending *sagastore.Redriven
+	// pending holds the events of a source's record until they are retried.
+	pending *sagastore.RetriedLetter
 }
 
 // CountResults groups the records by topic and outcome.
-func CountResults(records []RecordResult) []RedriveResult {
-	var results []RedriveResult
-	at := map[RedriveResult]int{} // index in results
+func CountResults(records []RecordResult) []DeadLetterResult {
+	var results []DeadLetterResult
+	at := map[DeadLetterResult]int{} // index in results
 	for _, record := range records {
-		result := RedriveResult{Topic: record.Topic, Action: record.Action, Result: record.Result}
+		result := DeadLetterResult{Topic: record.Topic, Action: record.Action, Result: record.Result}
 		if _, known := at[result]; !known {
 			at[result] = len(results)
 			results = append(results, result)
@@ -116,7 +116,7 @@ FROM unnest($1::text[], $2::text[]) AS r (amount, currency) GROUP BY currency OR
 
 // Target returns the settings that a plan depends on. Under another version of its source, a record
 // could decode to an event other than the previewed one, and other destinations could receive it.
-func (r Redriver) Target(ctx context.Context, action Action) (string, error) {
+func (r DeadLetterResolver) Target(ctx context.Context, action Action) (string, error) {
 	if action == Dismiss {
 		return "", nil
 	}
@@ -128,15 +128,15 @@ func (r Redriver) Target(ctx context.Context, action Action) (string, error) {
 	return fmt.Sprintf("configuration revision %d", len(set)+len(versions)), err
 }
 
-// Preview plans Redrive or Dismiss and saves the plan for Execute, unless there is nothing to do.
+// Preview plans RetryDeadLetters or Dismiss and saves the plan for Execute, unless there is nothing to do.
 // It may return ErrInvalid or an error of inspect.DeadLetterIDs.
-func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLetterFilter) (DeadLetterPlan, error) {
+func (r DeadLetterResolver) Preview(ctx context.Context, action Action, l inspect.DeadLetterFilter) (DeadLetterPlan, error) {
 	target, err := r.Target(ctx, action)
 	plan := DeadLetterPlan{Header: Header{Action: action, target: target}}
 	if err != nil {
 		return plan, err
 	}
-	verb, known := map[Action]string{Redrive: "Retry", Dismiss: "Dismiss"}[action]
+	verb, known := map[Action]string{RetryDeadLetters: "Retry", Dismiss: "Dismiss"}[action]
 	if !known {
 		return plan, fmt.Errorf("%w: %q does not apply to dead letters", ErrInvalid, action)
 	}
@@ -144,7 +144,7 @@ func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLett
 	if err != nil {
 		return plan, err
 	}
-	plan.Records, err = r.applyAll(ctx, redriveJob{action: action, how: intentOf(l), dryRun: true}, ids)
+	plan.Records, err = r.applyAll(ctx, deadLetterJob{action: action, how: intentOf(l), dryRun: true}, ids)
 	plan.Results = CountResults(plan.Records)
 	if err != nil {
 		return plan, err
@@ -173,9 +173,9 @@ func plannedIDs(records []RecordResult) (ids []int64) {
 	return ids
 }
 
-// Execute redrives or dismisses the dead letters of a saved plan. It skips those that are no longer
+// Execute retries or dismisses the dead letters of a saved plan. It skips those that are no longer
 // open, so it is safe to repeat after a crash. Its errors are those of Start.
-func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]RecordResult, error) {
+func (r DeadLetterResolver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]RecordResult, error) {
 	target, err := r.Target(ctx, action)
 	if err != nil {
 		return nil, err
@@ -184,19 +184,27 @@ func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sa
 	if err != nil {
 		return nil, err
 	}
-	return r.applyAll(ctx, redriveJob{action: action, how: byID, by: by}, ids)
+	return r.applyAll(ctx, deadLetterJob{action: action, how: byID, by: by}, ids)
 }
 
-// redriveJob is one preview or execution of Redrive or Dismiss.
-type redriveJob struct {
+// deadLetterJob is one preview or execution of RetryDeadLetters or Dismiss.
+type deadLetterJob struct {
 	action Action
 	how    intent
 	dryRun bool
 	by     sagastore.Action // zero in a dry run
 }
 
+// recordAction returns the Action of a RecordResult to which the job applies.
+func (j deadLetterJob) recordAction() string {
+	if j.action == RetryDeadLetters {
+		return "retry"
+	}
+	return string(j.action)
+}
+
 // applyAll applies the action to the dead letters in order, and then to the held events among them.
-func (r Redriver) applyAll(ctx context.Context, job redriveJob, ids []int64) (out []RecordResult, err error) {
+func (r DeadLetterResolver) applyAll(ctx context.Context, job deadLetterJob, ids []int64) (out []RecordResult, err error) {
 	aggregates, others, err := r.selectHeld(ctx, ids, job.how)
 	if err != nil {
 		return nil, err
@@ -216,10 +224,10 @@ func (r Redriver) applyAll(ctx context.Context, job redriveJob, ids []int64) (ou
 	return out, nil
 }
 
-// applyRecords applies the action to dead letters that are not held. It redrives adjacent records of an aggregate in one
+// applyRecords applies the action to dead letters that are not held. It retries adjacent records of an aggregate in one
 // transaction, so that no worker can send a create before the cancel that follows it is applied.
-func (r Redriver) applyRecords(ctx context.Context, job redriveJob, ids []int64, total int) (out []RecordResult, err error) {
-	first := 0 // of the results whose events have yet to be redriven
+func (r DeadLetterResolver) applyRecords(ctx context.Context, job deadLetterJob, ids []int64, total int) (out []RecordResult, err error) {
+	first := 0 // of the results whose events have yet to be retried
 	for i, id := range ids {
 		r.reportProgress(i, total)
 		result, err := r.apply(ctx, job, id)
@@ -231,17 +239,17 @@ func (r Redriver) applyRecords(ctx context.Context, job redriveJob, ids []int64,
 		if result.Action == string(Skip) || result.Aggregate == out[first].Aggregate {
 			continue
 		}
-		if err := r.redriveTogether(ctx, job, out[first:i]); err != nil {
+		if err := r.retryTogether(ctx, job, out[first:i]); err != nil {
 			return out, err
 		}
 		first = i
 	}
-	return out, r.redriveTogether(ctx, job, out[first:])
+	return out, r.retryTogether(ctx, job, out[first:])
 }
 
-// redriveTogether redrives the events of some results, unless the job is a dry run. If that is refused, it marks them as skipped.
-func (r Redriver) redriveTogether(ctx context.Context, job redriveJob, results []RecordResult) error {
-	var letters []sagastore.Redriven
+// retryTogether retries the events of some results, unless the job is a dry run. If that is refused, it marks them as skipped.
+func (r DeadLetterResolver) retryTogether(ctx context.Context, job deadLetterJob, results []RecordResult) error {
+	var letters []sagastore.RetriedLetter
 	for i, result := range results {
 		if result.pending != nil {
 			letters = append(letters, *result.pending)
@@ -251,7 +259,7 @@ func (r Redriver) redriveTogether(ctx context.Context, job redriveJob, results [
 	if job.dryRun || len(letters) == 0 {
 		return nil
 	}
-	refusal := r.Store.DeadLetters.Redrive(ctx, job.by, letters...)
+	refusal := r.Store.DeadLetters.Retry(ctx, job.by, letters...)
 	for i := range results {
 		if err := results[i].skipFor(refusal); err != nil {
 			return err
@@ -272,7 +280,7 @@ func (r *RecordResult) skipFor(err error) error {
 	return nil
 }
 
-func (r Redriver) reportProgress(done, total int) {
+func (r DeadLetterResolver) reportProgress(done, total int) {
 	if r.Progress != nil {
 		r.Progress(done, total)
 	}
@@ -297,10 +305,10 @@ func skipReasonOf(err error) (reason string, skipped bool) {
 	return "", false
 }
 
-func (r Redriver) apply(ctx context.Context, job redriveJob, id int64) (RecordResult, error) {
+func (r DeadLetterResolver) apply(ctx context.Context, job deadLetterJob, id int64) (RecordResult, error) {
 	action := job.action
 	record, err := r.record(ctx, id)
-	result := RecordResult{ID: id, Topic: record.Topic, Action: string(action), Code: record.code}
+	result := RecordResult{ID: id, Topic: record.Topic, Action: job.recordAction(), Code: record.code}
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return result, sagastore.ErrDeadLetterClosed
@@ -309,9 +317,9 @@ func (r Redriver) apply(ctx context.Context, job redriveJob, id int64) (RecordRe
 	case record.cancelSource != "":
 		result.Aggregate = sagastore.Key{Type: record.cancelSource, ID: string(record.Key)}
 		result.Result, err = r.dismissUnmatchedCancel(ctx, action, id, job.dryRun, job.by)
-	case action == Redrive && record.Topic == r.Namespace.Topic(schemas.AggregateSaga):
-		result.Result, err = r.redriveOutcome(ctx, id, record, job.dryRun, job.by)
-	case action == Redrive:
+	case action == RetryDeadLetters && record.Topic == r.Namespace.Topic(schemas.AggregateSaga):
+		result.Result, err = r.retryOutcome(ctx, id, record, job.dryRun, job.by)
+	case action == RetryDeadLetters:
 		err = r.prepareEvents(ctx, &result, record, job.how)
 	case !job.dryRun:
 		err = r.Store.DeadLetters.CloseDeadLetter(ctx, id, "dismissed", job.by)
@@ -321,7 +329,9 @@ func (r Redriver) apply(ctx context.Context, job redriveJob, id int64) (RecordRe
 
 // dismissUnmatchedCancel refuses any action but Dismiss. The cancel has been applied, and applying it again would not
 // supply its create.
-func (r Redriver) dismissUnmatchedCancel(ctx context.Context, action Action, id int64, dryRun bool, by sagastore.Action) (string, error) {
+func (r DeadLetterResolver) dismissUnmatchedCancel(
+	ctx context.Context, action Action, id int64, dryRun bool, by sagastore.Action,
+) (string, error) {
 	const result = "closes a cancel without a known create event; Ebb undoes nothing more"
 	switch {
 	case action != Dismiss:
@@ -341,7 +351,7 @@ type storedRecord struct {
 }
 
 // record returns the record of a dead letter as it was read from Kafka.
-func (r Redriver) record(ctx context.Context, id int64) (storedRecord, error) {
+func (r DeadLetterResolver) record(ctx context.Context, id int64) (storedRecord, error) {
 	out := storedRecord{Record: &kgo.Record{}}
 	var column []byte
 	var at pgtype.Timestamptz
@@ -361,7 +371,7 @@ type skipError string
 func (s skipError) Error() string { return string(s) }
 
 // prepareEvents reads a source's record, and adds its events, aggregate and recipients to result.
-func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, record storedRecord, how intent) error {
+func (r DeadLetterResolver) prepareEvents(ctx context.Context, result *RecordResult, record storedRecord, how intent) error {
 	set, err := r.Store.Registry.Sources(ctx)
 	if err != nil {
 		return err
@@ -396,7 +406,7 @@ func (r Redriver) prepareEvents(ctx context.Context, result *RecordResult, recor
 		return skipError("no destination subscribes to event type " + events[0].Type)
 	}
 	result.Result = strings.Join(recipients, "; ")
-	result.pending = &sagastore.Redriven{ID: result.ID, Position: inbox.PositionOf(record.Record), Events: events}
+	result.pending = &sagastore.RetriedLetter{ID: result.ID, Position: inbox.PositionOf(record.Record), Events: events}
 	return nil
 }
 
@@ -404,7 +414,7 @@ const priorRowWarning = "the outbox had a row with this ID before the source was
 
 // hasUnreportedPriorRow reports whether an event's row may predate its source, although it became a dead letter for
 // another reason. For example, adding a legacy event type and retrying its dead letters must not charge old bookings.
-func (r Redriver) hasUnreportedPriorRow(ctx context.Context, record storedRecord, e *sagastore.Event) (bool, error) {
+func (r DeadLetterResolver) hasUnreportedPriorRow(ctx context.Context, record storedRecord, e *sagastore.Event) (bool, error) {
 	if record.code == sagastore.DeadLetterDoubtfulEvent || record.code == sagastore.DeadLetterDoubtfulCancel {
 		return false, nil
 	}
@@ -422,7 +432,7 @@ func (r *RecordResult) setEvent(set sources.Set, e *sagastore.Event) {
 }
 
 // events returns a record's event for each source that owns it. There is at least one.
-func (r Redriver) events(ctx context.Context, set sources.Set, record storedRecord) (events []*sagastore.Event, err error) {
+func (r DeadLetterResolver) events(ctx context.Context, set sources.Set, record storedRecord) (events []*sagastore.Event, err error) {
 	for _, source := range set.OnTopic(r.Namespace, record.Topic) {
 		e, err := inbox.NewMapping(r.Namespace, source.Spec, r.Decoder).Event(ctx, record.Record)
 		if errors.Is(err, inbox.ErrNoEvent) {
@@ -472,8 +482,8 @@ func manualCancelChoice(e *sagastore.Event) suggest.Choice {
 		suggest.Answer{If: "it is not", Note: "only dismiss the dead letter"})
 }
 
-// preview returns the recipients of a redriven event, or "" if there are none.
-func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Record, e *sagastore.Event) (string, error) {
+// preview returns the recipients of a retried event, or "" if there are none.
+func (r DeadLetterResolver) preview(ctx context.Context, set sources.Set, record *kgo.Record, e *sagastore.Event) (string, error) {
 	if err := r.Store.DeadLetters.CheckRetention(ctx, e); err != nil {
 		return "", err
 	}
@@ -481,9 +491,9 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Reco
 	switch {
 	case err != nil:
 		return "", err
-	case r.Store.DeadLetters.RedriveCancels(e) && r.Store.DeadLetters.LacksPayload(e):
+	case r.Store.DeadLetters.RetryCancels(e) && r.Store.DeadLetters.LacksPayload(e):
 		return "", cancelWithoutPayloadError(set.Get(e.Aggregate.Type), record, e)
-	case r.Store.DeadLetters.RedriveCancels(e):
+	case r.Store.DeadLetters.RetryCancels(e):
 		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
 	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:
 		return "", skipError("the cancel predates canceled_by. " + manualCancelChoice(e).String())
@@ -492,7 +502,7 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, record *kgo.Reco
 	case e.NoPayload != nil:
 		return "", skipError(e.NoPayload.Error() + republishHint(set.Get(e.Aggregate.Type), record, e.NoPayload))
 	}
-	admission, err := r.Store.DeadLetters.PreviewRedrive(ctx, e)
+	admission, err := r.Store.DeadLetters.PreviewRetry(ctx, e)
 	to := strings.Join(destinations, ", ") + matchNotes[admission.Match]
 	if admission.Reordered {
 		to += " (after newer events from another partition)"

@@ -18,7 +18,7 @@ type outcomeRef struct {
 	AggregateType, AggregateID string
 }
 
-func (r Redriver) readOutcome(ctx context.Context, record *kgo.Record) (ref outcomeRef, err error) {
+func (r DeadLetterResolver) readOutcome(ctx context.Context, record *kgo.Record) (ref outcomeRef, err error) {
 	if r.Decoder == nil {
 		return ref, errors.New("no decoder is configured")
 	}
@@ -29,10 +29,12 @@ func (r Redriver) readOutcome(ctx context.Context, record *kgo.Record) (ref outc
 	return ref, err
 }
 
-// redriveOutcome reprocesses a record of the saga topic and returns its recipient. For a webhook, it
+// retryOutcome reprocesses a record of the saga topic and returns its recipient. For a webhook, it
 // publishes the outcome again, or makes it due if it is delayed, so it needs no credentials and the
 // outcome stays in order.
-func (r Redriver) redriveOutcome(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (string, error) {
+func (r DeadLetterResolver) retryOutcome(
+	ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action,
+) (string, error) {
 	set, err := r.Store.Registry.Sources(ctx)
 	if err != nil {
 		return "", err
@@ -53,11 +55,11 @@ func (r Redriver) redriveOutcome(ctx context.Context, id int64, record storedRec
 	return "", skipError("the outcome's source has no webhook; add one, or dismiss the record")
 }
 
-func (r Redriver) republishOutcome(ctx context.Context, id int64, ref outcomeRef, dryRun bool, by sagastore.Action) (err error) {
+func (r DeadLetterResolver) republishOutcome(ctx context.Context, id int64, ref outcomeRef, dryRun bool, by sagastore.Action) (err error) {
 	if dryRun {
 		_, err = r.Store.Views.SagaOf(ctx, saga.ID(ref.SagaID))
 	} else {
-		err = r.Store.Outcomes.RedriveOutcome(ctx, id, sagastore.Key{Type: ref.AggregateType, ID: ref.AggregateID}, saga.ID(ref.SagaID), by)
+		err = r.Store.Outcomes.RetryOutcome(ctx, id, sagastore.Key{Type: ref.AggregateType, ID: ref.AggregateID}, saga.ID(ref.SagaID), by)
 	}
 	if errors.Is(err, sagastore.ErrNoSaga) {
 		return skipError("the outcome's saga has been deleted; check that the service knows the outcome, and then dismiss the record")
