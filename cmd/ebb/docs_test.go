@@ -22,7 +22,7 @@ func readDoc(t *testing.T, page string) string {
 // recover` either finds nothing or is rejected because Ebb is running; the fault table in
 // test/faults runs it after each kind of loss.
 func (p *pipeline) testOperatorGuides(t *testing.T) {
-	for _, page := range []string{"troubleshoot", "replay", "retention", "backup-and-recovery"} {
+	for _, page := range []string{"troubleshoot", "replay", "retention", "recovery"} {
 		ran := 0
 		for _, line := range testkit.ShellLines(readDoc(t, "guides/"+page)) {
 			command, ok := strings.CutPrefix(line, "ebb ")
@@ -51,7 +51,7 @@ func TestOperatorGuides_MentionValidCommands(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	for _, page := range strings.Fields(`reference/monitoring guides/troubleshoot guides/replay guides/retention
-		guides/backup-and-recovery guides/apply guides/deploy guides/kubernetes guides/managed-services guides/one-process`) {
+		guides/recovery guides/apply guides/deploy guides/kubernetes guides/managed-services guides/one-process`) {
 		for _, m := range inlineCommand.FindAllStringSubmatch(readDoc(t, page), -1) {
 			// An unknown command or flag causes an error before --help is handled.
 			status, _, stderr := ebb(t, append(splitArgs(m[1]), "--help")...)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const recoveryGuide = "../../docs/guides/backup-and-recovery.md"
+const recoveryGuide = "../../docs/guides/recovery.md"
 
 // quotedOutput matches a text block of the recovery guide, with the comment that names the test which causes it.
 var quotedOutput = regexp.MustCompile("(?s)<!-- output of (\\S+) -->\n```text\n(.*?)```")

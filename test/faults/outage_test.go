@@ -52,7 +52,7 @@ func TestOutage_DoubtDoesNotGrow(t *testing.T) {
 	}
 }
 
-// The service writes bookings and cancels at each stage of the procedure in docs/guides/backup-and-recovery.md.
+// The service writes bookings and cancels at each stage of the procedure in docs/guides/recovery.md.
 func TestOutage_RestoreByTheGuideLeavesNothingInDoubt(t *testing.T) {
 	skipUnlessEnabled(t)
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 
 const (
 	backupPage   = "docs/guides/backups.md"
-	recoveryPage = "docs/guides/backup-and-recovery.md"
+	recoveryPage = "docs/guides/recovery.md"
 )
 
 // TestRecover runs the commands of the backup and recovery guides, each exactly once, after each kind of loss.
