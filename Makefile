@@ -38,18 +38,11 @@ export GOFLAGS    := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpat
 
 .DEFAULT_GOAL := help
 
+##@ Everyday
+
 .PHONY: help
 help: ## List the commands
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-20s %s\n", $$1, $$2}'
-
-.PHONY: build
-build: ## Build bin/ebb
-	@mkdir -p bin 2>/dev/null && test -w bin || { echo 'cannot write to bin: remove it if another user owns it, or copy the project to a writable directory' >&2; exit 1; }
-	$(GO) build $(VCS) -o bin/ebb ./cmd/ebb
-
-.PHONY: image
-image: ## Build the container image ebb:local
-	docker build --build-arg VERSION='$(VERSION)' --tag $(IMAGE) .
+	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-25s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: run
 run: build ## Run the whole pipeline in one process, with a demo of 20 orders
@@ -60,40 +53,10 @@ run: build ## Run the whole pipeline in one process, with a demo of 20 orders
 checkout: build ## Take seven orders through examples/checkout, on free ports and with temporary data
 	@cd examples/checkout && $(GO) run ./demo -ebb ../../bin/ebb
 
-.PHONY: compose-up
-compose-up: ## Start the Docker Compose stack and wait until it is healthy
-	docker compose up --detach --build --wait
-
-.PHONY: compose-demo
-compose-demo: ## Send 100 orders through the stack and verify each outcome
-	docker compose run --rm -T demo --orders $(ORDERS)
-
-.PHONY: compose-down
-compose-down: ## Stop the stack and keep its data
-	docker compose down
-
-# Each of these targets starts a temporary stack on ephemeral ports.
-COMPOSE_TESTS = cd test/contract && EBB_TEST_BINARY=$${EBB_TEST_BINARY:-$(CURDIR)/bin/ebb} $(GO) test -tags compose ./compose $(GO_TEST_FLAGS) -v -timeout 90m
-
-.PHONY: compose-test
-compose-test: build ## Test the Docker Compose stacks of a new project and of the sample
-	$(COMPOSE_TESTS) -run 'TestProject|TestStack' $(COMPOSE_TEST_FLAGS)
-
-.PHONY: compose-recover-test
-compose-recover-test: build ## Test backup, restore and deploy/compose/recover
-	$(COMPOSE_TESTS) -run TestRecover $(COMPOSE_TEST_FLAGS)
-
-.PHONY: compose-one-process-test
-compose-one-process-test: build ## Test the guide to running Ebb as one process, and its Compose override
-	$(COMPOSE_TESTS) -run TestOneProcess $(COMPOSE_TEST_FLAGS)
-
-.PHONY: compose-secure-test
-compose-secure-test: build ## Test the stack with TLS and authentication, and verify access controls
-	$(COMPOSE_TESTS) -run TestSecure $(COMPOSE_TEST_FLAGS)
-
-.PHONY: compose-scale-test
-compose-scale-test: build ## Test the stack with three brokers and two Connect workers, killing one of each
-	$(COMPOSE_TESTS) -run TestScale $(COMPOSE_TEST_FLAGS)
+.PHONY: build
+build: ## Build bin/ebb
+	@mkdir -p bin 2>/dev/null && test -w bin || { echo 'cannot write to bin: remove it if another user owns it, or copy the project to a writable directory' >&2; exit 1; }
+	$(GO) build $(VCS) -o bin/ebb ./cmd/ebb
 
 # Without -count=1, Go reuses the results of the packages that an edit cannot affect.
 .PHONY: test
@@ -108,6 +71,34 @@ test-e2e: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 test-e2e: build ## Run those tests and the slow ones: end-to-end tests and the exhaustive model check
 	@$(TESTS) $(E2E_PACKAGES) $(E2E_FLAGS)
 
+# With -trimpath, the linter would reuse another checkout's findings, whose paths match no exclusion.
+.PHONY: lint
+lint: export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/lint-cache
+lint: ## Check style and import rules in every module
+	$(GO) run ./test/style
+	for module in $(MODULES); do (cd $$module && $(GOLANGCI_LINT) run --build-tags browser,chaos,compose,containers,bench,kubernetes,languages,prometheus,schemathesis ./...) || exit 1; done
+	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
+
+.PHONY: clean
+clean: ## Remove build output and `make run` data
+	rm -rf bin .ebb
+
+##@ Docker Compose
+
+.PHONY: compose-up
+compose-up: ## Start the Docker Compose stack and wait until it is healthy
+	docker compose up --detach --build --wait
+
+.PHONY: compose-demo
+compose-demo: ## Send 100 orders through the stack and verify each outcome
+	docker compose run --rm -T demo --orders $(ORDERS)
+
+.PHONY: compose-down
+compose-down: ## Stop the stack and keep its data
+	docker compose down
+
+##@ Test the engine
+
 .PHONY: model
 model: ## Explore every state of the saga model; `make test` stops at a limit
 	GOGC=400 $(GO) test $(GO_TEST_FLAGS) -timeout 3h ./internal/saga
@@ -118,21 +109,11 @@ SIMULATE_FLAGS ?= -seeds 30 -reach
 simulate: ## Search for orders that break a promise; SIMULATE_FLAGS='-seed 0 -for 10m' tries fresh seeds
 	GOGC=400 $(GO) test $(GO_TEST_FLAGS) -timeout 0 -v ./test/simulation $(SIMULATE_FLAGS)
 
-.PHONY: quickstart
-quickstart: ## Follow the README's quickstart and check each result
-	test/quickstart/run
-
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: ## Test concurrent code with the race detector; requires a C compiler
 	@$(TESTS) -race $$(printf '%s\n' $(PACKAGES) | grep -vE '/(cmd/ebb|internal/saga|test/.*)$$')
 	@$(GO) test -race $(GO_TEST_FLAGS) -run TestCLI_RunningPipeline ./cmd/ebb
-
-.PHONY: examples
-examples: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
-examples: build ## Test the examples module, and the recipe for other languages; requires Python, Java, Maven and Node
-	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
-	$(GO) test -tags languages $(GO_TEST_FLAGS) ./test/languages
 
 # The cases mostly wait for Ebb's deadlines and intervals.
 FAULT_TESTS = $(WITH_SERVER) $(GO) test $(GO_TEST_FLAGS) -timeout 3h -parallel $$(( 4 * $$(getconf _NPROCESSORS_ONLN) )) ./test/faults -faults
@@ -168,13 +149,64 @@ upgrade-test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 upgrade-test: build ## Upgrade from a Git revision to the working tree under load, and roll back: FROM=REF
 	@test/upgrade/run '$(FROM)' $(GO_TEST_FLAGS) $(UPGRADE_FLAGS)
 
+##@ Test what users touch
+
+.PHONY: quickstart
+quickstart: ## Follow the README's quickstart and check each result
+	test/quickstart/run
+
+.PHONY: examples
+examples: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+examples: build ## Test the examples module, and the recipe for other languages; requires Python, Java, Maven and Node
+	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
+	$(GO) test -tags languages $(GO_TEST_FLAGS) ./test/languages
+
+.PHONY: vendors
+vendors: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+vendors: build ## Test the ready-made destinations against third-party validators; requires Python
+	test/vendors/run
+
+.PHONY: browser
+browser: ## Test the console in Chromium, installing it if missing
+	test/browser/run
+
+.PHONY: api-fuzz
+api-fuzz: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+api-fuzz: build ## Fuzz the HTTP API with Schemathesis; requires Python; FUZZ_FLAGS='-seed 7 -examples 200'
+	test/apifuzz/run $(FUZZ_FLAGS)
+
+.PHONY: alerts
+alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and check dashboard queries
+	test/alerts/run
+
+##@ Test the deployments
+
 .PHONY: contract
 contract: ## Run relay and client contract tests against Debezium, Kafka and Schema Registry containers
 	cd test/contract && $(GO) test -tags containers $(GO_TEST_FLAGS) -v $(CONTRACT_FLAGS) ./...
 
-.PHONY: bench-cdc
-bench-cdc: ## Compare relay latency, throughput and cost with Debezium, in containers
-	cd test/contract && $(GO) test -tags containers,bench $(GO_TEST_FLAGS) -timeout 60m -run TestBenchmark -v ./...
+# Each of these targets starts a temporary stack on ephemeral ports.
+COMPOSE_TESTS = cd test/contract && EBB_TEST_BINARY=$${EBB_TEST_BINARY:-$(CURDIR)/bin/ebb} $(GO) test -tags compose ./compose $(GO_TEST_FLAGS) -v -timeout 90m
+
+.PHONY: compose-test
+compose-test: build ## Test the Docker Compose stacks of a new project and of the sample
+	$(COMPOSE_TESTS) -run 'TestProject|TestStack' $(COMPOSE_TEST_FLAGS)
+
+.PHONY: compose-recover-test
+compose-recover-test: build ## Test backup, restore and deploy/compose/recover
+	$(COMPOSE_TESTS) -run TestRecover $(COMPOSE_TEST_FLAGS)
+
+.PHONY: compose-one-process-test
+compose-one-process-test: build ## Test the guide to running Ebb as one process, and its Compose override
+	$(COMPOSE_TESTS) -run TestOneProcess $(COMPOSE_TEST_FLAGS)
+
+.PHONY: compose-secure-test
+compose-secure-test: build ## Test the stack with TLS and authentication, and verify access controls
+	$(COMPOSE_TESTS) -run TestSecure $(COMPOSE_TEST_FLAGS)
+
+.PHONY: compose-scale-test
+compose-scale-test: build ## Test the stack with three brokers and two Connect workers, killing one of each
+	$(COMPOSE_TESTS) -run TestScale $(COMPOSE_TEST_FLAGS)
 
 .PHONY: chart-test
 chart-test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
@@ -186,18 +218,36 @@ kubernetes-test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 kubernetes-test: build $(if $(EBB_TEST_IMAGE),,image) ## Follow the Kubernetes guide on a cluster; see test/kubernetes/doc.go
 	$(GO) test -tags kubernetes $(GO_TEST_FLAGS) -v $(KUBERNETES_TEST_FLAGS) ./test/kubernetes
 
+##@ Measure
+
 .PHONY: bench
 bench: ## Run benchmark scenarios: SCENARIO=NAME or all; BENCH_FLAGS=--list lists them
 	cd test/benchmark && $(GO) run . $(BENCH_FLAGS) $(SCENARIO)
+
+.PHONY: bench-cdc
+bench-cdc: ## Compare relay latency, throughput and cost with Debezium, in containers
+	cd test/contract && $(GO) test -tags containers,bench $(GO_TEST_FLAGS) -timeout 60m -run TestBenchmark -v ./...
 
 .PHONY: bench-test
 bench-test: ## Test the benchmark tool and run each scenario briefly
 	cd test/benchmark && $(GO) test $(GO_TEST_FLAGS) ./...
 	$(MAKE) bench SCENARIO=all BENCH_FLAGS=--quick
 
-.PHONY: browser
-browser: ## Test the console in Chromium, installing it if missing
-	test/browser/run
+##@ Release
+
+.PHONY: image
+image: ## Build the container image ebb:local
+	docker build --build-arg VERSION='$(VERSION)' --tag $(IMAGE) .
+
+# The package's default image is RELEASE_IMAGE.
+.PHONY: chart
+chart: ## Package the Helm chart in bin/chart; VERSION=v0.3.0 RELEASE_IMAGE=NAME:TAG
+	$(if $(RELEASE_IMAGE),,$(error set RELEASE_IMAGE to the image that the chart deploys))
+	rm -rf '$(CHART_DIR)/ebb'
+	mkdir -p '$(CHART_DIR)'
+	cp -RL deploy/chart '$(CHART_DIR)/ebb'
+	sed 's|$(IMAGE)|$(RELEASE_IMAGE)|' deploy/chart/values.yaml >'$(CHART_DIR)/ebb/values.yaml'
+	helm package '$(CHART_DIR)/ebb' --destination '$(CHART_DIR)' --version '$(VERSION:v%=%)' --app-version '$(VERSION)'
 
 .PHONY: screenshots
 screenshots: ## Take the screenshots in docs/images during a simulated incident
@@ -205,28 +255,6 @@ screenshots: ## Take the screenshots in docs/images during a simulated incident
 	cp bin/screenshots/buttons-status.png docs/images/incident.png
 	cp bin/screenshots/incident-status-light.png docs/images/overview.png
 	cp bin/screenshots/incident-refund-blocked-light.png docs/images/order.png
-
-.PHONY: vendors
-vendors: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
-vendors: build ## Test the ready-made destinations against third-party validators; requires Python
-	test/vendors/run
-
-.PHONY: api-fuzz
-api-fuzz: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
-api-fuzz: build ## Fuzz the HTTP API with Schemathesis; requires Python; FUZZ_FLAGS='-seed 7 -examples 200'
-	test/apifuzz/run $(FUZZ_FLAGS)
-
-.PHONY: alerts
-alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and check dashboard queries
-	test/alerts/run
-
-# With -trimpath, the linter would reuse another checkout's findings, whose paths match no exclusion.
-.PHONY: lint
-lint: export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/lint-cache
-lint: ## Check style and import rules in every module
-	$(GO) run ./test/style
-	for module in $(MODULES); do (cd $$module && $(GOLANGCI_LINT) run --build-tags browser,chaos,compose,containers,bench,kubernetes,languages,prometheus,schemathesis ./...) || exit 1; done
-	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
 
 .PHONY: lint-workflows
 lint-workflows: ## Check the GitHub Actions workflows with actionlint
@@ -245,21 +273,7 @@ release-check: ## Check .goreleaser.yaml and build the release binary for this p
 	$(GORELEASER) build --snapshot --clean --single-target --output bin/ebb-release
 	bin/ebb-release --version | grep -E '^ebb v[0-9]+[.][0-9]+[.][0-9]+-SNAPSHOT'
 
-# The package's default image is RELEASE_IMAGE.
-.PHONY: chart
-chart: ## Package the Helm chart in bin/chart; VERSION=v0.3.0 RELEASE_IMAGE=NAME:TAG
-	$(if $(RELEASE_IMAGE),,$(error set RELEASE_IMAGE to the image that the chart deploys))
-	rm -rf '$(CHART_DIR)/ebb'
-	mkdir -p '$(CHART_DIR)'
-	cp -RL deploy/chart '$(CHART_DIR)/ebb'
-	sed 's|$(IMAGE)|$(RELEASE_IMAGE)|' deploy/chart/values.yaml >'$(CHART_DIR)/ebb/values.yaml'
-	helm package '$(CHART_DIR)/ebb' --destination '$(CHART_DIR)' --version '$(VERSION:v%=%)' --app-version '$(VERSION)'
-
 # Run by the release workflow, which sets RELEASE_IMAGE and GITHUB_TOKEN.
 .PHONY: release
 release:
 	$(GORELEASER) release --clean
-
-.PHONY: clean
-clean: ## Remove build output and `make run` data
-	rm -rf bin .ebb
