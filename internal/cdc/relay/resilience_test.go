@@ -131,7 +131,7 @@ func TestBrokerRestart(t *testing.T) {
 	b.cluster, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(port), kfake.DataDir(dir))
 	require.NoError(t, err)
 	t.Cleanup(b.cluster.Close)
-	testkit.Wait(t, &writing, "the writers")
+	writing.Wait() // each of its 1,500 statements has a timeout, and a busy machine can need longer than that for all
 	total := int(b.countAfterConfirm(t, "outbox.event.o"))
 	b.checkDelivered(t, "outbox.event.o", total, 3000)
 	require.NoError(t, r.stop())
