@@ -247,10 +247,8 @@ func (c *Console) planDeadLetterRetry(r *http.Request) (v deadLetterRetryView, e
 
 // deadLetterAction returns the action that the last element of the request's path names.
 func deadLetterAction(r *http.Request) bulk.Action {
-	if path.Base(r.URL.Path) == "retry" {
-		return bulk.RetryDeadLetters
-	}
-	return bulk.Dismiss
+	actions := map[string]bulk.Action{"retry": bulk.RetryDeadLetters, "dismiss": bulk.Dismiss}
+	return actions[path.Base(r.URL.Path)]
 }
 
 func (c *Console) planDeadLetters(r *http.Request) (bulk.DeadLetterPlan, error) {

@@ -670,7 +670,7 @@ CREATE INDEX operation_items_cancels ON ebb.operation_items (saga_id) WHERE dest
 
 CREATE TABLE ebb.plans (
 	id         uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
-	action     text        NOT NULL, -- as in ebb.operations, or decide, compensate, retry, dismiss
+	action     text        NOT NULL, -- as in ebb.operations, or decide, compensate, retry-dead-letters, dismiss
 	target     text        NOT NULL, -- what the plan is tied to: a destination, a resolution or the revision of the configuration
 	selection  text        NOT NULL, -- description of the filters; never evaluated
 	summary    text        NOT NULL, -- such as "Cancel 351 bookings"
