@@ -1,3 +1,5 @@
+# The outcome still says that an order needs action if a cancel finds its pending call timed out and
+# the destination paused.
 seed: 20132
 source: {}
 destinations:
@@ -5,12 +7,6 @@ destinations:
 moves:
   - {move: answer, what: pend, order: 8, event: 1, at: alpha}
   - {move: write, what: placed, order: 8, event: 1}
-      # order 8: call of event 1 at alpha, request: pending
-      # order 8: waiting; 1 create RUNNING
   - {move: wait, for: 35m0s}
-      # order 8: call of event 1 at alpha, lookup: pending
-      # order 8: needs-action; 1 create RUNNING (alpha parked: pending_timeout)
   - {move: pause, at: alpha}
   - {move: write, what: canceled, order: 8, event: 2}
-      # order 8: needs-action; 1 create COMPENSATING (alpha parked: unresolved)
-      # order 8: BROKEN G9/need-for-action-not-published: the outcome of event 1 has the wrong requiresAction

@@ -1,3 +1,4 @@
+# A pivot that is the cancel's own call does not protect a create that arrives after that cancel.
 seed: 1005
 source: {versioned: true}
 destinations:
@@ -5,8 +6,4 @@ destinations:
   - {name: gamma, events: [canceled], pivot: "true"}
 moves:
   - {move: write, what: canceled, order: 30, event: 1}
-      # order 30: call of event 1 at gamma, request: succeeded
-      # order 30: completed; 1 cancel COMPLETED
   - {move: write, what: placed, order: 30, event: 2, version: same}
-      # order 30: undone; 1 cancel COMPLETED; 2 create COMPENSATED
-      # order 30: BROKEN L/cancel-passes-pivot: event 2 was canceled despite the call of event 1 at gamma

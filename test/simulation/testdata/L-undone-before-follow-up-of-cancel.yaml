@@ -1,4 +1,5 @@
-# A cancel's own call runs while the cancel waits for a pivot. It reads the create's response, and the create is then undone.
+# A cancel's own call waits while the cancel waits for a pivot, and then parks instead of reading
+# the response of the undone create.
 seed: 10
 source: {}
 destinations:

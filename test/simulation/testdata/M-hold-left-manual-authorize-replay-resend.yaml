@@ -1,5 +1,5 @@
-# A resend repeats a payment that an operator has made by hand. The provider has never accepted
-# Ebb's key, so it authorizes the total a second time.
+# Ebb refuses to resend a payment that an operator has made by hand, because the provider would
+# authorize the total a second time.
 seed: 1
 recipe: checkout
 moves:

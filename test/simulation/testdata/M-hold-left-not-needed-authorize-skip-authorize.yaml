@@ -1,5 +1,5 @@
-# An operator gives up on a payment that awaits the customer, and records it as no longer needed. The
-# order reads Completed, although that payment can still succeed.
+# Ebb refuses to record a skipped payment as no longer needed while the customer can still complete
+# it.
 seed: 601074
 recipe: checkout
 moves:

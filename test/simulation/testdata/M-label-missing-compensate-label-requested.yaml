@@ -1,4 +1,5 @@
-# An operator voids the only label by undoing its event, and the order still reads Completed.
+# An order reads Change undone once an operator has voided its only label by undoing the event that
+# bought it.
 seed: 1
 recipe: correct-address
 moves:

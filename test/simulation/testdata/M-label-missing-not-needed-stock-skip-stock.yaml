@@ -1,5 +1,5 @@
-# The recipe's `when: has(from.stock)` is false if the stock was not needed. The label is skipped,
-# and its outcome tells the shop to ship.
+# An order still gets its payment and its label after an operator records its stock as no longer
+# needed.
 seed: 1
 recipe: correct-address
 moves:

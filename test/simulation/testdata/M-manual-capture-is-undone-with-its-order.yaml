@@ -1,5 +1,5 @@
-# The operator undoes a shipped order, and then records a manual capture while the undo waits for that call.
-# Ebb refunds it with the rest of the order, which stays written off.
+# A capture that an operator records while its order is being undone is refunded with the rest of
+# the order.
 seed: 4011468150
 recipe: checkout
 moves:

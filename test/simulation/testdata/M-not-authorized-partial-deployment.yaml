@@ -1,5 +1,5 @@
-# A rollback is applied in part. The voids stay active, and an edit no longer gets the authorization
-# and the label that replace what they void.
+# A rollback that lacks the files of the voids is held back as a whole, so an edit still replaces
+# the authorization and the label that it voids.
 seed: 5
 recipe: change-order
 moves:

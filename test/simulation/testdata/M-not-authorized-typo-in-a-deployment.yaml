@@ -1,4 +1,5 @@
-# A typo in authorize.yaml holds back the recipe's other files, so no edit voids a payment without making a new one.
+# A typo in one file holds back the recipe's other files, and all of them take effect once it is
+# corrected.
 seed: 1
 recipe: checkout
 moves:

@@ -1,5 +1,4 @@
-# An operator refunds a shipped order by undoing only its shipment, and the order still reads
-# Completed.
+# An order reads Change undone once an operator has refunded it by undoing only its shipment.
 seed: 5
 recipe: checkout
 moves:

@@ -1,5 +1,5 @@
-# The operator has collected the money for a parcel, and then gives up the capture of a second row for the same parcel.
-# The customer has paid once for goods that have left, so nothing is written off.
+# Once an operator has collected the money for a late parcel, skipping the capture of a second row
+# for that parcel leaves it paid for once.
 seed: 4069728823
 recipe: checkout
 moves:

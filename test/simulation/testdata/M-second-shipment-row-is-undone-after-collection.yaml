@@ -1,5 +1,5 @@
-# The operator has collected the money for a parcel, and then undoes a second row for the same parcel.
-# The customer has paid once for goods that have left, so nothing is written off.
+# Once an operator has collected the money for a late parcel, undoing a second row for that parcel
+# refunds nothing.
 seed: 4069728823
 recipe: checkout
 moves:

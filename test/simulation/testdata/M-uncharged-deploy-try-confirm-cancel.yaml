@@ -1,5 +1,5 @@
-# The capture moves to order.placed while an order is open. That order ships without a capture, and
-# reads Completed.
+# Ebb refuses to move the capture to order.placed, so an order that was placed earlier is still
+# charged when it ships.
 seed: 44
 recipe: checkout
 moves:

@@ -1,6 +1,5 @@
-# The first attempt is kept, because its capture came before the cancel. The recipe for another card
-# says to ignore the outcomes of earlier attempts, so the shop closes a paid order when the second
-# one is undone.
+# An order reads Completed if its first attempt is paid for and kept, although an operator has
+# undone the second attempt.
 seed: 1
 recipe: try-confirm-cancel
 moves:

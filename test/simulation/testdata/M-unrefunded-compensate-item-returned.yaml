@@ -1,5 +1,5 @@
-# An operator undoes a return that waits for its turn. Its refund is dropped, and the order reads
-# Completed.
+# An order reads Change undone once an operator has dropped a refund by undoing a return that was
+# waiting for its turn.
 seed: 1
 recipe: checkout
 moves:

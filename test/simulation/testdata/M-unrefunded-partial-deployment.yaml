@@ -1,5 +1,5 @@
-# A rollback is applied in part. The shop still ships in parcels, and the first one captures the
-# whole total.
+# A rollback that lacks the files of the releases is held back as a whole, so a parcel still
+# captures only its own price, and the rest is released.
 seed: 28
 recipe: partial-shipments
 moves:

@@ -1,42 +1,13 @@
-# The operator has undone a late shipment, and then collected the money under a second row for the same parcel.
-# The customer has paid once for goods that have left.
+# An operator who has undone a late shipment can collect the money under a second row, and the order
+# still reads Undone.
 seed: 2081334962
 recipe: checkout
 moves:
   - {move: place, order: 6, event: 1}
-      # order 6: the shop writes order.placed as event 1
-      # order 6: call of event 1 at stock, POST /reservations: succeeded
-      # order 6: call of event 1 at authorize, POST /payments: succeeded
-      # order 6: call of event 1 at label, POST /labels: succeeded
-      # order 6: Ebb has published SagaCompleted for event 1
-      # order 6: completed; 1 create COMPLETED
-      # order 6: held 5450, captured 0, refunded 0, labels [DE], reservations 1
   - {move: repeat, order: 6, event: 2, ref: 1}
-      # order 6: the shop writes order.placed as event 2
-      # order 6: completed; 1 create COMPLETED; 2 repeat COMPLETED
   - {move: act, what: cancel, order: 6, event: 2}
-      # order 6: undo of event 1 at label, POST /labels/label_6_1/void: succeeded
-      # order 6: undo of event 1 at authorize, POST /payments/pay_6_1/cancel: succeeded
-      # order 6: undo of event 1 at stock, POST /reservations/res_6_1/release: succeeded
-      # order 6: Ebb has published SagaCompensated for event 1
-      # order 6: undone; 1 create COMPENSATED; 2 repeat COMPLETED
-      # order 6: held 0, captured 0, refunded 0, labels [], reservations 0
   - {move: ship, what: late, order: 6, event: 3}
-      # order 6: the shop writes order.shipped as event 3
-      # order 6: Ebb has published SagaParked for event 3
-      # order 6: needs-action; 1 create COMPENSATED; 2 repeat COMPLETED; 3 change RUNNING (capture parked: create_compensated)
   - {move: act, what: compensate, order: 6, event: 3}
-      # order 6: Ebb has published SagaResumed for event 3
-      # order 6: Ebb has published SagaCompensated for event 3
-      # order 6: undone; 1 create COMPENSATED; 2 repeat COMPLETED; 3 change COMPENSATED
   - {move: deploy, what: partial-shipments}
-      # Ebb applies [order capture release-payment release-stock] and refuses []
   - {move: repeat, order: 6, event: 4, ref: 3}
-      # order 6: the shop writes order.shipped as event 4
-      # order 6: Ebb has published SagaParked for event 4
-      # order 6: needs-action; 1 create COMPENSATED; 2 repeat COMPLETED; 3 change COMPENSATED; 4 change RUNNING (capture parked: create_compensated)
   - {move: act, what: manual, order: 6, event: 4, at: capture}
-      # order 6: Ebb has published SagaCompleted for event 4
-      # order 6: Ebb has published SagaResumed for event 4
-      # order 6: undone; 1 create COMPENSATED; 2 repeat COMPLETED; 3 change COMPENSATED; 4 change COMPLETED
-      # order 6: held 0, captured 5450, refunded 0, labels [], reservations 0

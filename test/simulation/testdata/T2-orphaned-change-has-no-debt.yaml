@@ -1,4 +1,5 @@
-# The edit is undone with the first create, whose rejection it names. It has no debt of its own.
+# An edit that is undone with a rejected create has no debt of its own, so the order reads Change
+# undone once a late create adopts it.
 seed: 4267652021
 source: {versioned: true}
 destinations:

@@ -1,5 +1,5 @@
-# Under once, the edit of a second attempt may be new. In order 1, the operator sends it. In order 2, its consumer is
-# the first to read the second create, and the operator skips it. In order 3, it follows an edit that was rejected.
+# Under `once`, an edit that may be new parks for an operator, whether it belongs to a second
+# attempt (orders 1 and 2) or follows a rejected edit (order 3).
 seed: 1
 source: {unique_by: {edited: once, placed: $.ref}}
 destinations:

@@ -1,4 +1,5 @@
-# The edit of a second attempt overtakes its create, and looks like a repeat until that arrives.
+# An edit that overtakes the create of a second attempt counts as a repeat only until that create
+# arrives, and then parks for an operator.
 seed: 1
 source: {versioned: true, unique_by: {edited: once, placed: $.ref}}
 destinations:

@@ -1,3 +1,5 @@
+# An edit that is undone with a rejected create has no debt of its own, so the order reads Change
+# undone for the rejected edit of its second attempt.
 seed: 900222
 source: {}
 destinations:
@@ -6,26 +8,8 @@ destinations:
 moves:
   - {move: answer, what: reject, order: 22, event: 1, at: alpha}
   - {move: write, what: placed, order: 22, event: 1}
-      # order 22: call of event 1 at alpha, request: rejected
-      # order 22: Ebb has published SagaParked for event 1
-      # order 22: needs-action; 1 create RUNNING (alpha parked: rejected)
   - {move: write, what: edited, order: 22, event: 2}
-      # order 22: call of event 2 at beta, request: succeeded
-      # order 22: Ebb has published SagaCompleted for event 2
-      # order 22: needs-action; 1 create RUNNING (alpha parked: rejected); 2 change COMPLETED
   - {move: write, what: placed, order: 22, event: 5}
-      # order 22: needs-action; 1 create RUNNING (alpha parked: rejected); 2 change COMPLETED; 5 create RUNNING
   - {move: answer, what: reject, order: 22, event: 6, at: beta}
   - {move: write, what: edited, order: 22, event: 6}
-      # order 22: call of event 6 at beta, request: rejected
-      # order 22: Ebb has published SagaCompensated for event 6
-      # order 22: needs-action; 1 create RUNNING (alpha parked: rejected); 2 change COMPLETED; 5 create RUNNING; 6 change COMPENSATED
   - {move: act, what: compensate, order: 22, event: 1}
-      # order 22: undo of event 2 at beta, request: succeeded
-      # order 22: call of event 5 at alpha, request: succeeded
-      # order 22: Ebb has published SagaResumed for event 1
-      # order 22: Ebb has published SagaCompensated for event 1
-      # order 22: Ebb has published SagaCompensated for event 2
-      # order 22: Ebb has published SagaCompleted for event 5
-      # order 22: change-undone; 1 create COMPENSATED; 2 change COMPENSATED; 5 create COMPLETED; 6 change COMPENSATED
-      # order 22: BROKEN T2/write-off-reads-change-undone: the debt of event 2 was written off

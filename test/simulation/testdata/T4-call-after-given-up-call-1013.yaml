@@ -1,3 +1,5 @@
+# A call parks if it runs after one that was given up, even if that call's event lacked its
+# unique_by value.
 seed: 1013
 source: {unique_by: {canceled: once, placed: $.ref}}
 destinations:
@@ -6,12 +8,6 @@ destinations:
   - {name: gamma, events: [shipped, placed], on_rejected: ignore}
 moves:
   - {move: write, what: placed, order: 11, event: 7, lacks: ref}
-      # order 11: needs-action; 7 create RUNNING (alpha parked: uncompared) (beta parked: uncompared) (gamma parked: uncompared)
   - {move: act, what: skip, order: 11, event: 7, at: beta}
-      # order 11: needs-action; 7 create RUNNING (alpha parked: uncompared) (gamma parked: uncompared)
   - {move: write, what: edited, order: 11, event: 9}
-      # order 11: needs-action; 7 create RUNNING (alpha parked: uncompared) (gamma parked: uncompared); 9 change RUNNING
   - {move: act, what: skip, order: 11, event: 7, at: alpha}
-      # order 11: call of event 9 at beta, request: succeeded
-      # order 11: needs-action; 7 create RUNNING (gamma parked: uncompared); 9 change COMPLETED
-      # order 11: BROKEN T4/call-after-given-up-call: the call of event 9 at beta was sent unasked, although the call of event 7 at alpha was given up

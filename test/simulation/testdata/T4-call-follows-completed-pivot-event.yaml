@@ -1,4 +1,5 @@
-# A pivot event completes before its canceled create arrives. The event after it builds on it, and runs.
+# An event still runs after a canceled create if it follows a pivot event that had completed before
+# that create arrived.
 seed: 24990769
 source: {versioned: true}
 destinations:

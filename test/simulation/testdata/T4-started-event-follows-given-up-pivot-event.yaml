@@ -1,4 +1,5 @@
-# A started event waits for a pivot event of an undone order. Once that is given up, its unsent pivot parks instead of being sent.
+# If a started event waits for a pivot event of an undone order, giving up that pivot event parks
+# the started event's unsent pivot.
 seed: 24990838
 source: {}
 destinations:

@@ -1,5 +1,5 @@
-# A cancel waits for a shipment, which waits for an edit. Undoing the edit lets the shipment test its condition.
-# Its pivot is skipped, so the cancel undoes the order. The preview could not foresee that.
+# Undoing an edit can let a waiting cancel undo the whole order, because the pivot behind the edit
+# turns out to have a false condition.
 seed: 3635806089
 source: {}
 destinations:

@@ -1,3 +1,5 @@
+# Ebb offers to skip the rejected call of a change alone, although another call of that change has
+# succeeded.
 seed: 59
 source: {}
 destinations:
@@ -7,8 +9,4 @@ destinations:
 moves:
   - {move: answer, what: reject, order: 19, event: 3, at: gamma}
   - {move: write, what: shipped, order: 19, event: 3}
-      # order 19: call of event 3 at beta, request: succeeded
-      # order 19: call of event 3 at gamma, request: rejected
-      # order 19: needs-action; 3 change RUNNING (gamma parked: rejected)
   - {move: look, order: 19}
-      # order 19: BROKEN T5/cannot-give-up/change-has-other-calls: the call of event 3 at gamma is parked, and cannot be given up alone

@@ -1,3 +1,5 @@
+# Ebb offers to retry an undo that lacked a field of the response, once the file no longer reads
+# that field.
 seed: 3
 source: {}
 destinations:
@@ -5,10 +7,6 @@ destinations:
 moves:
   - {move: break, what: omit-field, at: alpha}
   - {move: write, what: placed, order: 17, event: 1}
-      # order 17: call of event 1 at alpha, request: succeeded
-      # order 17: completed; 1 create COMPLETED
   - {move: act, what: compensate, order: 17, event: 1}
-      # order 17: needs-action; 1 create COMPENSATING (alpha parked: no_request)
   - {move: edit, what: correct, at: alpha}
   - {move: look, order: 17}
-      # order 17: BROKEN T5/retry-not-offered: a retry of the undo of event 1 at alpha would work, but is not offered

@@ -1,4 +1,5 @@
-# A pivot overtakes its create, and holds the decision to keep the order. The create after the cancel parks, instead of waiting forever.
+# If a pivot has kept an order before its create arrived, a second create parks instead of waiting
+# forever.
 seed: 1978562360
 source: {versioned: true, keep_after_pivot: true}
 destinations:

@@ -1,4 +1,5 @@
-# An operator has recorded the pivot before the cancel is written, so the order is kept. A later edit of the delay changes nothing.
+# An order is kept if an operator has recorded its pivot before the cancel was written, and a later
+# edit of the delay changes nothing.
 seed: 24990768
 source: {keep_after_pivot: true}
 destinations:

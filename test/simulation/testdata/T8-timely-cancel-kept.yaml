@@ -1,5 +1,5 @@
-# The stream stops, and the delayed pivots run. Order 1 was canceled before its pivot was due, and order 2 before the
-# call that its pivot waits for, so an operator decides. Order 3 was canceled too late, and is kept.
+# If Ebb reads a cancel only after a delayed pivot has run, an operator decides if it was written in
+# time (orders 1 and 2), and the order is kept otherwise (order 3).
 seed: 1
 source: {keep_after_pivot: true}
 destinations:

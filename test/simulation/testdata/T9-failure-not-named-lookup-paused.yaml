@@ -1,5 +1,5 @@
-# A lookup fails, and an operator pauses its destination. The status named only the error of the
-# request, which had been interrupted.
+# `ebb status` names the error of a failing lookup even after an operator has paused its
+# destination.
 seed: 2977010635
 source: {}
 destinations:

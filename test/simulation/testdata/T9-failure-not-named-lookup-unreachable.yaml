@@ -1,4 +1,5 @@
-# A call loses its response, and the destination then becomes unreachable. The status names the error of the lookup.
+# `ebb status` names the error of the lookup if a destination becomes unreachable after a call has
+# lost its response.
 seed: 1507922306
 source: {}
 destinations:

@@ -1,4 +1,5 @@
-# Two calls fail after they have succeeded.
+# A call that fails after its success needs action, and an operator can accept the failure (order 1)
+# or dismiss it (order 2).
 seed: 1
 source: {}
 destinations:

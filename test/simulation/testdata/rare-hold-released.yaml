@@ -1,4 +1,5 @@
-# An operator undoes the orders in a compensation hold.
+# Rejections beyond the limit of a compensation hold park, and releasing the hold undoes their
+# orders.
 seed: 1
 source: {}
 destinations:

@@ -1,4 +1,4 @@
-# A step parks when it is claimed, because the API has forgotten its key.
+# A call in doubt parks instead of being resent once the API has forgotten its key.
 seed: 180
 source: {}
 destinations:

@@ -1,4 +1,4 @@
-# One order keeps getting a 403 while another succeeds.
+# A call that keeps getting a 403 parks as misconfigured if another order's call succeeds.
 seed: 1
 source: {}
 destinations:

@@ -1,4 +1,5 @@
-# An operator sends a call although the one before it was given up.
+# An operator can send a call although the one before it was given up, and the order then reads
+# Partly completed.
 seed: 1
 source: {}
 destinations:

@@ -1,4 +1,4 @@
-# A call kills its worker again and again.
+# A call that kills its worker again and again parks, although it is idempotent.
 seed: 1
 source: {}
 destinations:

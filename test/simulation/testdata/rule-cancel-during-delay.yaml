@@ -1,4 +1,5 @@
-# A cancel does not wait for a pivot that sleeps, as in order 1, or that waits for a sleeping step, as in order 2.
+# A cancel does not wait for a pivot that sleeps (order 1), or for one that waits for a sleeping
+# step (order 2).
 seed: 1
 source: {}
 destinations:

@@ -1,4 +1,4 @@
-# A cancel runs its own calls, and a notice may follow it.
+# A cancel runs its own calls, and a notice that follows it is still sent.
 seed: 1
 source: {}
 destinations:

@@ -1,4 +1,4 @@
-# The pivot is due, but its destination is paused until the cancel has arrived. It is never sent.
+# A cancel stops a pivot that is due but has not been sent, because its destination is paused.
 seed: 1
 source: {}
 destinations:

@@ -1,4 +1,5 @@
-# Undoing the edit would also undo the shipment that builds on it, and hide its debt. Ebb does not offer that.
+# Ebb does not offer to undo an edit if that would also undo the shipment that builds on it, and so
+# hide the shipment's debt.
 seed: 1
 source: {unique_by: {shipped: once}}
 destinations:

@@ -1,4 +1,5 @@
-# Order 1 keeps its time when the file changes. Order 2 has none, and gets one from the new file. The operator sends the others.
+# A change of `delay` gives a time to a call that had none (order 2) and moves no other (order 1),
+# and an operator can send either kind at once (orders 3 and 4).
 seed: 1
 source: {}
 destinations:

@@ -1,4 +1,5 @@
-# A return is written before its shipment, and the operator skips it.
+# A return that is written before its shipment parks, and the shipment runs once an operator skips
+# the return.
 seed: 1
 source: {}
 destinations:

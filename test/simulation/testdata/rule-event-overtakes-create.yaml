@@ -1,4 +1,5 @@
-# An order does not read Completed if one of its events was undone with the previous create.
+# An order reads Change undone if one of its events has overtaken its create, and was undone with
+# the previous one.
 seed: 1
 source: {versioned: true}
 destinations:

@@ -1,4 +1,5 @@
-# The pivot has succeeded, so nothing is undone. The other call times out in order 1, and is rejected in order 2.
+# Once the pivot has succeeded, a call that times out (order 1) or is rejected (order 2) parks
+# instead of undoing the order.
 seed: 1
 source: {}
 destinations:

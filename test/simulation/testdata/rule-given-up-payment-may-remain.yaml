@@ -1,4 +1,4 @@
-# An operator gives up on a payment that awaits the customer. The outcome must say that its effect
+# If an operator gives up on a payment that awaits the customer, the outcome says that its effect
 # may remain.
 seed: 200060
 recipe: checkout

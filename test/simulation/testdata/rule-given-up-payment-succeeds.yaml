@@ -1,5 +1,5 @@
-# An operator gives up on a payment that waits for 3-D Secure, and the customer then finishes it. Ebb no longer polls
-# the payment, so the label waits until the operator records the success.
+# If the customer completes a payment that an operator has given up, the label waits until the
+# operator records that success.
 seed: 1
 recipe: checkout
 moves:

@@ -1,4 +1,4 @@
-# A pivot event parks after a cancel. Once it is given up, it protects no later event.
+# A pivot event that has parked after a cancel protects no later event once it is given up.
 seed: 1
 source: {}
 destinations:

@@ -1,3 +1,5 @@
+# If an operator undoes an order, a pivot event that has already made a call with `undo: none` is
+# still owed, so its pivot parks.
 seed: 1486800233
 source: {}
 destinations:

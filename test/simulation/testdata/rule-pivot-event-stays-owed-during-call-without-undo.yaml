@@ -1,3 +1,5 @@
+# If an operator undoes an order while a pivot event's call with `undo: none` is in doubt, that call
+# is still retried, and the pivot parks.
 seed: 1486800233
 source: {}
 destinations:

@@ -1,5 +1,5 @@
-# An edit is paid for while its create waits behind a parked cancel. Keeping the first order makes
-# that create an extra one, so the edit follows an undone create. Its receipt is still sent.
+# An edit whose pivot has succeeded still sends its notice, although its create turns out to be an
+# extra one and is undone.
 seed: 1490797581
 source: {}
 destinations:

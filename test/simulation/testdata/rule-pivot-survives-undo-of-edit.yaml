@@ -1,4 +1,5 @@
-# An operator undoes the edit. That decides nothing about the pivot, so the cancel still asks.
+# Undoing an edit decides nothing about the create's pivot, so a later cancel still needs an
+# operator.
 seed: 1
 source: {}
 destinations:

@@ -1,4 +1,5 @@
-# The pivot names no other destination. It still waits for a call in order 1, and for an undo in order 2.
+# A pivot that names no other destination still waits for an earlier event's call (order 1) or undo
+# (order 2).
 seed: 1
 source: {unique_by: {shipped: once}}
 destinations:

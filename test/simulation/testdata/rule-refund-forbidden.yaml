@@ -1,4 +1,5 @@
-# A key may charge but not refund. Status says so after a charge, and during a pause.
+# `ebb status` names an undo that keeps getting a 403, even after a call has succeeded and during a
+# pause.
 seed: 1
 source: {}
 destinations:

@@ -1,5 +1,5 @@
-# A charge is reversed, and an operator accepts that and retries it. A refund names the new charge,
-# which is reversed only afterward. The accepted failure was that of the first charge.
+# Accepting the failure of a reversed call does not cover its retry, so a later event can read the
+# new response, and a second reversal needs action again.
 seed: 2957218557
 source: {}
 destinations:

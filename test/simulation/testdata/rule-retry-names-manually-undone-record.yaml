@@ -1,5 +1,5 @@
-# An operator undoes a record by hand while a request that names it is in doubt. The retry must be
-# the same request.
+# The retry of a call in doubt is the same request, even if an operator has manually undone the
+# record that it names.
 seed: 701004
 source: {}
 destinations:

@@ -1,4 +1,5 @@
-# The edit is undone in order 1, and the API reverses it in order 2. Each shipment names the record of its create.
+# A shipment names the record of its create if the edit in between was undone (order 1) or reversed
+# (order 2).
 seed: 1
 source: {unique_by: {shipped: once}}
 destinations:
