@@ -36,6 +36,27 @@
 // result cannot be known, or only a person can decide, the step is PARKED until an operator acts
 // (operator.go). [Aggregate.Status] sums up the order (status.go).
 //
+// # Between events
+//
+// A later event does not wait for an earlier one as a whole. Ordinarily, its steps wait only as
+// follows (G8, wait.go):
+//
+//   - Every step waits for the earlier events' calls to its own destination.
+//   - A step depends on an earlier event if Rules.After names a destination that has no step in its
+//     own saga. It then also waits for the earlier events' calls to all other destinations, except
+//     for those that have Rules.IgnoreRejections and that it does not name.
+//   - A pivot, which is a point of no return, waits as if it depended on an earlier event.
+//   - Every step waits while an earlier event is being undone, or a compensation hold has delayed
+//     the decision to undo it.
+//
+// For example, an order is placed, its payment is authorized, and its call to the carrier is being
+// retried. Then the order ships, and that event has three steps:
+//
+//   - The email is sent at once, because it depends on nothing.
+//   - The second call to the carrier waits for the first.
+//   - The capture depends on the authorization, so it too waits for the first call to the carrier.
+//     If that call were rejected, the authorization would be voided.
+//
 // # Ten special cases
 //
 // The ordinary order meets none of these cases. Skip the files and fields of one until you need it.
