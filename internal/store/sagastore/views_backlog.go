@@ -83,36 +83,48 @@ const dueSQL = `SELECT count(*) FROM (
 	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND ` + RegularQueueSQL + `
 		AND next_attempt_at BETWEEN least($3, statement_timestamp()) - ` + scanMarginSQL + ` AND statement_timestamp() LIMIT $2) AS due`
 
+// backlogsSQL selects a row for each destination in $1, and the database's time.
+//
+// Each branch of the union reads one partial index: the steps in the regular queue, those that are being called, and
+// those whose delay has ended. It leaves out pending steps, whose result is polled or awaited, because they wait for the
+// destination and not for Ebb.
+const backlogsSQL = `SELECT d.name, queued.ready,
+	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'CALLING') AS calling,
+	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'PARKED') AS parked,
+	queued.oldest, clock_timestamp(),
+	EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name) AS paused,
+	EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = d.name AND active) AS on_hold
+FROM unnest($1::text[]) AS d (name), LATERAL (
+	SELECT count(*) FILTER (WHERE state <> 'CALLING') AS ready, min(queued_at) AS oldest
+	FROM (
+		SELECT state, ` + QueuedAtSQL + ` AS queued_at FROM ebb.steps
+		WHERE destination = d.name AND response_kind NOT IN ('polled', 'awaited') AND ` + RegularQueueSQL + `
+		UNION ALL
+		SELECT state, ` + QueuedAtSQL + ` FROM ebb.steps
+		WHERE destination = d.name AND response_kind NOT IN ('polled', 'awaited') AND state = 'CALLING'
+		UNION ALL
+		SELECT 'READY', next_attempt_at FROM ebb.steps
+		WHERE destination = d.name AND ` + DueAfterDelaySQL + `
+	) AS steps
+) AS queued`
+
 // Backlogs returns the backlogs of the destinations by name, in one statement.
 func (vs *Views) Backlogs(ctx context.Context, destinations ...string) (map[string]Backlog, error) {
-	// A pending step waits for the destination, possibly for days, and not for Ebb.
-	const own = `SELECT state, ` + QueuedAtSQL + ` AS queued_at FROM ebb.steps
-		WHERE destination = d.name AND response_kind NOT IN ('polled', 'awaited') AND `
-	// ForEachRow returns the error
-	rows, _ := vs.pool.Query(ctx, `SELECT d.name, queued.ready,
-	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'CALLING'),
-	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'PARKED'),
-	queued.oldest, clock_timestamp(), EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name),
-	EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = d.name AND active)
-FROM unnest($1::text[]) AS d (name), LATERAL (
-	SELECT count(*) FILTER (WHERE state <> 'CALLING') AS ready, min(queued_at) AS oldest FROM ( -- one branch per partial index
-		`+own+RegularQueueSQL+` UNION ALL `+own+`state = 'CALLING'
-		UNION ALL SELECT 'READY', next_attempt_at FROM ebb.steps WHERE destination = d.name AND `+DueAfterDelaySQL+`
-	) AS steps
-) AS queued`, destinations)
+	rows, _ := vs.pool.Query(ctx, backlogsSQL, destinations) // ForEachRow returns the error
 	out := map[string]Backlog{}
 	var name string
 	var b Backlog
 	var oldest *time.Time
 	var now time.Time
-	if _, err := pgx.ForEachRow(rows, []any{&name, &b.Ready, &b.Calling, &b.Parked, &oldest, &now, &b.Paused, &b.OnHold}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&name, &b.Ready, &b.Calling, &b.Parked, &oldest, &now, &b.Paused, &b.OnHold}, func() error {
 		b.Oldest = 0
 		if oldest != nil {
 			b.Oldest = now.Sub(*oldest)
 		}
 		out[name] = b
 		return nil
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, fmt.Errorf("read backlogs: %w", err)
 	}
 	return out, nil
