@@ -14,9 +14,8 @@ import (
 	"github.com/ebbline/ebb/internal/store/keyring"
 )
 
-// hashPrefix precedes a keyed hash in the columns customer and search. hashesEnd sorts after all
-// of them.
-const hashPrefix, hashesEnd = "hmac:", "hmac;"
+// hashPrefix precedes a keyed hash in the columns customer and search, as in "hmac:<key ID>:<hash>".
+const hashPrefix = "hmac:"
 
 // facts holds the fact columns of ebb.events. The zero value is all NULL.
 type facts struct {
@@ -70,22 +69,42 @@ func storedForms(keys keyring.Keyring, id string) (forms []string) {
 // If some customer IDs were hashed with a key that is not in the keyring, it returns the forms
 // together with a *keyring.KeyError, because matching them may miss events.
 func StoredForms(ctx context.Context, db pgsession.Database, keys keyring.Keyring, id string) ([]string, error) {
+	keyIDs, err := customerKeyIDs(ctx, db)
+	if err != nil {
+		return nil, err
+	}
 	forms := storedForms(keys, id)
-	for after := hashPrefix; ; { // one index lookup per key
-		// CollectRows returns the error
-		rows, _ := db.Query(ctx, "SELECT customer FROM ebb.events WHERE customer > $1 AND customer < $2 AND encrypted ORDER BY customer LIMIT 1",
-			after, hashesEnd)
+	hashes := keys.Hashes(id)
+	for _, keyID := range keyIDs {
+		usesKey := func(hash string) bool { return strings.HasPrefix(hash, keyID+":") }
+		if !slices.ContainsFunc(hashes, usesKey) {
+			return forms, fmt.Errorf("customer IDs are %w", &keyring.KeyError{ID: keyID})
+		}
+	}
+	return forms, nil
+}
+
+// customerKeyIDs returns the IDs of the keys with which the stored customer IDs were hashed.
+//
+// It needs only one index lookup per key, because the hashes of a key are adjacent in the index, and ";" is the byte
+// after ":". For example, once it has found "hmac:k1:Zm9v", it continues after "hmac:k1;", which skips all other hashes
+// of the key k1. In the same way, "hmac;" sorts after the hashes of all keys.
+func customerKeyIDs(ctx context.Context, db pgsession.Database) ([]string, error) {
+	const sql = "SELECT customer FROM ebb.events WHERE customer > $1 AND customer < $2 AND encrypted ORDER BY customer LIMIT 1"
+	const afterAllHashes = "hmac;"
+	var keyIDs []string
+	after := hashPrefix
+	for {
+		rows, _ := db.Query(ctx, sql, after, afterAllHashes) // CollectRows returns the error
 		next, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		if err != nil {
 			return nil, fmt.Errorf("read customer hashes: %w", err)
 		}
 		if len(next) == 0 {
-			return forms, nil
+			return keyIDs, nil
 		}
-		key, _, _ := strings.Cut(strings.TrimPrefix(next[0], hashPrefix), ":")
-		if !slices.ContainsFunc(forms[:len(forms)-1], func(form string) bool { return strings.HasPrefix(form, hashPrefix+key+":") }) {
-			return forms, fmt.Errorf("customer IDs are %w", &keyring.KeyError{ID: key})
-		}
-		after = hashPrefix + key + ";"
+		keyID, _, _ := strings.Cut(strings.TrimPrefix(next[0], hashPrefix), ":")
+		keyIDs = append(keyIDs, keyID)
+		after = hashPrefix + keyID + ";"
 	}
 }
