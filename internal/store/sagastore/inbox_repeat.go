@@ -26,8 +26,8 @@ import (
 // RepeatSQL is the condition that a row of ebb.sagas is a saga.Repeat.
 const RepeatSQL = "(kind = 'repeat')"
 
-// ReplayableKindSQL is the condition that a row of ebb.sagas is neither a repeat nor an extra create.
-// A replay never adds a step to one of those, so no destination can have missed it.
+// ReplayableKindSQL is the condition that a row of ebb.sagas is of a kind that can be replayed. Repeats and extra creates
+// cannot, because their calls could duplicate those of another event. They are therefore never reported as missed.
 const ReplayableKindSQL = "(kind NOT IN ('repeat', 'extra_create'))"
 
 // unknownValue is hashed in place of a value that could not be read. No rule yields this text.

@@ -63,7 +63,9 @@ type stepAhead struct {
 	isSent      bool        // otherwise, it was skipped
 }
 
-// stepsAhead returns the required calls that have been sent or skipped for the events with at least a given version.
+// stepsAhead returns the calls that have gone ahead without a missed call for the event with a version. They are the
+// required calls of that event and of later ones that have been sent or skipped. For example, if the authorization for
+// order.placed was missed, the capture for order.shipped is ahead of it once it has been sent.
 func (c *catalog) stepsAhead(sagas []*saga.Saga, version int64) []stepAhead {
 	var found []stepAhead
 	for _, s := range sagas {
@@ -71,23 +73,39 @@ func (c *catalog) stepsAhead(sagas []*saga.Saga, version int64) []stepAhead {
 			continue
 		}
 		for _, t := range s.Steps {
-			file := cmp.Or(c.latest(t.Dest, s.EventType), c.successor(t.Dest))
-			if t.Dir != saga.Do || t.IsNotice() || file == nil {
+			if t.Dir != saga.Do || t.IsNotice() {
 				continue
 			}
+			file := cmp.Or(c.latest(t.Dest, s.EventType), c.successor(t.Dest))
+			if file == nil {
+				continue
+			}
+			isSent := countsAsSent(t)
 
-			// A step that has parked without a request starts over when it is retried.
-			lacksRequest := !t.InDoubt() && (t.Code == saga.ReasonMissingResponse || t.Code == saga.ReasonNoRoute)
-			isSent := t.State == saga.Succeeded || t.Epoch > 0 && !t.State.Terminal() && !lacksRequest
-
-			// A step that was never claimed has not tested its condition, and an undone event no longer needs its call.
-			isSkipped := t.State == saga.Skipped && t.Epoch > 0 && s.State != saga.Compensated
+			// A skipped step has tested its condition only if it was claimed. An undone event no longer needs its call.
+			wasClaimed := t.Epoch > 0
+			isSkipped := t.State == saga.Skipped && wasClaimed && s.State != saga.Compensated
 			if isSent || isSkipped {
 				found = append(found, stepAhead{destination: t.Dest, version: s.Version, rules: &file.Rules, isSent: isSent})
 			}
 		}
 	}
 	return found
+}
+
+// countsAsSent reports whether a do step has succeeded, or is unfinished and has a request that may yet succeed.
+func countsAsSent(t *saga.Step) bool {
+	switch {
+	case t.State.Terminal():
+		return t.State == saga.Succeeded
+	case t.Epoch == 0: // it has never been claimed
+		return false
+	case t.InDoubt():
+		return true
+	}
+
+	// A step with one of these codes has parked before it had a request, so it starts over when it is retried.
+	return t.Code != saga.ReasonMissingResponse && t.Code != saga.ReasonNoRoute
 }
 
 // checkStepsAhead returns ErrReplayOutOfOrder if it is too late for a destination's missed call for the event with a
