@@ -182,7 +182,7 @@ func (p Predicate) openCandidates() *sagaSet {
 		return awakeSagas
 	case p.Step == StepActive:
 		return activeSagas
-	case p.failed != nil:
+	case p.failed.isLimited:
 		return failedSagas(p.failedCondition())
 	}
 	return openSagas

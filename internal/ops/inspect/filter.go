@@ -146,7 +146,7 @@ type Predicate struct {
 	Target Target
 
 	words            explain.Vocabulary // set if Code or Error is
-	failed           []string           // see findFailed
+	failed           failedCandidates
 	customer         customerMatch
 	listed, excepted targets // of IDs and ExceptIDs
 	manyAsleep       bool    // more than maxSorted sagas are asleep; only ListSagas sets it
@@ -211,7 +211,7 @@ func (p Predicate) Args() pgx.NamedArgs {
 	args := pgx.NamedArgs{
 		"target_type": p.Target.Key.Type, "target_id": p.Target.Key.ID, "saga": p.Target.Saga.String(),
 		"customer_forms": p.customer.forms, "hidden": p.customer.hidden,
-		"redacts_since": redactsSinceArg(p.words), "failed": p.failed,
+		"redacts_since": redactsSinceArg(p.words), "failed": p.failed.ids,
 	}
 	for _, t := range p.Terms() {
 		args[t.Name] = t.Value

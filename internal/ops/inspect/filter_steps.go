@@ -92,31 +92,38 @@ func (f Filter) allowsRejection() bool {
 // maxFailed is the number of steps with an error above which a list soon finds a page of them by itself.
 const maxFailed = 2000
 
-// findFailed returns the IDs of some sagas, among them all whose rejections match Code and Error. It returns nil if
-// there are too many. Without these IDs, a list of a rare error would read every past rejection.
-func (p Predicate) findFailed(ctx context.Context, pool *pgxpool.Pool) ([]string, error) {
+// failedCandidates narrows the search for the sagas whose rejection matches Code and Error. Without it, a list of a rare
+// error would read every past rejection. The zero value rules out no saga.
+type failedCandidates struct {
+	// isLimited reports whether only the sagas in ids can match. Not all of those have to.
+	isLimited bool
+	ids       []string
+}
+
+// findFailed returns the candidates for the filter. They are not limited if it names no error, or a common one.
+func (p Predicate) findFailed(ctx context.Context, pool *pgxpool.Pool) (failedCandidates, error) {
 	if !p.allowsRejection() {
-		return []string{}, nil
+		return failedCandidates{isLimited: true}, nil // no saga can match
 	}
 	if p.Error == "" || p.Error == explain.NoError {
-		return nil, nil
+		return failedCandidates{}, nil
 	}
 	withError := Filter{Destination: p.Destination, Error: p.Error} // the index steps_failed has only these columns
 	sql := fmt.Sprintf("SELECT t.saga_id::text FROM ebb.steps t WHERE (t.failure_code <> '' OR t.failure_status <> 0)%s%s LIMIT %d",
 		withError.stepConditions(), withError.failureConditions(), maxFailed+1)
 	ids, err := queryFiltered(ctx, pool, p, sql, pgx.NamedArgs{}, pgx.RowTo[string])
 	if err != nil {
-		return nil, fmt.Errorf("find failed steps: %w", err)
+		return failedCandidates{}, fmt.Errorf("find failed steps: %w", err)
 	}
 	if len(ids) > maxFailed {
-		return nil, nil
+		return failedCandidates{}, nil
 	}
-	return ids, nil
+	return failedCandidates{isLimited: true, ids: ids}, nil
 }
 
 // failedCondition limits a query on ebb.sagas to the result of findFailed.
 func (p Predicate) failedCondition() string {
-	return when(p.failed != nil, "id = ANY (@failed::text[]::uuid[])")
+	return when(p.failed.isLimited, "id = ANY (@failed::text[]::uuid[])")
 }
 
 // SameError returns the filter for the unfinished steps that share the error of the deciding step of an explained
