@@ -36,9 +36,8 @@ var callKeys = []string{"method", "url", "query", "headers", "content_type", "bo
 // base, the top-level request mapping, which may be nil. common holds the inherited headers.
 func (p *fileParser) call(m, base *yamlfile.Node, defaultMethod string, common []Header, in scope) Call {
 	inherit := func(key string) (*yamlfile.Node, scope) {
-		overridden := m.Get("body") != nil && strings.HasPrefix(key, "form") || m.Get("form") != nil && key == "body"
-		if n := m.Get(key); n != nil || base == nil || overridden {
-			return n, in.at(key)
+		if base == nil || overrides(m, key) {
+			return m.Get(key), in.at(key)
 		}
 		return base.Get(key), scope{"request." + key, in.variables}
 	}
@@ -56,6 +55,21 @@ func (p *fileParser) call(m, base *yamlfile.Node, defaultMethod string, common [
 		p.Add(n.Pos, in.keyPath+".content_type requires body or form", "remove it")
 	}
 	return c
+}
+
+// overrides reports whether the call m keeps a key from being inherited. It does if it sets that key, or describes its
+// body in the other way. For example, an undo with a body does not inherit the request's form.
+func overrides(m *yamlfile.Node, key string) bool {
+	if m.Get(key) != nil {
+		return true
+	}
+	switch key {
+	case "form", "form_lists":
+		return m.Get("body") != nil
+	case "body":
+		return m.Get("form") != nil
+	}
+	return false
 }
 
 // payload parses the keys that describe the body.
