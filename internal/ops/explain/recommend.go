@@ -52,13 +52,26 @@ func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
 	case t.Code == saga.ReasonCanceledFirst:
 		return onStep(Skip)
 	case t.Code.ParksWholeEvent() && onSaga(Skip) >= 0:
-		return min(onSaga(Skip), onSaga(Retry))
+		return recommendForWholeEvent(v, actions)
 	case t.Next.Choice.IsZero(): // it is not its turn yet
 		return -1
 	case t.Code == saga.ReasonMissingResponse, t.Lacking && !t.HasConflict():
 		return onStep(Manual)
 	}
 	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) })
+}
+
+// recommendForWholeEvent is Recommend for an event that may be a duplicate, which an operator either skips or sends.
+// It returns -1 if the event cannot be sent.
+func recommendForWholeEvent(v sagastore.SagaView, actions []AvailableAction) int {
+	sends := func(a AvailableAction) bool { return a.isOnSaga(v) && a.Action == Retry }
+	skips := func(a AvailableAction) bool { return a.isOnSaga(v) && a.Action == Skip }
+	if !slices.ContainsFunc(actions, sends) {
+		return -1
+	}
+
+	// wholeEventActions has put the likelier of the two first.
+	return slices.IndexFunc(actions, func(a AvailableAction) bool { return sends(a) || skips(a) })
 }
 
 // Alternative returns the index of the action that is the likeliest answer to the question of an explained saga,
