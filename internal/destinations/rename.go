@@ -49,8 +49,10 @@ func duplicates(before, after []*config.Spec, latest map[string]*sagastore.Versi
 	return problems
 }
 
-// isReplacement reports whether a new or changed file may take over the work of a destination that the plan moves or
-// removes. A renamed destination does not count, because its work continues under the new name.
+// isReplacement reports whether a new or changed file may take over work from a destination that the plan moves or prunes.
+// For example, adyen.yaml is a replacement if it arrives on order.placed while stripe.yaml leaves that event.
+//
+// The old name of a renamed destination does not count as pruned, because its work continues under the new name.
 func (p *planner) isReplacement(file *config.Spec) bool {
 	for _, move := range p.moves {
 		if move.concerns(file) {
