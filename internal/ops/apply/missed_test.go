@@ -114,32 +114,33 @@ func TestRefusedDestination_DoesNotMissWhatItsPredecessorCharged(t *testing.T) {
 	require.Empty(t, s.missedOrders())
 }
 
-func TestRefusedDestination_DoesNotMissWhatItChargedBeforeItsMove(t *testing.T) {
+func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAMove(t *testing.T) {
 	t.Parallel()
-	s := newShop(t, chargeOn(t, "order.placed"))
-	s.place("earlier", "charge")
-	moved := chargeOn(t, "order.placed")
-	delete(moved, chargePath)
-	moved[prepayPath] = recipeFile(t, prepayPath, "order.placed", "order.shipped") + "renamed_from: charge\n"
-	require.ErrorContains(t, s.register(moved), "from order.placed to order.shipped")
-	s.place("paid", "charge")
-	s.ship("paid", "")
-	s.cfg.Prune = true
-	require.NoError(t, s.register(moved))
-	require.Empty(t, s.missedOrders())
-}
+	renamed := chargeOn(t, "order.placed")
+	delete(renamed, chargePath)
+	renamed[prepayPath] = recipeFile(t, prepayPath, "order.placed", "order.shipped") + "renamed_from: charge\n"
+	replaced := chargeOn(t, "order.shipped")
+	replaced["consumers/authorize.yaml"] = "{ destination: authorize, on: order.placed, handler: go }"
 
-func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAnotherMoved(t *testing.T) {
-	t.Parallel()
-	s := newShop(t, chargeOn(t, "order.placed"))
-	s.place("earlier", "charge")
-	moved := chargeOn(t, "order.shipped")
-	moved["consumers/authorize.yaml"] = "{ destination: authorize, on: order.placed, handler: go }"
-	require.ErrorContains(t, s.register(moved), "the new destination authorize")
-	s.place("paid", "charge")
-	s.cfg.Prune = true
-	require.NoError(t, s.register(moved))
-	require.Empty(t, s.missedOrders())
+	for name, tt := range map[string]struct {
+		files   flowtest.Files
+		refusal string
+	}{
+		"it moves under a new name":        {renamed, "from order.placed to order.shipped"},
+		"it takes the place of what moves": {replaced, "the new destination authorize"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t, chargeOn(t, "order.placed"))
+			s.place("earlier", "charge")
+			require.ErrorContains(t, s.register(tt.files), tt.refusal)
+			s.place("paid", "charge")
+			s.ship("paid", "")
+			s.cfg.Prune = true
+			require.NoError(t, s.register(tt.files))
+			require.Empty(t, s.missedOrders())
+		})
+	}
 }
 
 func TestRefusedDestination_IsReportedDespiteUnrelatedRemovals(t *testing.T) {
