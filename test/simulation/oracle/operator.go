@@ -81,9 +81,11 @@ func (o *Order) CheckPreview() *Violation {
 	return nil
 }
 
-// hadUnwantedPivot reports whether an action was taken while another event was open, whose pivot has a false condition.
-// A cancel waits for such a pivot, and undoes the order once it is skipped. A preview does not test conditions, so it
-// cannot foresee that. See the exceptions to T5.
+// hadUnwantedPivot reports whether another event had an unwanted pivot when action a was taken. A pivot is unwanted if
+// its condition is false, and it counts only if its event had not finished.
+//
+// A cancel waits for such a pivot. If the action lets Ebb reach the pivot, Ebb skips it, and the cancel undoes the order.
+// The action's preview cannot list those undos, because a preview does not test conditions. See the exceptions to T5.
 func (o *Order) hadUnwantedPivot(a Action) bool {
 	return slices.ContainsFunc(o.Events, func(e *Event) bool {
 		wasOpen := !e.Finished.Before(a.Taken)
