@@ -6,6 +6,9 @@
 // previews, from one goroutine and under a virtual clock. After each move, package oracle judges the orders that have
 // changed. [Simulator.Shrink] reduces a failure to a short story, which [Simulator.Play] replays without the generator.
 //
+// A generated story has comments that say what Ebb did, which stop being true once the fault is fixed. To keep the story
+// in testdata, replace them with a header: a comment of one sentence, at the top of the file, that says what it proves.
+//
 // This package is not a supported API, and can change in any release.
 //
 // # Judging by money

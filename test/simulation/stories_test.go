@@ -5,6 +5,7 @@ import (
 	"go/build"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -43,8 +44,8 @@ func storyFiles(t *testing.T) []string {
 	return paths
 }
 
-// A story that is named after a promise has once broken it, and its comments say what Ebb did then. Its trace says
-// what Ebb does now. The oracle accepts many endings, so only the trace shows that a story has taken another course.
+// A story that is named after a promise has once broken it. Its header says what it proves, and its trace says what
+// Ebb does now. The oracle accepts many endings, so only the trace shows that a story has taken another course.
 func TestStories(t *testing.T) {
 	s := newSimulator(t)
 	for _, path := range storyFiles(t) {
@@ -71,6 +72,20 @@ func TestEachTraceHasAStory(t *testing.T) {
 	require.NoError(t, err)
 	for _, path := range paths {
 		assert.FileExists(t, filepath.Join("testdata", storyName(path)+".yaml"))
+	}
+}
+
+// The comments that a search writes below the moves say what Ebb did then, so they mislead once the fault is fixed.
+func TestEachStoryHasOnlyAHeader(t *testing.T) {
+	nested, err := filepath.Glob("testdata/*/*.yaml")
+	require.NoError(t, err)
+	header := regexp.MustCompile(`^# \S`)
+	generated := regexp.MustCompile(`(?m)^ +#.*|BROKEN.*`)
+	for _, path := range slices.Concat(storyFiles(t), nested) {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		assert.True(t, header.Match(text), "begin %s with a comment of one sentence that says what it proves", path)
+		assert.Empty(t, string(generated.Find(text)), "delete the generated comments of %s", path)
 	}
 }
 

@@ -3,6 +3,9 @@
 // After each move, Ebb does all the work that is due, and every call succeeds unless a move has said otherwise. A move
 // that is impossible does nothing, so any part of a story is a story too.
 //
+// A search prints a story with comments that say what Ebb did. Whoever keeps it as a test replaces them with a header of
+// one sentence that says what it proves.
+//
 // This package is not a supported API, and can change in any release.
 package story
 
