@@ -7,10 +7,17 @@ import (
 	"github.com/ebbline/ebb/internal/saga"
 )
 
-// reportedSQL is an expression for the outcome that the latest conflict of step t reports, or "".
-const reportedSQL = `coalesce((SELECT c.outcome FROM ebb.calls c
-	WHERE (c.saga_id, c.destination, c.direction) = (t.saga_id, t.destination, t.direction) AND c.delivered AND c.fenced
-	ORDER BY c.recorded_at DESC LIMIT 1), '')`
+// reportedSQL is an expression for the outcome that the latest conflict of step t reports, or "". Like conflictSQL, it
+// ignores a result that an operator has since accepted.
+const reportedSQL = `coalesce((SELECT latest.outcome FROM (
+		SELECT c.outcome, c.vendor_id, c.recorded_at FROM ebb.calls c
+		WHERE (c.saga_id, c.destination, c.direction) = (t.saga_id, t.destination, t.direction) AND c.delivered AND c.fenced
+		ORDER BY c.recorded_at DESC LIMIT 1
+	) latest
+	WHERE NOT EXISTS (
+		SELECT FROM ebb.calls c
+		WHERE (c.saga_id, c.destination, c.direction) = (t.saga_id, t.destination, t.direction) AND c.delivered AND NOT c.fenced
+			AND (c.vendor_id, c.outcome) = (latest.vendor_id, latest.outcome) AND c.recorded_at > latest.recorded_at)), '')`
 
 // reportedOutcome converts a value of reportedSQL. It returns zero for "".
 func reportedOutcome(name string) saga.Outcome {

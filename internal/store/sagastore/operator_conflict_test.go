@@ -241,6 +241,21 @@ func TestDeliver_SuccessAfterManualResolutionIsConflict(t *testing.T) {
 	require.ErrorIs(t, b.acceptConflict(saga.Undo), saga.ErrOtherSuccess)
 }
 
+// The accepted failure is settled. If it still described the conflict, an operator could dismiss that, and miss a second charge.
+func TestResolveManually_WarnsOfAPendingRetryAfterAnAcceptedFailure(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	b.paidOrder()
+	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
+	require.NoError(t, b.acceptConflict(saga.Do))
+	require.NoError(t, b.Retry(t.Context(), eventID(1), "pay", saga.Do, operatorKim))
+	b.accept("psp-2")
+
+	charged := Resolution{UndoMode: saga.UndoPinned, Undo: []byte("refund")}
+	require.NoError(t, b.Operator.ResolveManually(t.Context(), eventID(1), "pay", saga.Do, "invoice 7", charged, operatorKim))
+	require.Contains(t, b.saga(1).Attention, saga.ReasonLeftPending)
+}
+
 func TestDismissConflict_MutesOnlyItsPayload(t *testing.T) {
 	t.Parallel()
 	b := setup(t, pay())
