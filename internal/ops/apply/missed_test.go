@@ -123,11 +123,12 @@ func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAMove(t *testing.T) {
 	replaced["consumers/authorize.yaml"] = "{ destination: authorize, on: order.placed, handler: go }"
 
 	for name, tt := range map[string]struct {
-		files   flowtest.Files
-		refusal string
+		files     flowtest.Files
+		refusal   string
+		isShipped bool
 	}{
-		"it moves under a new name":        {renamed, "from order.placed to order.shipped"},
-		"it takes the place of what moves": {replaced, "the new destination authorize"},
+		"it moves under a new name":        {renamed, "from order.placed to order.shipped", true},
+		"it takes the place of what moves": {replaced, "the new destination authorize", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -135,7 +136,9 @@ func TestRefusedDestination_DoesNotMissWhatWasChargedBeforeAMove(t *testing.T) {
 			s.place("earlier", "charge")
 			require.ErrorContains(t, s.register(tt.files), tt.refusal)
 			s.place("paid", "charge")
-			s.ship("paid", "")
+			if tt.isShipped {
+				s.ship("paid", "")
+			}
 			s.cfg.Prune = true
 			require.NoError(t, s.register(tt.files))
 			require.Empty(t, s.missedOrders())
