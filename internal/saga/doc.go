@@ -46,8 +46,8 @@
 //     own saga. It then also waits for the earlier events' calls to all other destinations, except
 //     for those that have Rules.IgnoreRejections and that it does not name.
 //   - A pivot, which is a point of no return, waits as if it depended on an earlier event.
-//   - Every step waits while an earlier event is being undone, or a compensation hold has delayed
-//     the decision to undo it.
+//   - Every step waits while an earlier event is being undone. It also waits while a compensation
+//     hold delays the decision to undo one.
 //
 // For example, an order is placed, its payment is authorized, and its call to the carrier is being
 // retried. Then the order ships, and that event has three steps:

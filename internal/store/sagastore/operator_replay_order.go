@@ -63,8 +63,8 @@ type stepAhead struct {
 	isSent      bool        // otherwise, it was skipped
 }
 
-// stepsAhead returns the calls that have gone ahead without a missed call for the event with a version. They are the
-// required calls of that event and of later ones that have been sent or skipped. For example, if the authorization for
+// stepsAhead returns the required calls that have been sent or skipped for the event with the given version, and for later
+// events. They can no longer wait for a call that this event has missed. For example, if the authorization for
 // order.placed was missed, the capture for order.shipped is ahead of it once it has been sent.
 func (c *catalog) stepsAhead(sagas []*saga.Saga, version int64) []stepAhead {
 	var found []stepAhead
