@@ -1,0 +1,143 @@
+package worker
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/saga"
+	"github.com/ebbline/ebb/internal/store/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// ending is one way in which an endpoint reports an outcome, and what that says about the destination.
+type ending struct {
+	name     string
+	status   int
+	isFault  bool
+	isLookup bool
+
+	// isProcessed is set if the destination has done what it was asked, or has decided not to.
+	isProcessed bool
+	// isResponsive is set if the destination is evidently up.
+	isResponsive bool
+}
+
+var endings = map[saga.Outcome][]ending{
+	saga.OutcomeSucceeded: {
+		{name: "call", status: 200, isProcessed: true, isResponsive: true},
+		{name: "lookup", status: 200, isLookup: true, isProcessed: true, isResponsive: true},
+	},
+	saga.OutcomeRejected: {
+		{name: "call", status: 422, isProcessed: true, isResponsive: true},
+		{name: "handler", isProcessed: true, isResponsive: true},
+	},
+	saga.OutcomePending: {
+		{name: "call", status: 202, isProcessed: true, isResponsive: true},
+		{name: "poll", status: 200, isLookup: true, isProcessed: true, isResponsive: true},
+	},
+	saga.OutcomeNotFound: {{name: "lookup", status: 404, isLookup: true, isProcessed: true, isResponsive: true}},
+	saga.OutcomeAbort: {
+		{name: "accepted", status: 200, isLookup: true, isProcessed: true, isResponsive: true},
+		{name: "refused", status: 409, isLookup: true, isResponsive: true},
+		{name: "timeout", isLookup: true},
+	},
+	saga.OutcomeRetry: {
+		{name: "call", status: 429, isResponsive: true},
+		{name: "handler", isResponsive: true},
+	},
+	saga.OutcomeUnknown: {
+		{name: "server error", status: 500, isFault: true},
+		{name: "client error", status: 408, isResponsive: true},
+		{name: "timeout"},
+	},
+	saga.OutcomeUnmatched:     {{name: "call", status: 422, isResponsive: true}},
+	saga.OutcomeNotSent:       {{name: "connection refused", isFault: true}},
+	saga.OutcomeMisconfigured: {{name: "call", status: 401, isFault: true}},
+	saga.OutcomeParked:        {{name: "unsendable"}},
+	saga.OutcomeSkipped:       nil, // the store records it without an attempt
+}
+
+// eachEnding runs test for every ending, with a new caller. report ends an attempt of saga n in that way.
+func eachEnding(t *testing.T, test func(t *testing.T, c *caller, e ending, report func(n byte) saga.Result)) {
+	testkit.RequireEveryValue(t, endings)
+	for outcome, list := range endings {
+		for _, e := range list {
+			t.Run(outcome.String()+" "+e.name, func(t *testing.T) {
+				c, _ := callerPair()
+				test(t, c, e, func(n byte) saga.Result {
+					result := sagastore.AttemptResult{
+						Claimed: sagastore.Claimed{Saga: id(n), LookingUp: e.isLookup},
+						Result:  saga.Result{Outcome: outcome}, Fault: e.isFault, Exchange: sagastore.Exchange{Status: e.status},
+					}
+					c.reportHealth(t.Context(), &result)
+					return result.Result
+				})
+			})
+		}
+	}
+}
+
+func reportFailure(t *testing.T, c *caller, n byte) saga.Result {
+	return reportOutcome(t, c, sagastore.Claimed{Saga: id(n)}, saga.OutcomeMisconfigured)
+}
+
+func reportSuccess(t *testing.T, c *caller, n byte) {
+	reportOutcome(t, c, sagastore.Claimed{Saga: id(n)}, saga.OutcomeSucceeded)
+}
+
+func openBreaker(t *testing.T, c *caller) {
+	for n := range byte(3) {
+		reportFailure(t, c, 10+n)
+	}
+	require.Equal(t, BreakerOpen, c.breaker.state)
+}
+
+func TestReportHealth_BlamesAStepOnceAnotherRequestIsProcessed(t *testing.T) {
+	t.Parallel()
+	eachEnding(t, func(t *testing.T, c *caller, e ending, report func(byte) saga.Result) {
+		reportFailure(t, c, 1)
+		report(2)
+		require.Equal(t, e.isProcessed && !e.isLookup, reportFailure(t, c, 1).Healthy)
+	})
+}
+
+// In the remaining tests, saga 1 has failed and saga 2 has succeeded since.
+
+func TestReportHealth_BlamesAStepForAnythingThatIsNotProcessed(t *testing.T) {
+	t.Parallel()
+	eachEnding(t, func(t *testing.T, c *caller, e ending, report func(byte) saga.Result) {
+		reportFailure(t, c, 1)
+		reportSuccess(t, c, 2)
+		got := report(1)
+		require.False(t, got.Outage)
+		require.Equal(t, !e.isProcessed, got.Healthy)
+		require.Equal(t, !e.isProcessed, reportFailure(t, c, 1).Healthy, "a processed attempt clears the step's earlier failure")
+	})
+}
+
+func TestReportHealth_BlamesNoStepWhileTheBreakerIsOpen(t *testing.T) {
+	t.Parallel()
+	eachEnding(t, func(t *testing.T, c *caller, e ending, report func(byte) saga.Result) {
+		reportFailure(t, c, 1)
+		reportSuccess(t, c, 2)
+		openBreaker(t, c)
+		got := report(1)
+		require.Equal(t, e.isResponsive, c.breaker.state != BreakerOpen)
+		require.Equal(t, !e.isResponsive, got.Outage)
+		require.Equal(t, e.isResponsive && !e.isProcessed, got.Healthy)
+	})
+}
+
+func TestReportHealth_BlamesNoStepUntilTheBreakerHasClosed(t *testing.T) {
+	t.Parallel()
+	eachEnding(t, func(t *testing.T, c *caller, e ending, report func(byte) saga.Result) {
+		reportFailure(t, c, 1)
+		openBreaker(t, c)
+		reportSuccess(t, c, 2)
+		require.Equal(t, BreakerRamping, c.breaker.state)
+		got := report(1)
+		require.Equal(t, !e.isResponsive, got.Outage)
+		require.Equal(t, e.isResponsive && !e.isProcessed, got.Healthy)
+	})
+}
