@@ -59,6 +59,10 @@ func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) {
 	if t.Dir == saga.Undo || t.InDoubt() {
 		return
 	}
+	// Another process may have claimed the step since it was selected. A new version would give its resend another key.
+	if t.State == saga.Calling || t.State.Terminal() {
+		return
+	}
 	if v := u.newerVersion(s.EventType, t); v != nil {
 		a.Adopt(u.env, s.ID, t.Dest, v.Version, &v.Rules)
 	}
