@@ -93,11 +93,11 @@ func (c *catalog) stepsAhead(sagas []*saga.Saga, version int64) []stepAhead {
 	return found
 }
 
-// countsAsSent reports whether a do step has succeeded, or is unfinished and has a request that may yet succeed.
+// countsAsSent reports whether a do step has taken effect, may have, or has a request that may yet succeed.
 func countsAsSent(t *saga.Step) bool {
 	switch {
 	case t.State.Terminal():
-		return t.State == saga.Succeeded
+		return t.State == saga.Succeeded || t.EffectRemains // an operator may have skipped it while it was in doubt
 	case t.Epoch == 0: // it has never been claimed
 		return false
 	case t.InDoubt():
