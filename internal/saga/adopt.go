@@ -31,6 +31,15 @@ func (a *Aggregate) Adopt(env Env, id ID, dest string, version int, rules *Rules
 	return true
 }
 
+// MarkKeyUnused records that the next claim of step t replaces its stored request, as it does after
+// Adopt. The idempotency window of the new key then starts with that claim. Nothing changes if the
+// key may have been sent in a lost period.
+func (s *Saga) MarkKeyUnused(t *Step) {
+	if t.State == Ready && !t.InDoubt() && s.LostUntil == 0 {
+		t.FirstSent = 0
+	}
+}
+
 // reaches reports whether any destination in from is dest, or depends on it through at most depth
 // edges.
 func (s *Saga) reaches(from []string, dest string, depth int) bool {

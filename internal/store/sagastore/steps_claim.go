@@ -326,6 +326,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	if m.request != nil && t.Dir == saga.Do && m.request.supersededFor(t) {
 		m.request = nil
+		s.MarkKeyUnused(t)
 	}
 	timeErr := setMissingNotBefore(l.agg, c.saga, t, m)
 	env := u.env
