@@ -297,3 +297,22 @@ func TestBackoff_BoundsJitter(t *testing.T) {
 		}
 	})
 }
+
+func TestMarkKeyUnused_KeepsTheTimeOfAKeyThatMayHaveBeenSent(t *testing.T) {
+	t.Parallel()
+	const sent saga.Instant = 1000
+	for name, tt := range map[string]struct {
+		order saga.Saga
+		step  saga.Step
+		want  saga.Instant
+	}{
+		"without an effect": {step: saga.Step{State: saga.Ready}, want: 0},
+		"in doubt":          {step: saga.Step{State: saga.Ready, Doubt: saga.HistoryInDoubt}, want: sent},
+		"in flight":         {step: saga.Step{State: saga.Calling}, want: sent},
+		"in a lost period":  {order: saga.Saga{LostUntil: sent}, step: saga.Step{State: saga.Ready}, want: sent},
+	} {
+		tt.step.FirstSent = sent
+		tt.order.MarkKeyUnused(&tt.step)
+		require.Equal(t, tt.want, tt.step.FirstSent, name)
+	}
+}

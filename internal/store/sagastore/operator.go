@@ -59,7 +59,7 @@ func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) {
 	if t.Dir == saga.Undo || t.InDoubt() {
 		return
 	}
-	// Another process may have claimed the step since it was selected. A new version would give its resend another key.
+	// Another process may have claimed or finished the step since it was selected. With a new version, a resend would get another key.
 	if t.State == saga.Calling || t.State.Terminal() {
 		return
 	}
