@@ -178,12 +178,12 @@ func storeWithSleepingOrders(t *testing.T, n int) inspect.StatusConfig {
 	require.NoError(t, err)
 	require.NoError(t, storetest.CopyAggregate(ctx, pool, key, n-1))
 	// Updates leave a real table in no order, which makes the planner prefer to sort.
-	// An UPDATE would leave old versions of the rows, which VACUUM cannot remove while autovacuum holds a snapshot.
-	// They would count as read.
+	// An UPDATE would leave old versions of the rows, which would count as read.
 	_, err = pool.Exec(ctx, `ALTER TABLE ebb.sagas ALTER created_at TYPE timestamptz
 		USING created_at - abs(lock_key % 1000) * interval '1 second'`)
 	require.NoError(t, err)
-	_, err = pool.Exec(ctx, "VACUUM ANALYZE ebb.events, ebb.sagas, ebb.steps")
+	// Without a VACUUM, no page is marked as visible. As in a busy table, an index is then less attractive.
+	_, err = pool.Exec(ctx, "ANALYZE ebb.events, ebb.sagas, ebb.steps")
 	require.NoError(t, err)
 	return inspect.StatusConfig{Env: testkit.Env(pool), Store: store}
 }
@@ -227,7 +227,9 @@ func TestSleepingOrders_AreNotAllRead(t *testing.T) {
 	check(store.Compensations.Sweep(ctx, 0, 100))
 	check(store.Restorer.OpenAggregates(ctx, sagastore.Key{}, 10))
 	check(store.Views.Backlogs(ctx, "pay", "ship"))
-	check(store.Views.WithDelayedSteps(ctx, []string{"pay", "ship"}))
+	delayed, err := store.Views.WithDelayedSteps(ctx, []string{"mail", "pay", "rent", "ship", "tax"})
+	check(delayed, err)
+	require.Equal(t, []string{"pay", "ship"}, delayed)
 	open, _, err := store.Views.Unfinished(ctx)
 	check(open, err)
 	check(inspect.ReadWork(ctx, cfg))

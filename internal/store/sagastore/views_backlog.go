@@ -54,11 +54,12 @@ func (vs *Views) WithDelayedSteps(ctx context.Context, destinations []string) ([
 	if len(destinations) == 0 {
 		return nil, nil
 	}
-	// CollectRows returns the error
-	rows, _ := vs.pool.Query(ctx, `SELECT name FROM unnest($1::text[]) AS name, LATERAL (
-	SELECT FROM ebb.steps WHERE destination = name AND `+delayQueueSQL+`
-	UNION ALL SELECT FROM ebb.steps WHERE destination = name AND state = 'WAITING' AND delayed
-	LIMIT 1) AS found`, destinations)
+	// Asking for the first destination in sorted order makes PostgreSQL use the indexes. With "destination = name", it
+	// may scan the table in the hope of an early match, and read every step if there is none.
+	const sql = `SELECT name FROM unnest($1::text[]) AS name
+WHERE name = (SELECT destination FROM ebb.steps WHERE destination >= name AND ` + delayQueueSQL + ` ORDER BY destination LIMIT 1)
+	OR name = (SELECT destination FROM ebb.steps WHERE destination >= name AND state = 'WAITING' AND delayed ORDER BY destination LIMIT 1)`
+	rows, _ := vs.pool.Query(ctx, sql, destinations) // CollectRows returns the error
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("find delayed steps: %w", err)
