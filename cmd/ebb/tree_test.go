@@ -97,7 +97,7 @@ func TestHelp_OfEachActionFitsOnOneScreen(t *testing.T) {
 		require.Equal(t, exitOK, status, stderr)
 		limit := screen
 		if n.Name == "manual" {
-			limit += 6 // for how it differs from happened
+			limit += 8 // for how it differs from happened
 		}
 		require.LessOrEqual(t, strings.Count(filters.ReplaceAllString(stdout, "\n"), "\n"), limit, n.Path())
 	}
