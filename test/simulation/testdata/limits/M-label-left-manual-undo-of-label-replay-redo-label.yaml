@@ -1,0 +1,11 @@
+# An edit written during a redo names the old label and leaves the new one unvoided, which is a limit
+# that docs/guides/replay.md states.
+seed: 4161612043
+recipe: change-order
+moves:
+  - {move: answer, what: reject, order: 11, event: 1, at: label, undo: true}
+  - {move: place, order: 11, event: 1}
+  - {move: edit, at: label}
+  - {move: replay, what: redo, order: 11, at: label}
+  - {move: change, order: 11, event: 3}
+  - {move: act, what: manual, order: 11, event: 1, at: label, undo: true}
