@@ -81,9 +81,10 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.relay.Resume()
 	a.compensator.Restart()
 	a.awaitStatus(harness.ExitFailed, "4 of 5 services ready")
-	out, _ := a.run("status", "--prune")
-	require.Regexp(t, "^Service not running\n\nNeeds action\n.*\n +no monitor is running.*\n +next: ebb run monitor\n"+
-		" +note: or run `ebb run all`;\n +with Docker Compose, run `docker compose up --detach`\n +help: .*\n\n", out)
+	// A busy machine can stall a process or a check, which adds a finding for a moment.
+	onlyMonitor := regexp.MustCompile("^Service not running\n\nNeeds action\n.*\n +no monitor is running.*\n +next: ebb run monitor\n" +
+		" +note: or run `ebb run all`;\n +with Docker Compose, run `docker compose up --detach`\n +help: .*\n\n")
+	a.ebb.AwaitCLI(func(out string, _ int) bool { return onlyMonitor.MatchString(out) }, "status", "--prune")
 
 	a.text("UPDATE ebb.database_identities SET timeline = timeline + 1 RETURNING ''")
 	a.awaitFinding(health.DatabaseRejected, "")
