@@ -111,6 +111,11 @@ func (a *Aggregate) skipCall(env Env, s *Saga, t *Step, reason string) {
 	}
 }
 
+// MayHaveLeftEffect reports whether the finished step t may have an effect that Ebb has stopped
+// following, as after an operator has skipped it while it was in doubt or pending. It is false for a
+// call with `undo: none` that was skipped in doubt, because Ebb treats that call as not made.
+func (t *Step) MayHaveLeftEffect() bool { return t.EffectRemains || t.LeftPending }
+
 // SkipGivesUp reports whether skipping the unfinished step t would leave the saga without a call
 // that it needs. It does not need a notice, an obsolete step, or a step of an extra create that no
 // operator has sent.
@@ -165,7 +170,7 @@ func (a *Aggregate) ResolveNotNeeded(env Env, id ID, dest string, dir Direction)
 		return ErrNoStep
 	case !s.Lacks(t):
 		return ErrNotGivenUp
-	case t.EffectRemains || t.LeftPending:
+	case t.MayHaveLeftEffect():
 		return ErrEffectUnknown
 	}
 	t.Resolution = "an operator confirmed that it is no longer needed"

@@ -129,9 +129,9 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	return nil
 }
 
-// hasDependents reports whether a step relies on the call q. That is a successful or unfinished step
-// that depends on q, or one that may have been skipped because of q. For example, a charge at
-// shipment is skipped if the order has been charged before.
+// hasDependents reports whether a step relies on the call q. That is a step that depends on q and
+// is unfinished or may have taken effect, or one that may have been skipped because of q. For
+// example, a charge at shipment is skipped if the order has been charged before.
 func (a *Aggregate) hasDependents(q undoUnit) bool {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
@@ -139,7 +139,8 @@ func (a *Aggregate) hasDependents(q undoUnit) bool {
 				continue
 			}
 			mayBeGuarded := t.State == Skipped && t.Rules.Conditional && s.Kind != Repeat && s.isForward() && s.runsAfter(t, q.do)
-			if t.State == Succeeded || !t.State.Terminal() || mayBeGuarded {
+			mayBeInEffect := t.State == Succeeded || t.MayHaveLeftEffect()
+			if mayBeInEffect || !t.State.Terminal() || mayBeGuarded {
 				return true
 			}
 		}

@@ -75,6 +75,37 @@ func TestRedo_RefusesACallThatAGuardReliesOn(t *testing.T) {
 	require.ErrorIs(t, a.Redo(env, prepaid.ID, next), saga.ErrHasDependents)
 }
 
+// A ticket names its seat, so the seat must keep its ID for as long as the ticket may exist.
+func TestRedo_RefusesACallThatASkippedCallMayName(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct {
+		outcome  saga.Outcome
+		undoNone bool
+		want     error
+	}{
+		"rejected":                 {outcome: saga.OutcomeRejected},
+		"in doubt":                 {outcome: saga.OutcomeUnknown, want: saga.ErrHasDependents},
+		"pending":                  {outcome: saga.OutcomePending, want: saga.ErrHasDependents},
+		"pending, without an undo": {outcome: saga.OutcomePending, undoNone: true, want: saga.ErrHasDependents},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, seated, env := done(t, saga.Rules{})
+			ticket := &saga.Rules{After: []string{"A"}, ParkRejections: true, UndoNone: tt.undoNone, MaxAttempts: 3}
+			ticketed := saga.Event{ID: eventID(1), Kind: saga.Change, Version: 20}
+			a.Ingest(env, ticketed, []saga.Planned{{Dest: "B", SpecVersion: 1, Rules: ticket}}, "B", deadline)
+			epoch, err := a.Claim(env, ticketed.ID, "B", saga.Do, "w", env.Now)
+			require.NoError(t, err)
+			require.NoError(t, a.Record(env, ticketed.ID, "B", saga.Do, epoch, saga.Result{Outcome: tt.outcome}))
+			require.NoError(t, a.SkipStep(env, ticketed.ID, "B", saga.Do, "gave up"))
+
+			next := saga.Planned{Dest: "A", SpecVersion: 2, Rules: &saga.Rules{MaxAttempts: 3}}
+			require.ErrorIs(t, a.Redo(env, seated.ID, next), tt.want)
+		})
+	}
+}
+
 func TestRedo_ParksIfItsNewCallHasNothingToSend(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{})

@@ -97,7 +97,7 @@ func (c *catalog) stepsAhead(sagas []*saga.Saga, version int64) []stepAhead {
 func countsAsSent(t *saga.Step) bool {
 	switch {
 	case t.State.Terminal():
-		return t.State == saga.Succeeded || t.EffectRemains // an operator may have skipped it while it was in doubt
+		return t.State == saga.Succeeded || t.MayHaveLeftEffect()
 	case t.Epoch == 0: // it has never been claimed
 		return false
 	case t.InDoubt():
