@@ -83,6 +83,19 @@ func TestGiveUp_ParksDependentStep(t *testing.T) {
 	require.Contains(t, sent, saga.Consequence{Kind: saga.CallSentAnyway, Saga: packed, Dest: "ship", Dependency: "pay"})
 }
 
+// Such a call cannot be recorded as no longer needed, so the note must not offer that.
+func TestGiveUp_InDoubtAsksForTheResult(t *testing.T) {
+	t.Parallel()
+	o := newOrder(t, saga.Rules{ParkRejections: true})
+	o.call(saga.Do, saga.Result{Outcome: saga.OutcomeUnknown})
+	o.giveUp(createID, "pay")
+	o.follow("packed", "ship", saga.Rules{After: []string{"pay"}})
+
+	text, _ := o.explain()
+	require.Contains(t, text, "The given-up call to pay for placed is unconfirmed, so record what became of it.")
+	require.NotContains(t, text, "no longer needed")
+}
+
 func TestGiveUp_ReleasesCorrectionAndWhatDependsOnIt(t *testing.T) {
 	t.Parallel()
 	o := newDeclinedOrder(t, owed)

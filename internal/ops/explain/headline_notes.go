@@ -79,6 +79,8 @@ func missingCallNotes(sagas []sagastore.SagaView, deciding sagastore.SagaView) [
 			switch {
 			case t.IsUnsentNotice() && !IsUndoing(v):
 				add("The notice to " + t.Dest + " for " + v.EventType + " was not sent, because it ran out of retries")
+			case t.Lacking && !headlineSaysSo && t.MayHaveLeftEffect():
+				add("The given-up call to " + t.Dest + " for " + v.EventType + " is unconfirmed, so record what became of it")
 			case t.Lacking && !headlineSaysSo:
 				add("The given-up call to " + t.Dest + " for " + v.EventType + " can still be recorded as done or as no longer needed")
 			}
