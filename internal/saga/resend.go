@@ -27,7 +27,8 @@ var (
 	ErrCompletedManually = errors.New("an operator completed the step manually, so Ebb cannot repeat it; check it at the destination")
 	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on
 	// the step.
-	ErrHasDependents = errors.New("a later step or event depends on it; correct the call at the destination, and keep its ID")
+	ErrHasDependents = errors.New("a later step or event depends on it; correct the call at the destination, and keep its ID; " +
+		"a dependent call that was skipped in doubt counts until you record that it did not happen")
 	// ErrResendInDoubt is returned by SkipStep for a resend that may have replaced a lost effect
 	// with one that Ebb could not undo.
 	ErrResendInDoubt = errors.New("the resend may have had an effect of its own; record it as happened or rejected first")
