@@ -171,12 +171,22 @@ func (o *Order) checkDebts(e *Event) *Violation {
 	for _, r := range o.Ledger {
 		isDebt := r.Event == e.Number && !r.Undo && r.State == Declined && o.file(r.Call).OnRejected == "park"
 		isSettled := o.Latest(r.Call, Done) != nil || o.took(r.Call, "skip") && !o.isGivenUp(r.Call)
-		countsAsSuccess := r.Reversed && !o.lastAction(r.Call, "accept-conflict").Taken.Before(e.Undoing)
-		if isDebt && r.Ended.Before(e.Undoing) && !isSettled && !countsAsSuccess {
+		if isDebt && r.Ended.Before(e.Undoing) && !isSettled && !o.countsAsSuccess(r.Call, e.Undoing) {
 			return o.Violation("L/debt-forgotten", "the %s is owed, but its event was undone", r.Call)
 		}
 	}
 	return nil
+}
+
+// countsAsSuccess reports whether the latest failure of c reversed a success from before the given moment, and no
+// operator had accepted that failure by then. Earlier requests do not matter, such as one that was rejected and retried.
+func (o *Order) countsAsSuccess(c story.Call, at Moment) bool {
+	r := o.Latest(c, Declined)
+	if r == nil || !r.Reversed || !r.Ended.Before(at) {
+		return false
+	}
+	accepted := o.lastAction(c, "accept-conflict").Taken
+	return !accepted.Before(at) || accepted.Before(r.Began)
 }
 
 // hasLifecycleEnded reports whether the lifecycle of e was undone. Outcome.Canceled does not tell, because it is
