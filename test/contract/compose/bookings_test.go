@@ -33,6 +33,10 @@ func (s *stack) testBookings(t *testing.T) {
 	require.True(t, found)
 	s.run(t, setup+"chmod go+r sources/*.yaml consumers/*.yaml")
 	s.up(t)
+
+	// A file that cannot be parsed may belong to any source. The source that lacks a variable holds back only itself.
+	s.awaitSQL(t, ebbDB, "2", "SELECT count(*) FROM ebb.apply_problems WHERE name IN ('room', 'payment') AND waiting")
+	s.run(t, "rm sources/invalid.yaml")
 	s.awaitActive(t, "room")
 	s.awaitActive(t, "payment")
 	s.quietSimulator(t)
@@ -76,7 +80,7 @@ func (s *stack) testBookings(t *testing.T) {
 	config := s.exec(t, "connect", "curl", "-fsS", "http://localhost:8083/connectors/ebb_outbox_booking/config")
 	require.Contains(t, config, `"database.password":"${env:EBB_CDC_PASSWORD_BOOKING}"`)
 	s.awaitSuccess(t, `docker compose exec -T monitor ebb status --all --json | grep -F '"connector","subject":"source booking","state":"ok"'`)
-	s.run(t, "rm sources/invalid.yaml sources/unset.yaml")
+	s.run(t, "rm sources/unset.yaml")
 }
 
 // callBookings sends one request to the booking service.
