@@ -182,11 +182,15 @@ func (o *Order) checkDebts(e *Event) *Violation {
 // operator had accepted that failure by then. Earlier requests do not matter, such as one that was rejected and retried.
 func (o *Order) countsAsSuccess(c story.Call, at Moment) bool {
 	r := o.Latest(c, Declined)
-	if r == nil || !r.Reversed || !r.Ended.Before(at) {
-		return false
-	}
-	accepted := o.lastAction(c, "accept-conflict").Taken
-	return !accepted.Before(at) || accepted.Before(r.Began)
+	return r != nil && r.Ended.Before(at) && o.isUnacceptedReversal(r, at)
+}
+
+// isUnacceptedReversal reports whether the API has reversed r, and no operator had accepted that failure by the given
+// moment. A failure that was accepted before r began belongs to an earlier attempt.
+func (o *Order) isUnacceptedReversal(r *Record, at Moment) bool {
+	accepted := o.lastAction(r.Call, "accept-conflict").Taken
+	wasAccepted := r.Began.Before(accepted) && accepted.Before(at)
+	return r.Reversed && !wasAccepted
 }
 
 // hasLifecycleEnded reports whether the lifecycle of e was undone. Outcome.Canceled does not tell, because it is

@@ -214,11 +214,8 @@ func (o *Order) checkParent(r *Record) *Violation {
 	}
 
 	// Ebb goes by a success that the API has reversed, until an operator accepts the failure. A request that
-	// was first sent before that does not change (G4). A failure that was accepted before the parent began belongs
-	// to an earlier attempt.
-	accepted := o.lastAction(parent.Call, "accept-conflict").Taken
-	wasAccepted := parent.Began.Before(accepted) && accepted.Before(o.firstSent(r.Call))
-	mayStillCount := parent.Reversed && !wasAccepted
+	// was first sent before that does not change (G4).
+	mayStillCount := o.isUnacceptedReversal(parent, o.firstSent(r.Call))
 	hadSucceeded := parent.State == Done && parent.Ended.Before(r.Began)
 	if !hadSucceeded && !mayStillCount {
 		return o.Violation("T4/names-record-without-effect", "the %s names the %s, which had no effect", r.Call, parent.Call)
