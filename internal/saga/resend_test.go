@@ -61,15 +61,24 @@ func TestResend_RefusesAManualSuccess(t *testing.T) {
 	require.ErrorIs(t, a.Resend(env, id, "A", saga.Undo), saga.ErrCompletedManually)
 }
 
+// addDependent adds a later event whose step at B runs after A, and records the outcome of its first attempt.
+// It returns the event's ID.
+func addDependent(t *testing.T, a *saga.Aggregate, env saga.Env, r saga.Rules, outcome saga.Outcome) saga.ID {
+	t.Helper()
+	r.After = []string{"A"}
+	r.MaxAttempts = 3
+	event := saga.Event{ID: eventID(1), Kind: saga.Change, Version: 20}
+	a.Ingest(env, event, []saga.Planned{{Dest: "B", SpecVersion: 1, Rules: &r}}, "B", deadline)
+	epoch, err := a.Claim(env, event.ID, "B", saga.Do, "w", env.Now)
+	require.NoError(t, err)
+	require.NoError(t, a.Record(env, event.ID, "B", saga.Do, epoch, saga.Result{Outcome: outcome}))
+	return event.ID
+}
+
 func TestRedo_RefusesACallThatAGuardReliesOn(t *testing.T) {
 	t.Parallel()
 	a, prepaid, env := done(t, saga.Rules{})
-	guarded := &saga.Rules{After: []string{"A"}, Conditional: true, MaxAttempts: 3}
-	shipped := saga.Event{ID: eventID(1), Kind: saga.Change, Version: 20}
-	a.Ingest(env, shipped, []saga.Planned{{Dest: "B", SpecVersion: 1, Rules: guarded}}, "B", deadline)
-	epoch, err := a.Claim(env, shipped.ID, "B", saga.Do, "w", env.Now)
-	require.NoError(t, err)
-	require.NoError(t, a.Record(env, shipped.ID, "B", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeSkipped}))
+	addDependent(t, a, env, saga.Rules{Conditional: true}, saga.OutcomeSkipped)
 
 	next := saga.Planned{Dest: "A", SpecVersion: 2, Rules: &saga.Rules{MaxAttempts: 3}}
 	require.ErrorIs(t, a.Redo(env, prepaid.ID, next), saga.ErrHasDependents)
@@ -92,13 +101,8 @@ func TestRedo_RefusesACallThatASkippedCallMayName(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, seated, env := done(t, saga.Rules{})
-			ticket := &saga.Rules{After: []string{"A"}, ParkRejections: true, UndoNone: tt.undoNone, MaxAttempts: 3}
-			ticketed := saga.Event{ID: eventID(1), Kind: saga.Change, Version: 20}
-			a.Ingest(env, ticketed, []saga.Planned{{Dest: "B", SpecVersion: 1, Rules: ticket}}, "B", deadline)
-			epoch, err := a.Claim(env, ticketed.ID, "B", saga.Do, "w", env.Now)
-			require.NoError(t, err)
-			require.NoError(t, a.Record(env, ticketed.ID, "B", saga.Do, epoch, saga.Result{Outcome: tt.outcome}))
-			require.NoError(t, a.SkipStep(env, ticketed.ID, "B", saga.Do, "gave up"))
+			ticketed := addDependent(t, a, env, saga.Rules{ParkRejections: true, UndoNone: tt.undoNone}, tt.outcome)
+			require.NoError(t, a.SkipStep(env, ticketed, "B", saga.Do, "gave up"))
 
 			next := saga.Planned{Dest: "A", SpecVersion: 2, Rules: &saga.Rules{MaxAttempts: 3}}
 			require.ErrorIs(t, a.Redo(env, seated.ID, next), tt.want)
