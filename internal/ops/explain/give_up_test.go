@@ -83,7 +83,7 @@ func TestGiveUp_ParksDependentStep(t *testing.T) {
 	require.Contains(t, sent, saga.Consequence{Kind: saga.CallSentAnyway, Saga: packed, Dest: "ship", Dependency: "pay"})
 }
 
-// Such a call cannot be recorded as no longer needed, so the note must not offer that.
+// A call in doubt cannot be recorded as no longer needed, so the note must not offer that.
 func TestGiveUp_InDoubtAsksForTheResult(t *testing.T) {
 	t.Parallel()
 	o := newOrder(t, saga.Rules{ParkRejections: true})
