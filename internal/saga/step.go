@@ -61,6 +61,9 @@ type Step struct {
 	// CredentialChanged is set if the step was claimed with another one while it was in doubt.
 	Credential        string
 	CredentialChanged bool
+	// Address and AddressChanged are their equivalents for the destination's address.
+	Address        string
+	AddressChanged bool
 	// LookingUp indicates that the claim is for a lookup or a poll rather than the step's request.
 	LookingUp bool
 	// UndoByKey marks a do step that was abandoned while in doubt and must be undone by key.
@@ -104,6 +107,12 @@ type Step struct {
 	// claimed, so the time may have passed.
 	Asleep bool
 
+	// Changed conditions.
+
+	// ConditionVersion is the destination version whose conditions decide whether the call is made.
+	// Zero means SpecVersion.
+	ConditionVersion int
+
 	// Second creates.
 
 	// SetAside marks a parked step of an [ExtraCreate] that blocks no other step, until it is
@@ -126,6 +135,8 @@ type Step struct {
 
 	// UndoneByRedo marks a successful undo that [Aggregate.Redo] requested.
 	UndoneByRedo bool
+	// RedoneAt is when the new call of the latest redo succeeded.
+	RedoneAt Instant
 
 	// Conflicts.
 

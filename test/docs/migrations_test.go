@@ -24,6 +24,7 @@ var frozen = map[string]string{
 	"ebb/migrations/0004_refused_since.sql":      "c8e0e7c9d963396b",
 	"ebb/migrations/0005_one_schema.sql":         "4b83482e83799e80",
 	"ebb/migrations/0006_undo_queue.sql":         "4d556197decaaf9a",
+	"ebb/migrations/0007_step_fields.sql":        "c52a3c7c916448cd",
 	"orders/migrations/0001_orders.sql":          "0c107a1054ea7a05",
 }
 

@@ -31,7 +31,7 @@ type table struct {
 // previous release still uses the old one.
 const (
 	sagaRow         = "saga_row"
-	stepRow         = "step_row"
+	stepRow         = "step_row_2"
 	newEvent        = "new_event"
 	newRequest      = "new_request"
 	newCall         = "new_call"

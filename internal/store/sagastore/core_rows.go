@@ -154,14 +154,14 @@ var (
 FROM unnest($1::ebb.saga_row[], $3::bigint[]) AS u (` + sagaRowColumns + `, undo_seq)
 WHERE s.id = u.id`
 
-	// stepRowColumns lists the attributes of ebb.step_row. An update leaves those that precede delayed unchanged.
+	// stepRowColumns lists the attributes of ebb.step_row_2. An update leaves those that precede delayed unchanged.
 	stepRowColumns = `saga_id, plan_position, queue_type, queue_id, queue_version, delayed, ` + stepColumns.sql("%s")
 
-	insertSteps = `INSERT INTO ebb.steps (` + stepRowColumns + `) SELECT * FROM unnest($1::ebb.step_row[])`
+	insertSteps = `INSERT INTO ebb.steps (` + stepRowColumns + `) SELECT * FROM unnest($1::ebb.step_row_2[])`
 
 	updateSteps = `UPDATE ebb.steps t SET ` + mutableStepColumns.sql("%s = u.%s") + `, delayed = u.delayed, updated_at = clock_timestamp(),
 	sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
-FROM unnest($1::ebb.step_row[]) AS u
+FROM unnest($1::ebb.step_row_2[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`
 )
 

@@ -5,8 +5,8 @@ import "github.com/ebbline/ebb/internal/saga"
 // stepColumns maps the fields of a saga.Step to the columns of ebb.steps. The statements that load, insert and update
 // steps are built from it, and so are their rows.
 //
-// To store a new field, add a line here, a column to ebb.steps, and an attribute at the same position of the type
-// ebb.step_row.
+// To store a new field, add a line here, a column to ebb.steps, and an attribute at the same position of a successor
+// to the type ebb.step_row_2.
 var stepColumns = columnList[saga.Step]{
 	column("destination", asName, func(t *saga.Step) *string { return &t.Dest }),
 	column("direction", asEnum(saga.ParseDirection), func(t *saga.Step) *saga.Direction { return &t.Dir }),
@@ -57,6 +57,10 @@ var stepColumns = columnList[saga.Step]{
 	column("undone_by_redo", asBool, func(t *saga.Step) *bool { return &t.UndoneByRedo }),
 	column("left_pending", asBool, func(t *saga.Step) *bool { return &t.LeftPending }),
 	column("sent_after_loss", asBool, func(t *saga.Step) *bool { return &t.SentAfterLoss }),
+	column("address", asName, func(t *saga.Step) *string { return &t.Address }),
+	column("address_changed", asBool, func(t *saga.Step) *bool { return &t.AddressChanged }),
+	column("condition_version", asInt, func(t *saga.Step) *int { return &t.ConditionVersion }),
+	column("redone_at", asTime, func(t *saga.Step) *saga.Instant { return &t.RedoneAt }),
 }
 
 // mutableStepColumns omits the destination and direction, which are part of the primary key.

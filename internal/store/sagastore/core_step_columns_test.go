@@ -24,7 +24,7 @@ func TestStepColumns_StoreEveryField(t *testing.T) {
 	for i := range want {
 		addStepRow(&packed, Key{}, &saga.Saga{Steps: want}, i, delayMarks{})
 	}
-	rows, err := conn.Query(t.Context(), "SELECT "+stepColumns.sql("%s")+" FROM unnest($1::ebb.step_row[])", &packed)
+	rows, err := conn.Query(t.Context(), "SELECT "+stepColumns.sql("%s")+" FROM unnest($1::ebb.step_row_2[])", &packed)
 	require.NoError(t, err)
 	defer rows.Close()
 	var got []*saga.Step
@@ -89,7 +89,7 @@ func leafFields(of reflect.Type) [][]int {
 func TestStepColumns_MatchRowType(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	attributes := b.texts("SELECT attname::text FROM pg_attribute WHERE attrelid = 'ebb.step_row'::regclass ORDER BY attnum")
+	attributes := b.texts("SELECT attname::text FROM pg_attribute WHERE attrelid = 'ebb.step_row_2'::regclass ORDER BY attnum")
 	require.Equal(t, strings.Split(stepRowColumns, ", "), attributes)
 }
 
